@@ -38,8 +38,8 @@ type Txn struct {
 	index   map[string]int // into entries, if there are more than maxUnindexed
 	sorted  []string       // the keys of entries in order; see sortedKeys
 	cursors []*cursor      // of the scans
-	// valid means that all reads were answered together by one shard. They show one moment, which
-	// lies within the call, so there is nothing to validate.
+	// valid means that there was a single read, whose values show one moment within the call. So
+	// there is nothing to validate.
 	valid bool
 	// committed means that the commit has succeeded.
 	committed bool
@@ -228,12 +228,12 @@ func (t *Txn) fetch(ctx context.Context, op string, keys ...string) error {
 
 // read reads keys.
 func (t *Txn) read(ctx context.Context, op string, keys []string) error {
-	// If the transaction reads nothing else, this one request makes a validation unnecessary.
-	t.valid = t.readOnly && t.at == 0 && len(t.entries) == 0 && len(t.cursors) == 0 && len(keys) <= txn.MaxReadKeys && t.c.sameShard(keys)
+	// If the transaction reads nothing else, this one read can make a validation unnecessary.
+	first := t.readOnly && t.at == 0 && len(t.entries) == 0 && len(t.cursors) == 0 && len(keys) <= txn.MaxReadKeys
 	for rest := keys; len(rest) > 0; { // slices.Chunk would move the caller's buffer to the heap
 		chunk := rest[:min(len(rest), txn.MaxReadKeys)]
 		rest = rest[len(chunk):]
-		k, err := t.c.read(ctx, op, readOptions{readTime: t.readTime, linearizable: t.valid}, chunk...)
+		k, err := t.c.read(ctx, op, readOptions{readTime: t.readTime, linearizable: first}, chunk...)
 		if err != nil {
 			t.failed = err
 			return err
@@ -242,14 +242,10 @@ func (t *Txn) read(ctx context.Context, op string, keys []string) error {
 			e, v := t.entry(key), &k.values[i]
 			e.read, e.found, e.at, e.value = true, v.Found, v.At, v.Value
 		}
+		t.valid = k.result.Consistent
 		t.c.pool.putCall(k)
 	}
 	return nil
-}
-
-// sameShard reports whether all keys belong to one shard.
-func (c *Client) sameShard(keys []string) bool {
-	return !slices.ContainsFunc(keys, func(key string) bool { return c.ShardOf(key) != c.ShardOf(keys[0]) })
 }
 
 // find returns the entry of a key, or nil. It is valid until the next call of entry.

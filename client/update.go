@@ -26,8 +26,9 @@ func (c *Client) Update(ctx context.Context, fn func(ctx context.Context, tx *Tx
 }
 
 // View is [Client.Update] for functions that only read. Everything that fn reads is from one
-// moment. If fn reads all its keys in one call and from one shard, View takes a single round trip.
-// Writes fail with [ErrReadOnly].
+// moment. If fn reads all its keys in one call, View usually takes a single round trip. It needs a
+// second one if the keys are in several shards, and one of them has changed since this client last
+// read from its shard. Writes fail with [ErrReadOnly].
 func (c *Client) View(ctx context.Context, fn func(ctx context.Context, tx *Txn) error, opts ...Option) error {
 	return c.run(ctx, "view", true, fn, opts)
 }

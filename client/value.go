@@ -38,7 +38,7 @@ func withValue[T any](ctx context.Context, run runner, fn func(context.Context, 
 // value of a key that does not exist is nil.
 //
 // Each value is what [Client.Get] would return. Keys of one shard show one moment. Keys of
-// different shards may not. If that matters, use [Client.View] and [Txn.GetAll], which take a
+// different shards may not. If that matters, use [Client.View] and [Txn.GetAll], which may take a
 // second round trip. One call can read up to 1024 keys of each shard. If there are more, it fails
 // with [ErrTooLarge].
 func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error) {

@@ -23,7 +23,7 @@ func (f *fake) requests(g int) func() map[wire.Kind]int {
 }
 
 // If a transaction reads everything in one call from one shard, the values are from one moment. It
-// takes one round trip and no validation. All other transactions are validated.
+// takes one round trip and no validation. The first read of several shards is validated.
 func TestAViewOfOneShardIsOneRound(t *testing.T) {
 	failed := errors.New("failed")
 	for name, c := range map[string]struct {
@@ -92,6 +92,25 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAViewOfSeveralShardsIsValidatedOnlyAfterAChange(t *testing.T) {
+	f := newFake(t, 2)
+	db, ctx, seen := f.open(), within(t, patience), f.requests(0)
+	keys := []string{f.keyAt(0, "a"), f.keyAt(1, "b")}
+	for i, put := range []string{keys[0], f.keyAt(1, "other"), keys[1], f.keyAt(0, "other")} {
+		if err := db.Put(ctx, put, []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+		before := seen()[wire.KindValidate]
+		err := db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
+			_, err := tx.GetAll(ctx, keys...)
+			return err
+		})
+		if validated := seen()[wire.KindValidate] > before; err != nil || validated != (i%2 == 0) {
+			t.Errorf("after a put of %s: validated %v, %v", put, validated, err)
+		}
 	}
 }
 

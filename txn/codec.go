@@ -253,9 +253,11 @@ func decodeValue(d *wire.Decoder, v *Value) {
 }
 
 func appendReadReply(dst []byte, r *ReadReply) []byte {
-	dst = wire.AppendStruct(dst, 2)
+	dst = wire.AppendStruct(dst, 4)
 	dst = wire.AppendUint(dst, r.Nonce)
-	return wire.AppendList(dst, r.Values, appendValue)
+	dst = wire.AppendList(dst, r.Values, appendValue)
+	dst = wire.AppendUint(dst, uint64(r.Applied))
+	return wire.AppendUint(dst, uint64(r.Changed))
 }
 
 func decodeReadReply(d *wire.Decoder, r *ReadReply) {
@@ -266,5 +268,11 @@ func decodeReadReply(d *wire.Decoder, r *ReadReply) {
 	if n > 1 {
 		r.Values = wire.DecodeList(d, r.Values, decodeValue)
 	}
-	d.End(n, 2)
+	if n > 2 {
+		r.Applied = wire.Op(d.Uint(64))
+	}
+	if n > 3 {
+		r.Changed = wire.Op(d.Uint(64))
+	}
+	d.End(n, 4)
 }

@@ -39,6 +39,9 @@ type Value struct {
 type ReadReply struct {
 	Nonce  uint64
 	Values []Value
+	// Applied is the last op that the leader has applied. No op after Changed has written or
+	// deleted one of the keys. Both are 0 for reads of the past, and from older servers.
+	Applied, Changed wire.Op
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still

@@ -159,6 +159,8 @@ type attempt struct {
 	// forbidden is not empty if the transaction has seen a broken invariant. It must not commit
 	// then.
 	forbidden string
+	// consistent is what the coordinator has said about the last read.
+	consistent bool
 }
 
 func (c *client) begin() *attempt {
@@ -187,6 +189,7 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 				a.txn.Ops = append(a.txn.Ops, check.Read(keys[i], value))
 			}
 		}
+		a.consistent = done.Consistent
 		then()
 	})
 	a.c.coord.Read(a.c.now(), token, raw, linearizable)

@@ -18,6 +18,7 @@ var mistakes = []string{
 	"range-unvalidated",
 	"timestamps-order",
 	"floor-stays",
+	"changes-unvalidated",
 	"scan-ignores-prepared",
 	"past-ignores-prepared",
 	"claim-first",

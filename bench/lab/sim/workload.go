@@ -2,10 +2,12 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/shard"
 )
 
 // Numbers of keys that do not depend on the plan. They are small so that transactions conflict.
@@ -103,8 +105,34 @@ func (c *client) audit() {
 	for i := range keys {
 		keys[i] = account(i)
 	}
+	c.view(keys...)
+}
+
+// Situations of read-only transactions.
+const (
+	readOnlyOneRound  = "read-only transaction over several shards in one round"
+	readOnlyValidated = "read-only transaction validated"
+)
+
+// view reads keys in one read-only transaction, like the SDK's View.
+func (c *client) view(keys ...string) {
 	a := c.begin()
-	a.read(false, a.commit, keys...)
+	a.read(true, func() {
+		if !a.consistent {
+			c.s.c.situations[readOnlyValidated]++
+			a.commit()
+			return
+		}
+		if !c.sameShard(keys) {
+			c.s.c.situations[readOnlyOneRound]++
+		}
+		a.end(check.Committed)
+	}, keys...)
+}
+
+func (c *client) sameShard(keys []string) bool {
+	m := shard.NewMap(uint32(c.s.plan().Groups))
+	return !slices.ContainsFunc(keys, func(key string) bool { return m.Of([]byte(key)) != m.Of([]byte(keys[0])) })
 }
 
 // appendLists appends a token to one or two lists.

@@ -43,6 +43,12 @@ func TestCoordinatorMutants(t *testing.T) {
 	}
 }
 
+func TestReadMutants(t *testing.T) {
+	for _, name := range []string{"changes-unvalidated", "rollback-unvalidated", "known-too-late", "unconfirmed-is-consistent"} {
+		mutant.Catch(t, name, "a scenario of txn/twopc/coordinator", func() string { return misjudgedRead(t) })
+	}
+}
+
 // bankNotices runs the bank with one seed and returns its failure, or nothing.
 func bankNotices(seed int64) string {
 	return mutant.Complaint(func() { newBank(auditor{}, uint64(seed), uint64(seed)%20, 3).run() })

@@ -14,10 +14,13 @@ type read struct {
 	values   []txn.Value     // of a read
 	pages    []txn.ScanReply // of a scan
 	requests []*request      // unanswered, in the order in which they were sent
+	// consistent is [Completion.Consistent] for the answers so far.
+	consistent bool
 }
 
 // Read reads keys from the leaders of their shards. A read within a transaction need not be
-// linearizable, because the commit validates it.
+// linearizable, because the commit validates it. A linearizable read of several shards is
+// linearizable at each of them, and as a whole if it is [Completion.Consistent].
 func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
 	c.pool.readRequest = txn.ReadRequest{Linearizable: linearizable}
 	c.read(now, token, keys)
@@ -38,6 +41,7 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	}
 	rd := &read{token: token, values: make([]txn.Value, len(keys))}
 	parts, body := c.splitKeys(keys), &c.pool.readRequest
+	rd.consistent, rd.requests = body.Linearizable, make([]*request, 0, len(parts))
 	for i := range parts {
 		part, req := &parts[i], c.addRequest(rd, wire.KindRead, parts[i].group)
 		body.Nonce, body.Keys = req.nonce, part.keys
@@ -63,8 +67,8 @@ func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
 // addRequest adds a request, whose body the caller must write.
 func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.GroupID) *request {
 	c.nonce++
-	req := c.pool.getRequest()
-	req.Kind, req.Group, req.nonce, req.read = kind, c.group(to).route, c.nonce, rd
+	req, g := c.pool.getRequest(), c.group(to)
+	req.Kind, req.Group, req.nonce, req.read, req.known = kind, g.route, c.nonce, rd, g.applied
 	rd.requests = append(rd.requests, req)
 	return req
 }
@@ -119,7 +123,7 @@ func (c *Coordinator) answered(now wire.Time, req *request, from Target, result 
 		rd.requests = slices.Delete(rd.requests, i, i+1)
 	}
 	if len(rd.requests) == 0 {
-		c.completeRead(rd, Completion{Result: result, Values: rd.values, Pages: rd.pages, Cause: cause})
+		c.completeRead(rd, Completion{Result: result, Values: rd.values, Consistent: rd.consistent, Pages: rd.pages, Cause: cause})
 	}
 }
 
@@ -154,7 +158,20 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)
 		}
 	}
+	g := c.group(from.Group)
+	if several := len(req.slots) < len(req.read.values); several && !unchangedSince(req.known, r) {
+		req.read.consistent = false
+	}
+	g.applied = max(g.applied, r.Applied)
 	c.answered(now, req, from, ResultValues)
+}
+
+// unchangedSince reports whether the keys of a reply have had their values ever since an op. If the
+// op was applied before a linearizable read began, the values were current when it began.
+//
+// Ops of different generations prove nothing, because a loss of data brings old versions back.
+func unchangedSince(op wire.Op, r *txn.ReadReply) bool {
+	return r.Applied != 0 && r.Applied.Generation() == op.Generation() && r.Changed <= op
 }
 
 func (c *Coordinator) onValidated(now wire.Time, from Target, body []byte) {

@@ -11,6 +11,8 @@ import (
 type request struct {
 	route.Request
 	nonce uint64 // of reads and validations
+	// known is the group's applied op as it was known before any request of the read was sent.
+	known wire.Op
 
 	read        *read
 	slots       []int // indices in the read's values, for each key of this request

@@ -78,6 +78,9 @@ type Completion struct {
 	// Values is the result of a read, one per key, in the order of the keys. The list is reused
 	// after the next call of Ready.
 	Values []txn.Value
+	// Consistent means that all Values were current at one moment during a linearizable read. A
+	// transaction that does nothing else needs no validation.
+	Consistent bool
 	// Pages is the result of a scan, in the order of the requested pages.
 	Pages []txn.ScanReply
 	// Key and Group say where a conflict was found, if that is known, or which operation failed.

@@ -13,6 +13,8 @@ import (
 type group struct {
 	id    wire.GroupID
 	route *route.Group
+	// applied is the highest op that an answer to a read has reported as applied.
+	applied wire.Op
 
 	// session is the op that opened the session, or 0 if there is none.
 	session    wire.Op

@@ -30,6 +30,8 @@ var plainMistakes = []struct {
 	}},
 	{"one-sheet", func(t *testing.T) bool { return !repliesStay(t) }},
 	{"joins-late", joinsLate},
+	{"delete-is-no-change", func(t *testing.T) bool { return missedChange(t) != "" }},
+	{"absent-never-changed", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"early-ignores-tail", func(t *testing.T) bool { return earlyRepliesAreWrong(t) != "" }},
 	{"early-despite-refusal", func(t *testing.T) bool { return earlyRepliesAreWrong(t) != "" }},
 	{"early-despite-collect", func(t *testing.T) bool { return earlyRepliesAreWrong(t) != "" }},

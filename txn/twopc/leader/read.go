@@ -135,6 +135,7 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 		var v txn.Value
 		if r.time == 0 {
 			v = l.state.Value(key)
+			reply.Applied, reply.Changed = l.state.Applied(), max(reply.Changed, l.lastChange(key, &v))
 		} else {
 			v = l.state.ValueAt(key, r.time)
 		}
@@ -150,6 +151,17 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 	}
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindReadReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, reply) }))
+}
+
+// lastChange returns an op after which a key has not changed. v is its present value.
+func (l *Leader) lastChange(key []byte, v *txn.Value) wire.Op {
+	if v.Found {
+		return v.At.Op
+	}
+	if tombstone, ok := l.state.Store().Latest(key); ok {
+		return tombstone.At.Op
+	}
+	return l.state.Store().Floor().Op // its tombstone may have been removed
 }
 
 // waiterFor returns the waiter of a read: w, or a new one with a copy of the read if w is nil.
