@@ -66,3 +66,7 @@ func TestMutantsOfProposals(t *testing.T) {
 	mutant.Catch(t, "notes-end-before-saved", "a process that ends in large entries", func() string { return endProposals(t, false) })
 	mutant.Catch(t, "enter-ends-notes", "a process that ends in a change of view", func() string { return endProposals(t, true) })
 }
+
+func TestMutantZerosOverwrite(t *testing.T) {
+	mutant.Catch(t, "zeros-overwrite", "a small batch after large ones", func() string { return mixBatches(t) })
+}

@@ -5,6 +5,10 @@ import (
 	"sync/atomic"
 )
 
+// largeBatch is the size from which a batch extends its file itself. To write zeros first would
+// cost more than it saves.
+const largeBatch = 128 << 10
+
 // segments writes batches into files. Only one goroutine uses it.
 type segments struct {
 	dir   string
@@ -57,7 +61,10 @@ func (s *segments) write(n int, ring bool) error {
 	h := header{segmentID: s.id, Position: s.position, Previous: s.previous, Ring: ring}
 	sum := h.seal(s.buffer[:headerSize+n])
 	clear(s.buffer[headerSize+n : size])
-	err := s.grow(s.offset + int64(size))
+	var err error
+	if size < largeBatch {
+		err = s.grow(s.offset + int64(size))
+	}
 	if err == nil {
 		err = s.file.write(s.buffer[:size], s.offset)
 	}
@@ -72,6 +79,7 @@ func (s *segments) write(n int, ring bool) error {
 		s.used = append(s.used, usedSegment{number: s.id.Segment, first: s.position})
 	}
 	s.offset, s.position, s.previous = s.offset+int64(size), s.position+uint64(n), sum
+	s.size = max(s.size, s.offset) // grow must not overwrite the batch
 	return nil
 }
 
