@@ -66,6 +66,10 @@ type Flags uint16
 // as if the flag were clear, because it is clear in the clones.
 const FlagBroadcast Flags = 1 << 0
 
+// FlagHashed says that the MAC covers a keyed hash of the body in place of the body, see
+// [Key.SealHashed]. Only frames of more than HashedAbove bytes may have it.
+const FlagHashed Flags = 1 << 1
+
 // Header is the fixed part of a frame. Fields that a kind does not use are zero.
 //
 // Between the replicas of a group, Op is the number of a log entry, and Chosen is the last chosen
@@ -165,7 +169,11 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 		return f, nil, nil, ErrKind
 	}
 	f.Flags = Flags(le.Uint16(b[offFlags:]))
-	if f.Flags&^FlagBroadcast != 0 || le.Uint16(b[offReserved:]) != 0 {
+	allowed := FlagBroadcast
+	if size > HashedAbove {
+		allowed |= FlagHashed
+	}
+	if f.Flags&^allowed != 0 || le.Uint16(b[offReserved:]) != 0 {
 		return f, nil, nil, ErrReserved
 	}
 	f.Cluster = ClusterID(le.Uint64(b[offCluster:]))

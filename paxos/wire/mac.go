@@ -45,7 +45,12 @@ func (k Key) sum(frame []byte) uint64 {
 	flags := binary.LittleEndian.Uint16(frame[offFlags:])
 	binary.LittleEndian.PutUint16(frame[offFlags:], flags&^uint16(FlagBroadcast))
 	binary.LittleEndian.PutUint64(frame[offMAC:], 0)
-	s := siphash.Hash(k.k0, k.k1, frame)
+	var s uint64
+	if Flags(flags)&FlagHashed != 0 && len(frame) > HashedAbove && CanHash() {
+		s = k.sumHashed(frame)
+	} else {
+		s = siphash.Hash(k.k0, k.k1, frame)
+	}
 	binary.LittleEndian.PutUint16(frame[offFlags:], flags)
 	return s
 }
