@@ -149,11 +149,11 @@ func (s *streams) dial(to wire.Addr) (*stream, error) {
 	if !s.isClient() {
 		s.setUserTimeout(conn)
 	}
-	if err := s.clientHandshake(conn, kind, &who); err != nil {
+	c := newStream(s, conn, dialed, to)
+	if err := c.clientHandshake(kind, &who); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("connect to %v: %w", to, err)
 	}
-	c := newStream(s, conn, dialed, to)
 	c.self, c.seenAt = getAddr(who[:]), time.Now()
 	return c, nil
 }
@@ -173,7 +173,7 @@ func (s *streams) ask(node wire.Addr) (identity, error) {
 // the client asks for it from time to time. If it has changed, the client opens another connection
 // and only reads from this one.
 func (c *stream) usable() bool {
-	if !c.s.isClient() || time.Since(c.seenAt) < c.s.timeouts.check {
+	if c.checked() {
 		return true
 	}
 	seen, err := c.s.ask(c.addr)
@@ -188,3 +188,6 @@ func (c *stream) usable() bool {
 	}
 	return false
 }
+
+// checked reports whether a connection is usable without asking the node.
+func (c *stream) checked() bool { return !c.s.isClient() || time.Since(c.seenAt) < c.s.timeouts.check }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -77,9 +78,19 @@ type dualConn struct {
 	Conn
 	limit   int // larger datagrams use a stream
 	streams *streams
+	// large and batch are in use during one Send.
+	large []addressed
+	batch [sendBatch]*largeDatagram
+}
+
+// addressed is a large datagram and its destination.
+type addressed struct {
+	to       wire.Addr
+	datagram *largeDatagram
 }
 
 func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
+	c.streams.inbox.release()
 	n := c.streams.inbox.pop(into)
 	if n > 0 {
 		wait = 0
@@ -89,9 +100,13 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 		return 0, err
 	}
 	m = c.streams.filter(into[n : n+m])
-	if n+m == 0 {
-		n = c.streams.inbox.pop(into)
+	if n == 0 {
+		return m + c.streams.inbox.pop(into[m:]), nil
 	}
+	// Small datagrams come first, as in Send. A replica has to copy entries that come too early.
+	slices.Reverse(into[:n])
+	slices.Reverse(into[n : n+m])
+	slices.Reverse(into[:n+m])
 	return n + m, nil
 }
 
@@ -103,7 +118,6 @@ func (c *dualConn) Send(batch []Datagram) error {
 		}
 	}
 	begin := 0
-	var large largeDatagram
 	for i := range batch {
 		if len(batch[i].Data) <= c.limit {
 			continue
@@ -112,9 +126,10 @@ func (c *dualConn) Send(batch []Datagram) error {
 			note(c.Conn.Send(batch[begin:i]))
 		}
 		begin = i + 1
-		note(c.sendLarge(&batch[i], &large))
+		note(c.addLarge(&batch[i]))
 	}
 	note(c.Conn.Send(batch[begin:]))
+	note(c.sendLarge())
 	return first
 }
 
@@ -125,18 +140,46 @@ func (c *dualConn) HasRoom(to wire.Addr, bytes int) bool {
 	return bytes <= c.limit || c.streams.wantsAnswer(netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), bytes)
 }
 
-// sendLarge passes one datagram to the streams. The copies of a broadcast have the same bytes,
-// which are copied once.
-func (c *dualConn) sendLarge(d *Datagram, last *largeDatagram) error {
-	local := c.Local().Addr()
-	if err := sendable(d, local.Is4(), MaxStreamed); err != nil {
+// takesHashed reports whether a datagram goes to a connection whose ends have agreed on
+// [wire.FlagHashed]. If the peer is replaced by an older version first, the frame is lost.
+func (c *dualConn) takesHashed(d Datagram) bool {
+	c.streams.mu.Lock()
+	defer c.streams.mu.Unlock()
+	p := c.streams.peers[netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())]
+	return len(d.Data) > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
+}
+
+// sendLarge passes the large datagrams of a Send to the streams, those for one address together.
+func (c *dualConn) sendLarge() (err error) {
+	slices.SortStableFunc(c.large, func(a, b addressed) int { return a.to.Compare(b.to) })
+	for rest := c.large; len(rest) > 0 && err == nil; {
+		to, batch := rest[0].to, c.batch[:0]
+		for ; len(rest) > 0 && rest[0].to == to && len(batch) < sendBatch; rest = rest[1:] {
+			batch = append(batch, rest[0].datagram)
+		}
+		err = c.streams.send(to, batch)
+		clear(batch)
+	}
+	clear(c.large)
+	c.large = c.large[:0]
+	return err
+}
+
+// addLarge adds a datagram for sendLarge. The copies of a broadcast have the same bytes, which are
+// copied at most once.
+func (c *dualConn) addLarge(d *Datagram) error {
+	if err := sendable(d, c.Local().Addr().Is4(), MaxStreamed); err != nil {
 		c.streams.counters.sendDrops.Add(1)
 		return fmt.Errorf("send on a stream of %v: %w", c.Local(), err)
 	}
-	if !last.of(d.Data) {
-		*last = largeDatagram{source: d.Data}
+	next := addressed{to: netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())}
+	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d.Data) {
+		next.datagram = c.large[n-1].datagram
+	} else {
+		next.datagram = &largeDatagram{source: d.Data}
 	}
-	return c.streams.send(netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port()), last)
+	c.large = append(c.large, next)
+	return nil
 }
 
 // sendable returns an error for a datagram that no network could deliver.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"time"
 
@@ -39,6 +38,10 @@ const (
 	// invitationTime is how long an invitation is good.
 	invitationTime = 10 * time.Second
 )
+
+// The View of a hello has a bit for each feature that the opener offers, and that of the welcome
+// those that both ends have. Versions without features send 0 and ignore the field.
+const featureHashed wire.View = 1 << 0 // frames may have wire.FlagHashed
 
 var challengeMagic = [4]byte{'a', 'n', 's', 't'}
 
@@ -109,7 +112,8 @@ func (c *stream) serverHandshake() (client bool, err error) {
 	if !ok {
 		return false, errHello
 	}
-	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(f.Kind), Op: f.Chosen}}
+	c.features = f.View & c.s.features
+	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(f.Kind), View: c.features, Op: f.Chosen}}
 	if _, err := c.conn.Write(c.s.seal(&welcome)); err != nil {
 		return false, timeoutError(err)
 	}
@@ -133,7 +137,8 @@ func (s *streams) replicaAt(said []byte, host netip.Addr) (from wire.Addr, ok bo
 }
 
 // introduce does the part of the end that opened the connection.
-func (s *streams) clientHandshake(conn net.Conn, kind wire.Kind, who *identity) error {
+func (c *stream) clientHandshake(kind wire.Kind, who *identity) error {
+	s, conn := c.s, c.conn
 	_ = conn.SetDeadline(time.Now().Add(s.timeouts.hello)) // fails only where reading does
 	var b [max(challengeBytes, wire.HeaderSize)]byte
 	if _, err := io.ReadFull(conn, b[:challengeBytes]); err != nil {
@@ -143,7 +148,7 @@ func (s *streams) clientHandshake(conn net.Conn, kind wire.Kind, who *identity) 
 		return errHello
 	}
 	number := wire.Op(drawNumber())
-	hello := wire.Frame{Header: wire.Header{Kind: kind, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
+	hello := wire.Frame{Header: wire.Header{Kind: kind, View: s.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
 	if _, err := conn.Write(s.seal(&hello)); err != nil {
 		return err
 	}
@@ -154,6 +159,7 @@ func (s *streams) clientHandshake(conn net.Conn, kind wire.Kind, who *identity) 
 	if !ok || f.Kind != welcomeTo(kind) || f.Op != number {
 		return errHello
 	}
+	c.features = f.View & s.features
 	return conn.SetDeadline(time.Time{})
 }
 

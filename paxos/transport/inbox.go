@@ -33,13 +33,15 @@ type inbox struct {
 	received, bytes atomic.Uint64
 	// some is the length of items. It is read without the lock.
 	some atomic.Int32
+	// popped has the buffers of the frames that pop has returned. Only the owner uses it.
+	popped [][]byte
 
 	mu    sync.Mutex
 	items []reception
 	nodes budget
 	// clients have a budget of their own, of which one host may use half.
 	clients budget
-	freed   chan struct{} // closed when there is more room
+	freed   chan struct{} // closed when there is more room; nil if nobody waits
 }
 
 // budget limits memory.
@@ -58,13 +60,14 @@ type reception struct {
 	from      wire.Addr
 	client    bool // it comes from a client, and not from a node
 	size      int
-	data      []byte
+	data      []byte // its capacity is what the frame has reserved
+	buffer    []byte // the memory of data, and lengthBytes more for the length of the next frame
 	finishing bool // it has its budget's right to finish
 }
 
 func newInbox(wake func()) *inbox {
 	return &inbox{
-		wake: wake, freed: make(chan struct{}),
+		wake: wake,
 		nodes:   budget{limit: nodeInboxBytes, perHost: nodeInboxBytes, hosts: map[netip.Addr]int{}},
 		clients: budget{limit: clientInboxBytes, perHost: clientInboxBytes / 2, hosts: map[netip.Addr]int{}},
 	}
@@ -106,9 +109,9 @@ func (b *inbox) tryGrow(r *reception) (freed <-chan struct{}, ok bool) {
 	if freed, ok = b.reserve(r, room-cap(r.data)); !ok {
 		return freed, false
 	}
-	grown := make([]byte, len(r.data), room)
-	copy(grown, r.data)
-	r.data = grown
+	grown := append(wire.GetBuffer(room+lengthBytes), r.data...)
+	wire.PutBuffer(r.buffer)
+	r.data, r.buffer = grown[:len(grown):room], grown
 	return nil, true
 }
 
@@ -118,6 +121,9 @@ func (b *inbox) reserve(r *reception, n int) (freed <-chan struct{}, ok bool) {
 	u, host := b.budget(r), r.from.Addr()
 	if !r.finishing && (u.taken+n > u.limit || u.hosts[host]+n > u.perHost) {
 		if u.finishing {
+			if b.freed == nil {
+				b.freed = make(chan struct{})
+			}
 			return b.freed, false
 		}
 		u.finishing, r.finishing = true, true
@@ -143,8 +149,10 @@ func (b *inbox) free(r *reception) {
 	if r.finishing {
 		u.finishing = false
 	}
-	close(b.freed)
-	b.freed = make(chan struct{})
+	if b.freed != nil {
+		close(b.freed)
+		b.freed = nil
+	}
 }
 
 // push adds a frame that has arrived.
@@ -156,7 +164,7 @@ func (b *inbox) push(r *reception) {
 	b.wake()
 }
 
-// pop returns the frames that have arrived, in order. Their memory then belongs to the caller.
+// pop returns the frames that have arrived, in order. They are valid until release is called.
 func (b *inbox) pop(into []Datagram) (n int) {
 	if b.some.Load() == 0 {
 		return 0
@@ -170,6 +178,7 @@ func (b *inbox) pop(into []Datagram) (n int) {
 		}
 		into[n] = Datagram{r.from, r.data}
 		b.bytes.Add(uint64(len(r.data)))
+		b.popped = append(b.popped, r.buffer)
 		b.free(r)
 		*r = reception{}
 	}
@@ -177,6 +186,15 @@ func (b *inbox) pop(into []Datagram) (n int) {
 	b.some.Add(int32(-n))
 	b.items = append(b.items[:0], b.items[n:]...)
 	return n
+}
+
+// release frees the memory of the frames that pop has returned.
+func (b *inbox) release() {
+	for _, buffer := range b.popped {
+		wire.PutBuffer(buffer)
+	}
+	clear(b.popped)
+	b.popped = b.popped[:0]
 }
 
 func (b *inbox) counts() (received, bytes uint64) { return b.received.Load(), b.bytes.Load() }

@@ -35,6 +35,43 @@ type Outbox struct {
 	inUse [][]byte
 	bytes int // size of the frames in the queue
 	store buffers
+	// unsealed has the large frames. Their kind of MAC depends on the Sender.
+	unsealed []unsealed
+}
+
+// unsealed is a frame without its MAC. It is alone in the datagrams queue[from:to].
+type unsealed struct {
+	from, to int
+	key      wire.Key
+}
+
+// hashing is implemented by a Sender that knows who takes frames with [wire.FlagHashed].
+type hashing interface{ takesHashed(Datagram) bool }
+
+// seal writes the MAC of an encoded frame, or leaves that to Flush. A large frame is in n datagrams
+// of the queue, from first on.
+func (o *Outbox) seal(frame []byte, key wire.Key, first, n int) {
+	if len(frame) > max(o.limit, wire.HashedAbove) && !key.Zero() && n > 0 {
+		o.unsealed = append(o.unsealed, unsealed{first, first + n, key})
+	} else {
+		key.Seal(frame)
+	}
+}
+
+// sealLarge writes the MACs of the large frames: the faster kind if all receivers know it.
+func (o *Outbox) sealLarge(conn Sender) {
+	for _, u := range o.unsealed {
+		h, hashed := conn.(hashing)
+		for _, d := range o.queue[u.from:u.to] {
+			hashed = hashed && h.takesHashed(d)
+		}
+		if frame := o.queue[u.from].Data; hashed {
+			u.key.SealHashed(frame)
+		} else {
+			u.key.Seal(frame)
+		}
+	}
+	o.unsealed = o.unsealed[:0]
 }
 
 // NewOutbox returns an Outbox that packs up to limitBytes into a datagram; 0 means [LimitBytes].
@@ -58,7 +95,7 @@ func (o *Outbox) Put(to wire.Addr, f *wire.Frame, key wire.Key) error {
 	if err != nil {
 		panic(err) // admit has checked the size
 	}
-	key.Seal(data[start:])
+	o.seal(data[start:], key, i, 1)
 	o.queue[i].Data = data
 	o.bytes += f.Size()
 	return nil
@@ -74,7 +111,7 @@ func (o *Outbox) PutAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
 	if err != nil {
 		panic(err) // admit has checked the size
 	}
-	key.Seal(raw)
+	o.seal(raw, key, len(o.queue), len(tos))
 	for _, to := range tos {
 		if o.alone(f) {
 			delete(o.growing, to)
@@ -154,6 +191,7 @@ func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil
 	}
+	o.sealLarge(conn)
 	err := conn.Send(o.queue)
 	for _, b := range o.inUse {
 		o.store.put(b)

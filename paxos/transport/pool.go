@@ -1,13 +1,17 @@
 package transport
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 const (
 	// The capacity of a buffer is a power of two, from 1<<minBufferBits, which holds a datagram of
-	// the usual size, to 1<<maxBufferBits, which holds the largest UDP datagram. Larger buffers are
-	// rare and are not reused.
+	// the usual size, to 1<<maxBufferBits, which holds the largest packed one. Larger buffers come
+	// from wire.GetBuffer.
 	minBufferBits = 11
-	maxBufferBits = 16
+	maxBufferBits = 14
 	// keptBytes bounds the free buffers of each size.
 	keptBytes = 2 << 20
 )
@@ -20,7 +24,7 @@ type buffers struct {
 // get returns an empty buffer with room for n bytes.
 func (b *buffers) get(n int) []byte {
 	if n > 1<<maxBufferBits {
-		return make([]byte, 0, n)
+		return wire.GetBuffer(n)
 	}
 	class := max(minBufferBits, bits.Len(uint(max(n, 1)-1)))
 	free := b.free[class]
@@ -37,6 +41,7 @@ func (b *buffers) get(n int) []byte {
 func (b *buffers) put(buf []byte) {
 	class := bits.Len(uint(cap(buf) - 1))
 	if class > maxBufferBits {
+		wire.PutBuffer(buf)
 		return
 	}
 	if len(b.free[class]) < keptBytes>>class {

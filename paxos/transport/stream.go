@@ -45,12 +45,22 @@ const (
 )
 
 // stream is one connection. Its reader is the goroutine that serves it; its writer is the one that
-// drains the queue of its peer.
+// drains the queue of its peer, or the owner while there is none.
 type stream struct {
 	s    *streams
 	conn net.Conn
+	// reader reads conn. next has the bytes of the next frame's length that were read already.
+	reader    io.Reader
+	next      [lengthBytes]byte
+	nextBytes int
+	// written is how much of the first frame in the peer's queue, with its length, the owner has
+	// written to this connection.
+	written int
 	// usedAt is when something was last sent or received on it, in nanoseconds.
 	usedAt atomic.Int64
+
+	// features are those that both ends have. The handshake sets them.
+	features wire.View
 
 	class streamClass // guarded by streams.mu
 	// addr is the address that the other end's datagrams come from, once that is proved. For a
@@ -63,7 +73,7 @@ type stream struct {
 }
 
 func newStream(s *streams, conn net.Conn, class streamClass, addr wire.Addr) *stream {
-	c := &stream{s: s, conn: conn, class: class, addr: addr}
+	c := &stream{s: s, conn: conn, reader: readerOf(conn), class: class, addr: addr}
 	c.used()
 	return c
 }
@@ -125,27 +135,26 @@ func (c *stream) length() (int, error) {
 	if c.class != dialed {
 		idle *= 2
 	}
-	var b [lengthBytes]byte
-	for {
+	for c.nextBytes < lengthBytes {
 		_ = c.conn.SetReadDeadline(time.Now().Add(idle)) // fails only where the read does
-		read, err := io.ReadFull(c.conn, b[:])
+		read, err := io.ReadFull(c.reader, c.next[c.nextBytes:])
+		c.nextBytes += read
 		switch {
 		case err == nil:
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, err
-		case read > 0:
+		case c.nextBytes > 0:
 			return 0, errSlow
 		case time.Since(time.Unix(0, c.usedAt.Load())) >= idle:
 			return 0, errIdle
-		default:
-			continue
 		}
-		n := binary.LittleEndian.Uint32(b[:])
-		if n == 0 || n > MaxStreamed {
-			return 0, fmt.Errorf("%w: %d", errLength, n)
-		}
-		return int(n), nil
 	}
+	c.nextBytes = 0
+	n := binary.LittleEndian.Uint32(c.next[:])
+	if n == 0 || n > MaxStreamed {
+		return 0, fmt.Errorf("%w: %d", errLength, n)
+	}
+	return int(n), nil
 }
 
 // body reads a frame. Its memory grows with the bytes that have arrived, not with the announced
@@ -164,9 +173,16 @@ func (c *stream) body(r *reception) error {
 		}
 		_ = c.conn.SetReadDeadline(earlier(limit, time.Now().Add(c.s.timeouts.step))) // fails only where the read does
 		end := min(len(r.data)+stepBytes, cap(r.data))
-		if _, err := io.ReadFull(c.conn, r.data[len(r.data):end]); err != nil {
+		into := r.buffer[len(r.data):end]
+		want := len(into)
+		if end == r.size {
+			into = into[:want+lengthBytes] // saves a system call if another frame follows
+		}
+		n, err := io.ReadAtLeast(c.reader, into, want)
+		if err != nil {
 			return timeoutError(err)
 		}
+		c.nextBytes = copy(c.next[:], into[want:n])
 		r.data = r.data[:end]
 		c.used()
 	}
@@ -188,13 +204,14 @@ func timeoutError(err error) error {
 	return err
 }
 
-// write sends one frame.
+// write sends one frame, or the rest of it.
 func (c *stream) write(data []byte) error {
 	var length [lengthBytes]byte
 	binary.LittleEndian.PutUint32(length[:], uint32(len(data)))
 	c.used()
 	_ = c.conn.SetWriteDeadline(time.Now().Add(c.s.timeouts.frame)) // fails only where the write does
-	both := net.Buffers{length[:], data}
+	both := net.Buffers{length[min(c.written, lengthBytes):], data[max(c.written-lengthBytes, 0):]}
+	c.written = 0
 	_, err := both.WriteTo(c.conn)
 	c.used()
 	return err

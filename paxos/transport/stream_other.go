@@ -2,6 +2,13 @@
 
 package transport
 
-import "net"
+import (
+	"io"
+	"net"
+)
 
 func (s *streams) setUserTimeout(net.Conn) {}
+
+func readerOf(conn net.Conn) io.Reader { return conn }
+
+func writeNow(net.Conn, []*largeDatagram) int { return 0 }

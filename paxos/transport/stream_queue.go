@@ -57,24 +57,61 @@ func (p *peer) signal() {
 	}
 }
 
-// send queues a datagram for an address. The datagram is dropped and counted if there is no room.
-// It is also dropped if the same one is already in the queue, so that repeated requests add no
-// load.
-func (s *streams) send(to wire.Addr, large *largeDatagram) error {
+// send sends up to sendBatch datagrams to an address. It writes what the connection takes at once,
+// which needs no copy and no other goroutine, and queues the rest. Only the owner calls it.
+func (s *streams) send(to wire.Addr, batch []*largeDatagram) error {
+	c, written := s.idleStream(to), 0
+	if c != nil {
+		written = writeNow(c.conn, batch)
+		c.used()
+	}
+	for ; len(batch) > 0 && written >= lengthBytes+len(batch[0].source); batch = batch[1:] {
+		written -= lengthBytes + len(batch[0].source)
+		s.counters.sent.Add(1)
+		s.counters.sentBytes.Add(uint64(len(batch[0].source)))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return fmt.Errorf("send on a stream of %v: %w", s.local, net.ErrClosed)
 	}
+	if written > 0 {
+		c.written = written
+		if !s.enqueue(to, batch[0]) {
+			s.unregister(c) // the next frame would be taken for the rest of this one
+		}
+		batch = batch[1:]
+	}
+	for _, large := range batch {
+		s.enqueue(to, large)
+	}
+	return nil
+}
+
+// idleStream returns the connection to an address if the owner may write to it: no goroutine does,
+// and nothing is queued. That stays so until the owner queues something.
+func (s *streams) idleStream(to wire.Addr) *stream {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.peers[to]; p != nil && !p.busy && p.conn != nil && p.conn.checked() {
+		return p.conn
+	}
+	return nil
+}
+
+// enqueue queues a datagram for an address. The datagram is dropped and counted if there is no
+// room. It is also dropped if the same one is already in the queue, so that repeated requests add
+// no load. It is called with mu held.
+func (s *streams) enqueue(to wire.Addr, large *largeDatagram) bool {
 	p := s.peer(to, !s.isClient() && wire.KindOf(large.source).ToClient())
 	if p == nil {
 		s.counters.sendDrops.Add(1)
-		return nil
+		return false
 	}
 	defer s.removeIfUnused(p)
 	if n := len(large.source); p.bytes+n > maxPeerBytes || !s.hasRoom(p, n) || p.holds(large.source) {
 		s.counters.sendDrops.Add(1)
-		return nil
+		return false
 	}
 	if large.data == nil {
 		large.data = bytes.Clone(large.source)
@@ -85,7 +122,7 @@ func (s *streams) send(to wire.Addr, large *largeDatagram) error {
 		p.busy = true
 		s.wg.Go(func() { s.drain(p) })
 	}
-	return nil
+	return true
 }
 
 // hasRoom reports whether n more bytes may be queued for a peer. Clients and nodes have separate

@@ -70,7 +70,7 @@ var defaultTimeouts = streamTimeouts{
 // streams carries what is too large for datagrams, over connections that are opened when there is
 // something to send. A node opens them to other nodes, and only writes to them. A client opens them
 // to nodes, and both ends write. Nobody opens one to a client. The owner never has to wait for
-// streams.
+// streams. If a queue is empty, the owner itself writes what the connection takes at once.
 //
 //	owner ─ Send ─► peer's queue ─► drain: connect, write ─►  stream  ─► read ─► inbox ─ Recv ─► owner
 //	                (bounded)       (a goroutine while there              (budget)
@@ -82,6 +82,7 @@ type streams struct {
 	keys     func() wire.Keys
 	blocked  func(node wire.Addr, why error)
 	timeouts streamTimeouts
+	features wire.View // that this end offers
 	inbox    *inbox
 	counters streamCounters
 	ctx      context.Context // ends when the Conn is closed
@@ -111,6 +112,9 @@ func newStreams(socket socket, listener *net.TCPListener, o *Options, p streamTi
 		secret: [2]uint64{drawNumber(), drawNumber()}, began: time.Now(),
 		fragments: fragments{size: o.fragmentBytes(), arriving: map[wire.Addr]*assembly{}},
 		peers:     map[wire.Addr]*peer{}, open: map[*stream]struct{}{}, requests: map[wire.Op]request{},
+	}
+	if wire.CanHash() {
+		s.features = featureHashed
 	}
 	if s.keys == nil {
 		s.keys = func() wire.Keys { return wire.Keys{} }
