@@ -139,6 +139,10 @@ type progress struct {
 	// before. It is also used for a voter that sends its log to a new leader.
 	arriveBy Time
 	copyFrom Op // the op after which the last burst of a log transfer began
+	// expected is the size of the new entries that arriveBy includes. lastLarge is the last large
+	// entry that was sent, and resent the end of the last burst that was sent again.
+	expected          int
+	lastLarge, resent Op
 
 	// leaseFrom is when the latest message that it answered was first sent, or 0. leaseLength is
 	// the length of the leases that it grants.
@@ -187,9 +191,7 @@ func (c *Core) acked(p *progress, op Op) {
 	c.extendLease(p, c.lead.opTimes.when(uint64(op)))
 	p.resendDelay = c.cfg.Timing.Retransmit
 	p.resendAt = c.now.Add(p.resendDelay)
-	if p.acked == c.log.last() {
-		p.arriveBy = 0
-	}
+	c.arrived(p)
 	c.advanceChosen()
 }
 
@@ -234,12 +236,12 @@ func (c *Core) stepGap(m *Message) {
 		c.ignore(IgnoredSilent)
 		return
 	}
-	if m.Op < c.log.base {
-		c.requestSnapshot(m.Sender, Extend, &Fetch{})
-		return
-	}
 	if p.arriving(c.now) {
 		c.ignore(IgnoredArriving)
+		return
+	}
+	if m.Op < c.log.base {
+		c.requestSnapshot(m.Sender, Extend, &Fetch{})
 		return
 	}
 	c.resend(m.Sender, m.Op)
@@ -261,6 +263,7 @@ func (c *Core) resend(to ReplicaID, op Op) {
 		c.send(to, frame(wire.KindAccept, c.lastNormal, op, c.log.chosen, body))
 	}
 	c.lead.followers[to].sent(c.now, bytes)
+	c.lead.followers[to].resent = op
 }
 
 // resendDue resends entries that followers have not acknowledged in time, with exponential

@@ -13,13 +13,55 @@ const (
 	// paceBytes is what every replica can receive in a millisecond: half of the capacity of a
 	// network of 1 Gbit/s.
 	paceBytes = 64 << 10
+	// instantBytes is the size up to which entries are assumed to arrive at once. Larger ones
+	// travel by TCP, and heartbeats overtake them.
+	instantBytes = 16<<10 - wire.HeaderSize
+	// expectedBytes is about the size of the entries that a follower is given time for.
+	expectedBytes = 1 << 20
 )
 
-// sent records that entries of this size are on their way to the replica. Small ones are assumed to
-// arrive at once.
+// travelTime returns how long entries of this size may take to arrive.
+func travelTime(bytes int) Duration {
+	if bytes <= instantBytes {
+		return 0
+	}
+	return Duration(bytes) * wire.Millisecond / paceBytes
+}
+
+// sent records that entries of this size are on their way to the replica.
 func (p *progress) sent(now Time, bytes int) {
-	if d := Duration(bytes/paceBytes) * wire.Millisecond; d > 0 {
+	if d := travelTime(bytes); d > 0 {
 		p.arriveBy = max(p.arriveBy, now).Add(d)
+	}
+}
+
+// expect records that a new entry is on its way to a follower. Only the first ones that it lacks
+// count, because they arrive in order. Otherwise the wait would grow for ever under a load above
+// paceBytes, and a lost entry would not be repeated.
+func (p *progress) expect(now Time, op Op, bytes int) {
+	if bytes <= instantBytes {
+		return
+	}
+	p.lastLarge = max(p.lastLarge, op)
+	if p.expected < expectedBytes {
+		p.expected += bytes
+		p.sent(now, bytes)
+	}
+}
+
+// arrived begins the wait anew for a follower that has acknowledged entries.
+func (c *Core) arrived(p *progress) {
+	p.arriveBy, p.expected = 0, 0
+	from, end := max(p.acked, c.log.base), p.lastLarge
+	lacks := p.acked <= p.resent && p.resent != 0 && p.acked < c.log.last()
+	if lacks {
+		end = p.resent // what follows the last burst is probably lost, too
+	}
+	for op := from + 1; op <= min(end, from+Op(c.cfg.Limits.Window)) && p.expected < expectedBytes; op++ {
+		p.expect(c.now, op, len(c.log.at(op)))
+	}
+	if lacks {
+		p.expected = expectedBytes
 	}
 }
 

@@ -116,3 +116,29 @@ func TestCopiesAreNotSentTwiceAtATime(t *testing.T) {
 		t.Errorf("lost, and asked for again: %d frames", len(e))
 	}
 }
+
+// A follower is always one entry behind, on a fast network. A heartbeat that overtakes the entry
+// causes no copy. But the entry is repeated in time if it is lost.
+func TestTheWaitForLargeEntriesDoesNotAddUp(t *testing.T) {
+	g := quietGroup(t, 3, DefaultLimits())
+	core := g.hosts[0].core
+	p := &core.lead.followers[1]
+	for range 100 {
+		core.appendEntry(make([]byte, 30_000))
+		core.acked(p, core.log.last()-1)
+	}
+	if !p.arriving(core.now) || p.arriving(core.now.Add(wire.Millisecond)) {
+		t.Errorf("one entry has %v to arrive", p.arriveBy.Sub(core.now))
+	}
+	for range 200 {
+		core.appendEntry(make([]byte, 30_000))
+	}
+	if p.arriving(core.now.Add(travelTime(2 * expectedBytes))) {
+		t.Errorf("later entries delay the copy of a lost one by %v", p.arriveBy.Sub(core.now))
+	}
+	core.resend(1, p.acked)
+	core.acked(p, p.resent)
+	if core.appendEntry(make([]byte, 30_000)); p.arriving(core.now) {
+		t.Error("a burst has arrived, and the next one has to wait")
+	}
+}

@@ -1,6 +1,10 @@
 package paxos
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 const (
 	// maxPageBytes is the size of the largest page. keptPages bounds the free pages that are kept
@@ -25,7 +29,7 @@ const (
 type pages struct {
 	size    int
 	open    page   // the page that bodies are allocated from
-	full    []page // in the order of their ops
+	full    []page // in the order in which they became full
 	dropped [][]byte
 	idle    [][]byte
 }
@@ -42,10 +46,12 @@ func newPages(l *Limits) pages {
 }
 
 // get returns an empty slice with room for the body of an op, which the caller appends to the log
-// next. A large body gets memory of its own.
+// next. A large body gets a page of its own.
 func (p *pages) get(n int, op Op) []byte {
 	if n > p.size/2 {
-		return make([]byte, 0, n)
+		b := wire.GetBuffer(n)
+		p.full = append(p.full, page{b, op})
+		return b
 	}
 	if cap(p.open.bytes)-len(p.open.bytes) < n {
 		p.next()
@@ -66,7 +72,7 @@ func (p *pages) next() {
 		p.idle = p.idle[:n-1]
 		return
 	}
-	p.open = page{bytes: make([]byte, 0, p.size)}
+	p.open = page{bytes: wire.GetBuffer(p.size)}
 }
 
 // drop takes back the pages that hold no op after base.
@@ -81,8 +87,10 @@ func (p *pages) drop(base Op) {
 // put makes the dropped pages available for reuse. Nothing may refer to them any more.
 func (p *pages) put() {
 	for _, b := range p.dropped {
-		if len(p.idle) < keptPages {
+		if len(p.idle) < keptPages && cap(b) == p.size {
 			p.idle = append(p.idle, b)
+		} else {
+			wire.PutBuffer(b)
 		}
 	}
 	clear(p.dropped)

@@ -131,3 +131,21 @@ func TestALargeEntryHasMemoryOfItsOwn(t *testing.T) {
 		t.Errorf("it has room for %d bytes, of a page of %d", cap(b), len(p.open.bytes))
 	}
 }
+
+// Pages of large entries lie between those of small ones, and return to a pool that others use.
+func TestLargeEntriesStayUntilTheyAreDropped(t *testing.T) {
+	l := oplog{pages: pages{size: maxPageBytes}}
+	body := func(op Op) []byte { return bytes.Repeat([]byte{byte(op)}, []int{20, 9000, 40_000, maxPageBytes}[op%4]) }
+	for op := Op(1); op < 100; op++ {
+		if l.append(body(op)); op > 7 {
+			l.bodies, l.base = l.bodies[1:], l.base+1
+			l.pages.drop(l.base)
+			l.pages.put()
+		}
+		for held := l.base + 1; held <= op; held++ {
+			if !bytes.Equal(l.at(held), body(held)) {
+				t.Fatalf("op %d has overwritten op %d", op, held)
+			}
+		}
+	}
+}

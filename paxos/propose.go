@@ -90,7 +90,7 @@ func (c *Core) appendEntry(body []byte) {
 		if p.acked == op-1 {
 			p.resendAt = c.now.Add(max(p.resendDelay, c.cfg.Timing.Retransmit))
 		}
-		p.sent(c.now, len(body))
+		p.expect(c.now, op, len(body))
 	}
 	c.advanceChosen()
 }
