@@ -1,17 +1,22 @@
 package mvcc
 
-// The number of free values and histories that a pool keeps: as many as one Collect frees. Larger
-// values are not reused.
+// The number of free values and histories that a pool keeps: as many as one Collect frees.
+// keptValueBytes bounds the values together.
 const (
 	keptValues     = 512
-	keptValueBytes = 4096
+	keptValueBytes = 4 << 20
 	keptHistories  = 512
 )
+
+// wastedBytes is how much of a reused slice may stay empty: at most half of a small one, and about
+// an eighth of a large one.
+const wastedBytes = 2048
 
 // pool keeps the memory of removed versions for new ones. A store whose keys are overwritten at a
 // steady rate allocates nothing.
 type pool struct {
 	values    [][]byte
+	bytes     int // the capacity of values
 	histories []*history
 }
 
@@ -20,8 +25,9 @@ func (p *pool) getValue(n int) []byte {
 	if free := len(p.values); free > 0 && n > 0 {
 		value := p.values[free-1]
 		p.values = p.values[:free-1]
+		p.bytes -= cap(value)
 		// A slice of another size is dropped, because the sizes of the values have changed.
-		if cap(value) >= n && cap(value)/2 <= n {
+		if cap(value) >= n && cap(value)-n <= min(n+1, max(n/8, wastedBytes)) {
 			return value
 		}
 	}
@@ -30,8 +36,9 @@ func (p *pool) getValue(n int) []byte {
 
 // putValue returns a value to the pool. No version may use it any more.
 func (p *pool) putValue(value []byte) {
-	if n := cap(value); n > 0 && n <= keptValueBytes && len(p.values) < keptValues {
+	if n := cap(value); n > 0 && p.bytes+n <= keptValueBytes && len(p.values) < keptValues {
 		p.values = append(p.values, value[:0])
+		p.bytes += n
 	}
 }
 

@@ -172,6 +172,9 @@ func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
 // several. The list is valid until the next call.
 func (c *Coordinator) encode(t *transaction) []*request {
 	requests := c.pool.getRequests(len(t.participants))
+	for i, req := range requests {
+		req.makeRoom(&t.participants[i].work)
+	}
 	mark := t.seq
 	if c.launched.len() > 0 {
 		mark = c.lowWaterMark()

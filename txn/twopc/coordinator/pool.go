@@ -61,6 +61,12 @@ func (o *requests) put(x *request) {
 
 // age must be called by each call of Ready.
 func (o *requests) age() {
+	for _, req := range o.older {
+		if cap(req.Body) > maxPooledBody {
+			wire.PutBuffer(req.Body)
+			req.Body = nil
+		}
+	}
 	n := max(0, min(len(o.older), maxPooled-len(o.free)))
 	o.free = append(o.free, o.older[:n]...)
 	clear(o.older)
@@ -77,11 +83,16 @@ func (p *pool) getRequest() *request {
 	return req
 }
 
-func (p *pool) putRequest(req *request) {
-	if cap(req.Body) > maxPooledBody {
-		req.Body = nil
+func (p *pool) putRequest(req *request) { p.requests.put(req) }
+
+// makeRoom gives a new request a buffer for work with large values. If that is too small after all,
+// it grows like any slice.
+func (req *request) makeRoom(work *txn.Work) {
+	const perEntry = 32 // about the most that the encoding adds
+	var size txn.Size
+	if size.Add(work); size.ValueBytes > maxPooledBody {
+		req.Body = wire.GetBuffer(newBody + size.Entries*perEntry + size.KeyBytes + size.ValueBytes)
 	}
-	p.requests.put(req)
 }
 
 // getRequests returns n requests. The list is valid until the next call.

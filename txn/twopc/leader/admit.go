@@ -57,8 +57,9 @@ func withHost(from wire.Addr, body []byte) []byte {
 // admit decodes a new request. It returns false if it has answered or refused the request, or if it
 // is a copy of a request in flight.
 func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
-	command, bad := l.decoder.Decode(r.bytes)
-	r.command, r.hash = command, xxhash.Sum64(r.bytes)
+	r.hash = xxhash.Sum64(r.bytes)
+	command, bad := l.decoder.DecodeHashed(r.bytes, r.hash)
+	r.command = command
 	if l.role != leading { // it cannot tell either whether a key belongs to this shard
 		bad = l.notLeading()
 	}

@@ -52,19 +52,20 @@ func (u *unapplied) add(r *request) {
 	u.list = append(u.list, r)
 }
 
-// remove removes the commands of an entry that is applied.
-func (u *unapplied) remove(commands [][]byte) {
-	for _, command := range commands {
-		if u.removed == len(u.list) || !bytes.Equal(u.list[u.removed].bytes, command) {
-			continue // an earlier leader has proposed it
-		}
-		u.list[u.removed] = nil
-		u.removed++
-		u.applied++
+// remove removes a command that is applied, and returns its request. It returns nil if an earlier
+// leader has proposed it.
+func (u *unapplied) remove(command []byte) *request {
+	if u.removed == len(u.list) || !bytes.Equal(u.list[u.removed].bytes, command) {
+		return nil
 	}
+	r := u.list[u.removed]
+	u.list[u.removed] = nil
+	u.removed++
+	u.applied++
 	if u.removed == len(u.list) {
 		u.list, u.removed = u.list[:0], 0
 	}
+	return r
 }
 
 // drop removes a command that the log did not accept.

@@ -21,6 +21,9 @@ const (
 	defaultRetention    = 30 * wire.Second
 	// historyBytes bounds what [Config.History] keeps in addition.
 	historyBytes = 32 << 20
+	// collectAhead is about how much a Collect removes beyond the excess. If it freed many large
+	// values at once, the store could not keep their memory for the next ones.
+	collectAhead = 1 << 20
 )
 
 // garbageCollection is the state of the removal of old versions.
@@ -47,7 +50,7 @@ func (l *Leader) collectGarbage(now wire.Time) {
 	if !some && due {
 		g.next = now.Add(collectInterval)
 		below = l.state.Clock() - txn.Timestamp(max(l.cfg.Retention, l.cfg.History))
-		n, _ := l.state.Garbage(below)
+		n, _ := l.state.Garbage(below, 1)
 		some = n > 0
 	}
 	if !some {
@@ -71,6 +74,11 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	if garbage <= limit+historyBytes {
 		upTo -= txn.Timestamp(l.cfg.History)
 	}
-	n, below := l.state.Garbage(upTo)
+	excess := garbage - limit
+	if excess > historyBytes && l.cfg.History > 0 {
+		excess -= historyBytes
+	}
+	each := garbage / int64(max(s.Versions-s.Keys, 1))
+	n, below := l.state.Garbage(upTo, int((excess+collectAhead)/each)+1)
 	return below, n > 0
 }

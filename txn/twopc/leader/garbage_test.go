@@ -166,3 +166,17 @@ func TestNoClientMayCollect(t *testing.T) {
 		t.Errorf("proposed %q, replied %v", o.pending, o.replies)
 	}
 }
+
+// The store keeps the memory of a few large values only, so they must not be freed all at once.
+func TestLargeValuesAreCollectedInSmallSteps(t *testing.T) {
+	const limit, value = 4 * collectAhead, 30_000
+	o := keeper(t, 60*wire.Second, limit)
+	for seq := range uint64(2 * limit / value) {
+		o.logAt(txn.Timestamp(o.now), o.overwrite(1+seq, "k", value))
+		before := o.Stats().Store.Bytes
+		o.turn(2 * wire.Millisecond)
+		if after := o.Stats().Store.Bytes; before-after > 2*collectAhead || after > limit+2*value {
+			t.Fatalf("%d bytes are left of %d", after, before)
+		}
+	}
+}

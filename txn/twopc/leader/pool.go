@@ -14,7 +14,7 @@ import (
 const (
 	// maxPooledRequests bounds the requests that are kept: what a burst of clients has in flight.
 	maxPooledRequests = 256
-	// maxPooledBytes bounds the buffer that a request keeps. Larger commands are rare.
+	// maxPooledBytes bounds the buffer that a request keeps. Larger ones go to wire.PutBuffer.
 	maxPooledBytes = 4 << 10
 
 	// These bound the batches of reads that are kept, and their buffers: what arrives under load
@@ -62,6 +62,9 @@ func (p *pool) getRequest(kind wire.Kind, body []byte) *request {
 		r = new(request)
 	}
 	r.kind = kind
+	if 1+len(body) > maxPooledBytes {
+		r.bytes = wire.GetBuffer(1 + len(body))
+	}
 	r.bytes = append(append(slices.Grow(r.bytes, 1+len(body)), byte(kind)), body...)
 	r.senders = r.firstSender[:0]
 	return r
@@ -70,6 +73,9 @@ func (p *pool) getRequest(kind wire.Kind, body []byte) *request {
 // putRequest keeps a request for the next command. keepBytes tells whether the bytes may be
 // overwritten.
 func (p *pool) putRequest(r *request, keepBytes bool) {
+	if keepBytes && cap(r.bytes) > maxPooledBytes {
+		wire.PutBuffer(r.bytes)
+	}
 	if len(p.requests) == maxPooledRequests {
 		return
 	}

@@ -99,12 +99,17 @@ func (l *Leader) NotProposed(command []byte) {
 func (l *Leader) Decoded(commands [][]byte) []participant.Command {
 	e := &l.pool.entry
 	e.reset()
-	l.unapplied.remove(commands)
 	if l.inFlight.len() == 0 {
+		for _, b := range commands {
+			l.unapplied.remove(b)
+		}
 		return nil
 	}
 	for _, b := range commands {
-		r, c := l.inFlight.find(b), participant.Command(nil)
+		r, c := l.unapplied.remove(b), participant.Command(nil)
+		if r == nil || l.inFlight.byHash[r.hash] != r {
+			r = l.inFlight.find(b) // reads all bytes two more times
+		}
 		if r != nil {
 			l.inFlight.remove(r) // an identical command in this entry gets the same result, and no answer
 			c = r.command

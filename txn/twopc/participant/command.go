@@ -79,7 +79,10 @@ func NewDecoder(group wire.GroupID, keys shard.Map) Decoder { return Decoder{gro
 // command is refused, the returned Command is nil or incomplete. It is good only for its ID.
 //
 // The keys and values of a [Submit] remain in b, which must not change while the command is in use.
-func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) {
+func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) { return d.DecodeHashed(b, xxhash.Sum64(b)) }
+
+// DecodeHashed is Decode for a caller that has the XXH64 hash of b.
+func (d *Decoder) DecodeHashed(b []byte, hash uint64) (Command, *txn.Refusal) {
 	if len(b) == 0 {
 		return nil, Malformed("a command of no bytes")
 	}
@@ -91,7 +94,7 @@ func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) {
 	if decode == nil {
 		return nil, Malformed("%v is not a command", kind)
 	}
-	c, err := decode(d, b[1:], xxhash.Sum64(b))
+	c, err := decode(d, b[1:], hash)
 	if err != nil {
 		return c, Malformed("%v", err)
 	}
