@@ -10,6 +10,7 @@ import (
 type Generator struct {
 	w      *Workload
 	rng    *rand.Rand
+	source *rand.PCG // of rng; large values are filled faster without the interface
 	choose chooser
 	value  []byte
 	drawn  [maxTimeline]uint64
@@ -19,7 +20,8 @@ type Generator struct {
 // Generator returns the generator of a client. Generators with the same number generate the same
 // operations, except for the effects of inserts.
 func (w *Workload) Generator(client int) *Generator {
-	return &Generator{w: w, choose: w.newChooser(), rng: rand.New(rand.NewPCG(w.cfg.Seed, uint64(client))),
+	source := rand.NewPCG(w.cfg.Seed, uint64(client))
+	return &Generator{w: w, choose: w.newChooser(), rng: rand.New(source), source: source,
 		value: make([]byte, w.cfg.ValueBytes)}
 }
 
@@ -117,7 +119,7 @@ func (d *Generator) draw(n int) []string {
 func (d *Generator) fill() []byte {
 	whole := len(d.value) &^ 7
 	for i := 0; i < whole; i += 8 {
-		binary.LittleEndian.PutUint64(d.value[i:], d.rng.Uint64())
+		binary.LittleEndian.PutUint64(d.value[i:], d.source.Uint64())
 	}
 	for i := whole; i < len(d.value); i++ {
 		d.value[i] = byte(d.rng.Uint32())
