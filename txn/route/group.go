@@ -18,6 +18,7 @@ type Group struct {
 	heardAt wire.Time // when leader last sent anything
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
+	large    largeCopies
 	// proofs are the latest address proofs from the replicas; 0 is none.
 	proofs [wire.MaxReplicas]wire.Op
 }
@@ -72,6 +73,6 @@ func (g *Group) avoid(replica wire.ReplicaID) {
 // heard records that a replica is alive.
 func (g *Group) heard(now wire.Time, from wire.ReplicaID) {
 	if from == g.leader {
-		g.heardAt = now
+		g.heardAt, g.large.heard = now, g.large.last
 	}
 }

@@ -198,8 +198,12 @@ func (s *Sender) Tick(now wire.Time) {
 		r := s.timers[0]
 		if !r.postponed {
 			s.Stats.Overdue++
-			r.tries++
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
+			if !r.Group.large.allow(now, r, s.cfg.Retry) {
+				s.schedule(r, now.Add(s.backoff(0)))
+				continue
+			}
+			r.tries++
 			r.Group.timedOut(r)
 		}
 		s.resend(now, r)
