@@ -50,7 +50,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		if asked {
 			wait = min(wait, tickEvery)
 		}
-		n, err := l.conn.Recv(in, time.Duration(wait))
+		n, err := l.receive(now, in, time.Duration(wait))
 		l.replica.AfterWait()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
@@ -65,6 +65,15 @@ func (l *Loop) Run(ctx context.Context) error {
 		asked = l.answer()
 	}
 	return nil
+}
+
+// receive waits for datagrams. It takes none that the replica would drop in a short pause.
+func (l *Loop) receive(t Instant, in []transport.Datagram, wait time.Duration) (int, error) {
+	if l.replica.awaitsRoom(t.Now) {
+		time.Sleep(wait)
+		return 0, nil
+	}
+	return l.conn.Recv(in, wait)
 }
 
 // answer runs the functions that callers of [Loop.Do] have queued. It does not wait for more. It

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -152,5 +153,82 @@ func TestLoopEnds(t *testing.T) {
 		if err := conn.Send(nil); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("%s: the socket is open, %v", name, err)
 		}
+	}
+}
+
+// fullJournal has room at the third attempt. It is a clock, too, that advances with each reading.
+type fullJournal struct {
+	replica.Journal
+	attempts int
+	now      wire.Time
+}
+
+func (j *fullJournal) Append(*paxos.JournalRecords) error {
+	if j.attempts++; j.attempts < 3 {
+		return syscall.ENOSPC
+	}
+	return nil
+}
+
+func (j *fullJournal) Now() replica.Instant {
+	j.now = j.now.Add(2 * wire.Millisecond)
+	return replica.Instant{Now: j.now}
+}
+
+// busyConn has a datagram for a number of calls, and is closed then.
+type busyConn struct {
+	transport.Conn
+	left int
+	sent func(datagram []byte)
+}
+
+func (c *busyConn) Send(batch []transport.Datagram) error {
+	for _, d := range batch {
+		c.sent(d.Data)
+	}
+	return nil
+}
+
+// proposer is an engine with one entry, and one reply.
+type proposer struct {
+	listener
+	done bool
+}
+
+func (p *proposer) Ready(replica.Instant) (r replica.Ready) {
+	if !p.done {
+		p.done, r.Journal = true, &paxos.JournalRecords{}
+		r.Send = []paxos.Envelope{{To: 1, Frame: wire.Frame{Header: wire.Header{Kind: wire.KindAccept}}}}
+		r.Replies = []replica.Reply{{To: at(1, 0), Kind: wire.KindTxnReply}}
+	}
+	return r
+}
+
+func (c *busyConn) Recv([]transport.Datagram, time.Duration) (int, error) {
+	if c.left--; c.left < 0 {
+		return 0, net.ErrClosed
+	}
+	return 1, nil
+}
+
+func TestNothingIsDroppedWhileAJournalIsFullForAMoment(t *testing.T) {
+	conn, err := transport.NewNetwork().Listen(at(0, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := &fullJournal{}
+	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: j},
+		&proposer{}, &replica.MemoryDisk{}, replica.UserSpace{})
+	sent := 0
+	count := func(datagram []byte) {
+		if sent++; j.attempts < 3 {
+			t.Errorf("%v leaves before the journal has the entry", wire.KindOf(datagram))
+		}
+	}
+	if err := replica.NewLoop(r, &busyConn{conn, 10, count}, j).Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if c := r.Counters(); c.JournalFailures != 2 || c.Dropped != 0 || sent != 2 {
+		t.Errorf("%d sent, %+v", sent, c)
 	}
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -27,6 +28,11 @@ const saveEvery = 250 * wire.Millisecond
 // journalEvery is how often to try again to write to a journal without room.
 const journalEvery = 5 * wire.Millisecond
 
+// shortPause is for how long datagrams are left in the transport while the journal has no room.
+// Under a load of large values that happens often, and a follower that dropped them would need a
+// snapshot.
+const shortPause = 250 * wire.Millisecond
+
 // duties are the actions that an engine asks for, and the results that it gets afterwards.
 type duties struct {
 	Ready
@@ -37,19 +43,43 @@ type duties struct {
 type withheld struct {
 	duties
 	err      error
+	since    wire.Time
 	retryAt  wire.Time
 	reported bool // tellDisk was called with an error
 }
 
 // withhold keeps the duties that must not be done yet, and tries again after a time. Messages among
-// them are lost, as on a bad network: they may use memory that is reused after this turn, and the
-// protocols repeat everything that matters.
+// them may use memory that is reused after this turn. Entries and replies are copied if the journal
+// is full, which is usual under load. The others are lost, as on a bad network.
 func (r *Replica) withhold(t Instant, d *duties, err error, again wire.Duration) {
 	if r.withheld == nil {
-		r.withheld = &withheld{duties: *d}
+		r.withheld = &withheld{duties: *d, since: t.Now}
 		r.withheld.Send, r.withheld.CrossShard, r.withheld.Replies = nil, nil, nil
+		if d.Journal != nil {
+			r.withheld.copyMessages(&d.Ready)
+		}
 	}
 	r.withheld.duties.Journal, r.withheld.err, r.withheld.retryAt = d.Journal, err, t.Now.Add(again)
+}
+
+// copyMessages keeps the messages whose loss makes others send large values again.
+func (w *withheld) copyMessages(d *Ready) {
+	for _, e := range d.Send {
+		if e.Frame.Kind == wire.KindAccept {
+			e.Frame.Body = bytes.Clone(e.Frame.Body)
+			w.Send = append(w.Send, e)
+		}
+	}
+	for _, reply := range d.Replies {
+		reply.Body = bytes.Clone(reply.Body)
+		w.Replies = append(w.Replies, reply)
+	}
+}
+
+// awaitsRoom reports whether the replica has just begun to wait for room in its journal.
+func (r *Replica) awaitsRoom(now wire.Time) bool {
+	w := r.withheld
+	return w != nil && w.Journal != nil && now.Sub(w.since) < shortPause
 }
 
 // standsStill tries to save the promise again when it is time, and reports whether the replica
