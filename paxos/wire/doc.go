@@ -14,5 +14,6 @@
 // for its [Kind] with [Define].
 //
 // The last field of the header is a SipHash-2-4 MAC of header and body ([Key.Seal], [Key.Verify]).
+// Large frames can have a faster one ([Key.SealHashed]).
 // Replicas and clients use different keys, so a client cannot send messages as a replica.
 package wire
