@@ -62,12 +62,12 @@ type reception struct {
 	size      int
 	data      []byte // its capacity is what the frame has reserved
 	buffer    []byte // the memory of data, and lengthBytes more for the length of the next frame
-	finishing bool // it has its budget's right to finish
+	finishing bool   // it has its budget's right to finish
 }
 
 func newInbox(wake func()) *inbox {
 	return &inbox{
-		wake: wake,
+		wake:    wake,
 		nodes:   budget{limit: nodeInboxBytes, perHost: nodeInboxBytes, hosts: map[netip.Addr]int{}},
 		clients: budget{limit: clientInboxBytes, perHost: clientInboxBytes / 2, hosts: map[netip.Addr]int{}},
 	}
