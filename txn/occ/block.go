@@ -45,26 +45,26 @@ func (s *Set) WritingIn(start, end []byte) (key []byte, ok bool) {
 
 // written reports whether another transaction than the one with the work own writes key.
 func (s *Set) written(key []byte, own *txn.Work) bool {
-	c, ok := s.writes.Get(count{key: key})
-	return ok && c.n > ownWrites(own, key)
+	l := s.keys[string(key)]
+	return l != nil && int(l.writes) > ownWrites(own, key)
 }
 
 func (s *Set) writtenIn(r *txn.Range, own *txn.Work) (key []byte, ok bool) {
-	s.writes.Ascend(count{key: r.Start}, func(c count) bool {
-		if !r.Covers(c.key) {
-			return false
+	for key := range s.Writes(r.Start, r.End, false) {
+		if s.written(key, own) {
+			return key, true
 		}
-		if c.n > ownWrites(own, c.key) {
-			key, ok = c.key, true
-		}
-		return !ok
-	})
-	return key, ok
+	}
+	return nil, false
 }
 
 // read reports whether another transaction than the one with the work own has read key.
 func (s *Set) read(key []byte, own *txn.Work) bool {
-	n := s.reads[string(key)]
+	l := s.keys[string(key)]
+	if l == nil {
+		return false
+	}
+	n := l.reads
 	if own != nil {
 		for i := range own.Reads {
 			if bytes.Equal(own.Reads[i].Key, key) {

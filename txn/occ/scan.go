@@ -1,17 +1,19 @@
 package occ
 
 import (
-	"bytes"
 	"iter"
 
 	"github.com/anodekv/anode/txn"
+	"github.com/tidwall/btree"
 )
 
 // Writer returns the prepared transaction that writes key. A shard never prepares two that write
 // the same key. If the set contains such, Writer returns the last one.
 func (s *Set) Writer(key []byte) (id txn.ID, ok bool) {
-	c, ok := s.writes.Get(count{key: key})
-	return c.by, ok
+	if l := s.keys[string(key)]; l != nil && l.writes > 0 {
+		return l.writer, true
+	}
+	return id, false
 }
 
 // Writes iterates over the keys in start <= key < end that prepared transactions write, with the
@@ -19,21 +21,36 @@ func (s *Set) Writer(key []byte) (id txn.ID, ok bool) {
 // must not change during the iteration.
 func (s *Set) Writes(start, end []byte, reverse bool) iter.Seq2[[]byte, txn.ID] {
 	return func(yield func([]byte, txn.ID) bool) {
-		r := txn.Range{Start: start, End: end}
-		if !reverse {
-			s.writes.Ascend(count{key: start}, func(c count) bool { return r.Covers(c.key) && yield(c.key, c.by) })
+		if len(s.held) == 0 {
 			return
 		}
-		down := func(c count) bool {
-			if len(end) > 0 && bytes.Equal(c.key, end) {
+		r := txn.Range{Start: start, End: end}
+		visit := func(key string, l *lock) bool {
+			if reverse && len(end) > 0 && key == string(end) {
 				return true // end is exclusive
 			}
-			return r.Covers(c.key) && yield(c.key, c.by)
+			return r.Covers([]byte(key)) && yield([]byte(key), l.writer)
 		}
-		if len(end) == 0 {
-			s.writes.Reverse(down)
-			return
+		switch writes := s.orderedWrites(); {
+		case !reverse:
+			writes.Ascend(string(start), visit)
+		case len(end) == 0:
+			writes.Reverse(visit)
+		default:
+			writes.Descend(string(end), visit)
 		}
-		s.writes.Descend(count{key: end}, down)
 	}
+}
+
+// orderedWrites returns Set.ordered, and builds it if it is nil.
+func (s *Set) orderedWrites() *btree.Map[string, *lock] {
+	if s.ordered == nil {
+		s.ordered = new(btree.Map[string, *lock])
+		for key, l := range s.keys {
+			if l.writes > 0 {
+				s.ordered.Set(key, l)
+			}
+		}
+	}
+	return s.ordered
 }

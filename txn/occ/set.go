@@ -1,7 +1,6 @@
 package occ
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,18 +14,20 @@ import (
 // every key in it, present or absent.
 type Set struct {
 	held map[txn.ID]*txn.Work
-	// writes is ordered, so that the writes within a range are found without a full scan.
-	writes *btree.BTreeG[count]
-	reads  map[string]int
-	scans  []scan
-	size   txn.Size // of all that is held
+	keys map[string]*lock
+	// ordered has the keys that are written, so that those within a range are found without a full
+	// scan. It costs more than all the rest. So it is nil until somebody asks for a range, and
+	// again when the set is empty.
+	ordered *btree.Map[string, *lock]
+	scans   []scan
+	size    txn.Size // of all that is held
 }
 
-// count has the number of prepared transactions that write a key, and the last one that locked it.
-type count struct {
-	key []byte
-	n   int
-	by  txn.ID
+// lock counts the reads and writes of one key by prepared transactions.
+type lock struct {
+	key           string
+	reads, writes int32
+	writer        txn.ID // the last one that locked it
 }
 
 // scan has the ranges that one prepared transaction has scanned. They do not overlap, and are in
@@ -36,17 +37,8 @@ type scan struct {
 	ranges []txn.Range
 }
 
-func countLess(a, b count) bool { return bytes.Compare(a.key, b.key) < 0 }
-
 // NewSet returns an empty set.
-func NewSet() *Set {
-	opts := btree.Options{NoLocks: true}
-	return &Set{
-		held:   map[txn.ID]*txn.Work{},
-		writes: btree.NewBTreeGOptions(countLess, opts),
-		reads:  map[string]int{},
-	}
-}
+func NewSet() *Set { return &Set{held: map[txn.ID]*txn.Work{}, keys: map[string]*lock{}} }
 
 // Len returns the number of transactions in the set.
 func (s *Set) Len() int { return len(s.held) }
@@ -79,18 +71,20 @@ func (s *Set) Unlock(id txn.ID) *txn.Work {
 		s.size.Sub(work)
 		s.count(id, work, -1)
 	}
+	if len(s.held) == 0 {
+		s.ordered = nil
+	}
 	return work
 }
 
-func (s *Set) count(id txn.ID, work *txn.Work, sign int) {
+func (s *Set) count(id txn.ID, work *txn.Work, sign int32) {
 	for i := range work.Reads {
-		key := string(work.Reads[i].Key)
-		if s.reads[key] += sign; s.reads[key] == 0 {
-			delete(s.reads, key)
-		}
+		l := s.lockOf(work.Reads[i].Key)
+		l.reads += sign
+		s.dropIfFree(l)
 	}
 	for i := range work.Writes {
-		s.countWrite(id, work.Writes[i].Key, sign)
+		s.countWrite(id, s.lockOf(work.Writes[i].Key), sign)
 	}
 	switch {
 	case len(work.Ranges) == 0:
@@ -101,17 +95,32 @@ func (s *Set) count(id txn.ID, work *txn.Work, sign int) {
 	}
 }
 
-func (s *Set) countWrite(id txn.ID, key []byte, sign int) {
-	c, ok := s.writes.Get(count{key: key})
-	if !ok {
-		c.key = key
+func (s *Set) countWrite(id txn.ID, l *lock, sign int32) {
+	if l.writes += sign; sign > 0 {
+		l.writer = id
 	}
-	if c.n += sign; c.n == 0 {
-		s.writes.Delete(c)
-		return
+	switch {
+	case s.ordered == nil:
+	case l.writes == 0:
+		s.ordered.Delete(l.key)
+	default:
+		s.ordered.Set(l.key, l)
 	}
-	if sign > 0 {
-		c.by = id
+	s.dropIfFree(l)
+}
+
+// lockOf returns the lock of a key, and adds it if there is none.
+func (s *Set) lockOf(key []byte) *lock {
+	l := s.keys[string(key)]
+	if l == nil {
+		l = &lock{key: string(key)}
+		s.keys[l.key] = l
 	}
-	s.writes.Set(c)
+	return l
+}
+
+func (s *Set) dropIfFree(l *lock) {
+	if l.reads == 0 && l.writes == 0 {
+		delete(s.keys, l.key)
+	}
 }
