@@ -162,7 +162,7 @@ func decodeSubmit(d *wire.Decoder, s *Submit) {
 }
 
 func appendTxnReply(dst []byte, r *TxnReply) []byte {
-	dst = wire.AppendStruct(dst, 8)
+	dst = wire.AppendStruct(dst, 9)
 	dst = AppendID(dst, &r.ID)
 	dst = wire.AppendUint(dst, uint64(r.Status))
 	dst = wire.AppendInt(dst, int64(r.Time))
@@ -170,7 +170,8 @@ func appendTxnReply(dst []byte, r *TxnReply) []byte {
 	dst = wire.AppendBool(dst, r.Early)
 	dst = wire.AppendUint(dst, uint64(r.Level))
 	dst = wire.AppendUint(dst, uint64(r.Failure))
-	return wire.AppendList(dst, r.Sums, func(dst []byte, n *int64) []byte { return wire.AppendInt(dst, *n) })
+	dst = wire.AppendList(dst, r.Sums, func(dst []byte, n *int64) []byte { return wire.AppendInt(dst, *n) })
+	return wire.AppendBool(dst, r.Awaited)
 }
 
 func decodeTxnReply(d *wire.Decoder, r *TxnReply) {
@@ -199,7 +200,10 @@ func decodeTxnReply(d *wire.Decoder, r *TxnReply) {
 	if n > 7 {
 		r.Sums = wire.DecodeList(d, r.Sums, func(d *wire.Decoder, n *int64) { *n = d.Int() })
 	}
-	d.End(n, 8)
+	if n > 8 {
+		r.Awaited = d.Bool()
+	}
+	d.End(n, 9)
 }
 
 func appendReadRequest(dst []byte, r *ReadRequest) []byte {

@@ -168,6 +168,8 @@ type TxnReply struct {
 	// Sums are the results of all additions, in the order of the writes (StatusYes and
 	// StatusCommitted).
 	Sums []int64
+	// Awaited: a request waits for the outcome of the transaction (StatusYes).
+	Awaited bool
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the

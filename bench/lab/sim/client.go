@@ -239,6 +239,9 @@ func (a *attempt) commit() {
 		}
 	})
 	a.sent = true
+	if a.c.id%2 == 1 && len(a.write) > 1 {
+		a.readBeside(besideReads)
+	}
 	a.c.planCrash()
 	a.c.coord.CommitScanned(a.c.now(), token, txn.Work{Reads: a.reads, Writes: a.write}, a.scanned)
 	a.c.plan()

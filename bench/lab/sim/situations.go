@@ -41,7 +41,7 @@ func Situations(loss bool) (all []Situation) {
 		promiseWithheld, founded, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
 		diedSending, diedUnanswered, diedCommitting, diedIdle,
 		recoveries, settledCommits, settledAborts, refusedLate, forgottenAgreed, sessionsExpired,
-		strangerForged, operationDone, earlyCommit, earlyMerged,
+		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
 		readOnlyOneRound, readOnlyValidated,

@@ -148,6 +148,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 		p := &t.participants[i]
 		p.group.unfinished++
 		p.group.records++
+		c.sendDelayed(now, p.group)
 		if early {
 			c.propose(now, p, requests[i])
 		} else {
@@ -197,7 +198,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 	hashes := t.secrets.hashes()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
-		p.additions = p.work.Additions()
+		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes}
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}

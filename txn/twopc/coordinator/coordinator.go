@@ -88,6 +88,8 @@ type Coordinator struct {
 	launched   txnQueue
 	// awaitingSession counts the transactions that were not sent yet.
 	awaitingSession int
+	// delaying are the groups with delayed Commits, in the order of their deadlines.
+	delaying []*group
 	// Whether transactions at one group are decided early, and those at several.
 	paceOfOne, paceOfMany tapir.Pace
 
@@ -165,6 +167,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 	case o.lookup != nil:
 		c.cancelLookup(o.lookup)
 	}
+	c.sendDue(now)
 	c.check()
 }
 
@@ -174,14 +177,22 @@ func (c *Coordinator) Proved(now wire.Time, from Target, kind wire.Kind, proof w
 	c.sender.Proved(now, from, kind, proof)
 }
 
-// Tick sends overdue requests again. It has no effect before [Coordinator.NextDeadline].
+// Tick sends delayed Commits, and repeats overdue requests. It has no effect before
+// [Coordinator.NextDeadline].
 func (c *Coordinator) Tick(now wire.Time) {
+	c.sendDue(now)
 	c.sender.Tick(now)
 	c.check()
 }
 
 // NextDeadline returns when [Coordinator.Tick] must be called next, and false if nothing is due.
-func (c *Coordinator) NextDeadline() (wire.Time, bool) { return c.sender.NextDeadline() }
+func (c *Coordinator) NextDeadline() (wire.Time, bool) {
+	due, ok := c.sender.NextDeadline()
+	if len(c.delaying) > 0 && (!ok || c.delaying[0].delayedUntil < due) {
+		return c.delaying[0].delayedUntil, true
+	}
+	return due, ok
+}
 
 // Ready returns what must be sent and which operations are complete. The lists, the bodies and
 // [Completion.Values] are valid until the next call and must not be changed. The values themselves
@@ -232,6 +243,8 @@ func (c *Coordinator) check() {
 		panic("coordinator: the low-water mark is above the next sequence number")
 	case c.launched.len() > 0 && c.launched.first().stage == stageFinished:
 		panic("coordinator: a finished transaction holds the low-water mark back")
+	case len(c.delaying) > 0 && len(c.operations) == 0:
+		panic("coordinator: a Commit is delayed although no caller is left")
 	case len(c.unfinished) > c.launched.len():
 		panic("coordinator: an unfinished transaction is not in the launch order")
 	case len(c.unfinished)+c.awaitingSession > c.cfg.MaxOpen+reserve:

@@ -49,6 +49,17 @@ func TestReadMutants(t *testing.T) {
 	}
 }
 
+func TestDelayMutants(t *testing.T) {
+	for _, name := range []string{"awaited-commit-waits", "read-waits-for-own-commit", "commit-outlives-callers", "mark-passes-delayed"} {
+		mutant.Catch(t, name, "a scenario of txn/twopc/coordinator", func() (wrong string) {
+			if assertion := mutant.Complaint(func() { wrong = wronglyDelayed(t) }); assertion != "" {
+				return assertion
+			}
+			return wrong
+		})
+	}
+}
+
 // bankNotices runs the bank with one seed and returns its failure, or nothing.
 func bankNotices(seed int64) string {
 	return mutant.Complaint(func() { newBank(auditor{}, uint64(seed), uint64(seed)%20, 3).run() })

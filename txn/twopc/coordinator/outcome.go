@@ -17,6 +17,10 @@ func (c *Coordinator) commit(now wire.Time, t *transaction) {
 	if sums, ok := t.sums(); ok { // otherwise they come with the answers to the Commit
 		c.setOutcome(t, Completion{Result: ResultCommitted, Time: t.time, Sums: sums})
 	}
+	if c.mayDelay(t) {
+		c.delayCommits(now, t)
+		return
+	}
 	c.askAll(now, t, wire.KindCommit)
 }
 

@@ -47,6 +47,7 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 		body.Nonce, body.Keys = req.nonce, part.keys
 		req.Body = txn.ReadRequestBody.Append(req.Body, body)
 		req.slots = append(req.slots, part.slots...)
+		c.sendBeforeRead(now, c.group(part.group), part.keys)
 		clear(part.keys)
 	}
 	body.Keys = nil

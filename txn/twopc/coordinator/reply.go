@@ -29,6 +29,7 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 	default:
 		c.ignore(IgnoredMalformed)
 	}
+	c.sendDue(now)
 	c.check()
 }
 
@@ -79,6 +80,9 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		// A late reply may have a lower level. The level of another session means nothing, because
 		// a group that has lost its data begins at the first level again.
 		g.level = max(g.level, r.Level)
+	}
+	if r.Awaited {
+		c.onAwaited(now, p)
 	}
 	c.onStatus(now, p, r)
 }

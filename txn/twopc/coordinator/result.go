@@ -128,6 +128,8 @@ type Stats struct {
 	// Proposed counts the transactions that were sent to all replicas, and Early those of them that
 	// were reported as committed before the logs had decided.
 	Proposed, Early uint64
+	// Delayed counts the transactions whose Commits could wait for later requests.
+	Delayed uint64
 	// Ignored counts ignored messages by reason. Its index is an [Ignored].
 	Ignored [ignoredCount]uint64
 }

@@ -33,6 +33,10 @@ type group struct {
 
 	repliesEarly bool // the leader's last answer has said so
 
+	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
+	delayed      []*participant
+	delayedUntil wire.Time
+
 	unfinished int // transactions that the group may still hold open
 	// records counts the transactions above the low-water mark, because the group keeps a record of
 	// each. It is never less than unfinished.

@@ -71,6 +71,9 @@ type participant struct {
 	additions   int      // in the work
 	sums        []int64  // their results, see [txn.TxnReply]
 	request     *request // the unanswered one, if any
+	// written has the keys that it writes, and awaited means that a request waits for them.
+	written keyFilter
+	awaited bool
 	// tally counts the early replies about the request with this hash. It is nil if the request was
 	// sent to the leader alone.
 	tally *tapir.Tally

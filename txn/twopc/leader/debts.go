@@ -44,6 +44,8 @@ func newDebts() debts {
 type lockHolder struct {
 	host  wire.Host // invalid if the transaction was prepared before this term
 	since wire.Time
+	// coordinator is its address, until it is told that a request waits. See reportAwaited.
+	coordinator wire.Addr
 }
 
 // debt is what one host owes.
@@ -59,7 +61,7 @@ func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(
 // to be settled.
 func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].addr), l.now}
+		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].addr), l.now, r.senders[0].addr}
 	}
 	if result.Released == nil {
 		return

@@ -30,6 +30,8 @@ type failer interface {
 
 // one is a shard with a leader. A test decides when its proposals become entries of the log.
 type one struct {
+	awaited []uint64 // the transactions whose votes were repeated, because requests wait
+
 	t failer
 	*Leader
 	s       *participant.State
@@ -84,6 +86,10 @@ func (o *one) keep(r *Ready) {
 		o.pending = append(o.pending, bytes.Clone(b))
 	}
 	for _, a := range r.Replies {
+		if m := new(txn.TxnReply); a.Kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(a.Body, m) == nil && m.Awaited {
+			o.awaited = append(o.awaited, m.ID.Seq)
+			continue
+		}
 		o.replies = append(o.replies, Reply{a.To, a.Kind, bytes.Clone(a.Body)})
 	}
 }

@@ -15,7 +15,7 @@ type request struct {
 	command participant.Command
 	kind    wire.Kind
 	hash    uint64
-	// bytes are the command as it is proposed. The keys and values of a Submit lie in them.
+	// bytes are the command as it is proposed. The keys and values of a transaction lie in them.
 	bytes    []byte
 	senders  []sender
 	since    wire.Time // when it arrived

@@ -30,6 +30,8 @@ var plainMistakes = []struct {
 	}},
 	{"one-sheet", func(t *testing.T) bool { return !repliesStay(t) }},
 	{"joins-late", joinsLate},
+	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},
+	{"claim-reused-early", waitsForFailedClaim},
 	{"delete-is-no-change", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"absent-never-changed", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"early-ignores-tail", func(t *testing.T) bool { return earlyRepliesAreWrong(t) != "" }},

@@ -50,6 +50,7 @@ func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {
 		return
 	}
 	l.countWait(key)
+	l.reportAwaited(key)
 	r.waiter, w.key = w, key
 	l.waiting.add(w)
 }
@@ -158,7 +159,12 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	for _, to := range r.senders {
 		l.answer(to, r.kind, result.ID, result)
 	}
-	l.release(r)
+	if result.Voted {
+		l.reportIfAwaited(r)
+	}
+	if !r.claimed || result.Status == txn.StatusYes { // otherwise l.released refers to its work
+		l.release(r)
+	}
 }
 
 // finish ends the waiting and the claims of a request. If its claims have not become locks, others

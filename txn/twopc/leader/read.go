@@ -182,6 +182,7 @@ func (l *Leader) waitForOutcome(w *waiter, key []byte) {
 	}
 	w.key = key
 	l.countWait(key)
+	l.reportAwaited(key)
 	l.waiting.add(w)
 }
 

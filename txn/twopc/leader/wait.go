@@ -141,7 +141,8 @@ func (l *Leader) tooManyWait(limit *limits) bool {
 // take the locks again. Then the others continue to wait in their old order.
 func (l *Leader) wake() {
 	released := l.released
-	l.released = nil
+	l.released = released[:0]
+	defer clear(released)
 	if len(released) == 0 || l.waiting.len() == 0 {
 		return
 	}

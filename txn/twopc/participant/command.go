@@ -67,9 +67,9 @@ func Encode(kind wire.Kind, body []byte) []byte {
 
 // Decoder reads and checks the commands of one shard. It is not safe for concurrent use.
 type Decoder struct {
-	group   wire.GroupID
-	keys    shard.Map
-	submits submitPool
+	group wire.GroupID
+	keys  shard.Map
+	pool  commandPool
 }
 
 // NewDecoder returns a decoder for the commands of a group.
@@ -78,7 +78,7 @@ func NewDecoder(group wire.GroupID, keys shard.Map) Decoder { return Decoder{gro
 // Decode reads a command and checks everything that can be checked without the state. If the
 // command is refused, the returned Command is nil or incomplete. It is good only for its ID.
 //
-// The keys and values of a [Submit] remain in b, which must not change while the command is in use.
+// The keys and values of a [Transaction] remain in b, which must not change while it is in use.
 func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) { return d.DecodeHashed(b, xxhash.Sum64(b)) }
 
 // DecodeHashed is Decode for a caller that has the XXH64 hash of b.
@@ -103,11 +103,7 @@ func (d *Decoder) DecodeHashed(b []byte, hash uint64) (Command, *txn.Refusal) {
 
 // Release returns the memory of a command to the decoder. Nothing may refer to the command any
 // more.
-func (d *Decoder) Release(c Command) {
-	if s, ok := c.(*Submit); ok {
-		d.submits.put(s)
-	}
-}
+func (d *Decoder) Release(c Command) { d.pool.put(c) }
 
 // Malformed returns the refusal of a request that no replica can process.
 func Malformed(format string, args ...any) *txn.Refusal {

@@ -13,8 +13,8 @@ import (
 // was never prepared here. To report them as applied would lose them.
 type Commit struct{ Message twopc.Commit }
 
-func decodeCommit(_ *Decoder, body []byte, _ uint64) (Command, error) {
-	c := new(Commit)
+func decodeCommit(d *Decoder, body []byte, _ uint64) (Command, error) {
+	c := d.pool.commits.get()
 	return c, twopc.CommitBody.Decode(body, &c.Message)
 }
 
@@ -77,6 +77,7 @@ func (s *State) commit(r *record, time txn.Timestamp, at txn.Position) Result {
 // finish releases the locks of a prepared transaction and records its outcome.
 func (s *State) finish(r *record, outcome txn.Status, time txn.Timestamp) Result {
 	work := s.locks.Unlock(r.id)
+	s.putPrepared(r.prepare)
 	s.recordOutcome(r, outcome, time)
 	return Result{Status: outcome, Time: time, Sums: r.sums, Released: work}
 }

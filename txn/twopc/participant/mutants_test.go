@@ -39,6 +39,8 @@ var commandMistakes = []struct {
 		o.do(wire.KindRollback, cutAt(300))
 		return len(o.Prepared()) != 1
 	}},
+	{"prepared-reused-early", preparedChanges},
+	{"prepared-in-log", preparedChanges},
 	{"sum-not-recorded", repeatedSumDiffers},
 	{"operations-below-their-level", evaluatesBelowItsLevel},
 	{"generation-drops-records", func(t *testing.T) bool {

@@ -3,6 +3,7 @@ package participant
 import (
 	"testing"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -22,7 +23,7 @@ func TestRecordsOfASnapshotAreNotReused(t *testing.T) {
 }
 
 func TestListsOfASubmitAreReused(t *testing.T) {
-	var pool submitPool
+	var pool commandPool
 	body := func(reads, writes int) []byte {
 		work := txn.Work{Reads: make([]txn.Read, reads), Writes: make([]txn.Write, writes)}
 		for i := range work.Writes {
@@ -31,7 +32,7 @@ func TestListsOfASubmitAreReused(t *testing.T) {
 		return txn.SubmitBody.Append(nil, &txn.Submit{Work: work})
 	}
 	decode := func(b []byte) txn.Work {
-		c := pool.get()
+		c := pool.submits.get()
 		if err := txn.SubmitBody.DecodeShared(b, &c.Message); err != nil {
 			t.Fatal(err)
 		}
@@ -48,5 +49,25 @@ func TestListsOfASubmitAreReused(t *testing.T) {
 	decode(body(maxPooledEntries+1, 1))
 	if last := decode(body(1, 1)); cap(last.Reads) > maxPooledEntries {
 		t.Errorf("a list of %d reads is kept", cap(last.Reads))
+	}
+}
+
+// preparedChanges reports whether a prepared transaction changes while it is in use: when the log's
+// memory is reused, or when later ones are prepared while a snapshot or a result refers to it.
+func preparedChanges(t *testing.T) bool {
+	o := newOne(t)
+	command := Encode(wire.KindPrepare, prepare(1, writes("a")))
+	o.log(command)
+	clear(command)
+	inSnapshot := &o.Snapshot().sessions[0].records[0].prepare.Work
+	o.do(wire.KindCommit, commit(1))
+	o.do(wire.KindPrepare, prepare(2, writes("b")))
+	released := o.log(Encode(wire.KindCommit, commit(2)), Encode(wire.KindPrepare, prepare(3, writes("c"))))[0].Released
+	return string(inSnapshot.Writes[0].Key) != "a" || string(released.Writes[0].Key) != "b"
+}
+
+func TestAPreparedTransactionIsNotReusedWhileInUse(t *testing.T) {
+	if preparedChanges(t) {
+		t.Error("it has changed")
 	}
 }

@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"bytes"
+
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -10,11 +12,13 @@ import (
 type Prepare struct {
 	Message twopc.Prepare
 	hash    uint64
+	lists   txn.Work // the empty lists of the pool, see pool.go
 }
 
-func decodePrepare(_ *Decoder, body []byte, hash uint64) (Command, error) {
-	c := &Prepare{hash: hash}
-	return c, twopc.PrepareBody.Decode(body, &c.Message)
+func decodePrepare(d *Decoder, body []byte, hash uint64) (Command, error) {
+	c := d.pool.prepares.get()
+	c.hash = hash
+	return c, twopc.PrepareBody.DecodeShared(body, &c.Message)
 }
 
 // ID returns the ID of the transaction.
@@ -64,20 +68,17 @@ func (c *Prepare) apply(s *State, _ txn.Position, time txn.Timestamp) Result {
 		return Result{Status: why}
 	}
 	secrets := m.Secrets // a copy, because the record outlives the Prepare
-	r := &record{id: m.ID, hash: c.hash, status: txn.StatusNo, secrets: &secrets}
+	r := s.pool.getRecord()
+	r.id, r.hash, r.status, r.secrets = m.ID, c.hash, txn.StatusNo, &secrets
 	if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
-		r.key = key
+		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
-		r.key, r.failure = e.key, e.why
+		r.key, r.failure = bytes.Clone(e.key), e.why
 	} else {
-		if m.Work.HasOperations() {
-			// The locks keep the keys as they are until the outcome. The leader still uses m.
-			set := *m
-			set.Work.Writes = e.writes
-			m = &set
-		}
-		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, m, m.Members
-		s.locks.Lock(m.ID, &m.Work)
+		// The results of operations stay right, because the locks keep the keys as they are.
+		p := s.getPrepared(m, e.writes)
+		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, p, p.Members
+		s.locks.Lock(m.ID, &p.Work)
 	}
 	s.addRecord(open, r)
 	result := r.result()

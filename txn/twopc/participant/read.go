@@ -61,6 +61,7 @@ type Record struct {
 	Frozen bool // see [twopc.Resolve]
 	// Members are all participants while one of them may ask for the commit.
 	Members []twopc.Member
+	Sums    []int64 // see [txn.TxnReply]
 }
 
 // Find returns the record of a transaction.
@@ -69,7 +70,7 @@ func (r *Reader) Find(id txn.ID) (Record, bool) {
 	if rec == nil {
 		return Record{}, false
 	}
-	return Record{rec.status, rec.time, rec.frozen, rec.members}, true
+	return Record{rec.status, rec.time, rec.frozen, rec.members, rec.sums}, true
 }
 
 // Proven reports whether a Commit is for a prepared transaction and shows its secret.

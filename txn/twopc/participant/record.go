@@ -22,7 +22,7 @@ type record struct {
 	failure txn.Failure
 	sums    []int64
 	// prepare is set while the status is Yes. It contains what is locked.
-	prepare *twopc.Prepare
+	prepare *prepared
 	// members are all participants while one of them may ask for the commit: in StatusYes, and in
 	// StatusCommitted until it is known that all have applied it.
 	members []twopc.Member

@@ -164,7 +164,7 @@ type snapshotRecord struct {
 func (r *record) item() *snapshotRecord {
 	i := &snapshotRecord{Seq: r.id.Seq, Hash: r.hash, Status: r.status, Time: r.time, Key: r.key, Frozen: r.frozen, Secrets: r.secrets, Failure: r.failure, Sums: r.sums}
 	if r.prepare != nil {
-		i.Prepare = twopc.PrepareBody.Append(nil, r.prepare)
+		i.Prepare = twopc.PrepareBody.Append(nil, &r.prepare.Prepare)
 	} else {
 		i.Members = r.members
 	}
@@ -176,8 +176,8 @@ func (i *snapshotRecord) record(client txn.ClientID) (*record, error) {
 	if i.Status != txn.StatusYes {
 		return r, nil
 	}
-	r.prepare = new(twopc.Prepare)
-	if err := twopc.PrepareBody.Decode(i.Prepare, r.prepare); err != nil {
+	r.prepare = new(prepared)
+	if err := twopc.PrepareBody.Decode(i.Prepare, &r.prepare.Prepare); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	r.members = r.prepare.Members

@@ -144,6 +144,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 	if s.store.Floor() == txn.After(op-1) { // the first entry of a generation after a loss of data
 		s.store.LoadHorizon(max(proposed, s.clock+1)) // the past may have been different
 	}
+	s.pool.nextEntry()
 	clear(s.results)
 	s.results = s.results[:0]
 	for i, b := range commands {

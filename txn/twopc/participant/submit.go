@@ -15,7 +15,7 @@ type Submit struct {
 }
 
 func decodeSubmit(d *Decoder, body []byte, hash uint64) (Command, error) {
-	c := d.submits.get()
+	c := d.pool.submits.get()
 	c.hash = hash
 	return c, txn.SubmitBody.DecodeShared(body, &c.Message)
 }

@@ -1,0 +1,62 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// voteOf lets a shard vote yes on transaction 4.
+func voteOf(c *Coordinator, g wire.GroupID, awaited bool) {
+	c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Awaited: awaited}))
+}
+
+// wronglyDelayed commits a transaction over two shards while another caller waits. It returns an
+// event after which the wrong requests are sent, or "".
+func wronglyDelayed(t *testing.T) string {
+	const commit, otherCaller = wire.KindCommit, 9
+	var c *Coordinator
+	var keys []string
+	read := func(token uint64, key string) { c.Read(0, token, [][]byte{[]byte(key)}, false) }
+	for _, tc := range []struct {
+		event   string
+		awaited bool // says the first vote
+		do      func()
+		want    []wire.Kind
+	}{
+		{"nothing", false, func() { c.Tick(wire.Time(maxCommitDelay - 1)) }, nil},
+		{"the deadline", false, func() { due, _ := c.NextDeadline(); c.Tick(due) }, []wire.Kind{commit, commit}},
+		{"a later write", false, func() { c.Commit(0, 2, putWork(keys[0])) }, []wire.Kind{commit, wire.KindSubmit}},
+		{"a read of another key", false, func() { read(2, "other") }, []wire.Kind{wire.KindRead}},
+		{"a read of a written key", false, func() { read(2, keys[1]) }, []wire.Kind{commit, wire.KindRead}},
+		{"a request that has waited before", true, func() {}, []wire.Kind{commit}},
+		{"a request that begins to wait", false, func() { voteOf(c, 1, true) }, []wire.Kind{commit}},
+		{"the end of the last call", false, func() { c.Cancel(0, otherCaller) }, []wire.Kind{commit, commit}},
+		{"transaction recovery", false, func() { answerAll(c, 4, txn.StatusCommitted); c.Tick(wire.Time(maxCommitDelay)) }, nil},
+	} {
+		c, keys = early(t)
+		c.groups[0].repliesEarly = false
+		read(otherCaller, "other")
+		c.Commit(0, 1, putWork(keys...))
+		c.Ready()
+		voteOf(c, 0, tc.awaited)
+		voteOf(c, 1, false)
+		if c.lowWaterMark() != 4 {
+			return "the low-water mark has passed a transaction whose Commits are delayed"
+		}
+		tc.do()
+		if r := c.Ready(); r.Done[0].Result != ResultCommitted || !slices.Equal(sentKinds(&r), tc.want) {
+			return fmt.Sprintf("after %s: %v, sent %v, want %v", tc.event, r.Done[0].Result, sentKinds(&r), tc.want)
+		}
+	}
+	return ""
+}
+
+func TestCommitsTravelWithLaterRequests(t *testing.T) {
+	if wrong := wronglyDelayed(t); wrong != "" {
+		t.Error(wrong)
+	}
+}

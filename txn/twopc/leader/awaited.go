@@ -1,0 +1,37 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// A coordinator may delay a Commit for a moment, to send it with a later request. It should not
+// while a request waits for the transaction. So the leader then repeats the vote, once, with
+// [txn.TxnReply.Awaited]. If that is lost, the Commit comes at the end of the delay.
+
+// reportAwaited tells the coordinator of the prepared transaction that writes a key that a request
+// waits for it.
+func (l *Leader) reportAwaited(key []byte) {
+	if id, ok := l.state.Writer(key); ok {
+		l.repeatVote(id)
+	}
+}
+
+// reportIfAwaited does the same after a yes-vote, if requests have waited for its claims.
+func (l *Leader) reportIfAwaited(r *request) {
+	if l.waiting.byKey.Len() > 0 && len(l.waiting.waitersFor([]*txn.Work{r.work()})) > 0 {
+		l.repeatVote(r.id())
+	}
+}
+
+func (l *Leader) repeatVote(id txn.ID) {
+	h := l.debts.holders[id]
+	vote, _ := l.state.Find(id)
+	if !h.coordinator.IsValid() || vote.Status != txn.StatusYes {
+		return
+	}
+	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.early, Level: l.state.Level(), Awaited: true}
+	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
+	h.coordinator = wire.Addr{}
+	l.debts.holders[id] = h
+}
