@@ -11,9 +11,12 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// MaxBody is the largest body that the programs store. They pass larger entries up, and user space
-// appends them after [Slot.Claim].
+// MaxBody is the largest body that one record holds, and the largest proposal.
 const MaxBody = int(kernelLimitLIMIT_BODY)
+
+// MaxEntry is the largest entry that the programs store. They pass larger ones up, and user space
+// appends them after [Slot.Claim].
+const MaxEntry = int(kernelLimitLIMIT_ENTRY)
 
 // Member is one replica of the group. The programs check its address and incarnation in every
 // packet.

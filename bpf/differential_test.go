@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"unsafe"
 
 	"github.com/anodekv/anode/bpf/model"
 	"github.com/anodekv/anode/paxos/wire"
@@ -552,10 +551,10 @@ func (p *pair) compare() error {
 
 func (p *pair) compareLog() error {
 	all := append(slices.Clone(p.model.Log), p.model.Recorded...)
-	for i := range p.real.records.of {
+	for i := range all {
 		r, want := &p.real.records.of[i], &all[i]
-		frame := unsafe.Slice((*byte)(unsafe.Pointer(&r.Words)), len(want.Frame))
-		if r.Tag != uint64(want.Tag) || !bytes.Equal(frame, want.Frame) {
+		frame := r.bytes()[:min(len(want.Frame), len(r.bytes()))] // Drain compares the rest
+		if r.Tag != uint64(want.Tag) || !bytes.HasPrefix(want.Frame, frame) {
 			return fmt.Errorf("record %d: tag %x %x, the model %x %x", i, r.Tag, frame, uint64(want.Tag), want.Frame)
 		}
 	}

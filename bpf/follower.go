@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -104,7 +103,10 @@ func (s *Slot) Drain(take func(wire.Frame)) (n int) {
 		if !s.published(r, pack(w.generation(), op), w.fenced()) {
 			break
 		}
-		f := frameOf(r)
+		f, whole := s.entryOf(r, pack(w.generation(), op))
+		if !whole {
+			panic(fmt.Sprintf("bpf: op %d of %v was overwritten before it was read", s.base.op(op), s.key))
+		}
 		if f.Op != s.base.op(op) {
 			panic(fmt.Sprintf("bpf: the record of %v has op %d, not %d", s.key, f.Op, s.base.op(op)))
 		}
@@ -156,16 +158,6 @@ func awaitRecord(r *kernelRecord, tag stateWord) bool {
 		}
 	}
 	return true
-}
-
-// frameOf parses a published record. The frame aliases the log.
-func frameOf(r *kernelRecord) wire.Frame {
-	b := unsafe.Slice((*byte)(unsafe.Pointer(&r.Words)), unsafe.Sizeof(r.Words))
-	f, _, _, err := wire.Parse(b)
-	if err != nil {
-		panic(fmt.Sprintf("bpf: the programs stored an invalid frame: %v", err))
-	}
-	return f
 }
 
 // AckUntil lets the programs acknowledge entries and record proposals until a time, on the

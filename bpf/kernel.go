@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// defaultLogSlots is the size of a follower's log: 1.5 MB per slot, and a quarter of that for
-	// proposals. At 100,000 ops a second user space must drain it every 10 ms.
+	// defaultLogSlots is the size of a follower's log: 1.5 MB per slot, and about as much again for
+	// proposals and large entries. At 100,000 ops a second user space must drain it every 10 ms.
 	defaultLogSlots = 1024
 	// maxLogSlots limits a log to 96 MB.
 	maxLogSlots = 1 << 16
@@ -53,7 +53,7 @@ func Load(o Options) (*Kernel, error) {
 		return nil, fmt.Errorf("bpf: read the compiled programs: %w", err)
 	}
 	k := &Kernel{log: spec.Maps[kernelMapLogs].InnerMap}
-	k.log.MaxEntries = uint32(o.LogSlots + proposalSlots(o.LogSlots))
+	k.log.MaxEntries = uint32(recordsFor(o.LogSlots))
 	if err := spec.Variables[kernelVarLogMask].Set(uint32(o.LogSlots - 1)); err != nil {
 		return nil, fmt.Errorf("bpf: set the size of the logs: %w", err)
 	}

@@ -93,6 +93,8 @@ const (
 	kernelLimitLIMIT_SLOTS           kernelLimit = 256
 	kernelLimitLIMIT_MEMBERS         kernelLimit = 9
 	kernelLimitLIMIT_BODY            kernelLimit = 1400
+	kernelLimitLIMIT_ENTRY           kernelLimit = 16320
+	kernelLimitLIMIT_OVERFLOW        kernelLimit = 11
 	kernelLimitLIMIT_OP_BITS         kernelLimit = 44
 	kernelLimitLIMIT_GENERATION_BITS kernelLimit = 19
 )

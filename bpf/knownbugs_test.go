@@ -27,7 +27,7 @@ func TestNothingIsAcknowledgedThatIsNotStored(t *testing.T) {
 			}
 			send(1, 10, model.Answer)
 			for range 3 { // however often it comes
-				send(2, MaxBody+1, model.Pass)
+				send(2, MaxBody+1, model.Pass) // there is no room for its overflow
 			}
 			send(2, MaxBody, model.Answer)
 			for range 3 {

@@ -61,6 +61,7 @@ func TestNumbersAreTheSameInC(t *testing.T) {
 		{"cells", 64 * uint64(len(kernelTaken{}.Bits)), uint64(wire.CellMask) + 1},
 		{"members", uint64(kernelLimitLIMIT_MEMBERS), wire.MaxReplicas},
 		{"body", uint64(kernelLimitLIMIT_BODY), model.MaxBody},
+		{"entry", uint64(kernelLimitLIMIT_ENTRY), model.MaxEntry},
 		{"largest op", uint64(opMax), uint64(model.OpMax)},
 		{"largest generation", uint64(genMax), model.GenerationMax},
 		{"word", uint64(pack(5, 7)), uint64(model.Pack(5, 7))},

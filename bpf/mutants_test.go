@@ -69,6 +69,8 @@ var noticing = map[string]string{
 	"pins-unfenced":     pins,
 	"c-cells-go-back":   quorums,
 
+	"c-overflow-overrun": "TestLargeEntries",
+
 	"c-conflicts-recorded": proposed,
 	"c-proposals-overrun":  proposed,
 	"proposals-unfenced":   proposed,

@@ -21,7 +21,9 @@ import (
 const (
 	pinnedControls = "controls"
 	pinnedConfigs  = "configs"
-	pinnedLog      = "log"
+	pinnedLog      = "records"
+	// pinnedOldLog is the log of versions without overflow records. They would misread a newer one.
+	pinnedOldLog = "log"
 )
 
 // ErrNotPinned reports that a pinned slot cannot be read, so that acknowledged entries are lost.
@@ -117,7 +119,11 @@ func ReadPinned(dir string, number uint64, view wire.View, last wire.Op, take fu
 		if !awaitRecord(r, pack(w.generation(), op)) {
 			return fmt.Errorf("%w: op %d of view %d is missing", ErrNotPinned, s.base.op(op), view)
 		}
-		take(frameOf(r))
+		f, whole := s.entryOf(r, pack(w.generation(), op))
+		if !whole {
+			return fmt.Errorf("%w: op %d of view %d is overwritten", ErrNotPinned, s.base.op(op), view)
+		}
+		take(f)
 	}
 	return nil
 }
@@ -131,7 +137,11 @@ func openPinned(dir string, number uint64) (s *Slot, err error) {
 			s.closePinned()
 		}
 	}()
-	for name, m := range map[string]**ebpf.Map{pinnedControls: &k.objects.Controls, pinnedConfigs: &k.objects.Configs, pinnedLog: &s.log} {
+	log := pinnedLog
+	if _, err := os.Stat(filepath.Join(dir, pinnedOldLog)); err == nil {
+		log = pinnedOldLog
+	}
+	for name, m := range map[string]**ebpf.Map{pinnedControls: &k.objects.Controls, pinnedConfigs: &k.objects.Configs, log: &s.log} {
 		if *m, err = ebpf.LoadPinnedMap(filepath.Join(dir, name), nil); err != nil {
 			return s, err
 		}

@@ -4,7 +4,6 @@ package bpf
 
 import (
 	"fmt"
-	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -13,10 +12,6 @@ import (
 
 // proposalSlots returns how many proposals a slot holds beside a log of that size.
 func proposalSlots(logSlots int) int { return (logSlots-1)>>2 + 1 }
-
-// logSlots returns the size of the log in a number of records, four fifths or, if an older version
-// has pinned them, all.
-func logSlots(records int) int { return 1 << bits.Len(uint(records*4/5-1)) }
 
 // armProposals prepares a generation of the proposals, and returns the state word that begins it.
 func (s *Slot) armProposals(c *Config, g armGeneration) stateWord {

@@ -37,9 +37,11 @@ type Slot struct {
 	control  *kernelControl
 	log      *ebpf.Map
 	records  memory[kernelRecord]
-	// entries and proposals are the two parts of records. Both sizes are powers of two.
-	entries, proposals []kernelRecord
-	cells              *kernelTaken
+	// entries, proposals and overflow are the parts of records. The sizes of the first two are
+	// powers of two.
+	entries, proposals, overflow []kernelRecord
+	joined                       []byte // the last large entry, in one piece
+	cells                        *kernelTaken
 
 	// base is the op to which the follower's state words are relative since the last Arm.
 	base epochBase
@@ -148,7 +150,8 @@ func (s *Slot) openLog() (err error) {
 func (s *Slot) shareLog() (err error) {
 	if s.records, err = share[kernelRecord](s.log); err == nil {
 		n := logSlots(len(s.records.of))
-		s.entries, s.proposals = s.records.of[:n], s.records.of[n:]
+		end := min(n+proposalSlots(n), len(s.records.of))
+		s.entries, s.proposals, s.overflow = s.records.of[:n], s.records.of[n:end], s.records.of[end:]
 	}
 	return err
 }

@@ -256,7 +256,7 @@ func (a *Attacker) outOfRange() []byte {
 	return a.wrap(f, to)
 }
 
-// oversized is an entry whose body is too large, or an acknowledgement with a body.
+// oversized is a large entry that is damaged at its end, or an acknowledgement with a body.
 func (a *Attacker) oversized() []byte {
 	f, to := a.frame()
 	size := 1 + a.rng.IntN(200)
@@ -264,7 +264,11 @@ func (a *Attacker) oversized() []byte {
 		size += maxBody
 	}
 	f.Body = make([]byte, size)
-	return a.wrap(f, to)
+	packet := a.wrap(f, to)
+	if to == Follower {
+		packet[len(packet)-1] ^= 1
+	}
+	return packet
 }
 
 // shortest is the size of an Ethernet and an IP header. The system passes no shorter packet to the

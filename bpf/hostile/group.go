@@ -23,7 +23,7 @@ const (
 	// Base is that of the view's epoch; a test compares it.
 	Base = wire.Op(1) << 48
 
-	// maxBody is the largest body that the programs handle; a test compares it.
+	// maxBody is the largest body that one record of the programs holds; a test compares it.
 	maxBody = 1400
 	// proposalHead is the size of a proposal without a command.
 	proposalHead = 40

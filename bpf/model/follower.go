@@ -82,12 +82,12 @@ func (s *Slot) checkAccept(d *datagram, w StateWord, c *Config) Reason {
 	switch {
 	case d.Sender != c.Leader:
 		return ReasonWrongSender
-	case d.length > MaxBody:
+	case d.length > MaxEntry:
 		return ReasonTooLarge
 	case !verify(c.Key, d):
 		return ReasonWrongMAC
 	}
-	return s.checkOp(c.offset(d.Op), w)
+	return s.checkOp(c.offset(d.Op), d.length > MaxBody, w)
 }
 
 // verify checks the MAC of the frame.
@@ -95,7 +95,7 @@ func verify(key wire.Key, d *datagram) bool {
 	return key.Verify(slices.Clone(d.frame))
 }
 
-func (s *Slot) checkOp(op Offset, w StateWord) Reason {
+func (s *Slot) checkOp(op Offset, large bool, w StateWord) Reason {
 	switch {
 	case op == 0 || op > s.machine.OpMax:
 		return ReasonOpRange
@@ -105,6 +105,8 @@ func (s *Slot) checkOp(op Offset, w StateWord) Reason {
 		return ReasonGap
 	case s.Released.Generation() != w.Generation() || op > s.Released.Op()+Offset(len(s.Log)):
 		return ReasonLogFull
+	case large && op > s.Released.Op()+Offset((len(s.Log)-1)>>4+1):
+		return ReasonLogFull // its overflow records may be in use
 	}
 	return ReasonNone
 }

@@ -6,8 +6,11 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// MaxBody is the largest body that the programs store.
+// MaxBody is the largest body that one record holds, and the largest proposal.
 const MaxBody = 1400
+
+// MaxEntry is the largest entry that the programs store.
+const MaxEntry = 16320
 
 // Hardware is a hardware address.
 type Hardware [6]byte

@@ -90,7 +90,7 @@ func answered(answer []byte) wire.Op { return wire.Op(binary.LittleEndian.Uint64
 func nothingUnstoredIsAcknowledged() error {
 	m, s, c := follower(2)
 	for op := wire.Op(1); op <= 5; op++ {
-		for _, size := range []int{MaxBody + 1, MaxBody + 1, 10, 10} {
+		for _, size := range []int{MaxEntry + 1, MaxEntry + 1, 10, 10} {
 			if v, answer := m.Datagram(addr(0), addr(1), acceptOf(c, op, size)); v == Answer {
 				if place := s.place(Offset(answered(answer))); place.Tag != Pack(s.State.Generation(), Offset(op)) {
 					return fmt.Errorf("op %d was acknowledged, its place holds %x", op, uint64(place.Tag))

@@ -126,7 +126,7 @@ static __always_inline void make_answer(struct scratch *s, enum kind kind, const
 	answer_headers(&s->in, &s->out, kind);
 	answer_frame(&s->in.frame, &s->out.frame, kind, c);
 	if (k0 || k1)
-		s->out.frame.mac = siphash(frame_words(&s->out), FRAME_BYTES + body_of(kind), k0, k1);
+		s->out.frame.mac = siphash(frame_parts(&s->out), FRAME_BYTES + body_of(kind), k0, k1);
 }
 
 /* Replaces the packet by the reply. If this fails, the frame is stored already, and its sender sees a

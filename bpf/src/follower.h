@@ -15,7 +15,8 @@
 
 #define TRIES 8 /* attempts to change a cell that other CPUs change too */
 
-/* Copies a frame into a record. A separate function for the same reason as siphash(). */
+/* Copies a frame into a record, as far as it fits. A separate function for the same reason as
+ * sip_part(). */
 __noinline int copy_frame(struct record *to, const struct words *from, __u32 length)
 {
 	__u32 n = (length + 7) / 8;
@@ -31,13 +32,13 @@ __noinline int copy_frame(struct record *to, const struct words *from, __u32 len
 }
 
 /* Reads the body of the frame. The headers have been read before. */
-static __always_inline enum reason read_body(void *ctx, enum hook hook, struct scratch *s)
+static __always_inline enum reason read_body(void *ctx, enum hook hook, struct scratch *s, __u32 limit)
 {
 	__u32 length = s->in.frame.length;
 
 	if (length == 0)
 		return REASON_NONE;
-	if (length > MAX_BODY)
+	if (length > limit)
 		return REASON_TOO_LARGE;
 	if (load(ctx, hook, HEADERS, s->body, length))
 		return REASON_UNREADABLE;
@@ -45,7 +46,7 @@ static __always_inline enum reason read_body(void *ctx, enum hook hook, struct s
 }
 
 /* Checks the op against the state word and the free space in the log. */
-static __always_inline enum reason check_op(__u64 op, __u64 state, struct control *control)
+static __always_inline enum reason check_op(__u64 op, __u32 length, __u64 state, struct control *control)
 {
 	__u64 last = state_op(state), released;
 
@@ -58,6 +59,8 @@ static __always_inline enum reason check_op(__u64 op, __u64 state, struct contro
 	released = READ_ONCE(control->released);
 	if (state_generation(released) != state_generation(state) || op > state_op(released) + log_mask + 1)
 		return REASON_LOG_FULL;
+	if (length > MAX_BODY && op > state_op(released) + (log_mask >> 4) + 1)
+		return REASON_LOG_FULL; /* its overflow records may be in use */
 	return REASON_NONE;
 }
 
@@ -106,14 +109,33 @@ static __always_inline int still_armed(struct control *control, __u64 state)
 	return state_armed(now) && state_generation(now) == state_generation(state);
 }
 
-static __always_inline enum reason store(struct control *control, struct record *record, struct scratch *s, __u64 state,
-					 __u64 op)
+/* Copies the rest of a large entry into the overflow records of its op. Each gets the tag first, so
+ * that a reader of an older op notices the change. */
+static __always_inline void copy_overflow(void *log, struct scratch *s, __u64 tag)
+{
+	__u32 length = FRAME_BYTES + s->in.frame.length;
+	__u32 first = log_mask + 1 + (log_mask >> 2) + 1 + (state_op(tag) & log_mask >> 4) * OVERFLOW;
+
+	for (__u32 i = 1; i <= OVERFLOW && i * ENTRY_BYTES < length; i++) {
+		__u32 index = first + i - 1;
+		struct record *to = bpf_map_lookup_elem(log, &index);
+
+		if (!to) /* for the verifier: the log has all these records */
+			return;
+		__sync_lock_test_and_set(&to->tag, tag);
+		copy_frame(to, &frame_parts(&s->in)->part[i], length - i * ENTRY_BYTES);
+	}
+}
+
+static __always_inline enum reason store(struct control *control, void *log, struct record *record, struct scratch *s,
+					 __u64 state, __u64 op)
 {
 	__u64 next = state_make(state_generation(state), op);
 
 	if (compare_and_swap(&control->state, state, next) != state)
 		return REASON_RACED;
 	copy_frame(record, frame_words(&s->in), FRAME_BYTES + s->in.frame.length);
+	copy_overflow(log, s, next);
 	__sync_lock_test_and_set(&record->tag, next);
 	return REASON_ACKED;
 }
@@ -125,6 +147,8 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 	struct config *config = config_of(slot, 0, state_generation(state));
 	struct record *record;
 	enum reason reason;
+	__u32 index;
+	void *log;
 	__u64 op;
 
 	if (!state_armed(state) || !config)
@@ -134,14 +158,18 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 	if (reason == REASON_NONE && s->in.frame.sender != config->leader)
 		reason = REASON_WRONG_SENDER;
 	if (reason == REASON_NONE)
-		reason = read_body(ctx, hook, s);
+		reason = read_body(ctx, hook, s, MAX_ENTRY);
 	if (reason == REASON_NONE)
 		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, config->key);
 	if (reason == REASON_NONE)
-		reason = check_op(op, state, control);
+		reason = check_op(op, s->in.frame.length, state, control);
 	if (reason != REASON_NONE)
 		return reason;
-	record = record_of(slot, op & log_mask);
+	log = bpf_map_lookup_elem(&logs, &slot);
+	if (!log)
+		return REASON_NO_LOG;
+	index = op & log_mask;
+	record = bpf_map_lookup_elem(log, &index);
 	if (!record)
 		return REASON_NO_LOG;
 	make_answer(s, KIND_ACCEPTED, config, config->key);
@@ -152,7 +180,7 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 	if (op <= state_op(state))
 		reason = still_armed(control, state) ? REASON_REACKED : REASON_RACED;
 	else
-		reason = store(control, record, s, state, op);
+		reason = store(control, log, record, s, state, op);
 	if (reason == REASON_RACED)
 		return reason;
 	return send_answer(ctx, hook, length, s, KIND_ACCEPTED) ? REASON_UNANSWERED : reason;

@@ -10,9 +10,14 @@
 #define FRAME_VERSION 2
 #define FRAME_BYTES   64
 
-/* The largest body that the programs store. With the IP, UDP and frame headers such a packet fits
+/* The largest body that one record holds. With the IP, UDP and frame headers such a packet fits
  * an MTU of 1500, with 8 bytes to spare. */
 #define MAX_BODY 1400
+
+/* The largest body of an entry that the programs store. It fills the largest datagram that nodes
+ * send by default. What exceeds one record continues in up to OVERFLOW further ones. */
+#define MAX_ENTRY 16320
+#define OVERFLOW  11
 
 /* The message kinds that the programs handle; wire.Kind lists all. */
 enum kind {
@@ -83,7 +88,7 @@ struct noted {
 
 _Static_assert(sizeof(struct proposal) == 40 && sizeof(struct noted) == 40, "as in wire/proposal.go");
 
-/* A frame with the largest body, in bytes and in the 64-bit words by which it is hashed and
+/* A frame that fills a record, in bytes and in the 64-bit words by which it is hashed and
  * copied. */
 #define ENTRY_BYTES (FRAME_BYTES + MAX_BODY)
 #define ENTRY_WORDS (ENTRY_BYTES / 8)
@@ -93,3 +98,10 @@ struct words {
 };
 
 _Static_assert(sizeof(struct words) == ENTRY_BYTES, "a whole number of words");
+
+/* A frame of any size, in parts that fit into records. */
+struct parts {
+	struct words part[1 + OVERFLOW];
+};
+
+_Static_assert(sizeof(struct parts) >= FRAME_BYTES + MAX_ENTRY, "the largest entry fits");

@@ -67,7 +67,7 @@ static __always_inline enum reason check_mac(struct packet *p, __u32 length, con
 	if (!k0 && !k1)
 		return REASON_NONE;
 	p->frame.mac = 0;
-	want = siphash(frame_words(p), length, k0, k1);
+	want = siphash(frame_parts(p), length, k0, k1);
 	p->frame.mac = got;
 	return got == want ? REASON_NONE : REASON_WRONG_MAC;
 }

@@ -141,10 +141,11 @@ struct record {
 	struct words words; /* the frame as it came */
 };
 
-/* The records of the log, and behind them those of the proposals, a quarter as many. */
+/* The records of the log, and behind them those of the proposals, a quarter as many. Last come
+ * the overflow records of large entries, OVERFLOW for each of a sixteenth as many ops. */
 struct log {
 	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, 1024 + 256);
+	__uint(max_entries, 1024 + 256 + 64 * OVERFLOW);
 	__uint(map_flags, BPF_F_MMAPABLE);
 	__type(key, __u32);
 	__uint(value_size, sizeof(struct record));
@@ -177,6 +178,8 @@ enum limit {
 	LIMIT_SLOTS = MAX_SLOTS,
 	LIMIT_MEMBERS = MAX_MEMBERS,
 	LIMIT_BODY = MAX_BODY,
+	LIMIT_ENTRY = MAX_ENTRY,
+	LIMIT_OVERFLOW = OVERFLOW,
 	LIMIT_OP_BITS = OP_BITS,
 	LIMIT_GENERATION_BITS = GENERATION_BITS,
 };

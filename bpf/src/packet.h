@@ -39,14 +39,14 @@ _Static_assert(offsetof(struct packet, frame) == 48, "no hole behind UDP");
 _Static_assert(HEADERS == 106, "no hole in front of the body");
 
 /* The incoming packet and the reply, of which only a Noted has a body. The reply comes first, because
- * siphash() takes a pointer to ENTRY_BYTES bytes, and so many must follow the frame of the reply,
- * too. */
+ * siphash() takes a pointer to a struct parts, and so many bytes must follow the frame of the
+ * reply, too. */
 struct scratch {
 	struct packet out;
 	struct noted noted;
 	struct packet in;
 	union {
-		__u8 body[MAX_BODY];
+		__u8 body[sizeof(struct parts) - FRAME_BYTES];
 		struct proposal proposal;
 	};
 };
@@ -74,6 +74,11 @@ static __always_inline struct scratch *scratch(void)
 static __always_inline struct words *frame_words(struct packet *p)
 {
 	return (struct words *)&p->frame;
+}
+
+static __always_inline struct parts *frame_parts(struct packet *p)
+{
+	return (struct parts *)&p->frame;
 }
 
 static __always_inline long load(void *ctx, enum hook hook, __u32 offset, void *to, __u32 length)

@@ -80,7 +80,7 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 	if (reason == REASON_NONE && s->in.frame.length <= sizeof(struct proposal))
 		reason = REASON_LENGTH;
 	if (reason == REASON_NONE)
-		reason = read_body(ctx, hook, s);
+		reason = read_body(ctx, hook, s, MAX_BODY);
 	if (reason == REASON_NONE)
 		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, control->client_key);
 	if (reason == REASON_NONE && s->in.frame.op != 0)

@@ -36,9 +36,32 @@ static __always_inline void sip_word(struct sip *s, __u64 m)
 	s->v0 ^= m;
 }
 
-/* A separate function, so that the verifier checks its loop once and not once per caller. Bytes
- * beyond the length are ignored. */
-__noinline __u64 siphash(const struct words *m, __u32 length, __u64 k0, __u64 k1)
+/* Hashes the whole words among the first length bytes of a part, and returns the bytes behind them.
+ * A separate function, so that the verifier checks its loop once and not once per call. */
+__noinline __u64 sip_part(struct sip *state, const struct words *m, __u32 length)
+{
+	__u32 whole = length / 8, rest = length % 8;
+	struct sip s;
+
+	if (!state || !m)
+		return 0;
+	s = *state;
+	for (__u32 i = 0; i < ENTRY_WORDS; i++) {
+		if (i >= whole)
+			break;
+		sip_word(&s, m->w[i]);
+	}
+	*state = s;
+	/* Makes the compiler compare whole itself, and not length: the verifier needs the bound on
+	 * whole. */
+	asm volatile("" : "+r"(whole));
+	if (rest && whole < ENTRY_WORDS)
+		return m->w[whole] & ((1ULL << (rest * 8)) - 1);
+	return 0;
+}
+
+/* A separate function for the same reason. Bytes beyond the length are ignored. */
+__noinline __u64 siphash(const struct parts *m, __u32 length, __u64 k0, __u64 k1)
 {
 	struct sip s = {
 		.v0 = k0 ^ 0x736f6d6570736575ULL,
@@ -46,21 +69,12 @@ __noinline __u64 siphash(const struct words *m, __u32 length, __u64 k0, __u64 k1
 		.v2 = k0 ^ 0x6c7967656e657261ULL,
 		.v3 = k1 ^ 0x7465646279746573ULL,
 	};
-	__u32 whole = length / 8, rest = length % 8;
 	__u64 last = (__u64)length << 56;
 
 	if (!m)
 		return 0;
-	for (__u32 i = 0; i < ENTRY_WORDS; i++) {
-		if (i >= whole)
-			break;
-		sip_word(&s, m->w[i]);
-	}
-	/* Makes the compiler compare whole itself, and not length: the verifier needs the bound on
-	 * whole. */
-	asm volatile("" : "+r"(whole));
-	if (rest && whole < ENTRY_WORDS)
-		last |= m->w[whole] & ((1ULL << (rest * 8)) - 1);
+	for (__u32 i = 0; i <= OVERFLOW && i * ENTRY_BYTES < length; i++)
+		last |= sip_part(&s, &m->part[i], length - i * ENTRY_BYTES);
 	sip_word(&s, last);
 	s.v2 ^= 0xff;
 	sip_round(&s);

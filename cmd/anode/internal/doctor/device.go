@@ -64,9 +64,9 @@ func (n *Node) batches(d Device) Finding {
 		batch = datagram - headerBytes
 	}
 	f := ok("batches", "up to %d bytes", batch)
-	if batch > bpf.MaxBody {
-		return f.warn(fmt.Sprintf("batches above %d bytes are not offloaded, and occur under load", bpf.MaxBody),
-			fmt.Sprintf("set batch-bytes: %d in the file, or ANODE_BATCH_BYTES", bpf.MaxBody-headerBytes))
+	if batch > bpf.MaxEntry {
+		return f.warn(fmt.Sprintf("batches above %d bytes are not offloaded, and occur under load", bpf.MaxEntry),
+			fmt.Sprintf("set batch-bytes: %d in the file, or ANODE_BATCH_BYTES", bpf.MaxEntry))
 	}
 	return f
 }
