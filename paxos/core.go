@@ -52,7 +52,7 @@ type Core struct {
 	// with claimOp. Invariant: while a follower's offload is armed, tail is the end of its log.
 	armed, rearm bool
 	tail         Op
-	claimOp      func(Op) bool
+	claimOp      func(Op, []byte) bool
 	takeCells    func([]wire.Cell) bool // see SetTake
 
 	// voteAt is when the last lease ends that this replica has granted. It sends no vote before.

@@ -398,7 +398,7 @@ type offloadModel struct {
 func (f *offloadModel) fence() { f.now, f.awaited, f.proposals.on = nil, true, false }
 
 // claim claims an op for the core.
-func (f *offloadModel) claim(op Op) bool {
+func (f *offloadModel) claim(op Op, _ []byte) bool {
 	switch {
 	case f.now == nil:
 		return true

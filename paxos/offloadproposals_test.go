@@ -116,7 +116,7 @@ func claimWithProposals() string {
 	h := g.hosts[1]
 	h.core.RecordAcked(g.now, proposalOf("one/a"))
 	var saved []string
-	h.core.SetClaim(func(Op) bool {
+	h.core.SetClaim(func(Op, []byte) bool {
 		err := h.core.RecordClaimed(func(r *JournalRecords) error {
 			for _, p := range r.Proposals {
 				saved = append(saved, string(p.Command))

@@ -9,7 +9,7 @@ package paxos
 // SetClaim sets the function that claims the next op from the offload before the core appends it to
 // a follower's log. It returns false if the offload has already taken the op, which then arrives as
 // an Accept with Acked set. Without the function there is no offload.
-func (c *Core) SetClaim(claim func(Op) bool) { c.claimOp = claim }
+func (c *Core) SetClaim(claim func(op Op, entry []byte) bool) { c.claimOp = claim }
 
 // RecordClaimed writes the log to the journal, and the op that is being claimed. The function of
 // [Core.SetClaim] calls it before it claims the op. As soon as that is done, the offload
@@ -36,7 +36,7 @@ func (c *Core) RecordClaimed(write func(*JournalRecords) error) error {
 // already taken the op.
 func (c *Core) appendClaimed(op Op, body []byte) bool {
 	c.journal.claiming = Entry{op, body}
-	if c.claimOp != nil && !c.claimOp(op) {
+	if c.claimOp != nil && !c.claimOp(op, body) {
 		return false
 	}
 	c.tail = op

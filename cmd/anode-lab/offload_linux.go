@@ -44,7 +44,7 @@ func offloadCommand() *cobra.Command {
 		Long: `Measure the gain of the offloads. For each number of replicas the command starts a cluster of
 network namespaces and alternates runs with offloads and without. Ratios are on / off, medians of
 the pairs. cpu_us is the CPU time of the whole machine per operation. fast_share is the share of the
-followers' log entries that kernel programs acknowledged; for broadcast alone, of the entries that
+followers' commands that kernel programs acknowledged; for broadcast alone, of the entries that
 were sent once for all followers; for quorum alone, of the acknowledgements that the leader's
 programs counted.
 

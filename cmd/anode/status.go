@@ -274,11 +274,11 @@ func printOffloadUse(out io.Writer, nodes []admin.NodeStatus) {
 		fmt.Fprintf(out, "\nnode %s: %s\n", nodes[i].Node, offloadLine(o))
 		var offloaded, all uint64
 		for _, r := range nodes[i].Replicas {
-			offloaded += r.Offload.Offloaded
-			all += r.Offload.Offloaded + r.Offload.Claimed + r.Offload.Plain
+			offloaded += r.Offload.KernelCommands
+			all += r.Offload.KernelCommands + r.Offload.ProcessCommands
 		}
 		if o.AttachMode != "" && nodes[i].Durability != server.Sync.String() && o.NoAck == "" {
-			fmt.Fprintf(out, "  acknowledged %d of %d log entries in the kernel\n", offloaded, all)
+			fmt.Fprintf(out, "  acknowledged %d of %d commands in the kernel\n", offloaded, all)
 		}
 	}
 }

@@ -221,7 +221,7 @@ func (e *Engine) AcceptLoss(t replica.Instant) error { return e.core.AcceptLoss(
 
 // SetClaim sets the function that a follower calls before it appends an op. See
 // [replica.Offloadable].
-func (e *Engine) SetClaim(claim func(wire.Op) bool) { e.core.SetClaim(claim) }
+func (e *Engine) SetClaim(claim func(wire.Op, []byte) bool) { e.core.SetClaim(claim) }
 
 // SetTake sets the function that a follower calls before it records a proposal. See
 // [replica.Offloadable].

@@ -49,7 +49,7 @@ type Offloadable interface {
 	Drained(t Instant, acknowledged wire.Time)
 	// SetClaim sets the function that a follower calls before it appends an op that did not come
 	// through Acked. It appends the op only if claim returns true.
-	SetClaim(claim func(wire.Op) bool)
+	SetClaim(claim func(op wire.Op, entry []byte) bool)
 	// SetTake sets the function that a follower calls before it records a proposal that did not
 	// come through Acked. It records the proposal only if take returns true.
 	SetTake(take func(cells []wire.Cell) bool)

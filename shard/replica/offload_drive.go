@@ -4,10 +4,12 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// drainBatch is how many entries a follower lets the kernel store before it reads them.
+// drainBatch is how many entries a follower lets the kernel store before it reads them. A large
+// entry counts like the Ethernet frames that it would fill.
 const drainBatch = 32
 
 // offloadState is the state of a replica's offload.
@@ -28,11 +30,12 @@ type offloadState struct {
 	entered []wire.Op
 	// extended is the last op that the kernel knows.
 	extended wire.Op
-	// drained counts the entries and proposals that a follower had got from the kernel at the time
-	// drainedAt.
+	// drained counts the entries and proposals that a follower has got from the kernel since the
+	// time drainedAt, see drainBatch.
 	drained   uint64
 	drainedAt wire.Time
 	scratch   []wire.Op
+	batch     paxos.Batch // memory of countCommands
 	stats     OffloadStats
 }
 
@@ -54,6 +57,10 @@ type OffloadStats struct {
 	Offloaded uint64 `json:"offloaded" metric:"offload_entries_total,way=offloaded" help:"Entries of a follower: acknowledged by the kernel (offloaded), or by user space while the offload was armed (claimed) or not (plain)."`
 	Claimed   uint64 `json:"claimed" metric:"offload_entries_total,way=claimed"`
 	Plain     uint64 `json:"plain" metric:"offload_entries_total,way=plain"`
+	// KernelCommands counts the commands in the entries of Offloaded, and ProcessCommands those in
+	// the others. Entries differ in size, so these show which part of the work the kernel does.
+	KernelCommands  uint64 `json:"kernel_commands" metric:"offload_commands_total,by=kernel" help:"Commands in the entries of a follower: acknowledged by the kernel, or by the process."`
+	ProcessCommands uint64 `json:"process_commands" metric:"offload_commands_total,by=process"`
 	// ClaimsLost counts the entries that the kernel took while user space was about to.
 	ClaimsLost uint64 `json:"claims_lost"`
 	// Proposals counts the proposals that the kernel has recorded.
@@ -75,15 +82,6 @@ type OffloadStats struct {
 	Fences       uint64        `json:"fences" metric:"offload_fences_total" help:"How often the offload of a follower was fenced, so that user space could go on with the log."`
 	FenceTime    wire.Duration `json:"fence_time_ns" metric:"offload_fence_seconds_total" help:"Time that all fences took."`
 	LongestFence wire.Duration `json:"longest_fence_ns" metric:"offload_fence_longest_seconds" help:"Time that the longest fence took."`
-}
-
-// Share returns the fraction of a follower's entries that the kernel has acknowledged.
-func (s *OffloadStats) Share() float64 {
-	all := s.Offloaded + s.Claimed + s.Plain
-	if all == 0 {
-		return 0
-	}
-	return float64(s.Offloaded) / float64(all)
 }
 
 // SetOffloads sets the wanted offloads, from the next turn on. An offload that is switched off is
@@ -141,10 +139,12 @@ func (r *Replica) drainOffload(t Instant) {
 }
 
 func (r *Replica) takeStored(t Instant, f wire.Frame) {
+	r.offload.drained += 1 + uint64(len(f.Body)/transport.LimitBytes)
 	if f.Kind == wire.KindPropose {
 		r.offload.stats.Proposals++
 	} else {
 		r.offload.stats.Offloaded++
+		r.offload.stats.KernelCommands += r.offload.countCommands(f.Body)
 	}
 	r.offload.engine.Acked(t, f)
 }
@@ -152,7 +152,7 @@ func (r *Replica) takeStored(t Instant, f wire.Frame) {
 // claim reports whether user space may append an op. An offload that is exhausted might refuse an
 // op that is in the journal already, and that nobody would append then. It is fenced in the next
 // turn, and the leader sends the entry again.
-func (r *Replica) claim(op wire.Op) bool {
+func (r *Replica) claim(op wire.Op, entry []byte) bool {
 	s := &r.offload.stats
 	switch {
 	case !r.offload.armed:
@@ -168,7 +168,18 @@ func (r *Replica) claim(op wire.Op) bool {
 	default:
 		s.Claimed++
 	}
+	s.ProcessCommands += r.offload.countCommands(entry)
 	return true
+}
+
+// countCommands returns the number of commands in an entry.
+func (o *offloadState) countCommands(entry []byte) uint64 {
+	err := paxos.DecodeBatch(entry, &o.batch)
+	clear(o.batch.Commands) // they point into the entry
+	if err != nil {
+		return 0
+	}
+	return uint64(len(o.batch.Commands))
 }
 
 // fenceOffload stops the offload, and gives the engine the entries that the kernel has stored. It
@@ -355,9 +366,9 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 // enough.
 func (r *Replica) drainDeadline(now wire.Time) wire.Time {
 	o := &r.offload
-	n := o.stats.Offloaded + o.stats.Proposals - o.drained
+	n := o.drained
 	since := now.Sub(o.drainedAt)
-	o.drained, o.drainedAt = o.drained+n, now
+	o.drained, o.drainedAt = 0, now
 	if n == 0 {
 		return math.MaxInt64
 	}

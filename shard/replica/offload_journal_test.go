@@ -19,7 +19,7 @@ type follower struct {
 	stored bool
 	freed  []wire.Cell // returned with the next records
 	steps  []string
-	claim  func(wire.Op) bool
+	claim  func(wire.Op, []byte) bool
 	// exhausted says that the kernel has used its last op.
 	exhausted bool
 }
@@ -54,12 +54,12 @@ func (k kernel) Free(cells []wire.Cell) {
 	}
 }
 
-func (f *follower) Acked(replica.Instant, wire.Frame)      { f.stored = true }
-func (f *follower) SetTake(func([]wire.Cell) bool)         {}
-func (f *follower) Drained(replica.Instant, wire.Time)     {}
-func (f *follower) SetClaim(claim func(wire.Op) bool)      { f.claim = claim }
-func (f *follower) ArmConfig() (paxos.Arm, bool)           { return paxos.Arm{Leader: 1}, true }
-func (f *follower) Acks(to []wire.Op) (wire.Op, []wire.Op) { return 0, to }
+func (f *follower) Acked(replica.Instant, wire.Frame)         { f.stored = true }
+func (f *follower) SetTake(func([]wire.Cell) bool)            {}
+func (f *follower) Drained(replica.Instant, wire.Time)        {}
+func (f *follower) SetClaim(claim func(wire.Op, []byte) bool) { f.claim = claim }
+func (f *follower) ArmConfig() (paxos.Arm, bool)              { return paxos.Arm{Leader: 1}, true }
+func (f *follower) Acks(to []wire.Op) (wire.Op, []wire.Op)    { return 0, to }
 
 func (f *follower) RecordClaimed(func(*paxos.JournalRecords) error) error {
 	f.note("record")
@@ -125,9 +125,9 @@ func claimExhausted(t *testing.T) string {
 	if err := r.Step(replica.Instant{}, nil, &post{}); err != nil {
 		t.Fatal(err)
 	}
-	first := f.claim(1)
+	first := f.claim(1, nil)
 	f.exhausted = true
-	second := f.claim(2)
+	second := f.claim(2, nil)
 	if want := []string{"arm", "record"}; !first || second || !slices.Equal(f.steps, want) {
 		return fmt.Sprintf("claimed %v and %v: %s", first, second, strings.Join(f.steps, ", "))
 	}

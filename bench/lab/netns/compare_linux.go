@@ -54,30 +54,30 @@ func digits(x float64) float64 { return math.Round(1e3*x) / 1e3 }
 
 // counts sums up the counters of all replicas.
 type counts struct {
-	fast, entries      uint64 // on followers
+	fast, commands     uint64 // on followers
 	broadcast, unicast uint64 // log entries that leaders have sent
 	counted, acks      uint64 // acknowledgements that the leaders' kernel programs counted, and all that arrived
 	armed              int
 }
 
 func (c counts) plus(d counts) counts {
-	return counts{c.fast + d.fast, c.entries + d.entries, c.broadcast + d.broadcast, c.unicast + d.unicast,
+	return counts{c.fast + d.fast, c.commands + d.commands, c.broadcast + d.broadcast, c.unicast + d.unicast,
 		c.counted + d.counted, c.acks + d.acks, d.armed}
 }
 
 func (c counts) minus(d counts) counts {
-	return counts{c.fast - d.fast, c.entries - d.entries, c.broadcast - d.broadcast, c.unicast - d.unicast,
+	return counts{c.fast - d.fast, c.commands - d.commands, c.broadcast - d.broadcast, c.unicast - d.unicast,
 		c.counted - d.counted, c.acks - d.acks, c.armed}
 }
 
-// share returns the share of the work that kernel programs did: of the entries that followers
+// share returns the share of the work that kernel programs did: of the commands that followers
 // acknowledged; without that offload, of the entries that leaders broadcast, or of the
 // acknowledgements that leaders counted.
 func (c counts) share(offload string) float64 {
 	part := func(fast, all uint64) float64 { return digits(min(1, float64(fast)/float64(max(all, 1)))) }
 	switch {
 	case offload == All || strings.Contains(offload, "ack"):
-		return part(c.fast, c.entries)
+		return part(c.fast, c.commands)
 	case strings.Contains(offload, "broadcast"):
 		return part(c.broadcast, c.broadcast+c.unicast)
 	}
@@ -93,10 +93,10 @@ func (l *Lab) count(ctx context.Context) (sum counts, err error) {
 		}
 		for _, r := range s.Replicas {
 			o := &r.Offload
-			entries := o.Offloaded + o.Claimed + o.Plain
+			commands := o.KernelCommands + o.ProcessCommands
 			// The programs also count the acknowledgements that they pass on to user space.
 			counted := o.Reasons["counted"] + o.Reasons["repeated"] + o.Reasons["quiet"] + o.Reasons["chosen"]
-			sum = sum.plus(counts{fast: o.Offloaded, entries: entries, broadcast: o.Broadcasts, unicast: o.Unicasts,
+			sum = sum.plus(counts{fast: o.KernelCommands, commands: commands, broadcast: o.Broadcasts, unicast: o.Unicasts,
 				counted: counted, acks: counted + o.Reasons["always"], armed: sum.armed + b2i(o.Armed)})
 		}
 	}

@@ -2,7 +2,9 @@ package offload
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -18,6 +20,34 @@ func TestPutsGoTheFastWay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, local.Config{Nodes: 3, Shards: 2, HostOf: hosts, Offload: offload.On})
 			c.putOffloaded(2000)
+		})
+	}
+}
+
+// Entries that fill the large datagrams of loopback are offloaded, and count by their commands.
+func TestLargeEntriesAreOffloaded(t *testing.T) {
+	c := start(t, local.Config{Nodes: 3, Shards: 1, HostOf: own, Offload: offload.On})
+	c.putOffloaded(100) // now followers are armed
+	db := c.open()
+	inKernel := func() (n uint64) {
+		for _, s := range c.status() {
+			n += s.Offload.KernelCommands
+		}
+		return n
+	}
+	for size, puts := range map[int]uint64{300: 256, 16_200: 16} {
+		c.eventually(fmt.Sprint("kernels acknowledge nearly all puts of size ", size), func() bool {
+			before := inKernel()
+			var all sync.WaitGroup
+			for i := range puts {
+				all.Go(func() {
+					if err := db.Put(within(t, patience), fmt.Sprint("large", i), make([]byte, size)); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			all.Wait()
+			return inKernel()-before >= 2*puts*9/10
 		})
 	}
 }
