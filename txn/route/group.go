@@ -14,8 +14,11 @@ type Group struct {
 	view    wire.View
 	leader  wire.ReplicaID
 	suspect bool      // the leader of view does not answer
+	refuses bool      // the last answer was that a replica does not lead, or not yet
 	lost    bool      // the last answer was that the group has lost its data
 	heardAt wire.Time // when leader last sent anything
+	// How far the leader has come with its answers.
+	reads, commands progress
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
 	large    largeCopies

@@ -21,6 +21,9 @@ type Request struct {
 	number  uint64         // orders requests that are due at the same time
 	timer   int            // index in Sender.timers, or noTimer
 	inGroup int            // index in Group.requests
+	// rank numbers the reads, or the commands, to one group. sentAfter is the highest rank when the
+	// last copy was sent.
+	rank, sentAfter uint64
 	// tries counts the fruitless copies since the group's view last changed. It determines the
 	// back-off.
 	tries int
@@ -47,12 +50,15 @@ func (r *Request) Outstanding() int { return r.outstanding }
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 	// A late answer from a replica that the request has left says nothing about the leader of
-	// today.
-	if g := r.Group; (r.sentTo == by || r.toAll) && g.leader != by {
+	// today, except that a leader under suspicion was only slow.
+	if g := r.Group; (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) {
 		g.leader, g.suspect = by, false
 	}
+	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {
+		p.answered, p.answeredAt = r.rank, now
+	}
 	r.Group.heard(now, by)
-	r.Group.lost = false
+	r.Group.lost, r.Group.refuses = false, false
 }
 
 // countRefusal subtracts a refused copy from the outstanding ones. A refusal does not say which

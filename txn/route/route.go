@@ -10,7 +10,7 @@ import (
 // Defaults of a [Config].
 const (
 	// DefaultRetry is a hundred round trips in a data centre. An answer that takes longer was lost
-	// or waits for another transaction, and a second copy does no harm.
+	// or waits for another transaction, unless the leader is busy with earlier requests.
 	DefaultRetry = 20 * wire.Millisecond
 	// DefaultRetryMax keeps the load small that clients cause while their shard is unavailable, and
 	// is short enough that a person hardly notices the delay when the shard is back.
@@ -113,7 +113,9 @@ func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 
 func (s *Sender) add(now wire.Time, r *Request) {
 	s.number++
-	r.number = s.number
+	p := r.progress()
+	p.sent++
+	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
 	r.inGroup = len(r.Group.requests)
 	r.Group.requests = append(r.Group.requests, r)
 	r.timer, r.begun = noTimer, now
@@ -134,6 +136,7 @@ func (s *Sender) Stop(r *Request) {
 // transmit sends a copy to one replica and sets the time by which an answer is expected.
 func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 	r.sentTo, r.sentAt, r.postponed, r.toAll = to, now, false, false
+	r.sentAfter = r.progress().sent
 	r.outstanding++
 	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.Body})
 	tries := r.tries
@@ -191,11 +194,15 @@ func (s *Sender) backoff(tries int) wire.Duration {
 	return d*3/4 + wire.Duration(s.cfg.Rand.Int64N(int64(d)/2+1))
 }
 
-// Tick sends all requests again that are due, in order. It has no effect before
-// [Sender.NextDeadline].
+// Tick sends all requests again that are due and seem to be lost, in order. It has no effect
+// before [Sender.NextDeadline].
 func (s *Sender) Tick(now wire.Time) {
 	for len(s.timers) > 0 && s.timers[0].due <= now {
 		r := s.timers[0]
+		if until := s.repeatAt(now, r); until > now {
+			s.schedule(r, until)
+			continue
+		}
 		if !r.postponed {
 			s.Stats.Overdue++
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
@@ -231,8 +238,10 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	switch why.Reason {
 	case txn.ReasonNotLeader, txn.ReasonDataLoss: // another replica may have the data
 		s.notLeader(now, r, by, why.View)
+		r.Group.refuses = true
 	case txn.ReasonNotReady:
 		s.notReady(now, r, by, why.View)
+		r.Group.refuses = true
 	case txn.ReasonWaited:
 		r.Group.heard(now, by)
 		s.delay(now, r, s.backoff(0))

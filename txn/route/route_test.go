@@ -120,3 +120,118 @@ func TestLargeRequestsAreRepeatedLater(t *testing.T) {
 		}
 	}
 }
+
+// A leader answers one of 100 commands each millisecond. Only those are repeated that seem lost.
+func TestOnlyLostRequestsAreRepeated(t *testing.T) {
+	for name, c := range map[string]struct {
+		lost     func(i int) bool
+		repeated int
+	}{
+		"the leader is busy":      {func(int) bool { return false }, 0},
+		"later ones are answered": {func(i int) bool { return i == 50 }, 1},
+		"no further one is":       {func(i int) bool { return i >= 70 }, tailProbes + 1},
+	} {
+		s, first, sent := newSender(1)
+		s.Stop(first)
+		commands := make([]Request, 100)
+		for i := range commands {
+			commands[i] = Request{Kind: wire.KindSubmit, Group: s.Group(0), Body: []byte{byte(i)}}
+			s.Send(0, &commands[i])
+		}
+		*sent = nil
+		for i := range commands {
+			now := wire.Time(0).Add(wire.Duration(i) * wire.Millisecond)
+			if !c.lost(i) {
+				commands[i].Answered(now, 0)
+				s.Stop(&commands[i])
+			}
+			read := &Request{Kind: wire.KindRead, Group: s.Group(0)} // it says nothing about commands
+			s.Send(now, read)
+			read.Answered(now, 0)
+			s.Stop(read)
+			s.Tick(now)
+		}
+		repeated := map[byte]bool{}
+		for _, m := range *sent {
+			if m.Kind == wire.KindSubmit {
+				repeated[m.Body[0]] = true
+			}
+		}
+		if len(repeated) != c.repeated {
+			t.Errorf("%s: %d commands were repeated, want %d", name, len(repeated), c.repeated)
+		}
+	}
+}
+
+// A leader that answers after the sender has turned away from it gets the next request.
+func TestASlowLeaderIsAskedAgain(t *testing.T) {
+	s, r, _ := newSender(1)
+	now, _ := s.NextDeadline()
+	s.Tick(now)
+	r.Answered(now, 0)
+	next := &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+	if s.Send(now, next); r.SentTo() != 1 || next.SentTo() != 0 {
+		t.Errorf("the copy went to %v, and the next request to %v", r.SentTo(), next.SentTo())
+	}
+}
+
+// Of many lost requests a few are repeated. Their answers let all others follow.
+func TestProbesFindLostRequests(t *testing.T) {
+	s, first, sent := newSender(1)
+	s.Stop(first)
+	requests := make([]Request, 200)
+	for i := range requests {
+		requests[i] = Request{Kind: wire.KindSubmit, Group: s.Group(1), Body: []byte{byte(i)}}
+		s.Send(0, &requests[i])
+	}
+	for now := wire.Time(0); now < wire.Time(3*DefaultRetry); now = now.Add(wire.Millisecond) {
+		*sent = nil
+		s.Tick(now)
+		for _, m := range *sent {
+			requests[m.Body[0]].Answered(now, 0)
+			s.Stop(&requests[m.Body[0]])
+		}
+	}
+	if n := len(s.timers); n > 0 {
+		t.Errorf("%d requests were not repeated", n)
+	}
+}
+
+// A dead leader is left in time, although new requests come all the time.
+func TestADeadLeaderIsLeftUnderLoad(t *testing.T) {
+	s, r, _ := newSender(1)
+	for now := wire.Time(0); r.SentTo() == 0; now = now.Add(wire.Millisecond) {
+		if now > wire.Time(2*DefaultRetry) {
+			t.Fatal("requests still go to the dead leader")
+		}
+		s.Tick(now)
+		r = &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+		s.Send(now, r)
+	}
+}
+
+// While a group elects a leader, few of many requests are repeated. After an answer all follow.
+func TestAGroupWithoutLeaderIsNotFlooded(t *testing.T) {
+	s, r, sent := newSender(1)
+	requests := make([]Request, 200)
+	for i := range requests {
+		requests[i] = Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+		s.Send(0, &requests[i])
+		s.Refused(0, &requests[i], 0, refusal(txn.ReasonNotReady, 0))
+	}
+	*sent = nil
+	now := wire.Time(DefaultRetry / 2)
+	if s.Tick(now); len(*sent) > tailProbes+1 {
+		t.Errorf("%d requests were repeated", len(*sent))
+	}
+	for i := range requests {
+		if requests[i].Outstanding() > 0 {
+			requests[i].Answered(now, 0)
+			s.Stop(&requests[i])
+		}
+	}
+	s.Stop(r)
+	if s.Tick(now.Add(2 * DefaultRetry)); len(*sent) != len(requests) {
+		t.Errorf("%d of %d requests were repeated", len(*sent), len(requests))
+	}
+}

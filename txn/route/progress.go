@@ -1,0 +1,50 @@
+package route
+
+import "github.com/anodekv/anode/paxos/wire"
+
+// tailProbes is how many of the newest requests are repeated when a leader is silent. An answer to
+// one of them shows which of the others were lost, as the tail loss probe of TCP does (RFC 8985).
+const tailProbes = 8
+
+// progress says how far a leader has come with its answers. It answers reads in about the order in
+// which they were sent, and so it does with commands. Reads overtake commands, so each has its own.
+type progress struct {
+	// sent counts the requests, and answered is the highest rank among those with an answer.
+	sent, answered uint64
+	answeredAt     wire.Time
+	// probeAt is when the next request may be repeated that is not one of the newest.
+	probeAt wire.Time
+}
+
+func (r *Request) progress() *progress {
+	if r.Kind == wire.KindRead || r.Kind == wire.KindValidate || r.Kind == wire.KindScan {
+		return &r.Group.reads
+	}
+	return &r.Group.commands
+}
+
+// repeatAt returns now if a request that is due must be repeated. If a copy would only add to the
+// work of a busy group, it returns when to look again.
+func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
+	g, p := r.Group, r.progress()
+	silentAt := p.answeredAt.Add(s.cfg.Retry)
+	switch {
+	case g.lost:
+		return now // each caller must learn that
+	case g.suspect, g.refuses: // probes look for the leader
+	case r.postponed, r.sentTo != g.leader:
+		return now // it is not in the leader's queue
+	case p.answered > r.sentAfter:
+		return now // a later one has an answer
+	case p.answeredAt > r.sentAt && now < silentAt:
+		return silentAt // only earlier requests extend this, once each
+	}
+	switch { // no leader answers, so only probes are sent
+	case len(g.requests) <= tailProbes, p.sent-r.rank < tailProbes, now.Sub(r.sentAt) >= s.cfg.RetryMax:
+		return now
+	case now >= p.probeAt: // while new requests come, none is due as long as it is among the newest
+		p.probeAt = now.Add(s.cfg.Retry)
+		return now
+	}
+	return now.Add(s.backoff(0))
+}
