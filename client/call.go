@@ -1,6 +1,7 @@
 package client
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,11 @@ type call struct {
 	result      coordinator.Completion // valid after done
 	values      []txn.Value            // of result
 	done        chan struct{}          // has a buffer of one
+
+	class    coordinator.Class
+	waiting  *list.Element // its place in a queue of the window, or nil
+	started  wire.Time     // when it was passed to the coordinator
+	inWindow bool
 }
 
 // readOptions say which version of the keys to read.

@@ -36,9 +36,9 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.
-// Operations that are not finished then fail with [ErrUnavailable] or [ErrOutcomeUnknown], and
-// later ones with [ErrClosed]. Close also ends the client's sessions at the shards. Without it, the
-// shards keep them for ten minutes.
+// Operations that are not finished then fail with [ErrUnavailable], [ErrOverloaded] or
+// [ErrOutcomeUnknown], and later ones with [ErrClosed]. Close also ends the client's sessions at
+// the shards. Without it, the shards keep them for ten minutes.
 func (c *Client) Close() error {
 	c.loop.closing.Store(true)
 	c.loop.wake()

@@ -22,3 +22,6 @@ func (c *Client) Sleeps(d time.Duration) bool {
 
 // Parked reports whether the loop leaves the receiving to the callers.
 func (c *Client) Parked() bool { return c.loop.parked.Load() }
+
+// WindowCalls is the size of the window.
+const WindowCalls = windowCalls

@@ -65,6 +65,7 @@ type loop struct {
 	stats   Stats            // without Retries and InFlight
 	taken   []queued         // memory for queue.take
 	batcher batcher
+	window  window
 
 	idle          time.Duration // idleSleep, except in tests
 	sleepsUntil   wire.Time     // if nothing arrives
@@ -296,6 +297,9 @@ func (l *loop) sleepTime(now wire.Time, received bool) time.Duration {
 	if due, ok := l.coord.NextDeadline(); ok {
 		longest = min(longest, time.Duration(due.Sub(now)))
 	}
+	if l.window.len > 0 {
+		longest = min(longest, time.Duration(l.window.recountAt().Sub(now)))
+	}
 	return max(0, longest)
 }
 
@@ -318,14 +322,14 @@ func (l *loop) takeQueue(now wire.Time) {
 	defer clear(l.taken)
 	for _, m := range l.taken {
 		if m.cancel {
-			l.coord.Cancel(now, m.call.token)
+			l.cancel(now, m.call.token)
 			continue
 		}
 		l.begin(now, m.call)
 	}
 }
 
-// begin passes a call to the coordinator.
+// begin takes a new call.
 func (l *loop) begin(now wire.Time, k *call) {
 	l.token++
 	k.token = l.token
@@ -333,6 +337,13 @@ func (l *loop) begin(now wire.Time, k *call) {
 	if len(l.pending) > 1 {
 		l.single.Store(0)
 	}
+	l.startOrWait(now, k)
+}
+
+// start passes a call to the coordinator.
+func (l *loop) start(now wire.Time, k *call) {
+	k.started, k.inWindow = now, true
+	l.window.calls++
 	switch k.kind {
 	case callRead:
 		if how := k.readOptions; how.at != 0 {
@@ -351,8 +362,17 @@ func (l *loop) begin(now wire.Time, k *call) {
 	}
 }
 
-// flush sends the coordinator's requests and completes calls.
+// flush sends the coordinator's requests and completes calls. Waiting calls take their places.
 func (l *loop) flush() {
+	completed := l.carryOut()
+	for l.startWaiting() {
+		completed += l.carryOut()
+	}
+	l.batcher.answered(completed)
+}
+
+// carryOut does what the coordinator has ready, and returns the number of completed calls.
+func (l *loop) carryOut() int {
 	r := l.coord.Ready()
 	for i := range r.Send {
 		m := &r.Send[i]
@@ -367,12 +387,16 @@ func (l *loop) flush() {
 	for i := range r.Done {
 		l.complete(&r.Done[i])
 	}
-	l.batcher.answered(len(r.Done))
+	return len(r.Done)
 }
 
 func (l *loop) complete(done *coordinator.Completion) {
 	k := l.pending[done.Token]
 	delete(l.pending, done.Token)
+	if k.inWindow {
+		k.inWindow = false
+		l.window.calls--
+	}
 	l.stats.count(k.kind, done.Result)
 	k.result = *done
 	k.values = append(k.values[:0], done.Values...)
@@ -389,7 +413,7 @@ func (l *loop) cancelAll() {
 	now := l.now()
 	l.takeQueue(now)
 	for token := range l.pending {
-		l.coord.Cancel(now, token)
+		l.cancel(now, token)
 	}
 	for _, done := range l.coord.Ready().Done {
 		l.complete(&done)

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// maxQueued bounds the calls that wait for the loop. Clients rarely have as many goroutines.
+// maxQueued bounds the calls that wait for the loop. It takes all of them in each turn.
 const maxQueued = 1024
 
 // queued is a message to the loop: a new call, or the request to cancel one.

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -48,3 +49,52 @@ func (c *Coordinator) limitFor(deletesOnly bool) limits {
 		span: c.cfg.MaxSpan + extra, records: c.cfg.MaxRecords + extra,
 	}
 }
+
+// Class says which limits apply to an operation.
+type Class uint8
+
+// The classes of operations, and their number.
+const (
+	ClassRead   Class = iota // it writes nothing
+	ClassWrite               // a transaction with writes
+	ClassDelete              // it may use the reserve, as [Coordinator.Moment] does
+	Classes
+)
+
+// ClassOf returns the class of a commit.
+func (c *Coordinator) ClassOf(work *txn.Work, scanned []Part) Class {
+	if len(work.Writes) == 0 {
+		return ClassRead
+	}
+	if work.Writes[0].Delete && len(scanned) == 0 && twopc.DeletesOnly(work) {
+		if _, ok := c.onlyGroup(work); ok {
+			return ClassDelete
+		}
+	}
+	return ClassWrite
+}
+
+// HasRoom reports whether an operation that begins now stays within the limits of this client,
+// whichever groups it uses. A caller that waits for this avoids [ResultOverloaded].
+func (c *Coordinator) HasRoom(class Class) bool {
+	limit, unsent := c.limitFor(class == ClassDelete), c.awaitingSession
+	switch {
+	case len(c.operations) >= limit.callers:
+		return false
+	case class == ClassRead:
+		return true
+	case len(c.unfinished)+unsent >= limit.open, c.nextSeq-c.lowWaterMark()+uint64(unsent) >= uint64(limit.span):
+		return false
+	case c.launched.len()+unsent < limit.records:
+		return true
+	}
+	for _, g := range c.groups {
+		if g.records+unsent >= limit.records {
+			return false
+		}
+	}
+	return true
+}
+
+// Obstacle returns why transactions have no room.
+func (c *Coordinator) Obstacle() Cause { return c.oldestCause() }

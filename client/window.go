@@ -1,0 +1,135 @@
+package client
+
+import (
+	"container/list"
+	"fmt"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+const (
+	// windowCalls bounds the recent calls that are under way. More would only wait at the shards,
+	// where they take memory and hold locks.
+	windowCalls = 1024
+	// slowCall is the time after which a call may leave the window, and half of the time after
+	// which it does. So calls to a shard that is down do not keep those to others waiting.
+	slowCall = 100 * wire.Millisecond
+	// maxWaiting bounds each queue of waiting calls.
+	maxWaiting = 1 << 16
+)
+
+// window decides when calls are passed to the coordinator. A call waits while the window is full,
+// or while the coordinator has no room for it.
+type window struct {
+	// calls counts the incomplete calls that have started at the time since, or later.
+	calls int
+	since wire.Time
+	// waiting has a queue for each class, so that reads and deletes go on while writes have no
+	// room. The second half is for commits of transactions that have read. They go first: they have
+	// waited before, and what they have read becomes outdated.
+	waiting [2 * coordinator.Classes]list.List
+	len     int // of all queues
+}
+
+func (w *window) queueOf(k *call) *list.List {
+	if k.hasRead() {
+		return &w.waiting[coordinator.Classes+k.class]
+	}
+	return &w.waiting[k.class]
+}
+
+// stopWaiting removes a call from its queue.
+func (w *window) stopWaiting(k *call) {
+	w.queueOf(k).Remove(k.waiting)
+	k.waiting = nil
+	w.len--
+}
+
+// recountAt returns when slow calls leave a full window.
+func (w *window) recountAt() wire.Time { return w.since.Add(2 * slowCall) }
+
+func (k *call) hasRead() bool { return len(k.work.Reads)+len(k.scanned) > 0 }
+
+// before reports whether a waiting call goes before another one.
+func (k *call) before(other *call) bool {
+	if k.hasRead() != other.hasRead() {
+		return k.hasRead()
+	}
+	return k.token < other.token
+}
+
+// startOrWait passes a new call to the coordinator, or lets it wait.
+func (l *loop) startOrWait(now wire.Time, k *call) {
+	w := &l.window
+	if k.class = l.coord.ClassOf(&k.work, k.scanned); k.kind == callMoment {
+		k.class = coordinator.ClassDelete
+	}
+	switch {
+	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(k.class):
+		l.start(now, k)
+	case w.queueOf(k).Len() < maxWaiting:
+		k.waiting = w.queueOf(k).PushBack(k)
+		w.len++
+	default:
+		l.refuse(k)
+	}
+}
+
+// startWaiting starts the waiting calls that have room, and reports whether there were any.
+func (l *loop) startWaiting() (started bool) {
+	w := &l.window
+	if w.len == 0 {
+		return false
+	}
+	now := l.now()
+	if now >= w.recountAt() {
+		w.calls, w.since = 0, now.Add(-slowCall)
+		for _, k := range l.pending {
+			if k.inWindow = k.inWindow && k.started >= w.since; k.inWindow {
+				w.calls++
+			}
+		}
+	}
+	for w.calls < windowCalls {
+		k := l.nextWaiting()
+		if k == nil {
+			break
+		}
+		w.stopWaiting(k)
+		l.start(now, k)
+		started = true
+	}
+	return started
+}
+
+// nextWaiting returns the first waiting call for which the coordinator has room, or nil.
+func (l *loop) nextWaiting() (next *call) {
+	for i := range l.window.waiting {
+		if e := l.window.waiting[i].Front(); e != nil {
+			if k, _ := e.Value.(*call); (next == nil || k.before(next)) && l.coord.HasRoom(k.class) {
+				next = k
+			}
+		}
+	}
+	return next
+}
+
+// cancel completes a call at once, unless it is complete.
+func (l *loop) cancel(now wire.Time, token uint64) {
+	if k := l.pending[token]; k != nil && k.waiting != nil {
+		l.window.stopWaiting(k)
+		l.refuse(k)
+		return
+	}
+	l.coord.Cancel(now, token)
+}
+
+// refuse completes a call that has not started.
+func (l *loop) refuse(k *call) {
+	cause := coordinator.Cause{Detail: fmt.Sprintf("nothing was sent: %d requests wait in this client", len(l.pending))}
+	if k.class != coordinator.ClassRead && !l.coord.HasRoom(k.class) {
+		cause = l.coord.Obstacle()
+	}
+	l.complete(&coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Cause: cause})
+}

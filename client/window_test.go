@@ -1,0 +1,73 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// putMany starts goroutines that put a key once each, and returns when all wait or are done.
+func putMany(t *testing.T, db *client.Client, key string, n int) *sync.WaitGroup {
+	var all sync.WaitGroup
+	for range n {
+		all.Go(func() {
+			if err := db.Put(t.Context(), key, nil); err != nil && !t.Failed() {
+				t.Error(err)
+			}
+		})
+	}
+	synctest.Wait()
+	return &all
+}
+
+// A lost write holds the low-water mark back. At the limit, further writes wait until it is
+// answered or their context ends. Reads and deletes go on.
+func TestWritesWaitAtTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 2)
+		db, a, b, c := f.open(), f.keyAt(0, "a"), f.keyAt(1, "b"), f.keyAt(0, "c")
+		f.lose(1, wire.KindSubmit)
+		defer putMany(t, db, b, 1).Wait()
+		defer putMany(t, db, a, twopc.MaxRecords+100).Wait()
+		defer f.found(1)
+		err := db.Put(within(t, 50*time.Millisecond), c, nil)
+		if !errors.Is(err, client.ErrOverloaded) || !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(fmt.Sprint(err), "shard 1") {
+			t.Errorf("a write at the limit: %v", err)
+		}
+		must(t, db.Delete(within(t, time.Millisecond), a))
+		if _, err := db.Get(within(t, time.Millisecond), c); !errors.Is(err, client.ErrNotFound) {
+			t.Errorf("a read at the limit: %v", err)
+		}
+	})
+}
+
+// Calls to a shard that is down fill the window only for a while. The commit of a transaction that
+// has read then goes before calls that have waited longer.
+func TestSlowCallsLeaveTheWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 2)
+		db, a := f.open(), f.keyAt(0, "a")
+		f.lose(1, wire.KindOpenSession)
+		var stuck *sync.WaitGroup
+		began := time.Now()
+		err := db.Update(within(t, time.Second), func(ctx context.Context, tx *client.Txn) error {
+			_, err := tx.GetAll(ctx, a)
+			stuck = putMany(t, db, f.keyAt(1, "b"), 3*client.WindowCalls)
+			return errors.Join(err, tx.Put(ctx, a, nil))
+		})
+		if took := time.Since(began); err != nil || took < 100*time.Millisecond || took > 250*time.Millisecond {
+			t.Errorf("%v after %v", err, took)
+		}
+		f.found(1)
+		stuck.Wait()
+	})
+}
