@@ -30,6 +30,7 @@ type Loop struct {
 	clock   Clock
 	asked   chan func(*Replica)
 	done    chan struct{}
+	backlog backlog
 }
 
 // NewLoop prepares a loop. The loop owns the connection from now on.
@@ -50,7 +51,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		if asked {
 			wait = min(wait, tickEvery)
 		}
-		n, err := l.receive(now, in, time.Duration(wait))
+		turn, err := l.receive(now, in, time.Duration(wait))
 		l.replica.AfterWait()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
@@ -59,7 +60,7 @@ func (l *Loop) Run(ctx context.Context) error {
 			return fmt.Errorf("receive: %w", err)
 		}
 		now = l.clock.Now()
-		if err := l.replica.Step(now, in[:n], l.conn); err != nil {
+		if err := l.replica.Step(now, turn, l.conn); err != nil {
 			return err
 		}
 		asked = l.answer()
@@ -68,12 +69,16 @@ func (l *Loop) Run(ctx context.Context) error {
 }
 
 // receive waits for datagrams. It takes none that the replica would drop in a short pause.
-func (l *Loop) receive(t Instant, in []transport.Datagram, wait time.Duration) (int, error) {
+func (l *Loop) receive(t Instant, in []transport.Datagram, wait time.Duration) ([]transport.Datagram, error) {
 	if l.replica.awaitsRoom(t.Now) {
 		time.Sleep(wait)
-		return 0, nil
+		return nil, nil
 	}
-	return l.conn.Recv(in, wait)
+	if l.backlog.bytes > 0 {
+		wait = 0
+	}
+	n, err := l.conn.Recv(in, wait)
+	return l.backlog.next(in[:n]), err
 }
 
 // answer runs the functions that callers of [Loop.Do] have queued. It does not wait for more. It

@@ -14,6 +14,10 @@ import (
 // reads need no search. If the network duplicates a read, both are answered, which is harmless.
 const copyAfter = 5 * wire.Millisecond
 
+// maxSearched is the longest queue that is searched for repetitions. Each new read searches all of
+// it, so the cost grows with the square of its length. In a longer one, copies are answered, too.
+const maxSearched = 128
+
 // Ticket asks for a read-index round. It stands for the reads that have arrived since the last
 // ticket.
 type Ticket struct {
@@ -84,8 +88,12 @@ func (q *confirmQueue) take(done func(*readBatch) bool, do func(*read)) {
 	q.batches = slices.Delete(q.batches, 0, n)
 }
 
-// has reports whether a read is in the queue that arrived before a time.
+// has reports whether a read is in the queue that arrived before a time. It returns false if the
+// queue is long.
 func (q *confirmQueue) has(id readID, before wire.Time) bool {
+	if q.len > maxSearched {
+		return false
+	}
 	for _, b := range q.batches {
 		if b.since >= before {
 			break

@@ -144,16 +144,16 @@ func TestRepeatedReadsWaitOnce(t *testing.T) {
 
 func TestTheConfirmQueueIsBounded(t *testing.T) {
 	o := newOne(t)
-	for nonce := range uint64(maxWaiting) {
+	for nonce := range uint64(maxConfirming) {
 		o.Request(o.now, alice, wire.KindRead, readAs(nonce, true, "k"))
 	}
-	o.send(wire.KindRead, readAs(maxWaiting, true, "k"))
-	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOverloaded || len(o.replies) != 1 || o.Stats().Waiting != maxWaiting {
+	o.send(wire.KindRead, readAs(maxConfirming, true, "k"))
+	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOverloaded || len(o.replies) != 1 || o.Stats().Waiting != maxConfirming {
 		t.Errorf("%+v, %d replies, %d wait", f, len(o.replies), o.Stats().Waiting)
 	}
 	o.Confirmed(o.tickets[0])
 	o.takeReady()
-	if len(o.replies) != 1+maxWaiting || o.waits()+len(o.confirm.pool) != 0 {
+	if len(o.replies) != 1+maxConfirming || o.waits()+len(o.confirm.pool) != 0 {
 		t.Errorf("%d replies, %d wait, the memory of %d cohorts is kept", len(o.replies), o.waits(), len(o.confirm.pool))
 	}
 }

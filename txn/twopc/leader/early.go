@@ -22,6 +22,13 @@ import (
 // load there are more. Early replies would then cost everybody time, and the log is fast enough.
 const maxAhead = 16
 
+// With busyAhead unapplied commands, a leader's replies tell clients for busyFor that it does not
+// reply early. Their proposals would gain nothing, and followers search the log for each.
+const (
+	busyAhead = 4 * maxAhead
+	busyFor   = 100 * wire.Millisecond
+)
+
 // Terms are what an early reply names: the leader's view, and the incarnations of all members of
 // the group. The zero Terms mean that there are no early replies.
 type Terms struct {
@@ -38,6 +45,8 @@ type unapplied struct {
 	logged  uint64 // commands before this number are in the log
 	// promised is the number after the last command for which an early reply has said yes.
 	promised uint64
+	// busyUntil is when clients may send proposals again.
+	busyUntil wire.Time
 }
 
 func (u *unapplied) at(number uint64) *request { return u.list[u.removed+int(number-u.applied)] }
@@ -92,6 +101,9 @@ func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
 	}
 }
 
+// wantsProposals reports whether replies tell clients that this leader replies early.
+func (l *Leader) wantsProposals() bool { return l.early && l.now >= l.unapplied.busyUntil }
+
 // Leads reports whether this replica takes requests as the leader.
 func (l *Leader) Leads() bool { return l.role == leading }
 
@@ -99,6 +111,9 @@ func (l *Leader) Leads() bool { return l.role == leading }
 // next replies are sent.
 func (l *Leader) Logged(n uint64, terms Terms) {
 	u := &l.unapplied
+	if len(u.list)-u.removed >= busyAhead {
+		u.busyUntil = l.now.Add(busyFor)
+	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()
 	first := max(u.logged, u.applied)
 	u.logged = min(u.logged+n, u.applied+uint64(len(u.list)-u.removed))

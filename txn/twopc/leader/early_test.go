@@ -52,6 +52,19 @@ func (o *one) early(kind wire.Kind, body []byte) (status txn.Status) {
 	return status
 }
 
+func TestABusyLeaderWantsNoProposals(t *testing.T) {
+	o := newEarly(t)
+	for n := uint64(1); n <= busyAhead; n++ {
+		o.send(wire.KindSubmit, submit(1+n, writes("k")))
+		if o.logged(); o.wantsProposals() != (n < busyAhead) {
+			t.Fatalf("with %d unapplied commands: %v", n, o.wantsProposals())
+		}
+	}
+	if o.Tick(o.now.Add(busyFor)); !o.wantsProposals() {
+		t.Error("the leader stays busy")
+	}
+}
+
 // What the leader says early is what the log says. Where an unapplied entry may change it, the
 // leader says nothing.
 func TestEarlyReplies(t *testing.T) {

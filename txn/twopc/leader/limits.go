@@ -38,8 +38,9 @@ const (
 	maxInFlight      = 1 << 13
 	maxInFlightBytes = 32 << 20
 	reservedInFlight = 1 << 12
-	// maxWaiting bounds the requests that wait for another transaction or for a read-index round.
-	// maxWaitingBytes bounds the reads among them.
+	// maxWaiting bounds the requests that wait for another transaction, and maxConfirming the
+	// reads that wait for a read-index round. maxWaitingBytes bounds the reads among both.
+	maxConfirming   = 1 << 14
 	maxWaiting      = 4096
 	maxWaitingBytes = 32 << 20
 	reservedWaiting = 1024

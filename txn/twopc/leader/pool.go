@@ -13,7 +13,7 @@ import (
 
 const (
 	// maxPooledRequests bounds the requests that are kept: what a burst of clients has in flight.
-	maxPooledRequests = 256
+	maxPooledRequests = 1024
 	// maxPooledBytes bounds the buffer that a request keeps. Larger ones go to wire.PutBuffer.
 	maxPooledBytes = 4 << 10
 

@@ -92,7 +92,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case !confirm:
 		l.answerOrWait(r, nil)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
-	case l.tooManyWait(&usualLimits):
+	case l.confirm.len >= maxConfirming || l.tooManyWait(&usualLimits):
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait"})
 	default:
 		l.confirm.add(r)

@@ -25,7 +25,7 @@ func (l *Leader) answer(to sender, kind wire.Kind, id txn.ID, result *participan
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{
-			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.early, Level: l.state.Level(),
+			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums,
 		}
 		l.reply(to.addr, wire.KindTxnReply, l.replies.append(func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }))

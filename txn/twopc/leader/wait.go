@@ -133,7 +133,7 @@ func singleKey(key []byte) txn.Range {
 // tooManyWait reports whether no more requests may wait. Postponed reads do not count, because they
 // have a limit of their own.
 func (l *Leader) tooManyWait(limit *limits) bool {
-	waiting := l.waiting.len() + l.confirm.len - l.waiting.postponed.Len()
+	waiting := l.waiting.len() - l.waiting.postponed.Len()
 	return waiting >= limit.waiting || l.waiting.bytes+l.confirm.bytes >= limit.waitingBytes
 }
 

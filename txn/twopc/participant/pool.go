@@ -13,7 +13,7 @@ import (
 const (
 	// maxPooled bounds the values of one type that are kept: what one batch of the log needs, and
 	// what one low-water mark frees.
-	maxPooled = 256
+	maxPooled = 1024
 	// maxPooledEntries bounds the capacity of the lists that a value keeps, and maxPooledText that
 	// for keys and values.
 	maxPooledEntries = 32

@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"bytes"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+const (
+	// burstBytes is the most that one turn takes of requests without a backlog: about a thousand.
+	burstBytes = 256 << 10
+	// fullBatch is the most that a socket returns at once. After fullTurns such batches in
+	// succession it has a long queue.
+	fullBatch, fullTurns = 32, 4
+	// turnBytes is what one turn takes from a backlog. After a full batch it takes shortTurnBytes,
+	// so that the queue moves out of the socket.
+	turnBytes, shortTurnBytes = 64 << 10, 8 << 10
+	// maxBacklogBytes bounds a backlog. A turn also takes what exceeds it.
+	maxBacklogBytes = 16 << 20
+	// minDatagramCost is the least size with which a datagram counts.
+	minDatagramCost = 1 << 10
+	// maxSharedBytes is the largest datagram that requests share by default. A larger one has one
+	// request, which takes little time for its size, and does not wait in a backlog.
+	maxSharedBytes = 16 << 10
+)
+
+// backlog holds the requests of clients that a busy replica has received and not processed.
+// Messages of replicas overtake them. In the socket they would wait behind the requests, for longer
+// than the election timeout, and the group would replace one busy leader after the other.
+type backlog struct {
+	requests []transport.Datagram // copies, the oldest first
+	bytes    int                  // their cost
+	full     int                  // batches in succession
+	turn     []transport.Datagram // memory of next
+}
+
+// cost returns with how many bytes a datagram counts, or 0 if it must not wait.
+func cost(d *transport.Datagram) int {
+	if f, _, _, err := wire.Parse(d.Data); err != nil || !f.Kind.FromClient() || len(d.Data) > maxSharedBytes {
+		return 0
+	}
+	return max(len(d.Data), minDatagramCost)
+}
+
+// next takes the datagrams that have arrived, and returns those of the next turn.
+func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
+	clear(b.turn)
+	b.turn = b.turn[:0]
+	arrived := 0
+	for i := range in {
+		arrived += len(in[i].Data)
+	}
+	take := shortTurnBytes
+	if b.full++; len(in) < fullBatch {
+		b.full, take = 0, turnBytes
+	}
+	if b.bytes == 0 && b.full < fullTurns && arrived <= burstBytes {
+		return in
+	}
+	for _, d := range in {
+		if n := cost(&d); n > 0 {
+			d.Data = bytes.Clone(d.Data)
+			b.requests, b.bytes = append(b.requests, d), b.bytes+n
+		} else {
+			b.turn = append(b.turn, d)
+		}
+	}
+	for rest := min(max(b.bytes-take, 0), maxBacklogBytes); b.bytes > rest; {
+		b.turn, b.bytes = append(b.turn, b.requests[0]), b.bytes-cost(&b.requests[0])
+		b.requests[0] = transport.Datagram{}
+		b.requests = b.requests[1:]
+	}
+	return b.turn
+}

@@ -1,0 +1,45 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Messages of replicas overtake a backlog of requests. Those keep their order, and none is lost.
+func TestBacklog(t *testing.T) {
+	var b backlog
+	var sent, taken wire.Op
+	turn := func(in []transport.Datagram) (requests, others int) {
+		for _, d := range b.next(in) {
+			if f, _, _, _ := wire.Parse(d.Data); f.Kind == wire.KindAccepted {
+				others++
+			} else if requests, taken = requests+1, taken+1; f.Op != taken {
+				t.Fatalf("request %d in place of %d", f.Op, taken)
+			}
+		}
+		return requests, others
+	}
+	in, body := make([]transport.Datagram, recvBatch), make([]byte, maxSharedBytes-wire.HeaderSize)
+	for round := range 10 {
+		for i := range in {
+			f := wire.Frame{Header: wire.Header{Kind: wire.KindAccepted}}
+			if i < len(in)-1 {
+				sent++
+				f.Kind, f.Op, f.Body = wire.KindSubmit, sent, body
+			}
+			in[i].Data, _ = f.Append(in[i].Data[:0]) // the transport reuses its buffers, too
+		}
+		requests, others := turn(in)
+		if others != 1 || round == 0 && requests != 1 || b.bytes > maxBacklogBytes {
+			t.Fatalf("turn %d has %d requests and %d other messages; %d bytes wait", round, requests, others, b.bytes)
+		}
+	}
+	for b.bytes > 0 {
+		turn(nil)
+	}
+	if taken != sent {
+		t.Errorf("%d of %d requests were processed", taken, sent)
+	}
+}
