@@ -52,6 +52,9 @@ func TestDiskSystems(t *testing.T) {
 		if out := c.Do(t.Context(), &workload.Op{Reads: []string{"absent"}}); out.Err != nil || out.Missing != 1 {
 			t.Errorf("%s read an absent key: %+v", name, out)
 		}
+		if name == "etcd" {
+			checkTransactions(t, s)
+		}
 		s.Stop()
 		if left, err := os.ReadDir(o.dir); err != nil || len(left) > 0 {
 			t.Errorf("%s left %v, %v", name, left, err)
@@ -77,18 +80,6 @@ func filesWith(t *testing.T, dir, text string) (n int) {
 		t.Fatal(err)
 	}
 	return n
-}
-
-// TestEtcdClientOneKey: transactions and scans are refused.
-func TestEtcdClientOneKey(t *testing.T) {
-	for _, op := range []workload.Op{
-		{Kind: workload.ReadModifyWrite, Reads: []string{"k"}, Writes: []string{"k"}},
-		{Kind: workload.Scan, Reads: []string{"k"}, ScanKeys: 3},
-	} {
-		if out := (etcdClient{}).Do(t.Context(), &op); !errors.Is(out.Err, errOneKey) {
-			t.Errorf("%v: %v", op.Kind, out.Err)
-		}
-	}
 }
 
 // TestDirectories: anode writes to the disk if it is compared with a system that does, or if it has

@@ -1,5 +1,5 @@
-// Peers compares the performance of anode with that of hashicorp/raft and etcd, on the same machine
-// and in the same run.
+// Peers compares the performance of anode with that of hashicorp/raft, etcd and Redis, on the same
+// machine and in the same run. "peers table" measures all of them for the table in the README.
 //
 // Absolute figures differ by a factor of two between machines and between hours. Only comparisons
 // within one run are meaningful. "peers compare" alternates short runs of two systems and prints
@@ -17,7 +17,7 @@
 // its writes only if these versions are still current. The front end has no scans.
 //
 // The system "raft" keeps its log in memory. "raft-wal" and "etcd" sync each write to a disk, like
-// anode with durability sync. etcd is measured with operations on one key only.
+// anode with durability sync. "redis" is a primary with two replicas, and each write waits for one.
 //
-// This is a separate Go module, so that raft and etcd do not become dependencies of anode.
+// This is a separate Go module, so that the other systems do not become dependencies of anode.
 package main

@@ -167,24 +167,67 @@ func etcdNodeCommand() *cobra.Command {
 	}
 }
 
-// etcdClient executes operations on one key.
+// etcdClient executes the operations of a workload. A transaction reads all keys in one request,
+// and its commit compares their revisions. So its reads need not be linearizable.
 type etcdClient struct{ db *clientv3.Client }
 
-var errOneKey = errors.New("etcd is measured with operations on one key: choose the workload put or get")
+func (c etcdClient) Do(ctx context.Context, op *workload.Op) runner.Outcome {
+	return execute(ctx, op, c.attempt)
+}
 
-func (c etcdClient) Do(ctx context.Context, op *workload.Op) (out runner.Outcome) {
-	switch {
-	case op.Kind == workload.Scan || len(op.Reads)+len(op.Writes) != 1:
-		out.Err = errOneKey
-	case len(op.Writes) == 1:
-		_, out.Err = c.db.Put(ctx, op.Writes[0], string(op.Value))
-	default:
-		var r *clientv3.GetResponse
-		if r, out.Err = c.db.Get(ctx, op.Reads[0]); out.Err == nil {
-			out.Missing = 1 - len(r.Kvs)
-		}
+func (c etcdClient) attempt(ctx context.Context, op *workload.Op) (done bool, missing int, err error) {
+	if len(op.Reads) == 0 && len(op.Writes) == 1 {
+		_, err = c.db.Put(ctx, op.Writes[0], string(op.Value))
+		return true, 0, err
 	}
-	return out
+	var options []clientv3.OpOption
+	if len(op.Writes) > 0 {
+		options = append(options, clientv3.WithSerializable())
+	}
+	answers, err := c.read(ctx, op.Reads, options)
+	if err != nil {
+		return false, 0, err
+	}
+	var unchanged []clientv3.Cmp
+	var last []byte
+	for i, a := range answers {
+		var revision int64
+		if len(a.Kvs) == 0 {
+			missing++
+		} else {
+			revision, last = a.Kvs[0].ModRevision, a.Kvs[0].Value
+		}
+		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(op.Reads[i]), "=", revision))
+	}
+	if len(op.Writes) == 0 {
+		return true, missing, nil
+	}
+	var puts []clientv3.Op
+	for _, key := range op.Writes {
+		puts = append(puts, clientv3.OpPut(key, string(newValue(op, last))))
+	}
+	r, err := c.db.Txn(ctx).If(unchanged...).Then(puts...).Commit()
+	return err == nil && r.Succeeded, missing, err
+}
+
+// read reads keys at one revision.
+func (c etcdClient) read(ctx context.Context, keys []string, options []clientv3.OpOption) (answers []*clientv3.GetResponse, err error) {
+	if len(keys) == 1 {
+		r, err := c.db.Get(ctx, keys[0], options...)
+		return append(answers, r), err
+	}
+	var gets []clientv3.Op
+	for _, key := range keys {
+		gets = append(gets, clientv3.OpGet(key, options...))
+	}
+	r, err := c.db.Txn(ctx).Then(gets...).Commit()
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range r.Responses {
+		answers = append(answers, (*clientv3.GetResponse)(a.GetResponseRange()))
+	}
+	return answers, nil
 }
 
 // Close leaves the shared client open.

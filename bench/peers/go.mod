@@ -4,6 +4,7 @@ go 1.26.0
 
 require (
 	github.com/anodekv/anode v0.0.0-00010101000000-000000000000
+	github.com/gomodule/redigo v1.9.2
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/raft-wal v0.4.0
 	github.com/magiconair/properties v1.8.0

@@ -34,7 +34,7 @@ func (r result) print(w io.Writer, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(w).Encode(r)
 	}
-	_, err := fmt.Fprintf(w, "%-8s %s %4d clients %9.0f op/s   p50 %7.0f us   p99 %7.0f us   cpu %6.1f us/op   %5.2f retries   steal %4.1f %%\n",
+	_, err := fmt.Fprintf(w, "%-15s %-6s %4d clients %9.0f op/s   p50 %7.0f us   p99 %7.0f us   cpu %6.1f us/op   %5.2f retries   steal %4.1f %%\n",
 		r.System, r.Workload, r.Clients, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.CPUMicrosPerOp, r.RetriesPerCommit, r.StealPercent)
 	return err
 }

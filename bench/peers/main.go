@@ -31,7 +31,7 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(measureCommand(), compareCommand(), versionsCommand(), raftNodeCommand(), etcdNodeCommand())
+	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), raftNodeCommand(), etcdNodeCommand())
 	return root
 }
 
@@ -40,10 +40,10 @@ func measureCommand() *cobra.Command {
 	l, opts := load{}, options{}
 	clients, asJSON := 0, false
 	cmd := &cobra.Command{
-		Use:       "measure raft|raft-wal|etcd|anode",
+		Use:       "measure raft|raft-wal|etcd|redis|anode",
 		Short:     "Measure one system: three processes on loopback",
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"raft", "raft-wal", "etcd", "anode"},
+		ValidArgs: []string{"raft", "raft-wal", "etcd", "redis", "anode"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := pick(systems(opts, args[0]), args[0])
 			if err != nil {
@@ -81,6 +81,6 @@ func (l *load) flags(cmd *cobra.Command, length time.Duration) {
 
 func (o *raftOptions) flags(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&o.conns, "raft-conns", 1, "connections that all clients of raft share; 0 gives each its own")
-	cmd.Flags().IntVar(&o.maxAppendEntries, "raft-max-append-entries", 512, "raft's MaxAppendEntries")
+	cmd.Flags().IntVar(&o.maxAppendEntries, "raft-max-append-entries", raftAppendEntries, "raft's MaxAppendEntries")
 	cmd.Flags().BoolVar(&o.verifyEach, "raft-verify-each", false, "raft makes sure that it leads for each linearizable read, instead of once for all that wait")
 }

@@ -354,7 +354,7 @@ func TestCompare(t *testing.T) {
 			t.Errorf("line %d does not begin with %q:\n%s", i+1, name, &out)
 		}
 	}
-	if _, err := pick(systems(options{}), "redis"); err == nil || !strings.Contains(err.Error(), "choose one of raft") {
+	if _, err := pick(systems(options{}), "other"); err == nil || !strings.Contains(err.Error(), "choose one of raft") {
 		t.Error(err)
 	}
 }

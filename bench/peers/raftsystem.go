@@ -12,6 +12,8 @@ import (
 
 const (
 	raftNodes = 3
+	// raftAppendEntries is the default of raft's MaxAppendEntries here.
+	raftAppendEntries = 512
 	// raftStartTimeout covers the start of three processes and an election, which has a timeout of
 	// one second. The machine may be busy.
 	raftStartTimeout = 2 * time.Minute

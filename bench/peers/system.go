@@ -23,7 +23,7 @@ type system interface {
 }
 
 // client is used by one closed loop. A write is acknowledged after a majority has it, reads are
-// linearizable, and an operation that reads and writes is one transaction.
+// linearizable except in Redis, and an operation that reads and writes is one transaction.
 type client interface {
 	runner.Store
 	Close() error
@@ -37,7 +37,8 @@ func systems(o options, measured ...string) []system {
 	if o.anode.durability == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") {
 		o.anode.parent = disk
 	}
-	return []system{newRaftSystem(o.raft), newRaftWALSystem(o.raft, disk), newEtcdSystem(disk), newAnodeSystem(o.anode)}
+	redis := &redisSystem{conns: o.redisConns, parent: cmp.Or(o.anode.parent, memoryDir())}
+	return []system{newRaftSystem(o.raft), newRaftWALSystem(o.raft, disk), newEtcdSystem(disk), redis, newAnodeSystem(o.anode)}
 }
 
 // options has the options of all systems.
@@ -45,12 +46,15 @@ type options struct {
 	raft  raftOptions
 	anode anodeOptions
 	dir   string // where systems create their directories
+
+	redisConns int
 }
 
 func (o *options) flags(cmd *cobra.Command) {
 	o.raft.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.dir, "dir", "", "existing directory for the files of all systems; by default the temporary directory if a system waits for the disk, and otherwise memory")
+	f.IntVar(&o.redisConns, "redis-conns", 1, "pairs of connections that all clients of Redis share; 0 gives each its own")
 	f.IntVar(&o.anode.shards, "anode-shards", 1, "shards of anode")
 	f.IntVar(&o.anode.clients, "anode-clients", 1, "SDK clients that all clients of anode share; 0 gives each its own")
 	f.StringVar(&o.anode.program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+var errNotOffered = errors.New("only anode is measured with scans and additions: choose another workload")
+
+// attempt runs an operation once: it reads, and writes if what it has read is unchanged. done is
+// false after a conflict. missing counts the keys that were read and do not exist.
+type attempt func(context.Context, *workload.Op) (done bool, missing int, err error)
+
+// execute runs an operation in a system other than anode. After a conflict it backs off by the
+// rule of anode's clients, and tries again.
+func execute(ctx context.Context, op *workload.Op, try attempt) (out runner.Outcome) {
+	if op.Kind == workload.Scan || op.Kind == workload.Add {
+		return runner.Outcome{Err: errNotOffered}
+	}
+	var backoff txn.Backoff
+	for {
+		began := time.Now()
+		var done bool
+		if done, out.Missing, out.Err = try(ctx, op); done || out.Err != nil {
+			return out
+		}
+		wait := backoff.Next(wire.Duration(time.Since(began)), rand.Float64())
+		select {
+		case <-time.After(time.Duration(wait)):
+			out.Retries++
+		case <-ctx.Done():
+			out.Err = fmt.Errorf("%w: %w", runner.ErrAborted, ctx.Err())
+			return out
+		}
+	}
+}
+
+// newValue returns the value that an operation writes. last is the last one that it has read.
+func newValue(op *workload.Op, last []byte) []byte {
+	if op.Kind == workload.UpdateField {
+		return op.Record(last)
+	}
+	return op.Value
+}

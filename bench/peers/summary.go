@@ -1,0 +1,144 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// summary measures several systems with several workloads, and prints a table in Markdown.
+type summary struct {
+	load
+	workloads       []string
+	clients, rounds int
+}
+
+// summaryRow is one system in the table.
+type summaryRow struct {
+	system
+	title, promises string
+}
+
+// summaryRows returns the systems of the table. They have no options, so that the promises hold.
+func summaryRows(dir, anodeProgram string) []summaryRow {
+	anode := func(shards, port int) system {
+		return newAnodeSystem(anodeOptions{shards: shards, port: port, clients: 1, durability: "async", parent: dir, program: anodeProgram})
+	}
+	return []summaryRow{
+		{anode(4, anodePort), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
+		{anode(1, anodePort+100), "anode, 1 shard", "the same in one shard"},
+		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
+		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
+		{&redisSystem{conns: 1, parent: dir}, "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
+	}
+}
+
+func tableCommand() *cobra.Command {
+	s, dir, program := summary{}, "", ""
+	cmd := &cobra.Command{
+		Use:   "table",
+		Short: "Compare anode with hashicorp/raft, etcd and Redis, and print the table of the README",
+		Long: "Compare anode with hashicorp/raft, etcd and Redis, and print the table of the README.\n" +
+			"In each round, all systems run each workload, in random order. The table has the medians\n" +
+			"of the rounds. Standard error shows each run. The program redis-server must be installed.",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), summaryRows(cmp.Or(dir, os.TempDir()), program))
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "retwis"}, "workloads, one column each")
+	f.IntVar(&s.clients, "clients", 64, "clients in a closed loop")
+	f.IntVar(&s.rounds, "rounds", 5, "runs of each system with each workload")
+	f.DurationVar(&s.length, "for", time.Second, "how long to measure")
+	f.DurationVar(&s.warm, "warm", 200*time.Millisecond, "how long to run before measuring")
+	f.IntVar(&s.workload.Keys, "keys", 100_000, "different keys, each of 16 bytes")
+	f.IntVar(&s.workload.ValueBytes, "value-bytes", 100, "size of a value")
+	f.StringVar(&dir, "dir", "", "existing directory on a disk for the files of all systems; by default the temporary directory")
+	f.StringVar(&program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
+	return cmd
+}
+
+func (s *summary) run(ctx context.Context, out, progress io.Writer, rows []summaryRow) error {
+	if s.rounds < 1 || len(s.workloads) == 0 {
+		return errors.New("there is nothing to compare: ask for at least one round and one workload")
+	}
+	for _, s.workload.Name = range s.workloads {
+		if _, err := s.make(); err != nil {
+			return err
+		}
+	}
+	for _, row := range rows {
+		defer row.Stop()
+		if err := row.Start(ctx); err != nil {
+			return fmt.Errorf("start %s: %w", row.title, err)
+		}
+	}
+	for _, row := range rows {
+		if err := s.fill(ctx, row); err != nil {
+			return err
+		}
+	}
+	var results []result
+	for range s.rounds {
+		for _, s.workload.Name = range s.workloads {
+			for _, i := range rand.Perm(len(rows)) {
+				r, err := s.load.run(ctx, rows[i], s.clients)
+				if err != nil {
+					return err
+				}
+				r.System = rows[i].title
+				results = append(results, r)
+				if err := r.print(progress, false); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	_, err := io.WriteString(out, s.markdown(rows, results))
+	return err
+}
+
+func (s *summary) markdown(rows []summaryRow, results []result) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| per second, %d clients | %s | promises |\n", s.clients, strings.Join(s.workloads, " | "))
+	fmt.Fprintf(&b, "|---|%s---|\n", strings.Repeat("--:|", len(s.workloads)))
+	steal := 0.0
+	for _, row := range rows {
+		fmt.Fprintf(&b, "| %s |", row.title)
+		for _, name := range s.workloads {
+			var rates []float64
+			for _, r := range results {
+				if r.System == row.title && r.Workload == name {
+					rates, steal = append(rates, r.OpsPerSecond), max(steal, r.StealPercent)
+				}
+			}
+			fmt.Fprintf(&b, " %s |", rounded(median(rates)))
+		}
+		fmt.Fprintf(&b, " %s |\n", row.promises)
+	}
+	fmt.Fprintf(&b, "\nMedians of %d rounds; steal time at most %.1f %%.\n", s.rounds, steal)
+	return b.String()
+}
+
+// rounded formats a rate with three significant digits, and commas between the thousands.
+func rounded(rate float64) string {
+	unit := 1
+	for rate >= 1000 {
+		rate, unit = rate/10, unit*10
+	}
+	text := strconv.Itoa(int(rate+0.5) * unit)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
