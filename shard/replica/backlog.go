@@ -20,9 +20,9 @@ const (
 	maxBacklogBytes = 16 << 20
 	// minDatagramCost is the least size with which a datagram counts.
 	minDatagramCost = 1 << 10
-	// maxSharedBytes is the largest datagram that requests share by default. A larger one has one
-	// request, which takes little time for its size, and does not wait in a backlog.
-	maxSharedBytes = 16 << 10
+	// largeRequest is the size above which a request takes little time for its size, so that a copy
+	// would not pay. It does not wait in a backlog.
+	largeRequest = 2 << 10
 )
 
 // backlog holds the requests of clients that a busy replica has received and not processed.
@@ -37,7 +37,7 @@ type backlog struct {
 
 // cost returns with how many bytes a datagram counts, or 0 if it must not wait.
 func cost(d *transport.Datagram) int {
-	if f, _, _, err := wire.Parse(d.Data); err != nil || !f.Kind.FromClient() || len(d.Data) > maxSharedBytes {
+	if f, _, _, err := wire.Parse(d.Data); err != nil || !f.Kind.FromClient() || len(f.Body) > largeRequest {
 		return 0
 	}
 	return max(len(d.Data), minDatagramCost)

@@ -21,8 +21,8 @@ func TestBacklog(t *testing.T) {
 		}
 		return requests, others
 	}
-	in, body := make([]transport.Datagram, recvBatch), make([]byte, maxSharedBytes-wire.HeaderSize)
-	for round := range 10 {
+	in, body := make([]transport.Datagram, recvBatch), make([]byte, largeRequest-wire.HeaderSize)
+	for round := range 80 {
 		for i := range in {
 			f := wire.Frame{Header: wire.Header{Kind: wire.KindAccepted}}
 			if i < len(in)-1 {
@@ -32,7 +32,7 @@ func TestBacklog(t *testing.T) {
 			in[i].Data, _ = f.Append(in[i].Data[:0]) // the transport reuses its buffers, too
 		}
 		requests, others := turn(in)
-		if others != 1 || round == 0 && requests != 1 || b.bytes > maxBacklogBytes {
+		if others != 1 || round == fullTurns && requests != shortTurnBytes/largeRequest || b.bytes > maxBacklogBytes {
 			t.Fatalf("turn %d has %d requests and %d other messages; %d bytes wait", round, requests, others, b.bytes)
 		}
 	}
