@@ -21,7 +21,6 @@ type Group struct {
 	reads, commands progress
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
-	large    largeCopies
 	// proofs are the latest address proofs from the replicas; 0 is none.
 	proofs [wire.MaxReplicas]wire.Op
 }
@@ -76,6 +75,6 @@ func (g *Group) avoid(replica wire.ReplicaID) {
 // heard records that a replica is alive.
 func (g *Group) heard(now wire.Time, from wire.ReplicaID) {
 	if from == g.leader {
-		g.heardAt, g.large.heard = now, g.large.last
+		g.heardAt = now
 	}
 }

@@ -6,6 +6,10 @@ import "github.com/anodekv/anode/paxos/wire"
 // one of them shows which of the others were lost, as the tail loss probe of TCP does (RFC 8985).
 const tailProbes = 8
 
+// largeBytes is the size above which a copy of a request costs several times as much as usual. Of
+// such requests only the very newest is a tail probe.
+const largeBytes = 4 << 10
+
 // progress says how far a leader has come with its answers. It answers reads in about the order in
 // which they were sent, and so it does with commands. Reads overtake commands, so each has its own.
 type progress struct {
@@ -39,8 +43,12 @@ func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
 	case p.answeredAt > r.sentAt && now < silentAt:
 		return silentAt // only earlier requests extend this, once each
 	}
+	tail := tailProbes
+	if len(r.Body) > largeBytes {
+		tail = 1
+	}
 	switch { // no leader answers, so only probes are sent
-	case len(g.requests) <= tailProbes, p.sent-r.rank < tailProbes, now.Sub(r.sentAt) >= s.cfg.RetryMax:
+	case len(g.requests) <= tail, p.sent-r.rank < uint64(tail), now.Sub(r.sentAt) >= s.cfg.RetryMax:
 		return now
 	case now >= p.probeAt: // while new requests come, none is due as long as it is among the newest
 		p.probeAt = now.Add(s.cfg.Retry)

@@ -206,10 +206,6 @@ func (s *Sender) Tick(now wire.Time) {
 		if !r.postponed {
 			s.Stats.Overdue++
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
-			if !r.Group.large.allow(now, r, s.cfg.Retry) {
-				s.schedule(r, now.Add(s.backoff(0)))
-				continue
-			}
 			r.tries++
 			r.Group.timedOut(r)
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// A silent leader gets few copies. When it answers one, the other requests were lost, and follow.
+// A silent leader gets few copies. When it answers the newest, the others were lost, and follow.
 func TestFewLargeRequestsAreRepeatedWhileALeaderIsSilent(t *testing.T) {
 	s, first, sent := newSender(1)
 	s.Stop(first)
@@ -23,11 +23,11 @@ func TestFewLargeRequestsAreRepeatedWhileALeaderIsSilent(t *testing.T) {
 		}
 		return len(*sent)
 	}
-	if n := copies(5 * DefaultRetry); n < 3 || n > 5 {
+	if n := copies(5 * DefaultRetry); n < 3 || n > 7 {
 		t.Errorf("%d copies while the leader is silent", n)
 	}
-	requests[0].Answered(now, 0)
-	s.Stop(&requests[0])
+	requests[63].Answered(now, 0)
+	s.Stop(&requests[63])
 	if n := copies(2 * DefaultRetry); n < len(requests)-5 {
 		t.Errorf("%d copies after its answer", n)
 	}
