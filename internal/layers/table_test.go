@@ -1,5 +1,7 @@
 package layers
 
+import "slices"
+
 // A row lists what some packages may import directly. Patterns are those of the go command: "./txn"
 // is one package of this module, and "./txn/..." includes all below it. Other paths belong to the
 // standard library or to other modules.
@@ -58,7 +60,11 @@ var table = []row{
 	{packages: []string{"./txn/tapir/..."},
 		may:   transactions,
 		never: with(world, "./paxos", "./txn/twopc/..."), pure: true},
-	{packages: []string{"./shard/mvcc", "./txn/..."},
+	// The store's index has a random seed, as Go's maps have. No result depends on it.
+	{packages: []string{"./shard/mvcc"},
+		may:   transactions,
+		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
+	{packages: []string{"./txn/..."},
 		may:   transactions,
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./bpf/model"},
@@ -135,4 +141,8 @@ var restricted = []restriction{
 // with returns list and more in a new slice, so that rows never share a backing array.
 func with(list []string, more ...string) []string {
 	return append(append([]string(nil), list...), more...)
+}
+
+func without(list []string, path string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(p string) bool { return p == path })
 }

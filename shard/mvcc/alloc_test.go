@@ -37,7 +37,9 @@ func (o *overwritten) put() {
 	o.op++
 	key := o.keys[int(o.op)*7919%len(o.keys)]
 	o.store.Put(key, o.value, txn.Position{Op: o.op}, txn.Timestamp(o.op))
-	o.store.CollectSome(txn.Timestamp(o.op)-o.lag, 1)
+	if o.op%64 == 0 { // a log entry collects many versions
+		o.store.CollectSome(txn.Timestamp(o.op)-o.lag, 512)
+	}
 }
 
 // Overwriting a key and collecting its old versions causes no allocations.
@@ -55,5 +57,14 @@ func BenchmarkOverwrite(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		o.put()
+	}
+}
+
+func BenchmarkInsert(b *testing.B) {
+	s, value := New(), make([]byte, 100)
+	var key []byte
+	for op := wire.Op(1); b.Loop(); op++ {
+		key = fmt.Appendf(key[:0], "%016x", uint64(op)*0x9e3779b97f4a7c15)
+		s.Put(key, value, txn.Position{Op: op}, txn.Timestamp(op))
 	}
 }

@@ -20,6 +20,7 @@ func (s *Store) Collect(below txn.Timestamp) (removed int) {
 // replicas that were loaded from a snapshot remove the same ones.
 func (s *Store) CollectSome(below txn.Timestamp, limit int) (removed int) {
 	s.horizon = max(s.horizon, below)
+	s.garbage.prefetch(below, limit)
 	for removed < limit {
 		c, ok := s.garbage.oldest()
 		if !ok || c.time > below {
@@ -28,6 +29,27 @@ func (s *Store) CollectSome(below txn.Timestamp, limit int) (removed int) {
 		removed += s.trim(s.current(c.chain), below)
 	}
 	return removed
+}
+
+// prefetch brings what is read to remove the first candidates into the processor's cache, in the
+// same way as the function [prefetch].
+//
+//go:noinline
+func (q *queue) prefetch(below txn.Timestamp, limit int) (sum uint64) {
+	const most = 512
+	list, n := q.list[q.first:], 0
+	for ; n < min(len(list), limit, most) && list[n].time <= below; n++ {
+		sum += list[n].chain.fixed
+	}
+	for _, c := range list[:n] {
+		sum += uint64(c.chain.len())
+	}
+	for _, c := range list[:n] {
+		if before := c.chain.before(); len(before) > 0 {
+			sum += before[0].digest()
+		}
+	}
+	return sum
 }
 
 // Garbage counts the versions that [Store.Collect] would remove, up to limit. It also returns the
@@ -40,17 +62,17 @@ func (s *Store) Garbage(below txn.Timestamp, limit int) (n int, upTo txn.Timesta
 // the store's age it is the current one, because only a copy of a later age can replace it. The
 // result belongs to the store.
 func (s *Store) current(c *chain) *chain {
-	if c.age == s.age {
+	if c.age() == s.age {
 		return c
 	}
-	return s.ownChain(s.get(c.key))
+	return s.ownChain(s.get(c.key()))
 }
 
 // trim removes the garbage of one chain.
 func (s *Store) trim(c *chain, below txn.Timestamp) int {
 	n := superseded(c, below)
 	if n == 0 {
-		panic(fmt.Sprintf("mvcc: %q is queued, and holds nothing to collect below %d", c.key, below))
+		panic(fmt.Sprintf("mvcc: %q is queued, and holds nothing to collect below %d", c.key(), below))
 	}
 	for i := range n {
 		s.remove(c, i)
@@ -68,10 +90,10 @@ func (s *Store) trim(c *chain, below txn.Timestamp) int {
 func superseded(c *chain, below txn.Timestamp) int {
 	for i := c.len() - 1; i >= 0; i-- {
 		v := c.version(i)
-		if v.Time > below {
+		if v.time > below {
 			continue
 		}
-		if v.Deleted {
+		if v.deleted() {
 			return i + 1
 		}
 		return i
@@ -85,25 +107,25 @@ func superseded(c *chain, below txn.Timestamp) int {
 func (s *Store) remove(c *chain, i int) {
 	v := c.version(i)
 	s.count(v, -1)
-	if v.Deleted {
-		s.garbage.remove(candidate{time: v.Time, chain: c})
+	if v.deleted() {
+		s.garbage.remove(candidate{time: v.time, chain: c})
 	}
 	s.discard(v)
 	if i+1 == c.len() {
 		return
 	}
-	if next := c.version(i + 1); !next.Deleted {
-		s.garbage.remove(candidate{time: next.Time, chain: c})
+	if next := c.version(i + 1); !next.deleted() {
+		s.garbage.remove(candidate{time: next.time, chain: c})
 	}
 }
 
 // removeKey removes a key whose last version, a tombstone, was removed. From now on the store does
 // not know when the key existed last, so it raises the floor.
 func (s *Store) removeKey(c *chain) {
-	s.keys.Delete(entryOf(c))
+	s.keys.remove(c)
 	s.index.remove(c)
-	s.stats.Bytes -= int64(len(c.key))
-	if last := &c.newest; last.At.Compare(s.floor) > 0 {
-		s.floor = last.At
+	s.stats.Bytes -= int64(len(c.key()))
+	if last := &c.newest; last.at().Compare(s.floor) > 0 {
+		s.floor = last.at()
 	}
 }

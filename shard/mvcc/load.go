@@ -16,51 +16,87 @@ var ErrOrder = errors.New("mvcc: versions out of order")
 func (r *Reader) ChainsFrom(start []byte) iter.Seq2[[]byte, []Version] {
 	return func(yield func([]byte, []Version) bool) {
 		var list []Version
-		r.ascend(start, nil, func(c entry) bool {
-			list = append(append(list[:0], c.before()...), c.newest)
-			return yield(c.key, list)
+		r.keys.ascend(start, func(chains []*chain) bool {
+			prefetch(chains)
+			for _, c := range chains {
+				list = list[:0]
+				for i := range c.len() {
+					list = append(list, c.version(i).unpack())
+				}
+				if !yield(c.key(), list) {
+					return false
+				}
+			}
+			return true
 		})
 	}
 }
+
+// prefetch brings chains and their short values into the processor's cache. Adjacent keys lie
+// anywhere in memory. In loops this short the processor waits for many cache misses at once. The
+// result only keeps the compiler from removing them.
+//
+//go:noinline
+func prefetch(chains []*chain) (sum byte) {
+	for _, c := range chains {
+		sum += byte(c.fixed)
+	}
+	for _, c := range chains {
+		if b := c.newest.value(); len(b) > 0 {
+			sum += b[0] + b[len(b)/2] + b[len(b)-1]
+		}
+	}
+	return sum
+}
+
+// maxReserved bounds the keys for which Reserve makes room, because corrupt data can claim any
+// number.
+const maxReserved = 1 << 22
+
+// Reserve prepares a new store to load about this number of keys. It only saves time.
+func (s *Store) Reserve(keys int) { s.index.reserve(min(max(keys, 0), maxReserved)) }
 
 // Load adds the next version of another store's snapshot to a new store. Keys must be in ascending
 // order, and the versions of each key from the oldest to the newest. The store copies key and
 // value. Load fails with [ErrOrder] if the order is wrong, as it can be in corrupt data. Before the
 // store is used, [Store.Loaded] must be called.
 func (s *Store) Load(key []byte, v Version) error {
-	v.Value = bytes.Clone(v.Value)
-	last, some := s.keys.Max()
-	if some {
-		if err := follows(last.chain, key, &v); err != nil {
+	var c *chain
+	if s.loading == nil {
+		s.loading = s.keys.last()
+	} else {
+		c = s.loading.chains[s.loading.n-1]
+		if err := follows(c, key, &v); err != nil {
 			return err
 		}
 	}
-	c, hash := last.chain, hashOf(key)
-	if some && bytes.Equal(key, last.key) {
+	if c != nil && bytes.Equal(key, c.key()) {
 		s.supersede(c, v.At)
 	} else {
-		c = newChain(key, true)
-		s.keys.Load(entryOf(c)) // faster than Set at the end of the tree
-		s.index.load(c, hash)
-		s.inserted(c)
+		c = s.newKey(key)
+		s.loading = s.keys.push(s.loading, c)
+		s.index.load(c)
 	}
-	s.setNewest(c, v, hash)
+	s.setNewest(c, s.pack(key, &v))
 	return nil
 }
 
 // Loaded completes a store after the last call of Load.
-func (s *Store) Loaded() { s.index.build() }
+func (s *Store) Loaded() {
+	s.loading = nil
+	s.index.build()
+}
 
 // follows returns an error if a version cannot be the next one after the last chain.
 func follows(last *chain, key []byte, v *Version) error {
-	switch order := bytes.Compare(key, last.key); {
+	switch order := bytes.Compare(key, last.key()); {
 	case order > 0:
 		return nil
 	case order < 0:
-		return fmt.Errorf("%w: key %.64q after %.64q", ErrOrder, key, last.key)
+		return fmt.Errorf("%w: key %.64q after %.64q", ErrOrder, key, last.key())
 	}
-	if newest := &last.newest; v.At.Compare(newest.At) <= 0 || v.Time < newest.Time {
-		return fmt.Errorf("%w: key %.64q at %v after %v", ErrOrder, key, v.At, newest.At)
+	if newest := &last.newest; v.At.Compare(newest.at()) <= 0 || v.Time < newest.time {
+		return fmt.Errorf("%w: key %.64q at %v after %v", ErrOrder, key, v.At, newest.at())
 	}
 	return nil
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// The memory of overwritten and collected versions is freed. Nodes of the tree used to keep most of
-// it, because they share arrays after a split.
+// The memory of overwritten and collected versions is freed.
 func TestOverwrittenValuesLeaveMemory(t *testing.T) {
 	const keys, valueBytes = 20_000, 1000
 	s := New()
@@ -42,9 +41,32 @@ func heapBytes() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// A chain with a short key fills two cache lines, and a size class of the runtime.
-func TestChainsFillTheirSizes(t *testing.T) {
-	if short, middle := unsafe.Sizeof(shortChain{}), unsafe.Sizeof(middleChain{}); short != 128 || middle != 160 {
-		t.Errorf("chains of %d and %d bytes", short, middle)
+// A chain with a short key fills a cache line, and a leaf a size class of the runtime.
+func TestChainsAndLeavesFillTheirSizes(t *testing.T) {
+	if c, l := unsafe.Sizeof(chainWith[[16]byte]{}), unsafe.Sizeof(leaf{}); c != 64 || l != 512 {
+		t.Errorf("chains of %d and leaves of %d bytes", c, l)
 	}
+}
+
+// A key of 16 bytes with a value of 100 takes less than 100 bytes more. The tree and the index
+// shrink when most keys are deleted.
+func TestMemoryPerKey(t *testing.T) {
+	const keys, kept = 50_000, 1000
+	key := func(i int) []byte { return fmt.Appendf(nil, "%016x", uint64(i)*0x9e3779b97f4a7c15) }
+	s, value := New(), make([]byte, 100)
+	before := heapBytes()
+	for i := range keys {
+		s.Put(key(i), value, pos(1, 0), 1)
+	}
+	if each := (heapBytes() - before) / keys; each > 215 {
+		t.Errorf("a key takes %d bytes", each)
+	}
+	for i := kept; i < keys; i++ {
+		s.Delete(key(i), pos(2, 0), 2)
+		s.Collect(2)
+	}
+	if each := (heapBytes() - before) / kept; each > 500 {
+		t.Errorf("a key that is left takes %d bytes", each)
+	}
+	runtime.KeepAlive(s)
 }

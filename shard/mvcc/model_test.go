@@ -69,7 +69,7 @@ func TestStoreAgainstHistory(t *testing.T) {
 // keyName returns one of six keys, with lengths around the limits of chains with room for their
 // key.
 func keyName(i int) string {
-	return fmt.Sprintf("k%d", i) + strings.Repeat("-", []int{0, 22, 23, 54, 55, 100}[i])
+	return fmt.Sprintf("k%d", i) + strings.Repeat("-", []int{0, 14, 15, 46, 78, 79}[i])
 }
 
 // newStore returns a store whose index has a hash of its own for each key, or only one or two
@@ -115,7 +115,7 @@ func checkAccounts(t *rapid.T, s *Store) {
 		want.Versions += len(versions)
 		for i, v := range versions {
 			want.Bytes += int64(len(v.Value))
-			sum += digest(hashOf(key), &v)
+			sum += digest(key, &v)
 			if v.Deleted {
 				want.Tombstones++
 			} else if i == len(versions)-1 {
@@ -174,7 +174,7 @@ func checkQueue(t *rapid.T, s *Store) {
 				continue
 			}
 			queued++
-			if !s.garbage.has(candidate{time: v.Time, chain: &chain{key: key}}) {
+			if !s.garbage.has(candidate{time: v.Time, chain: newChain(key, 0)}) {
 				t.Fatalf("version %v of %s is garbage in time, and not queued", v.At, key)
 			}
 		}

@@ -74,3 +74,28 @@ func TestMutantLoadedValueUsedAgain(t *testing.T) {
 		return loadedAndShared(t)
 	})
 }
+
+// The store inserts a key into a leaf that a snapshot has.
+func TestMutantSharedLeafWritten(t *testing.T) {
+	mutant.Catch(t, "shared-leaf-written", "the model of shard/mvcc", func() string {
+		b := busy{store: New()}
+		b.step("k", 0)
+		b.step("k", 4)
+		return b.snapshots[0].moved()
+	})
+}
+
+// Two keys have the same hash, and the first one is removed.
+func TestMutantIndexLeavesGap(t *testing.T) {
+	mutant.Catch(t, "index-leaves-gap", "the model of shard/mvcc", func() string {
+		s := New()
+		s.index.mask = 0
+		del(s, "a", 1)
+		put(s, "b", "v", 2)
+		s.Collect(Now)
+		if _, ok := s.Latest([]byte("b")); !ok {
+			return "b is gone"
+		}
+		return ""
+	})
+}

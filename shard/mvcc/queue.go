@@ -22,7 +22,7 @@ func (c candidate) compare(d candidate) int {
 	if n := cmp.Compare(c.time, d.time); n != 0 {
 		return n
 	}
-	return bytes.Compare(c.chain.key, d.chain.key)
+	return bytes.Compare(c.chain.key(), d.chain.key())
 }
 
 func candidateLess(a, b candidate) bool { return a.compare(b) < 0 }

@@ -18,7 +18,7 @@ func TestQueueAgainstASet(t *testing.T) {
 		latest := rapid.SampledFrom([]int{9, 200}).Draw(t, "latest") // near the end, or far from it
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
 			now += rapid.IntRange(0, 2).Draw(t, "tick")
-			c := candidate{time: txn.Timestamp(now), chain: &chain{key: fmt.Appendf(nil, "k%d", rapid.IntRange(0, 2).Draw(t, "key"))}}
+			c := candidate{time: txn.Timestamp(now), chain: newChain(fmt.Appendf(nil, "k%d", rapid.IntRange(0, 2).Draw(t, "key")), 0)}
 			if rapid.IntRange(0, 3).Draw(t, "late") == 0 {
 				c.time -= txn.Timestamp(rapid.IntRange(0, latest).Draw(t, "by"))
 			}
@@ -70,7 +70,7 @@ func checkModel(t *rapid.T, q *queue, model []candidate, c candidate) {
 
 // The list of a queue that is used for a long time does not grow.
 func TestQueueKeepsItsRoom(t *testing.T) {
-	q, c := newQueue(), &chain{}
+	q, c := newQueue(), newChain(nil, 0)
 	for now := range 100_000 {
 		q.add(candidate{time: txn.Timestamp(now), chain: c})
 		if now >= 100 {
@@ -103,7 +103,7 @@ func TestQueueKeepsItsRoom(t *testing.T) {
 func TestQueueKnowsWhatCameLate(t *testing.T) {
 	q := newQueue()
 	of := func(time int, key string) candidate {
-		return candidate{time: txn.Timestamp(time), chain: &chain{key: []byte(key)}}
+		return candidate{time: txn.Timestamp(time), chain: newChain([]byte(key), 0)}
 	}
 	for i := range 2 * near {
 		q.add(of(i, "k"))

@@ -4,8 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"math"
-
-	"github.com/tidwall/btree"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -20,10 +19,7 @@ type Version struct {
 	At      txn.Position
 	Time    txn.Timestamp
 	Deleted bool
-	// sum is the digest of the version. It is stored because key and value are rarely in the
-	// processor's caches when the version is removed.
-	sum   uint64
-	Value []byte
+	Value   []byte
 }
 
 // Stats are the statistics of a store.
@@ -42,7 +38,7 @@ type Stats struct {
 type Reader struct {
 	// keys has all chains in order. index finds them by key; it is nil in a snapshot. Nothing
 	// iterates over the index.
-	keys  *btree.BTreeG[entry]
+	keys  tree
 	index *index
 	floor txn.Position
 	// horizon is the highest time below which versions were collected.
@@ -58,7 +54,7 @@ func (r *Reader) Latest(key []byte) (Version, bool) {
 	if c == nil {
 		return Version{}, false
 	}
-	return c.newest, true
+	return c.newest.unpack(), true
 }
 
 // At returns the version of key that was the newest at a position.
@@ -77,7 +73,7 @@ func (r *Reader) AtTime(key []byte, t txn.Timestamp) (Version, bool) {
 	if c == nil {
 		return Version{}, false
 	}
-	return c.find(func(v *Version) bool { return v.Time <= t })
+	return c.find(func(v *stored) bool { return v.time <= t })
 }
 
 // Changed reports whether key was written after a position.
@@ -89,9 +85,9 @@ func (r *Reader) Changed(key []byte, since txn.Position) bool {
 // ChangedIn returns the first key in start <= key < end that was written or deleted after a
 // position. An empty end means no upper bound.
 func (r *Reader) ChangedIn(start, end []byte, since txn.Position) (key []byte, changed bool) {
-	r.ascend(start, end, func(c entry) bool {
-		if c.newest.At.Compare(since) > 0 {
-			key, changed = c.key, true
+	r.ascend(start, end, func(c *chain) bool {
+		if c.newest.at().Compare(since) > 0 {
+			key, changed = c.key(), true
 		}
 		return !changed
 	})
@@ -102,9 +98,9 @@ func (r *Reader) ChangedIn(start, end []byte, since txn.Position) (key []byte, c
 // order. An empty end means no upper bound. The store must not change during the iteration.
 func (r *Reader) Ascend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
-		r.ascend(start, end, func(c entry) bool {
+		r.ascend(start, end, func(c *chain) bool {
 			v, ok := c.at(pos)
-			return !ok || v.Deleted || yield(c.key, v)
+			return !ok || v.Deleted || yield(c.key(), v)
 		})
 	}
 }
@@ -112,9 +108,9 @@ func (r *Reader) Ascend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, V
 // Descend is like Ascend, in descending order.
 func (r *Reader) Descend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
-		r.descend(start, end, func(c entry) bool {
+		r.descend(start, end, func(c *chain) bool {
 			v, ok := c.at(pos)
-			return !ok || v.Deleted || yield(c.key, v)
+			return !ok || v.Deleted || yield(c.key(), v)
 		})
 	}
 }
@@ -135,22 +131,24 @@ func (r *Reader) Horizon() txn.Timestamp { return r.horizon }
 // Stats returns the current statistics.
 func (r *Reader) Stats() Stats { return r.stats }
 
-func (r *Reader) ascend(start, end []byte, visit func(entry) bool) {
-	r.keys.Ascend(keyed(start), func(c entry) bool {
-		return (len(end) == 0 || bytes.Compare(c.key, end) < 0) && visit(c)
+func (r *Reader) ascend(start, end []byte, visit func(*chain) bool) {
+	r.keys.ascend(start, func(chains []*chain) bool {
+		for _, c := range chains {
+			if len(end) > 0 && bytes.Compare(c.key(), end) >= 0 || !visit(c) {
+				return false
+			}
+		}
+		return true
 	})
 }
 
-func (r *Reader) descend(start, end []byte, visit func(entry) bool) {
-	down := func(c entry) bool {
-		if len(end) > 0 && bytes.Equal(c.key, end) {
-			return true // end is exclusive
+func (r *Reader) descend(start, end []byte, visit func(*chain) bool) {
+	r.keys.descend(end, func(chains []*chain) bool {
+		for _, c := range slices.Backward(chains) {
+			if bytes.Compare(c.key(), start) < 0 || !visit(c) {
+				return false
+			}
 		}
-		return bytes.Compare(c.key, start) >= 0 && visit(c)
-	}
-	if len(end) == 0 {
-		r.keys.Reverse(down)
-		return
-	}
-	r.keys.Descend(keyed(end), down)
+		return true
+	})
 }

@@ -9,14 +9,14 @@ import "github.com/anodekv/anode/txn"
 // missing.
 func (s *Store) Rollback(from txn.Timestamp) (removed int) {
 	var changed []*chain
-	s.ascend(nil, nil, func(c entry) bool {
-		if c.newest.Time >= from {
-			changed = append(changed, c.chain)
+	s.ascend(nil, nil, func(c *chain) bool {
+		if c.newest.time >= from {
+			changed = append(changed, c)
 		}
 		return true
 	})
 	for _, c := range changed {
-		for c = s.ownChain(c); c != nil && c.newest.Time >= from; removed++ {
+		for c = s.ownChain(c); c != nil && c.newest.time >= from; removed++ {
 			c = s.undo(c)
 		}
 	}
@@ -28,12 +28,12 @@ func (s *Store) Rollback(from txn.Timestamp) (removed int) {
 func (s *Store) undo(c *chain) *chain {
 	last, older := c.newest, c.before()
 	s.count(&last, -1)
-	if !last.Deleted {
+	if !last.deleted() {
 		s.stats.Keys--
 		s.stats.Live -= liveBytes(c)
 	}
-	if last.Deleted || len(older) > 0 {
-		s.garbage.remove(candidate{time: last.Time, chain: c})
+	if last.deleted() || len(older) > 0 {
+		s.garbage.remove(candidate{time: last.time, chain: c})
 	}
 	s.discard(&last)
 	if len(older) == 0 {
@@ -42,12 +42,12 @@ func (s *Store) undo(c *chain) *chain {
 	}
 	n := len(older) - 1
 	c.newest = older[n]
-	older[n] = Version{}
+	older[n] = stored{}
 	if c.history.list = older[:n]; n == 0 {
 		s.pool.putHistory(c.history)
 		c.history = nil
 	}
-	if !c.newest.Deleted {
+	if !c.newest.deleted() {
 		s.stats.Keys++
 		s.stats.Live += liveBytes(c)
 	}

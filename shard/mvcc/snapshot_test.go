@@ -126,13 +126,13 @@ func TestSnapshotsStayWhateverFollows(t *testing.T) {
 // checkIndex compares the index with the tree.
 func checkIndex(t rapid.TB, s *Store) {
 	n := 0
-	s.keys.Scan(func(e entry) bool {
+	s.ascend(nil, nil, func(e *chain) bool {
 		n++
-		if c := s.index.get(e.key, hashOf(e.key)); c != e.chain {
-			t.Fatalf("%s is another chain in the index", e.key)
+		if s.index.get(e.key()) != e {
+			t.Fatalf("%s is another chain in the index", e.key())
 		}
 		if p := e.history; p != nil && (len(p.list) == 0 || (cap(p.list) == 1) != (&p.list[0] == &p.first[0])) {
-			t.Fatalf("%s has %d versions before the newest, and room for %d", e.key, len(p.list), cap(p.list))
+			t.Fatalf("%s has %d versions before the newest, and room for %d", e.key(), len(p.list), cap(p.list))
 		}
 		return true
 	})
@@ -175,9 +175,9 @@ func loadedAndShared(t *testing.T) string {
 
 // len returns the number of keys.
 func (x *index) len() int {
-	n := len(x.collisions)
+	n := 0
 	for _, part := range x.parts {
-		n += len(part)
+		n += part.used
 	}
 	return n
 }

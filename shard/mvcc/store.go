@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/txn"
-	"github.com/tidwall/btree"
 )
 
 // Store holds the keys of one shard. Use [New] to make one.
@@ -14,8 +13,7 @@ type Store struct {
 	Reader
 	// garbage has the keys with something to collect, by time. So the cost of a collection depends
 	// on what it removes, and not on the size of the store.
-	garbage      queue
-	insertedKeys int // number of keys inserted since the last unshare
+	garbage queue
 	// last is the highest position of any version. A loaded snapshot is in the order of its keys,
 	// so its positions do not ascend.
 	last txn.Position
@@ -23,6 +21,8 @@ type Store struct {
 	held   []held
 	shared held
 	pool   pool
+	// loading is the last leaf of the tree while the store is loaded.
+	loading *leaf
 }
 
 // held describes what a snapshot shares with the store: chains of a lower age, and versions up to a
@@ -37,9 +37,8 @@ type held struct {
 
 // New returns an empty store.
 func New() *Store {
-	opts := btree.Options{NoLocks: true} // the store has one owner, and snapshots share only immutable data
 	return &Store{
-		Reader:  Reader{keys: btree.NewBTreeGOptions(entryLess, opts), index: newIndex()},
+		Reader:  Reader{keys: newTree(), index: newIndex()},
 		garbage: newQueue(),
 	}
 }
@@ -48,13 +47,13 @@ func New() *Store {
 // position, the second write replaces the first. Writing below the newest version of the key is a
 // bug and panics, because log positions never decrease.
 func (s *Store) Put(key, value []byte, at txn.Position, time txn.Timestamp) {
-	s.write(key, Version{At: at, Time: time, Value: append(s.pool.getValue(len(value)), value...)})
+	s.write(key, &Version{At: at, Time: time, Value: value})
 }
 
 // Delete writes a tombstone. The rules of Put apply. It writes one for an absent key, too: a
 // transaction that reads the key as absent must be ordered before the deletion.
 func (s *Store) Delete(key []byte, at txn.Position, time txn.Timestamp) {
-	s.write(key, Version{At: at, Time: time, Deleted: true})
+	s.write(key, &Version{At: at, Time: time, Deleted: true})
 }
 
 // Apply performs all writes of a transaction at one position.
@@ -68,79 +67,56 @@ func (s *Store) Apply(writes []txn.Write, at txn.Position, time txn.Timestamp) {
 	}
 }
 
-// write adds a version, and copies the key if it is new.
-func (s *Store) write(key []byte, v Version) {
-	hash := hashOf(key)
-	c := s.index.get(key, hash)
+// write adds a copy of a version.
+func (s *Store) write(key []byte, v *Version) {
+	c := s.index.get(key)
 	if c == nil {
-		c = newChain(key, true)
-		s.keys.Set(entryOf(c))
-		s.index.add(c, hash)
-		s.inserted(c)
+		c = s.newKey(key)
+		s.keys.set(c)
+		s.index.add(c)
 	} else {
 		c = s.ownChain(c)
 		s.supersede(c, v.At)
 	}
-	s.setNewest(c, v, hash)
+	s.setNewest(c, s.pack(key, v))
 }
 
 // setNewest sets the newest version of a chain that has none, or whose last one is superseded.
-func (s *Store) setNewest(c *chain, v Version, hash uint64) {
-	v.sum = digest(hash, &v)
+func (s *Store) setNewest(c *chain, v stored) {
 	c.newest = v
-	if v.At.Compare(s.last) > 0 {
-		s.last = v.At
+	if v.at().Compare(s.last) > 0 {
+		s.last = v.at()
 	}
 	s.count(&v, 1)
-	if !v.Deleted {
+	if !v.deleted() {
 		s.stats.Keys++
 		s.stats.Live += liveBytes(c)
 	}
-	if c.history != nil || v.Deleted {
-		s.garbage.add(candidate{time: v.Time, chain: c})
+	if c.history != nil || v.deleted() {
+		s.garbage.add(candidate{time: v.time, chain: c})
 	}
 }
 
-// inserted completes the insertion of a new chain.
-func (s *Store) inserted(c *chain) {
-	c.age = s.age
-	s.stats.Bytes += int64(len(c.key))
-	s.unshare()
-}
-
-// unshare runs after insertions of one unshareAfter-th of all keys, but of at least unshareLeast.
-// Each run costs one copy of every node that is written afterwards.
-const (
-	unshareAfter = 8
-	unshareLeast = 4096
-)
-
-// unshare makes the tree copy each node before its next write. The tree splits a node by dividing
-// its array. While one half uses the old array, that array keeps references to the entries that the
-// other half had at the time of the split, and so to chains that have been removed or replaced
-// since. They could take as much memory as the store itself. A copied node has a new array.
-func (s *Store) unshare() {
-	s.insertedKeys++
-	if s.insertedKeys > unshareLeast && s.insertedKeys > s.keys.Len()/unshareAfter {
-		s.insertedKeys = 0
-		s.keys.Copy()
-	}
+// newKey counts a new key and returns its chain.
+func (s *Store) newKey(key []byte) *chain {
+	s.stats.Bytes += int64(len(key))
+	return newChain(key, s.age)
 }
 
 // supersede makes room for a newer version in a chain that belongs to the store. It moves the
 // newest version to the history, or removes it if it was written at the same position.
 func (s *Store) supersede(c *chain, at txn.Position) {
 	last := &c.newest
-	if !last.Deleted {
+	if !last.deleted() {
 		s.stats.Keys--
 		s.stats.Live -= liveBytes(c)
 	}
-	switch order := at.Compare(last.At); {
+	switch order := at.Compare(last.at()); {
 	case order < 0:
-		panic(fmt.Sprintf("mvcc: %q written at %v after %v", c.key, at, last.At))
+		panic(fmt.Sprintf("mvcc: %q written at %v after %v", c.key(), at, last.at()))
 	case order == 0:
 		s.count(last, -1)
-		s.garbage.remove(candidate{time: last.Time, chain: c})
+		s.garbage.remove(candidate{time: last.time, chain: c})
 		s.discard(last)
 	default:
 		s.archive(c)
@@ -149,26 +125,26 @@ func (s *Store) supersede(c *chain, at txn.Position) {
 
 // discard returns the value of a removed version to the pool, unless a snapshot may use it: only
 // versions written after the last snapshot that is held are in none.
-func (s *Store) discard(v *Version) {
-	if v.At.Compare(s.shared.last) > 0 {
-		s.pool.putValue(v.Value)
+func (s *Store) discard(v *stored) {
+	if v.at().Compare(s.shared.last) > 0 {
+		s.pool.putValue(v.memory())
 	}
 }
 
 // liveBytes returns the size of a key and of its newest value.
-func liveBytes(c *chain) int64 { return int64(len(c.key) + len(c.newest.Value)) }
+func liveBytes(c *chain) int64 { return int64(len(c.key()) + c.newest.valueLen()) }
 
 // count adds a version to the statistics (sign 1) or removes it (sign -1).
-func (s *Store) count(v *Version, sign int) {
+func (s *Store) count(v *stored, sign int) {
 	s.stats.Versions += sign
-	s.stats.Bytes += int64(sign * len(v.Value))
-	if v.Deleted {
+	s.stats.Bytes += int64(sign * v.valueLen())
+	if v.deleted() {
 		s.stats.Tombstones += sign
 	}
 	if sign > 0 {
-		s.sum += v.sum
+		s.sum += v.digest()
 	} else {
-		s.sum -= v.sum
+		s.sum -= v.digest()
 	}
 }
 
@@ -180,7 +156,7 @@ func (s *Store) Snapshot() *Reader {
 	s.shared = held{age: s.age, last: s.last}
 	s.held = append(s.held, s.shared)
 	r := s.Reader
-	r.keys, r.index = s.keys.Copy(), nil
+	r.keys, r.index = s.keys.snapshot(), nil
 	return &r
 }
 

@@ -16,12 +16,12 @@ const Now = txn.Timestamp(math.MaxInt64)
 // must not change during the iteration.
 func (r *Reader) Walk(start, end []byte, time txn.Timestamp, reverse bool) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
-		visit := func(c entry) bool {
-			v, ok := c.find(func(v *Version) bool { return v.Time <= time })
+		visit := func(c *chain) bool {
+			v, ok := c.find(func(v *stored) bool { return v.time <= time })
 			if !ok {
 				v.Deleted = true
 			}
-			return yield(c.key, v)
+			return yield(c.key(), v)
 		}
 		if reverse {
 			r.descend(start, end, visit)

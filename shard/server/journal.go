@@ -85,7 +85,7 @@ const (
 	settleTime = 3 * time.Second
 	// heapPerSaved is how much memory small values take, as a multiple of their size in a
 	// checkpoint.
-	heapPerSaved = 3
+	heapPerSaved = 2
 	// coldStartAfter is for how long a shard waits for missing nodes after a power cut.
 	coldStartAfter = 10 * wire.Second
 	// checkpointEvery is how often the node looks whether a checkpoint is due.

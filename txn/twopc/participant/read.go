@@ -163,10 +163,10 @@ func (r *Reader) Stats() Stats {
 }
 
 // What the state takes in memory in addition to the bytes of keys and values. The figures were
-// measured: a key takes 190 to 200 bytes, and an older version 120 to 180. The allocator rounds
-// most sizes up by less than an eighth.
+// measured: a key takes 90 to 125 bytes, and an older version about as much. The allocator
+// rounds most sizes up by less than an eighth.
 const (
-	memoryPerVersion = 200
+	memoryPerVersion = 128
 	memoryPerRecord  = 256
 	roundingDivisor  = 8
 )

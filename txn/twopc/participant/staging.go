@@ -82,6 +82,7 @@ func (g *Staging) addHead(body []byte) error {
 	s.applied, s.level, s.clock, s.undated = h.Op, h.Level, h.Clock, h.Undated
 	s.unreadable, s.alarms, s.counts = h.Unreadable, h.Alarms, h.Counts
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
+	s.store.Reserve(h.Versions)
 	s.store.LoadFloor(txn.Position{Op: h.FloorOp, Index: h.FloorIndex})
 	s.store.LoadHorizon(h.Horizon)
 	return nil

@@ -1,0 +1,104 @@
+package mvcc
+
+import (
+	"encoding/binary"
+	"slices"
+	"unsafe"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// stored is a [Version] as the store keeps it. It has what validation needs. The rest is in a block
+// of bytes: a header, followed by the value. A field that only some versions have belongs into the
+// block, with a flag here, so that it costs the others nothing.
+//
+// Invariant: block points to at least blockHeader + valueLen() bytes, or with flagApart to an
+// [apart]. Neither changes until the version is discarded. Only [Store.pack] makes a version.
+type stored struct {
+	block unsafe.Pointer
+	op    wire.Op
+	time  txn.Timestamp
+	index uint32
+	size  uint32 // the length of the value, shifted by flagBits, and the flags
+}
+
+const (
+	flagDeleted = 1 << iota
+	flagApart
+	flagBits = iota
+)
+
+// The header of a block has the digest of the version, so that a long value is not read again when
+// it is removed, and the capacity of the block.
+const (
+	blockDigest   = 0
+	blockCapacity = 8
+	blockHeader   = 12
+)
+
+// apart is the block of a value whose length is a multiple of roundBytes. Such values are common
+// and fill a size class of the Go runtime. With a header they would take up to a quarter more.
+type apart struct {
+	digest uint64
+	value  []byte
+}
+
+const roundBytes = 2048
+
+// pack returns a copy of a version of a key.
+func (s *Store) pack(key []byte, v *Version) stored {
+	n, sum := len(v.Value), digest(key, v)
+	p := stored{op: v.At.Op, time: v.Time, index: v.At.Index, size: uint32(n) << flagBits}
+	if v.Deleted {
+		p.size |= flagDeleted
+	}
+	if n > 0 && n%roundBytes == 0 {
+		p.size |= flagApart
+		p.block = unsafe.Pointer(&apart{sum, append(s.pool.getValue(n), v.Value...)})
+		return p
+	}
+	b := s.pool.getValue(blockHeader + n)[:blockHeader+n]
+	binary.LittleEndian.PutUint64(b[blockDigest:], sum)
+	binary.LittleEndian.PutUint32(b[blockCapacity:], uint32(cap(b)))
+	copy(b[blockHeader:], v.Value)
+	p.block = unsafe.Pointer(&b[0])
+	return p
+}
+
+// unpack returns the version for a reader.
+func (v *stored) unpack() Version {
+	if v.deleted() {
+		return Version{At: v.at(), Time: v.time, Deleted: true}
+	}
+	return Version{At: v.at(), Time: v.time, Value: v.value()}
+}
+
+func (v *stored) at() txn.Position { return txn.Position{Op: v.op, Index: v.index} }
+func (v *stored) deleted() bool    { return v.size&flagDeleted != 0 }
+func (v *stored) valueLen() int    { return int(v.size >> flagBits) }
+
+// bytes returns the first n bytes of a block that is not apart.
+func (v *stored) bytes(n int) []byte { return unsafe.Slice((*byte)(v.block), n) }
+
+func (v *stored) value() []byte {
+	if v.size&flagApart != 0 {
+		return slices.Clip((*apart)(v.block).value)
+	}
+	return v.bytes(blockHeader + v.valueLen())[blockHeader:]
+}
+
+func (v *stored) digest() uint64 {
+	if v.size&flagApart != 0 {
+		return (*apart)(v.block).digest
+	}
+	return binary.LittleEndian.Uint64(v.bytes(blockHeader)[blockDigest:])
+}
+
+// memory returns what the version has taken from the pool.
+func (v *stored) memory() []byte {
+	if v.size&flagApart != 0 {
+		return (*apart)(v.block).value
+	}
+	return v.bytes(int(binary.LittleEndian.Uint32(v.bytes(blockHeader)[blockCapacity:])))
+}
