@@ -18,10 +18,10 @@ const (
 	// The sizes of memory pages.
 	hugePage  = 2 << 20
 	smallPage = 4 << 10
-	// hugeSoon is the interval between two checks while the memory changes. It grows up to hugeLate
-	// while the memory does not change.
-	hugeSoon = time.Second
-	hugeLate = 30 * time.Second
+	// hugeCheck is how often the process counts its page faults.
+	hugeCheck = time.Second
+	// hugeRest is the pause after a search for full ranges, as a multiple of its duration.
+	hugeRest = 200
 	// leastGrowth is how much growHeap adds at least. For less it is not worth a garbage
 	// collection.
 	leastGrowth = 64 << 20
@@ -40,25 +40,58 @@ func useHugePages(ctx context.Context, loading func() bool) {
 	if choice, err := os.ReadFile(hugeChoice); err != nil || !bytes.Contains(choice, []byte("[madvise]")) {
 		return // always, or never
 	}
-	for pause, last := hugeSoon, 0; ; {
+	tick := time.NewTicker(hugeCheck)
+	defer tick.Stop()
+	var last hugeSearch
+	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-tick.C:
 		}
-		if loading() {
+		next := hugeSearch{at: time.Now(), faults: pageFaults()}
+		if loading() || !next.due(last) {
 			continue
 		}
-		n, err := moveToHugePages()
-		switch {
-		case err != nil:
+		full, took, err := timedSearch()
+		if err != nil {
 			return // the process keeps its small pages
-		case n == last:
-			pause = min(2*pause, hugeLate)
-		default:
-			pause, last = hugeSoon, n
 		}
+		last = next
+		last.took = took
+		moveToHugePages(full)
 	}
+}
+
+// hugeSearch is a search for full ranges. Its cost grows with the memory of the process.
+type hugeSearch struct {
+	at     time.Time
+	faults int64 // of the process until then
+	took   time.Duration
+}
+
+// due reports whether a search is worth its cost. Only a page fault makes a page present, so a
+// process without them has nothing new to find.
+func (s hugeSearch) due(last hugeSearch) bool {
+	return s.faults-last.faults >= hugePage/smallPage && s.at.Sub(last.at) >= hugeRest*last.took
+}
+
+func pageFaults() int64 {
+	var u unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &u) // it fails only for wrong arguments
+	return int64(u.Minflt)                   //nolint:unconvert // it has 32 bits on some systems
+}
+
+// timedSearch returns the full ranges, and the processor time that it took to find them. In a busy
+// process the time of day would be mostly that of other work.
+func timedSearch() (full []addresses, took time.Duration, err error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var before, after unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before)
+	full, err = fullSpans()
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
+	return full, time.Duration(after.Nano() - before.Nano()), err
 }
 
 // growHeap lets the heap grow by a size in huge pages, before the data is loaded that will fill it.
@@ -75,31 +108,33 @@ func growHeap(size int) {
 	runtime.GC() // now the runtime can use it for other things
 }
 
-// moveToHugePages asks for huge pages for all ranges that can be moved without using more memory,
-// and returns their size.
-func moveToHugePages() (bytes int, err error) {
+// fullSpans returns all ranges that can be moved to huge pages without using more memory.
+func fullSpans() (full []addresses, err error) {
 	spans, err := anonymousSpans()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	pagemap, err := os.Open("/proc/self/pagemap")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer func() { _ = pagemap.Close() }()
 	for _, s := range spans {
 		whole, err := wholeSpans(pagemap, s)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		for _, w := range whole {
-			bytes += int(w.to - w.from)
-			// This fails for a part of the range if there are no free huge pages. The next call
-			// tries again.
-			_, _, _ = unix.Syscall(unix.SYS_MADVISE, w.from, w.to-w.from, unix.MADV_COLLAPSE)
-		}
+		full = append(full, whole...)
 	}
-	return bytes, nil
+	return full, nil
+}
+
+// moveToHugePages asks for huge pages. That fails for a part of a range if there are no free huge
+// pages. It is tried again after the next search.
+func moveToHugePages(full []addresses) {
+	for _, s := range full {
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, s.from, s.to-s.from, unix.MADV_COLLAPSE)
+	}
 }
 
 // addresses is a part of the address space.

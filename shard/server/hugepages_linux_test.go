@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"testing"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -46,6 +47,28 @@ func TestOnlyWholeHugePagesAreMoved(t *testing.T) {
 	}
 }
 
+// An idle process never searches, and a busy one spends a small part of its time on that.
+func TestSearchesForFullRangesAreRare(t *testing.T) {
+	last := hugeSearch{at: time.Now(), faults: 5000, took: 100 * time.Millisecond}
+	for name, c := range map[string]struct {
+		after  time.Duration
+		faults int64
+		want   bool
+	}{
+		"idle":              {time.Hour, 10, false},
+		"growing, too soon": {10 * time.Second, 100_000, false},
+		"growing":           {time.Minute, 1000, true},
+	} {
+		next := hugeSearch{at: last.at.Add(c.after), faults: last.faults + c.faults}
+		if next.due(last) != c.want {
+			t.Errorf("%s: due is not %v", name, c.want)
+		}
+	}
+	if !last.due(hugeSearch{}) || pageFaults() == 0 {
+		t.Error("the first search is never due")
+	}
+}
+
 // Present pages move to huge pages with their content. Absent pages use no memory.
 func TestMemoryMovesToHugePages(t *testing.T) {
 	const size = 8 << 20
@@ -58,9 +81,15 @@ func TestMemoryMovesToHugePages(t *testing.T) {
 		mapped[i] = byte(i / smallPage)
 	}
 	before, _ := smaps(t, mapped)
-	if n, err := moveToHugePages(); err != nil || n < size-2*hugePage {
-		t.Fatalf("%d bytes of %d could be moved: %v", n, size, err)
+	full, took, err := timedSearch()
+	n := uintptr(0)
+	for _, s := range full {
+		n += s.to - s.from
 	}
+	if err != nil || n < size-2*hugePage || took <= 0 {
+		t.Fatalf("%d bytes of %d can be moved, found in %v: %v", n, size, took, err)
+	}
+	moveToHugePages(full)
 	after, huge := smaps(t, mapped)
 	if after != before {
 		t.Errorf("%d bytes were in memory, now %d", before, after)
