@@ -65,9 +65,10 @@ type Core struct {
 	xfer         *transfer       // the log transfer in progress, or nil
 	copied       leftover        // chosen entries from an aborted transfer, see dropTransfer
 	snapshot     snapshotCopy    // the snapshot that is being received, or left by an aborted transfer
-	recovery     recoveryState   // while the status is Recovering
-	poll         formPoll        // asks all others for their formation; while Forming or Recovering
-	lossDetector lossDetector    // detects the loss of a majority; while Recovering or without a leader
+	chunks       chunkBuffer
+	recovery     recoveryState // while the status is Recovering
+	poll         formPoll      // asks all others for their formation; while Forming or Recovering
+	lossDetector lossDetector  // detects the loss of a majority; while Recovering or without a leader
 	// newDisk: the disk replaces a lost one, and the incarnation is not known yet. founder: this
 	// replica has acknowledged nothing in this epoch.
 	newDisk, founder bool
@@ -318,9 +319,11 @@ func (c *Core) Drained(now, acknowledged Time) {
 }
 
 // Ready returns the pending work and forgets it. The caller must complete it before it calls the
-// core again. The next call reuses the lists Send, Chosen and Confirmed, and the bodies in them.
+// core again. The next call reuses the lists Send, Chosen and Confirmed, the bodies in them, and
+// the data in Stage.
 func (c *Core) Ready() Ready {
 	c.log.pages.put()
+	c.chunks.put(c.now)
 	if !c.ended {
 		c.collectReady()
 	}

@@ -132,6 +132,43 @@ type SnapshotChunk struct {
 	Last bool
 }
 
+func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte {
+	dst = wire.AppendStruct(dst, 7)
+	dst = wire.AppendUint(dst, uint64(b.Purpose))
+	dst = wire.AppendUint(dst, b.From)
+	dst = wire.AppendUint(dst, b.Offset)
+	dst = wire.AppendBytes(dst, b.Data)
+	dst = wire.AppendInt(dst, int64(b.Left))
+	dst = wire.AppendBytes(dst, b.Next)
+	return wire.AppendBool(dst, b.Last)
+}
+
+func decodeSnapshotChunk(d *wire.Decoder, b *SnapshotChunk) {
+	n := d.Struct()
+	if n > 0 {
+		b.Purpose = Purpose(d.Uint(8))
+	}
+	if n > 1 {
+		b.From = d.Uint(64)
+	}
+	if n > 2 {
+		b.Offset = d.Uint(64)
+	}
+	if n > 3 {
+		b.Data = d.Bytes()
+	}
+	if n > 4 {
+		b.Left = int(d.Int())
+	}
+	if n > 5 {
+		b.Next = d.Bytes()
+	}
+	if n > 6 {
+		b.Last = d.Bool()
+	}
+	d.End(n, 7)
+}
+
 // Recover asks for the state of the group. Header.View is the highest view that the sender has ever
 // promised, or heard of since it started. It waits for the leader of that view or of a later one,
 // so the others must learn the view.
@@ -161,7 +198,7 @@ var (
 	newViewBody      = wire.Define[NewView](wire.KindNewView)
 	fetchBody        = wire.Define[Fetch](wire.KindFetch)
 	entriesBody      = wire.Define[Entries](wire.KindEntries)
-	snapshotBody     = wire.Define[SnapshotChunk](wire.KindSnapshot)
+	snapshotBody     = wire.DefineFunc(wire.KindSnapshot, appendSnapshotChunk, decodeSnapshotChunk)
 	recoverBody      = wire.Define[Recover](wire.KindRecover)
 	recoverReplyBody = wire.Define[RecoverReply](wire.KindRecoverReply)
 )

@@ -173,6 +173,11 @@ func TestMutantPages(t *testing.T) {
 	mutant.Catch(t, pageUsedAtOnce, "the pages of paxos", func() string { return toldStays(t) })
 }
 
+// The memory of the parts of a snapshot is reused too early.
+func TestMutantChunks(t *testing.T) {
+	mutant.Catch(t, "chunk-used-at-once", "the copies of paxos", func() string { return stagedStays(t) })
+}
+
 // An outdated burst of a snapshot causes another request.
 func TestMutantOvertaken(t *testing.T) {
 	mutant.Catch(t, overtakenGoesOn, "the copies of paxos", func() string { return overtaken(t) })

@@ -109,3 +109,38 @@ func emptied[T any](list []T) []T {
 	clear(list)
 	return list[:0]
 }
+
+const (
+	// keptChunkBytes bounds each half of a chunkBuffer. It holds a burst for two receivers.
+	keptChunkBytes = 2 * burstBytes
+	// chunksIdle is how long a chunkBuffer keeps its memory after its last use.
+	chunksIdle = wire.Second
+)
+
+// chunkBuffer is the memory for the parts of snapshots in a Ready. Without it, a transfer would
+// leave as much garbage as the snapshot is large, on both sides.
+//
+// Invariant: the memory of one Ready does not change until the next one is returned.
+type chunkBuffer struct {
+	next, returned []byte
+	usedAt         Time
+}
+
+// get returns an empty slice with room for n bytes, for the next Ready.
+func (b *chunkBuffer) get(now Time, n int) []byte {
+	b.usedAt = now
+	if len(b.next)+n > cap(b.next) {
+		b.next = make([]byte, 0, max(n, min(2*cap(b.next), keptChunkBytes)))
+	}
+	at := len(b.next)
+	b.next = b.next[:at+n]
+	return b.next[at : at : at+n]
+}
+
+// put frees the memory of the previous Ready, when the next one is returned.
+func (b *chunkBuffer) put(now Time) {
+	b.next, b.returned = b.returned[:0], b.next
+	if now.Sub(b.usedAt) > chunksIdle {
+		b.next = nil
+	}
+}

@@ -1,6 +1,10 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"bytes"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Snapshot transfer. A replica that needs entries which its source no longer holds receives a
 // snapshot of the applied state instead. Snapshots are taken on demand, at the last applied op. The
@@ -74,16 +78,22 @@ func (c *Core) requestSnapshot(to ReplicaID, purpose Purpose, f *Fetch) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
+	// A longer burst would take longer to make than the receiver waits. A repeated request gets the
+	// rest of its burst, so that losses cannot make Skip grow beyond its bound.
+	size := c.snapshotChunkBytes()
+	chunks := max(min(c.cfg.Limits.Burst, burstBytes/size)-f.Skip/size, 1)
 	c.out.Snapshots = append(c.out.Snapshots, SnapshotRequest{
 		To: to, Purpose: purpose, View: c.promised, At: f.At, Offset: f.Offset, Cursor: f.Cursor, Skip: f.Skip,
-		Bytes: c.cfg.Limits.Burst * c.snapshotChunkBytes(),
+		Bytes: chunks * size,
 	})
 }
 
+// chunkOverhead is the size of MessagePack, and of the cursor for a key of ordinary length.
+const chunkOverhead = 64
+
 // snapshotChunkBytes returns how many bytes of a snapshot fit into one datagram.
 func (c *Core) snapshotChunkBytes() int {
-	const overhead = 64 // of MessagePack, and of the cursor for a key of ordinary length
-	return max(c.cfg.Limits.BatchBytes-overhead, 16)
+	return max(c.cfg.Limits.BatchBytes-chunkOverhead, 16)
 }
 
 // SendSnapshot sends a part of a snapshot in a burst of datagrams. It also keeps the log after the
@@ -107,13 +117,14 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 			b.Next, b.Last = p.Next, p.Last
 		}
 		offset += uint64(len(part))
-		c.send(r.To, frame(wire.KindSnapshot, r.View, p.Op, c.log.chosen, snapshotBody.Append(nil, &b)))
+		body := appendSnapshotChunk(c.chunks.get(now, len(part)+chunkOverhead), &b)
+		c.send(r.To, frame(wire.KindSnapshot, r.View, p.Op, c.log.chosen, body))
 	}
 }
 
 func (c *Core) stepSnapshot(m *Message) {
 	var b SnapshotChunk
-	if snapshotBody.Decode(m.Body, &b) != nil {
+	if snapshotBody.DecodeShared(m.Body, &b) != nil {
 		c.ignore(IgnoredMalformed)
 		return
 	}
@@ -161,15 +172,16 @@ func (c *Core) beginSnapshot(m *Message) {
 	x.from, x.bodies, x.chosen = c.log.chosen, nil, max(c.log.chosen, m.Chosen)
 }
 
-// appendChunk stages the next part of a snapshot.
+// appendChunk stages the next part of a snapshot. b points into the message.
 func (c *Core) appendChunk(m *Message, b *SnapshotChunk) {
 	i := &c.snapshot
-	c.out.Stage = append(c.out.Stage, Staging{Op: i.op, First: i.offset == 0, Data: b.Data, Last: b.Last})
+	data := append(c.chunks.get(c.now, len(b.Data)), b.Data...)
+	c.out.Stage = append(c.out.Stage, Staging{Op: i.op, First: i.offset == 0, Data: data, Last: b.Last})
 	i.offset += uint64(len(b.Data))
 	i.skip += len(b.Data)
 	i.done = b.Last
 	if b.Left == 0 {
-		i.cursor, i.skip = b.Next, 0
+		i.cursor, i.skip = bytes.Clone(b.Next), 0
 	}
 	c.progressed(m)
 	// Only the end of the latest burst that was requested causes another request. Otherwise every

@@ -149,3 +149,38 @@ func completedWhileLeaving(t *testing.T) string {
 	}
 	return ""
 }
+
+// A burst of large datagrams is short, and a repeated request gets only the rest of its burst.
+func TestBurstsOfASnapshotAreBounded(t *testing.T) {
+	c, _ := copying(t)
+	c.cfg.Limits.BatchBytes = 60_000
+	for skip := 0; skip < 4*c.snapshotChunkBytes(); skip += c.snapshotChunkBytes() {
+		c.requestSnapshot(0, Install, &Fetch{At: 1, Skip: skip})
+		if r := c.Ready().Snapshots[0]; r.Bytes <= 0 || r.Skip+r.Bytes > burstBytes {
+			t.Errorf("%d bytes after %d", r.Bytes, r.Skip)
+		}
+	}
+}
+
+// The parts of a snapshot in one Ready stay intact while further ones arrive.
+func TestStagedPartsStayUntilTheNextReady(t *testing.T) {
+	if wrong := stagedStays(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func stagedStays(t *testing.T) string {
+	c, _ := copying(t)
+	var last []Staging
+	for i := range byte(6) {
+		chunk := SnapshotChunk{Purpose: Extend, Offset: uint64(i), Data: []byte{i}, Next: []byte{i}}
+		body := snapshotBody.Append(nil, &chunk)
+		c.stepSnapshot(&Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, body)})
+		clear(body) // the caller owns it
+		if c.snapshot.cursor[0] != i || i > 0 && last[0].Data[0] != i-1 {
+			return fmt.Sprintf("after part %d: cursor %v, staged before %v", i, c.snapshot.cursor, last)
+		}
+		last = c.Ready().Stage
+	}
+	return ""
+}

@@ -127,6 +127,7 @@ func (e *Engine) Drained(t replica.Instant, acknowledged wire.Time) {
 // returns the replies to clients with them. The next call overwrites the list of replies.
 func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.core.SetWall(t.Now, t.Wall)
+	e.stageDeferred(t)
 	r := e.core.Ready()
 	if !r.Ended && !e.core.HoldsCopy() {
 		e.state.RestoreEmpty(e.core.State().Epoch.Generation())
@@ -164,7 +165,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 		_ = e.core.Read(t.Now, p.Confirm.Number, p.Confirm.Reads)
 	}
 	out := replica.Ready{Fence: r.Fence, Journal: r.Journal, Persist: r.Persist, Freed: r.Freed, Ended: r.Ended, Lost: r.Role != nil && e.turnsOutLost(*r.Role),
-		OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil}
+		OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
 	clear(e.replies)
 	e.replies = e.replies[:0]
 	for _, reply := range p.Replies {

@@ -19,7 +19,10 @@ type transfers struct {
 	usedAt wire.Time
 	// staging is the snapshot that this replica receives, or nil.
 	staging *participant.Staging
-	counts  replica.SnapshotCounts
+	// deferred are parts of it from the core's last Ready. They are staged before its next one,
+	// which reuses their memory. The last part of a snapshot is never deferred.
+	deferred []paxos.Staging
+	counts   replica.SnapshotCounts
 }
 
 // transfer carries out the duties of the core that concern snapshots.
@@ -27,11 +30,24 @@ func (e *Engine) transfer(t replica.Instant, r *paxos.Ready) {
 	if r.Unstage {
 		e.unstage()
 	}
-	if len(r.Stage) > 0 {
+	switch n := len(r.Stage); {
+	case n == 0:
+	case len(r.Send) > 0 && !r.Stage[n-1].Last:
+		// The request for the next burst leaves first, so that the source works at the same time.
+		e.transfers.deferred = r.Stage
+	default:
 		e.stage(t, r.Stage)
 	}
 	for _, request := range r.Snapshots {
 		e.send(t, request)
+	}
+}
+
+// stageDeferred stages the parts that have waited for a request to leave.
+func (e *Engine) stageDeferred(t replica.Instant) {
+	if parts := e.transfers.deferred; parts != nil {
+		e.transfers.deferred = nil
+		e.stage(t, parts)
 	}
 }
 

@@ -97,7 +97,7 @@ func TestLogsStayBounded(t *testing.T) {
 }
 
 // The group serves while it sends a snapshot. In each turn its source sends a limited number of
-// bytes.
+// bytes. The receiver asks for the next burst before it loads the last one.
 func TestGroupServesWhileStateIsSent(t *testing.T) {
 	const keys = 40_000
 	g := newGroup(t, bothKeys)
@@ -112,7 +112,13 @@ func TestGroupServesWhileStateIsSent(t *testing.T) {
 	limits := paxos.DefaultLimits()
 	back := g.boot(2, g.members[2].disk, replica.UserSpace{})
 	g.members[2] = back
-	leader, served := g.leader(), 0
+	leader, served, ahead := g.leader(), 0, 0
+	g.tap = func(_ *member, d transport.Datagram) {
+		sent, staged := leader.engine.State().Snapshots.BytesOut, back.engine.State().Snapshots.BytesIn
+		if d.Addr == back.addr && staged < sent {
+			ahead++
+		}
+	}
 	for turns := 0; back.engine.State().Status != paxos.Normal; turns++ {
 		before := leader.engine.State()
 		w.write(1, 1, keys)
@@ -130,6 +136,9 @@ func TestGroupServesWhileStateIsSent(t *testing.T) {
 	g.settled()
 	if in := back.engine.State().Snapshots; in.Restored != 1 || in.BytesIn < keys*60 || served < 10 {
 		t.Errorf("%+v, and %d writes were served meanwhile", in, served)
+	}
+	if bursts := keys * 60 / (limits.Burst * limits.BatchBytes); ahead < bursts {
+		t.Errorf("%d of %d requests left before the previous burst was staged", ahead, bursts)
 	}
 	g.run(3 * wire.Second)
 	if out := leader.engine.State().Snapshots; out.Taken != 1 {

@@ -87,6 +87,8 @@ type Ready struct {
 	// CrossShard holds frames for replicas of other shards.
 	CrossShard []CrossShardMessage
 	Replies    []Reply
+	// Flush: the messages leave now and not at the end of the turn, because long work follows.
+	Flush bool
 	// More: the engine has further duties; call Ready again.
 	More bool
 }

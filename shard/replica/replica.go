@@ -158,7 +158,12 @@ func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender
 		return err
 	}
 	r.updateOffload()
-	if err := r.out.Flush(conn); err != nil && !errors.Is(err, transport.ErrAddress) {
+	return r.flush()
+}
+
+// flush sends the datagrams that have been collected.
+func (r *Replica) flush() error {
+	if err := r.out.Flush(r.conn); err != nil && !errors.Is(err, transport.ErrAddress) {
 		return fmt.Errorf("send: %w", err)
 	}
 	return nil
@@ -278,7 +283,10 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if d.Fence && r.offload.engine != nil {
 		r.offload.engine.Drained(t, d.acknowledged)
 	}
-	return d.Fence || d.More || r.offload.rearm, nil
+	if d.Flush {
+		err = r.flush()
+	}
+	return d.Fence || d.More || r.offload.rearm, err
 }
 
 // replaceEngine replaces an engine that has given up its state. The entries that the offload still

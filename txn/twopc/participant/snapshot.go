@@ -128,11 +128,12 @@ func (n *Snapshot) writeVersions(w *snapshotWriter, from snapshotCursor) bool {
 	for key, versions := range n.store.ChainsFrom(from.Key) {
 		for i := first; i < len(versions); i++ {
 			v := &versions[i]
+			w.version = snapshotVersion{key, v.At.Op, v.At.Index, v.Time, v.Deleted, v.Value}
+			if w.wholeVersion() {
+				continue
+			}
 			at := snapshotCursor{Section: sectionVersions, Key: key, Index: uint32(i)}
-			if !w.item(at, func() any {
-				w.version = snapshotVersion{key, v.At.Op, v.At.Index, v.Time, v.Deleted, v.Value}
-				return &w.version
-			}) {
+			if !w.item(at, func() any { return &w.version }) {
 				return false
 			}
 		}
@@ -184,6 +185,19 @@ func (c *cutItem) of(at *snapshotCursor) []byte {
 		return nil
 	}
 	return c.body
+}
+
+// wholeVersion writes w.version if it certainly fits, and reports whether it did. It writes the same
+// bytes as item, without the work for items that are cut.
+func (w *snapshotWriter) wholeVersion() bool {
+	const overhead = 64 // more than the length, the kind and the encoding take
+	v := &w.version
+	if w.skip > 0 || len(w.data)+len(v.Key)+len(v.Value)+overhead > w.budget {
+		return false
+	}
+	w.scratch = appendVersion(append(w.scratch[:0], itemVersion), v)
+	w.data = append(binary.AppendUvarint(w.data, uint64(len(w.scratch))), w.scratch...)
+	return true
 }
 
 // item writes the item at a cursor, or as much of it as fits. It reports whether there is room for
