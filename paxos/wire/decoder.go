@@ -62,16 +62,12 @@ func decodeWith[T any](b []byte, v *T, decode func(*Decoder, *T), share bool) er
 	d := getDecoder()
 	*d = Decoder{reader: reader{b: b, budget: budgetOf(len(b))}, share: share}
 	decode(d, v)
-	err := d.err
-	if err == nil && len(d.b) != 0 {
-		err = errTail
-	}
+	err := d.Finish()
 	putDecoder(d)
 	if err != nil {
 		*v = *new(T) // discard partly decoded values
-		return fmt.Errorf("%w: %w", ErrBody, err)
 	}
-	return nil
+	return err
 }
 
 // encodeAlone encodes v into a new slice of the exact size.
@@ -81,6 +77,23 @@ func (c Codec[T]) encodeAlone(v *T) []byte {
 	body := append(make([]byte, 0, len(e.scratch)), e.scratch...)
 	putEncoder(e)
 	return body
+}
+
+// Reset begins to decode a value as [DecodeShared] does. A caller that decodes many small values
+// saves time with it, because its Decoder stays on the stack.
+func (d *Decoder) Reset(b []byte) {
+	d.b, d.budget, d.share, d.err = b, budgetOf(len(b)), true, nil
+}
+
+// Finish fails with [ErrBody] unless the bytes given to Reset were exactly one valid value.
+func (d *Decoder) Finish() error {
+	if len(d.b) != 0 {
+		d.fail(errTail)
+	}
+	if d.err != nil {
+		return fmt.Errorf("%w: %w", ErrBody, d.err)
+	}
+	return nil
 }
 
 func (d *Decoder) fail(err error) {

@@ -19,9 +19,8 @@ type Staging struct {
 	head    snapshotHead
 	begun   bool // the head has arrived
 	state   State
-	pending []byte          // the beginning of an item that is not complete
-	version snapshotVersion // reused for each version
-	session *session        // the last one
+	pending []byte   // the beginning of an item that is not complete
+	session *session // the last one
 	// versions and sessions count what has arrived.
 	versions, sessions int
 }
@@ -89,9 +88,11 @@ func (g *Staging) addHead(body []byte) error {
 }
 
 func (g *Staging) addVersion(body []byte) error {
-	g.version = snapshotVersion{}
-	v := &g.version
-	if err := wire.DecodeShared(body, v, decodeVersion); err != nil {
+	var d wire.Decoder
+	var v snapshotVersion
+	d.Reset(body)
+	decodeVersion(&d, &v)
+	if err := d.Finish(); err != nil {
 		return fmt.Errorf("%w: version: %w", ErrSnapshot, err)
 	}
 	g.versions++
