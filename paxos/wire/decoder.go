@@ -52,12 +52,6 @@ func (c Codec[T]) decodeFunc(b []byte, v *T, share bool) error {
 	return nil
 }
 
-// DecodeShared is like [DecodeValue], with a function that decodes without reflection. Byte slices
-// in v point into b, which must not change.
-func DecodeShared[T any](b []byte, v *T, decode func(*Decoder, *T)) error {
-	return decodeWith(b, v, decode, true)
-}
-
 func decodeWith[T any](b []byte, v *T, decode func(*Decoder, *T), share bool) error {
 	d := getDecoder()
 	*d = Decoder{reader: reader{b: b, budget: budgetOf(len(b))}, share: share}
@@ -79,8 +73,8 @@ func (c Codec[T]) encodeAlone(v *T) []byte {
 	return body
 }
 
-// Reset begins to decode a value as [DecodeShared] does. A caller that decodes many small values
-// saves time with it, because its Decoder stays on the stack.
+// Reset begins to decode one value without reflection. Decoded slices point into b, which must not
+// change.
 func (d *Decoder) Reset(b []byte) {
 	d.b, d.budget, d.share, d.err = b, budgetOf(len(b)), true, nil
 }

@@ -98,7 +98,7 @@ func scatter(v reflect.Value, rng *rand.Rand) {
 	switch v.Kind() {
 	case reflect.Bool:
 		v.SetBool(rng.IntN(2) == 0)
-	case reflect.Int64:
+	case reflect.Int, reflect.Int64:
 		v.SetInt(int64(edge) * int64(1-2*rng.IntN(2)))
 	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		v.SetUint(edge & (1<<v.Type().Bits() - 1))

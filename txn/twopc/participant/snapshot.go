@@ -187,8 +187,8 @@ func (c *cutItem) of(at *snapshotCursor) []byte {
 	return c.body
 }
 
-// wholeVersion writes w.version if it certainly fits, and reports whether it did. It writes the same
-// bytes as item, without the work for items that are cut.
+// wholeVersion writes w.version if it certainly fits, and reports whether it did. It writes the
+// same bytes as item, without the work for items that are cut.
 func (w *snapshotWriter) wholeVersion() bool {
 	const overhead = 64 // more than the length, the kind and the encoding take
 	v := &w.version

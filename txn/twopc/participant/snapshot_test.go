@@ -356,7 +356,10 @@ func TestVersionsAreEncodedLikeOtherItems(t *testing.T) {
 			t.Errorf("%.80x, not %.80x", got, want)
 		}
 		var back snapshotVersion
-		if err := wire.DecodeShared(want, &back, decodeVersion); err != nil || !reflect.DeepEqual(back, v) {
+		var d wire.Decoder
+		d.Reset(want)
+		decodeVersion(&d, &back)
+		if err := d.Finish(); err != nil || !reflect.DeepEqual(back, v) {
 			t.Errorf("%.80x is decoded differently: %v", want, err)
 		}
 	}
