@@ -49,6 +49,9 @@ type call struct {
 // readOptions say which version of the keys to read.
 type readOptions struct {
 	linearizable bool // the current one
+	// forUpdate and age are those of [txn.ReadRequest].
+	forUpdate bool
+	age       wire.Duration
 	readTime
 }
 

@@ -97,7 +97,7 @@ func (c *Client) EarlyCommits() (early, sent uint64) {
 // write sets or deletes one key. It reads nothing, so a conflict means only that the key was locked
 // for too long.
 func (c *Client) write(ctx context.Context, op, key string, value []byte, del bool) error {
-	return c.retry(ctx, Op{op, key}, options{}, func(ctx context.Context) (bool, error) {
+	return c.retry(ctx, Op{op, key}, options{}, nil, func(ctx context.Context) (bool, error) {
 		k := c.pool.getCall(callCommit)
 		k.work.Writes = append(k.work.Writes, txn.Write{Key: k.key(key), Value: value, Delete: del})
 		_, err := c.commit(ctx, k, key)

@@ -49,6 +49,8 @@ type fakeGroup struct {
 	conns []transport.Conn
 	// filter, if set, sees each request and says whether it arrives.
 	filter func(wire.Kind) bool
+	// watch, if set, sees each request that arrives at the leader.
+	watch func(wire.Frame)
 	// mute, if set, says whether an answer is lost.
 	mute func(wire.Kind) bool
 	// confirmed counts the rounds by which the leader made sure that it still leads.
@@ -182,6 +184,9 @@ func (g *fakeGroup) leader() wire.ReplicaID { return wire.ReplicaID(g.view % fak
 func (f *fake) arrive(g *fakeGroup, self wire.ReplicaID, from wire.Addr, fr wire.Frame, out *transport.Outbox) {
 	switch {
 	case g.leader() == self:
+		if g.watch != nil {
+			g.watch(fr)
+		}
 		g.Request(clock(), from, fr.Kind, fr.Body)
 	default:
 		p := leader.New(&g.state.Reader, leader.Config{})

@@ -348,6 +348,8 @@ func (l *loop) start(now wire.Time, k *call) {
 	case callRead:
 		if how := k.readOptions; how.at != 0 {
 			l.coord.ReadAt(now, k.token, k.keys, how.at, how.timeOfDay)
+		} else if how.forUpdate {
+			l.coord.ReadForUpdate(now, k.token, k.keys, how.age)
 		} else {
 			l.coord.Read(now, k.token, k.keys, how.linearizable)
 		}

@@ -58,7 +58,7 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 	if err != nil {
 		return 0, false, err
 	}
-	err = c.retry(ctx, Op{op, key}, o, func(ctx context.Context) (bool, error) {
+	err = c.retry(ctx, Op{op, key}, o, nil, func(ctx context.Context) (bool, error) {
 		tx := c.Begin()
 		_ = tx.write(ctx, op, key, w) // the first write of a key cannot fail
 		err := tx.commit(ctx)

@@ -41,8 +41,9 @@ const (
 const urgencyFactor = 4
 
 // Priority sets how long a transaction pauses after a conflict: a quarter of the normal time with
-// [High], and four times as long with [Low]. Servers treat all transactions alike and never abort
-// one in favour of another. Use Low for background work, and High sparingly.
+// [High], and four times as long with [Low]. Where transactions take turns at a key, one with High
+// goes first after a conflict. Servers never abort a transaction in favour of another. Use Low for
+// background work, and High sparingly.
 func Priority(u Urgency) Option { return func(o *options) { o.priority = u } }
 
 // Staleness lets [Client.View] read the database as it was d ago. All reads show the same moment.

@@ -38,7 +38,7 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 		s.at = lastWrite(copies)
 		return s, nil
 	}
-	err := c.retry(ctx, Op{Name: "snapshot"}, options{}, func(ctx context.Context) (again bool, err error) {
+	err := c.retry(ctx, Op{Name: "snapshot"}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		k := c.pool.getCall(callMoment)
 		k.groups = groups
 		if err := c.do(ctx, k, "snapshot", ""); err != nil {

@@ -43,6 +43,10 @@ type Txn struct {
 	valid bool
 	// committed means that the commit has succeeded.
 	committed bool
+	// hasQueued means that the transaction has made its read for update. place is nil in the first
+	// attempt.
+	hasQueued bool
+	place     *queuePlace
 }
 
 // entry is what the transaction knows about one key.
@@ -72,8 +76,8 @@ func (e *entry) now() (value []byte, exists bool, why txn.Failure) {
 }
 
 // Begin returns a new transaction. End it with [Txn.Commit] or [Txn.Rollback]. It holds no locks
-// and no memory in the cluster before it is committed, so it may also be dropped. [Client.Update]
-// is simpler, because it retries after conflicts.
+// before it is committed, so it may also be dropped. Others that wait for a contended key that it
+// has read go on after 10 ms. [Client.Update] is simpler, because it retries after conflicts.
 func (c *Client) Begin() *Txn { return &Txn{c: c} }
 
 func (c *Client) begin(readOnly bool, staleness time.Duration) *Txn {
@@ -230,10 +234,14 @@ func (t *Txn) fetch(ctx context.Context, op string, keys ...string) error {
 func (t *Txn) read(ctx context.Context, op string, keys []string) error {
 	// If the transaction reads nothing else, this one read can make a validation unnecessary.
 	first := t.readOnly && t.at == 0 && len(t.entries) == 0 && len(t.cursors) == 0 && len(keys) <= txn.MaxReadKeys
+	how := readOptions{readTime: t.readTime, linearizable: first}
+	if !t.readOnly && !t.hasQueued && len(keys) <= txn.MaxReadKeys {
+		how = t.joinQueue(ctx, op, keys)
+	}
 	for rest := keys; len(rest) > 0; { // slices.Chunk would move the caller's buffer to the heap
 		chunk := rest[:min(len(rest), txn.MaxReadKeys)]
 		rest = rest[len(chunk):]
-		k, err := t.c.read(ctx, op, readOptions{readTime: t.readTime, linearizable: first}, chunk...)
+		k, err := t.c.read(ctx, op, how, chunk...)
 		if err != nil {
 			t.failed = err
 			return err

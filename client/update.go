@@ -12,8 +12,9 @@ import (
 )
 
 // Update runs fn as a transaction and commits it. If another transaction has changed what fn has
-// read, Update runs fn again, with increasing pauses, until the context ends. So fn should have no
-// other side effects. Update does not repeat a transaction with an unknown outcome.
+// read, Update runs fn again, until the context ends. So fn should have no other side effects.
+// Transactions that contend for a key take turns, the oldest first, or pause for increasing times.
+// Update does not repeat a transaction with an unknown outcome.
 //
 // Use tx for everything that belongs to the transaction. Writes that fn makes with the Client take
 // effect at once, in each run. If they change what tx has read, every run ends with a conflict.
@@ -41,9 +42,15 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	if err != nil {
 		return err
 	}
-	return c.retry(ctx, Op{Name: op}, o, func(ctx context.Context) (bool, error) {
+	var place *queuePlace
+	began, atOnce := time.Now(), false
+	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {
 		tx := c.begin(readOnly, o.staleness)
+		tx.place = place
 		again, err := c.attempt(ctx, tx, fn)
+		if conflict, ok := asError(err); ok && again && !readOnly {
+			place, atOnce = tx.placeAfter(conflict, began, o.priority)
+		}
 		if !errors.Is(tx.failed, ErrClock) {
 			return again, err
 		}
@@ -94,16 +101,17 @@ func hasKind(err error, kinds ...error) bool {
 	return ok && slices.Contains(kinds, e.Kind)
 }
 
-// retry repeats a transaction while it meets conflicts and the options allow it.
-func (c *Client) retry(ctx context.Context, op Op, o options, try func(context.Context) (again bool, err error)) error {
+// retry repeats a transaction while it meets conflicts and the options allow it. If atOnce is not
+// nil, try sets it to say that the next attempt waits at the leader and needs no pause.
+func (c *Client) retry(ctx context.Context, op Op, o options, atOnce *bool, try func(context.Context) (again bool, err error)) error {
 	_, err := observe(ctx, c, op, func(ctx context.Context, r *Result) (struct{}, error) {
-		return struct{}{}, c.attempts(ctx, op, o, try, r)
+		return struct{}{}, c.attempts(ctx, op, o, atOnce, try, r)
 	})
 	return err
 }
 
 // attempts is retry. It records the attempts in r, if that is not nil.
-func (c *Client) attempts(ctx context.Context, op Op, o options, try func(context.Context) (again bool, err error), r *Result) error {
+func (c *Client) attempts(ctx context.Context, op Op, o options, atOnce *bool, try func(context.Context) (again bool, err error), r *Result) error {
 	var backoff txn.Backoff
 	for n := 1; ; n++ {
 		began := time.Now()
@@ -118,6 +126,10 @@ func (c *Client) attempts(ctx context.Context, op Op, o options, try func(contex
 		}
 		if !again || n == o.attempts {
 			return err
+		}
+		if atOnce != nil && *atOnce && n <= txn.QueuedRetries && ctx.Err() == nil {
+			c.retries.Add(1)
+			continue
 		}
 		pause := backoff.Next(wire.Duration(time.Since(began)), rand.Float64())
 		if ctxErr := sleep(ctx, o.scale(time.Duration(pause))); ctxErr != nil {

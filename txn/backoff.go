@@ -15,6 +15,14 @@ const (
 	mostPause  = 250 * wire.Millisecond
 )
 
+const (
+	// QueuedRetries is how often a transaction is tried again without a pause if it waits in the
+	// queue of a leader instead, see [ReadRequest]. If it still loses, the queue does not help.
+	QueuedRetries = 4
+	// MaxQueuedKeys bounds the keys of a read that waits in this queue.
+	MaxQueuedKeys = 16
+)
+
 // Backoff computes the pause before a transaction is tried again after a conflict. Pauses double,
 // and are measured in durations of an attempt, so that they suit fast and slow networks. The zero
 // Backoff is ready to use.

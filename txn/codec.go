@@ -207,12 +207,14 @@ func decodeTxnReply(d *wire.Decoder, r *TxnReply) {
 }
 
 func appendReadRequest(dst []byte, r *ReadRequest) []byte {
-	dst = wire.AppendStruct(dst, 5)
+	dst = wire.AppendStruct(dst, 7)
 	dst = wire.AppendUint(dst, r.Nonce)
 	dst = wire.AppendList(dst, r.Keys, wire.AppendElem)
 	dst = wire.AppendBool(dst, r.Linearizable)
 	dst = wire.AppendInt(dst, int64(r.Time))
-	return wire.AppendBool(dst, r.TimeOfDay)
+	dst = wire.AppendBool(dst, r.TimeOfDay)
+	dst = wire.AppendBool(dst, r.ForUpdate)
+	return wire.AppendInt(dst, int64(r.Age))
 }
 
 func decodeReadRequest(d *wire.Decoder, r *ReadRequest) {
@@ -232,7 +234,13 @@ func decodeReadRequest(d *wire.Decoder, r *ReadRequest) {
 	if n > 4 {
 		r.TimeOfDay = d.Bool()
 	}
-	d.End(n, 5)
+	if n > 5 {
+		r.ForUpdate = d.Bool()
+	}
+	if n > 6 {
+		r.Age = wire.Duration(d.Int())
+	}
+	d.End(n, 7)
 }
 
 func appendValue(dst []byte, v *Value) []byte {

@@ -25,6 +25,11 @@ type ReadRequest struct {
 	// matters if the shard's clock was ahead of the wall clocks, because its commit times are then
 	// later than the time of day.
 	TimeOfDay bool
+	// ForUpdate: this is the first read of a transaction that may write the keys. If they are
+	// contended, the leader answers such reads one after the other, the highest Age first. Age is
+	// the time since the first attempt of the transaction began.
+	ForUpdate bool
+	Age       wire.Duration
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read

@@ -192,7 +192,11 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 		a.consistent = done.Consistent
 		then()
 	})
-	a.c.coord.Read(a.c.now(), token, raw, linearizable)
+	if linearizable || len(a.reads) > 0 {
+		a.c.coord.Read(a.c.now(), token, raw, linearizable)
+	} else { // these clients do not retry, so they make up an age
+		a.c.coord.ReadForUpdate(a.c.now(), token, raw, wire.Duration(token%8)*wire.Millisecond)
+	}
 	a.c.plan()
 }
 

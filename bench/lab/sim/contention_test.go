@@ -29,6 +29,7 @@ type rival struct {
 	tried wire.Time // when the attempt began
 	since wire.Time // when the transaction did
 	pause txn.Backoff
+	lost  int // attempts
 }
 
 // tally is what all rivals did.
@@ -61,7 +62,7 @@ func (v *rival) transact() {
 		other = v.draw()
 	}
 	v.keys = [2][]byte{[]byte(register(one)), []byte(register(other))}
-	v.since, v.pause = v.s.w.now, txn.Backoff{}
+	v.since, v.pause, v.lost = v.s.w.now, txn.Backoff{}, 0
 	v.try()
 }
 
@@ -75,7 +76,7 @@ func (v *rival) try() {
 		}
 		v.commit(w)
 	})
-	v.coord.Read(v.now(), token, v.keys[:], false)
+	v.coord.ReadForUpdate(v.now(), token, v.keys[:], v.tried.Sub(v.since))
 	v.plan()
 }
 
@@ -89,6 +90,10 @@ func (v *rival) commit(w txn.Work) {
 			return
 		}
 		t.retries++
+		if v.lost++; v.lost <= txn.QueuedRetries && v.sameShard([]string{string(v.keys[0]), string(v.keys[1])}) {
+			v.try()
+			return
+		}
 		v.s.w.after(v.pause.Next(v.s.w.now.Sub(v.tried), v.s.w.rand.Float64()), v.try)
 	})
 	v.coord.Commit(v.now(), token, w)
@@ -133,6 +138,12 @@ func TestContentionCostsLessThanOneRetryPerCommit(t *testing.T) {
 			t.Logf("%d groups, %d us one way: %d commits in half a second, %.2f retries per commit; median %d us, p99 %d us, longest %d us",
 				groups, oneWay/wire.Microsecond, got.commits, perCommit, got.took[len(got.took)/2]/wire.Microsecond,
 				got.took[len(got.took)*99/100]/wire.Microsecond, got.took[len(got.took)-1]/wire.Microsecond)
+			// In one shard a transaction waits at most once for each rival, whose turn takes two
+			// round trips and some time to compute.
+			const compute = 300 * wire.Microsecond
+			if longest := got.took[len(got.took)-1]; groups == 1 && longest > rivals*(4*oneWay+compute) {
+				t.Errorf("%d us one way: a transaction took %d us", oneWay/wire.Microsecond, longest/wire.Microsecond)
+			}
 			if perCommit >= 1 {
 				t.Errorf("%d groups, %d us one way: %.2f retries per commit", groups, oneWay/wire.Microsecond, perCommit)
 			}

@@ -26,6 +26,14 @@ func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, lineariza
 	c.read(now, token, keys)
 }
 
+// ReadForUpdate is the first read of a transaction that may write the keys, and whose first attempt
+// began age ago. It waits for its turn if they are contended, see [txn.ReadRequest]. A read of
+// several shards does not, because two of them could wait for each other.
+func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration) {
+	c.pool.readRequest = txn.ReadRequest{ForUpdate: true, Age: age}
+	c.read(now, token, keys)
+}
+
 // ReadAt reads keys as they were at a time. The result contains every transaction that committed up
 // to that time, and no later one. A transaction that was acknowledged before the call may be later,
 // because clocks differ. timeOfDay says that the time was read from a clock; see [txn.ReadRequest].
@@ -41,6 +49,7 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	}
 	rd := &read{token: token, values: make([]txn.Value, len(keys))}
 	parts, body := c.splitKeys(keys), &c.pool.readRequest
+	body.ForUpdate = body.ForUpdate && len(parts) == 1
 	rd.consistent, rd.requests = body.Linearizable, make([]*request, 0, len(parts))
 	for i := range parts {
 		part, req := &parts[i], c.addRequest(rd, wire.KindRead, parts[i].group)

@@ -62,3 +62,17 @@ func TestConsistentReads(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+// Two reads of several shards could each hold a key for which the other one waits.
+func TestOnlyReadsOfOneShardTakeTurns(t *testing.T) {
+	c, keys := early(t)
+	var raw [][]byte
+	for i, key := range keys {
+		raw = append(raw, []byte(key))
+		c.ReadForUpdate(0, uint64(i), raw, wire.Second)
+		var r txn.ReadRequest
+		if err := txn.ReadRequestBody.Decode(c.Ready().Send[0].Body, &r); err != nil || r.ForUpdate != (i == 0) || r.Age != wire.Second {
+			t.Errorf("%d shards: %+v, %v", len(raw), r, err)
+		}
+	}
+}

@@ -96,6 +96,8 @@ type Leader struct {
 	rollback rollback
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
+	// reservations let transactions take turns at contended keys.
+	reservations reservations
 
 	answers answerLimit
 	memory  memoryLimit
@@ -124,6 +126,7 @@ func (l *Leader) reset() {
 	l.inFlight, l.unapplied = newInFlight(), unapplied{}
 	l.claims, l.released = occ.NewSet(), nil
 	l.waiting = newWaitQueue()
+	l.reservations = reservations{keys: map[string]*reservation{}, pass: 1}
 	l.debts = newDebts()
 	l.garbage = garbageCollection{}
 	l.advanceAt = 0
@@ -198,7 +201,7 @@ func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
 	state.Alarms += l.contradictions
 	return Stats{
-		Stats: state, Waiting: l.waiting.len() + l.confirm.len, InFlight: l.inFlight.len(),
+		Stats: state, Waiting: l.waiting.len() + l.confirm.len + len(l.reservations.queue), InFlight: l.inFlight.len(),
 		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,
 	}

@@ -59,6 +59,14 @@ func TestPlainMutants(t *testing.T) {
 	}
 }
 
+func TestReservationMutants(t *testing.T) {
+	for _, s := range turnScenarios {
+		if s.mutant != "" {
+			mutant.Catch(t, s.mutant, "a scenario of txn/twopc/leader", func() string { return playTurns(t, s.play) })
+		}
+	}
+}
+
 // modelMistakes are known bugs that models in other packages find: the bank in package coordinator
 // finds the first one, and the simulator the others.
 var modelMistakes = []string{"yes-times-out", "past-ignores-prepared", "scan-ignores-prepared"}

@@ -140,6 +140,7 @@ func (l *Leader) Applied(results []participant.Result) {
 	l.wake()
 	l.clockAdvanced()
 	l.answerApplied()
+	l.answerQueued()
 }
 
 func (l *Leader) applied(r *request, result *participant.Result) {
@@ -156,6 +157,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	}
 	l.finish(r, result.Status == txn.StatusYes)
 	l.countResult(r, result)
+	l.reservationsApplied(r.work(), result)
 	for _, to := range r.senders {
 		l.answer(to, r.kind, result.ID, result)
 	}

@@ -19,6 +19,9 @@ type read struct {
 	time  txn.Timestamp    // of a read of the past, or 0
 	after uint64           // how many commands must be applied first, see readAfter
 	ofDay bool             // time comes from a clock, see [txn.ReadRequest]
+	// forUpdate means that the read takes turns with others. began is when its transaction did.
+	forUpdate bool
+	began     wire.Time
 }
 
 // readID is equal for the copies of one read.
@@ -57,6 +60,7 @@ func (l *Leader) read(now wire.Time, from wire.Addr, body []byte) {
 		return
 	}
 	r.keys, r.time, r.ofDay = m.Keys, m.Time, m.TimeOfDay
+	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	l.admitRead(r, l.decoder.CheckKeys(r.keys), m.Linearizable && m.Time == 0)
 }
 
@@ -89,6 +93,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case bad != nil:
 		l.refuseRead(r, bad)
 	case l.waiting.reads[r.readID] != nil: // a copy of a read that waits
+	case r.forUpdate && l.waitsForTurn(r):
 	case !confirm:
 		l.answerOrWait(r, nil)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
@@ -188,6 +193,7 @@ func (l *Leader) waitForOutcome(w *waiter, key []byte) {
 
 func (l *Leader) answerValidation(r *read) {
 	ok, key := l.state.Valid(r.work)
+	l.endReservations(r.work, ok)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	if !ok {
 		l.countConflict(key)

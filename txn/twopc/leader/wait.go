@@ -165,6 +165,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.rollbackTick(now)
 	}
 	if l.role == leading {
+		l.reservationsTick(now)
 		l.recoveryTick(now)
 		l.collectGarbage(now)
 		l.advanceClock(now)
@@ -210,6 +211,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	if l.waiting.byClock.Len() > 0 && (!ok || l.advanceAt < at) {
 		at, ok = l.advanceAt, true
 	}
+	if s := &l.reservations; len(s.queue) > 0 && (!ok || s.due < at) {
+		at, ok = s.due, true
+	}
 	if len(l.confirm.batches) > 0 {
 		if until := l.confirm.batches[0].since.Add(l.cfg.ReadTimeout); !ok || until < at {
 			return until, true
@@ -221,6 +225,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 // refuseWaiting refuses everything that waits, at the end of a term.
 func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	l.confirm.take(func(*readBatch) bool { return true }, func(r *read) { l.refuseRead(r, why) })
+	for _, q := range l.reservations.queue {
+		l.refuseRead(&q.read, why)
+	}
 	for _, w := range l.waiting.byTime.Items() {
 		if w.request != nil {
 			l.refuseAll(w.request, why)
