@@ -139,6 +139,9 @@ func (n *nemesis) heal() {
 	n.c.net.heal()
 	n.c.net.loss, n.c.net.duplicate, n.c.net.late = 0, 0, 0
 	for _, h := range n.c.hosts {
+		for _, s := range h.hosted {
+			s.journal.hangs = false
+		}
 		n.restart(h)
 		n.resume(h)
 	}
