@@ -43,3 +43,16 @@ func unmountBPF(name string) error {
 	}
 	return err
 }
+
+// RemovePinned deletes the entries that the kernel keeps for the nodes, as a reboot does. No node
+// may run. It fails if there are none.
+func (l *Lab) RemovePinned() error {
+	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), "*-*-*"))
+	if len(dirs) == 0 {
+		return errors.New("the nodes have pinned nothing")
+	}
+	for _, dir := range dirs {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	return err
+}

@@ -31,7 +31,8 @@ const (
 
 // All machines lose power while clients transfer money between accounts on two shards, with
 // durability: async. Each shard loses another part of its last moment, but no money appears or
-// vanishes. Every other time the power fails again soon after the shards serve.
+// vanishes, and no more is lost than the loss window. Every other time the power fails again soon
+// after the shards serve.
 func TestPowerCutsLoseWholeTransactions(t *testing.T) {
 	if key, _ := hex.DecodeString(os.Getenv(transfersVariable)); len(key) > 0 {
 		transfer(t, key)
@@ -40,7 +41,7 @@ func TestPowerCutsLoseWholeTransactions(t *testing.T) {
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
 		t.Skip("make bpf-test does it")
 	}
-	l := diskLab(t, "a", netns.Config{Durability: server.Async, Offload: offload.Off})
+	l := diskLab(t, "a", netns.Config{Durability: server.Async, Offload: offload.On})
 	key, err := l.ClientKey()
 	if err != nil {
 		t.Fatal(err)
@@ -88,6 +89,7 @@ func TestPowerCutsLoseWholeTransactions(t *testing.T) {
 		if err := <-ended; err == nil {
 			t.Fatalf("round %d: the clients have ended in order, and should have been killed", round)
 		}
+		t.Logf("round %d: %s", round, out.String())
 	}
 	t.Logf("%d writes were rolled back", rolledBack)
 }
@@ -155,6 +157,7 @@ func loseAllPower(ctx context.Context, l *netns.Lab) error {
 	if err != nil || len(rings) != len(l.Nodes())*l.Shards() {
 		return fmt.Errorf("found the rings %q, %w", rings, err)
 	}
+	err = l.RemovePinned()
 	for _, ring := range rings {
 		err = errors.Join(err, os.Remove(ring))
 	}
@@ -176,6 +179,9 @@ func transfer(t *testing.T, key []byte) {
 	for i := range accounts {
 		accounts[i] = fmt.Sprint("account", i)
 	}
+	for db.ShardOf(accounts[0]) == db.ShardOf(accounts[1]) { // see checkWindow
+		accounts[1] += "x"
+	}
 	balances := func(ctx context.Context, tx *client.Txn, of ...string) (all []int, sum int, err error) {
 		values, err := tx.GetAll(ctx, of...)
 		for _, v := range values {
@@ -184,19 +190,22 @@ func transfer(t *testing.T, key []byte) {
 		}
 		return all, sum, err
 	}
+	var found []int
 	var sum int
 	if err := db.View(t.Context(), func(ctx context.Context, tx *client.Txn) (err error) {
-		_, sum, err = balances(ctx, tx, accounts...)
+		found, sum, err = balances(ctx, tx, accounts...)
 		return err
 	}); err != nil || sum != 0 {
 		t.Fatalf("all accounts together have %d, %v", sum, err)
 	}
+	acknowledged := checkWindow(t, os.Getenv(startsVariable)+".acknowledged", found[1])
 	countStart(t, db, os.Getenv(startsVariable))
 	var all errgroup.Group
 	for i := range len(accounts) / 2 {
 		from, to := accounts[2*i], accounts[2*i+1]
 		all.Go(func() error {
-			for {
+			for balance := found[2*i+1] + 1; ; balance++ {
+				began := time.Now()
 				if err := db.Update(t.Context(), func(ctx context.Context, tx *client.Txn) error {
 					has, _, err := balances(ctx, tx, from, to)
 					if err != nil {
@@ -206,10 +215,41 @@ func transfer(t *testing.T, key []byte) {
 				}); err != nil {
 					return err
 				}
+				if i == 0 {
+					fmt.Fprintln(acknowledged, balance, began.UnixNano(), time.Now().UnixNano())
+				}
 			}
 		})
 	}
 	t.Fatal(all.Wait())
+}
+
+// checkWindow compares the balance of an account with the transfers to it that were acknowledged
+// before the power cut. They took both shards, so each shard must have stopped them when its disks
+// were behind by the loss window. It returns the emptied file for the next transfers: each line has
+// the new balance, and when the call began and returned.
+func checkWindow(t *testing.T, file string, balance int) *os.File {
+	before, _ := os.ReadFile(file)
+	var lost, firstReturned, span int64
+	for line := range strings.Lines(string(before)) {
+		var after, began, returned int64
+		if _, err := fmt.Sscan(line, &after, &began, &returned); err != nil || after <= int64(balance) {
+			continue
+		}
+		if lost++; lost == 1 {
+			firstReturned = returned
+		}
+		span = max(0, began-firstReturned)
+	}
+	t.Logf("%d acknowledged transfers of %v are lost", lost, time.Duration(span))
+	if time.Duration(span) > server.DefaultLossWindow {
+		t.Fatal("that is more than the loss window")
+	}
+	f, err := os.Create(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
 }
 
 // countStart counts this start in some keys on all shards, and then in a file. The keys must have
