@@ -28,6 +28,7 @@ type tortureFlags struct {
 	seeds            int
 	replicas, shards int
 	offload, commit  string
+	durability       string
 	kinds            []string
 	output           string
 	report           string
@@ -72,6 +73,7 @@ The command needs root, ip, nft and mkfs.ext4.`,
 	f.IntVar(&t.replicas, "replicas", 0, "number of nodes, and of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
+	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
 	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames())
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")
@@ -94,7 +96,7 @@ func kindNames() string {
 // given are the flags that were, but for those that [tortureFlags.repeat] sets.
 func given(cmd *cobra.Command) string {
 	var b strings.Builder
-	for _, name := range []string{"replicas", "shards", "offload", "commit", "only", "env"} {
+	for _, name := range []string{"replicas", "shards", "offload", "commit", "durability", "only", "env"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
@@ -112,6 +114,8 @@ func (t *tortureFlags) check() error {
 		return fmt.Errorf("--offload is %q: must be on, off or toggling", t.offload)
 	case !slices.Contains([]string{"", admin.CommitTapir, admin.CommitLog}, t.commit):
 		return fmt.Errorf("--commit is %q: must be tapir or log", t.commit)
+	case !slices.Contains([]string{"", "async", "sync", "memory"}, t.durability):
+		return fmt.Errorf("--durability is %q: must be async, sync or memory", t.durability)
 	case t.replicas < 0 || t.shards < 0:
 		return errors.New("--replicas and --shards must not be negative")
 	}
@@ -194,6 +198,9 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	}
 	if t.offload != "" {
 		p.Way = torture.Way(t.offload)
+	}
+	if t.durability != "" {
+		p.Durability, _ = server.ParseDurability(t.durability) // it was checked
 	}
 	if t.commit != "" {
 		p.Commit = t.commit
