@@ -30,7 +30,7 @@ func (l *Leader) repeatVote(id txn.ID) {
 	if !h.coordinator.IsValid() || vote.Status != txn.StatusYes {
 		return
 	}
-	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.early, Level: l.state.Level(), Awaited: true}
+	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: l.state.Level(), Awaited: true}
 	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
 	h.coordinator = wire.Addr{}
 	l.debts.holders[id] = h
