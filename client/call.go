@@ -1,7 +1,6 @@
 package client
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -40,10 +39,11 @@ type call struct {
 	values      []txn.Value            // of result
 	done        chan struct{}          // has a buffer of one
 
-	class    coordinator.Class
-	waiting  *list.Element // its place in a queue of the window, or nil
-	started  wire.Time     // when it was passed to the coordinator
-	inWindow bool
+	class      coordinator.Class
+	waiting    bool
+	prev, next *call     // in its queue, while it waits
+	started    wire.Time // when it was passed to the coordinator
+	inWindow   bool
 }
 
 // readOptions say which version of the keys to read.

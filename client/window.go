@@ -1,7 +1,6 @@
 package client
 
 import (
-	"container/list"
 	"fmt"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -28,11 +27,11 @@ type window struct {
 	// waiting has a queue for each class, so that reads and deletes go on while writes have no
 	// room. The second half is for commits of transactions that have read. They go first: they have
 	// waited before, and what they have read becomes outdated.
-	waiting [2 * coordinator.Classes]list.List
+	waiting [2 * coordinator.Classes]callList
 	len     int // of all queues
 }
 
-func (w *window) queueOf(k *call) *list.List {
+func (w *window) queueOf(k *call) *callList {
 	if k.hasRead() {
 		return &w.waiting[coordinator.Classes+k.class]
 	}
@@ -41,8 +40,7 @@ func (w *window) queueOf(k *call) *list.List {
 
 // stopWaiting removes a call from its queue.
 func (w *window) stopWaiting(k *call) {
-	w.queueOf(k).Remove(k.waiting)
-	k.waiting = nil
+	w.queueOf(k).remove(k)
 	w.len--
 }
 
@@ -68,8 +66,8 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	switch {
 	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(k.class):
 		l.start(now, k)
-	case w.queueOf(k).Len() < maxWaiting:
-		k.waiting = w.queueOf(k).PushBack(k)
+	case w.queueOf(k).len < maxWaiting:
+		w.queueOf(k).push(k)
 		w.len++
 	default:
 		l.refuse(k)
@@ -106,10 +104,8 @@ func (l *loop) startWaiting() (started bool) {
 // nextWaiting returns the first waiting call for which the coordinator has room, or nil.
 func (l *loop) nextWaiting() (next *call) {
 	for i := range l.window.waiting {
-		if e := l.window.waiting[i].Front(); e != nil {
-			if k, _ := e.Value.(*call); (next == nil || k.before(next)) && l.coord.HasRoom(k.class) {
-				next = k
-			}
+		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.coord.HasRoom(k.class) {
+			next = k
 		}
 	}
 	return next
@@ -117,7 +113,7 @@ func (l *loop) nextWaiting() (next *call) {
 
 // cancel completes a call at once, unless it is complete.
 func (l *loop) cancel(now wire.Time, token uint64) {
-	if k := l.pending[token]; k != nil && k.waiting != nil {
+	if k := l.pending[token]; k != nil && k.waiting {
 		l.window.stopWaiting(k)
 		l.refuse(k)
 		return
@@ -132,4 +128,35 @@ func (l *loop) refuse(k *call) {
 		cause = l.coord.Obstacle()
 	}
 	l.complete(&coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Cause: cause})
+}
+
+// callList is a list of waiting calls. Unlike container/list it allocates nothing.
+type callList struct {
+	first, last *call
+	len         int
+}
+
+func (q *callList) push(k *call) {
+	if q.last == nil {
+		q.first = k
+	} else {
+		q.last.next = k
+	}
+	k.waiting, k.prev, q.last = true, q.last, k
+	q.len++
+}
+
+func (q *callList) remove(k *call) {
+	if k.prev == nil {
+		q.first = k.next
+	} else {
+		k.prev.next = k.next
+	}
+	if k.next == nil {
+		q.last = k.prev
+	} else {
+		k.next.prev = k.prev
+	}
+	k.waiting, k.prev, k.next = false, nil, nil
+	q.len--
 }

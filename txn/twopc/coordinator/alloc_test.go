@@ -11,8 +11,8 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// A Put allocates its transaction, and nothing else.
-func TestAPutAllocatesOneObject(t *testing.T) {
+// A Put allocates nothing.
+func TestAPutAllocatesNothing(t *testing.T) {
 	c := single(t, func(*Config) {})
 	work, seq := putWork("k"), uint64(2)
 	reply := make([]byte, 0, 64)
@@ -28,7 +28,7 @@ func TestAPutAllocatesOneObject(t *testing.T) {
 			t.Fatalf("%+v", r)
 		}
 	}
-	const expected = 2 // with the reply, which is the test's
+	const expected = 1 // the reply, which is the test's
 	if n := testing.AllocsPerRun(1000, put); n > expected {
 		t.Errorf("%v allocations for a put, want %d", n, expected)
 	}

@@ -56,7 +56,7 @@ func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOn
 		c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.oldestCause()})
 		return
 	}
-	t := newTransaction(token, len(parts))
+	t := c.pool.getTransaction(token, len(parts))
 	t.deletesOnly = deletesOnly
 	for i := range parts {
 		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work}

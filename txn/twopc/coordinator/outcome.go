@@ -104,6 +104,7 @@ func (c *Coordinator) retire(t *transaction) {
 				panic("coordinator: a finished transaction has an unanswered request")
 			}
 		}
+		c.pool.putTransaction(below)
 	}
 }
 

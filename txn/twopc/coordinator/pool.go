@@ -12,7 +12,7 @@ import (
 // save processor time. get returns a zeroed value, whose buffers are empty.
 
 const (
-	// maxPooled bounds the requests that are kept. Most services have fewer under way.
+	// maxPooled bounds the requests that are kept, and the transactions.
 	maxPooled = 1024
 	// maxPooledBody bounds the buffer that a request keeps for its body. newBody is the size of a
 	// new one, which suffices for most requests.
@@ -22,7 +22,8 @@ const (
 
 // pool keeps requests that were answered, and the values that are in use only during one call.
 type pool struct {
-	requests requests
+	requests     requests
+	transactions []*transaction
 
 	txnReply    txn.TxnReply
 	readReply   txn.ReadReply
@@ -84,6 +85,29 @@ func (p *pool) getRequest() *request {
 }
 
 func (p *pool) putRequest(req *request) { p.requests.put(req) }
+
+// getTransaction must be called only at the start of an operation. In the middle of another call,
+// functions that are about to return may still use a transaction that was put back.
+func (p *pool) getTransaction(token uint64, participants int) *transaction {
+	last := len(p.transactions) - 1
+	if participants != 1 || last < 0 {
+		return newTransaction(token, participants)
+	}
+	t := p.transactions[last]
+	p.transactions = p.transactions[:last]
+	*t = transaction{token: token}
+	t.participants = t.single[:]
+	return t
+}
+
+// putTransaction takes a transaction that the low-water mark has passed. It keeps those with one
+// participant, to which no delayed Commit can refer. Their garbage is expensive for programs with
+// thousands of callers, because each collection scans all stacks.
+func (p *pool) putTransaction(t *transaction) {
+	if len(t.participants) == 1 && len(p.transactions) < maxPooled {
+		p.transactions = append(p.transactions, t)
+	}
+}
 
 // makeRoom gives a new request a buffer for work with large values. If that is too small after all,
 // it grows like any slice.
