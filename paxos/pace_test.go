@@ -142,3 +142,23 @@ func TestTheWaitForLargeEntriesDoesNotAddUp(t *testing.T) {
 		t.Error("a burst has arrived, and the next one has to wait")
 	}
 }
+
+// A leader has begun a snapshot for a follower whose entries were only late.
+func TestAFollowerThatHasCaughtUpBeginsNoFurtherSnapshot(t *testing.T) {
+	c, follow := follower(t)
+	chunk := func(op Op, offset uint64) {
+		body := appendSnapshotChunk(nil, &SnapshotChunk{Purpose: Extend, Offset: offset, Data: []byte{1}, Left: 1})
+		f := frame(wire.KindSnapshot, c.promised, op, op, body)
+		f.Incarnation = 1
+		c.Step(c.now, Message{Frame: f})
+	}
+	last := c.log.last()
+	if chunk(last+1, 0); c.xfer == nil {
+		t.Fatal("the first one is not begun")
+	}
+	follow([]byte("late"))
+	chunk(last+5, 0)
+	if chunk(last+5, 1); c.xfer != nil || c.snapshot.op != 0 {
+		t.Errorf("it receives the snapshot at op %d", c.snapshot.op)
+	}
+}

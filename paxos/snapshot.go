@@ -128,7 +128,7 @@ func (c *Core) stepSnapshot(m *Message) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	if b.Purpose == Extend && c.xfer == nil && !c.needsSnapshot(m) {
+	if b.Purpose == Extend && c.xfer == nil && !c.needsSnapshot(m, b.Offset) {
 		return
 	}
 	x := c.xfer
@@ -137,6 +137,11 @@ func (c *Core) stepSnapshot(m *Message) {
 		c.ignore(IgnoredWrongStatus)
 	case c.fencing:
 		c.ignore(IgnoredFencing)
+	case x.purpose == Extend && c.snapshot.op != 0 && m.Op > c.snapshot.op && c.log.last() >= c.snapshot.op:
+		// The missing entries were only late. The leader keeps no log for a snapshot that the
+		// follower has passed, so under load one snapshot would replace another for ever.
+		c.dropTransfer()
+		c.dropSnapshot()
 	case b.Offset == 0 && m.Op > c.snapshot.op && m.Op > x.have():
 		c.beginSnapshot(m)
 		c.appendChunk(m, &b)
@@ -152,12 +157,16 @@ func (c *Core) stepSnapshot(m *Message) {
 
 // needsSnapshot reports whether a follower in status Normal needs the snapshot that its leader
 // sends. If so, it begins a transfer.
-func (c *Core) needsSnapshot(m *Message) bool {
+func (c *Core) needsSnapshot(m *Message, offset uint64) bool {
 	if !c.fromLeader(m) {
 		return false
 	}
 	if m.Op <= c.log.last() {
 		c.ignore(IgnoredDuplicate)
+		return false
+	}
+	if offset > 0 { // the follower reports its gap again, if it has one
+		c.ignore(IgnoredGap)
 		return false
 	}
 	c.xfer = &transfer{purpose: Extend, source: m.Sender, view: m.View, from: c.log.chosen, chosen: c.log.chosen, need: m.Op}
