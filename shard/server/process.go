@@ -102,9 +102,7 @@ func moved(from, to int64) bool {
 // memoryLimit returns how many bytes a node may use. live is the size of the keys and newest values
 // of its replicas, and heap is the size of the heap after the last garbage collection.
 func memoryLimit(replicas int, live, heap int64) int64 {
-	// Twice the size of much data leaves room for the further replicas, too.
-	further := int64(max(0, replicas-1)) * memoryPerReplica
-	return max(memoryBase+max(2*live, further+min(2*live, further)), heap+heap/memorySlack)
+	return max(memoryBase+int64(max(0, replicas-1))*memoryPerReplica+2*live, heap+heap/memorySlack)
 }
 
 // heapInUse returns the size of the heap after the last garbage collection, with the memory that is

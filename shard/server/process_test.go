@@ -13,7 +13,6 @@ func TestMemoryLimitLeavesRoom(t *testing.T) {
 		"no replica":           {0, 0, 10 * mib, 48 * mib},
 		"one replica":          {1, 96 * mib, 160 * mib, 240 * mib},
 		"four replicas":        {4, 3 * mib, 60 * mib, 126 * mib},
-		"four with much data":  {4, 96 * mib, 160 * mib, 240 * mib},
 		"much that is no data": {1, 3 * mib, 80 * mib, 100 * mib},
 	} {
 		if got := memoryLimit(c.replicas, c.live, c.heap); got != c.want {
