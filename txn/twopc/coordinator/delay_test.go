@@ -60,3 +60,38 @@ func TestCommitsTravelWithLaterRequests(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
+	c, keys := early(t)
+	c.groups[0].repliesEarly = false
+	c.Commit(0, 1, putWork(keys...))
+	voteOf(c, 0, false)
+	c.Ready()
+	id, late := txn.ID{Client: 0xc, Seq: 4}, wire.Time(maxOverloadedWait)
+	refusal := enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded})
+	c.Step(late-1, Target{Group: 1}, wire.KindRefusal, refusal)
+	if r := c.Ready(); len(r.Send) > 0 {
+		t.Fatalf("after a short overload: sent %v", sentKinds(&r))
+	}
+	c.Step(late, Target{Group: 1}, wire.KindRefusal, refusal)
+	if r := c.Ready(); len(r.Done) > 0 || !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindResolve}) {
+		t.Fatalf("a refusal is no vote, so the log must be asked: sent %v, done %v", sentKinds(&r), r.Done)
+	}
+	c.Step(late, Target{Group: 1}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusRefused}))
+	if r := c.Ready(); r.Done[0].Result != ResultConflict || !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindAbort}) {
+		t.Errorf("sent %v, done %v", sentKinds(&r), r.Done)
+	}
+}
+
+// The next copy for the overloaded participant may be due only after transaction recovery.
+func TestALateVoteDoesNotWaitForAnOverloadedParticipant(t *testing.T) {
+	c, keys := early(t)
+	c.Commit(0, 1, putWork(keys...))
+	c.Ready()
+	id := txn.ID{Client: 0xc, Seq: 4}
+	c.Step(0, Target{Group: 1}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded}))
+	c.Step(wire.Time(maxOverloadedWait), Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusYes}))
+	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindResolve}) {
+		t.Errorf("sent %v", sentKinds(&r))
+	}
+}

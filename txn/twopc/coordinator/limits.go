@@ -26,6 +26,10 @@ const (
 // who deletes wants to free what is exhausted.
 const reserve = 64
 
+// maxOverloadedWait is how long a transaction holds locks while a participant refuses it as
+// overloaded. The next copy is refused well before transaction recovery begins.
+const maxOverloadedWait = 40 * wire.Millisecond
+
 // maxOutcomes bounds the outcomes that are kept of transactions whose callers did not get them.
 const maxOutcomes = 1024
 

@@ -142,6 +142,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 			c.resolveNext(now, t)
 		} else {
 			c.decideEarly(now, t)
+			c.abortIfOverloaded(now, t)
 		}
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the

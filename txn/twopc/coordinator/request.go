@@ -57,6 +57,24 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 		c.rejected(now, req)
 	case r.Reason == txn.ReasonDataLoss:
 		c.dataLost(now, req)
+	case r.Reason == txn.ReasonOverloaded && req.Kind == wire.KindPrepare:
+		c.abortIfOverloaded(now, req.participant.transaction)
+	}
+}
+
+// abortIfOverloaded aborts a transaction that holds locks while an overloaded participant keeps
+// refusing it. Otherwise transaction recovery would abort it, and count it as abandoned by this
+// host. Then the other participants would refuse the host, too, and so on without end.
+func (c *Coordinator) abortIfOverloaded(now wire.Time, t *transaction) {
+	if t.yes == 0 || t.reported != 0 || now.Sub(t.begun) < maxOverloadedWait {
+		return
+	}
+	for i := range t.participants {
+		p := &t.participants[i]
+		if req := p.request; req != nil && req.Kind == wire.KindPrepare && req.Cause.Reason == txn.ReasonOverloaded {
+			t.cause = req.Cause
+			c.askOutcome(now, p, wire.KindResolve)
+		}
 	}
 }
 
