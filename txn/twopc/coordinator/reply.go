@@ -71,7 +71,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredStranger)
 		return
 	}
-	if p.request != nil {
+	if p.request != nil && !r.Awaited { // a repeated vote answers no request
 		p.request.Answered(now, from.Replica)
 	}
 	g.repliesEarly = r.Early
