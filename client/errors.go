@@ -45,9 +45,9 @@ var (
 	// is back, or an operator decides with `anode recover`. Nothing was applied, unless the error
 	// is also an [ErrOutcomeUnknown].
 	ErrDataLoss = errors.New("data loss")
-	// ErrOverloaded means that a limit of this client or of a shard refused the request. The error
-	// text names the limit. Nothing was applied. If a node is out of memory, delete data or give
-	// the node more memory.
+	// ErrOverloaded means that a limit of this client or of a shard refused the request, or kept it
+	// waiting until its context ended or the client was closed. The error text names the limit.
+	// Nothing was applied. If a node is out of memory, delete data or give the node more memory.
 	ErrOverloaded = errors.New("overloaded")
 	// ErrTooOld means that the shards no longer keep values of the requested time.
 	ErrTooOld = errors.New("too old")

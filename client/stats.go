@@ -5,7 +5,7 @@ import "github.com/anodekv/anode/txn/twopc/coordinator"
 // Stats counts what a [Client] has done since it was opened. An operation is one read, one page of
 // a scan, or one commit. So a transaction consists of several.
 type Stats struct {
-	// Operations counts finished operations, and InFlight those that wait for an answer.
+	// Operations counts finished operations, and InFlight those that have begun and not finished.
 	Operations uint64
 	InFlight   int
 	// Conflicts counts commits that failed because of another transaction. Retries counts how often

@@ -64,7 +64,7 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 		k.class = coordinator.ClassDelete
 	}
 	switch {
-	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(k.class):
+	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(now, k.class):
 		l.start(now, k)
 	case w.queueOf(k).len < maxWaiting:
 		w.queueOf(k).push(k)
@@ -90,7 +90,7 @@ func (l *loop) startWaiting() (started bool) {
 		}
 	}
 	for w.calls < windowCalls {
-		k := l.nextWaiting()
+		k := l.nextWaiting(now)
 		if k == nil {
 			break
 		}
@@ -102,9 +102,9 @@ func (l *loop) startWaiting() (started bool) {
 }
 
 // nextWaiting returns the first waiting call for which the coordinator has room, or nil.
-func (l *loop) nextWaiting() (next *call) {
+func (l *loop) nextWaiting(now wire.Time) (next *call) {
 	for i := range l.window.waiting {
-		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.coord.HasRoom(k.class) {
+		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.coord.HasRoom(now, k.class) {
 			next = k
 		}
 	}
@@ -124,7 +124,7 @@ func (l *loop) cancel(now wire.Time, token uint64) {
 // refuse completes a call that has not started.
 func (l *loop) refuse(k *call) {
 	cause := coordinator.Cause{Detail: fmt.Sprintf("nothing was sent: %d requests wait in this client", len(l.pending))}
-	if k.class != coordinator.ClassRead && !l.coord.HasRoom(k.class) {
+	if k.class != coordinator.ClassRead && !l.coord.HasRoom(l.now(), k.class) {
 		cause = l.coord.Obstacle()
 	}
 	l.complete(&coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Cause: cause})

@@ -71,3 +71,20 @@ func TestSlowCallsLeaveTheWindow(t *testing.T) {
 		stuck.Wait()
 	})
 }
+
+// A shard that stays down holds the low-water mark back. Writes do not wait for it without end, and
+// shards that are below their limit take them.
+func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 3)
+		db := f.open()
+		f.lose(1, wire.KindSubmit)
+		defer putMany(t, db, f.keyAt(1, "down"), 1).Wait()
+		defer f.found(1)
+		putMany(t, db, f.keyAt(0, "full"), twopc.MaxRecords).Wait()
+		must(t, db.Put(within(t, 4*time.Second), f.keyAt(2, "free"), nil))
+		if err := db.Put(t.Context(), f.keyAt(0, "full"), nil); !errors.Is(err, client.ErrOverloaded) {
+			t.Errorf("a write at the limit: %v", err)
+		}
+	})
+}

@@ -30,6 +30,9 @@ const reserve = 64
 // overloaded. The next copy is refused well before transaction recovery begins.
 const maxOverloadedWait = 40 * wire.Millisecond
 
+// stuckAfter is much longer than a transaction takes, even with a change of leader under load.
+const stuckAfter = 3 * wire.Second
+
 // maxOutcomes bounds the outcomes that are kept of transactions whose callers did not get them.
 const maxOutcomes = 1024
 
@@ -79,13 +82,15 @@ func (c *Coordinator) ClassOf(work *txn.Work, scanned []Part) Class {
 }
 
 // HasRoom reports whether an operation that begins now stays within the limits of this client,
-// whichever groups it uses. A caller that waits for this avoids [ResultOverloaded].
-func (c *Coordinator) HasRoom(class Class) bool {
+// whichever groups it uses. A caller that waits for this avoids [ResultOverloaded]. While the
+// low-water mark is stuck, waiting does not help. HasRoom then lets transactions begin, and each
+// meets the limits of its own participants.
+func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 	limit, unsent := c.limitFor(class == ClassDelete), c.awaitingSession
 	switch {
 	case len(c.operations) >= limit.callers:
 		return false
-	case class == ClassRead:
+	case class == ClassRead, c.stuck(now):
 		return true
 	case len(c.unfinished)+unsent >= limit.open, c.nextSeq-c.lowWaterMark()+uint64(unsent) >= uint64(limit.span):
 		return false
@@ -98,6 +103,20 @@ func (c *Coordinator) HasRoom(class Class) bool {
 		}
 	}
 	return true
+}
+
+// stuck reports whether the oldest unfinished transaction will not end soon.
+func (c *Coordinator) stuck(now wire.Time) bool {
+	if c.launched.len() == 0 {
+		return false
+	}
+	t := c.launched.first()
+	for i := range t.participants {
+		if t.participants[i].group.route.Lost() {
+			return true
+		}
+	}
+	return now.Sub(t.begun) >= stuckAfter
 }
 
 // Obstacle returns why transactions have no room.

@@ -16,13 +16,13 @@ func TestDeletesPassTheClientsOwnLimits(t *testing.T) {
 		c := single(t, change)
 		token := uint64(0)
 		for ; token < 3; token++ {
-			if !c.HasRoom(ClassWrite) {
+			if !c.HasRoom(0, ClassWrite) {
 				t.Errorf("%s: no room for write %d", name, token)
 			}
 			c.Commit(0, token, putWork("k"))
 		}
 		c.Ready()
-		if c.HasRoom(ClassWrite) || !c.HasRoom(ClassDelete) {
+		if c.HasRoom(0, ClassWrite) || !c.HasRoom(0, ClassDelete) {
 			t.Errorf("%s: there must be room for deletes, and not for writes", name)
 		}
 		c.Commit(0, token, putWork("k"))
