@@ -172,7 +172,7 @@ func (l *Leader) answerQueued() {
 			rest = append(rest, q)
 			continue
 		}
-		l.answerOrWait(&q.read, nil)
+		l.answerOrWait(&q.read, &waiter{read: &q.read, until: now.Add(l.cfg.ReadTimeout)})
 	}
 	clear(s.queue[len(rest):])
 	s.queue = rest
