@@ -93,6 +93,9 @@ func (j *Journal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords) (*Chec
 	if rest.Enter == nil || rest.Enter.From != op || rest.Enter.Begins != paxos.Continued {
 		return nil, fmt.Errorf("journal: the records after a checkpoint at op %d do not continue it", op)
 	}
+	if j.refused { // rest has those entries, too, and they would follow it a second time
+		return nil, ErrFull
+	}
 	if !j.writing.CompareAndSwap(false, true) {
 		return nil, errors.New("journal: another checkpoint is being written")
 	}

@@ -353,3 +353,27 @@ func cutView(t *testing.T) string {
 	h.restart(len(h.log))
 	return ""
 }
+
+// A replica has entries in its log that the full journal has refused. A checkpoint must not get
+// ahead of them, or the journal would have them twice and count as damaged from there on.
+func TestNoCheckpointOvertakesRefusedRecords(t *testing.T) {
+	h, s := withFaults(t, true)
+	h.awaitDisk()
+	s.set(func(*faultyFile, []byte, int64) error { return syscall.ENOSPC })
+	r := &paxos.JournalRecords{}
+	for err := error(nil); err == nil; err = h.Append(r) {
+		r.Entries = h.entries(paxos.Op(len(h.log)), 1, 10_000)
+		h.log = append(h.log, r.Entries[0].Body)
+	}
+	s.set(nil)
+	h.awaitDisk()
+	op := r.Entries[0].Op - 1
+	rest := &paxos.JournalRecords{Enter: &paxos.Enter{View: h.view, From: op}, Entries: r.Entries}
+	if c, err := h.BeginCheckpoint(op, rest); err == nil {
+		c.Abort()
+	}
+	h.append(r)
+	h.extend(1, 10)
+	h.Abandon()
+	h.restart(len(h.log))
+}

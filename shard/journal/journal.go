@@ -74,6 +74,8 @@ type Journal struct {
 	// entered: the state was complete at the start, or a view was entered since.
 	entered bool
 	partial partial
+	// refused: the last Append found no room, and its caller will try again.
+	refused bool
 	// replaced is the position after the last record that replaced the state by a snapshot. The
 	// journal is complete when there is a checkpoint from there on.
 	replaced uint64
@@ -103,6 +105,7 @@ func (j *Journal) Append(r *paxos.JournalRecords) error {
 		return nil // the next entry tells what is chosen
 	}
 	_, err := j.append(r)
+	j.refused = errors.Is(err, ErrFull)
 	return err
 }
 
