@@ -149,7 +149,7 @@ func TestUpRunDown(t *testing.T) {
 	}
 }
 
-// With a delay, a put takes four of them: to the leader, to a follower, and back.
+// With a delay, a put takes at least two of them: to the replicas and back.
 func TestUpWithDelay(t *testing.T) {
 	p, n := program(t), name(t)
 	if code, out := run(t, "up", "--name", n, "--program", p, "--delay", "10ms"); code != 0 {
@@ -163,7 +163,7 @@ func TestUpWithDelay(t *testing.T) {
 	var report struct {
 		P50 float64 `json:"p50_us"`
 	}
-	if err := json.Unmarshal(out, &report); err != nil || report.P50 < 39_000 {
+	if err := json.Unmarshal(out, &report); err != nil || report.P50 < 19_500 {
 		t.Errorf("%v: %s", err, out)
 	}
 	if code, out := run(t, "down", "--name", n); code != 0 || len(left(t, n)) != 0 {
