@@ -16,6 +16,10 @@ type read struct {
 	requests []*request      // unanswered, in the order in which they were sent
 	// consistent is [Completion.Consistent] for the answers so far.
 	consistent bool
+
+	// Most reads have one key.
+	oneValue   [1]txn.Value
+	oneRequest [1]*request
 }
 
 // Read reads keys from the leaders of their shards. A read within a transaction need not be
@@ -47,10 +51,13 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token, values: make([]txn.Value, len(keys))}
+	rd := &read{token: token}
 	parts, body := c.splitKeys(keys), &c.pool.readRequest
 	body.ForUpdate = body.ForUpdate && len(parts) == 1
-	rd.consistent, rd.requests = body.Linearizable, make([]*request, 0, len(parts))
+	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
+	if len(keys) != 1 {
+		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
+	}
 	for i := range parts {
 		part, req := &parts[i], c.addRequest(rd, wire.KindRead, parts[i].group)
 		body.Nonce, body.Keys = req.nonce, part.keys
