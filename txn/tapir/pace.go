@@ -12,6 +12,9 @@ const (
 	shortest = 8
 	// longest is how many times longer than a trial the faster path is used at most.
 	longest = 128
+	// With busy commits under way, a trial of early decisions is long and slows all of them down.
+	// If it shows no gain at all, the next one comes busyFactor times later than usual.
+	busy, busyFactor = 16, 16
 )
 
 // Pace finds out for one client whether commits with early decisions are faster than those without.
@@ -44,8 +47,11 @@ func (p *Pace) Propose(underway int) bool {
 		switch {
 		case p.now.n == 0: // go on
 		case p.trial:
-			p.compare()
-			p.left *= p.factor
+			if gain := p.compare(); !gain && p.slower() && underway >= busy {
+				p.left *= min(busyFactor*p.factor, 4*longest)
+			} else {
+				p.left *= p.factor
+			}
 			p.trial, p.now = false, mean{}
 		default:
 			p.trial, p.usual, p.now = true, p.now, mean{}
@@ -56,8 +62,9 @@ func (p *Pace) Propose(underway int) bool {
 }
 
 // compare ends a trial. Early decisions take more messages, so they must save an eighth of the
-// time. While trials confirm the choice, they become rarer.
-func (p *Pace) compare() {
+// time. While trials confirm the choice, they become rarer. compare reports whether early decisions
+// have saved any time.
+func (p *Pace) compare() (gain bool) {
 	early, log := p.usual.of(), p.now.of()
 	if p.slower() {
 		early, log = log, early
@@ -74,6 +81,7 @@ func (p *Pace) compare() {
 	} else {
 		p.factor = max(1, p.factor/2)
 	}
+	return early < log
 }
 
 // Took records how long a commit took that had asked for an early decision, or that had not.

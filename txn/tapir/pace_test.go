@@ -65,3 +65,25 @@ func TestPaceSeesWhatEarlyDecisionsCostOthers(t *testing.T) {
 		t.Errorf("%d of the last 25,000 commits were proposed", proposed)
 	}
 }
+
+// Trials cost a busy client little even in its first seconds, and it still notices a change.
+func TestABusyClientRarelyTriesWhatGainsNothing(t *testing.T) {
+	var p Pace
+	run := func(commits int, early wire.Duration) (proposed int) {
+		for range commits {
+			if p.Propose(64) {
+				p.Took(true, early)
+				proposed++
+			} else {
+				p.Took(false, 20)
+			}
+		}
+		return proposed
+	}
+	if n := run(40_000, 25); n > 40_000*3/100 {
+		t.Errorf("%d of the first 40,000 commits were proposed", n)
+	}
+	if n := run(40_000, 10); n < 20_000 {
+		t.Errorf("%d of 40,000 commits were proposed after that had become faster", n)
+	}
+}
