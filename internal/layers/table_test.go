@@ -110,6 +110,7 @@ var table = []row{
 		may:   []string{"./paxos", "./paxos/wire", "./shard", "./shard/journal", "./shard/offload", "./shard/replica", "./shard/server"},
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
+	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/..."}},
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./paxos/wire"}},

@@ -1,0 +1,54 @@
+package command
+
+import (
+	"context"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+)
+
+// Store runs the commands of one server. It is safe for concurrent use.
+type Store struct {
+	db *client.Client
+}
+
+// New returns a store. The client must have been opened with ReservedKeys.
+func New(db *client.Client) *Store { return &Store{db: db} }
+
+// Wait says that a blocking command has found nothing. The command has written the reply that it
+// gives inside MULTI. To block, take that reply back, and call [Store.Resume] whenever one of the
+// keys has changed. The reply at the timeout is a null array.
+type Wait struct {
+	// Keys are in their stored form. Every change of a collection writes its key.
+	Keys []string
+	// Timeout is zero if there is no limit.
+	Timeout time.Duration
+}
+
+// Run runs a command inside a transaction and appends one reply. The reply counts only if the
+// transaction commits, even if it is an error. After a conflict, take it back and run the command
+// again. The arguments must not change until the transaction ends.
+//
+// A command that replies with an error has written nothing, and the transaction can go on. Errors
+// of the SDK are returned instead, without a reply. The transaction must not commit then.
+func (s *Store) Run(ctx context.Context, tx *client.Txn, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, name: cmd.Name, args: args, w: w}
+	err := c.execute(cmd)
+	return c.wait, err
+}
+
+// Resume is [Store.Run] for a command that has waited. It goes on waiting if one of its keys has
+// got a value of another type.
+func (s *Store) Resume(ctx context.Context, tx *client.Txn, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, name: cmd.Name, args: args, w: w, resumed: true}
+	err := c.execute(cmd)
+	return c.wait, err
+}
+
+// RunAlone runs a command with the flag [Alone] outside a transaction, so that it meets neither
+// conflicts nor size limits. If it returns an error, FLUSHALL may have deleted some of the keys.
+func (s *Store) RunAlone(ctx context.Context, cmd *Command, args [][]byte, w *resp.Writer) error {
+	c := call{ctx: ctx, store: s, name: cmd.Name, args: args, w: w}
+	return c.execute(cmd)
+}

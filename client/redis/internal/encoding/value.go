@@ -1,0 +1,108 @@
+// Package encoding maps the keys and values of Redis to those of anode.
+//
+// A string is stored as it is, so that programs with the SDK see the same data. A collection is a
+// root at its key, and a reserved key for each element.
+package encoding
+
+import "encoding/binary"
+
+// magic begins every root and every escaped string. The letter of a [Type] follows it.
+const magic = "\x00\xffA"
+
+// Type is the type of a value.
+type Type byte
+
+// The types. None is that of a key that does not exist.
+const (
+	None      Type = 0
+	String    Type = 'v'
+	Hash      Type = 'h'
+	Set       Type = 's'
+	List      Type = 'l'
+	SortedSet Type = 'z'
+)
+
+// String returns the name that the command TYPE uses.
+func (t Type) String() string {
+	switch t {
+	case String:
+		return "string"
+	case Hash:
+		return "hash"
+	case Set:
+		return "set"
+	case List:
+		return "list"
+	case SortedSet:
+		return "zset"
+	}
+	return "none"
+}
+
+func hasMagic(b []byte) bool { return len(b) > len(magic) && string(b[:len(magic)]) == magic }
+
+// TypeOf returns the type of a stored value. Every value that is no root is a string.
+func TypeOf(stored []byte) Type {
+	if len(stored) >= rootBytes && hasMagic(stored) {
+		switch t := Type(stored[len(magic)]); t {
+		case Hash, Set, List, SortedSet:
+			return t
+		}
+	}
+	return String
+}
+
+// EncodeString returns the stored form of a string. That is s itself, unless it begins like a root.
+func EncodeString(s []byte) []byte {
+	if !hasMagic(s) {
+		return s
+	}
+	return append(append([]byte(magic), byte(String)), s...)
+}
+
+// DecodeString returns the string in a stored value. It reports false for a root.
+func DecodeString(stored []byte) (s []byte, ok bool) {
+	switch {
+	case TypeOf(stored) != String:
+		return nil, false
+	case hasMagic(stored) && Type(stored[len(magic)]) == String:
+		return stored[len(magic)+1:], true
+	}
+	return stored, true
+}
+
+// Root is the value at the key of a collection.
+type Root struct {
+	Type Type
+	ID
+	// Count is the number of elements. First is the index of the first element of a list.
+	Count, First int64
+}
+
+// rootBytes is the size of a root without its hash tag.
+const rootBytes = len(magic) + 1 + 3*8
+
+// Encode returns the stored form of a root.
+func (r *Root) Encode() []byte {
+	b := append(make([]byte, 0, rootBytes+len(r.Tag)), magic...)
+	b = append(b, byte(r.Type))
+	b = binary.BigEndian.AppendUint64(b, r.Generation)
+	b = binary.BigEndian.AppendUint64(b, uint64(r.Count))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.First))
+	return append(b, r.Tag...)
+}
+
+// DecodeRoot returns the root in a stored value. It reports false for a string.
+func DecodeRoot(stored []byte) (r Root, ok bool) {
+	t := TypeOf(stored)
+	if t == String {
+		return Root{}, false
+	}
+	b := stored[len(magic)+1:]
+	return Root{
+		Type:  t,
+		ID:    ID{Tag: string(stored[rootBytes:]), Generation: binary.BigEndian.Uint64(b)},
+		Count: int64(binary.BigEndian.Uint64(b[8:])),
+		First: int64(binary.BigEndian.Uint64(b[16:])),
+	}, true
+}
