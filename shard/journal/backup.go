@@ -114,7 +114,8 @@ func (b *Backup) update() error {
 	return errors.Join(damaged, syncDir(b.to))
 }
 
-// survey reads the first batch of each segment of any replica's journal.
+// survey reads the first batch of each segment of any replica's journal. If a segment is removed
+// meanwhile, it returns the newer ones and errMoved.
 func survey(dir string) (*disk, error) {
 	numbers, err := list(dir, segmentPrefix)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(numbers) == 0 {
@@ -133,7 +134,7 @@ func survey(dir string) (*disk, error) {
 			d, err = readSegments(dir, h.Owner)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, errMoved
+			return d, errMoved
 		}
 		if err == nil && len(d.segments) == 0 {
 			break

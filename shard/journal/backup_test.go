@@ -155,6 +155,30 @@ func TestABackupIsReadWhileItChanges(t *testing.T) {
 	}
 }
 
+// A reader needs no pause between drops. A link to nowhere is a segment that vanishes after every
+// listing of the directory.
+func TestABackupIsReadWithoutAVanishedSegment(t *testing.T) {
+	h, into := newHost(t, false), t.TempDir()
+	h.enter(0, 0, 0, paxos.Empty)
+	h.extend(200, 5000)
+	dir := h.backUp(into)
+	numbers, err := list(dir, segmentPrefix)
+	if err != nil || len(numbers) < 2 {
+		t.Fatalf("segments %v: %v", numbers, err)
+	}
+	oldest := numbered(dir, segmentPrefix, numbers[0])
+	if err := errors.Join(os.Remove(oldest), os.Symlink("nowhere", oldest)); err != nil {
+		t.Fatal(err)
+	}
+	rest, err := OpenHistory(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := len(rest.disk.segments); rest.Whole() || got != len(numbers)-1 {
+		t.Errorf("%d of %d segments; whole: %v", got, len(numbers), rest.Whole())
+	}
+}
+
 // What only old checkpoints need can be dropped, and the rest stays usable.
 func TestOldPartsOfABackupAreDropped(t *testing.T) {
 	h, into := newHost(t, false), t.TempDir()

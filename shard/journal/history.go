@@ -23,6 +23,10 @@ func OpenHistory(dir string) (*History, error) {
 	var d *disk
 	if err := retry(dir, func() (err error) {
 		d, err = survey(dir)
+		if errors.Is(err, errMoved) && d != nil && len(d.segments) > 0 {
+			// Drop removes the oldest segment first, after its checkpoints. So the rest is whole.
+			return nil
+		}
 		return err
 	}); err != nil {
 		return nil, err

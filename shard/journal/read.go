@@ -74,7 +74,8 @@ type disk struct {
 	useless []uint64
 }
 
-// readSegments reads the first batch of each segment.
+// readSegments reads the first batch of each segment, the newest first. If it cannot read a
+// segment, it returns the newer ones together with the error.
 func readSegments(dir string, owner Owner) (*disk, error) {
 	d := &disk{dir: dir, scanner: newScanner()}
 	numbers, err := list(dir, segmentPrefix)
@@ -87,7 +88,7 @@ func readSegments(dir string, owner Owner) (*disk, error) {
 		h, err := d.first(n)
 		switch {
 		case errors.Is(err, ErrNewer) || err != nil && !errors.Is(err, errDamaged):
-			return nil, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)
+			return d, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)
 		case err == nil && h.Owner != owner:
 			return nil, fmt.Errorf("%s: %w: it is of replica %d of shard %d in cluster %d, founded as %d, and this is replica %d of shard %d in cluster %d, founded as %d: give every node its own data directory",
 				dir, ErrForeign, h.Owner.Replica, h.Owner.Group, uint64(h.Owner.Cluster), h.Owner.Founding, owner.Replica, owner.Group, uint64(owner.Cluster), owner.Founding)
