@@ -37,9 +37,13 @@ test: vet ## vet and test everything; takes a few minutes
 vet: ## run go vet
 	$(GO) vet ./...
 
+# Each test of these packages runs in one goroutine, so the race detector only makes it ten times
+# slower. It still sees their code in the tests of nodes and clients.
+SEQUENTIAL := paxos|txn/twopc/.*|shard/multipaxos|bpf/model|bench/check|bench/lab/sim
+
 .PHONY: race
-race: ## test everything under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -timeout 15m ./...
+race: ## test everything with goroutines under the race detector (needs a C compiler)
+	CGO_ENABLED=1 $(GO) test -race -timeout 15m $$($(GO) list ./... | grep -vE '/anode/($(SEQUENTIAL))$$')
 
 .PHONY: mutants
 mutants: ## put known bugs back, one at a time, and check that a test catches each; those in C need root
