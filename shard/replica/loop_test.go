@@ -232,3 +232,25 @@ func TestNothingIsDroppedWhileAJournalIsFullForAMoment(t *testing.T) {
 		t.Errorf("%d sent, %+v", sent, c)
 	}
 }
+
+// tickCounter is a proposer that counts its ticks.
+type tickCounter struct {
+	proposer
+	ticks int
+}
+
+func (e *tickCounter) Tick(replica.Instant) { e.ticks++ }
+
+// A follower would suspect a leader whose heartbeats it has left in the transport.
+func TestAfterAFullJournalMessagesComeBeforeTheTime(t *testing.T) {
+	e, conn := &tickCounter{}, &busyConn{sent: func([]byte) {}}
+	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: &fullJournal{}},
+		e, &replica.MemoryDisk{}, replica.UserSpace{})
+	var now replica.Instant
+	for turn, want := range []int{1, 1, 1, 2} { // the journal has room in the third turn
+		now.Now = now.Now.Add(100 * wire.Millisecond)
+		if err := r.Step(now, nil, conn); err != nil || e.ticks != want {
+			t.Fatalf("turn %d: %d ticks, want %d: %v", turn, e.ticks, want, err)
+		}
+	}
+}

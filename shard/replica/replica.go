@@ -140,6 +140,8 @@ func New(cfg Config, engine Engine, disk Disk, offload Offload) *Replica {
 // withhold.go.
 func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender) error {
 	r.conn = conn
+	// After a pause, heartbeats wait in the transport. The engine gets them before it gets the time.
+	paused := r.awaitsRoom(t.Now)
 	if still, err := r.standsStill(t); still || err != nil {
 		r.counters.Dropped += uint64(len(in))
 		return err
@@ -149,7 +151,7 @@ func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender
 	for i := range in {
 		r.receive(t, &in[i])
 	}
-	if t.Now >= r.tickAt {
+	if t.Now >= r.tickAt && !paused {
 		r.tickAt = t.Now.Add(tickEvery)
 		r.watchClock(t)
 		r.engine.Tick(t)
