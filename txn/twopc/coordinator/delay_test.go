@@ -61,6 +61,27 @@ func TestCommitsTravelWithLaterRequests(t *testing.T) {
 	}
 }
 
+// A leader repeats a vote by itself. That does not show that it has reached the Commit, so the
+// requests before the Commit are not lost.
+func TestARepeatedVoteAnswersNoRequest(t *testing.T) {
+	const queued = 50
+	c, keys := early(t)
+	c.groups[0].repliesEarly, c.groups[1].repliesEarly = false, false
+	c.Commit(0, 1, putWork(keys...))
+	for i := range uint64(queued) {
+		c.Commit(0, 2+i, putWork(keys[0]))
+	}
+	voteOf(c, 0, true)
+	voteOf(c, 1, true)
+	c.Ready()
+	c.Step(1, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Awaited: true}))
+	due, _ := c.NextDeadline()
+	c.Tick(2 * due)
+	if r := c.Ready(); len(r.Send) == 0 || len(r.Send) > queued/2 {
+		t.Errorf("%d requests were repeated, want only a few", len(r.Send))
+	}
+}
+
 func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
 	c, keys := early(t)
 	c.groups[0].repliesEarly = false

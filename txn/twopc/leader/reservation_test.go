@@ -160,6 +160,21 @@ var turnScenarios = []struct {
 			o.wrong = "reads still wait"
 		}
 	}},
+	{"the wait for a lock begins after the queue", "", func(o *turns) {
+		const ahead = uint64(2*defaultReadTimeout/reservationTime) + 2
+		o.queue(ahead + 1)
+		for next := uint64(2); next <= ahead; next++ {
+			o.sleep(reservationTime / 2)
+			o.update("a")
+			o.answered(next)
+		}
+		o.send(wire.KindPrepare, prepare(1000, join(o.saw("a"), writes("a"))))
+		o.flush()
+		o.sleep(reservationTime / 2)
+		o.send(wire.KindCommit, commit(1000))
+		o.flush()
+		o.answered(ahead + 1)
+	}},
 	{"the queue ends with the term", "", func(o *turns) {
 		o.queue(2)
 		o.Follow(4)
