@@ -31,7 +31,8 @@ const (
 // transactions that were prepared with it. The operator accepts the loss. Then every transaction
 // must be settled, with the same outcome at all participants that remember it. What the clients saw
 // of the other groups must be strictly serializable. An exception are transactions that the lost
-// group took part in shortly before the loss: the outcomes that clients received may be wrong.
+// group took part in shortly before the loss, or that another group had not settled by then: the
+// outcomes that clients received may be wrong.
 //
 // In half of the runs some replicas of the group keep their memory. Then the group goes on with all
 // that the best of them held. What follows is strictly serializable in all groups, and no money
@@ -40,6 +41,8 @@ type loss struct {
 	*simulation
 	group  wire.GroupID
 	lossAt wire.Time
+	// unsettled has the indexes in the history of commits whose keys were still locked at the loss.
+	unsettled map[int]bool
 	// survivors is the number of replicas that keep their state. The group serves again since
 	// reopenedAt.
 	survivors  int
@@ -152,7 +155,7 @@ func (l *loss) prepared() bool {
 // loseState removes the state of more than half of the group's replicas, in most runs of all. From
 // then on the clients do not check snapshot reads, because acknowledged writes may be lost.
 func (l *loss) loseState() {
-	l.lossAt = l.w.now
+	l.lossAt, l.unsettled = l.w.now, l.findUnsettled()
 	l.memory.void = true
 	if l.w.chance(0.5) {
 		l.survivors = 1 + l.w.rand.Intn(wire.MaxFailures(l.plan().Replicas))
@@ -177,6 +180,30 @@ func (l *loss) loseState() {
 			}
 		})
 	}
+}
+
+// findUnsettled returns the last commit of each key that is locked in another group. A group
+// without a leader can keep a transaction prepared for seconds after its client has the outcome.
+func (l *loss) findUnsettled() map[int]bool {
+	unsettled, seen := map[int]bool{}, map[string]bool{}
+	for i, t := range slices.Backward(l.history) {
+		for _, op := range onlyWrites(t).Ops {
+			g := wire.GroupID(l.c.topology.Map.Of([]byte(op.Key)))
+			if t.Outcome != check.Committed || g == l.group || seen[op.Key] {
+				continue
+			}
+			seen[op.Key] = true
+			for _, s := range l.c.groups[g] {
+				if s.engine == nil {
+					continue
+				}
+				if _, locked := s.engine.Participant().Writer([]byte(op.Key)); locked {
+					unsettled[i] = true
+				}
+			}
+		}
+	}
+	return unsettled
 }
 
 func (l *loss) saidLost() bool {
@@ -210,7 +237,7 @@ func (l *loss) accept() (err error) {
 func (l *loss) judge() error {
 	var kept check.History
 	committed := 0
-	for _, t := range l.history {
+	for i, t := range l.history {
 		touched := false
 		ops := t.Ops
 		t.Ops = nil
@@ -221,7 +248,8 @@ func (l *loss) judge() error {
 				t.Ops = append(t.Ops, op)
 			}
 		}
-		if touched && t.Outcome == check.Committed && t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter) {
+		recent := t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter)
+		if touched && t.Outcome == check.Committed && (recent || l.unsettled[i]) {
 			t.Outcome = check.Unknown // may have been given up
 			t = onlyWrites(t)
 		}
