@@ -64,12 +64,17 @@ func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 	return v.Value, nil
 }
 
-// Put sets the value of a key. The caller may reuse value afterwards.
-func (c *Client) Put(ctx context.Context, key string, value []byte) error {
+// Put sets the value of a key. The caller may reuse value afterwards. The key expires only if an
+// option says so.
+func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
 	if err := checkWrite("put", key, value); err != nil {
 		return err
 	}
-	return c.write(ctx, "put", key, value, false)
+	expiry, err := parseExpiry("put", key, opts)
+	if err != nil {
+		return err
+	}
+	return c.write(ctx, "put", key, txn.Write{Value: value, Expiry: expiry})
 }
 
 // Delete removes a key. It succeeds if the key does not exist. If an unfinished transaction holds
@@ -81,7 +86,7 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 	if err := checkKey("delete", key); err != nil {
 		return err
 	}
-	return c.write(ctx, "delete", key, nil, true)
+	return c.write(ctx, "delete", key, txn.Write{Delete: true})
 }
 
 // EarlyCommits returns how many commits this client has sent to all replicas at once, and how many
@@ -96,10 +101,11 @@ func (c *Client) EarlyCommits() (early, sent uint64) {
 
 // write sets or deletes one key. It reads nothing, so a conflict means only that the key was locked
 // for too long.
-func (c *Client) write(ctx context.Context, op, key string, value []byte, del bool) error {
+func (c *Client) write(ctx context.Context, op, key string, w txn.Write) error {
 	return c.retry(ctx, Op{op, key}, options{}, nil, func(ctx context.Context) (bool, error) {
 		k := c.pool.getCall(callCommit)
-		k.work.Writes = append(k.work.Writes, txn.Write{Key: k.key(key), Value: value, Delete: del})
+		k.work.Writes = append(k.work.Writes, w)
+		k.work.Writes[0].Key = k.key(key)
 		_, err := c.commit(ctx, k, key)
 		return isConflict(err), err
 	})
@@ -143,6 +149,15 @@ func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64,
 	}
 	if err := c.do(ctx, k, op, key); err != nil {
 		return nil, err
+	}
+	for k.result.Result == coordinator.ResultNoExpiry {
+		if err := c.awaitExpiry(ctx, op, key, k.result.Group); err != nil {
+			c.pool.putCall(k)
+			return nil, err
+		}
+		if err := c.do(ctx, k, op, key); err != nil {
+			return nil, err
+		}
 	}
 	defer c.pool.putCall(k)
 	if k.result.Result != coordinator.ResultCommitted {

@@ -54,6 +54,9 @@ var (
 	// ErrClock means that a shard cannot tell what it held at a time of day, because its clock was
 	// wrong then. [Client.Snapshot] and reads of the present do not depend on clocks.
 	ErrClock = errors.New("the shard cannot tell what it held at that time of day")
+	// ErrUnsupported means that the request needs a feature level that a shard has not reached,
+	// for example during an upgrade. Nothing was applied.
+	ErrUnsupported = errors.New("not supported yet")
 	// ErrClosed means that the client is closed. Nothing was applied.
 	ErrClosed = errors.New("client is closed")
 	// ErrInternal means that an answer of a server contradicts what this client knows. Either there

@@ -10,7 +10,7 @@ import (
 )
 
 // Add adds to the number at a key and returns the sum. Numbers are stored as decimal text and must
-// fit an int64. A key that does not exist counts as 0.
+// fit an int64. A key that does not exist counts as 0. The key keeps its expiry.
 //
 // The shard adds, so concurrent calls do not conflict. Each one takes effect once: after
 // [ErrOutcomeUnknown], ask [Client.Outcome] before you repeat it.
@@ -21,21 +21,26 @@ func (c *Client) Add(ctx context.Context, key string, delta int64) (sum int64, e
 
 // Append appends to the value of a key. A key that does not exist counts as empty. Like
 // [Client.Add], concurrent calls do not conflict. The shard copies the whole value each time, so
-// keep it short.
+// keep it short. The key keeps its expiry.
 func (c *Client) Append(ctx context.Context, key string, suffix []byte) error {
 	_, _, err := c.operate(ctx, "append", key, txn.Write{Op: txn.OpAppend, Value: suffix}, nil)
 	return err
 }
 
 // PutIfAbsent sets the value of a key that does not exist, and reports whether it did.
-func (c *Client) PutIfAbsent(ctx context.Context, key string, value []byte) (stored bool, err error) {
-	_, stored, err = c.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value}, nil)
+func (c *Client) PutIfAbsent(ctx context.Context, key string, value []byte, opts ...PutOption) (stored bool, err error) {
+	expiry, err := parseExpiry("put", key, opts)
+	if err != nil {
+		return false, err
+	}
+	_, stored, err = c.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value, Expiry: expiry}, nil)
 	return stored, err
 }
 
 // CompareAndSwap sets a key to next if its value is old, and reports whether it did. If old is nil,
 // the key must not exist. If next is nil, the key is deleted. Use []byte{} for an empty value.
-// After [ErrOutcomeUnknown] the key may have been changed.
+// After [ErrOutcomeUnknown] the key may have been changed. The new value never expires; for one
+// that does, use [Txn.CompareAndSwap].
 func (c *Client) CompareAndSwap(ctx context.Context, key string, old, next []byte, opts ...Option) (swapped bool, err error) {
 	_, swapped, err = c.operate(ctx, "cas", key, compareAndSwap(old, next), opts)
 	return swapped, err
@@ -96,23 +101,30 @@ func (t *Txn) Append(ctx context.Context, key string, suffix []byte) error {
 
 // PutIfAbsent sets the value of a key at the commit. If the key exists then, the commit fails with
 // [ErrConditionFailed], and the whole transaction has no effect.
-func (t *Txn) PutIfAbsent(ctx context.Context, key string, value []byte) error {
-	return t.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value})
+func (t *Txn) PutIfAbsent(ctx context.Context, key string, value []byte, opts ...PutOption) error {
+	return t.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value}, opts...)
 }
 
 // CompareAndSwap sets a key to next at the commit. If its value is not old then, the commit fails
 // with [ErrConditionFailed], and the whole transaction has no effect. Nil values mean the same as
 // for [Client.CompareAndSwap].
-func (t *Txn) CompareAndSwap(ctx context.Context, key string, old, next []byte) error {
-	return t.operate(ctx, "cas", key, compareAndSwap(old, next))
+func (t *Txn) CompareAndSwap(ctx context.Context, key string, old, next []byte, opts ...PutOption) error {
+	return t.operate(ctx, "cas", key, compareAndSwap(old, next), opts...)
 }
 
-func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write) error {
+func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...PutOption) error {
 	if err := t.checkWritable(op, key); err != nil {
 		return t.failWrite(err)
 	}
 	if err := checkOperation(op, key, &w); err != nil {
 		return t.failWrite(err)
+	}
+	expiry, err := parseExpiry(op, key, opts)
+	if err != nil {
+		return t.failWrite(err)
+	}
+	if !w.Delete {
+		w.Expiry = expiry
 	}
 	return t.write(ctx, op, key, w)
 }
@@ -133,7 +145,7 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 		var now []byte
 		var exists bool
 		if now, exists, why = e.now(); why == 0 {
-			both, why = w.Evaluate(now, exists)
+			both, why = w.Evaluate(now, exists, e.expiry())
 		}
 	}
 	if why != 0 {
@@ -213,7 +225,7 @@ func (t *Txn) evaluate(ctx context.Context) error {
 		if !e.written {
 			continue
 		}
-		set, why := e.write.Evaluate(e.value, e.found)
+		set, why := e.write.Evaluate(e.value, e.found, e.expiry())
 		if why != 0 {
 			return operationError("commit", e.key, why)
 		}

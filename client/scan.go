@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -23,6 +24,12 @@ type ScanOptions struct {
 type Pair struct {
 	Key   string
 	Value []byte
+	// Expires is when the key expires, see [Txn.Expires]. The zero time means never.
+	Expires time.Time
+}
+
+func (c *Client) pairOf(p *txn.Pair) Pair {
+	return Pair{string(p.Key), p.Value, c.timeOf(txn.Expiry(p.Expires))}
 }
 
 // Scan returns the keys of a range in order, from all shards. It asks only one shard if the prefix
@@ -106,10 +113,10 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 				return Pair{}, false, t.failWrite(operationError("scan", own, why))
 			}
 			if exists {
-				return Pair{own, value}, true, nil
+				return Pair{own, value, t.c.timeOf(t.find(own).expiry())}, true, nil
 			}
 		default:
-			pair = Pair{string(stored.Key), stored.Value}
+			pair = t.c.pairOf(stored)
 			cur.pass(pair.Key)
 			return pair, true, nil
 		}

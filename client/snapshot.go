@@ -131,7 +131,7 @@ func (s *Snapshot) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, e
 			if stored == nil {
 				return
 			}
-			pair := Pair{string(stored.Key), stored.Value}
+			pair := s.c.pairOf(stored)
 			cur.pass(pair.Key)
 			if !yield(pair, nil) {
 				return

@@ -55,7 +55,8 @@ type entry struct {
 	read    bool
 	found   bool // by the read
 	at      txn.Position
-	value   []byte // that was read
+	value   []byte        // that was read
+	expires txn.Timestamp // of that value
 	written bool
 	write   txn.Write // without its key
 }
@@ -71,7 +72,7 @@ func (e *entry) now() (value []byte, exists bool, why txn.Failure) {
 	case !e.write.Relative():
 		return e.write.Value, !e.write.Delete, 0
 	}
-	set, why := e.write.Evaluate(e.value, e.found)
+	set, why := e.write.Evaluate(e.value, e.found, e.expiry())
 	return set.Value, why == 0, why
 }
 
@@ -133,15 +134,19 @@ func (t *Txn) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
 }
 
 // Put sets the value of a key at the commit. The value must not be changed until then. If Put
-// fails, the commit fails with the same error.
-func (t *Txn) Put(ctx context.Context, key string, value []byte) error {
+// fails, the commit fails with the same error. The key expires only if an option says so.
+func (t *Txn) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
 	if err := t.checkWritable("put", key); err != nil {
 		return t.failWrite(err)
 	}
 	if err := checkWrite("put", key, value); err != nil {
 		return t.failWrite(err)
 	}
-	return t.write(ctx, "put", key, txn.Write{Value: value})
+	expiry, err := parseExpiry("put", key, opts)
+	if err != nil {
+		return t.failWrite(err)
+	}
+	return t.write(ctx, "put", key, txn.Write{Value: value, Expiry: expiry})
 }
 
 // Delete removes a key at the commit. It succeeds if the key does not exist.
@@ -248,7 +253,7 @@ func (t *Txn) read(ctx context.Context, op string, keys []string) error {
 		}
 		for i, key := range chunk {
 			e, v := t.entry(key), &k.values[i]
-			e.read, e.found, e.at, e.value = true, v.Found, v.At, v.Value
+			e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
 		}
 		t.valid = k.result.Consistent
 		t.c.pool.putCall(k)

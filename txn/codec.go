@@ -85,12 +85,13 @@ func decodeRange(d *wire.Decoder, r *Range) {
 }
 
 func appendWrite(dst []byte, w *Write) []byte {
-	dst = wire.AppendStruct(dst, 5)
+	dst = wire.AppendStruct(dst, 6)
 	dst = wire.AppendBytes(dst, w.Key)
 	dst = wire.AppendBytes(dst, w.Value)
 	dst = wire.AppendBool(dst, w.Delete)
 	dst = wire.AppendUint(dst, uint64(w.Op))
-	return wire.AppendBytes(dst, w.Old)
+	dst = wire.AppendBytes(dst, w.Old)
+	return wire.AppendInt(dst, int64(w.Expiry))
 }
 
 func decodeWrite(d *wire.Decoder, w *Write) {
@@ -110,7 +111,10 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 	if n > 4 {
 		w.Old = d.Bytes()
 	}
-	d.End(n, 5)
+	if n > 5 {
+		w.Expiry = Expiry(d.Int())
+	}
+	d.End(n, 6)
 }
 
 // AppendWork appends the encoding of a Work, for codecs without reflection.
@@ -244,10 +248,11 @@ func decodeReadRequest(d *wire.Decoder, r *ReadRequest) {
 }
 
 func appendValue(dst []byte, v *Value) []byte {
-	dst = wire.AppendStruct(dst, 3)
+	dst = wire.AppendStruct(dst, 4)
 	dst = wire.AppendBool(dst, v.Found)
 	dst = appendPosition(dst, &v.At)
-	return wire.AppendBytes(dst, v.Value)
+	dst = wire.AppendBytes(dst, v.Value)
+	return wire.AppendInt(dst, int64(v.Expires))
 }
 
 func decodeValue(d *wire.Decoder, v *Value) {
@@ -261,7 +266,10 @@ func decodeValue(d *wire.Decoder, v *Value) {
 	if n > 2 {
 		v.Value = d.Bytes()
 	}
-	d.End(n, 3)
+	if n > 3 {
+		v.Expires = Timestamp(d.Int())
+	}
+	d.End(n, 4)
 }
 
 func appendReadReply(dst []byte, r *ReadReply) []byte {

@@ -35,9 +35,10 @@ type ReadRequest struct {
 // Value is the result for one key. At is the position of the version, or the position of the read
 // if the key was absent.
 type Value struct {
-	Found bool
-	At    Position
-	Value []byte
+	Found   bool
+	At      Position
+	Value   []byte
+	Expires Timestamp // 0 is never
 }
 
 // ReadReply answers a [ReadRequest] with one value per key, in the same order.

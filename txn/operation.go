@@ -82,18 +82,20 @@ func sum(a, b int64) (int64, bool) {
 // transaction commits.
 func (w *Write) Relative() bool { return w.Op == OpAdd || w.Op == OpAppend }
 
-// Evaluate returns the [OpSet] that has the same effect as w on a key that holds now. If w cannot
-// be executed, the Failure is not 0. The result may share memory with w, but not with now.
-func (w *Write) Evaluate(now []byte, found bool) (Write, Failure) {
-	set := Write{Key: w.Key, Value: w.Value, Delete: w.Delete}
+// Evaluate returns the [OpSet] that has the same effect as w on a key that holds now, with an
+// expiry. If w cannot be executed, the Failure is not 0. The result may share memory with w, but
+// not with now.
+func (w *Write) Evaluate(now []byte, found bool, expiry Expiry) (Write, Failure) {
+	set := Write{Key: w.Key, Value: w.Value, Delete: w.Delete, Expiry: w.Expiry}
 	switch w.Op {
 	case OpSet:
 	case OpAdd:
-		return w.evaluateAdd(now, found)
+		return w.evaluateAdd(now, found, expiry)
 	case OpAppend:
 		if len(now)+len(w.Value) > MaxValueBytes {
 			return Write{}, FailureTooLarge
 		}
+		set.Expiry = expiry
 		if found {
 			set.Value = slices.Concat(now, w.Value)
 		}
@@ -111,7 +113,7 @@ func (w *Write) Evaluate(now []byte, found bool) (Write, Failure) {
 	return set, 0
 }
 
-func (w *Write) evaluateAdd(now []byte, found bool) (Write, Failure) {
+func (w *Write) evaluateAdd(now []byte, found bool, expiry Expiry) (Write, Failure) {
 	delta, ok := ParseNumber(w.Value)
 	if !ok {
 		return Write{}, FailureMalformed
@@ -125,7 +127,7 @@ func (w *Write) evaluateAdd(now []byte, found bool) (Write, Failure) {
 	if n, ok = sum(n, delta); !ok {
 		return Write{}, FailureOverflow
 	}
-	return Write{Key: w.Key, Value: Number(n)}, 0
+	return Write{Key: w.Key, Value: Number(n), Expiry: expiry}, 0
 }
 
 // Then returns the write that has the same effect as w and then next, on the same key. It returns
@@ -143,7 +145,7 @@ func (w *Write) Then(next *Write) (both Write, why Failure, ok bool) {
 		return *next, 0, next.Op == OpSet
 	}
 	// The key holds w.Value, or nothing.
-	if both, why = next.Evaluate(w.Value, !w.Delete); why != 0 {
+	if both, why = next.Evaluate(w.Value, !w.Delete, w.Expiry); why != 0 {
 		return Write{}, why, true
 	}
 	both.Op, both.Old = w.Op, w.Old

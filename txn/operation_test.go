@@ -57,7 +57,7 @@ func TestEvaluate(t *testing.T) {
 
 // effect describes what a write does to a key.
 func effect(w *Write, now []byte, found bool) string {
-	switch set, why := w.Evaluate(now, found); {
+	switch set, why := w.Evaluate(now, found, 0); {
 	case why != 0:
 		return why.String()
 	case set.Op != OpSet:
@@ -101,7 +101,7 @@ func TestThenHasTheEffectOfBoth(t *testing.T) {
 		if !found {
 			now = nil
 		}
-		between, failed := first.Evaluate(now, found)
+		between, failed := first.Evaluate(now, found, 0)
 		if failed != 0 {
 			return
 		}

@@ -38,7 +38,10 @@ type ScanRequest struct {
 }
 
 // Pair is a key with its value.
-type Pair struct{ Key, Value []byte }
+type Pair struct {
+	Key, Value []byte
+	Expires    Timestamp // 0 is never
+}
 
 // ScanReply answers a [ScanRequest] with one page.
 //

@@ -87,6 +87,8 @@ type Write struct {
 	Delete bool
 	Op     Operation
 	Old    []byte // see [OpIfEqual]
+	// Expiry is that of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead.
+	Expiry Expiry
 }
 
 // Work is the part of a transaction for one shard.

@@ -20,16 +20,47 @@ func putCommand() *cobra.Command {
 		Long: `Set a key to a value.
 
 If VALUE is "-", the value is read from standard input. Write "--" before a
-value that begins with a dash. To set several keys at once, use 'anode txn'.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
+value that begins with a dash. To set several keys at once, use 'anode txn'.` + ttlHelp + recordHelp + fmt.Sprintf(writeExitCodes, ""),
 		Example: `  anode put greeting hello
+  anode put --ttl 30m session/ann 4711
   anode put picture - < picture.png
   anode put -- temperature -5`,
 		Args: cobra.ExactArgs(2),
-		RunE: storeValue(&output, (*client.Client).Put),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			expiry, err := ttlOption(cmd)
+			if err != nil {
+				return err
+			}
+			return storeValue(&output, func(db *client.Client, ctx context.Context, key string, value []byte) error {
+				return db.Put(ctx, key, value, expiry)
+			})(cmd, args)
+		},
 	}
 	clientFlags(cmd, totalTimeout)
+	ttlFlag(cmd)
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+const ttlHelp = `
+
+With --ttl, the key is deleted that long after the commit. Without it, the key
+never expires, even if it had an expiry before. 'anode scan' shows expiries.`
+
+func ttlFlag(cmd *cobra.Command) {
+	cmd.Flags().Duration("ttl", 0, "time to live of the key, such as 30s or 12h")
+}
+
+// ttlOption returns the expiry that --ttl selects.
+func ttlOption(cmd *cobra.Command) (never client.PutOption, err error) {
+	ttl, err := cmd.Flags().GetDuration("ttl")
+	switch {
+	case err != nil || !cmd.Flags().Changed("ttl"):
+		return never, err
+	case ttl <= 0:
+		return never, fmt.Errorf("--ttl is %v: it must be positive; leave it out for no expiry", ttl)
+	}
+	return client.WithTTL(ttl), nil
 }
 
 // storeValue returns what a command does that stores its second argument under its first one.

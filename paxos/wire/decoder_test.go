@@ -152,7 +152,7 @@ func TestSharedBytesLiveInTheBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	clear(body[len(body)-50:])
-	body[len(body)-4] = 1 // the end of the value
+	body[len(body)-5] = 1 // the end of the value
 	if shared.Work.Writes[0].Value[99] != 1 || own.Work.Writes[0].Value[99] != 0 {
 		t.Error("a shared value is a copy, or the other is none")
 	}

@@ -61,6 +61,8 @@ const (
 	KindLevel Kind = 45
 	// KindRollback removes the newest transactions after a loss of data.
 	KindRollback Kind = 46
+	// KindSweep deletes keys that have expired.
+	KindSweep Kind = 47
 )
 
 // Messages between the base ports of nodes, authenticated with the keys of the key file. They have
@@ -150,7 +152,7 @@ var kindNames = [256]string{
 	KindInquiry: "Inquiry", KindInquiryReply: "InquiryReply",
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
 	KindFounding: "Founding", KindFoundingReply: "FoundingReply",
-	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire",
+	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire", KindSweep: "Sweep",
 	KindCollect: "Collect", KindAdvance: "Advance", KindLevel: "Level", KindScan: "Scan", KindScanReply: "ScanReply",
 	KindTopology: "Topology", KindRead: "Read", KindValidate: "Validate", KindOpenSession: "OpenSession",
 	KindSubmit: "Submit", KindPrepare: "Prepare", KindCommit: "Commit", KindAbort: "Abort",

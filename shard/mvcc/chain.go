@@ -129,6 +129,7 @@ func (s *Store) ownChain(c *chain) *chain {
 	}
 	s.keys.set(n)
 	s.index.replace(c, n)
+	s.addExpiry(n)
 	return n
 }
 

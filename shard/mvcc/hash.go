@@ -21,7 +21,7 @@ func (r *Reader) Hash() uint64 {
 // digest hashes one version of a key. Key and value are hashed separately, so that moving bytes
 // from one to the other changes the result.
 func digest(key []byte, v *Version) uint64 {
-	var b [37]byte
+	var b [45]byte
 	binary.LittleEndian.PutUint64(b[:], xxhash.Sum64(key))
 	binary.LittleEndian.PutUint64(b[8:], xxhash.Sum64(v.Value))
 	binary.LittleEndian.PutUint64(b[16:], uint64(v.At.Op))
@@ -30,5 +30,9 @@ func digest(key []byte, v *Version) uint64 {
 	if v.Deleted {
 		b[36] = 1
 	}
+	if v.Expires == 0 {
+		return xxhash.Sum64(b[:37]) // as at older feature levels
+	}
+	binary.LittleEndian.PutUint64(b[37:], uint64(v.Expires))
 	return xxhash.Sum64(b[:])
 }

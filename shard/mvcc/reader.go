@@ -20,6 +20,7 @@ type Version struct {
 	Time    txn.Timestamp
 	Deleted bool
 	Value   []byte
+	Expires txn.Timestamp // 0 is never
 }
 
 // Stats are the statistics of a store.
@@ -32,6 +33,8 @@ type Stats struct {
 	// that belong to keys with a value, and to their newest values.
 	Bytes int64 `json:"bytes" metric:"store_bytes" help:"Bytes of keys and values, all versions."`
 	Live  int64 `json:"live_bytes" metric:"store_live_bytes" help:"Bytes of keys and values, newest values only."`
+	// Expiring counts the keys among Keys that have an expiry.
+	Expiring int `json:"expiring_keys" metric:"store_expiring_keys" help:"Keys that have an expiry."`
 }
 
 // Reader has the read operations, which a store and its snapshots have in common.

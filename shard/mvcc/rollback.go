@@ -31,6 +31,7 @@ func (s *Store) undo(c *chain) *chain {
 	if !last.deleted() {
 		s.stats.Keys--
 		s.stats.Live -= liveBytes(c)
+		s.removeExpiry(c)
 	}
 	if last.deleted() || len(older) > 0 {
 		s.garbage.remove(candidate{time: last.time, chain: c})
@@ -50,6 +51,7 @@ func (s *Store) undo(c *chain) *chain {
 	if !c.newest.deleted() {
 		s.stats.Keys++
 		s.stats.Live += liveBytes(c)
+		s.addExpiry(c)
 	}
 	return c
 }

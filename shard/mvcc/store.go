@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/txn"
+	"github.com/tidwall/btree"
 )
 
 // Store holds the keys of one shard. Use [New] to make one.
@@ -14,6 +15,8 @@ type Store struct {
 	// garbage has the keys with something to collect, by time. So the cost of a collection depends
 	// on what it removes, and not on the size of the store.
 	garbage queue
+	// expiries has the current chain of each key whose newest version expires, and no others.
+	expiries *btree.BTreeG[expiry]
 	// last is the highest position of any version. A loaded snapshot is in the order of its keys,
 	// so its positions do not ascend.
 	last txn.Position
@@ -38,8 +41,9 @@ type held struct {
 // New returns an empty store.
 func New() *Store {
 	return &Store{
-		Reader:  Reader{keys: newTree(), index: newIndex()},
-		garbage: newQueue(),
+		Reader:   Reader{keys: newTree(), index: newIndex()},
+		garbage:  newQueue(),
+		expiries: newExpiries(),
 	}
 }
 
@@ -56,13 +60,13 @@ func (s *Store) Delete(key []byte, at txn.Position, time txn.Timestamp) {
 	s.write(key, &Version{At: at, Time: time, Deleted: true})
 }
 
-// Apply performs all writes of a transaction at one position.
+// Apply performs all writes of a transaction at one position. A time to live counts from time.
 func (s *Store) Apply(writes []txn.Write, at txn.Position, time txn.Timestamp) {
 	for i := range writes {
 		if w := &writes[i]; w.Delete {
 			s.Delete(w.Key, at, time)
 		} else {
-			s.Put(w.Key, w.Value, at, time)
+			s.write(w.Key, &Version{At: at, Time: time, Value: w.Value, Expires: w.Expiry.Time(time)})
 		}
 	}
 }
@@ -91,6 +95,7 @@ func (s *Store) setNewest(c *chain, v stored) {
 	if !v.deleted() {
 		s.stats.Keys++
 		s.stats.Live += liveBytes(c)
+		s.addExpiry(c)
 	}
 	if c.history != nil || v.deleted() {
 		s.garbage.add(candidate{time: v.time, chain: c})
@@ -110,6 +115,7 @@ func (s *Store) supersede(c *chain, at txn.Position) {
 	if !last.deleted() {
 		s.stats.Keys--
 		s.stats.Live -= liveBytes(c)
+		s.removeExpiry(c)
 	}
 	switch order := at.Compare(last.at()); {
 	case order < 0:

@@ -13,7 +13,7 @@ import (
 // of bytes: a header, followed by the value. A field that only some versions have belongs into the
 // block, with a flag here, so that it costs the others nothing.
 //
-// Invariant: block points to at least blockHeader + valueLen() bytes, or with flagApart to an
+// Invariant: block points to at least headerLen() + valueLen() bytes, or with flagApart to an
 // [apart]. Neither changes until the version is discarded. Only [Store.pack] makes a version.
 type stored struct {
 	block unsafe.Pointer
@@ -26,15 +26,17 @@ type stored struct {
 const (
 	flagDeleted = 1 << iota
 	flagApart
+	flagExpires
 	flagBits = iota
 )
 
 // The header of a block has the digest of the version, so that a long value is not read again when
-// it is removed, and the capacity of the block.
+// it is removed, and the capacity of the block. With flagExpires the expiry follows.
 const (
 	blockDigest   = 0
 	blockCapacity = 8
 	blockHeader   = 12
+	expiryBytes   = 8
 )
 
 // apart is the block of a value whose length is a multiple of roundBytes. Such values are common
@@ -42,6 +44,12 @@ const (
 type apart struct {
 	digest uint64
 	value  []byte
+}
+
+// apartExpiring is an apart with flagExpires.
+type apartExpiring struct {
+	apart
+	expires txn.Timestamp
 }
 
 const roundBytes = 2048
@@ -53,15 +61,26 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	if v.Deleted {
 		p.size |= flagDeleted
 	}
+	if v.Expires != 0 {
+		p.size |= flagExpires
+	}
 	if n > 0 && n%roundBytes == 0 {
 		p.size |= flagApart
-		p.block = unsafe.Pointer(&apart{sum, append(s.pool.getValue(n), v.Value...)})
+		if value := append(s.pool.getValue(n), v.Value...); v.Expires == 0 {
+			p.block = unsafe.Pointer(&apart{sum, value})
+		} else {
+			p.block = unsafe.Pointer(&apartExpiring{apart{sum, value}, v.Expires})
+		}
 		return p
 	}
-	b := s.pool.getValue(blockHeader + n)[:blockHeader+n]
+	header := p.headerLen()
+	b := s.pool.getValue(header + n)[:header+n]
 	binary.LittleEndian.PutUint64(b[blockDigest:], sum)
 	binary.LittleEndian.PutUint32(b[blockCapacity:], uint32(cap(b)))
-	copy(b[blockHeader:], v.Value)
+	if v.Expires != 0 {
+		binary.LittleEndian.PutUint64(b[blockHeader:], uint64(v.Expires))
+	}
+	copy(b[header:], v.Value)
 	p.block = unsafe.Pointer(&b[0])
 	return p
 }
@@ -71,7 +90,7 @@ func (v *stored) unpack() Version {
 	if v.deleted() {
 		return Version{At: v.at(), Time: v.time, Deleted: true}
 	}
-	return Version{At: v.at(), Time: v.time, Value: v.value()}
+	return Version{At: v.at(), Time: v.time, Value: v.value(), Expires: v.expires()}
 }
 
 func (v *stored) at() txn.Position { return txn.Position{Op: v.op, Index: v.index} }
@@ -85,7 +104,26 @@ func (v *stored) value() []byte {
 	if v.size&flagApart != 0 {
 		return slices.Clip((*apart)(v.block).value)
 	}
-	return v.bytes(blockHeader + v.valueLen())[blockHeader:]
+	return v.bytes(v.headerLen() + v.valueLen())[v.headerLen():]
+}
+
+// headerLen returns where the value begins in a block that is not apart.
+func (v *stored) headerLen() int {
+	if v.size&flagExpires != 0 {
+		return blockHeader + expiryBytes
+	}
+	return blockHeader
+}
+
+// expires returns the expiry, or 0. Without one it does not read the block.
+func (v *stored) expires() txn.Timestamp {
+	switch {
+	case v.size&flagExpires == 0:
+		return 0
+	case v.size&flagApart != 0:
+		return (*apartExpiring)(v.block).expires
+	}
+	return txn.Timestamp(binary.LittleEndian.Uint64(v.bytes(blockHeader + expiryBytes)[blockHeader:]))
 }
 
 func (v *stored) digest() uint64 {

@@ -33,6 +33,9 @@ func (s *Set) Blocker(id txn.ID, work *txn.Work) (key []byte, blocked bool) {
 	return nil, false
 }
 
+// Locked reports whether a prepared transaction has read or scanned key, or writes it.
+func (s *Set) Locked(key []byte) bool { return s.keys[string(key)] != nil || s.ranged(key, txn.ID{}) }
+
 // Writing reports whether a prepared transaction writes key. A read of the key must then wait for
 // the outcome.
 func (s *Set) Writing(key []byte) bool { return s.written(key, nil) }

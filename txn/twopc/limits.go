@@ -5,9 +5,16 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
+// FirstLevel is the feature level with which a shard begins.
+const FirstLevel wire.Level = 1
+
 // OperationsLevel is the feature level from which on shards evaluate operations. Below it they
 // ignore the field Op of a write. So a client must not send operations then.
 const OperationsLevel wire.Level = 4
+
+// ExpiryLevel is the feature level from which on keys expire. Below it shards ignore the field
+// Expiry of a write. So a client must not send one then.
+const ExpiryLevel wire.Level = 5
 
 // Limits that coordinators and participants agree on.
 const (

@@ -108,6 +108,10 @@ type InquiryReply struct {
 // oldest first, and at most a fixed number of them.
 type Collect struct{ Below txn.Timestamp }
 
+// Sweep is a command of leaders. It deletes keys that expire at or before Until, the earliest
+// first, and at most a fixed number of them.
+type Sweep struct{ Until txn.Timestamp }
+
 // Advance is a command of leaders. It only advances the clock of the log.
 type Advance struct{}
 
@@ -180,6 +184,7 @@ var (
 	InquiryBody      = wire.Define[Inquiry](wire.KindInquiry)
 	InquiryReplyBody = wire.Define[InquiryReply](wire.KindInquiryReply)
 	CollectBody      = wire.Define[Collect](wire.KindCollect)
+	SweepBody        = wire.Define[Sweep](wire.KindSweep)
 	AdvanceBody      = wire.Define[Advance](wire.KindAdvance)
 	LevelBody        = wire.Define[Level](wire.KindLevel)
 

@@ -104,8 +104,10 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 			g.waiting = append(g.waiting, t)
 		}
 	}
-	switch {
+	switch old := t.withoutExpiry(); {
 	case t.waitingFor != nil:
+	case old != nil:
+		c.abandon(t, ResultNoExpiry, Cause{Group: old.id})
 	case t.unsupported():
 		c.abandon(t, ResultUnsupported, Cause{})
 	default:
@@ -118,6 +120,16 @@ func (t *transaction) unsupported() bool {
 	return slices.ContainsFunc(t.participants, func(p participant) bool {
 		return p.group.level < twopc.OperationsLevel && p.work.HasOperations()
 	})
+}
+
+// withoutExpiry returns a group that would ignore an expiry of the transaction, or nil.
+func (t *transaction) withoutExpiry() *group {
+	for i := range t.participants {
+		if p := &t.participants[i]; p.group.level < twopc.ExpiryLevel && p.work.HasExpiry() {
+			return p.group
+		}
+	}
+	return nil
 }
 
 // launch gives a transaction its sequence number and sends it.

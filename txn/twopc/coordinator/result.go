@@ -58,9 +58,12 @@ const (
 	// ResultForgotten is only for [Coordinator.Outcome]. The transaction has ended, and no shard
 	// knows any more whether it committed.
 	ResultForgotten
+	// ResultNoExpiry means that the last answer of Group had a feature level without expiry.
+	// Nothing was sent.
+	ResultNoExpiry
 )
 
-var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unsupported", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten"}
+var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unsupported", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten", "no expiry"}
 
 func (r Result) String() string {
 	if int(r) < len(resultNames) && r > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // group is what the coordinator knows about one group, above all the client's session there.
@@ -51,6 +52,16 @@ func (c *Coordinator) group(id wire.GroupID) *group {
 	}
 	return g
 }
+
+// These feature levels are part of the coordinator's interface.
+const (
+	FirstLevel  = twopc.FirstLevel
+	ExpiryLevel = twopc.ExpiryLevel
+)
+
+// Level returns the feature level that a group has last reported. [Coordinator.Moment] makes it
+// report again.
+func (c *Coordinator) Level(id wire.GroupID) wire.Level { return c.group(id).level }
 
 // ready reports whether a transaction can use the session. A session that was idle for too long may
 // have expired, and then the outcome of the transaction would be unknown.

@@ -36,6 +36,7 @@ func (l *Leader) command(now wire.Time, from sender, kind wire.Kind, body []byte
 		l.release(r)
 		return nil
 	}
+	l.refuseIfOverdue(r.command)
 	l.inFlight.add(r)
 	r.firstWaiter.request, r.firstWaiter.until = r, now.Add(l.lockTimeout(r))
 	l.proposeOrWait(r, &r.firstWaiter)
@@ -102,6 +103,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Refusal {
 	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.OperationsLevel && t.Work().HasOperations() {
 		return participant.Malformed("the shard evaluates no operations before feature level %d", twopc.OperationsLevel)
+	}
+	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.ExpiryLevel && t.Work().HasExpiry() {
+		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
 	}
 	switch c := command.(type) {
 	case *participant.Prepare:

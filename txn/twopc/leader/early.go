@@ -146,7 +146,8 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 
 // obstacle returns nil if a transaction may get an early reply, and otherwise the counter for the
 // reason. The commands before it that are not applied may change its result: those with the same
-// keys, and all that are about sessions, refusals or the removal of old versions.
+// keys, a Sweep if one of its keys is due, and all that are about sessions, refusals or the removal
+// of old versions.
 func (l *Leader) obstacle(r *request, number uint64) *uint64 {
 	u, count := &l.unapplied, &l.traffic
 	switch {
@@ -168,6 +169,10 @@ func (l *Leader) obstacle(r *request, number uint64) *uint64 {
 		case *participant.Abort:
 			if rec, ok := l.state.Find(c.ID()); !ok || rec.Status != txn.StatusYes {
 				// It logs a refusal, and too many of them close a session.
+				return &count.EarlyConflicts
+			}
+		case *participant.Sweep:
+			if l.state.Affects(c, r.work()) {
 				return &count.EarlyConflicts
 			}
 		case *participant.Commit, *participant.Advance:

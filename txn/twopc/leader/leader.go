@@ -92,6 +92,7 @@ type Leader struct {
 	confirm  confirmQueue
 	debts    debts
 	garbage  garbageCollection
+	expiry   expiry
 	recovery recovery
 	rollback rollback
 	// advanceAt is when the leader may next propose an Advance.
@@ -129,6 +130,7 @@ func (l *Leader) reset() {
 	l.reservations = reservations{keys: map[string]*reservation{}, pass: 1}
 	l.debts = newDebts()
 	l.garbage = garbageCollection{}
+	l.expiry = expiry{}
 	l.advanceAt = 0
 	l.resetRecovery()
 	l.rollback = rollback{}

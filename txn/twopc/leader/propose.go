@@ -172,6 +172,9 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 // finish ends the waiting and the claims of a request. If its claims have not become locks, others
 // may take them.
 func (l *Leader) finish(r *request, locked bool) {
+	if r.kind == wire.KindSweep {
+		l.expiry.sweeping = false
+	}
 	if r.waiter != nil {
 		l.waiting.remove(r.waiter)
 		r.waiter = nil

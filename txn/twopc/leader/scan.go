@@ -104,7 +104,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		case s.CountOnly:
 			page.Count++
 		default:
-			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value})
+			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires})
 		}
 	}
 	return false

@@ -167,6 +167,7 @@ func (l *Leader) Tick(now wire.Time) {
 	if l.role == leading {
 		l.reservationsTick(now)
 		l.recoveryTick(now)
+		l.sweep(now)
 		l.collectGarbage(now)
 		l.advanceClock(now)
 		l.raiseLevel()
@@ -210,6 +211,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	}
 	if l.waiting.byClock.Len() > 0 && (!ok || l.advanceAt < at) {
 		at, ok = l.advanceAt, true
+	}
+	if due, expires := l.sweepDeadline(); expires && (!ok || due < at) {
+		at, ok = due, true
 	}
 	if s := &l.reservations; len(s.queue) > 0 && (!ok || s.due < at) {
 		at, ok = s.due, true

@@ -50,6 +50,7 @@ var decoders = [256]func(d *Decoder, body []byte, hash uint64) (Command, error){
 	wire.KindForget:  decodeForget,
 	wire.KindExpire:  decodeExpire,
 	wire.KindCollect: decodeCollect,
+	wire.KindSweep:   decodeSweep,
 	wire.KindAdvance: decodeAdvance,
 	wire.KindLevel:   decodeLevel,
 

@@ -18,6 +18,9 @@ type evaluated struct {
 // evaluate evaluates the operations of a transaction in the present state. No other transaction may
 // have locked their keys. Below the level of operations all writes only set keys.
 func (r *Reader) evaluate(work *txn.Work) evaluated {
+	if r.level < expiryLevel && work.HasExpiry() {
+		work = withoutExpiry(work) // leaders refuse it, but a merge does not
+	}
 	if r.level < operationsLevel || !work.HasOperations() {
 		return evaluated{writes: work.Writes}
 	}
@@ -25,7 +28,7 @@ func (r *Reader) evaluate(work *txn.Work) evaluated {
 	for i := range e.writes {
 		w := &e.writes[i]
 		now, found := r.store.Latest(w.Key)
-		set, why := w.Evaluate(now.Value, found && !now.Deleted)
+		set, why := w.Evaluate(now.Value, found && !now.Deleted, txn.Expiry(now.Expires))
 		if size += len(set.Value); size > txn.MaxTransactionBytes {
 			why = txn.FailureTooLarge // short appends can make long values
 		}

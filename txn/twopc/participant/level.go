@@ -8,7 +8,7 @@ import (
 
 const (
 	// FirstLevel is the feature level with which a shard begins.
-	FirstLevel wire.Level = 1
+	FirstLevel = twopc.FirstLevel
 	// rollbackLevel is the level from which on shards remember their recent commits, and roll back
 	// together after a loss of data.
 	rollbackLevel wire.Level = 2
@@ -17,8 +17,10 @@ const (
 	MergeLevel wire.Level = 3
 	// operationsLevel is the level from which on shards evaluate operations.
 	operationsLevel = twopc.OperationsLevel
+	// expiryLevel is the level from which on keys expire.
+	expiryLevel = twopc.ExpiryLevel
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 4
+	NewestLevel wire.Level = 5
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new

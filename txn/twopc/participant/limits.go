@@ -15,4 +15,7 @@ const (
 	// maxCollected bounds the versions that one Collect removes, so that applying it takes less
 	// than a millisecond.
 	maxCollected = 512
+	// maxSwept bounds the keys that one Sweep looks at. A leader has one Sweep in flight, which
+	// must keep up with all the writes that are in flight at the same time.
+	maxSwept = 4096
 )

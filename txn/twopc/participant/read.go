@@ -46,7 +46,7 @@ func (r *Reader) valueOf(v mvcc.Version, ok bool) txn.Value {
 	if !ok || v.Deleted {
 		return txn.Value{At: txn.After(r.applied)}
 	}
-	return txn.Value{Found: true, At: v.At, Value: v.Value}
+	return txn.Value{Found: true, At: v.At, Value: v.Value, Expires: v.Expires}
 }
 
 // Known returns the result of a command without the log, if the applied state determines it
@@ -167,6 +167,7 @@ func (r *Reader) Stats() Stats {
 // rounds most sizes up by less than an eighth.
 const (
 	memoryPerVersion = 128
+	memoryPerExpiry  = 48
 	memoryPerRecord  = 256
 	roundingDivisor  = 8
 )
@@ -175,5 +176,5 @@ const (
 func (r *Reader) Memory() int64 {
 	s := r.store.Stats()
 	return s.Bytes + s.Bytes/roundingDivisor + int64(s.Versions)*memoryPerVersion + int64(r.records)*memoryPerRecord +
-		int64(r.locks.Size().Memory())
+		int64(s.Expiring)*memoryPerExpiry + int64(r.locks.Size().Memory())
 }

@@ -89,16 +89,18 @@ type snapshotVersion struct {
 	Time    txn.Timestamp
 	Deleted bool
 	Value   []byte
+	Expires txn.Timestamp
 }
 
 func appendVersion(dst []byte, v *snapshotVersion) []byte {
-	dst = wire.AppendStruct(dst, 6)
+	dst = wire.AppendStruct(dst, 7)
 	dst = wire.AppendBytes(dst, v.Key)
 	dst = wire.AppendUint(dst, uint64(v.Op))
 	dst = wire.AppendUint(dst, uint64(v.Index))
 	dst = wire.AppendInt(dst, int64(v.Time))
 	dst = wire.AppendBool(dst, v.Deleted)
-	return wire.AppendBytes(dst, v.Value)
+	dst = wire.AppendBytes(dst, v.Value)
+	return wire.AppendInt(dst, int64(v.Expires))
 }
 
 func decodeVersion(d *wire.Decoder, v *snapshotVersion) {
@@ -121,7 +123,10 @@ func decodeVersion(d *wire.Decoder, v *snapshotVersion) {
 	if n > 5 {
 		v.Value = d.Bytes()
 	}
-	d.End(n, 6)
+	if n > 6 {
+		v.Expires = txn.Timestamp(d.Int())
+	}
+	d.End(n, 7)
 }
 
 // snapshotSession is a session. Its records follow.

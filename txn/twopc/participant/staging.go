@@ -100,7 +100,7 @@ func (g *Staging) addVersion(body []byte) error {
 		return fmt.Errorf("%w: too many versions", ErrSnapshot)
 	}
 	at := txn.Position{Op: v.Op, Index: v.Index}
-	if err := g.state.store.Load(v.Key, mvcc.Version{At: at, Time: v.Time, Value: v.Value, Deleted: v.Deleted}); err != nil {
+	if err := g.state.store.Load(v.Key, mvcc.Version{At: at, Time: v.Time, Value: v.Value, Deleted: v.Deleted, Expires: v.Expires}); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	return nil

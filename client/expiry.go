@@ -1,0 +1,121 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// PutOption says when a value expires: [WithTTL] or [ExpiresAt]. If there are several, the last one
+// counts. Without one, or with the zero PutOption, the value never expires, even if the one that it
+// replaces did.
+//
+// The shard deletes an expired key like a transaction, usually within 5 ms. Until then, reads
+// return it. Afterwards, transactions that have read it meet a conflict.
+type PutOption struct {
+	expiry  txn.Expiry
+	invalid bool
+}
+
+// WithTTL lets the value expire d after the commit. d must be positive.
+func WithTTL(d time.Duration) PutOption { return PutOption{txn.TTL(wire.Duration(d)), d <= 0} }
+
+// ExpiresAt lets the value expire at a time, by the clocks of the shards ([Client.Now]). The zero
+// time means never. If the time has passed, the value is written and expires right afterwards. No
+// value expires later than in April 2262.
+func ExpiresAt(t time.Time) PutOption {
+	if t.IsZero() {
+		return PutOption{}
+	}
+	return PutOption{expiry: max(1, txn.Expiry(t.Sub(time.Unix(0, 0))))} // Sub does not overflow
+}
+
+// parseExpiry returns the expiry that options select.
+func parseExpiry(op, key string, opts []PutOption) (expiry txn.Expiry, err error) {
+	for _, o := range opts {
+		if o.invalid {
+			return 0, newError(op, key, ErrInvalid, errors.New("the time to live must be positive; leave the option out for no expiry"))
+		}
+		expiry = o.expiry
+	}
+	return expiry, nil
+}
+
+// Expires returns when a key expires, or the zero time if it never does. It returns [ErrNotFound]
+// if the key does not exist. It reads the key like [Txn.Get], so both together take one round trip.
+//
+// If the transaction has written the key with [WithTTL], the result assumes that it commits now.
+func (t *Txn) Expires(ctx context.Context, key string) (time.Time, error) {
+	if _, err := t.Get(ctx, key); err != nil {
+		return time.Time{}, err
+	}
+	return t.c.timeOf(t.find(key).expiry()), nil
+}
+
+// expiry returns the expiry of a known key from the transaction's point of view.
+func (e *entry) expiry() txn.Expiry {
+	if e.written && !e.write.Relative() {
+		return e.write.Expiry
+	}
+	return txn.Expiry(e.expires)
+}
+
+// timeOf converts an expiry for callers. A time to live counts from now.
+func (c *Client) timeOf(e txn.Expiry) time.Time {
+	switch {
+	case e == 0:
+		return time.Time{}
+	case e > 0:
+		return time.Unix(0, int64(e))
+	}
+	now, ok := c.loop.clock.at(c.loop.now(), math.MaxInt64)
+	if !ok { // no shard has answered yet
+		now = txn.Timestamp(time.Now().UnixNano())
+	}
+	return time.Unix(0, int64(e.Time(now)))
+}
+
+// A new shard leaves the first feature level a moment after it has begun to serve. A client asks
+// such a shard up to levelAttempts times, with levelPause in between.
+const (
+	levelAttempts = 200
+	levelPause    = 10 * time.Millisecond
+)
+
+// awaitExpiry asks a shard for its feature level, which may have risen since its last answer. It
+// returns nil if keys expire there.
+func (c *Client) awaitExpiry(ctx context.Context, op, key string, g wire.GroupID) error {
+	for n := 1; ; n++ {
+		k := c.pool.getCall(callMoment)
+		k.groups = []wire.GroupID{g}
+		if err := c.do(ctx, k, op, key); err != nil {
+			return err
+		}
+		done := k.result
+		c.pool.putCall(k)
+		c.loop.mu.Lock()
+		level := c.loop.coord.Level(g)
+		c.loop.mu.Unlock()
+		switch {
+		case level >= coordinator.ExpiryLevel:
+			return nil
+		case done.Result != coordinator.ResultCommitted:
+			if done.Result == coordinator.ResultUnknown { // the caller's transaction was not sent
+				done.Result = coordinator.ResultCancelled
+			}
+			done.ID = txn.ID{}
+			return failure(op, key, &done, ctx.Err())
+		case level > coordinator.FirstLevel || n == levelAttempts || sleep(ctx, levelPause) != nil:
+			e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry needs feature level %d, and the shard is at level %d: "+
+				"upgrade and start all its nodes, and check feature-level in their config files", coordinator.ExpiryLevel, level))
+			e.Shard = int64(g)
+			return e
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package participant
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// Sweep deletes keys that have expired. Nothing else makes a key expire. To reads, validation and
+// rollback it is a transaction that deletes these keys. So it leaves out those that a prepared
+// transaction has locked.
+type Sweep struct {
+	logOnly
+	Message twopc.Sweep
+}
+
+func decodeSweep(_ *Decoder, body []byte, _ uint64) (Command, error) {
+	c := new(Sweep)
+	return c, twopc.SweepBody.Decode(body, &c.Message)
+}
+
+// ID returns the zero ID.
+func (c *Sweep) ID() txn.ID { return txn.ID{} }
+
+func (c *Sweep) check(*Decoder) *txn.Refusal { return nil }
+
+// The shard's clock alone must not decide, because a commit time from another shard can move it far
+// ahead. But it bounds Until, so that no read of the past misses a key before its expiry.
+func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
+	var deletes []txn.Write
+	for key, locked := range s.Due(min(c.Message.Until, time)) {
+		if !locked {
+			deletes = append(deletes, txn.Write{Key: key, Delete: true})
+		}
+	}
+	s.store.Apply(deletes, at, time)
+	s.counts.ExpiredKeys += uint64(len(deletes))
+	return Result{Status: txn.StatusNone}
+}
+
+// NextExpiry returns the earliest time at which a key expires, and false if none does.
+func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry() }
+
+// Due walks the keys that one Sweep until a time looks at, and says whether they are locked.
+// Together they are within the limits of a transaction. The keys remain valid.
+func (r *Reader) Due(until txn.Timestamp) iter.Seq2[[]byte, bool] {
+	return func(yield func([]byte, bool) bool) {
+		n, size := 0, 0
+		for key := range r.store.Due(until) {
+			n, size = n+1, size+len(key)
+			if n > maxSwept || size > txn.MaxTransactionKeyBytes || !yield(key, r.locks.Locked(key)) {
+				return
+			}
+		}
+	}
+}
+
+// Affects reports whether a Sweep may delete a present value that work reads or writes.
+func (r *Reader) Affects(c *Sweep, work *txn.Work) bool {
+	due := func(key []byte) bool {
+		v, _ := r.store.Latest(key)
+		return v.Expires != 0 && v.Expires <= c.Message.Until
+	}
+	return len(work.Ranges) > 0 ||
+		slices.ContainsFunc(work.Reads, func(x txn.Read) bool { return due(x.Key) }) ||
+		slices.ContainsFunc(work.Writes, func(x txn.Write) bool { return due(x.Key) })
+}
+
+// withoutExpiry returns the writes of work as a version without expiry reads them.
+func withoutExpiry(work *txn.Work) *txn.Work {
+	writes := slices.Clone(work.Writes)
+	for i := range writes {
+		writes[i].Expiry = 0
+	}
+	return &txn.Work{Writes: writes}
+}
