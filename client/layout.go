@@ -9,3 +9,12 @@ func (c *Client) Shards() uint32 { return c.topology.Map.Shards }
 // ShardOf returns the shard that a key belongs to now. Shards are numbered from 0. Keys with the
 // same hash tag always share a shard; see the package documentation.
 func (c *Client) ShardOf(key string) uint32 { return uint32(c.topology.Map.Of([]byte(key))) }
+
+// Replicas returns the number of replicas of the shard that has the fewest.
+func (c *Client) Replicas() int {
+	n := len(c.topology.Groups[0].Members)
+	for _, g := range c.topology.Groups {
+		n = min(n, len(g.Members))
+	}
+	return n
+}

@@ -1,0 +1,254 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+)
+
+const (
+	// maxBlockedKeys bounds the keys on which the clients of a server are blocked.
+	maxBlockedKeys = 1 << 16
+	// maxWoken is the number of blocked clients of one key that one transaction tries to serve.
+	maxWoken = 64
+)
+
+// waiter is a command such as BLPOP that has no reply yet. It joins the queues of its keys before
+// its first attempt, so it cannot overtake others or miss a change. Each batch of one of these keys
+// then makes an attempt for it.
+type waiter struct {
+	call
+	conn   *conn
+	number uint64   // in the order of arrival
+	queues []string // the keys that it waits for
+	// leaving forbids further attempts. unblocked is the reply that CLIENT UNBLOCK asks for.
+	leaving   atomic.Bool
+	unblocked atomic.Pointer[string]
+
+	// The mutex of blocked protects these. A batch sets claimed during its attempt. missed means
+	// that another batch wanted to make one meanwhile.
+	claimed, missed bool
+	tried, answered bool
+	timeout         time.Duration
+
+	// These belong to the batch that has claimed the waiter.
+	reply resp.Writer
+	wait  *command.Wait // nil if the attempt has a reply
+}
+
+// queue has the waiters of one key, the oldest first.
+type queue struct {
+	waiters []*waiter
+	// followed means that a goroutine waits for signals on changed. That goroutine removes the
+	// queue.
+	followed bool
+	changed  chan struct{} // has a buffer of one
+	used     bool          // since the goroutine has last looked
+}
+
+// blocked has the waiters of a server.
+type blocked struct {
+	mu       sync.Mutex
+	released sync.Cond // a claim has ended
+	queues   map[string]*queue
+	arrived  uint64
+	watches  watches
+}
+
+func (b *blocked) init() { b.queues, b.released.L = map[string]*queue{}, &b.mu }
+
+// block runs a blocking command.
+func (c *conn) block(cl call) {
+	cl.args = cloneArgs(cl.args)
+	if cl.keys = cl.appendKeys(nil); len(cl.keys) == 0 {
+		c.add(cl) // the command refuses its arguments
+		return
+	}
+	sources := cl.keys
+	if cl.data.Name == "blmove" || cl.data.Name == "brpoplpush" {
+		sources = sources[:1]
+	}
+	w := &waiter{call: cl, conn: c, queues: slices.Compact(slices.Sorted(slices.Values(sources)))}
+	w.reply.RESP3 = c.w.RESP3
+	b, began := &c.s.blocked, time.Now()
+	if !b.add(w) {
+		c.w.Error(fmt.Sprintf("ERR clients of this server are blocked on more than %d keys", maxBlockedKeys))
+		return
+	}
+	c.s.submitByKeys(nil, cl.keys)
+	if timeout, answered := b.firstResult(w); !answered {
+		c.s.followKeys(w.queues)
+		c.await(w, began, timeout)
+	}
+	switch text := w.unblocked.Load(); {
+	case b.remove(w):
+		c.w.Buf = append(c.w.Buf, w.reply.Buf...)
+	case text != nil && *text != "":
+		c.w.Error(*text)
+	case !c.ending.Load():
+		c.w.NullArray()
+	}
+}
+
+// await waits until a waiter has its reply or must leave. It reads from the socket meanwhile,
+// because only that shows when the client has gone.
+func (c *conn) await(w *waiter, began time.Time, timeout time.Duration) {
+	c.waiter.Store(w)
+	defer c.waiter.Store(nil)
+	if timeout > 0 {
+		defer time.AfterFunc(timeout-time.Since(began), w.leave).Stop()
+	}
+	c.flush()
+	for !w.leaving.Load() && !c.ending.Load() {
+		c.receive()
+	}
+}
+
+func (w *waiter) leave() {
+	w.leaving.Store(true)
+	w.conn.interrupt()
+}
+
+// try makes an attempt inside a transaction.
+func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn) (err error) {
+	switch {
+	case w.leaving.Load():
+		w.wait = &command.Wait{}
+	case w.tried:
+		w.wait, err = store.Resume(ctx, tx, w.data, w.args, &w.reply)
+	default:
+		w.wait, err = store.Run(ctx, tx, w.data, w.args, &w.reply)
+	}
+	return err
+}
+
+// serveBlocked makes attempts for the waiters of keys that may have changed.
+func (s *server) serveBlocked(keys []string) {
+	// A round can make further waiters ready. The caller has replies to send, so after some rounds
+	// the goroutines of the keys go on.
+	const maxRounds = 8
+	for round := 0; len(keys) > 0 && round < maxRounds; round++ {
+		requests := s.blocked.claim(keys)
+		keys = nil
+		for part := range slices.Chunk(requests, maxBatch) {
+			ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
+			s.execute(ctx, part)
+			cancel()
+			keys = append(keys, s.blocked.release(part)...)
+		}
+		slices.Sort(keys)
+		keys = slices.Compact(keys)
+	}
+	for _, key := range keys {
+		s.blocked.signal(key)
+	}
+}
+
+func (b *blocked) add(w *waiter) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.queues)+len(w.queues) > maxBlockedKeys {
+		return false
+	}
+	b.arrived++
+	w.number = b.arrived
+	for _, key := range w.queues {
+		q := b.queues[key]
+		if q == nil {
+			q = &queue{changed: make(chan struct{}, 1)}
+			b.queues[key] = q
+		}
+		q.waiters, q.used = append(q.waiters, w), true
+	}
+	return true
+}
+
+// firstResult waits for the end of a waiter's first attempt.
+func (b *blocked) firstResult(w *waiter) (timeout time.Duration, answered bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for !w.tried {
+		b.released.Wait()
+	}
+	return w.timeout, w.answered
+}
+
+// remove removes a waiter and reports whether it has a reply. It waits for an attempt that is
+// running, because that may take an element.
+func (b *blocked) remove(w *waiter) (answered bool) {
+	w.leaving.Store(true)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for w.claimed {
+		b.released.Wait()
+	}
+	for _, key := range w.queues {
+		q := b.queues[key]
+		i := slices.Index(q.waiters, w)
+		if q.waiters = slices.Delete(q.waiters, i, i+1); len(q.waiters) == 0 && !q.followed {
+			delete(b.queues, key)
+		}
+	}
+	return w.answered
+}
+
+// claim returns requests for the first waiters of the keys and for all new ones, the oldest first.
+func (b *blocked) claim(keys []string) (requests []*request) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var waiters []*waiter
+	for _, key := range keys {
+		if q := b.queues[key]; q != nil {
+			from := len(waiters)
+			for _, w := range q.waiters {
+				if !w.leaving.Load() && (len(waiters)-from < maxWoken || !w.tried) {
+					waiters = append(waiters, w)
+				}
+			}
+		}
+	}
+	slices.SortFunc(waiters, func(a, b *waiter) int { return cmp.Compare(a.number, b.number) })
+	for _, w := range slices.Compact(waiters) {
+		if w.missed = w.claimed; !w.claimed {
+			w.claimed, w.reply.Buf = true, w.reply.Buf[:0]
+			requests = append(requests, &request{w: &w.reply, single: [1]call{w.call}, waiter: w})
+		}
+	}
+	return requests
+}
+
+// release ends the claims after a transaction. It returns the keys that need another attempt.
+func (b *blocked) release(requests []*request) (again []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.released.Broadcast()
+	for _, r := range requests {
+		w := r.waiter
+		switch {
+		case r.err == nil && w.wait != nil:
+			w.timeout = w.wait.Timeout
+		case w.tried && (isTemporary(r.err) || mayHaveCommitted(r.err) && w.wait != nil):
+			// It has taken nothing, and stays blocked while the cluster is unavailable.
+		default:
+			w.answered = true
+			w.leave()
+		}
+		w.claimed, w.tried = false, true
+		for _, key := range w.keys {
+			// The waiter may have moved an element to the key, or left some for waiters behind it.
+			_, source := slices.BinarySearch(w.queues, key)
+			if w.missed || w.leaving.Load() && (!source || len(requests) >= maxWoken) {
+				again = append(again, key)
+			}
+		}
+	}
+	return again
+}

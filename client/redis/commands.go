@@ -1,0 +1,212 @@
+package redis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
+)
+
+const (
+	syntaxError = "ERR syntax error"
+	notInteger  = "ERR value is not an integer or out of range"
+)
+
+// serverCommand is a command about the connection or the server. Package command has the others.
+type serverCommand struct {
+	name  string
+	arity int
+	flags serverFlags
+	run   func(*conn, [][]byte)
+}
+
+type serverFlags uint8
+
+const (
+	beforeAuth      serverFlags = 1 << iota // needs no password
+	notQueued                               // runs at once after MULTI
+	notInMulti                              // is refused after MULTI
+	whileSubscribed                         // is allowed for subscribers with RESP2
+)
+
+// serverCommands is filled by init, because COMMAND refers to it.
+var serverCommands = map[string]*serverCommand{}
+
+func init() {
+	for _, cmd := range []serverCommand{
+		{"auth", -2, beforeAuth, (*conn).auth},
+		{"client", -2, 0, (*conn).client},
+		{"command", -1, 0, (*conn).command},
+		{"config", -2, 0, (*conn).config},
+		{"discard", 1, notQueued, (*conn).discard},
+		{"echo", 2, 0, func(c *conn, args [][]byte) { c.w.Bulk(args[1]) }},
+		{"exec", 1, notQueued, (*conn).exec},
+		{"function", -2, 0, (*conn).function},
+		{"hello", -1, beforeAuth | notInMulti, (*conn).hello},
+		{"info", -1, 0, (*conn).info},
+		{"multi", 1, notQueued, (*conn).beginMulti},
+		{"ping", -1, whileSubscribed, (*conn).ping},
+		{"quit", -1, beforeAuth | notQueued | whileSubscribed, func(c *conn, _ [][]byte) { c.w.OK(); c.end() }},
+		{"reset", 1, beforeAuth | notQueued | whileSubscribed, (*conn).resetAll},
+		{"select", 2, 0, (*conn).selectDB},
+		{"time", 1, 0, (*conn).time},
+		{"unwatch", 1, 0, func(c *conn, _ [][]byte) { c.unwatch(); c.w.OK() }},
+		{"wait", 3, 0, (*conn).wait},
+		{"watch", -2, notQueued, (*conn).watch},
+	} {
+		serverCommands[cmd.name] = &cmd
+	}
+}
+
+func (c *conn) unknownSubcommand(args [][]byte) {
+	c.w.Error(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s|%.128s' command", lower(args[0]), lower(args[1])))
+}
+
+func (c *conn) ping(args [][]byte) {
+	switch {
+	case len(args) > 2:
+		c.w.Error(command.ArityError("ping"))
+	case len(args) == 2:
+		c.w.Bulk(args[1])
+	default:
+		c.w.Status("PONG")
+	}
+}
+
+func (c *conn) selectDB(args [][]byte) {
+	switch n, ok := command.ParseInt(args[1]); {
+	case !ok:
+		c.w.Error(notInteger)
+	case n != 0:
+		c.w.Error("ERR DB index is out of range: anode has only database 0")
+	default:
+		c.w.OK()
+	}
+}
+
+func (c *conn) time([][]byte) {
+	now := time.Now()
+	c.w.Strings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})
+}
+
+// wait returns at once, because a majority of the replicas has every acknowledged write.
+func (c *conn) wait(args [][]byte) {
+	_, validCount := command.ParseInt(args[1])
+	if timeout, ok := command.ParseInt(args[2]); !ok || !validCount || timeout < 0 {
+		c.w.Error(notInteger)
+		return
+	}
+	c.w.Int(int64(c.s.db.Replicas() / 2))
+}
+
+// function answers as a server without functions does. Test tools call it to empty a server.
+func (c *conn) function(args [][]byte) {
+	switch lower(args[1]) {
+	case "flush":
+		c.w.OK()
+	case "list":
+		c.w.Array(0)
+	default:
+		c.w.Error("ERR anode has no functions: use EVAL")
+	}
+}
+
+func commandNames() []string {
+	names := slices.Collect(maps.Keys(serverCommands))
+	for _, cmd := range command.All() {
+		names = append(names, cmd.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (c *conn) command(args [][]byte) {
+	sub := "info"
+	if len(args) > 1 {
+		sub = lower(args[1])
+	}
+	switch {
+	case sub == "info" && len(args) <= 2:
+		names := commandNames()
+		c.w.Array(len(names))
+		for _, name := range names {
+			c.describe([]byte(name))
+		}
+	case sub == "info":
+		c.w.Array(len(args) - 2)
+		for _, name := range args[2:] {
+			c.describe(name)
+		}
+	case sub == "count" && len(args) == 2:
+		c.w.Int(int64(len(commandNames())))
+	case sub == "list" && len(args) == 2:
+		c.w.Strings(commandNames())
+	case sub == "getkeys" && len(args) > 2:
+		c.commandKeys(args[2:])
+	default: // after this error for COMMAND DOCS, redis-cli uses its own help
+		c.unknownSubcommand(args)
+	}
+}
+
+// describe writes the reply of COMMAND INFO for one command.
+func (c *conn) describe(name []byte) {
+	var flags []string
+	cmd := command.Lookup(name)
+	switch own := serverCommands[lower(name)]; {
+	case cmd == nil && own == nil:
+		c.w.Null()
+		return
+	case cmd == nil:
+		cmd = &command.Command{Name: own.name, Arity: own.arity}
+	case cmd.Flags&command.Write != 0:
+		flags = append(flags, "write")
+	default:
+		flags = append(flags, "readonly")
+	}
+	if cmd.Flags&command.Blocking != 0 {
+		flags = append(flags, "blocking")
+	}
+	if cmd.Counted > 0 {
+		flags = append(flags, "movablekeys")
+	}
+	c.w.Array(10)
+	c.w.BulkString(cmd.Name)
+	c.w.Int(int64(cmd.Arity))
+	c.w.Set(len(flags))
+	for _, flag := range flags {
+		c.w.Status(flag)
+	}
+	for _, n := range []int{cmd.First, cmd.Last, cmd.Step} {
+		c.w.Int(int64(n))
+	}
+	for range 4 { // ACL categories, tips, key specifications and subcommands
+		c.w.Array(0)
+	}
+}
+
+func (c *conn) commandKeys(args [][]byte) {
+	cmd := command.Lookup(args[0])
+	var keys []string
+	switch {
+	case cmd == nil && serverCommands[lower(args[0])] == nil:
+		c.w.Error("ERR Invalid command specified")
+		return
+	case cmd != nil && !cmd.Accepts(len(args)):
+		c.w.Error("ERR Invalid number of arguments specified for command")
+		return
+	case cmd != nil:
+		keys = cmd.AppendKeys(nil, args)
+	}
+	if len(keys) == 0 {
+		c.w.Error("ERR The command has no key arguments")
+		return
+	}
+	for i, key := range keys {
+		keys[i], _ = encoding.Name(key)
+	}
+	c.w.Strings(keys)
+}

@@ -1,0 +1,225 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+)
+
+// authTimeout is how long a new client may take to send the password.
+const authTimeout = 10 * time.Second
+
+// conn is the connection of one client. One goroutine reads, runs and answers its commands.
+type conn struct {
+	// Other goroutines use these fields, too.
+	s      *server
+	id     int64
+	began  time.Time
+	sock   net.Conn
+	out    *output
+	ending atomic.Bool
+	waiter atomic.Pointer[waiter] // while it is blocked
+	labels labels
+
+	in            input
+	w             resp.Writer // the replies that are not sent yet
+	authenticated bool
+	authTimer     *time.Timer
+	// pending has the commands that have arrived together and not run yet. Their replies come
+	// before all others, so call runPending before writing to w.
+	pending []request
+	keys    []string    // memory for the keys of pending
+	multi   *multi      // between MULTI and EXEC
+	watched *client.Txn // has read the keys of WATCH
+	// watchedKeys has these keys, and watchedBytes is their size with that of their values.
+	watchedKeys  map[string]bool
+	watchedBytes int
+	watchFailed  bool
+}
+
+func (c *conn) serve() {
+	defer c.s.remove(c)
+	defer c.out.close()
+	defer c.reset()
+	if !c.authenticated {
+		c.authTimer = time.AfterFunc(authTimeout, func() { _ = c.sock.Close() })
+		defer c.authTimer.Stop()
+	}
+	for !c.ending.Load() {
+		args, err := c.in.next(c.inputLimit())
+		switch {
+		case err != nil:
+			c.refuse("ERR Protocol error: " + err.Error())
+			c.end()
+		case args != nil:
+			c.handle(args)
+			if len(c.w.Buf) > keptBuffer {
+				c.flush()
+			}
+		default:
+			c.runPending()
+			c.flush()
+			c.receive()
+		}
+	}
+	c.flush()
+}
+
+func (c *conn) inputLimit() int {
+	if c.authenticated {
+		return maxInput
+	}
+	return maxInputBeforeAuth
+}
+
+// receive waits for more bytes, for the read deadline or for an interrupt.
+func (c *conn) receive() {
+	if err := c.in.fill(c.sock, c.inputLimit()); errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = c.sock.SetReadDeadline(time.Time{})
+	} else if err != nil {
+		c.end()
+	}
+}
+
+// interrupt makes receive return. Record the reason first: the connection looks for one after each
+// change of its read deadline.
+func (c *conn) interrupt() { _ = c.sock.SetReadDeadline(time.Unix(1, 0)) }
+
+// end ends the connection after the command that is running.
+func (c *conn) end() {
+	c.ending.Store(true)
+	c.interrupt()
+}
+
+func (c *conn) flush() {
+	if len(c.w.Buf) == 0 {
+		return
+	}
+	if c.authenticated {
+		c.out.send(c.w.Buf, maxOutput)
+	} else {
+		c.out.send(c.w.Buf, 0) // a client without the password must not take much memory
+	}
+	if c.w.Buf = c.w.Buf[:0]; cap(c.w.Buf) > 2*keptBuffer {
+		c.w.Buf = nil
+	}
+}
+
+// handle runs a command, or keeps it for later.
+func (c *conn) handle(args [][]byte) {
+	c.s.commands.Add(1)
+	cl, refusal := c.lookUp(args)
+	switch {
+	case refusal != "":
+		c.refuse(refusal)
+	case c.multi != nil && !cl.has(notQueued):
+		c.queue(cl)
+	case !cl.usesData():
+		c.runPending()
+		cl.own.run(c, args)
+	case cl.flags()&command.Alone != 0:
+		c.runPending()
+		c.runAlone(cl)
+	case cl.flags()&command.Blocking != 0:
+		c.runPending()
+		c.block(cl)
+	default:
+		if c.add(cl); len(c.pending) == maxBatch {
+			c.runPending()
+		}
+	}
+}
+
+// lookUp finds a command, or returns why the client cannot use it.
+func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
+	cl = call{data: command.Lookup(args[0]), args: args}
+	entry := cl.data
+	if entry == nil {
+		if cl.own = serverCommands[lower(args[0])]; cl.own == nil {
+			// A web page can make a browser send commands in the body of an HTTP request.
+			if bytes.EqualFold(args[0], []byte("post")) || bytes.EqualFold(args[0], []byte("host:")) {
+				c.end()
+			}
+			return cl, unknownCommand(args)
+		}
+		entry = &command.Command{Name: cl.own.name, Arity: cl.own.arity}
+	}
+	switch {
+	case !entry.Accepts(len(args)):
+		return cl, command.ArityError(entry.Name)
+	case !c.authenticated && !cl.has(beforeAuth):
+		return cl, "NOAUTH Authentication required."
+	case c.multi != nil && cl.has(notInMulti):
+		return cl, "ERR Command not allowed inside a transaction"
+	}
+	return cl, ""
+}
+
+func unknownCommand(args [][]byte) string {
+	text := fmt.Sprintf("ERR unknown command '%.128s', with args beginning with: ", args[0])
+	for _, arg := range args[1:min(len(args), 4)] {
+		text += fmt.Sprintf("'%.32s' ", arg)
+	}
+	return text
+}
+
+func lower(b []byte) string { return strings.ToLower(string(b)) }
+
+// refuse answers a command that cannot run. Inside MULTI, it makes EXEC fail.
+func (c *conn) refuse(text string) {
+	c.runPending()
+	c.w.Error(text)
+	if c.multi != nil {
+		c.multi = &multi{refused: true}
+	}
+}
+
+// add adds a command to the pending ones.
+func (c *conn) add(cl call) {
+	from := len(c.keys)
+	c.keys = cl.appendKeys(c.keys)
+	cl.keys = c.keys[from:]
+	c.pending = append(c.pending, request{w: &c.w, single: [1]call{cl}})
+}
+
+func (c *conn) runPending() {
+	if len(c.pending) == 0 {
+		return
+	}
+	c.s.submit(c.pending, c.keys)
+	clear(c.pending)
+	clear(c.keys)
+	c.pending, c.keys = c.pending[:0], c.keys[:0]
+}
+
+// runAlone runs a command on all keys.
+func (c *conn) runAlone(cl call) {
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
+	defer cancel()
+	mark := len(c.w.Buf)
+	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, cl.data, cl.args, &c.w) })
+	if err == nil {
+		return
+	}
+	if c.w.Buf = c.w.Buf[:mark]; cl.flags()&command.Write != 0 {
+		c.w.Error("UNKNOWN the command may have taken effect for some keys: " + err.Error())
+	} else {
+		c.w.Error(errorReply(err))
+	}
+}
+
+// reset ends everything that the client has begun.
+func (c *conn) reset() {
+	c.multi = nil
+	c.unwatch()
+}

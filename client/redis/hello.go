@@ -1,0 +1,96 @@
+package redis
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"fmt"
+
+	"github.com/anodekv/anode/client/redis/internal/command"
+)
+
+// version is the version of Redis whose replies the server gives. Clients choose commands by it.
+const version = "7.0.15"
+
+func (c *conn) auth(args [][]byte) {
+	user := []byte("default")
+	if len(args) == 3 {
+		user = args[1]
+	}
+	switch {
+	case len(args) > 3:
+		c.w.Error(syntaxError)
+	case len(args) == 2 && c.s.Password == "":
+		// Clients recognize this text.
+		c.w.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+	case c.logIn(user, args[len(args)-1]):
+		c.w.OK()
+	}
+}
+
+// logIn checks a password. If it is wrong, logIn writes the error.
+func (c *conn) logIn(user, password []byte) bool {
+	got, want := sha256.Sum256(password), sha256.Sum256([]byte(c.s.Password))
+	if string(user) != "default" || c.s.Password != "" && subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
+		c.w.Error("WRONGPASS invalid username-password pair or user is disabled.")
+		return false
+	}
+	if c.authenticated = true; c.authTimer != nil {
+		c.authTimer.Stop()
+	}
+	return true
+}
+
+func (c *conn) hello(args [][]byte) {
+	protocol := int64(2)
+	if c.w.RESP3 {
+		protocol = 3
+	}
+	if len(args) > 1 {
+		if protocol, _ = command.ParseInt(args[1]); protocol != 2 && protocol != 3 {
+			c.w.Error("NOPROTO unsupported protocol version")
+			return
+		}
+	}
+	var name []byte
+	for rest := args[min(2, len(args)):]; len(rest) > 0; {
+		switch option := lower(rest[0]); {
+		case option == "auth" && len(rest) >= 3:
+			if !c.logIn(rest[1], rest[2]) {
+				return
+			}
+			rest = rest[3:]
+		case option == "setname" && len(rest) >= 2:
+			name, rest = rest[1], rest[2:]
+		default:
+			c.w.Error(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
+			return
+		}
+	}
+	if !c.authenticated {
+		c.w.Error("NOAUTH send AUTH first, or use HELLO <proto> AUTH default <password>")
+		return
+	}
+	if name != nil && !c.setLabel(&c.labels.name, name) {
+		return
+	}
+	c.w.RESP3 = protocol == 3
+	c.w.Map(7)
+	for _, s := range []string{"server", "redis", "version", version, "proto"} {
+		c.w.BulkString(s)
+	}
+	c.w.Int(protocol)
+	c.w.BulkString("id")
+	c.w.Int(c.id)
+	for _, s := range []string{"mode", "standalone", "role", "master", "modules"} {
+		c.w.BulkString(s)
+	}
+	c.w.Array(0)
+}
+
+// resetAll makes the connection like a new one.
+func (c *conn) resetAll([][]byte) {
+	c.reset()
+	c.setLabel(&c.labels.name, nil)
+	c.w.RESP3, c.authenticated = false, c.s.Password == ""
+	c.w.Status("RESET")
+}

@@ -1,0 +1,198 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
+)
+
+const (
+	// maxQueued bounds the memory of the commands between MULTI and EXEC, and that of watched keys.
+	maxQueued = 32 << 20
+	// overhead is about how much memory an argument or a watched key takes besides its bytes.
+	overhead = 64
+	// The pause after a conflict of EXEC doubles from firstPause to maxPause.
+	firstPause = 200 * time.Microsecond
+	maxPause   = 20 * time.Millisecond
+)
+
+// errWatched means that a watched key has changed.
+var errWatched = errors.New("a watched key has changed")
+
+// multi is the commands between MULTI and EXEC.
+type multi struct {
+	calls   []call
+	bytes   int
+	refused bool        // a command could not be queued
+	watched *client.Txn // set by EXEC, or nil
+	// deferred has the commands about the connection or the server. They run after the commit,
+	// because a transaction can run several times and can fail.
+	deferred []deferred
+}
+
+type deferred struct {
+	call
+	at int // where its reply belongs
+}
+
+// isConditional reports whether r is an EXEC after WATCH.
+func (r *request) isConditional() bool { return r.multi != nil && r.multi.watched != nil }
+
+func (c *conn) beginMulti([][]byte) {
+	if c.multi != nil {
+		c.w.Error("ERR MULTI calls can not be nested")
+		return
+	}
+	c.multi = &multi{}
+	c.w.OK()
+}
+
+func (c *conn) queue(cl call) {
+	m := c.multi
+	for _, arg := range cl.args {
+		m.bytes += len(arg) + overhead
+	}
+	if m.bytes > maxQueued {
+		c.refuse(fmt.Sprintf("ERR the commands after MULTI take more than %d bytes", maxQueued))
+		return
+	}
+	cl.args = cloneArgs(cl.args)
+	cl.keys = cl.appendKeys(nil)
+	m.calls = append(m.calls, cl)
+	c.w.Status("QUEUED")
+}
+
+func (c *conn) discard([][]byte) {
+	if c.multi == nil {
+		c.w.Error("ERR DISCARD without MULTI")
+		return
+	}
+	c.multi = nil
+	c.unwatch()
+	c.w.OK()
+}
+
+func (c *conn) exec([][]byte) {
+	m, watchFailed := c.multi, c.watchFailed
+	if m == nil {
+		c.w.Error("ERR EXEC without MULTI")
+		return
+	}
+	m.watched, c.multi = c.watched, nil
+	c.unwatch()
+	if m.refused || watchFailed {
+		c.w.Error("EXECABORT Transaction discarded because of previous errors.")
+		return
+	}
+	var keys []string
+	for _, cl := range m.calls {
+		keys = append(keys, cl.keys...)
+	}
+	requests := []request{{w: &c.w, multi: m}}
+	if c.s.submit(requests, keys); requests[0].err == nil && len(m.deferred) > 0 {
+		c.runDeferred(m.deferred)
+	}
+}
+
+// runDeferred runs commands, and inserts their replies among those of the transaction.
+func (c *conn) runDeferred(calls []deferred) {
+	replies, from := bytes.Clone(c.w.Buf), 0
+	c.w.Buf = c.w.Buf[:0]
+	for _, d := range calls {
+		c.w.Buf, from = append(c.w.Buf, replies[from:d.at]...), d.at
+		if len(c.w.Buf) > maxReplies {
+			c.w.Error("ERR the replies are too large")
+		} else {
+			d.own.run(c, d.args)
+		}
+	}
+	c.w.Buf = append(c.w.Buf, replies[from:]...)
+}
+
+// watch reads keys, so that EXEC can validate these reads. That covers the elements of a
+// collection, because every change of an element also writes the collection's key.
+func (c *conn) watch(args [][]byte) {
+	if c.multi != nil {
+		c.w.Error("ERR WATCH inside MULTI is not allowed")
+		return
+	}
+	if err := c.readWatched(args[1:]); err != nil {
+		// The client may have sent EXEC already, which must not run without its condition.
+		c.unwatch()
+		c.watchFailed = true
+		c.w.Error(errorReply(err))
+		return
+	}
+	c.w.OK()
+}
+
+func (c *conn) readWatched(names [][]byte) error {
+	if c.watched == nil {
+		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
+	}
+	var keys []string
+	for _, name := range names {
+		if key := encoding.Key(name); !c.watchedKeys[key] {
+			keys, c.watchedKeys[key] = append(keys, key), true
+		}
+	}
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
+	defer cancel()
+	values, err := c.watched.GetAll(ctx, keys...)
+	for i, value := range values {
+		c.watchedBytes += len(keys[i]) + len(value) + overhead
+	}
+	if c.watchedBytes > maxQueued {
+		return fmt.Errorf("%w: the watched keys and their values take more than %d bytes", client.ErrTooLarge, maxQueued)
+	}
+	return err
+}
+
+func (c *conn) unwatch() {
+	c.watched, c.watchedKeys, c.watchedBytes, c.watchFailed = nil, nil, 0, false
+}
+
+// commitIfUnchanged runs fn as a transaction that also validates what watched has read. It returns
+// errWatched if that has changed, and tries again after other conflicts.
+func (s *server) commitIfUnchanged(ctx context.Context, watched *client.Txn, fn func(context.Context, *client.Txn) error) error {
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		tx := watched.Fork()
+		err := fn(ctx, tx)
+		if err == nil {
+			err = tx.Commit(ctx)
+		}
+		if err == nil || mayHaveCommitted(err) || ctx.Err() != nil {
+			return err
+		}
+		if s.hasChanged(ctx, watched) {
+			return errWatched
+		}
+		if !errors.Is(err, client.ErrConflict) {
+			return err
+		}
+		time.Sleep(rand.N(pause))
+	}
+}
+
+// hasChanged reports whether a watched key has changed. A validation also fails while a transaction
+// has only locked the key, such as the attempt that has just failed. A read waits for that lock, so
+// the key has to fail again after one.
+func (s *server) hasChanged(ctx context.Context, watched *client.Txn) bool {
+	for awaited := map[string]bool{}; ; {
+		e, failed := errors.AsType[*client.Error](watched.Fork().Commit(ctx))
+		switch {
+		case !failed || !errors.Is(e, client.ErrConflict):
+			return false
+		case awaited[e.Key]:
+			return true
+		}
+		awaited[e.Key] = true
+		_, _ = s.db.Get(ctx, e.Key) // if the shard is unavailable, the validation shows that
+	}
+}

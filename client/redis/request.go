@@ -1,0 +1,219 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+)
+
+const (
+	// maxReplies bounds the replies to one client that a batch collects. A full batch of the
+	// largest values fits.
+	maxReplies = 320 << 20
+	// sharedAttempts is the number of conflicts after which a transaction of several requests is
+	// halved. Smaller transactions meet fewer conflicts.
+	sharedAttempts = 8
+)
+
+// call is a command with its arguments. Either data or own is set.
+type call struct {
+	data *command.Command
+	own  *serverCommand
+	args [][]byte
+	keys []string // in their stored form
+}
+
+func (cl *call) usesData() bool { return cl.data != nil || cl.own.run == nil }
+
+func (cl *call) has(flag serverFlags) bool { return cl.own != nil && cl.own.flags&flag != 0 }
+
+func (cl *call) flags() command.Flags {
+	switch {
+	case cl.data != nil:
+		return cl.data.Flags
+	case cl.usesData():
+		return command.Write
+	}
+	return 0
+}
+
+func (cl *call) appendKeys(keys []string) []string {
+	if cl.data == nil {
+		return keys
+	}
+	return cl.data.AppendKeys(keys, cl.args)
+}
+
+// request is what gets one reply and is never divided: a command, or the commands of an EXEC.
+type request struct {
+	w      *resp.Writer
+	single [1]call
+	multi  *multi  // of an EXEC
+	waiter *waiter // of a blocking command
+	mark   int     // the length of w before the transaction
+	err    error   // of the transaction
+}
+
+func (r *request) calls() []call {
+	if r.multi != nil {
+		return r.multi.calls
+	}
+	return r.single[:]
+}
+
+// execute runs requests in order and writes their replies. They form one transaction. If that fails
+// for a reason that may concern only some of them, each half runs by itself.
+func (s *server) execute(ctx context.Context, requests []*request) {
+	var opts []client.Option
+	if len(requests) > 1 {
+		opts = sharedOptions
+	}
+	err := s.transact(ctx, requests, opts)
+	if half := len(requests) / 2; err != nil && half > 0 && !mayHaveCommitted(err) && ctx.Err() == nil {
+		s.execute(ctx, requests[:half])
+		s.execute(ctx, requests[half:])
+		return
+	}
+	fail(requests, err)
+}
+
+var sharedOptions = []client.Option{client.Attempts(sharedAttempts)}
+
+// fail answers requests with the error of their transaction, if there is one.
+func fail(requests []*request, err error) {
+	if err == nil {
+		return
+	}
+	text := errorReply(err)
+	for _, r := range requests {
+		if r.err = err; errors.Is(err, errWatched) {
+			r.w.NullArray()
+		} else {
+			r.w.Error(text)
+		}
+	}
+}
+
+// transact runs requests as one transaction. It writes no replies if it fails.
+func (s *server) transact(ctx context.Context, requests []*request, opts []client.Option) (err error) {
+	s.transactions.Add(1)
+	for _, r := range requests {
+		r.mark = len(r.w.Buf)
+	}
+	reads, writes := plan(requests)
+	attempt := func(ctx context.Context, tx *client.Txn) error {
+		takeBack(requests)
+		return s.guard(func() error {
+			_, err := tx.GetAll(ctx, reads...)
+			for i := 0; err == nil && i < len(requests); i++ {
+				err = s.run(ctx, tx, requests[i])
+			}
+			return err
+		})
+	}
+	switch {
+	case requests[0].isConditional():
+		err = s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
+	case writes:
+		err = s.db.Update(ctx, attempt, opts...)
+	default:
+		err = s.db.View(ctx, attempt, opts...)
+	}
+	if err != nil {
+		takeBack(requests)
+	}
+	return err
+}
+
+func takeBack(requests []*request) {
+	for _, r := range requests {
+		r.w.Buf = r.w.Buf[:r.mark]
+	}
+}
+
+// plan returns the keys that a transaction should read first, in one round trip, and whether it may
+// write.
+func plan(requests []*request) (reads []string, writes bool) {
+	several := len(requests) > 1 || len(requests[0].calls()) > 1
+	for _, r := range requests {
+		for _, cl := range r.calls() {
+			writes = writes || cl.flags()&command.Write != 0
+			if several && cl.data != nil && !cl.data.Blind(cl.args) {
+				if reads == nil {
+					reads = make([]string, 0, len(requests))
+				}
+				reads = append(reads, cl.keys...)
+			}
+		}
+	}
+	slices.Sort(reads)
+	return slices.Compact(reads), writes
+}
+
+// run runs a request inside a transaction.
+func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error) {
+	if r.waiter != nil {
+		return r.waiter.try(ctx, s.store, tx)
+	}
+	if m := r.multi; m != nil {
+		r.w.Array(len(m.calls))
+		m.deferred = m.deferred[:0]
+	}
+	for _, cl := range r.calls() {
+		switch {
+		case len(r.w.Buf) > maxReplies:
+			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
+		case cl.data != nil:
+			_, err = s.store.Run(ctx, tx, cl.data, cl.args, r.w)
+		default:
+			r.multi.deferred = append(r.multi.deferred, deferred{cl, len(r.w.Buf)})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// guard turns a panic into an error, so that a bug in one command does not end all connections.
+func (s *server) guard(fn func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.Log.Error("a Redis command has failed because of a bug; please report it", "panic", p, "stack", string(debug.Stack()))
+			err = fmt.Errorf("internal error: %v", p)
+		}
+	}()
+	return fn()
+}
+
+func mayHaveCommitted(err error) bool {
+	return errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, client.ErrInternal)
+}
+
+// isTemporary reports whether a transaction had no effect, and may succeed later.
+func isTemporary(err error) bool {
+	return !mayHaveCommitted(err) && slices.ContainsFunc([]error{
+		client.ErrUnavailable, client.ErrConflict, client.ErrOverloaded, client.ErrDataLoss, client.ErrClosed,
+		context.Canceled, context.DeadlineExceeded,
+	}, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// errorReply returns the reply for an error of the SDK.
+//
+// It never uses a code such as TRYAGAIN, after which client libraries resend. They would resend the
+// whole pipeline, although another part of it may have committed.
+func errorReply(err error) string {
+	switch {
+	case mayHaveCommitted(err):
+		return "UNKNOWN the command may have taken effect: " + err.Error()
+	case isTemporary(err):
+		return "UNAVAILABLE the command had no effect: " + err.Error()
+	}
+	return "ERR " + err.Error()
+}

@@ -1,0 +1,168 @@
+// Package redis serves the Redis protocol on top of the SDK.
+//
+// Each command, and each MULTI ... EXEC, is strictly serializable, over any number of shards. A
+// server holds no data, so a cluster can have any number of them. The command `anode redis` runs
+// one.
+//
+// A command that the cluster could not finish gets one of two errors. UNAVAILABLE means that it had
+// no effect. UNKNOWN means that it may have taken effect.
+package redis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/command"
+)
+
+const (
+	defaultTimeout    = 10 * time.Second
+	defaultMaxClients = 10_000
+	// stopWait is how long running commands may take when the server stops.
+	stopWait = 2 * time.Second
+	// retryPause is the pause after a failure to accept a connection or to watch the cluster.
+	retryPause = 100 * time.Millisecond
+)
+
+// ErrNoPassword means that other hosts could reach a server without a password.
+var ErrNoPassword = errors.New("a Redis server without a password must listen on loopback")
+
+// Config configures a server. The zero value is valid.
+type Config struct {
+	// Password is what clients must send with AUTH or HELLO. They send it in clear text.
+	Password string
+	// Timeout is how long a command waits for the cluster. The default is 10 s.
+	Timeout time.Duration
+	// MaxClients limits the number of connections. The default is 10,000.
+	MaxClients int
+	// Log gets the warnings of the server. By default they are dropped.
+	Log *slog.Logger
+}
+
+type server struct {
+	Config
+	db    *client.Client
+	store *command.Store
+	addr  net.Addr
+	began time.Time
+	// ctx ends after the connections. tasks are the goroutines that end with it.
+	ctx   context.Context
+	tasks sync.WaitGroup
+
+	batches  batches
+	blocked  blocked
+	settings settings
+
+	commands, transactions, rejected atomic.Int64
+
+	mu     sync.Mutex
+	conns  map[int64]*conn
+	lastID int64
+}
+
+// Serve serves the connections of l until the context ends. Then it lets running commands finish
+// for up to 2 s, closes l and all connections, and returns nil. The client must have been opened
+// with ReservedKeys.
+func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) error {
+	defer l.Close()
+	if addr, ok := l.Addr().(*net.TCPAddr); ok && cfg.Password == "" && !addr.IP.IsLoopback() {
+		return fmt.Errorf("listen at %v: %w", addr, ErrNoPassword)
+	}
+	if cfg.Timeout < 0 || cfg.MaxClients < 0 {
+		return fmt.Errorf("%w: Timeout and MaxClients must not be negative", client.ErrInvalid)
+	}
+	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s := newServer(work, l.Addr(), db, cfg)
+	defer s.tasks.Wait()
+	defer cancel()
+
+	var conns sync.WaitGroup
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+	err := s.accept(l, &conns)
+	for _, c := range s.connections() {
+		c.end()
+	}
+	defer time.AfterFunc(stopWait, func() {
+		cancel()
+		for _, c := range s.connections() {
+			_ = c.sock.Close()
+		}
+	}).Stop()
+	conns.Wait()
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config) *server {
+	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
+	cfg.MaxClients = cmp.Or(cfg.MaxClients, defaultMaxClients)
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	s := &server{Config: cfg, db: db, store: command.New(db), addr: addr, began: time.Now(), ctx: ctx, conns: map[int64]*conn{}}
+	s.batches.init()
+	s.blocked.init()
+	s.settings.init(cfg.MaxClients)
+	return s
+}
+
+// accept starts a goroutine for each connection, until l is closed.
+func (s *server) accept(l net.Listener, conns *sync.WaitGroup) error {
+	for failing := false; ; {
+		sock, err := l.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return err
+		case err != nil:
+			if !failing {
+				s.Log.Warn("cannot accept Redis clients; trying again", "error", err)
+			}
+			time.Sleep(retryPause)
+		default:
+			if c := s.admit(sock); c != nil {
+				conns.Go(c.serve)
+			}
+		}
+		failing = err != nil
+	}
+}
+
+// admit registers a connection. If there are too many, it closes the socket and returns nil.
+func (s *server) admit(sock net.Conn) *conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	out := newOutput(sock)
+	if len(s.conns) >= s.MaxClients {
+		s.rejected.Add(1)
+		out.write([]byte("-ERR max number of clients reached\r\n"), directWrite)
+		_ = sock.Close()
+		return nil
+	}
+	s.lastID++
+	c := &conn{s: s, id: s.lastID, sock: sock, out: out, began: time.Now(), authenticated: s.Password == ""}
+	s.conns[c.id] = c
+	return c
+}
+
+func (s *server) remove(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c.id)
+}
+
+// connections returns all connections, the oldest first.
+func (s *server) connections() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Values(s.conns), func(a, b *conn) int { return cmp.Compare(a.id, b.id) })
+}

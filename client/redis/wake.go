@@ -1,0 +1,133 @@
+package redis
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// maxKeyWatches is the number of keys with blocked clients that get a watch of their own.
+	// Further keys share a watch of everything, whose cost grows with the writes of the whole
+	// cluster.
+	maxKeyWatches = 16
+	// pollInterval is how often blocked clients try again without a signal. A watch stands still
+	// while any of its shards has no leader.
+	pollInterval = 2 * time.Second
+)
+
+// watches counts the keys whose changes a server follows for its blocked clients.
+type watches struct {
+	own, sharing int
+	stopShared   context.CancelFunc
+}
+
+// followKeys makes sure that the waiters of keys notice the writes of other servers.
+func (s *server) followKeys(keys []string) {
+	b := &s.blocked
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, key := range keys {
+		if q := b.queues[key]; !q.followed {
+			q.followed = true
+			stop := s.watchKey(key)
+			s.tasks.Go(func() { s.followKey(key, q, stop) })
+		}
+	}
+}
+
+// followKey serves the waiters of a key after each change, until there were none for a while.
+func (s *server) followKey(key string, q *queue, stop func()) {
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	for {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-q.changed:
+		case <-poll.C:
+			if s.blocked.removeUnused(key, stop) {
+				return
+			}
+		}
+		s.submitByKeys(nil, []string{key})
+	}
+}
+
+// removeUnused removes the queue of a key and stops its watch, unless it was used since the last
+// call.
+func (b *blocked) removeUnused(key string, stop func()) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if q := b.queues[key]; q.used {
+		q.used = len(q.waiters) > 0
+		return false
+	}
+	delete(b.queues, key)
+	stop()
+	return true
+}
+
+// watchKey makes sure that a watch covers a key. Call it, and stop, with the mutex of blocked.
+func (s *server) watchKey(key string) (stop func()) {
+	ws := &s.blocked.watches
+	if ws.sharing == 0 && ws.own < maxKeyWatches {
+		ws.own++
+		cancel := s.signalChanges(key)
+		return func() {
+			ws.own--
+			cancel()
+		}
+	}
+	if ws.sharing++; ws.sharing == 1 {
+		ws.stopShared = s.signalChanges("")
+	}
+	return func() {
+		if ws.sharing--; ws.sharing == 0 {
+			ws.stopShared()
+		}
+	}
+}
+
+// signalChanges starts a goroutine that signals the changes of keys with a prefix to their queues.
+func (s *server) signalChanges(prefix string) context.CancelFunc {
+	ctx, cancel := context.WithCancel(s.ctx)
+	s.tasks.Go(func() {
+		for ctx.Err() == nil {
+			s.signalUntilError(ctx, prefix)
+			select {
+			case <-ctx.Done():
+			case <-time.After(retryPause):
+			}
+		}
+	})
+	return cancel
+}
+
+func (s *server) signalUntilError(ctx context.Context, prefix string) {
+	s.blocked.signalAll(prefix)
+}
+
+func (b *blocked) signal(key string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if q := b.queues[key]; q != nil {
+		q.signal()
+	}
+}
+
+func (b *blocked) signalAll(prefix string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key, q := range b.queues {
+		if prefix == "" || key == prefix {
+			q.signal()
+		}
+	}
+}
+
+func (q *queue) signal() {
+	select {
+	case q.changed <- struct{}{}:
+	default: // it has a signal already
+	}
+}
