@@ -39,6 +39,10 @@ nodes:
 # admin: 127.0.0.1:7070
 # admin-pprof: false        # profiles at /debug/pprof/
 
+# Address for Redis clients, such as 127.0.0.1:6379. Other addresses than loopback need
+# a line "redis-password: TEXT" in the key file.
+# redis: off
+
 # With durability: memory, a node that receives SIGTERM waits for other nodes if a shard
 # would lose its data. This limits the wait.
 # stop-wait: 60s

@@ -1,16 +1,19 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/demo"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/local"
@@ -41,7 +44,8 @@ serializable. The nodes keep their data in a temporary directory.
 
 With --listen, the cluster serves other programs until SIGINT or SIGTERM. When
 it is ready, its addresses are printed on one line, in the form that --servers
-and ANODE_SERVERS take. Without --key-file it listens on loopback only.
+and ANODE_SERVERS take. Without --key-file it listens on loopback only. It
+also serves the Redis protocol, at 127.0.0.1:6379 if that port is free.
 
 Exit codes:
   0  all checks passed, or the cluster of --listen was stopped
@@ -66,8 +70,7 @@ Exit codes:
 			if l.Listen != "" {
 				l.Nodes, l.Shards, l.Offload, l.Log = cfg.Nodes, cfg.Shards, offloads, log
 				return explainStart(l.Run(ctx, func(at demo.Endpoints, c *local.Cluster) error {
-					defer func() { fmt.Fprintf(progressWriter(), "offloads: %s\n", c.Offload(ctx)) }()
-					return printEndpoints(&l, at, output)
+					return serveDemo(ctx, cmd, &l, at, c, output)
 				}))
 			}
 			cfg.Offload, cfg.Log, cfg.Events, cfg.Progress = offloads, log, os.Stderr, progressWriter()
@@ -86,6 +89,7 @@ Exit codes:
 	f.StringVar(&l.Listen, "listen", "", "serve at this `address` and the ports above it, instead of a test")
 	f.StringVar(&l.Admin, "admin", admin.DefaultAddr, "with --listen: admin `address` of the first node, or off; the others use the ports above it")
 	f.StringVar(&l.KeyFile, "key-file", "", "with --listen: `file` with the cluster's keys")
+	f.String("redis", config.DefaultRedis, "with --listen: `address` for Redis clients, or off")
 	complete(cmd, "key-file", cobra.ShellCompDirectiveDefault)
 	cmd.MarkFlagsMutuallyExclusive("listen", "for")
 	cmd.MarkFlagsMutuallyExclusive("listen", "seed")
@@ -99,6 +103,8 @@ func checkDemo(cmd *cobra.Command, cfg *demo.Config) error {
 	switch {
 	case !f.Changed("listen") && (f.Changed("admin") || f.Changed("key-file")):
 		return errors.New("--admin and --key-file need --listen")
+	case !f.Changed("listen") && f.Changed("redis"):
+		return errors.New("--redis needs --listen")
 	case cfg.For < minDemoTime || cfg.For > maxDemoTime:
 		return fmt.Errorf("--for is %v: must be between %v and %v", cfg.For, minDemoTime, maxDemoTime)
 	case cfg.Nodes != 1 && cfg.Nodes < 3 || cfg.Nodes > maxDemoNodes:
@@ -107,6 +113,36 @@ func checkDemo(cmd *cobra.Command, cfg *demo.Config) error {
 		return fmt.Errorf("--shards is %d: must be between 1 and %d", cfg.Shards, maxDemoShards)
 	}
 	return nil
+}
+
+// serveDemo prints the addresses of a cluster that is ready, and serves the Redis protocol for it.
+func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at demo.Endpoints, cluster *local.Cluster, output string) (err error) {
+	c := config.Client{Servers: at.Servers, Timeout: config.DefaultTimeout}
+	if l.KeyFile != "" {
+		if err := c.ReadKeys(l.KeyFile); err != nil {
+			return err
+		}
+	}
+	var redis net.Listener
+	if flag := cmd.Flag("redis"); flag.Value.String() != config.RedisOff {
+		switch redis, err = listenRedis("--redis", flag.Value.String(), &c); {
+		case err == nil:
+			defer redis.Close()
+			at.Redis = redis.Addr().String()
+		case flag.Changed:
+			return err
+		default:
+			fmt.Fprintf(progressWriter(), "The Redis protocol is off: %v\n", err)
+		}
+	}
+	if err := printEndpoints(l, at, output); err != nil {
+		return err
+	}
+	fmt.Fprintf(progressWriter(), "offloads: %s\n", cluster.Offload(ctx))
+	if redis == nil {
+		return nil
+	}
+	return serveRedis(ctx, redis, &c, l.Log)
 }
 
 // printEndpoints prints where the cluster serves and, on a terminal, how to use it.
@@ -125,6 +161,9 @@ func printEndpoints(l *demo.Listener, at demo.Endpoints, output string) error {
 	}
 	fmt.Fprintf(progressWriter(), "%d nodes with %d shards are ready. Press Ctrl-C to stop them. In another terminal:\n"+
 		"  export ANODE_SERVERS=%s\n%s  anode put greeting hello\n  anode get greeting\n", l.Nodes, l.Shards, servers, keys)
+	if at.Redis != "" {
+		fmt.Fprintf(progressWriter(), "  redis-cli -u redis://%s get greeting\n", at.Redis)
+	}
 	return nil
 }
 

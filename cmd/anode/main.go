@@ -82,7 +82,7 @@ Exit codes:
 	root.DisableSuggestions = true // see suggest
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	addGroup(root, "keys", "Keys:", append(keyCommands(), shellCommand())...)
-	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), serveCommand(), configCommand(),
+	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), serveCommand(), redisCommand(), configCommand(),
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand())
 	root.AddCommand(benchCommand(), versionCommand())

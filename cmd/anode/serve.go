@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/cmd/anode/internal/child"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/privileges"
 	"github.com/anodekv/anode/cmd/anode/internal/systemd"
@@ -42,7 +43,8 @@ override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
 
 A node uses UDP and TCP, at its port and at one more port for each shard above
 it. The admin endpoint answers HTTP at 127.0.0.1:7070 by default, without a
-key: /livez, /readyz, /status and /metrics.
+key: /livez, /readyz, /status and /metrics. With "redis: 127.0.0.1:6379" the
+node also runs 'anode redis', as a child process.
 
 A node that receives SIGTERM first writes everything to its disk. A second
 signal ends it at once. With durability: memory it has no copy on disk. Then it
@@ -64,16 +66,18 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			c, err := config.Load(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload"))
+			c, redis, err := config.LoadWithRedis(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload"))
 			if err != nil {
 				return err
 			}
-			var handler slog.Handler = slog.NewTextHandler(os.Stderr, nil)
-			if output == "json" {
-				handler = slog.NewJSONHandler(os.Stderr, nil)
+			c.Log = newLog(output).With("node", c.Name)
+			var process *child.Process
+			if redis.Listen != "" {
+				if process, err = redisChild(&redis, c.Name, output, c.Log); err != nil {
+					return err
+				}
 			}
-			c.Log = slog.New(handler).With("node", c.Name)
-			return runNode(cmd.Context(), c)
+			return runNode(cmd.Context(), c, process)
 		},
 	}
 	nodeFlags(cmd)
@@ -83,8 +87,16 @@ Exit codes:
 	return cmd
 }
 
-// runNode runs a node until the process gets a signal.
-func runNode(parent context.Context, c server.Config) error {
+// newLog returns a log on standard error, in the format of --output.
+func newLog(output string) *slog.Logger {
+	if output == "json" {
+		return slog.New(slog.NewJSONHandler(os.Stderr, nil))
+	}
+	return slog.New(slog.NewTextHandler(os.Stderr, nil))
+}
+
+// runNode runs a node until the process gets a signal. redis is its Redis server, or nil.
+func runNode(parent context.Context, c server.Config, redis *child.Process) error {
 	var err error
 	if c.BPFDir, err = privileges.Drop(c.DataDir, c.BPFDir); err != nil {
 		return err
@@ -107,11 +119,17 @@ func runNode(parent context.Context, c server.Config) error {
 	case err != nil:
 		return explainStart(err)
 	}
+	stopRedis := func() {}
+	if redis != nil {
+		stopRedis = background(signaled, redis.Supervise)
+	}
+	defer stopRedis()
 	running, end := context.WithCancel(context.WithoutCancel(parent))
 	defer end()
 	context.AfterFunc(signaled, func() {
 		go endAtNextSignal(signals, c.Log)
 		systemd.NotifyStopping(node.StopWait())
+		stopRedis() // its last commands may need this node
 		node.AwaitStop(running, systemd.NotifyStatus)
 		end()
 		node.Stop()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -15,7 +16,12 @@ type Keys struct {
 	Replica, Client [wire.KeySize]byte
 	// AlsoReplica and AlsoClient are accepted as well, see [wire.Keys].
 	AlsoReplica, AlsoClient [wire.KeySize]byte
+	// RedisPassword is what clients of the Redis protocol must send. It may be empty.
+	RedisPassword string
 }
+
+// Limits of the length of a password. A server checks many thousands of guesses a second.
+const minPassword, maxPassword = 16, 512
 
 // NewKeys returns a random replica key and a random client key.
 func NewKeys() (k Keys, err error) {
@@ -35,7 +41,8 @@ func (k *Keys) Wire() wire.Keys {
 
 // ReadKeys reads a key file. It has the lines `replica: HEX` and `client: HEX`, with 32 hex digits
 // each. Nodes need both keys. Clients have only the client key, so that they cannot act as nodes.
-// While keys are changed, there are also lines for `replica-also` and `client-also`.
+// While keys are changed, there are also lines for `replica-also` and `client-also`. The line
+// `redis-password: TEXT` is optional.
 func ReadKeys(path string) (Keys, error) {
 	var keys Keys
 	b, err := readPrivate(path)
@@ -64,10 +71,16 @@ func ReadClientKeys(path string) (key, also []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if keys.AlsoClient != noKey {
-		also = keys.AlsoClient[:]
+	key, also = keys.OfClients()
+	return key, also, nil
+}
+
+// OfClients returns the client keys, like [ReadClientKeys].
+func (k *Keys) OfClients() (key, also []byte) {
+	if k.AlsoClient != noKey {
+		also = k.AlsoClient[:]
 	}
-	return keys.Client[:], also, nil
+	return k.Client[:], also
 }
 
 var noKey [wire.KeySize]byte
@@ -83,11 +96,30 @@ func (k *Keys) check() error {
 	case k.Client == k.Replica, k.Client == k.AlsoReplica, k.AlsoClient != noKey && (k.AlsoClient == k.Replica || k.AlsoClient == k.AlsoReplica):
 		return errors.New("has the same key for nodes and clients: clients could act as nodes")
 	}
+	for _, key := range [...][wire.KeySize]byte{k.Replica, k.Client, k.AlsoReplica, k.AlsoClient} {
+		if key != noKey && strings.Contains(strings.ToLower(k.RedisPassword), hex.EncodeToString(key[:])) {
+			return errors.New("has a key as redis-password: Redis clients send the password in clear text")
+		}
+	}
+	return nil
+}
+
+func (k *Keys) setPassword(password string) error {
+	switch {
+	case k.RedisPassword != "":
+		return errors.New("redis-password is set twice")
+	case len(password) < minPassword || len(password) > maxPassword || !utf8.ValidString(password):
+		return fmt.Errorf("redis-password must be text of %d to %d bytes", minPassword, maxPassword)
+	}
+	k.RedisPassword = password
 	return nil
 }
 
 func readKey(keys *Keys, line string) (err error) {
 	name, value, _ := strings.Cut(line, ":")
+	if strings.TrimSpace(name) == "redis-password" {
+		return keys.setPassword(strings.TrimSpace(value))
+	}
 	key := map[string]*[wire.KeySize]byte{"replica": &keys.Replica, "client": &keys.Client,
 		"replica-also": &keys.AlsoReplica, "client-also": &keys.AlsoClient}[strings.TrimSpace(name)]
 	switch {

@@ -28,6 +28,8 @@ type Client struct {
 	Key []byte
 	// AlsoKey is accepted as well, or nil.
 	AlsoKey []byte
+	// RedisPassword is that of the key file. It may be empty.
+	RedisPassword string
 	// Timeout is the time limit of the command.
 	Timeout time.Duration
 }
@@ -91,6 +93,17 @@ func newViper(defaults map[string]any) *viper.Viper {
 	return v
 }
 
+// ReadKeys sets the keys and the password from a key file.
+func (c *Client) ReadKeys(path string) error {
+	keys, err := access.ReadKeys(path)
+	if err != nil {
+		return err
+	}
+	c.Key, c.AlsoKey = keys.OfClients()
+	c.RedisPassword = keys.RedisPassword
+	return nil
+}
+
 func (f *clientFile) client() (Client, error) {
 	var m mistakes
 	c := Client{Servers: f.Servers, Timeout: f.Timeout}
@@ -105,9 +118,7 @@ func (f *clientFile) client() (Client, error) {
 	m.join(access.CheckServers(c.Servers))
 	inside(&m, "timeout", f.Timeout, time.Millisecond, maxTimeout)
 	if f.KeyFile != "" {
-		var err error
-		c.Key, c.AlsoKey, err = access.ReadClientKeys(f.KeyFile)
-		m.join(err)
+		m.join(c.ReadKeys(f.KeyFile))
 	}
 	return c, m.err()
 }

@@ -65,6 +65,8 @@ type File struct {
 	// Admin is the address of the admin endpoint, or "off". AdminPprof adds profiles.
 	Admin      string `mapstructure:"admin"`
 	AdminPprof bool   `mapstructure:"admin-pprof"`
+	// Redis is the address at which the node serves the Redis protocol, or "off".
+	Redis string `mapstructure:"redis"`
 }
 
 // Node is one node of the file.
@@ -84,7 +86,7 @@ func defaults() map[string]any {
 		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
-		"bpf-dir": "/sys/fs/bpf/anode",
+		"bpf-dir": "/sys/fs/bpf/anode", "redis": RedisOff,
 	}
 }
 
@@ -93,10 +95,16 @@ func defaults() map[string]any {
 // Unknown variables are not, because container runtimes set some. All mistakes are reported at
 // once.
 func Load(path string, flags map[string]string) (server.Config, error) {
+	c, _, err := LoadWithRedis(path, flags)
+	return c, err
+}
+
+// LoadWithRedis is [Load], and also returns the node's Redis server.
+func LoadWithRedis(path string, flags map[string]string) (server.Config, Redis, error) {
 	v := newViper(defaults())
 	v.SetConfigFile(path)
 	if err := v.ReadInConfig(); err != nil {
-		return server.Config{}, fmt.Errorf("config %s: %w", path, err)
+		return server.Config{}, Redis{}, fmt.Errorf("config %s: %w", path, err)
 	}
 	for key, value := range flags {
 		v.Set(key, value)
@@ -107,11 +115,12 @@ func Load(path string, flags map[string]string) (server.Config, error) {
 	unread := len(m)
 	c, err := f.Server()
 	m.join(err)
+	redis := f.redis(&m)
 	m.forgetEchoes(unread)
 	if err := m.err(); err != nil {
-		return server.Config{}, fmt.Errorf("config %s%s: %w", path, fromEnvironment(flags), err)
+		return server.Config{}, Redis{}, fmt.Errorf("config %s%s: %w", path, fromEnvironment(flags), err)
 	}
-	return c, nil
+	return c, redis, nil
 }
 
 // fromEnvironment names the variables that override the file, because a mistake can be in one of

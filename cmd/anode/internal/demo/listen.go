@@ -33,9 +33,11 @@ type Listener struct {
 type Endpoints struct {
 	Servers []string `json:"servers"`
 	Admin   []string `json:"admin,omitempty"`
+	Redis   string   `json:"redis,omitempty"`
 }
 
-// Run starts the cluster, calls ready when it serves, and stops it when ctx ends.
+// Run starts the cluster, calls ready when it serves, and stops it when ctx has ended and
+// ready has returned.
 func (l *Listener) Run(ctx context.Context, ready func(Endpoints, *local.Cluster) error) error {
 	cfg, err := l.config()
 	if err != nil {

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis"
+	"github.com/anodekv/anode/cmd/anode/internal/child"
+	"github.com/anodekv/anode/cmd/anode/internal/config"
+)
+
+// redisGarbagePercent is the default of GOGC. The server holds no data, so with Go's default it
+// would collect garbage after every few megabytes.
+const redisGarbagePercent = 400
+
+func redisCommand() *cobra.Command {
+	var listen, output, parent string
+	cmd := &cobra.Command{
+		Use:   "redis",
+		Short: "Serve the Redis protocol",
+		Long: `Serve the Redis protocol for a cluster until SIGINT or SIGTERM.
+
+Each command, and each MULTI ... EXEC, is a strictly serializable transaction.
+The server holds no data, so you can run any number of them, for example one
+beside each program. A node runs one itself if its configuration file has
+"redis: 127.0.0.1:6379".
+
+If the key file has a line "redis-password: TEXT", clients must send this
+password. Without it the server listens on loopback only.
+
+The log is written to standard error.
+
+Exit codes:
+  0  the server was stopped by a signal
+  1  the server could not start, or failed`,
+		Example: `  anode redis
+  anode redis --listen 10.0.0.5:6379 --servers 10.0.0.1:7000 --key-file keys`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx, stop := untilSignal(cmd)
+			defer stop()
+			if os.Getenv("GOGC") == "" {
+				debug.SetGCPercent(redisGarbagePercent)
+			}
+			if parent != "" {
+				return serveRedisForNode(ctx, newLog(output).With("node", parent))
+			}
+			c, err := loadClient(cmd)
+			if err != nil {
+				return err
+			}
+			l, err := listenRedis("--listen", listen, &c)
+			if err != nil {
+				return err
+			}
+			return serveRedis(ctx, l, &c, newLog(output))
+		},
+	}
+	cmd.Flags().StringVar(&listen, "listen", config.DefaultRedis, "`address` for Redis clients, as host:port")
+	cmd.Flags().StringVar(&parent, "child-of", "", "`name` of the node that has started this process")
+	_ = cmd.Flags().MarkHidden("child-of")
+	clientFlags(cmd, "time limit of each Redis command")
+	outputFlag(cmd, &output)
+	return cmd
+}
+
+// listenRedis opens the socket of a Redis server. name is that of the flag or setting.
+func listenRedis(name, addr string, c *config.Client) (net.Listener, error) {
+	if err := config.CheckRedis(name, addr, c.RedisPassword); err != nil {
+		return nil, err
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("%w\nHint: set %s to another address", err, name)
+	}
+	return l, nil
+}
+
+// serveRedis serves the Redis protocol until the context ends. It closes l.
+func serveRedis(ctx context.Context, l net.Listener, c *config.Client, log *slog.Logger) error {
+	defer l.Close()
+	opening, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	cfg := clientConfig(c)
+	db, err := client.Open(opening, cfg)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil
+	case err != nil:
+		return notConnected(c, err)
+	}
+	defer db.Close()
+	log.Info("Redis server started", "address", l.Addr().String(), "pid", os.Getpid())
+	return redis.Serve(ctx, l, db, redis.Config{Password: c.RedisPassword, Timeout: c.Timeout, Log: log})
+}
+
+// serveRedisForNode is what the child process of a node does.
+func serveRedisForNode(ctx context.Context, log *slog.Logger) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var c config.Client
+	l, err := child.Inherit(&c, cancel)
+	if err != nil {
+		return err
+	}
+	return serveRedis(ctx, l, &c, log)
+}
+
+// redisChild opens the socket for the Redis server of a node, and describes its process. The server
+// has a process of its own, so that no command of a client can crash a replica.
+func redisChild(c *config.Redis, node, output string, log *slog.Logger) (*child.Process, error) {
+	l, err := listenRedis("redis", c.Listen, &c.Client)
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close()
+	socket, err := l.(*net.TCPListener).File()
+	if err != nil {
+		return nil, err
+	}
+	return &child.Process{
+		Name: "the Redis server", Args: []string{"redis", "--child-of", node, "--output", output},
+		Settings: c.Client, Socket: socket, Log: log,
+	}, nil
+}
+
+// background runs fn in a goroutine. stop ends its context and waits for it.
+func background(ctx context.Context, fn func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { fn(ctx) })
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
