@@ -2,7 +2,7 @@ package command
 
 import (
 	"context"
-	"strconv"
+	"fmt"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
@@ -12,44 +12,142 @@ import (
 // WrongType is the error for a key of another type.
 const WrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 
+const (
+	errSyntax     = "ERR syntax error"
+	errNoSuchKey  = "ERR no such key"
+	errNotInteger = "ERR value is not an integer or out of range"
+	errNotFloat   = "ERR value is not a valid float"
+	errNegative   = "ERR value is out of range, must be positive"
+	errNumKeys    = "ERR numkeys should be greater than 0"
+)
+
+const (
+	// maxWrites is the SDK's limit for the reads and writes of a transaction.
+	maxWrites = 1 << 14
+	// maxLoadedBytes bounds the data that one command holds. Each item counts itemBytes more.
+	maxLoadedBytes = 256 << 20
+	itemBytes      = 64
+)
+
 // call is one run of a command.
+//
+// Its writes reach the transaction only when the command has succeeded. So a command does not read
+// its own writes. Reads may show different moments until the commit has validated them, so a
+// command must not trust a root to agree with its elements.
 type call struct {
 	ctx     context.Context
 	store   *Store
-	tx      *client.Txn
+	tx      *client.Txn // nil for RunAlone
 	name    string
 	args    [][]byte
 	w       *resp.Writer
 	resumed bool
-	wait    *Wait
-	err     error
+
+	writes []write
+	loaded int // bytes
+	wait   *Wait
 }
 
-func (c *call) execute(cmd *Command) error {
+type write struct {
+	key    string
+	value  []byte
+	delete bool
+	expiry expiry
+}
+
+// failure ends a command, with an error for the client or one of the SDK. Almost every line of a
+// command can fail, and none can handle that. So failures travel as panics, as in encoding/json.
+// They never leave execute.
+type failure struct {
+	reply string
+	err   error
+}
+
+// fail ends the command with an error reply.
+func fail(reply string) { panic(failure{reply: reply}) }
+
+func failf(format string, args ...any) { fail(fmt.Sprintf(format, args...)) }
+
+// check ends the command if the SDK has returned an error.
+func check(err error) {
+	if err != nil {
+		panic(failure{err: err})
+	}
+}
+
+func (c *call) execute(cmd *Command) (err error) {
+	before := len(c.w.Buf)
+	defer func() {
+		switch f := recover().(type) {
+		case nil:
+		case failure:
+			c.w.Buf, c.wait, err = c.w.Buf[:before], nil, f.err
+			if err == nil {
+				c.w.Error(f.reply)
+			}
+		default:
+			panic(f)
+		}
+	}()
 	if !cmd.Accepts(len(c.args)) {
-		c.w.Error(ArityError(c.name))
-		return nil
+		fail(ArityError(c.name))
 	}
 	cmd.run(c)
-	return c.err
-}
-
-// ParseInt parses an integer as Redis does: without spaces, a plus sign or leading zeros.
-func ParseInt(b []byte) (n int64, ok bool) {
-	n, err := strconv.ParseInt(string(b), 10, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) == string(b)
-}
-
-var stringCommands = []*Command{{"get", 2, 0, oneKey, get}}
-
-func get(c *call) {
-	var values [][]byte
-	if values, c.err = c.tx.GetAll(c.ctx, encoding.Key(c.args[1])); c.err != nil {
-		return
+	for i := range c.writes {
+		check(c.writes[i].apply(c.ctx, c.tx))
 	}
-	if s, ok := encoding.DecodeString(values[0]); ok {
-		c.w.BulkOrNull(s)
-	} else {
-		c.w.Error(WrongType)
+	return nil
+}
+
+func (w *write) apply(ctx context.Context, tx *client.Txn) error {
+	switch {
+	case w.delete:
+		return tx.Delete(ctx, w.key)
+	case w.expiry.ttl > 0:
+		return tx.Put(ctx, w.key, w.value, client.WithTTL(w.expiry.ttl))
+	case !w.expiry.at.IsZero():
+		return tx.Put(ctx, w.key, w.value, client.ExpiresAt(w.expiry.at))
+	}
+	return tx.Put(ctx, w.key, w.value)
+}
+
+// get returns the stored value of a key, or nil.
+func (c *call) get(key string) []byte { return c.getAll(key)[0] }
+
+// getAll reads keys in one round trip. The transaction answers later reads of them by itself.
+func (c *call) getAll(keys ...string) [][]byte {
+	values, err := c.tx.GetAll(c.ctx, keys...)
+	check(err)
+	for _, value := range values {
+		c.load(len(value))
+	}
+	return values
+}
+
+// load counts an item that the command holds in memory.
+func (c *call) load(bytes int) {
+	if c.loaded += bytes + itemBytes; c.loaded > maxLoadedBytes {
+		failf("ERR the command reads more than %d MiB: ask for less at a time", maxLoadedBytes>>20)
+	}
+}
+
+func (c *call) put(key string, value []byte, e expiry) {
+	checkLength(int64(len(value)))
+	c.add(write{key: key, value: value, expiry: e, delete: e.past})
+}
+
+// delete deletes a key. If it is a root, the clean-up deletes the elements later.
+func (c *call) delete(key string) { c.add(write{key: key, delete: true}) }
+
+func (c *call) add(w write) {
+	if len(c.writes) == maxWrites {
+		failf("ERR the command writes more than %d keys and elements: change fewer at a time", maxWrites)
+	}
+	c.writes = append(c.writes, w)
+}
+
+func checkLength(n int64) {
+	if n > encoding.MaxValueBytes {
+		failf("ERR string exceeds maximum allowed size (%d bytes)", encoding.MaxValueBytes)
 	}
 }

@@ -50,11 +50,25 @@ type Group struct {
 
 // Groups is the command table. It must not be changed.
 var Groups = []Group{
-	{"string", stringCommands},
+	{"keys", keyCommands},
+	{"expiry", expiryCommands},
+	{"strings", stringCommands},
+	{"bits", bitCommands},
+	{"hashes", hashCommands},
+	{"sets", setCommands},
+	{"lists", listCommands},
+	{"sorted sets", sortedSetCommands},
 }
 
 var (
-	oneKey = Positions{First: 1, Last: 1, Step: 1}
+	noKeys         = Positions{}
+	oneKey         = Positions{First: 1, Last: 1, Step: 1}
+	twoKeys        = Positions{First: 1, Last: 2, Step: 1}
+	allKeys        = Positions{First: 1, Last: -1, Step: 1}
+	keysAndValues  = Positions{First: 1, Last: -1, Step: 2}
+	keysAndTimeout = Positions{First: 1, Last: -2, Step: 1}
+	countedKeys    = Positions{Counted: 1}
+	keyAndCounted  = Positions{First: 1, Last: 1, Step: 1, Counted: 2}
 )
 
 var byName = func() map[string]*Command {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/client"
@@ -10,11 +11,14 @@ import (
 
 // Store runs the commands of one server. It is safe for concurrent use.
 type Store struct {
-	db *client.Client
+	db      *client.Client
+	cursors *cursors
+	// nextRandom is the key at which the next RANDOMKEY begins to look.
+	nextRandom atomic.Value
 }
 
 // New returns a store. The client must have been opened with ReservedKeys.
-func New(db *client.Client) *Store { return &Store{db: db} }
+func New(db *client.Client) *Store { return &Store{db: db, cursors: newCursors()} }
 
 // Wait says that a blocking command has found nothing. The command has written the reply that it
 // gives inside MULTI. To block, take that reply back, and call [Store.Resume] whenever one of the

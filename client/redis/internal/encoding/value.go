@@ -4,7 +4,10 @@
 // root at its key, and a reserved key for each element.
 package encoding
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // magic begins every root and every escaped string. The letter of a [Type] follows it.
 const magic = "\x00\xffA"
@@ -46,7 +49,10 @@ func TypeOf(stored []byte) Type {
 	if len(stored) >= rootBytes && hasMagic(stored) {
 		switch t := Type(stored[len(magic)]); t {
 		case Hash, Set, List, SortedSet:
-			return t
+			// A collection has at least one element.
+			if count := binary.BigEndian.Uint64(stored[len(magic)+1+8:]); 0 < count && count < 1<<48 {
+				return t
+			}
 		}
 	}
 	return String
@@ -75,9 +81,16 @@ func DecodeString(stored []byte) (s []byte, ok bool) {
 type Root struct {
 	Type Type
 	ID
-	// Count is the number of elements. First is the index of the first element of a list.
+	// Count is the number of elements. First is the index of the first element of a list. A sorted
+	// set keeps [Root.Lowest] there.
 	Count, First int64
 }
+
+// Lowest returns a score that no member of a sorted set is below.
+func (r *Root) Lowest() float64 { return math.Float64frombits(uint64(r.First)) }
+
+// SetLowest sets what [Root.Lowest] returns.
+func (r *Root) SetLowest(score float64) { r.First = int64(math.Float64bits(score)) }
 
 // rootBytes is the size of a root without its hash tag.
 const rootBytes = len(magic) + 1 + 3*8

@@ -1,0 +1,110 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/client/redis/internal/encoding"
+)
+
+var keyCommands = []*Command{
+	{"del", -2, Write, allKeys, del},
+	{"unlink", -2, Write, allKeys, del},
+	{"exists", -2, 0, allKeys, exists},
+	{"touch", -2, 0, allKeys, exists},
+	{"type", 2, 0, oneKey, func(c *call) { c.w.Status(c.typeOf(c.key(1)).String()) }},
+	{"rename", 3, Write, twoKeys, func(c *call) { rename(c, true); c.w.OK() }},
+	{"renamenx", 3, Write, twoKeys, func(c *call) { c.w.Bit(rename(c, false)) }},
+	{"copy", -3, Write, twoKeys, copyKey},
+	{"sort", -2, Write, oneKey, sortKey},
+	{"sort_ro", -2, 0, oneKey, sortKey},
+	{"scan", -2, Alone, noKeys, scan},
+	{"keys", 2, Alone, noKeys, listKeys},
+	{"randomkey", 1, Alone, noKeys, randomkey},
+	{"dbsize", 1, Alone, noKeys, dbsize},
+	{"flushdb", -1, Write | Alone, noKeys, flush},
+	{"flushall", -1, Write | Alone, noKeys, flush},
+}
+
+func (c *call) typeOf(key string) encoding.Type {
+	if value := c.get(key); value != nil {
+		return encoding.TypeOf(value)
+	}
+	return encoding.None
+}
+
+// deleteExisting deletes keys, and returns how many existed. It does not write the others, because
+// WATCH would take that for a change.
+func (c *call) deleteExisting(keys ...string) int64 {
+	values := c.getAll(keys...)
+	for i, value := range values {
+		if value != nil {
+			c.delete(keys[i])
+		}
+	}
+	return existing(values)
+}
+
+func existing(values [][]byte) (n int64) {
+	for _, value := range values {
+		if value != nil {
+			n++
+		}
+	}
+	return n
+}
+
+func del(c *call) {
+	keys := c.keys(1, len(c.args))
+	slices.Sort(keys)
+	c.w.Int(c.deleteExisting(slices.Compact(keys)...))
+}
+
+func exists(c *call) { c.w.Int(existing(c.getAll(c.keys(1, len(c.args))...))) }
+
+// rename moves only the root of a collection. The elements keep their keys and their shard.
+func rename(c *call, replace bool) (renamed bool) {
+	from, to := c.key(1), c.key(2)
+	values := c.getAll(from, to)
+	switch {
+	case values[0] == nil:
+		fail(errNoSuchKey)
+	case from == to, values[1] != nil && !replace:
+		return false
+	}
+	c.put(to, values[0], c.expiryOf(from))
+	c.delete(from)
+	if root, ok := encoding.DecodeRoot(values[0]); ok {
+		c.put(root.Owner(), []byte(to), expiry{})
+	}
+	return true
+}
+
+func copyKey(c *call) {
+	from, to, replace := c.key(1), c.key(2), false
+	for i := 3; i < len(c.args); i++ {
+		if c.either(i, "replace", "db") {
+			replace = true
+		} else if i++; c.int(i) != 0 {
+			fail("ERR DB index is out of range")
+		}
+	}
+	if from == to {
+		fail("ERR source and destination objects are the same")
+	}
+	values := c.getAll(from, to)
+	ok := values[0] != nil && (replace || values[1] == nil)
+	switch t := encoding.TypeOf(values[0]); {
+	case !ok:
+	case t == encoding.String:
+		c.put(to, values[0], c.expiryOf(from))
+	default:
+		source, target := c.open(from, t), c.replace(to, t)
+		target.Count, target.First, target.expiry = source.Count, source.First, source.expiry
+		for suffix, value := range source.scan("", "\xff", false, 0) {
+			c.load(len(value))
+			target.put(suffix, value)
+		}
+		target.save()
+	}
+	c.w.Bit(ok)
+}

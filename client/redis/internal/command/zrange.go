@@ -1,0 +1,192 @@
+package command
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/anodekv/anode/client/redis/internal/encoding"
+)
+
+// order is what the bounds of a range in a sorted set refer to.
+type order uint8
+
+const (
+	byRank order = iota
+	byScore
+	byLex
+)
+
+// interval is the suffixes from start up to end, among the keys by score.
+type interval struct{ start, end string }
+
+var allScores = interval{encoding.ByScore, after(encoding.ByScore)}
+
+// floor returns a suffix that no member is below.
+func (z sortedSet) floor() string { return encoding.AtScore(z.Lowest(), "") }
+
+func (z sortedSet) count(in interval) (n int64) {
+	for range z.scan(max(in.start, z.floor()), in.end, false, 0) {
+		n++
+	}
+	return n
+}
+
+// within returns up to n members of an interval, after skipping some. A negative n is no limit.
+func (z sortedSet) within(in interval, reverse bool, skip, n int64) (members []element) {
+	if n == 0 || skip < 0 || skip >= z.Count {
+		return nil
+	}
+	limit := z.Count
+	if 0 < n && n < z.Count {
+		limit = skip + n
+	}
+	for suffix := range z.scan(max(in.start, z.floor()), in.end, reverse, limit) {
+		if skip--; skip < 0 {
+			z.c.load(len(z.prefix) + len(suffix))
+			score, name := encoding.ParseScore(suffix)
+			members = append(members, element{name: name, score: score})
+		}
+	}
+	return members
+}
+
+// ranked returns n members from a rank on. It scans from the nearer end.
+func (z sortedSet) ranked(first, n int64, reverse bool) (members []element) {
+	if behind := z.Count - first - n; behind < first {
+		members = z.within(allScores, !reverse, behind, n)
+		slices.Reverse(members)
+	} else {
+		members = z.within(allScores, reverse, first, n)
+	}
+	if int64(len(members)) != n {
+		fail(errDamaged)
+	}
+	return members
+}
+
+// scoreBound returns the suffix for a bound such as "1.5" or "(1.5".
+func scoreBound(arg []byte, upper bool) string {
+	text, open := bytes.CutPrefix(arg, []byte("("))
+	var score float64
+	if len(text) > 0 {
+		score = parseFloat(text, "ERR min or max is not a float")
+	}
+	if open != upper {
+		return encoding.AfterScore(score)
+	}
+	return encoding.AtScore(score, "")
+}
+
+// lexBound returns the suffix for a bound such as "[a", "(a", "-" or "+" among members of a score.
+func lexBound(arg []byte, upper bool, score float64) string {
+	switch {
+	case string(arg) == "-":
+		return allScores.start
+	case string(arg) == "+":
+		return allScores.end
+	case len(arg) == 0 || arg[0] != '(' && arg[0] != '[':
+		fail("ERR min or max not valid string range item")
+	}
+	at := encoding.AtScore(score, string(arg[1:]))
+	if open := arg[0] == '('; open != upper {
+		return at + "\x00"
+	}
+	return at
+}
+
+// interval opens the sorted set at argument i, and parses the two bounds after it.
+func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
+	low, high := c.args[i+1], c.args[i+2]
+	if reverse {
+		low, high = high, low
+	}
+	if by == byScore {
+		in := interval{scoreBound(low, false), scoreBound(high, true)}
+		return c.sortedSet(i), in
+	}
+	// Redis defines ranges of names only for sets whose members all have the same score.
+	at := func(score float64) interval {
+		return interval{lexBound(low, false, score), lexBound(high, true, score)}
+	}
+	in, z := at(0), c.sortedSet(i)
+	if z.stored {
+		in = at(z.ranked(0, 1, false)[0].score)
+	}
+	return z, in
+}
+
+func zcount(c *call, by order) {
+	z, in := c.interval(1, by, false)
+	c.w.Int(z.count(in))
+}
+
+// rangeOptions are the options of ZRANGE, or what the name of an older command implies.
+type rangeOptions struct {
+	by                         order
+	reverse, store, withScores bool
+	general                    bool // arguments can set by and reverse
+	skip, limit                int64
+}
+
+func (o *rangeOptions) parse(c *call, i int) {
+	for o.limit = -1; i < len(c.args); i++ {
+		switch word := c.word(i); {
+		case word == "withscores" && !o.store:
+			o.withScores = true
+		case word == "limit" && i+2 < len(c.args):
+			o.skip, o.limit = c.int(i+1), c.int(i+2)
+			i += 2
+		case word == "rev" && o.general && !o.reverse:
+			o.reverse = true
+		case word == "byscore" && o.general && o.by == byRank:
+			o.by = byScore
+		case word == "bylex" && o.general && o.by == byRank:
+			o.by = byLex
+		default:
+			fail(errSyntax)
+		}
+	}
+	switch {
+	case o.limit != -1 && o.by == byRank:
+		fail(errSyntax + ", LIMIT is only supported in combination with either BYSCORE or BYLEX")
+	case o.withScores && o.by == byLex:
+		fail(errSyntax + ", WITHSCORES not supported in combination with BYLEX")
+	}
+}
+
+func zrange(c *call, o rangeOptions) {
+	i := 1
+	if o.store {
+		i++
+	}
+	o.parse(c, i+3)
+	var members []element
+	if o.by == byRank {
+		start, stop, z := c.int(i+1), c.int(i+2), c.sortedSet(i)
+		first, n := span(start, stop, z.Count)
+		members = z.ranked(first, n, o.reverse)
+	} else {
+		z, in := c.interval(i, o.by, o.reverse)
+		members = z.within(in, o.reverse, o.skip, o.limit)
+	}
+	if o.store {
+		c.storeAll(c.key(1), encoding.SortedSet, members)
+	} else {
+		c.replyElements(encoding.SortedSet, members, o.withScores)
+	}
+}
+
+func zremrange(c *call, by order) {
+	var members []element
+	if by == byRank {
+		start, stop, z := c.int(2), c.int(3), c.sortedSet(1)
+		first, n := span(start, stop, z.Count)
+		members = z.ranked(first, n, false)
+		z.removeRange(members, first == 0)
+	} else {
+		z, in := c.interval(1, by, false)
+		members = z.within(in, false, 0, -1)
+		z.removeRange(members, in.start <= z.floor())
+	}
+	c.w.Int(int64(len(members)))
+}
