@@ -132,14 +132,16 @@ func contextKind(ctxErr error) error {
 	return ctxErr
 }
 
-func checkKey(op, key string) error {
+func (c *Client) checkKey(op, key string) error {
 	switch {
 	case key == "":
 		return newError(op, key, ErrInvalid, errors.New("the key is empty"))
-	case key[0] == shard.ReservedByte:
+	case key[0] == shard.ReservedByte && !c.reservedKeys:
 		return newError(op, key, ErrInvalid, ErrReservedKey)
 	case len(key) > txn.MaxKeyBytes:
 		return tooLarge(op, key, txn.CheckKey([]byte(key)))
+	case key[0] == shard.ReservedByte && !shard.WellFormed([]byte(key)):
+		return newError(op, key, ErrInvalid, txn.CheckKey([]byte(key)))
 	}
 	return nil
 }
@@ -163,11 +165,11 @@ func (c *Client) checkRead(keys []string) error {
 	return nil
 }
 
-func checkWrite(op, key string, value []byte) error {
+func (c *Client) checkWrite(op, key string, value []byte) error {
 	if err := tooLarge(op, key, txn.CheckValue(value)); err != nil {
 		return err
 	}
-	return checkKey(op, key)
+	return c.checkKey(op, key)
 }
 
 // checkSize returns an error if a transaction is too large. Nothing of it is sent then.

@@ -19,6 +19,8 @@ type Client struct {
 	observer Observer // or nil
 	retries  atomic.Uint64
 	pool     pool
+
+	reservedKeys bool
 }
 
 func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
@@ -32,7 +34,7 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 	if !d.complete {
 		go l.completeAddrs(d)
 	}
-	return &Client{loop: l, topology: d.topology, observer: cfg.Observer}
+	return &Client{loop: l, topology: d.topology, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys}
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.
@@ -49,7 +51,7 @@ func (c *Client) Close() error {
 // Get returns the value of a key, or [ErrNotFound] if the key does not exist. It sees every write
 // that was acknowledged before the call.
 func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
-	if err := checkKey("get", key); err != nil {
+	if err := c.checkKey("get", key); err != nil {
 		return nil, err
 	}
 	k, err := c.read(ctx, "get", readOptions{linearizable: true}, key)
@@ -67,7 +69,7 @@ func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 // Put sets the value of a key. The caller may reuse value afterwards. The key expires only if an
 // option says so.
 func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
-	if err := checkWrite("put", key, value); err != nil {
+	if err := c.checkWrite("put", key, value); err != nil {
 		return err
 	}
 	expiry, err := parseExpiry("put", key, opts)
@@ -83,7 +85,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...PutO
 // Deletes work even if a limit of a shard or of this client refuses other writes. A reserve is kept
 // for them. Delete returns [ErrOverloaded] only if the reserve is used up, too.
 func (c *Client) Delete(ctx context.Context, key string) error {
-	if err := checkKey("delete", key); err != nil {
+	if err := c.checkKey("delete", key); err != nil {
 		return err
 	}
 	return c.write(ctx, "delete", key, txn.Write{Delete: true})

@@ -46,6 +46,10 @@ type Config struct {
 	// into an Ethernet frame, and is larger if all servers run on this machine. Set it higher only
 	// if every link on the way carries such datagrams without fragmentation.
 	DatagramBytes int
+	// ReservedKeys allows keys that begin with byte 0. It is for package redis, which keeps the
+	// elements of collections there, and for tools that copy all data. Scans return such keys only
+	// if their Prefix or Start begins with byte 0.
+	ReservedKeys bool
 	// Observer follows the operations of the client, for traces and metrics. It may be nil. Package
 	// client/otel, a module of its own, has one for OpenTelemetry.
 	Observer Observer

@@ -56,7 +56,7 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 		return nil, newError("scan", "", ErrTooLarge, &txn.LimitError{What: "the bound of a scan", Unit: "bytes", Size: n, Limit: txn.MaxKeyBytes})
 	}
 	cur := &cursor{c: c, reverse: opts.Reverse}
-	cur.start, cur.end = opts.bounds()
+	cur.start, cur.end = opts.bounds(c.reservedKeys)
 	if cur.end != "" && cur.start >= cur.end {
 		return cur, nil // the range is empty
 	}
@@ -76,9 +76,13 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	return cur, nil
 }
 
-// bounds returns the intersection of Prefix, Start and End, without the reserved keys.
-func (o *ScanOptions) bounds() (start, end string) {
-	start, end = max(o.Start, o.Prefix, afterReserved), o.End
+// bounds returns the intersection of Prefix, Start and End. It contains reserved keys only if they
+// are allowed and asked for.
+func (o *ScanOptions) bounds(reservedKeys bool) (start, end string) {
+	start, end = max(o.Start, o.Prefix), o.End
+	if start == "" || !reservedKeys {
+		start = max(start, afterReserved)
+	}
 	if last := afterPrefix(o.Prefix); last != "" && (end == "" || last < end) {
 		end = last
 	}
@@ -87,7 +91,10 @@ func (o *ScanOptions) bounds() (start, end string) {
 
 // afterPrefix returns the lowest string above all strings with a prefix, or "" if there is none.
 func afterPrefix(prefix string) string {
-	b := bytes.TrimRight([]byte(prefix), "\xff")
+	b := []byte(prefix)
+	for len(b) > 0 && b[len(b)-1] == 0xff { // bytes.TrimRight would take all invalid UTF-8 for 0xff
+		b = b[:len(b)-1]
+	}
 	if len(b) == 0 {
 		return ""
 	}

@@ -112,7 +112,7 @@ func (c *Client) awaitExpiry(ctx context.Context, op, key string, g wire.GroupID
 			done.ID = txn.ID{}
 			return failure(op, key, &done, ctx.Err())
 		case level > coordinator.FirstLevel || n == levelAttempts || sleep(ctx, levelPause) != nil:
-			e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry needs feature level %d, and the shard is at level %d: "+
+			e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry and reserved keys need feature level %d, and the shard is at level %d: "+
 				"upgrade and start all its nodes, and check feature-level in their config files", coordinator.ExpiryLevel, level))
 			e.Shard = int64(g)
 			return e

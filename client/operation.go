@@ -56,7 +56,7 @@ func compareAndSwap(old, next []byte) txn.Write {
 
 // operate runs one operation as a transaction. done is false if its condition was not met.
 func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts []Option) (sum int64, done bool, err error) {
-	if err := checkOperation(op, key, &w); err != nil {
+	if err := c.checkOperation(op, key, &w); err != nil {
 		return 0, false, err
 	}
 	o, err := parseOptions(op, false, opts)
@@ -76,11 +76,11 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 	return sum, done, err
 }
 
-func checkOperation(op, key string, w *txn.Write) error {
+func (c *Client) checkOperation(op, key string, w *txn.Write) error {
 	if err := tooLarge(op, key, txn.CheckValue(w.Old)); err != nil {
 		return err
 	}
-	return checkWrite(op, key, w.Value)
+	return c.checkWrite(op, key, w.Value)
 }
 
 // Add adds to the number at a key at the commit, like [Client.Add]. The transaction does not depend
@@ -116,7 +116,7 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 	if err := t.checkWritable(op, key); err != nil {
 		return t.failWrite(err)
 	}
-	if err := checkOperation(op, key, &w); err != nil {
+	if err := t.c.checkOperation(op, key, &w); err != nil {
 		return t.failWrite(err)
 	}
 	expiry, err := parseExpiry(op, key, opts)

@@ -96,7 +96,7 @@ func (s *Snapshot) Get(ctx context.Context, key string) ([]byte, error) {
 // exist is nil.
 func (s *Snapshot) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
 	for _, key := range keys {
-		if err := checkKey("get", key); err != nil {
+		if err := s.c.checkKey("get", key); err != nil {
 			return nil, err
 		}
 	}

@@ -139,7 +139,7 @@ func (t *Txn) Put(ctx context.Context, key string, value []byte, opts ...PutOpti
 	if err := t.checkWritable("put", key); err != nil {
 		return t.failWrite(err)
 	}
-	if err := checkWrite("put", key, value); err != nil {
+	if err := t.c.checkWrite("put", key, value); err != nil {
 		return t.failWrite(err)
 	}
 	expiry, err := parseExpiry("put", key, opts)
@@ -199,7 +199,7 @@ func (t *Txn) checkWithKey(op, key string) error {
 	if err := t.check(op, key); err != nil {
 		return err
 	}
-	return checkKey(op, key)
+	return t.c.checkKey(op, key)
 }
 
 func (t *Txn) checkWritable(op, key string) error {

@@ -43,7 +43,7 @@ func withValue[T any](ctx context.Context, run runner, fn func(context.Context, 
 // with [ErrTooLarge].
 func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error) {
 	for _, key := range keys {
-		if err := checkKey("get", key); err != nil {
+		if err := c.checkKey("get", key); err != nil {
 			return nil, err
 		}
 	}

@@ -14,7 +14,7 @@ const (
 	// MapVersion is the version of the rules by which [Map] places keys. It must rise when they
 	// change, because clients and nodes with different rules must not work together.
 	MapVersion = 2
-	// ReservedByte is the first byte of reserved keys. Clients cannot use them. They have the form
+	// ReservedByte is the first byte of reserved keys. The Redis protocol uses them. Their form is
 	//
 	//	00 kind len tag rest
 	//
@@ -61,6 +61,12 @@ func (m Map) OfPrefix(prefix []byte) (id ID, ok bool) {
 func (m Map) owner(slot uint32) ID { return ID(slot * m.Shards / Slots) }
 
 func slotOf(tag []byte) uint32 { return uint32(xxhash.Sum64(tag) % Slots) }
+
+// WellFormed reports whether a reserved key contains the whole hash tag that it announces.
+func WellFormed(reserved []byte) bool {
+	_, marked := hashTag(reserved)
+	return marked
+}
 
 // hashTag returns the part of a key that decides its slot: what stands between the first "{" and
 // the next "}", or the whole key if there is no such pair or nothing in it. A reserved key names

@@ -3,6 +3,7 @@ package txn
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -67,10 +68,17 @@ func CheckKey(key []byte) error {
 	switch {
 	case len(key) == 0:
 		return fmt.Errorf("%w: a key is empty", ErrMalformed)
-	case key[0] == shard.ReservedByte:
-		return fmt.Errorf("%w: key %.64q is reserved, because it begins with byte 0", ErrMalformed, key)
+	case key[0] == shard.ReservedByte && !shard.WellFormed(key):
+		return fmt.Errorf("%w: key %.64q begins with byte 0, and lacks the form of a reserved key", ErrMalformed, key)
 	}
 	return within("a key", len(key), MaxKeyBytes)
+}
+
+// HasReservedKeys reports whether w reads or writes a reserved key.
+func (w *Work) HasReservedKeys() bool {
+	reserved := func(key []byte) bool { return len(key) > 0 && key[0] == shard.ReservedByte }
+	return slices.ContainsFunc(w.Reads, func(r Read) bool { return reserved(r.Key) }) ||
+		slices.ContainsFunc(w.Writes, func(w Write) bool { return reserved(w.Key) })
 }
 
 // CheckValue returns a [LimitError] if value is too large.

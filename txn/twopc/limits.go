@@ -13,7 +13,8 @@ const FirstLevel wire.Level = 1
 const OperationsLevel wire.Level = 4
 
 // ExpiryLevel is the feature level from which on keys expire. Below it shards ignore the field
-// Expiry of a write. So a client must not send one then.
+// Expiry of a write. So a client must not send one then. Reserved keys need this level, too:
+// older versions skip a command that has one.
 const ExpiryLevel wire.Level = 5
 
 // Limits that coordinators and participants agree on.

@@ -122,10 +122,10 @@ func (t *transaction) unsupported() bool {
 	})
 }
 
-// withoutExpiry returns a group that would ignore an expiry of the transaction, or nil.
+// withoutExpiry returns a group that is too old for an expiry or a reserved key of t, or nil.
 func (t *transaction) withoutExpiry() *group {
 	for i := range t.participants {
-		if p := &t.participants[i]; p.group.level < twopc.ExpiryLevel && p.work.HasExpiry() {
+		if p := &t.participants[i]; p.group.level < twopc.ExpiryLevel && (p.work.HasExpiry() || p.work.HasReservedKeys()) {
 			return p.group
 		}
 	}

@@ -107,6 +107,9 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.ExpiryLevel && t.Work().HasExpiry() {
 		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
 	}
+	if l.state.TooOldFor(command) {
+		return participant.Malformed("the shard accepts no reserved keys before feature level %d", twopc.ExpiryLevel)
+	}
 	switch c := command.(type) {
 	case *participant.Prepare:
 		return l.checkGroups(c.Message.Members)

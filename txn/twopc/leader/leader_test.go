@@ -523,6 +523,7 @@ func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
 		"empty key read":    {wire.KindRead, readKeys(""), 1, txn.ReasonMalformed},
 		"reserved key":      {wire.KindSubmit, submit(1, writes("\x00k")), 1, txn.ReasonMalformed},
 		"reserved key read": {wire.KindRead, readKeys("\x00k"), 1, txn.ReasonMalformed},
+		"reserved too soon": {wire.KindSubmit, submit(1, writes("\x00k\x00\x01t")), 1, txn.ReasonMalformed},
 		"no body":           {wire.KindSubmit, nil, 1, txn.ReasonMalformed},
 		"noise":             {wire.KindPrepare, []byte("noise"), 1, txn.ReasonMalformed},
 		"noise read":        {wire.KindRead, []byte("noise"), 1, txn.ReasonMalformed},

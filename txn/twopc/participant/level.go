@@ -47,3 +47,13 @@ func (c *Level) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 
 // Level returns the feature level of the shard.
 func (r *Reader) Level() wire.Level { return r.level }
+
+// TooOldFor reports whether a command has reserved keys before the level allows them. Older
+// versions cannot read such a command, so all members must skip it.
+func (r *Reader) TooOldFor(c Command) bool {
+	if r.level >= expiryLevel {
+		return false
+	}
+	t, ok := c.(Transaction)
+	return ok && t.Work().HasReservedKeys()
+}

@@ -156,7 +156,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 			continue
 		}
 		c, bad := s.decoder.Decode(b)
-		if bad != nil {
+		if bad != nil || s.TooOldFor(c) {
 			s.unreadable++
 			s.results = append(s.results, Result{})
 			continue
