@@ -101,7 +101,7 @@ func sortByWeight(names []string, weights [][]byte, alpha bool) []string {
 		items[i].name = names[i]
 		if alpha {
 			items[i].value = weight
-		} else if len(weight) > 0 {
+		} else if weight, _, _ = bytes.Cut(weight, []byte{0}); len(weight) > 0 { // as a string of C
 			items[i].score = parseFloat(weight, "ERR One or more scores can't be converted into double")
 		}
 	}
