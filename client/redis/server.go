@@ -86,6 +86,7 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 	defer s.tasks.Wait()
 	defer cancel()
 
+	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
 	var conns sync.WaitGroup
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	err := s.accept(l, &conns)

@@ -90,6 +90,7 @@ func serveRedis(ctx context.Context, l net.Listener, c *config.Client, log *slog
 	opening, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	cfg := clientConfig(c)
+	cfg.ReservedKeys = true
 	db, err := client.Open(opening, cfg)
 	switch {
 	case err != nil && ctx.Err() != nil:
