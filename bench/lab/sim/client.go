@@ -208,6 +208,7 @@ func (a *attempt) put(key, value string) {
 func (a *attempt) delete(key string) {
 	a.write = append(a.write, txn.Write{Key: []byte(key), Delete: true})
 	a.txn.Ops = append(a.txn.Ops, check.Delete(key))
+	a.c.s.c.deleted[key] = true
 }
 
 // append appends a token to the list at a key that was read.

@@ -16,6 +16,7 @@ import (
 func newCluster(w *world, plan Plan) *cluster {
 	c := &cluster{w: w, net: newNetwork(w), plan: plan, situations: map[string]int{}, copies: map[wire.GroupID]copied{}}
 	c.keys = wire.Keys{Replica: wire.NewKey([16]byte{1}), Client: wire.NewKey([16]byte{2})}
+	c.deleted = map[string]bool{}
 	c.layOut()
 	c.powerUp()
 	return c

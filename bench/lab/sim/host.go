@@ -270,6 +270,8 @@ type cluster struct {
 	epochs, decided []wire.Epoch
 	// copies has the keys that a group must still have after it continued from a surviving copy.
 	copies map[wire.GroupID]copied
+	// deleted has the keys that a client has tried to delete.
+	deleted map[string]bool
 	// situations counts situations by name.
 	situations map[string]int
 	// calm says that offloads are no longer switched.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/paxos/wire"
@@ -43,7 +44,7 @@ func (c *cluster) bestCopy(g wire.GroupID) copied {
 }
 
 // expectCopy checks that a replica that begins a new epoch has everything that the best copy had.
-// Entries in the copy's own log may have changed keys since.
+// Entries in the copy's own log may have changed keys since, or deleted them without a trace.
 func (c *cluster) expectCopy(s *hosted) {
 	held := c.copies[s.group]
 	if held == nil {
@@ -52,7 +53,8 @@ func (c *cluster) expectCopy(s *hosted) {
 	delete(c.copies, s.group)
 	c.situations[continued]++
 	for key, at := range held {
-		if v, ok := s.engine.Participant().Store().Latest([]byte(key)); !ok || v.At.Compare(at) < 0 {
+		v, ok := s.engine.Participant().Store().Latest([]byte(key))
+		if !ok && !c.deleted[key] || ok && v.At.Compare(at) < 0 {
 			c.w.fail("%v: begins an epoch with %q of %v, and a copy had that of %v", s, key, v.At, at)
 		}
 		c.situations[inherited]++
@@ -73,7 +75,8 @@ func (l *loss) serves() bool {
 }
 
 // judgeAfter checks the history of all groups since the lost group serves again. Each earlier write
-// may exist or be missing, because the loss may have removed a part of a transaction.
+// may exist or be missing, because the loss may have removed a part of a transaction. A group
+// without a surviving copy must have none of the writes that were committed before the loss.
 func (l *loss) judgeAfter() error {
 	var final map[string]check.Value
 	l.clients[0].readAll(func(v map[string]check.Value) { final = v })
@@ -81,6 +84,9 @@ func (l *loss) judgeAfter() error {
 		return l.failed("no reply to the last read")
 	}
 	var after check.History
+	// A transaction with a vote from before the loss can still commit in the other groups, and
+	// changes the total of the accounts then. lastTorn is when the last of them has ended.
+	var lastTorn int64
 	for _, t := range l.history {
 		if t.Start >= int64(l.reopenedAt) {
 			after = append(after, t)
@@ -90,6 +96,12 @@ func (l *loss) judgeAfter() error {
 			continue
 		}
 		for _, op := range onlyWrites(t).Ops {
+			if wire.GroupID(l.c.topology.Map.Of([]byte(op.Key))) == l.group && t.Start <= int64(l.lossAt) {
+				lastTorn = max(lastTorn, t.End)
+				if l.survivors == 0 && t.Outcome == check.Committed && t.End < int64(l.lossAt) {
+					continue
+				}
+			}
 			after = append(after, check.Txn{Client: len(after) + len(l.clients), Start: t.Start, End: t.End, Outcome: check.Unknown, Ops: []check.Op{op}})
 		}
 	}
@@ -98,8 +110,9 @@ func (l *loss) judgeAfter() error {
 		bank.Keys = append(bank.Keys, account(i))
 		bank.Total += balance(final[account(i)])
 	}
+	audits := slices.DeleteFunc(slices.Clone(after), func(t check.Txn) bool { return t.Start < lastTorn })
 	for name, v := range map[string]check.Verdict{
-		"registers": check.Registers(after), "transactions": check.Transactions(after), "bank": check.Bank(after, bank),
+		"registers": check.Registers(after), "transactions": check.Transactions(after), "bank": check.Bank(audits, bank),
 	} {
 		if !v.OK {
 			return fmt.Errorf("the history after the loss is wrong: %s: %s", name, v)
