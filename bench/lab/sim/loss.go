@@ -54,11 +54,15 @@ func RunLoss(seed int64) (Report, error) {
 	return guarded(seed, func() (Report, error) { return newLoss(seed).run() })
 }
 
+// otherPlan is added to a seed whose plan does not fit. math/rand reduces seeds modulo 2^31-1, so a
+// power of two would repeat the run of a neighbouring seed.
+const otherPlan = 1_000_000_007
+
 // newLoss draws plans until one has several groups.
 func newLoss(seed int64) *loss {
 	s := newSimulation(seed)
 	for next := seed; s.plan().Groups < 2; {
-		next += 1 << 32 // another plan of the same seed
+		next += otherPlan
 		s = newSimulation(next)
 	}
 	s.report.Seed = seed
