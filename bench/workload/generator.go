@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
 	"encoding/binary"
 	"math/rand/v2"
 	"slices"
@@ -10,7 +12,8 @@ import (
 type Generator struct {
 	w      *Workload
 	rng    *rand.Rand
-	source *rand.PCG // of rng; large values are filled faster without the interface
+	source *rand.PCG     // of rng; values are filled faster without the interface
+	stream cipher.Stream // fills large values; nil before the first one
 	choose chooser
 	value  []byte
 	drawn  [maxTimeline]uint64
@@ -115,8 +118,15 @@ func (d *Generator) draw(n int) []string {
 	return d.names[:n]
 }
 
+// largeValue is the size above which values come from AES in counter mode. It is several times as
+// fast as the source, whose time would count as that of the store.
+const largeValue = 4 << 10
+
 // fill returns a random value, which cannot be compressed.
 func (d *Generator) fill() []byte {
+	if len(d.value) > largeValue {
+		return d.fillLarge()
+	}
 	whole := len(d.value) &^ 7
 	for i := 0; i < whole; i += 8 {
 		binary.LittleEndian.PutUint64(d.value[i:], d.source.Uint64())
@@ -124,5 +134,19 @@ func (d *Generator) fill() []byte {
 	for i := whole; i < len(d.value); i++ {
 		d.value[i] = byte(d.rng.Uint32())
 	}
+	return d.value
+}
+
+func (d *Generator) fillLarge() []byte {
+	if d.stream == nil {
+		var key, counter [aes.BlockSize]byte
+		binary.LittleEndian.PutUint64(key[:], d.source.Uint64())
+		block, err := aes.NewCipher(key[:])
+		if err != nil {
+			panic(err) // the key has a valid size
+		}
+		d.stream = cipher.NewCTR(block, counter[:])
+	}
+	d.stream.XORKeyStream(d.value, d.value)
 	return d.value
 }

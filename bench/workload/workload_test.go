@@ -281,3 +281,24 @@ func TestMistakesAreTold(t *testing.T) {
 		t.Errorf("%+v", own)
 	}
 }
+
+// No store may gain from compression or from equal values.
+func TestLargeValuesRepeatNothing(t *testing.T) {
+	w := make1(t, Config{Name: "put", ValueBytes: 30_000})
+	seen := map[string]bool{}
+	for client := range 2 {
+		d, twin := w.Generator(client), w.Generator(client)
+		for range 3 {
+			value := d.Next().Value
+			if len(value) != 30_000 || !bytes.Equal(value, twin.Next().Value) {
+				t.Fatalf("a value of %d bytes, or another one from the same seed", len(value))
+			}
+			for word := range slices.Chunk(value, 8) {
+				if seen[string(word)] {
+					t.Fatalf("%x occurs twice", word)
+				}
+				seen[string(word)] = true
+			}
+		}
+	}
+}
