@@ -81,7 +81,8 @@ type Ready struct {
 	Lost bool
 	// OtherLayout has the replicas that have just turned out to have another layout of the cluster.
 	OtherLayout []wire.ReplicaID
-	Send        []paxos.Envelope
+	// Send has frames for replicas. The bodies of entries do not change before the next Ready.
+	Send []paxos.Envelope
 	// Arm: arm the offload, or arm it anew, with the engine's ArmConfig.
 	Arm bool
 	// CrossShard holds frames for replicas of other shards.

@@ -193,12 +193,15 @@ func (c *busyConn) Send(batch []transport.Datagram) error {
 type proposer struct {
 	listener
 	done bool
+	body [1]byte // of the entry; each Ready reuses it
 }
 
 func (p *proposer) Ready(replica.Instant) (r replica.Ready) {
+	p.body[0]++
 	if !p.done {
 		p.done, r.Journal = true, &paxos.JournalRecords{}
 		r.Send = []paxos.Envelope{{To: 1, Frame: wire.Frame{Header: wire.Header{Kind: wire.KindAccept}}}}
+		r.Send[0].Frame.Body = p.body[:]
 		r.Replies = []replica.Reply{{To: at(1, 0), Kind: wire.KindTxnReply}}
 	}
 	return r
@@ -221,6 +224,9 @@ func TestNothingIsDroppedWhileAJournalIsFullForAMoment(t *testing.T) {
 		&proposer{}, &replica.MemoryDisk{}, replica.UserSpace{})
 	sent := 0
 	count := func(datagram []byte) {
+		if wire.KindOf(datagram) == wire.KindAccept && datagram[wire.HeaderSize] != 1 {
+			t.Error("the entry has changed while it was withheld")
+		}
 		if sent++; j.attempts < 3 {
 			t.Errorf("%v leaves before the journal has the entry", wire.KindOf(datagram))
 		}

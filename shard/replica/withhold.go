@@ -49,7 +49,7 @@ type withheld struct {
 }
 
 // withhold keeps the duties that must not be done yet, and tries again after a time. Messages among
-// them may use memory that is reused after this turn. Entries and replies are copied if the journal
+// them may use memory that is reused after this turn. Entries and replies are kept if the journal
 // is full, which is usual under load. The others are lost, as on a bad network.
 func (r *Replica) withhold(t Instant, d *duties, err error, again wire.Duration) {
 	if r.withheld == nil {
@@ -63,10 +63,12 @@ func (r *Replica) withhold(t Instant, d *duties, err error, again wire.Duration)
 }
 
 // copyMessages keeps the messages whose loss makes others send large values again.
+//
+// Invariant: the engine is not asked for another Ready while duties are withheld. So the bodies of
+// entries stay valid without a copy, like those in the records for the journal.
 func (w *withheld) copyMessages(d *Ready) {
 	for _, e := range d.Send {
 		if e.Frame.Kind == wire.KindAccept {
-			e.Frame.Body = bytes.Clone(e.Frame.Body)
 			w.Send = append(w.Send, e)
 		}
 	}
