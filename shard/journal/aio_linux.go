@@ -3,7 +3,6 @@ package journal
 import (
 	"errors"
 	"os"
-	"runtime"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -28,6 +27,8 @@ type asyncWriter struct {
 	// signal, so nobody has to read them.
 	ended uint32
 	poll  syscall.RawConn // of ended
+	// parts keeps the memory of a write alive, and on the heap, where it does not move.
+	parts []unix.Iovec
 }
 
 // iocb is struct iocb of linux/aio_abi.h, for little-endian machines.
@@ -54,7 +55,7 @@ type ioEvent struct {
 }
 
 const (
-	commandWrite = 1 // IOCB_CMD_PWRITE
+	commandWrite = 8 // IOCB_CMD_PWRITEV
 	commandSync  = 3 // IOCB_CMD_FDSYNC
 	flagSignal   = 1 // IOCB_FLAG_RESFD
 )
@@ -97,20 +98,25 @@ func (w *asyncWriter) release() {
 	idleWriters.all = append(idleWriters.all, w)
 }
 
-// writeAsync writes and syncs p, which is on the heap. It fails with [errors.ErrUnsupported] if the
-// file system cannot do that asynchronously, and with EAGAIN if it cannot do it now. Then p has to
-// be written again.
-func writeAsync(f *os.File, p []byte, offset int64) error {
+// writeAsync writes and syncs the parts. It fails with [errors.ErrUnsupported] if the file system
+// cannot do that asynchronously, and with EAGAIN if it cannot do it now. Then they have to be
+// written again.
+func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 	w := takeAsyncWriter()
 	if w == nil {
 		return unix.EAGAIN
 	}
 	defer w.release()
+	w.parts = w.parts[:0]
+	for i, p := range parts {
+		w.parts = append(w.parts, unix.Iovec{Base: &p[0]})
+		w.parts[i].SetLen(len(p))
+	}
 	// With RWF_NOWAIT, the system refuses many of the writes that would block.
 	n, err := w.do(&iocb{command: commandWrite, rwFlags: unix.RWF_NOWAIT, file: uint32(f.Fd()),
-		data: uint64(uintptr(unsafe.Pointer(&p[0]))), length: uint64(len(p)), offset: offset})
-	runtime.KeepAlive(p)
-	if err == nil && n < len(p) {
+		data: uint64(uintptr(unsafe.Pointer(&w.parts[0]))), length: uint64(len(parts)), offset: offset})
+	clear(w.parts)
+	if err == nil && n < totalLen(parts) {
 		return unix.EAGAIN
 	}
 	if err == nil {

@@ -30,7 +30,7 @@ func TestAsynchronousWrites(t *testing.T) {
 		t.Helper()
 		for i := range 10 { // each write overwrites a part of the one before, and extends the file
 			copy(p, bytes.Repeat([]byte{way[0], byte(i)}, len(p)/2))
-			if err := f.write(p, offset); err != nil {
+			if err := f.write(offset, p[:block], p[block:3*block], p[3*block:]); err != nil {
 				t.Fatalf("%s: %v", way, err)
 			}
 			if _, err := f.ReadAt(got, offset); err != nil || !bytes.Equal(got, p) {
@@ -41,7 +41,7 @@ func TestAsynchronousWrites(t *testing.T) {
 		if info, err := f.Stat(); err != nil || info.Size() != offset+3*block {
 			t.Errorf("%s: the file has %d bytes, want %d, %v", way, info.Size(), offset+3*block, err)
 		}
-		if err := (&systemFile{File: readOnly, size: f.size}).write(p, 0); !errors.Is(err, unix.EBADF) {
+		if err := (&systemFile{File: readOnly, size: f.size}).write(0, p); !errors.Is(err, unix.EBADF) {
 			t.Errorf("%s: a write to a file that is open for reading: %v", way, err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestAsynchronousWrites(t *testing.T) {
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeAsync(f.File, p, 0); !errors.Is(err, unix.EAGAIN) {
+	if err := writeAsync(f.File, 0, p); !errors.Is(err, unix.EAGAIN) {
 		t.Fatalf("an asynchronous write without descriptors: %v", err)
 	}
 	check("usual")

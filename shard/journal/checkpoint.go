@@ -143,7 +143,7 @@ func (c *Checkpoint) writeBlocks(n int) (err error) {
 			return err
 		}
 	}
-	if err := c.file.write(c.buffer[:n], c.offset); err != nil {
+	if err := c.file.write(c.offset, c.buffer[:n]); err != nil {
 		return err
 	}
 	c.offset, c.filled = c.offset+int64(n), 0

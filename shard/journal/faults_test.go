@@ -39,14 +39,14 @@ func (s *faults) set(write func(f *faultyFile, p []byte, offset int64) error) {
 	s.write = write
 }
 
-func (f *faultyFile) write(p []byte, offset int64) error {
+func (f *faultyFile) write(offset int64, parts ...[]byte) error {
 	f.faults.mu.Lock()
 	write := f.faults.write
 	f.faults.mu.Unlock()
 	if write != nil {
-		return write(f, p, offset)
+		return write(f, append(aligned(totalLen(parts))[:0], bytes.Join(parts, nil)...), offset)
 	}
-	return f.file.write(p, offset)
+	return f.file.write(offset, parts...)
 }
 
 // withFaults returns a host with a journal on a file system that can fail.
@@ -88,7 +88,7 @@ func failSyncs(t *testing.T, ring bool) string {
 			f.lost = true
 			return syscall.EIO
 		}
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	for h.Stats().Failures < 3 {
 		h.extend(1, 300)
@@ -171,7 +171,7 @@ func TestNobodyWaitsForADiskThatHangs(t *testing.T) {
 	hanging := make(chan struct{})
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
 		<-hanging
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	h.extend(10, 1000)
 	for h.Append(&paxos.JournalRecords{Entries: h.entries(paxos.Op(len(h.log)), 1, 10_000)}) == nil {
@@ -206,7 +206,7 @@ func watchWrite(t *testing.T) string {
 		default:
 		}
 		<-hanging
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	h.extend(1, 100)
 	<-begun
@@ -242,11 +242,11 @@ func cutPower(t *testing.T, seed uint64) string {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if left--; left > 0 {
-				return f.file.write(p, offset)
+				return f.file.write(offset, p)
 			}
 			for i := 0; left == 0 && i < len(p); i += block {
 				if torn.IntN(2) == 0 {
-					if err := f.file.write(p[i:][:block], offset+int64(i)); err != nil {
+					if err := f.file.write(offset+int64(i), p[i:][:block]); err != nil {
 						return err
 					}
 				}
@@ -325,7 +325,7 @@ func cutView(t *testing.T) string {
 		if writes > 1 {
 			return syscall.EIO
 		}
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	view, log := h.view, h.log
 	h.log = append([][]byte(nil), log...)

@@ -21,9 +21,11 @@ type files interface {
 }
 
 type file interface {
-	// write returns when p is on stable storage. The memory of p, its length and the offset are
-	// multiples of a block.
-	write(p []byte, offset int64) error
+	// write writes the parts in a row, and returns when they are on stable storage. Their
+	// addresses, their lengths and the offset are multiples of a block. No part is empty.
+	write(offset int64, parts ...[]byte) error
+	// extend tries to make the file at least so long, which makes writes up to there cheaper.
+	extend(size int64) bool
 	close()
 }
 
@@ -76,6 +78,24 @@ func syncDir(path string) error {
 func (system) remove(path string) error { return os.Remove(path) }
 
 func (f *systemFile) close() { _ = f.Close() } // everything in it is synced
+
+// writeEach writes the parts one after the other, and does not sync them.
+func writeEach(f *os.File, offset int64, parts [][]byte) error {
+	for _, p := range parts {
+		if _, err := f.WriteAt(p, offset); err != nil {
+			return err
+		}
+		offset += int64(len(p))
+	}
+	return nil
+}
+
+func totalLen(parts [][]byte) (n int) {
+	for _, p := range parts {
+		n += len(p)
+	}
+	return n
+}
 
 // aligned returns memory that begins at a multiple of a block, as direct writes need it.
 func aligned(n int) []byte {

@@ -17,37 +17,38 @@ func openDirect(path string) (*os.File, error) {
 	return f, err
 }
 
-func (f *systemFile) write(p []byte, offset int64) error {
+func (f *systemFile) write(offset int64, parts ...[]byte) error {
 	// The file grows before the write, see asyncWriter.
-	if end := offset + int64(len(p)); !f.blocking && (end <= f.size || reserve(f.File, end) == nil) {
-		f.size = max(f.size, end)
-		err := writeAsync(f.File, p, offset)
+	if !f.blocking && f.extend(offset+int64(totalLen(parts))) {
+		err := writeAsync(f.File, offset, parts...)
 		f.blocking = errors.Is(err, errors.ErrUnsupported)
 		if !f.blocking && !errors.Is(err, unix.EAGAIN) {
 			return err
 		}
 	}
-	return writeBlocking(f.File, p, offset)
+	return writeBlocking(f.File, offset, parts)
 }
 
-// writeBlocking writes and syncs with one system call.
-func writeBlocking(f *os.File, p []byte, offset int64) error {
-	for len(p) > 0 {
-		n, err := unix.Pwritev2(int(f.Fd()), [][]byte{p}, offset, unix.RWF_DSYNC)
-		switch {
-		case err == unix.EINTR:
-			continue
-		case err == unix.EOPNOTSUPP || err == unix.ENOSYS:
-			if _, err := f.WriteAt(p, offset); err != nil {
-				return err
-			}
-			return unix.Fdatasync(int(f.Fd()))
-		case err != nil:
-			return &os.PathError{Op: "write", Path: f.Name(), Err: err}
-		}
-		p, offset = p[n:], offset+int64(n)
+func (f *systemFile) extend(size int64) bool {
+	if size > f.size && reserve(f.File, size) == nil {
+		f.size = size
 	}
-	return nil
+	return size <= f.size
+}
+
+// writeBlocking writes and syncs, with one system call if it can.
+func writeBlocking(f *os.File, offset int64, parts [][]byte) error {
+	n, err := unix.Pwritev2(int(f.Fd()), parts, offset, unix.RWF_DSYNC)
+	switch {
+	case err == nil && n == totalLen(parts):
+		return nil
+	case err != nil && err != unix.EINTR && err != unix.EOPNOTSUPP && err != unix.ENOSYS:
+		return &os.PathError{Op: "write", Path: f.Name(), Err: err}
+	}
+	if err := writeEach(f, offset, parts); err != nil {
+		return err
+	}
+	return unix.Fdatasync(int(f.Fd()))
 }
 
 // reserve gives a file its size and its memory. Without memory, an access to the mapped file would

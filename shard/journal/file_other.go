@@ -12,12 +12,14 @@ func openDirect(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 }
 
-func (f *systemFile) write(p []byte, offset int64) error {
-	if _, err := f.WriteAt(p, offset); err != nil {
+func (f *systemFile) write(offset int64, parts ...[]byte) error {
+	if err := writeEach(f.File, offset, parts); err != nil {
 		return err
 	}
 	return f.Sync()
 }
+
+func (*systemFile) extend(int64) bool { return false }
 
 func reserve(f *os.File, size int64) error { return f.Truncate(size) }
 

@@ -205,9 +205,9 @@ func (j *Journal) Close() error {
 		return fmt.Errorf("close the journal in %s: %w", j.cfg.Dir, ErrFull)
 	}
 	w := j.writer
-	err := w.write(0, false)
+	err := w.write(0, nil, false)
 	for try := 0; err != nil && try < 3; try++ {
-		err = w.write(0, false)
+		err = w.write(0, nil, false)
 	}
 	j.release()
 	if err != nil {

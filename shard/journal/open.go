@@ -162,7 +162,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 	for {
 		n := copy(s.data(), rest)
 		rest = rest[n:]
-		if err := s.write(n, d.ring && len(rest) > 0); err != nil {
+		if err := s.write(n, nil, d.ring && len(rest) > 0); err != nil {
 			return err
 		}
 		if len(rest) == 0 {
@@ -174,7 +174,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		return err
 	}
 	if shared {
-		if err := s.write(0, true); err != nil {
+		if err := s.write(0, nil, true); err != nil {
 			return err
 		}
 	}

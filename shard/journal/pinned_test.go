@@ -61,7 +61,7 @@ func findPinned(t *testing.T) string {
 			if left--; left < 0 {
 				return syscall.EIO
 			}
-			return f.file.write(p, offset)
+			return f.file.write(offset, p)
 		})
 		if _, _, err := h.open(); err == nil {
 			break

@@ -19,8 +19,9 @@ import (
 // disk has what is before it.
 type ring struct {
 	*window
-	data   []byte
-	memory []byte // the mapped file, or nil
+	data    []byte
+	memory  []byte // the mapped file, or nil
+	mapping []byte // the addresses around it
 	// file is locked while a process uses the ring.
 	file *os.File
 }
@@ -64,7 +65,7 @@ func newRing(path, dir string, size int, journal, position uint64) (*ring, error
 		return nil, errors.Join(fmt.Errorf("%d bytes of shared memory: %w", block+size, err),
 			f.Close(), os.Remove(path+".new"))
 	}
-	memory, err := unix.Mmap(int(f.Fd()), 0, block+size, unix.PROT_READ|unix.PROT_WRITE, mapPopulated)
+	memory, mapping, err := mapAligned(f, block+size)
 	if err == nil {
 		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	}
@@ -72,10 +73,27 @@ func newRing(path, dir string, size int, journal, position uint64) (*ring, error
 		return nil, errors.Join(fmt.Errorf("map %s: %w", path, err), f.Close())
 	}
 	r := over(memory)
-	r.memory, r.file = memory, f
+	r.memory, r.mapping, r.file = memory, mapping, f
 	r.start(journal, position)
 	r.setHome(dir)
 	return r, os.Rename(path+".new", path)
+}
+
+// mapAligned maps a file at a multiple of the size of a huge page. Only there can the system move
+// it to huge pages. It also returns the larger range that must be unmapped.
+func mapAligned(f *os.File, size int) (memory, mapping []byte, err error) {
+	const hugePage = 2 << 20
+	mapping, err = unix.Mmap(-1, 0, size+hugePage, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return nil, nil, err
+	}
+	memory = mapping[-uintptr(unsafe.Pointer(&mapping[0]))%hugePage:][:size:size]
+	_, err = unix.MmapPtr(int(f.Fd()), 0, unsafe.Pointer(&memory[0]), uintptr(size),
+		unix.PROT_READ|unix.PROT_WRITE, mapPopulated|unix.MAP_FIXED)
+	if err != nil {
+		return nil, nil, errors.Join(err, unix.Munmap(mapping))
+	}
+	return memory, mapping, nil
 }
 
 func (r *ring) start(journal, position uint64) {
@@ -125,7 +143,7 @@ func (r *ring) read(position uint64, p []byte) {
 
 func (r *ring) unmap() {
 	if r != nil && r.memory != nil {
-		_ = unix.Munmap(r.memory)
+		_ = unix.Munmap(r.mapping)
 		_ = r.file.Close()
 	}
 }

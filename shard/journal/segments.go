@@ -2,12 +2,16 @@ package journal
 
 import (
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 )
 
 // largeBatch is the size from which a batch extends its file itself. To write zeros first would
 // cost more than it saves.
 const largeBatch = 128 << 10
+
+// extendBytes is the step in which large batches extend their file.
+const extendBytes = 16 << 20
 
 // segments writes batches into files. Only one goroutine uses it.
 type segments struct {
@@ -44,10 +48,50 @@ func newSegments(dir string, f files, limit int, id segmentID) *segments {
 // data is where the data of the next batch belongs.
 func (s *segments) data() []byte { return s.buffer[headerSize:] }
 
-// write writes the first n bytes of data as a batch, and returns when it is on stable storage.
+// take prepares the next batch from the stream in a ring, up to a position at most. It returns the
+// arguments of write.
+//
+// Full batches are written straight from the ring, but for their first and last block. For that,
+// the blocks of the ring must be blocks of the file, so the batch must begin headerSize bytes into
+// a block of the ring. Each full batch ends at such a position, for the sake of the next one.
+//
+// Invariant: middle is in the window of the ring, so it does not change until the write has ended.
+func (s *segments) take(r *ring, end uint64) (n int, middle []byte) {
+	n = min(int(end-s.position), len(s.data()))
+	at := int(s.position % uint64(len(r.data)))
+	if n > 2*block {
+		if s.position+uint64(n) < end {
+			n -= (at + n - headerSize) % block
+		}
+		if at%block == headerSize && at+n <= len(r.data) {
+			from, to := wholeBlocks(at), wholeBlocks(at+n)-block
+			copy(s.data(), r.data[at:from])
+			copy(s.buffer[block:], r.data[to:at+n])
+			return n, r.data[from:to]
+		}
+	}
+	r.read(s.position, s.data()[:n])
+	return n, nil
+}
+
+// seal completes a batch for write. It returns the blocks to write, and the checksum.
+func (s *segments) seal(n int, middle []byte, ring bool) ([][]byte, uint32) {
+	h := header{segmentID: s.id, Position: s.position, Previous: s.previous, Ring: ring}
+	used := headerSize + n - len(middle)
+	b := s.buffer[:wholeBlocks(used)]
+	clear(b[used:])
+	if middle == nil {
+		return [][]byte{b}, h.seal(b[:used])
+	}
+	return [][]byte{b[:block], middle, b[block:]}, h.seal(b[:block], middle, b[block:used])
+}
+
+// write writes a batch with n bytes of the stream, and returns when it is on stable storage. They
+// are in data, except for middle, which is nil or belongs after the first block of the batch.
+//
 // After a failure the same bytes are written again, into another segment. The system may regard
 // data as written that a failed sync has lost.
-func (s *segments) write(n int, ring bool) error {
+func (s *segments) write(n int, middle []byte, ring bool) error {
 	size := wholeBlocks(headerSize + n)
 	if s.offset+int64(size) > s.limit {
 		s.close()
@@ -58,15 +102,15 @@ func (s *segments) write(n int, ring bool) error {
 			return err
 		}
 	}
-	h := header{segmentID: s.id, Position: s.position, Previous: s.previous, Ring: ring}
-	sum := h.seal(s.buffer[:headerSize+n])
-	clear(s.buffer[headerSize+n : size])
+	parts, sum := s.seal(n, middle, ring)
 	var err error
-	if size < largeBatch {
-		err = s.grow(s.offset + int64(size))
+	if end := s.offset + int64(size); size < largeBatch {
+		err = s.grow(end)
+	} else {
+		s.file.extend(min(end+extendBytes-end%extendBytes, s.limit))
 	}
 	if err == nil {
-		err = s.file.write(s.buffer[:size], s.offset)
+		err = s.file.write(s.offset, parts...)
 	}
 	if err == nil && begins {
 		err = s.files.rename(s.unnamed(), numbered(s.dir, segmentPrefix, s.id.Segment))
@@ -121,15 +165,14 @@ func (s *segments) release() {
 	}
 }
 
+// zeros is shared by all journals, and never changed.
+var zeros = sync.OnceValue(func() []byte { return aligned(maxBatch) })
+
 // grow fills the file with zeros. A sync is much faster when it need not change the file's size.
 func (s *segments) grow(end int64) error {
-	if s.size >= end {
-		return nil
-	}
-	zeros := aligned(min(maxBatch, int(s.limit)))
 	for s.size < end {
-		n := min(int64(len(zeros)), s.limit-s.size)
-		if err := s.file.write(zeros[:n], s.size); err != nil {
+		n := min(maxBatch, s.limit-s.size)
+		if err := s.file.write(s.size, zeros()[:n]); err != nil {
 			return err
 		}
 		s.size += n

@@ -17,7 +17,7 @@ func TestADiskThatHangsLags(t *testing.T) {
 	hanging := make(chan struct{})
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
 		<-hanging
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	began := time.Now()
 	h.extend(1, 100)
@@ -49,7 +49,7 @@ func testBusyDisk(t *testing.T) {
 	h, s := withFaults(t, true, func(c *Config) { c.LossWindow = time.Second })
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
 		time.Sleep(5 * time.Millisecond)
-		return f.file.write(p, offset)
+		return f.file.write(offset, p)
 	})
 	for began := time.Now(); time.Since(began) < 1500*time.Millisecond; {
 		if h.ring.free() < len(h.ring.data)/3 { // otherwise there is always more than one batch left

@@ -81,9 +81,8 @@ func (w *writer) run() {
 		if n := len(w.sights); n == 0 || w.sights[n-1].end < end {
 			w.sights = append(w.sights, sight{end, now})
 		}
-		n := min(int(end-w.synced.Load()), len(w.segments.data()))
-		w.ring.read(w.synced.Load(), w.segments.data()[:n])
-		if err := w.write(n, w.shared); err != nil {
+		n, middle := w.segments.take(w.ring, end)
+		if err := w.write(n, middle, w.shared); err != nil {
 			select {
 			case <-time.After(retry):
 			case <-w.killed:
@@ -104,9 +103,9 @@ func (w *writer) run() {
 }
 
 // write writes a batch, and counts it.
-func (w *writer) write(n int, ring bool) error {
+func (w *writer) write(n int, middle []byte, ring bool) error {
 	began := time.Now()
-	err := w.segments.write(n, ring)
+	err := w.segments.write(n, middle, ring)
 	took := time.Since(began)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -110,7 +111,7 @@ func growHeap(size int) {
 
 // fullSpans returns all ranges that can be moved to huge pages without using more memory.
 func fullSpans() (full []addresses, err error) {
-	spans, err := anonymousSpans()
+	spans, err := dataSpans()
 	if err != nil {
 		return nil, err
 	}
@@ -140,8 +141,9 @@ func moveToHugePages(full []addresses) {
 // addresses is a part of the address space.
 type addresses struct{ from, to uintptr }
 
-// anonymousSpans returns the ranges of anonymous memory, which is mostly Go's heap.
-func anonymousSpans() (spans []addresses, err error) {
+// dataSpans returns the ranges of anonymous memory, which is mostly Go's heap, and those of the
+// rings of the journals.
+func dataSpans() (spans []addresses, err error) {
 	maps, err := os.Open("/proc/self/maps")
 	if err != nil {
 		return nil, err
@@ -155,7 +157,8 @@ func anonymousSpans() (spans []addresses, err error) {
 		if n, _ := fmt.Sscanf(lines.Text(), "%x-%x %s %s %s %d", &s.from, &s.to, &access, &offset, &device, &inode); n != 6 {
 			return nil, fmt.Errorf("/proc/self/maps has the line %q", lines.Text())
 		}
-		if access == "rw-p" && inode == 0 {
+		ring := access == "rw-s" && strings.Contains(lines.Text(), RingDir+"/anode-")
+		if access == "rw-p" && inode == 0 || ring {
 			spans = append(spans, s)
 		}
 	}

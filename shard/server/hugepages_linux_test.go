@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 	"unsafe"
@@ -131,4 +132,23 @@ func smaps(t *testing.T, mapped []byte) (resident, huge int) {
 		t.Fatal("smaps does not have the mapping")
 	}
 	return resident, huge
+}
+
+func TestRingsAreTheOnlyFilesThatMoveToHugePages(t *testing.T) {
+	for name, want := range map[string]bool{"anode-": true, "other-": false} {
+		f, err := os.CreateTemp(RingDir, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mapped, err := unix.Mmap(int(f.Fd()), 0, hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+		if err := errors.Join(err, f.Close(), os.Remove(f.Name())); err != nil {
+			t.Fatal(err)
+		}
+		at := uintptr(unsafe.Pointer(&mapped[0]))
+		spans, err := dataSpans()
+		if got := slices.Contains(spans, addresses{at, at + hugePage}); err != nil || got != want {
+			t.Errorf("%s may move: %v, %v", f.Name(), got, err)
+		}
+		_ = unix.Munmap(mapped)
+	}
 }
