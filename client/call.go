@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/watch"
 )
 
 // callKind says what a call asks of the coordinator.
@@ -20,6 +21,7 @@ const (
 	callCommit
 	callMoment // a moment for a snapshot
 	callOutcome
+	callWatch // a round of a watch
 )
 
 // call is one operation of one goroutine. It belongs to the loop from when it is submitted until
@@ -31,6 +33,8 @@ type call struct {
 	pages       []coordinator.Page     // of callScan
 	work        txn.Work               // of callCommit
 	scanned     []coordinator.Part     // of callCommit: the ranges that the transaction has read
+	stamp       *Stamp                 // of callCommit: where to store the stamp, or nil
+	round       []watch.Request        // of callWatch
 	groups      []wire.GroupID         // of callMoment
 	id          txn.ID                 // of callOutcome
 	text        []byte                 // memory of the keys above

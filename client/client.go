@@ -17,6 +17,8 @@ type Client struct {
 	loop     *loop
 	topology shard.Topology
 	observer Observer // or nil
+	founding uint64   // the cluster's founding number
+	watches  atomic.Int32
 	retries  atomic.Uint64
 	pool     pool
 
@@ -34,7 +36,7 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 	if !d.complete {
 		go l.completeAddrs(d)
 	}
-	return &Client{loop: l, topology: d.topology, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys}
+	return &Client{loop: l, topology: d.topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys}
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.
@@ -164,6 +166,9 @@ func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64,
 	defer c.pool.putCall(k)
 	if k.result.Result != coordinator.ResultCommitted {
 		return nil, c.loop.explain(failure(op, key, &k.result, ctx.Err()))
+	}
+	if done := &k.result; done.Watch != nil {
+		*k.stamp = c.newStamp(txn.StampOf(done.ID, done.Time), done.Watch.Shards)
 	}
 	return k.result.Sums, nil
 }

@@ -37,6 +37,7 @@ type discovery struct {
 	topology shard.Topology
 	addrs    [][]wire.Addr // by group and replica
 	complete bool          // all of addrs are valid
+	founding uint64        // of the cluster that has answered
 	// unfounded: accept the topology of a cluster that has no founding number yet.
 	unfounded bool
 }
@@ -202,6 +203,7 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 	if d.cfg.Cluster != 0 && r.Topology.Cluster != d.cfg.Cluster {
 		return fmt.Errorf("a server belongs to cluster %d, not %d", r.Topology.Cluster, d.cfg.Cluster)
 	}
+	d.founding = founding
 	keys := d.keys.Founded(founding)
 	d.topology = r.Topology
 	d.founded.Store(&keys)

@@ -49,10 +49,12 @@ var (
 	// waiting until its context ended or the client was closed. The error text names the limit.
 	// Nothing was applied. If a node is out of memory, delete data or give the node more memory.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrTooOld means that the shards no longer keep values of the requested time.
+	// ErrTooOld means that the shards no longer keep values of the requested time, or the changes
+	// after a stamp.
 	ErrTooOld = errors.New("too old")
 	// ErrClock means that a shard cannot tell what it held at a time of day, because its clock was
-	// wrong then. [Client.Snapshot] and reads of the present do not depend on clocks.
+	// wrong then. [Client.Snapshot] and reads of the present do not depend on clocks. It also
+	// means that a stamp is more than a second ahead of a shard's clocks, see [StampTo].
 	ErrClock = errors.New("the shard cannot tell what it held at that time of day")
 	// ErrUnsupported means that the request needs a feature level that a shard has not reached,
 	// for example during an upgrade. Nothing was applied.

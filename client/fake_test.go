@@ -55,6 +55,8 @@ type fakeGroup struct {
 	mute func(wire.Kind) bool
 	// confirmed counts the rounds by which the leader made sure that it still leads.
 	confirmed int
+	// ahead is how far the group's wall clocks are ahead.
+	ahead time.Duration
 }
 
 const fakeReplicas = 3
@@ -162,7 +164,7 @@ func (f *fake) serve(g *fakeGroup, self wire.ReplicaID, conn transport.Conn) {
 			return
 		}
 		g.mu.Lock()
-		g.SetTime(clock(), txn.Timestamp(clock()))
+		g.SetTime(clock(), g.wall())
 		for _, d := range in[:n] {
 			transport.Each(d.Data, keys, func(fr wire.Frame) {
 				if g.filter == nil || g.filter(fr.Kind) {
@@ -178,6 +180,8 @@ func (f *fake) serve(g *fakeGroup, self wire.ReplicaID, conn transport.Conn) {
 		_ = out.Flush(conn)
 	}
 }
+
+func (g *fakeGroup) wall() txn.Timestamp { return txn.Timestamp(clock()) + txn.Timestamp(g.ahead) }
 
 func (g *fakeGroup) leader() wire.ReplicaID { return wire.ReplicaID(g.view % fakeReplicas) }
 
@@ -208,7 +212,7 @@ func (f *fake) apply(g *fakeGroup, out *transport.Outbox) {
 		g.confirmed += r.Confirm.Reads
 		g.Confirmed(r.Confirm.Number)
 		if len(r.Propose) > 0 {
-			g.Applied(g.state.Apply(g.state.Applied()+1, txn.Timestamp(clock()), r.Propose, g.Decoded(r.Propose)))
+			g.Applied(g.state.Apply(g.state.Applied()+1, g.wall(), r.Propose, g.Decoded(r.Propose)))
 		} else if r.Confirm.Reads == 0 {
 			return
 		}

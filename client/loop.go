@@ -199,6 +199,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	if l.closing.Load() {
 		if l.closeDeadline.IsZero() {
 			l.closeDeadline = time.Now().Add(l.closeWait)
+			l.cancelWatches(now)
 		}
 		if !time.Now().Before(l.closeDeadline) || l.finished() {
 			return 0, true
@@ -338,30 +339,6 @@ func (l *loop) begin(now wire.Time, k *call) {
 		l.single.Store(0)
 	}
 	l.startOrWait(now, k)
-}
-
-// start passes a call to the coordinator.
-func (l *loop) start(now wire.Time, k *call) {
-	k.started, k.inWindow = now, true
-	l.window.calls++
-	switch k.kind {
-	case callRead:
-		if how := k.readOptions; how.at != 0 {
-			l.coord.ReadAt(now, k.token, k.keys, how.at, how.timeOfDay)
-		} else if how.forUpdate {
-			l.coord.ReadForUpdate(now, k.token, k.keys, how.age)
-		} else {
-			l.coord.Read(now, k.token, k.keys, how.linearizable)
-		}
-	case callScan:
-		l.coord.Scan(now, k.token, k.pages)
-	case callCommit:
-		l.coord.CommitScanned(now, k.token, k.work, k.scanned)
-	case callMoment:
-		l.coord.Moment(now, k.token, k.groups)
-	case callOutcome:
-		l.coord.Outcome(now, k.token, k.id)
-	}
 }
 
 // flush sends the coordinator's requests and completes calls. Waiting calls take their places.

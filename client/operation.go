@@ -176,6 +176,7 @@ func (t *Txn) commit(ctx context.Context) error {
 // send sends what the transaction has read and, if writes is set, what it writes.
 func (t *Txn) send(ctx context.Context, writes bool) error {
 	k := t.c.pool.getCall(callCommit)
+	k.stamp = t.stamp
 	t.addWork(k, writes)
 	sums, err := t.c.commit(ctx, k, "")
 	if len(sums) > 0 {

@@ -13,6 +13,7 @@ type options struct {
 	attempts  int // 0 is no limit
 	priority  Urgency
 	staleness time.Duration
+	stamp     *Stamp
 }
 
 // Attempts limits how often the function runs. It must be at least 1. Without this option, only the
@@ -83,6 +84,8 @@ func applyOptions(op string, readOnly bool, opts []Option) (options, error) {
 		why = fmt.Errorf("the staleness is %v: choose a time that is not negative", o.staleness)
 	case o.staleness > 0 && !readOnly:
 		why = fmt.Errorf("the staleness is %v: only View can read the past", o.staleness)
+	case o.stamp != nil && readOnly:
+		why = errors.New("a transaction that only reads has no stamp: use Client.Stamp")
 	default:
 		return o, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
@@ -38,28 +39,35 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 		s.at = lastWrite(copies)
 		return s, nil
 	}
-	err := c.retry(ctx, Op{Name: "snapshot"}, options{}, nil, func(ctx context.Context) (again bool, err error) {
+	now, err := c.moment(ctx, "snapshot", groups)
+	if err != nil {
+		return nil, err
+	}
+	s.at = now.at.Time
+	return s, nil
+}
+
+// moment returns a stamp after everything that some groups have acknowledged.
+func (c *Client) moment(ctx context.Context, op string, groups []wire.GroupID) (now Stamp, err error) {
+	err = c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		k := c.pool.getCall(callMoment)
 		k.groups = groups
-		if err := c.do(ctx, k, "snapshot", ""); err != nil {
+		if err := c.do(ctx, k, op, ""); err != nil {
 			return false, err
 		}
 		defer c.pool.putCall(k)
 		if k.result.Result == coordinator.ResultCommitted {
-			s.at = k.result.Time
+			now = c.newStamp(txn.EndOf(k.result.Time), k.result.Watch.Shards)
 			return false, nil
 		}
-		e := failure("snapshot", "", &k.result, ctx.Err())
+		e := failure(op, "", &k.result, ctx.Err())
 		if e.Kind == ErrOutcomeUnknown || e.Kind == ErrConflict { //nolint:errorlint // it is set by this package
 			// A shard has a new leader. The transaction was empty, so it can be repeated.
 			e.Kind, again = ErrUnavailable, ctx.Err() == nil
 		}
 		return again, e
 	})
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
+	return now, err
 }
 
 // SnapshotAt returns a view of the database at a time of day. It shows all transactions that

@@ -47,6 +47,7 @@ type Txn struct {
 	// attempt.
 	hasQueued bool
 	place     *queuePlace
+	stamp     *Stamp // see [StampTo]
 }
 
 // entry is what the transaction knows about one key.

@@ -42,11 +42,14 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	if err != nil {
 		return err
 	}
+	if o.stamp != nil {
+		*o.stamp = Stamp{}
+	}
 	var place *queuePlace
 	began, atOnce := time.Now(), false
 	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {
 		tx := c.begin(readOnly, o.staleness)
-		tx.place = place
+		tx.place, tx.stamp = place, o.stamp
 		again, err := c.attempt(ctx, tx, fn)
 		if conflict, ok := asError(err); ok && again && !readOnly {
 			place, atOnce = tx.placeAfter(conflict, began, o.priority)

@@ -74,6 +74,38 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	}
 }
 
+// start passes a call to the coordinator.
+func (l *loop) start(now wire.Time, k *call) {
+	if k.kind != callWatch { // it would keep its place while nothing changes
+		k.started, k.inWindow = now, true
+		l.window.calls++
+	}
+	switch k.kind {
+	case callRead:
+		if how := k.readOptions; how.at != 0 {
+			l.coord.ReadAt(now, k.token, k.keys, how.at, how.timeOfDay)
+		} else if how.forUpdate {
+			l.coord.ReadForUpdate(now, k.token, k.keys, how.age)
+		} else {
+			l.coord.Read(now, k.token, k.keys, how.linearizable)
+		}
+	case callScan:
+		l.coord.Scan(now, k.token, k.pages)
+	case callCommit:
+		if k.stamp != nil {
+			l.coord.CommitStamped(now, k.token, k.work, k.scanned)
+		} else {
+			l.coord.CommitScanned(now, k.token, k.work, k.scanned)
+		}
+	case callWatch:
+		l.coord.Watch(now, k.token, k.round)
+	case callMoment:
+		l.coord.Moment(now, k.token, k.groups)
+	case callOutcome:
+		l.coord.Outcome(now, k.token, k.id)
+	}
+}
+
 // startWaiting starts the waiting calls that have room, and reports whether there were any.
 func (l *loop) startWaiting() (started bool) {
 	w := &l.window

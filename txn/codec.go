@@ -141,11 +141,13 @@ func DecodeWork(d *wire.Decoder, w *Work) {
 }
 
 func appendSubmit(dst []byte, s *Submit) []byte {
-	dst = wire.AppendStruct(dst, 4)
+	dst = wire.AppendStruct(dst, 6)
 	dst = AppendID(dst, &s.ID)
 	dst = wire.AppendUint(dst, uint64(s.Session))
 	dst = wire.AppendUint(dst, s.LowWater)
-	return AppendWork(dst, &s.Work)
+	dst = AppendWork(dst, &s.Work)
+	dst = wire.AppendInt(dst, int64(s.After))
+	return wire.AppendBool(dst, s.Stamped)
 }
 
 func decodeSubmit(d *wire.Decoder, s *Submit) {
@@ -162,7 +164,13 @@ func decodeSubmit(d *wire.Decoder, s *Submit) {
 	if n > 3 {
 		DecodeWork(d, &s.Work)
 	}
-	d.End(n, 4)
+	if n > 4 {
+		s.After = Timestamp(d.Int())
+	}
+	if n > 5 {
+		s.Stamped = d.Bool()
+	}
+	d.End(n, 6)
 }
 
 func appendTxnReply(dst []byte, r *TxnReply) []byte {

@@ -113,6 +113,10 @@ type Submit struct {
 	// numbers are applied on all shards and known to the client. The shards may forget them.
 	LowWater uint64
 	Work     Work
+	// After is the latest commit time that the client has seen. The transaction gets a later one,
+	// unless that is far ahead of the shard's clocks. With Stamped, the leader refuses it then.
+	After   Timestamp
+	Stamped bool
 }
 
 // Status is the state of a transaction at a shard.
@@ -215,7 +219,7 @@ const (
 	// available time.
 	ReasonTooOld
 	// ReasonClock: the shard's clock was ahead, so the shard does not know its state at a time of
-	// day.
+	// day. Or a stamp in the request is far ahead of the shard's clocks.
 	ReasonClock
 	// ReasonUnproven: the outcome does not prove that it comes from the coordinator of the
 	// transaction.

@@ -45,13 +45,16 @@ var table = []row{
 		may:   []string{"./paxos/wire", "./txn"},
 		never: with(world, "./paxos"), pure: true},
 	// The client's half, which programs of users link, contains no store.
+	{packages: []string{"./txn/watch"},
+		may:   []string{"./paxos/wire", "./txn"},
+		never: world, pure: true},
 	{packages: []string{"./txn/twopc/coordinator"},
-		may:   []string{"./paxos/wire", "./shard", "./txn", "./txn/route", "./txn/twopc", "./txn/tapir"},
+		may:   []string{"./paxos/wire", "./shard", "./txn", "./txn/route", "./txn/twopc", "./txn/tapir", "./txn/watch"},
 		never: with(world, "./paxos"), pure: true},
 
 	// The state is a function of the log. A leader reads it, and asks other groups.
 	{packages: []string{"./txn/twopc/participant"},
-		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/twopc"},
+		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./txn/twopc/leader"},
 		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/route", "./txn/tapir", "./txn/twopc", "./txn/twopc/participant"},
@@ -102,7 +105,7 @@ var table = []row{
 		never: []string{"./client/...", "github.com/spf13/viper/..."}},
 	{packages: []string{"./client"},
 		may: []string{"./internal/access", "./paxos/transport", "./paxos/wire", "./shard",
-			"./shard/status", "./txn", "./txn/twopc/coordinator"},
+			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 
 	// A cluster in one process, for tests and the demo. It starts nodes and knows no clients.

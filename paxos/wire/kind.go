@@ -98,6 +98,8 @@ const (
 	// KindPropose carries a KindSubmit or KindPrepare to all replicas of a group. The body is a
 	// [Proposal].
 	KindPropose Kind = 76
+	// KindWatch asks for the changes after a stamp. It is no command.
+	KindWatch Kind = 77
 )
 
 // Messages from replicas to clients.
@@ -119,6 +121,8 @@ const (
 	// follower has recorded it.
 	KindEarly Kind = 105
 	KindNoted Kind = 106
+
+	KindWatchReply Kind = 107
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -159,7 +163,7 @@ var kindNames = [256]string{
 	KindResolve: "Resolve", KindTopologyReply: "TopologyReply", KindReadReply: "ReadReply",
 	KindValidateReply: "ValidateReply", KindSessionReply: "SessionReply", KindTxnReply: "TxnReply",
 	KindRefusal: "Refusal", KindEndSession: "EndSession", KindChallenge: "Challenge",
-	KindStatus: "Status", KindStatusReply: "StatusReply",
+	KindStatus: "Status", KindStatusReply: "StatusReply", KindWatch: "Watch", KindWatchReply: "WatchReply",
 	KindFragment: "Fragment", KindFragmentAck: "FragmentAck", KindHello: "Hello", KindWelcome: "Welcome",
 	KindConnect: "Connect", KindInvitation: "Invitation", KindClientHello: "ClientHello", KindClientWelcome: "ClientWelcome",
 }

@@ -24,6 +24,8 @@ type Store struct {
 	held   []held
 	shared held
 	pool   pool
+	// retained has the values that wait for the pool, see [Store.Retain].
+	retained retained
 	// loading is the last leaf of the tree while the store is loaded.
 	loading *leaf
 }
@@ -132,6 +134,9 @@ func (s *Store) supersede(c *chain, at txn.Position) {
 // discard returns the value of a removed version to the pool, unless a snapshot may use it: only
 // versions written after the last snapshot that is held are in none.
 func (s *Store) discard(v *stored) {
+	if s.retained.keep(v) {
+		return
+	}
 	if v.at().Compare(s.shared.last) > 0 {
 		s.pool.putValue(v.memory())
 	}

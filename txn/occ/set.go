@@ -2,6 +2,7 @@ package occ
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -51,6 +52,9 @@ func (s *Set) Work(id txn.ID) *txn.Work { return s.held[id] }
 
 // IDs returns the transactions in the set, in the order of [txn.ID.Compare].
 func (s *Set) IDs() []txn.ID { return slices.SortedFunc(maps.Keys(s.held), txn.ID.Compare) }
+
+// All iterates over the transactions in the set, in no fixed order.
+func (s *Set) All() iter.Seq2[txn.ID, *txn.Work] { return maps.All(s.held) }
 
 // Lock adds a transaction. The set keeps work, which must not change until Unlock. Locking a
 // transaction twice is a bug and panics, because its vote would count twice.

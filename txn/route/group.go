@@ -18,7 +18,7 @@ type Group struct {
 	lost    bool      // the last answer was that the group has lost its data
 	heardAt wire.Time // when leader last sent anything
 	// How far the leader has come with its answers.
-	reads, commands progress
+	reads, commands, watches progress
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
 	// proofs are the latest address proofs from the replicas; 0 is none.

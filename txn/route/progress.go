@@ -24,6 +24,9 @@ func (r *Request) progress() *progress {
 	if r.Kind == wire.KindRead || r.Kind == wire.KindValidate || r.Kind == wire.KindScan {
 		return &r.Group.reads
 	}
+	if r.Kind == wire.KindWatch {
+		return &r.Group.watches
+	}
 	return &r.Group.commands
 }
 

@@ -11,6 +11,8 @@ type Request struct {
 	Kind  wire.Kind
 	Group *Group
 	Body  []byte
+	// Wait is how long the leader may keep the request on purpose.
+	Wait wire.Duration
 	// Cause is the last obstacle that the request met.
 	Cause Cause
 

@@ -139,11 +139,12 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 	r.sentAfter = r.progress().sent
 	r.outstanding++
 	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.Body})
-	tries := r.tries
+	tries, wait := r.tries, r.Wait
 	if r.Group.suspects(to) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader
+		wait = 0
 	}
-	s.schedule(r, now.Add(s.backoff(tries)+wire.Duration(len(r.Body)/bytesPerMillisecond)*wire.Millisecond))
+	s.schedule(r, now.Add(wait+s.backoff(tries)+wire.Duration(len(r.Body)/bytesPerMillisecond)*wire.Millisecond))
 }
 
 // proofFor returns the latest proof from a replica, or from any other one. Servers mostly accept

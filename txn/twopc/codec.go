@@ -48,12 +48,14 @@ func decodeHashes(d *wire.Decoder, h *SecretHashes) {
 }
 
 func appendPrepare(dst []byte, p *Prepare) []byte {
-	dst = wire.AppendStruct(dst, 5)
+	dst = wire.AppendStruct(dst, 7)
 	dst = txn.AppendID(dst, &p.ID)
 	dst = wire.AppendUint(dst, p.LowWater)
 	dst = wire.AppendList(dst, p.Members, appendMember)
 	dst = txn.AppendWork(dst, &p.Work)
-	return appendHashes(dst, &p.Secrets)
+	dst = appendHashes(dst, &p.Secrets)
+	dst = wire.AppendInt(dst, int64(p.After))
+	return wire.AppendBool(dst, p.Stamped)
 }
 
 func decodePrepare(d *wire.Decoder, p *Prepare) {
@@ -73,7 +75,13 @@ func decodePrepare(d *wire.Decoder, p *Prepare) {
 	if n > 4 {
 		decodeHashes(d, &p.Secrets)
 	}
-	d.End(n, 5)
+	if n > 5 {
+		p.After = txn.Timestamp(d.Int())
+	}
+	if n > 6 {
+		p.Stamped = d.Bool()
+	}
+	d.End(n, 7)
 }
 
 func appendCommit(dst []byte, c *Commit) []byte {

@@ -25,6 +25,9 @@ type Prepare struct {
 	Work    txn.Work
 	// Secrets are the hashes of the secrets that prove the outcome.
 	Secrets SecretHashes
+	// After and Stamped are those of [txn.Submit].
+	After   txn.Timestamp
+	Stamped bool
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.
@@ -112,8 +115,13 @@ type Collect struct{ Below txn.Timestamp }
 // first, and at most a fixed number of them.
 type Sweep struct{ Until txn.Timestamp }
 
-// Advance is a command of leaders. It only advances the clock of the log.
-type Advance struct{}
+// Advance is a command of leaders. It advances the clock of the log.
+type Advance struct {
+	// To is a time that a watch needs, or 0. The clock passes it, unless it is far ahead.
+	To txn.Timestamp
+	// Watched means that a client watches the shard. Replicas keep their full history from then on.
+	Watched bool
+}
 
 // Level is a command of leaders. It raises the feature level of the group to To.
 type Level struct{ To wire.Level }

@@ -22,6 +22,10 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 // CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order
 // of group.
 func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
+	c.commitParts(now, token, parts, false)
+}
+
+func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool) {
 	defer c.check()
 	deletesOnly := len(parts) == 1 && twopc.DeletesOnly(&parts[0].Work)
 	if !c.admit(token, c.limitFor(deletesOnly).callers) {
@@ -31,7 +35,7 @@ func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
 		c.validate(now, token, parts)
 		return
 	}
-	c.begin(now, token, parts, deletesOnly)
+	c.begin(now, token, parts, deletesOnly, stamped)
 }
 
 // Moment commits an empty transaction at some groups, which must be in ascending order. At the time
@@ -47,17 +51,17 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 	for i, g := range groups {
 		parts[i].Group = g
 	}
-	c.begin(now, token, parts, true)
+	c.begin(now, token, parts, true, true)
 }
 
 // begin starts a transaction that was admitted.
-func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly bool) {
+func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool) {
 	if len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open {
 		c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.oldestCause()})
 		return
 	}
 	t := c.pool.getTransaction(token, len(parts))
-	t.deletesOnly = deletesOnly
+	t.deletesOnly, t.stamped = deletesOnly, stamped
 	for i := range parts {
 		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work}
 	}
@@ -196,6 +200,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p, req := &t.participants[0], requests[0]
 		p.session, p.additions = p.group.session, p.work.Additions()
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work}
+		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -212,6 +217,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes}
+		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}
 	}
@@ -232,6 +238,7 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	}
 	next := newTransaction(t.token, 1)
 	next.deletesOnly, next.resubmitted = t.deletesOnly, true
+	next.stamped = t.stamped
 	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work}
 	c.dropRequest(p)
 	c.retire(t)

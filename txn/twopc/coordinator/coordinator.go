@@ -88,6 +88,10 @@ type Coordinator struct {
 	launched   txnQueue
 	// awaitingSession counts the transactions that were not sent yet.
 	awaitingSession int
+	// watching counts the operations that are rounds of watches.
+	watching int
+	// seen is the latest commit time that this client knows. Its next commits get later ones.
+	seen txn.Timestamp
 	// delaying are the groups with delayed Commits, in the order of their deadlines.
 	delaying []*group
 	// Whether transactions at one group are decided early, and those at several.
@@ -243,7 +247,7 @@ func (c *Coordinator) check() {
 		panic("coordinator: the low-water mark is above the next sequence number")
 	case c.launched.len() > 0 && c.launched.first().stage == stageFinished:
 		panic("coordinator: a finished transaction holds the low-water mark back")
-	case len(c.delaying) > 0 && len(c.operations) == 0:
+	case len(c.delaying) > 0 && c.callers() == 0:
 		panic("coordinator: a Commit is delayed although no caller is left")
 	case len(c.unfinished) > c.launched.len():
 		panic("coordinator: an unfinished transaction is not in the launch order")

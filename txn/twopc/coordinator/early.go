@@ -15,6 +15,9 @@ import (
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
 func (c *Coordinator) wantsEarly(t *transaction) bool {
+	if t.stamped {
+		return false
+	}
 	for i := range t.participants {
 		p, ok := &t.participants[i], false
 		if !p.group.repliesEarly {
@@ -24,7 +27,7 @@ func (c *Coordinator) wantsEarly(t *transaction) bool {
 			return false
 		}
 	}
-	return c.pace(t).Propose(len(c.operations))
+	return c.pace(t).Propose(c.callers())
 }
 
 // pace returns what is known about transactions at one group, or at several.

@@ -11,6 +11,7 @@ import (
 // its answer before the participants learn the outcome, because no vote can be withdrawn.
 func (c *Coordinator) commit(now wire.Time, t *transaction) {
 	t.enter(stageCommitting)
+	c.seen = max(c.seen, t.time)
 	if t.reported == 0 {
 		c.countTime(now, t)
 	}
@@ -112,6 +113,9 @@ func (c *Coordinator) retire(t *transaction) {
 // Commit was told that the outcome is unknown, it is kept for a while in case somebody asks.
 func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 	done.ID, done.Cause = c.id(t), t.cause
+	if t.stamped {
+		done.Watch = &Watched{Shards: t.generations()}
+	}
 	t.outcome = done
 	if t.reported != 0 {
 		if done.Result != ResultUnknown && (t.reported == ResultCommitted) != (done.Result == ResultCommitted) {

@@ -13,6 +13,7 @@ type read struct {
 	token    uint64
 	values   []txn.Value     // of a read
 	pages    []txn.ScanReply // of a scan
+	round    *Watched        // of a watch
 	requests []*request      // unanswered, in the order in which they were sent
 	// consistent is [Completion.Consistent] for the answers so far.
 	consistent bool
@@ -122,7 +123,10 @@ func (c *Coordinator) endRead(rd *read, done Completion) {
 
 // completeRead completes a read that has no unanswered request.
 func (c *Coordinator) completeRead(rd *read, done Completion) {
-	done.Token = rd.token
+	done.Token, done.Watch = rd.token, rd.round
+	if rd.round != nil {
+		c.watching--
+	}
 	c.complete(done)
 }
 

@@ -13,6 +13,8 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 		c.onValues(now, from, body)
 	case wire.KindScanReply:
 		c.onPage(now, from, body)
+	case wire.KindWatchReply:
+		c.onChanges(now, from, body)
 	case wire.KindValidateReply:
 		c.onValidated(now, from, body)
 	case wire.KindSessionReply:

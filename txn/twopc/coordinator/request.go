@@ -97,7 +97,7 @@ func (c *Coordinator) dataLost(now wire.Time, req *request) {
 // refusedRequest returns the unanswered request that a refusal belongs to, or nil.
 func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	switch r.Kind {
-	case wire.KindRead, wire.KindValidate, wire.KindScan:
+	case wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindWatch:
 		return c.requests[r.Nonce]
 	case wire.KindOpenSession:
 		if g := c.groups[from.Group]; g != nil && r.ID.Seq == g.first {

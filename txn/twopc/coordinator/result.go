@@ -94,6 +94,8 @@ type Completion struct {
 	Sums []int64
 	// Time is the commit timestamp.
 	Time txn.Timestamp
+	// Watch is nil for most operations.
+	Watch *Watched
 	// Cause is the last obstacle that the operation met, whatever its result.
 	Cause Cause
 }

@@ -55,10 +55,15 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 // CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
 // that it read in each group, and work everything else.
 func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
+	c.CommitParts(now, token, c.splitScanned(&work, scanned))
+}
+
+// splitScanned returns the parts of a transaction in ascending order of group.
+func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
 	if len(work.Ranges) > 0 {
 		panic("coordinator: the ranges of a transaction must be passed by shard")
 	}
-	parts := c.split(&work)
+	parts := c.split(work)
 	for _, s := range scanned {
 		i := slices.IndexFunc(parts, func(p Part) bool { return p.Group == s.Group })
 		if i < 0 {
@@ -68,5 +73,5 @@ func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, 
 		parts[i].Work.Ranges = append(parts[i].Work.Ranges, s.Work.Ranges...)
 	}
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
-	c.CommitParts(now, token, parts)
+	return parts
 }

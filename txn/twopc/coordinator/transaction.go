@@ -101,6 +101,8 @@ type transaction struct {
 	// lostState means that this participant has lost its state. That does not prove anything.
 	lostState   bool
 	deletesOnly bool // it may use the reserve for deletes
+	// stamped means that the caller wants the stamp. Wrong clocks never fail one without work.
+	stamped bool
 	// resubmitted means that its first session had expired, and that it runs again in a new one.
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.

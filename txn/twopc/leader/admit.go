@@ -16,6 +16,8 @@ func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []b
 		l.read(now, from, body)
 	case kind == wire.KindScan:
 		l.scan(now, from, body)
+	case kind == wire.KindWatch:
+		l.watch(now, from, body)
 	case kind == wire.KindValidate:
 		l.validate(now, from, body)
 	case kind.FromClient() && participant.IsCommand(kind):
@@ -111,7 +113,16 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 		return participant.Malformed("the shard accepts no reserved keys before feature level %d", twopc.ExpiryLevel)
 	}
 	switch c := command.(type) {
+	case *participant.Submit:
+		if c.Message.Stamped {
+			return l.checkStamp(c.Message.After)
+		}
 	case *participant.Prepare:
+		if c.Message.Stamped {
+			if bad := l.checkStamp(c.Message.After); bad != nil {
+				return bad
+			}
+		}
 		return l.checkGroups(c.Message.Members)
 	case *participant.Resolve:
 		if c.Message.Freeze && !from.replica {

@@ -99,6 +99,7 @@ type Leader struct {
 	advanceAt wire.Time
 	// reservations let transactions take turns at contended keys.
 	reservations reservations
+	watches      watches
 
 	answers answerLimit
 	memory  memoryLimit
@@ -132,6 +133,7 @@ func (l *Leader) reset() {
 	l.garbage = garbageCollection{}
 	l.expiry = expiry{}
 	l.advanceAt = 0
+	l.watches = watches{byID: map[watchID]*watch{}}
 	l.resetRecovery()
 	l.rollback = rollback{}
 	l.ready.Propose, l.ready.Ask = nil, nil
@@ -168,6 +170,7 @@ type output struct {
 
 // Ready returns what is to be done. The next call reuses the lists Propose and Replies.
 func (l *Leader) Ready() Ready {
+	l.watchesTick() // once for all entries that were applied
 	l.ready.Confirm = l.confirm.issueTicket()
 	r, old := l.ready, l.last
 	clear(old.Propose)
@@ -184,6 +187,7 @@ type Stats struct {
 	participant.Stats
 	Waiting  int `json:"waiting" metric:"requests_waiting" help:"Requests that wait for locks of other transactions, at the leader."`
 	InFlight int `json:"in_flight" metric:"requests_in_flight" help:"Requests that have been received and not answered, at the leader."`
+	Watches  int `json:"watches" metric:"watches_waiting" help:"Watches that wait for changes, at the leader."`
 	// Recovering counts the prepared transactions that other participants are asked about.
 	// Undecidable counts those among them in which a group that lost its data takes part. They are
 	// settled when all others have answered.
@@ -204,7 +208,7 @@ func (l *Leader) Stats() Stats {
 	state.Alarms += l.contradictions
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + len(l.reservations.queue), InFlight: l.inFlight.len(),
-		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
+		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable), Watches: len(l.watches.list),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,
 	}
 }

@@ -215,6 +215,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	if due, expires := l.sweepDeadline(); expires && (!ok || due < at) {
 		at, ok = due, true
 	}
+	if due, waits := l.watchesDeadline(); waits && (!ok || due < at) {
+		at, ok = due, true
+	}
 	if s := &l.reservations; len(s.queue) > 0 && (!ok || s.due < at) {
 		at, ok = s.due, true
 	}
@@ -229,6 +232,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 // refuseWaiting refuses everything that waits, at the end of a term.
 func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	l.confirm.take(func(*readBatch) bool { return true }, func(r *read) { l.refuseRead(r, why) })
+	for _, w := range l.watches.list {
+		l.refuseWatch(w, why)
+	}
 	for _, q := range l.reservations.queue {
 		l.refuseRead(&q.read, why)
 	}

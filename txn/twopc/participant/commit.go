@@ -69,7 +69,7 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 // commit applies the writes of a prepared transaction.
 func (s *State) commit(r *record, time txn.Timestamp, at txn.Position) Result {
 	s.clock = max(s.clock, time)
-	s.store.Apply(r.prepare.Work.Writes, at, time)
+	s.write(r.prepare.Work.Writes, at, txn.StampOf(r.id, time), false)
 	s.rememberCommit(r, time)
 	return s.finish(r, txn.StatusCommitted, time)
 }

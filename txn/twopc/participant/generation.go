@@ -21,6 +21,7 @@ import (
 //   - A transaction over several shards may be committed here, and lost at another shard that has
 //     lost its end, too. [Rollback] removes it before the shard serves.
 //   - About every other transaction of the old generation the answer is StatusLost.
+//   - The history begins anew, because watches may have seen commits of the lost end.
 
 // RestoreEmpty makes an empty state the first one of a generation. Each generation counts its ops
 // from a base of its own, so that nothing that a client has read in an earlier generation is taken
@@ -54,6 +55,7 @@ func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
 	s.generation, s.applied = op.Generation(), op
 	s.store.LoadFloor(txn.After(op))
 	s.store.LoadHorizon(s.tick(0))
+	s.history.Reset(s.clock)
 	for client := range s.sessions {
 		s.copyOnWrite(client)
 		s.inherit(s.sessions[client], op)

@@ -19,6 +19,9 @@ const (
 	operationsLevel = twopc.OperationsLevel
 	// expiryLevel is the level from which on keys expire.
 	expiryLevel = twopc.ExpiryLevel
+	// watchLevel is the level from which on snapshots have the history, and the clock follows the
+	// stamps of clients.
+	watchLevel wire.Level = 5
 	// NewestLevel is the newest feature level that this version of the program knows.
 	NewestLevel wire.Level = 5
 )

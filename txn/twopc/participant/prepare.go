@@ -48,7 +48,7 @@ func (c *Prepare) known(r *Reader) (Result, bool) {
 	return r.repeated(c.Message.ID, c.hash, &c.Message.Secrets)
 }
 
-func (c *Prepare) apply(s *State, _ txn.Position, time txn.Timestamp) Result {
+func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	if r, ok := c.known(&s.Reader); ok {
 		if r.Status == txn.StatusRefused {
 			s.counts.RefusedLate++
@@ -75,6 +75,7 @@ func (c *Prepare) apply(s *State, _ txn.Position, time txn.Timestamp) Result {
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
 	} else {
+		time := s.follow(m.After)
 		// The results of operations stay right, because the locks keep the keys as they are.
 		p := s.getPrepared(m, e.writes)
 		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, p, p.Members

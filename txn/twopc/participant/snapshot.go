@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/history"
 )
 
 // ErrSnapshot means that bytes are not a complete snapshot of a shard's state.
@@ -28,6 +29,7 @@ type Snapshot struct {
 	store    *mvcc.Reader
 	of       *mvcc.Store
 	sessions []*session // in ascending order of client
+	changes  []history.Block
 	// cut is the item in which the last piece ended. So a long item is not encoded for each of its
 	// pieces.
 	cut cutItem
@@ -35,8 +37,8 @@ type Snapshot struct {
 	piece []byte
 }
 
-// Snapshot returns a snapshot of the present state. It costs one pointer per session and nothing
-// per key.
+// Snapshot returns a snapshot of the present state. It costs one pointer per session, a little
+// per block of the history, and nothing per key.
 func (s *State) Snapshot() *Snapshot {
 	s.snapshots++
 	n := &Snapshot{op: s.applied, store: s.store.Snapshot(), of: s.store, sessions: make([]*session, 0, len(s.sessions))}
@@ -45,6 +47,9 @@ func (s *State) Snapshot() *Snapshot {
 	}
 	slices.SortFunc(n.sessions, compareSessions)
 	n.head = s.snapshotHead()
+	if s.level >= watchLevel {
+		n.head.History, n.changes = s.history.Snapshot()
+	}
 	return n
 }
 
@@ -118,9 +123,24 @@ func (n *Snapshot) write(w *snapshotWriter, from snapshotCursor) bool {
 		}
 		from = snapshotCursor{Section: sectionSessions}
 		fallthrough
+	case sectionSessions:
+		if !n.writeSessions(w, from) {
+			return false
+		}
+		from = snapshotCursor{Section: sectionChanges}
+		fallthrough
 	default:
-		return n.writeSessions(w, from)
+		return n.writeChanges(w, from)
 	}
+}
+
+func (n *Snapshot) writeChanges(w *snapshotWriter, from snapshotCursor) bool {
+	for i := from.Index; i < uint32(len(n.changes)); i++ {
+		if !w.item(snapshotCursor{Section: sectionChanges, Index: i}, func() any { return &n.changes[i] }) {
+			return false
+		}
+	}
+	return true
 }
 
 func (n *Snapshot) writeVersions(w *snapshotWriter, from snapshotCursor) bool {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/history"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -15,6 +16,7 @@ const (
 	sectionHead uint8 = iota
 	sectionVersions
 	sectionSessions
+	sectionChanges
 )
 
 // The kinds of items. The kind is the first byte of an item.
@@ -23,6 +25,7 @@ const (
 	itemVersion
 	itemSession
 	itemRecord
+	itemChanges
 )
 
 // snapshotCursor is a position in the stream of a snapshot: an item, and how many of its bytes
@@ -31,7 +34,7 @@ type snapshotCursor struct {
 	Section uint8
 	Key     []byte       // among the versions
 	Client  txn.ClientID // among the sessions
-	Index   uint32       // of the version among those of its key; or of the record in its session, from 1
+	Index   uint32       // of the version among those of its key; of the record in its session, from 1; or of the block
 	Skip    uint32
 }
 
@@ -42,7 +45,7 @@ func parseCursor(b []byte) (c snapshotCursor, err error) {
 	if err := wire.DecodeValue(b, &c); err != nil {
 		return c, fmt.Errorf("%w: cursor: %w", ErrSnapshot, err)
 	}
-	if c.Section > sectionSessions {
+	if c.Section > sectionChanges {
 		return c, fmt.Errorf("%w: no section %d", ErrSnapshot, c.Section)
 	}
 	return c, nil
@@ -67,6 +70,7 @@ type snapshotHead struct {
 	Level      wire.Level
 	Recent     []RecentCommit
 	Endings    endings
+	History    *history.Head // nil below watchLevel
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -202,6 +206,8 @@ func appendItem(dst []byte, item any) []byte {
 		return wire.AppendValue(append(dst, itemSession), i)
 	case *snapshotRecord:
 		return wire.AppendValue(append(dst, itemRecord), i)
+	case *history.Block:
+		return wire.AppendValue(append(dst, itemChanges), i)
 	}
 	panic(fmt.Sprintf("participant: a snapshot has no item of type %T", item))
 }

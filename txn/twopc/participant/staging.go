@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/history"
 )
 
 // maxItem bounds one item of a snapshot in bytes. The longest one is the record of a prepared
@@ -23,12 +24,13 @@ type Staging struct {
 	session *session // the last one
 	// versions and sessions count what has arrived.
 	versions, sessions int
+	history            history.Loader
 }
 
 // Stage begins a snapshot that can replace this state. It does not change the state before
 // [State.Restore].
 func (r *Reader) Stage() *Staging {
-	return &Staging{state: State{newReader(NewDecoder(r.group, r.decoder.keys), r.generation)}}
+	return &Staging{state: State{newReader(NewDecoder(r.group, r.decoder.keys), r.generation, r.history.Limit())}}
 }
 
 // Add adds the next bytes of the stream. After an error the staging is of no use.
@@ -68,6 +70,8 @@ func (g *Staging) add(item []byte) error {
 		return g.addSession(body)
 	case itemRecord:
 		return g.addRecord(body)
+	case itemChanges:
+		return g.addChanges(body)
 	}
 	return fmt.Errorf("%w: an item of kind %d", ErrSnapshot, kind)
 }
@@ -84,6 +88,10 @@ func (g *Staging) addHead(body []byte) error {
 	s.store.Reserve(h.Versions)
 	s.store.LoadFloor(txn.Position{Op: h.FloorOp, Index: h.FloorIndex})
 	s.store.LoadHorizon(h.Horizon)
+	if h.History == nil {
+		h.History = &history.Head{Forgotten: h.Clock}
+	}
+	g.history = s.history.Load(h.Op, *h.History)
 	return nil
 }
 
@@ -145,6 +153,18 @@ func (g *Staging) addRecord(body []byte) error {
 	return nil
 }
 
+func (g *Staging) addChanges(body []byte) error {
+	var b history.Block
+	err := wire.DecodeValue(body, &b)
+	if err == nil {
+		err = g.history.Add(b)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: changes: %w", ErrSnapshot, err)
+	}
+	return nil
+}
+
 // Op returns the last op that the snapshot contains. It is known when the head has arrived.
 func (g *Staging) Op() wire.Op { return g.head.Op }
 
@@ -167,6 +187,8 @@ func (g *Staging) Complete() error {
 	case g.versions != g.head.Versions || g.sessions != g.head.Sessions || g.state.records != g.head.Records:
 		return fmt.Errorf("%w: %d versions, %d sessions, %d records of %d, %d, %d", ErrSnapshot,
 			g.versions, g.sessions, g.state.records, g.head.Versions, g.head.Sessions, g.head.Records)
+	case !g.history.Complete():
+		return fmt.Errorf("%w: %w", ErrSnapshot, history.ErrMalformed)
 	case g.state.Hash() != g.head.Hash:
 		return fmt.Errorf("%w: the state after op %d has another hash than its source", ErrSnapshot, g.head.Op)
 	}

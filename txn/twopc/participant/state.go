@@ -9,17 +9,20 @@ import (
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/history"
 	"github.com/anodekv/anode/txn/occ"
 	"github.com/cespare/xxhash/v2"
 	"github.com/tidwall/btree"
 )
 
-// Config identifies a shard. All replicas of its group have the same one.
+// Config identifies a shard. All replicas of its group have the same one, except for HistoryBytes.
 type Config struct {
 	Group wire.GroupID
 	Map   shard.Map
 	// Generation is the group's generation when the log begins.
 	Generation wire.Generation
+	// HistoryBytes bounds the changes that this replica keeps for watches. 0 is the default.
+	HistoryBytes int64
 }
 
 // State is the replicated state of one shard.
@@ -32,6 +35,8 @@ type Reader struct {
 	generation wire.Generation
 
 	store *mvcc.Store
+	// history has the latest changes. Replicas may keep different amounts, so no command reads it.
+	history *history.History
 	// locks are those of all prepared transactions. Invariant: a transaction has locks if and only
 	// if its record has StatusYes.
 	locks    *occ.Set
@@ -97,14 +102,14 @@ func New(cfg Config) *State {
 	if cfg.Map.Shards == 0 {
 		panic("participant: a shard map without shards")
 	}
-	s := &State{newReader(NewDecoder(cfg.Group, cfg.Map), cfg.Generation)}
+	s := &State{newReader(NewDecoder(cfg.Group, cfg.Map), cfg.Generation, cfg.HistoryBytes)}
 	return s
 }
 
-func newReader(d Decoder, generation wire.Generation) Reader {
+func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader {
 	byID := func(a, b txn.ID) bool { return a.Compare(b) < 0 }
 	return Reader{
-		decoder: d, group: d.group, generation: generation, level: FirstLevel,
+		decoder: d, group: d.group, generation: generation, level: FirstLevel, history: history.New(historyBytes),
 		store: mvcc.New(), locks: occ.NewSet(), sessions: map[txn.ClientID]*session{}, quota: map[quotaKey]int{},
 		orphans: btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
 	}
@@ -145,6 +150,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 	s.applied = op
 	if s.store.Floor() == txn.After(op-1) { // the first entry of a generation after a loss of data
 		s.store.LoadHorizon(max(proposed, s.clock+1)) // the past may have been different
+		s.history.Reset(s.store.Horizon())
 	}
 	s.pool.nextEntry()
 	clear(s.results)

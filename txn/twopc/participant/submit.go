@@ -36,7 +36,7 @@ func (c *Submit) check(d *Decoder) *txn.Refusal { return d.checkTransaction(c) }
 
 func (c *Submit) known(r *Reader) (Result, bool) { return r.repeated(c.Message.ID, c.hash, nil) }
 
-func (c *Submit) apply(s *State, at txn.Position, time txn.Timestamp) Result {
+func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	if r, ok := c.known(&s.Reader); ok {
 		return r
 	}
@@ -52,8 +52,9 @@ func (c *Submit) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
 	} else {
+		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
-		s.store.Apply(e.writes, at, time)
+		s.write(e.writes, at, txn.StampOf(m.ID, time), false)
 	}
 	s.addRecord(open, r)
 	return r.result()

@@ -1,0 +1,114 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/watch"
+)
+
+// Stamp is a place in the order of all commits of a cluster. A watch continues after it. To save a
+// stamp, use [Stamp.String] and [ParseStamp], or an encoding like JSON. Compare stamps with
+// [Stamp.Compare], not with ==. The zero Stamp is before all others.
+//
+// Of two transactions with a common key that one of them writes, the later one has the higher
+// stamp. So the stamp of the commit that took a lock is a fencing token.
+type Stamp struct {
+	at txn.Stamp
+	// cluster is a part of the cluster's founding number.
+	cluster uint32
+	// generations are those of the shards when the stamp was given, as decimal numbers with dots
+	// between them. The last one is that of all further shards.
+	generations string
+}
+
+// unknownGeneration stands for the generation of a shard that had no part in a stamp.
+const unknownGeneration = "x"
+
+// newStamp returns a stamp that some shards have given.
+func (c *Client) newStamp(at txn.Stamp, shards []watch.Shard) Stamp {
+	all := slices.Repeat([]string{unknownGeneration}, int(c.Shards()))
+	for _, s := range shards {
+		all[s.Group] = strconv.Itoa(int(s.Generation))
+	}
+	for n := len(all); n > 1 && all[n-1] == all[n-2]; n-- {
+		all = all[:n-1]
+	}
+	return Stamp{at, uint32(c.founding), strings.Join(all, ".")}
+}
+
+// shards returns groups with the generations that they had.
+func (s Stamp) shards(groups []wire.GroupID) []watch.Shard {
+	all := strings.Split(s.generations, ".")
+	shards := make([]watch.Shard, len(groups))
+	for i, g := range groups {
+		n, err := strconv.ParseUint(all[min(int(g), len(all)-1)], 10, 16)
+		shards[i] = watch.Shard{Group: g, Generation: wire.Generation(n), Known: err == nil}
+	}
+	return shards
+}
+
+// IsZero reports whether s is the zero Stamp.
+func (s Stamp) IsZero() bool { return s == Stamp{} }
+
+// Compare returns -1 if s is before other, +1 if it is after it, and 0 if they are the same place.
+func (s Stamp) Compare(other Stamp) int { return s.at.Compare(other.at) }
+
+// Time returns the commit time, by the clocks of the shards. Several commits can have the same one.
+func (s Stamp) Time() time.Time {
+	if s.IsZero() {
+		return time.Time{}
+	}
+	return time.Unix(0, int64(s.at.Time))
+}
+
+// String returns the stamp as text, which is empty for the zero Stamp. The texts of different
+// commits sort like their stamps.
+func (s Stamp) String() string {
+	if s.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("%016x-%08x-%08x-%s", int64(s.at.Time), s.at.Tie, s.cluster, s.generations)
+}
+
+// ParseStamp is the inverse of [Stamp.String]. Its error is an [ErrInvalid].
+func ParseStamp(text string) (Stamp, error) {
+	var s Stamp
+	if text == "" {
+		return s, nil
+	}
+	_, err := fmt.Sscanf(text, "%x-%x-%x-%s", &s.at.Time, &s.at.Tie, &s.cluster, &s.generations)
+	for g := range strings.SplitSeq(s.generations, ".") {
+		if _, bad := strconv.ParseUint(g, 10, 16); g != unknownGeneration {
+			err = cmp.Or(err, bad)
+		}
+	}
+	if err != nil || s.at.Time <= 0 || s.String() != text {
+		return Stamp{}, newError("parse", text, ErrInvalid, errors.New("this is not a stamp"))
+	}
+	return s, nil
+}
+
+// MarshalText implements [encoding.TextMarshaler].
+func (s Stamp) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (s *Stamp) UnmarshalText(text []byte) (err error) {
+	*s, err = ParseStamp(string(text))
+	return err
+}
+
+// StampTo lets [Client.Update] store the stamp of its commit. It stores the zero Stamp if the
+// transaction fails or writes nothing.
+//
+// The stamp is higher than all that this client has got before. If one of those is more than a
+// second ahead of a shard's clocks, Update fails with [ErrClock]. With commit: tapir, the option
+// costs a second round trip, because only the logs know the stamp.
+func StampTo(stamp *Stamp) Option { return func(o *options) { o.stamp = stamp } }

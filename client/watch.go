@@ -1,0 +1,299 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/watch"
+)
+
+const (
+	// maxWatches bounds the watches of a client, so that they leave room for other calls.
+	maxWatches = 1024
+	// watchInterval is the least time between two rounds of a watch that yield commits, unless it
+	// is behind. So a reply has many commits if the cluster is busy.
+	watchInterval = time.Millisecond
+	// progressInterval is the least time before a commit without changes.
+	progressInterval = time.Second
+	// followPause is the pause before [Client.Follow] begins again.
+	followPause = 50 * time.Millisecond
+)
+
+// WatchOptions select the commits of a watch. The zero value selects all future ones.
+type WatchOptions struct {
+	// Prefix selects the keys that begin with it. If it contains a whole hash tag, the watch asks
+	// only one shard.
+	Prefix string
+	// After is the stamp after which the watch begins. With the zero Stamp, it begins at a moment
+	// shortly after the loop does. To know that moment, pass the result of [Client.Stamp].
+	After Stamp
+	// KeysOnly leaves out the values.
+	KeysOnly bool
+	// Progress adds commits without changes while no selected key changes, at most one a second.
+	// Without them, the last stamp of a watch whose keys rarely change becomes too old to resume.
+	Progress bool
+}
+
+// Commit is what one transaction did to the keys of a watch.
+type Commit struct {
+	Stamp Stamp
+	// Changes are in the order of their keys.
+	Changes []Change
+	// Reset means that Changes has all keys that exist. Forget all others. Only [Client.Follow]
+	// sets it.
+	Reset bool
+}
+
+// Change is a write or a deletion of one key. The key may have had the same value before.
+type Change struct {
+	Key string
+	// Value is the new value, also after an Add or Append.
+	Value []byte
+	// Expires is when the new value expires. The zero time means never.
+	Expires time.Time
+	Deleted bool
+	// Expired means that the key was deleted because it has expired. Deleted is set, too.
+	Expired bool
+}
+
+// Watch returns the commits that change selected keys. Each comes once, whole, and in the order of
+// stamps, whichever shards it has written:
+//
+//	for commit, err := range db.Watch(ctx, client.WatchOptions{Prefix: "order/", After: stamp}) {
+//		if err != nil {
+//			return err
+//		}
+//		...
+//		stamp = commit.Stamp // continue here after a restart
+//	}
+//
+// Transactions with a common key come in their serial order. The commits of one Client come in the
+// order in which it made them; with commit: tapir only those with [StampTo]. Others can be swapped
+// by as much as the clocks of the shards differ.
+//
+// While a shard has no leader the watch waits. A slow loop delays nobody else, but shards keep only
+// their latest changes. An error is the last element. It is [ErrTooOld] if a shard has forgotten
+// changes after the stamp, or has lost data since; see [Client.Follow]. When the context ends, it
+// wraps the error of the context.
+func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Commit, error] {
+	return func(yield func(Commit, error) bool) {
+		if err := c.watch(ctx, opts, yield); err != nil {
+			yield(Commit{}, err)
+		}
+	}
+}
+
+// Follow is [Client.Watch] for a program that keeps a copy of the selected keys. Without After, and
+// whenever a watch would fail with [ErrTooOld], it reads a snapshot. It returns all its keys as one
+// commit with Reset, and watches from there. So they must fit into memory.
+//
+// Follow fails with ErrTooOld only if the shards remove old values faster than it can read a
+// snapshot, several times in succession.
+func (c *Client) Follow(ctx context.Context, opts WatchOptions) iter.Seq2[Commit, error] {
+	return func(yield func(Commit, error) bool) {
+		if err := c.follow(ctx, opts, yield); err != nil {
+			yield(Commit{}, err)
+		}
+	}
+}
+
+// Stamp returns the stamp of the present moment. A watch after it shows every commit that begins
+// after the call has returned, and none that was acknowledged before the call. It does not depend
+// on correct clocks. All shards must have a leader.
+func (c *Client) Stamp(ctx context.Context) (Stamp, error) {
+	return c.stamp(ctx, "stamp", c.groupsOf(""))
+}
+
+// stamp returns the stamp of the present moment at some groups. It waits until their clocks have
+// reached it. Otherwise a later commit of another client could get an earlier time.
+func (c *Client) stamp(ctx context.Context, op string, groups []wire.GroupID) (Stamp, error) {
+	for {
+		s, err := c.moment(ctx, op, groups)
+		if err != nil {
+			return Stamp{}, err
+		}
+		nothing := txn.Selection{Prefix: []byte{shard.ReservedByte}}
+		w := watch.New(rand.Uint64(), nothing, s.at, s.shards(groups))
+		for err == nil && w.Settled().Before(s.at) {
+			err = c.watchRound(ctx, op, w, groups)
+		}
+		if err == nil {
+			return s, nil
+		}
+		if !hasKind(err, ErrTooOld) {
+			return Stamp{}, err
+		}
+	}
+}
+
+// groupsOf returns the groups that hold keys with a prefix.
+func (c *Client) groupsOf(prefix string) []wire.GroupID {
+	if owner, ok := c.topology.Map.OfPrefix([]byte(prefix)); ok {
+		return []wire.GroupID{wire.GroupID(owner)}
+	}
+	return c.groupsWithout(nil)
+}
+
+func (c *Client) checkWatch(opts *WatchOptions) error {
+	if opts.Prefix == "" {
+		return nil
+	}
+	return checkKey("watch", opts.Prefix)
+}
+
+// watch yields commits. It returns nil when yield has returned false.
+func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit, error) bool) (err error) {
+	if err := c.checkWatch(&opts); err != nil {
+		return err
+	}
+	defer c.watches.Add(-1)
+	if c.watches.Add(1) > maxWatches {
+		return newError("watch", "", ErrOverloaded, fmt.Errorf("this client has %d watches: use fewer, with shorter prefixes", maxWatches))
+	}
+	groups, last := c.groupsOf(opts.Prefix), opts.After
+	if last.IsZero() {
+		if last, err = c.moment(ctx, "watch", groups); err != nil {
+			return err
+		}
+	}
+	if last.cluster != uint32(c.founding) {
+		return newError("watch", "", ErrTooOld, errors.New("the stamp is from another cluster"))
+	}
+	selected := txn.Selection{Prefix: []byte(opts.Prefix), KeysOnly: opts.KeysOnly}
+	w := watch.New(rand.Uint64(), selected, last.at, last.shards(groups))
+	for w.Settled() == (txn.Stamp{}) {
+		if err := c.watchRound(ctx, "watch", w, groups); err != nil {
+			return err
+		}
+	}
+	last = c.newStamp(last.at, w.Shards())
+	for yielded := time.Now(); ; {
+		before := last.at
+		for changes, ok := w.Next(); ok && ctx.Err() == nil; changes, ok = w.Next() {
+			if last.at = changes[0].Stamp; !yield(newCommit(last, changes), nil) {
+				return nil
+			}
+		}
+		switch {
+		case ctx.Err() != nil:
+			return newError("watch", "", ctx.Err(), nil)
+		case last.at != before:
+			if !w.Behind() {
+				time.Sleep(watchInterval - time.Since(yielded))
+			}
+			yielded = time.Now()
+		case !opts.Progress || time.Since(yielded) < progressInterval:
+		case !last.at.Before(w.Settled()):
+			w.CatchUp()
+		default:
+			if last.at, yielded = w.Settled(), time.Now(); !yield(Commit{Stamp: last}, nil) {
+				return nil
+			}
+		}
+		if err := c.watchRound(ctx, "watch", w, groups); err != nil {
+			return err
+		}
+	}
+}
+
+func newCommit(stamp Stamp, changes []txn.Change) Commit {
+	commit := Commit{Stamp: stamp, Changes: make([]Change, len(changes))}
+	for i, c := range changes {
+		commit.Changes[i] = Change{Key: string(c.Key), Value: c.Value, Deleted: c.Deleted, Expired: c.Expired}
+	}
+	return commit
+}
+
+// watchRound makes one round of a watch.
+func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, groups []wire.GroupID) error {
+	k := c.pool.getCall(callWatch)
+	k.round = w.Requests()
+	if err := c.do(ctx, k, op, ""); err != nil {
+		return err
+	}
+	defer c.pool.putCall(k)
+	if k.result.Result == coordinator.ResultValues {
+		if lost, ok := errors.AsType[*watch.GenerationError](w.Add(k.result.Watch.Replies)); ok {
+			e := newError(op, "", ErrTooOld, lost)
+			e.Shard = int64(lost.Group)
+			return e
+		}
+		return nil
+	}
+	err := failure(op, "", &k.result, ctx.Err())
+	switch {
+	case c.loop.closing.Load():
+		return newError(op, "", ErrClosed, nil)
+	case ctx.Err() != nil && k.round[0].Need == 0 && k.result.Cause.Reason == 0:
+		return newError(op, "", ctx.Err(), nil) // the shards were silent because nothing has changed
+	case hasKind(err, ErrClock):
+		// The clock of one shard is far ahead. The others believe that only in a transaction.
+		if now, failed := c.moment(ctx, op, groups); failed != nil || now.at.Time >= w.Need() {
+			time.Sleep(watchInterval)
+			return failed
+		}
+	}
+	return c.loop.explain(err)
+}
+
+// follow is like watch.
+func (c *Client) follow(ctx context.Context, opts WatchOptions, yield func(Commit, error) bool) error {
+	if err := c.checkWatch(&opts); err != nil {
+		return err
+	}
+	const maxAttempts = 5
+	for attempts := 0; ; _ = sleep(ctx, followPause) { // the next call notices the end of the context
+		if opts.After.IsZero() {
+			all, err := c.readAll(ctx, &opts)
+			if attempts++; hasKind(err, ErrTooOld) && attempts < maxAttempts {
+				continue
+			}
+			if err != nil || !yield(all, nil) {
+				return err
+			}
+			opts.After, attempts = all.Stamp, 0
+		}
+		if err := c.watch(ctx, opts, yield); !hasKind(err, ErrTooOld) {
+			return err
+		}
+		opts.After = Stamp{}
+	}
+}
+
+// readAll returns the selected keys as they are now.
+func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error) {
+	stamp, err := c.stamp(ctx, "watch", c.groupsOf(opts.Prefix))
+	if err != nil {
+		return Commit{}, err
+	}
+	all, snapshot := Commit{Stamp: stamp, Reset: true}, Snapshot{c: c, readTime: readTime{at: stamp.at.Time}}
+	scan := ScanOptions{Prefix: opts.Prefix}
+	for pair, err := range snapshot.Scan(ctx, scan) {
+		if err != nil {
+			return Commit{}, err
+		}
+		if opts.KeysOnly {
+			pair.Value = nil
+		}
+		all.Changes = append(all.Changes, Change{Key: pair.Key, Value: pair.Value})
+	}
+	return all, nil
+}
+
+// cancelWatches ends the rounds of all watches, so that Close does not wait for them.
+func (l *loop) cancelWatches(now wire.Time) {
+	for token, k := range l.pending {
+		if k.kind == callWatch {
+			l.cancel(now, token)
+		}
+	}
+	l.flush()
+}

@@ -1,0 +1,85 @@
+package history
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/anodekv/anode/txn"
+)
+
+// readBlocks is the number of blocks after which a reply ends, whether it has changes or not. It
+// bounds the time for a reply.
+const readBlocks = txn.MaxWatchBytes / blockBytes
+
+// Read answers a request with changes up to a time. No change that is added later may have that
+// time or an earlier one. Read returns false if the history has forgotten changes that the request
+// asks for. Keys and values are valid until the next change.
+//
+// empty is a stamp up to which an earlier Read of the same request has found nothing, or zero.
+func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timestamp) (reply txn.WatchReply, ok bool) {
+	from := q.After
+	if from.Before(empty) {
+		from = empty
+	}
+	if from.Before(txn.EndOf(h.forgotten)) {
+		return reply, false
+	}
+	// The blocks count from q.After. So a client whose keys do not change gets a new stamp before
+	// its own one is forgotten.
+	upTo := settled
+	if last := h.search(q.After) + readBlocks; last < len(h.blocks) {
+		upTo = min(upTo, h.blocks[last].high)
+	}
+	reply.Through, reply.More = txn.EndOf(upTo), upTo < settled
+	if !from.Before(reply.Through) {
+		return reply, true
+	}
+	changes := h.collect(&q.Select, from, upTo)
+	reply.Changes = changes[min(uint64(q.Skip), uint64(len(changes))):]
+	cut(&reply)
+	return reply, true
+}
+
+// search returns the index of the first block that may have a change after a stamp.
+func (h *History) search(after txn.Stamp) int {
+	return sort.Search(len(h.blocks), func(i int) bool { return after.Before(txn.EndOf(h.blocks[i].high)) })
+}
+
+// collect returns the selected changes after a stamp and up to a time, in the order of their
+// stamps. Those of one commit are in the order of the log, which is the same at all replicas.
+func (h *History) collect(s *txn.Selection, after txn.Stamp, upTo txn.Timestamp) (changes []txn.Change) {
+	var c txn.Change
+	sorted := true
+	for i := h.search(after); i < len(h.blocks); i++ {
+		if h.blocks[i].low > upTo {
+			continue
+		}
+		for rest := h.blocks[i].Block; rest.take(&c); {
+			if c.Stamp.Time > upTo || !after.Before(c.Stamp) || !s.Covers(c.Key) {
+				continue
+			}
+			if s.KeysOnly || c.Deleted {
+				c.Value = nil
+			}
+			sorted = sorted && (len(changes) == 0 || !c.Stamp.Before(changes[len(changes)-1].Stamp))
+			changes = append(changes, c)
+		}
+	}
+	if !sorted {
+		slices.SortStableFunc(changes, func(a, b txn.Change) int { return a.Stamp.Compare(b.Stamp) })
+	}
+	return changes
+}
+
+// cut ends a reply before the first change that does not fit. That may be inside a commit.
+func cut(reply *txn.WatchReply) {
+	room := txn.MaxWatchBytes
+	for i := range reply.Changes {
+		c := &reply.Changes[i]
+		if room -= c.Size(); room < 0 && i > 0 {
+			reply.Through = txn.Stamp{Time: c.Stamp.Time, Tie: c.Stamp.Tie - 1}
+			reply.Changes, reply.More = reply.Changes[:i], true
+			return
+		}
+	}
+}

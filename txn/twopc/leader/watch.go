@@ -1,0 +1,218 @@
+package leader
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Watches. A client asks for the changes after a stamp. The leader reports them up to the shard's
+// settled time. If there are none, it keeps the request for a while. It knows nothing about a watch
+// between two requests. Like reads of the past, watches need no read-index round.
+
+const (
+	// maxWatches bounds the requests that wait.
+	maxWatches = 4096
+	// watchPause is the pause for each waiting request between two looks at all of them. A look at
+	// one takes a tenth of that, so that many watches delay each other and not the writers.
+	watchPause = 20 * wire.Microsecond
+	// watchAdvanceInterval is how often a leader may move the clock for watches.
+	watchAdvanceInterval = wire.Millisecond
+)
+
+// watch is a request for changes.
+type watch struct {
+	txn.WatchRequest
+	from  wire.Addr
+	since wire.Time
+	empty txn.Stamp // there are no selected changes up to here
+	// answer is the size of the answer that did not fit, or 0.
+	answer int
+}
+
+type watchID struct {
+	from  wire.Addr
+	watch uint64
+}
+
+// watches are the requests that wait. Invariant: list and byID have the same ones.
+type watches struct {
+	list []*watch
+	byID map[watchID]*watch
+	// lookedAt is the applied op at the last look at all requests. There is none before lookAfter.
+	// At due there is one even if nothing was applied.
+	lookedAt       wire.Op
+	lookAfter, due wire.Time
+	// settled is the settled time after the op settledAt.
+	settled   txn.Timestamp
+	settledAt wire.Op
+	// need is the latest time that a request has needed. It is not 0 after the first request.
+	need      txn.Timestamp
+	advanceAt wire.Time
+	advancing []byte // the last Advance, as a command
+}
+
+func (l *Leader) watch(now wire.Time, from wire.Addr, body []byte) {
+	w, s := &watch{from: from, since: now}, &l.watches
+	if bad := l.checkWatch(w, txn.WatchRequestBody.Decode(body, &w.WatchRequest)); bad != nil {
+		l.refuseWatch(w, bad)
+		return
+	}
+	s.need = max(s.need, w.Need, 1)
+	id := watchID{from, w.Watch}
+	if old := s.byID[id]; old != nil {
+		if int64(w.Nonce-old.Nonce) <= 0 {
+			return // a copy, or a request that was replaced
+		}
+		i := slices.Index(s.list, old)
+		s.list = slices.Delete(s.list, i, i+1)
+		delete(s.byID, id)
+	}
+	switch {
+	case l.answerWatch(w):
+	case len(s.list) >= maxWatches:
+		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
+	default:
+		s.list, s.byID[id], s.due = append(s.list, w), w, min(s.due, w.due(now))
+	}
+}
+
+// checkWatch returns why a request is refused, or nil. err is the error of decoding it.
+func (l *Leader) checkWatch(w *watch, err error) *txn.Refusal {
+	if err != nil {
+		return participant.Malformed("%v", err)
+	}
+	if l.role != leading {
+		return l.notLeading()
+	}
+	if err := txn.CheckBounds(w.Select.Prefix, nil); err != nil {
+		return participant.RefusalOf(err)
+	}
+	return l.checkStamp(w.Need)
+}
+
+// checkStamp refuses a time from a client to which the shard's clock must not move.
+func (l *Leader) checkStamp(time txn.Timestamp) *txn.Refusal {
+	if time <= l.state.Clock() || time < l.wall()+participant.MaxAhead {
+		return nil
+	}
+	return &txn.Refusal{Reason: txn.ReasonClock, Detail: fmt.Sprintf(
+		"the client has a stamp that is %.1f s ahead of this shard's clocks: check the clocks of all nodes", float64(time-l.wall())/1e9)}
+}
+
+// due returns when to look at a request again if nothing is applied.
+func (w *watch) due(now wire.Time) wire.Time {
+	if w.answer != 0 {
+		return now.Add(wire.Millisecond)
+	}
+	return w.since.Add(txn.WatchWait)
+}
+
+// answerWatch answers or refuses a request. It returns false if the request waits.
+func (l *Leader) answerWatch(w *watch) bool {
+	late := l.now.Sub(w.since) >= txn.WatchWait
+	if w.answer != 0 && !l.answers.fits(w.from, w.answer) {
+		if late {
+			l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "earlier answers to this client are not delivered yet"})
+		}
+		return late
+	}
+	history := l.state.History()
+	reply, ok := history.Read(&w.WatchRequest, w.empty, l.settled())
+	if !ok {
+		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf(
+			"the shard has only the changes of the last %.1f s", float64(max(l.wall(), l.state.Clock())-history.Forgotten())/1e9)})
+		return true
+	}
+	reached := w.Need != 0 && reply.Through.Time >= w.Need && history.Watched()
+	if len(reply.Changes) == 0 && !reply.More && !reached && !late {
+		if w.Skip == 0 {
+			w.empty = reply.Through
+		}
+		return false
+	}
+	size := 1
+	for i := range reply.Changes {
+		size += reply.Changes[i].Size()
+	}
+	if !l.answers.fits(w.from, size) {
+		w.answer = size
+		return false
+	}
+	l.answers.bytes += size
+	reply.Nonce, reply.Generation = w.Nonce, l.state.Generation()
+	l.traffic.countAnswer(wire.KindWatch, 0) // the time without changes is no latency
+	l.reply(w.from, wire.KindWatchReply, txn.WatchReplyBody.Append(nil, &reply))
+	return true
+}
+
+func (l *Leader) refuseWatch(w *watch, why *txn.Refusal) {
+	l.refuseRead(&read{readID: readID{wire.KindWatch, w.from, w.Nonce}}, why)
+}
+
+// settled returns the shard's settled time.
+func (l *Leader) settled() txn.Timestamp {
+	s := &l.watches
+	if op := l.state.Applied(); s.settledAt != op {
+		s.settled, s.settledAt = l.state.Settled(), op
+	}
+	return s.settled
+}
+
+// watchesTick moves the clock for the requests that need it, and answers those that it can.
+func (l *Leader) watchesTick() {
+	s := &l.watches
+	if l.watchesNeedAdvance() && l.now >= s.advanceAt {
+		body := twopc.AdvanceBody.Append(nil, &twopc.Advance{To: s.need, Watched: true})
+		s.advanceAt, s.advancing = l.now.Add(watchAdvanceInterval), participant.Encode(wire.KindAdvance, body)
+		l.proposeOwn(wire.KindAdvance, body)
+		if l.checkStamp(s.need) != nil { // the wall clocks were set back
+			s.need = 1
+		}
+	}
+	if len(s.list) == 0 || l.now < l.nextLook() {
+		return
+	}
+	s.lookedAt, s.due = l.state.Applied(), l.now.Add(txn.WatchWait)
+	s.lookAfter = l.now.Add(wire.Duration(len(s.list)-1) * watchPause)
+	s.list = slices.DeleteFunc(s.list, func(w *watch) bool {
+		if l.answerWatch(w) {
+			delete(s.byID, watchID{w.from, w.Watch})
+			return true
+		}
+		s.due = min(s.due, w.due(l.now))
+		return false
+	})
+}
+
+// watchesNeedAdvance reports whether an Advance is needed and none is under way. The first one
+// tells all replicas that the shard is watched.
+func (l *Leader) watchesNeedAdvance() bool {
+	s := &l.watches
+	return s.need != 0 && (s.need > l.state.Clock() || !l.state.History().Watched()) && l.inFlight.find(s.advancing) == nil
+}
+
+// nextLook returns when to look at the waiting requests.
+func (l *Leader) nextLook() wire.Time {
+	s := &l.watches
+	if s.lookedAt != l.state.Applied() {
+		return s.lookAfter
+	}
+	return max(s.lookAfter, s.due)
+}
+
+// watchesDeadline returns when watchesTick must be called next, and false if there is no need.
+func (l *Leader) watchesDeadline() (at wire.Time, ok bool) {
+	s := &l.watches
+	if len(s.list) > 0 {
+		at, ok = l.nextLook(), true
+	}
+	if l.watchesNeedAdvance() && (!ok || s.advanceAt < at) {
+		at, ok = s.advanceAt, true
+	}
+	return max(at, l.now), ok
+}

@@ -1,0 +1,52 @@
+package participant
+
+import (
+	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/history"
+)
+
+// write applies the writes of a commit to the store, and adds them to the history. expired means
+// that they delete keys whose time has come.
+func (s *State) write(writes []txn.Write, at txn.Position, stamp txn.Stamp, expired bool) {
+	s.store.Apply(writes, at, stamp.Time)
+	for i := range writes {
+		w := &writes[i]
+		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
+		switch {
+		case w.Delete:
+		case len(w.Value) < mvcc.RetainedBytes:
+			c.Value = w.Value
+		default: // the history shares the store's copy
+			stored, _ := s.store.Latest(w.Key)
+			c.Value = stored.Value
+		}
+		s.history.Add(at.Op, &c)
+	}
+	s.store.Retain(s.history.FirstShared())
+}
+
+// follow moves the clock past a time that a client has seen, and returns the clock. It ignores a
+// time that is too far ahead, see [MaxAhead].
+func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
+	if seen >= s.clock && s.level >= watchLevel && seen < s.proposed+MaxAhead {
+		s.clock = seen + 1
+	}
+	return s.clock
+}
+
+// Settled returns the time up to which all changes of the shard are applied. Later commands get
+// times after the clock, and a prepared transaction cannot commit before its vote. It looks at all
+// prepared transactions.
+func (r *Reader) Settled() txn.Timestamp {
+	settled := r.clock
+	for id, work := range r.locks.All() {
+		if len(work.Writes) > 0 {
+			settled = min(settled, r.find(id).time-1)
+		}
+	}
+	return settled
+}
+
+// History returns the latest changes. The caller must only read it.
+func (r *Reader) History() *history.History { return r.history }

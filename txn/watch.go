@@ -1,0 +1,108 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+)
+
+const (
+	// WatchWait is how long a leader keeps a [WatchRequest] for which it has nothing to report. A
+	// client needs that long to notice that the leader is gone.
+	WatchWait = 250 * wire.Millisecond
+	// MaxWatchBytes bounds the changes in a [WatchReply], unless it has a single larger one.
+	MaxWatchBytes = 256 << 10
+)
+
+// Stamp is the place of a commit in the order of all commits of a cluster.
+type Stamp struct {
+	Time Timestamp
+	// Tie orders commits with the same time. They never conflict, so any order is a serial one.
+	// The Tie of a commit is neither the lowest nor the highest value.
+	Tie uint32
+}
+
+// StampOf returns the stamp of a transaction that has committed at a time. Two transactions with
+// the same time rarely get the same stamp. Watches show them as one commit then.
+func StampOf(id ID, time Timestamp) Stamp {
+	const odd = 0x9e3779b97f4a7c15 // spreads adjacent numbers
+	return Stamp{time, 1 + uint32((uint64(id.Client)*odd+id.Seq)*odd>>33)}
+}
+
+// EndOf returns the stamp after all commits of a time.
+func EndOf(time Timestamp) Stamp { return Stamp{time, math.MaxUint32} }
+
+// Compare orders stamps.
+func (s Stamp) Compare(other Stamp) int {
+	return cmp.Or(cmp.Compare(s.Time, other.Time), cmp.Compare(s.Tie, other.Tie))
+}
+
+// Before reports whether s is earlier than another stamp.
+func (s Stamp) Before(other Stamp) bool { return s.Compare(other) < 0 }
+
+// Change is what a commit did to one key.
+type Change struct {
+	Stamp      Stamp
+	Key, Value []byte
+	Deleted    bool
+	// Expired means that the key was deleted because its time had come.
+	Expired bool
+	// Expires is when the new value expires, or 0.
+	Expires Timestamp
+}
+
+// Size returns at least the number of bytes that a change takes in a reply.
+func (c *Change) Size() int {
+	const overhead = 40
+	return overhead + len(c.Key) + len(c.Value)
+}
+
+// Selection says which changes a watch shows.
+type Selection struct {
+	Prefix   []byte
+	Reserved bool // includes keys that begin with [shard.ReservedByte]
+	KeysOnly bool // leaves out the values
+}
+
+// Covers reports whether the changes of a key are selected.
+func (s *Selection) Covers(key []byte) bool {
+	return bytes.HasPrefix(key, s.Prefix) && (s.Reserved || len(key) > 0 && key[0] != shard.ReservedByte)
+}
+
+// WatchRequest asks a leader for the changes after a stamp. The leader answers when it has some,
+// when it has settled the time Need, or after [WatchWait].
+type WatchRequest struct {
+	// Nonce identifies the request. The reply repeats it.
+	Nonce uint64
+	// Watch identifies the watch at its client. A request replaces an earlier one that still waits.
+	Watch  uint64
+	Select Selection
+	After  Stamp
+	// Skip is how many changes after After the client has already. They are the beginning of a
+	// commit that did not fit into the last reply.
+	Skip uint32
+	// Need, if not 0, is a time that the shard is to settle. The leader moves the clock there.
+	Need Timestamp
+}
+
+// WatchReply answers a [WatchRequest].
+type WatchReply struct {
+	Nonce      uint64
+	Generation wire.Generation
+	// Changes are in the order of their stamps.
+	Changes []Change
+	// Through is the stamp up to which the client now has all changes that the shard will ever
+	// have. Changes with a later stamp are the beginning of the next commit.
+	Through Stamp
+	// More means that the reply ends before the shard's settled time.
+	More bool
+}
+
+// Message bodies.
+var (
+	WatchRequestBody = wire.Define[WatchRequest](wire.KindWatch)
+	WatchReplyBody   = wire.Define[WatchReply](wire.KindWatchReply)
+)

@@ -1,0 +1,196 @@
+// Package watch is the client's half of a watch. It merges the changes of several shards into whole
+// commits, in the order of their stamps. It does no I/O, so the SDK and the simulator share it.
+//
+// A watch works in rounds. The owner takes all commits with [Watch.Next], sends [Watch.Requests],
+// and passes the replies to [Watch.Add]. While the watch has nothing, it asks all shards, and the
+// first one with a change ends the round. Then it asks the others to settle the time of that
+// change, and waits for all of them.
+package watch
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Shard is a shard that is watched.
+type Shard struct {
+	Group wire.GroupID
+	// Generation is the one in which the stamp of the watch was given, if that is Known. Otherwise
+	// the first reply sets it.
+	Generation wire.Generation
+	Known      bool
+}
+
+// Request is a request for one shard.
+type Request struct {
+	Group wire.GroupID
+	txn.WatchRequest
+}
+
+// Reply is the reply of one shard.
+type Reply struct {
+	Group wire.GroupID
+	txn.WatchReply
+}
+
+// GenerationError means that a shard has lost data. It may have lost commits that the watch has
+// returned, so the watch cannot go on.
+type GenerationError struct {
+	Group    wire.GroupID
+	Was, Now wire.Generation
+}
+
+func (e *GenerationError) Error() string {
+	return fmt.Sprintf("the shard has lost data: the stamp is of generation %d, and the shard of generation %d", e.Was, e.Now)
+}
+
+// source is what a watch has of one shard.
+type source struct {
+	Shard
+	// changes are received and not returned, in the order of stamps. Invariant: none is missing up
+	// to through. Those after it are the beginning of one commit.
+	changes []txn.Change
+	bytes   int
+	through txn.Stamp // zero before the first reply
+	more    bool      // see [txn.WatchReply]
+}
+
+// Watch is the state of one watch. It is not safe for concurrent use.
+type Watch struct {
+	request txn.WatchRequest // After is where the watch began
+	sources []source         // in ascending order of group
+	need    txn.Timestamp    // all shards are to settle this time
+}
+
+// New returns a watch of the commits after a stamp. The shards must be in ascending order of group,
+// and there must be one. id tells the watch from the others of its client.
+func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Watch {
+	w := &Watch{request: txn.WatchRequest{Watch: id, Select: selected, After: after}, need: max(after.Time, 1)}
+	for _, s := range shards {
+		w.sources = append(w.sources, source{Shard: s})
+	}
+	return w
+}
+
+// Shards returns the shards. All generations are known when [Watch.Settled] is not zero.
+func (w *Watch) Shards() []Shard {
+	shards := make([]Shard, len(w.sources))
+	for i := range w.sources {
+		shards[i] = w.sources[i].Shard
+	}
+	return shards
+}
+
+// Settled returns the stamp up to which the watch has received all commits.
+func (w *Watch) Settled() txn.Stamp {
+	settled := w.sources[0].through
+	for i := range w.sources {
+		if through := w.sources[i].through; through.Before(settled) {
+			settled = through
+		}
+	}
+	return settled
+}
+
+// Need returns the time that all shards are to settle.
+func (w *Watch) Need() txn.Timestamp { return w.need }
+
+// CatchUp asks all shards to settle the latest time that one of them has. Otherwise
+// [Watch.Settled] stands still while a shard is idle and there is no change.
+func (w *Watch) CatchUp() {
+	for i := range w.sources {
+		w.need = max(w.need, w.sources[i].through.Time)
+	}
+}
+
+// Behind reports whether a shard has more changes than its last reply could take.
+func (w *Watch) Behind() bool {
+	return slices.ContainsFunc(w.sources, func(s source) bool { return s.more })
+}
+
+// Requests returns the requests of the next round, at least one. Next must have returned false.
+func (w *Watch) Requests() (requests []Request) {
+	idle := !w.Behind() && !w.Settled().Before(txn.EndOf(w.need))
+	for i := range w.sources {
+		s, q := &w.sources[i], w.request
+		if q.After.Before(s.through) {
+			q.After = s.through
+		}
+		partial := s.partial()
+		switch {
+		case idle:
+		case !s.more && !s.through.Before(txn.EndOf(w.need)):
+			continue
+		case s.bytes >= txn.MaxWatchBytes && partial < len(s.changes):
+			continue // the watch waits for another shard, and has enough of this one
+		default:
+			q.Need, q.Skip = w.need, uint32(partial)
+		}
+		requests = append(requests, Request{s.Group, q})
+	}
+	return requests
+}
+
+// partial returns the number of changes of a commit that is not complete.
+func (s *source) partial() (n int) {
+	for n < len(s.changes) && s.through.Before(s.changes[len(s.changes)-1-n].Stamp) {
+		n++
+	}
+	return n
+}
+
+// Add takes replies to the last requests, at most one for each. The only error is a
+// [GenerationError].
+func (w *Watch) Add(replies []Reply) error {
+	for i := range replies {
+		r := &replies[i]
+		at, _ := slices.BinarySearchFunc(w.sources, r.Group, func(s source, g wire.GroupID) int { return int(s.Group) - int(g) })
+		s := &w.sources[at]
+		if s.Known && r.Generation != s.Generation {
+			return &GenerationError{s.Group, s.Generation, r.Generation}
+		}
+		s.Generation, s.Known, s.more = r.Generation, true, r.More
+		if s.through.Before(r.Through) { // a former leader may be behind
+			s.through = r.Through
+		}
+		if r.More {
+			w.need = max(w.need, r.Through.Time)
+		}
+		for j := range r.Changes {
+			s.bytes += r.Changes[j].Size()
+			w.need = max(w.need, r.Changes[j].Stamp.Time)
+		}
+		s.changes = append(s.changes, r.Changes...)
+	}
+	return nil
+}
+
+// Next returns the changes of the next commit, in the order of their keys. It returns false if
+// there is none whose stamp all shards have settled.
+func (w *Watch) Next() (commit []txn.Change, ok bool) {
+	first := w.Settled()
+	for i := range w.sources {
+		if c := w.sources[i].changes; len(c) > 0 && !first.Before(c[0].Stamp) {
+			first, ok = c[0].Stamp, true
+		}
+	}
+	if !ok {
+		return nil, false
+	}
+	for i := range w.sources {
+		s := &w.sources[i]
+		for len(s.changes) > 0 && s.changes[0].Stamp == first {
+			commit = append(commit, s.changes[0])
+			s.bytes -= s.changes[0].Size()
+			s.changes[0] = txn.Change{}
+			s.changes = s.changes[1:]
+		}
+	}
+	slices.Reverse(commit) // of several writes of a key the last one counts
+	slices.SortStableFunc(commit, func(a, b txn.Change) int { return bytes.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(commit, func(a, b txn.Change) bool { return bytes.Equal(a.Key, b.Key) }), true
+}
