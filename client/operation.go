@@ -65,6 +65,7 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 	}
 	err = c.retry(ctx, Op{op, key}, o, nil, func(ctx context.Context) (bool, error) {
 		tx := c.Begin()
+		tx.stamp = o.stamp
 		_ = tx.write(ctx, op, key, w) // the first write of a key cannot fail
 		err := tx.commit(ctx)
 		if hasKind(err, ErrConditionFailed) {

@@ -74,6 +74,9 @@ func applyOptions(op string, readOnly bool, opts []Option) (options, error) {
 		}
 		opt(&o)
 	}
+	if o.stamp != nil {
+		*o.stamp = Stamp{}
+	}
 	var why error
 	switch {
 	case o.attempts < 0:

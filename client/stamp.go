@@ -105,8 +105,8 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// StampTo lets [Client.Update] store the stamp of its commit. It stores the zero Stamp if the
-// transaction fails or writes nothing.
+// StampTo lets [Client.Update] or [Client.CompareAndSwap] store the stamp of its commit. It stores
+// the zero Stamp if the transaction fails or writes nothing.
 //
 // The stamp is higher than all that this client has got before. If one of those is more than a
 // second ahead of a shard's clocks, Update fails with [ErrClock]. With commit: tapir, the option

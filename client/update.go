@@ -42,9 +42,6 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	if err != nil {
 		return err
 	}
-	if o.stamp != nil {
-		*o.stamp = Stamp{}
-	}
 	var place *queuePlace
 	began, atOnce := time.Now(), false
 	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {

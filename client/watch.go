@@ -30,7 +30,7 @@ const (
 // WatchOptions select the commits of a watch. The zero value selects all future ones.
 type WatchOptions struct {
 	// Prefix selects the keys that begin with it. If it contains a whole hash tag, the watch asks
-	// only one shard.
+	// only one shard. Only a client with ReservedKeys sees reserved keys.
 	Prefix string
 	// After is the stamp after which the watch begins. With the zero Stamp, it begins at a moment
 	// shortly after the loop does. To know that moment, pass the result of [Client.Stamp].
@@ -143,10 +143,13 @@ func (c *Client) groupsOf(prefix string) []wire.GroupID {
 }
 
 func (c *Client) checkWatch(opts *WatchOptions) error {
-	if opts.Prefix == "" {
-		return nil
+	switch p := opts.Prefix; {
+	case len(p) > txn.MaxKeyBytes:
+		return tooLarge("watch", "", &txn.LimitError{What: "a prefix", Unit: "bytes", Size: len(p), Limit: txn.MaxKeyBytes})
+	case p != "" && p[0] == shard.ReservedByte && !c.reservedKeys:
+		return newError("watch", p, ErrInvalid, ErrReservedKey)
 	}
-	return checkKey("watch", opts.Prefix)
+	return nil
 }
 
 // watch yields commits. It returns nil when yield has returned false.
@@ -167,7 +170,7 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 	if last.cluster != uint32(c.founding) {
 		return newError("watch", "", ErrTooOld, errors.New("the stamp is from another cluster"))
 	}
-	selected := txn.Selection{Prefix: []byte(opts.Prefix), KeysOnly: opts.KeysOnly}
+	selected := txn.Selection{Prefix: []byte(opts.Prefix), Reserved: c.reservedKeys, KeysOnly: opts.KeysOnly}
 	w := watch.New(rand.Uint64(), selected, last.at, last.shards(groups))
 	for w.Settled() == (txn.Stamp{}) {
 		if err := c.watchRound(ctx, "watch", w, groups); err != nil {
@@ -178,7 +181,7 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 	for yielded := time.Now(); ; {
 		before := last.at
 		for changes, ok := w.Next(); ok && ctx.Err() == nil; changes, ok = w.Next() {
-			if last.at = changes[0].Stamp; !yield(newCommit(last, changes), nil) {
+			if last.at = changes[0].Stamp; !yield(c.newCommit(last, changes), nil) {
 				return nil
 			}
 		}
@@ -204,10 +207,10 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 	}
 }
 
-func newCommit(stamp Stamp, changes []txn.Change) Commit {
+func (c *Client) newCommit(stamp Stamp, changes []txn.Change) Commit {
 	commit := Commit{Stamp: stamp, Changes: make([]Change, len(changes))}
-	for i, c := range changes {
-		commit.Changes[i] = Change{Key: string(c.Key), Value: c.Value, Deleted: c.Deleted, Expired: c.Expired}
+	for i, x := range changes {
+		commit.Changes[i] = Change{Key: string(x.Key), Value: x.Value, Expires: c.timeOf(txn.Expiry(x.Expires)), Deleted: x.Deleted, Expired: x.Expired}
 	}
 	return commit
 }
@@ -275,7 +278,7 @@ func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error
 		return Commit{}, err
 	}
 	all, snapshot := Commit{Stamp: stamp, Reset: true}, Snapshot{c: c, readTime: readTime{at: stamp.at.Time}}
-	scan := ScanOptions{Prefix: opts.Prefix}
+	scan := ScanOptions{Prefix: opts.Prefix, Start: string(rune(shard.ReservedByte))} // as the watch
 	for pair, err := range snapshot.Scan(ctx, scan) {
 		if err != nil {
 			return Commit{}, err
@@ -283,7 +286,7 @@ func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error
 		if opts.KeysOnly {
 			pair.Value = nil
 		}
-		all.Changes = append(all.Changes, Change{Key: pair.Key, Value: pair.Value})
+		all.Changes = append(all.Changes, Change{Key: pair.Key, Value: pair.Value, Expires: pair.Expires})
 	}
 	return all, nil
 }

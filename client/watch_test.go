@@ -117,6 +117,20 @@ func TestWatchShowsCommitsAndResumes(t *testing.T) {
 	}
 }
 
+func TestWatchShowsExpiry(t *testing.T) {
+	db := newFake(t, 2).open()
+	s := watchAfter(t, db, stampNow(t, db))
+	if err := db.Put(within(t, patience), "k", nil, client.WithTTL(time.Millisecond)); err != nil {
+		t.Fatal(err)
+	}
+	if put := s.expect("k"); put.Changes[0].Expires.Sub(put.Stamp.Time()) != time.Millisecond || put.Changes[0].Expired {
+		t.Errorf("the put: %+v", put)
+	}
+	if c := s.expect("k").Changes[0]; !c.Expired || !c.Deleted {
+		t.Errorf("the expiry: %+v", c)
+	}
+}
+
 // One shard has not got the Commit of a transfer. It applies a later put. The watch shows neither
 // half of the transfer, nor the put before it.
 func TestWatchWaitsForOpenVotes(t *testing.T) {

@@ -118,5 +118,5 @@ func (e *Engine) Checkpoint() (*participant.Snapshot, *paxos.JournalRecords, boo
 	return e.state.Snapshot(), rest, true
 }
 
-// DataBytes returns how much data the shard holds.
-func (e *Engine) DataBytes() int64 { return e.state.Store().Stats().Live }
+// DataBytes returns how much data the shard holds, with its history.
+func (e *Engine) DataBytes() int64 { return e.state.Store().Stats().Live + e.state.History().Bytes() }

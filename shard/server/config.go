@@ -62,6 +62,9 @@ type Config struct {
 	// group or, if there is none, the machine's memory divided by the number of nodes on it. The
 	// limit for the data of the node's shards follows from it.
 	MemoryLimit int64
+	// WatchHistory is how many bytes of the latest changes each replica keeps for watches. 0 means
+	// 16 MiB. All replicas together keep at most a sixteenth of MemoryLimit.
+	WatchHistory int64
 	// OwnProcess says that the process runs nothing else. The node then adapts the process to
 	// itself.
 	OwnProcess bool

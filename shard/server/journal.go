@@ -249,9 +249,9 @@ func (n *Node) diagnoseJournal(s *report) admin.Problem {
 	return p
 }
 
-// shardConfig returns what all replicas of a shard have in common.
+// shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(place shard.ReplicaRef) participant.Config {
-	return participant.Config{Group: wire.GroupID(place.Group), Map: n.cfg.Topology.Map}
+	return participant.Config{Group: wire.GroupID(place.Group), Map: n.cfg.Topology.Map, HistoryBytes: n.cfg.WatchHistory}
 }
 
 // writeCheckpoints writes checkpoints, one at a time, until the context ends.

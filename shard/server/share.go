@@ -1,5 +1,11 @@
 package server
 
+import (
+	"cmp"
+
+	"github.com/anodekv/anode/txn/history"
+)
+
 const (
 	// nodeLogBytes limits the applied entries in the logs of all replicas of a node together. A
 	// replica that was away for a short time copies these entries, and needs no snapshot.
@@ -10,11 +16,17 @@ const (
 	// maxPinBytes limits a log while another member copies a snapshot, unless eight times its usual
 	// size is more.
 	maxPinBytes = 64 << 20
+	// historyShare is the divisor of a node's memory for the histories of all its replicas.
+	historyShare = 16
 )
 
-// shareMemory divides the memory of a node, and limits the logs of its replicas.
+// shareMemory divides the memory of a node, and limits the logs and histories of its replicas.
 func (c *Config) shareMemory() memoryPlan {
-	plan := planMemory(c.MemoryLimit, len(c.Topology.ReplicasOn(c.Name)))
+	replicas := max(len(c.Topology.ReplicasOn(c.Name)), 1)
+	plan := planMemory(c.MemoryLimit, replicas)
+	if c.MemoryLimit != 0 {
+		c.WatchHistory = min(cmp.Or(c.WatchHistory, history.DefaultBytes), c.MemoryLimit/historyShare/int64(replicas))
+	}
 	lower(&c.Limits.KeepBytes, plan.keep)
 	lower(&c.Limits.PinBytes, plan.pin)
 	return plan

@@ -48,10 +48,11 @@ func (n *Node) Status(ctx context.Context) []ReplicaState {
 	return out
 }
 
-// LiveBytes returns the number of replicas, and the total size of their keys and newest values.
+// LiveBytes returns the number of replicas, and the size of their keys, newest values and
+// histories.
 func (n *Node) LiveBytes(ctx context.Context) (replicas int, sum int64) {
 	for _, s := range n.Status(ctx) {
-		sum += s.Transactions.Store.Live
+		sum += s.Transactions.Store.Live + s.Transactions.HistoryBytes
 	}
 	return len(n.hosted), sum
 }

@@ -10,8 +10,8 @@ import (
 const (
 	// DefaultBytes is the default limit of a history.
 	DefaultBytes = 16 << 20
-	// unwatchedBytes is the limit until the shard is watched for the first time. It bridges the time
-	// from a stamp to the first watch, and costs clusters without watches next to nothing.
+	// unwatchedBytes is the limit until the shard is watched for the first time. It bridges the
+	// time from a stamp to the first watch, and costs clusters without watches next to nothing.
 	unwatchedBytes = 1 << 20
 	// blockBytes bounds a block, unless it has a single change. A small history has smaller blocks,
 	// so that there are minBlocks.

@@ -185,9 +185,10 @@ func (l *Leader) Ready() Ready {
 // Stats describes a shard and the requests that its leader works on.
 type Stats struct {
 	participant.Stats
-	Waiting  int `json:"waiting" metric:"requests_waiting" help:"Requests that wait for locks of other transactions, at the leader."`
-	InFlight int `json:"in_flight" metric:"requests_in_flight" help:"Requests that have been received and not answered, at the leader."`
-	Watches  int `json:"watches" metric:"watches_waiting" help:"Watches that wait for changes, at the leader."`
+	Waiting      int   `json:"waiting" metric:"requests_waiting" help:"Requests that wait for locks of other transactions, at the leader."`
+	InFlight     int   `json:"in_flight" metric:"requests_in_flight" help:"Requests that have been received and not answered, at the leader."`
+	Watches      int   `json:"watches" metric:"watches_waiting" help:"Watches that wait for changes, at the leader."`
+	HistoryBytes int64 `json:"watch_history_bytes" metric:"watch_history_bytes" help:"Bytes of the latest changes, which are kept for watches."`
 	// Recovering counts the prepared transactions that other participants are asked about.
 	// Undecidable counts those among them in which a group that lost its data takes part. They are
 	// settled when all others have answered.
@@ -208,7 +209,8 @@ func (l *Leader) Stats() Stats {
 	state.Alarms += l.contradictions
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + len(l.reservations.queue), InFlight: l.inFlight.len(),
-		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable), Watches: len(l.watches.list),
+		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
+		Watches: len(l.watches.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,
 	}
 }

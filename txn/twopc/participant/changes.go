@@ -13,11 +13,10 @@ func (s *State) write(writes []txn.Write, at txn.Position, stamp txn.Stamp, expi
 	for i := range writes {
 		w := &writes[i]
 		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
-		switch {
-		case w.Delete:
-		case len(w.Value) < mvcc.RetainedBytes:
-			c.Value = w.Value
-		default: // the history shares the store's copy
+		if !w.Delete {
+			c.Value, c.Expires = w.Value, w.Expiry.Time(stamp.Time)
+		}
+		if len(c.Value) >= mvcc.RetainedBytes { // the history shares the store's copy
 			stored, _ := s.store.Latest(w.Key)
 			c.Value = stored.Value
 		}

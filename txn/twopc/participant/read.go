@@ -143,11 +143,10 @@ func (r *Reader) Writes(start, end []byte, reverse bool) iter.Seq2[[]byte, txn.I
 
 // Stats describes the state.
 type Stats struct {
-	Store        mvcc.Stats `json:"-"`
-	Sessions     int        `json:"sessions" metric:"sessions" help:"Clients' sessions."`
-	Records      int        `json:"records" metric:"transaction_records" help:"Outcomes remembered to answer repeated requests."`
-	Prepared     int        `json:"prepared" metric:"transactions_prepared" help:"Transactions that hold locks and await their outcome."`
-	HistoryBytes int64      `json:"watch_history_bytes" metric:"watch_history_bytes" help:"Bytes of the latest changes, which are kept for watches."`
+	Store    mvcc.Stats `json:"-"`
+	Sessions int        `json:"sessions" metric:"sessions" help:"Clients' sessions."`
+	Records  int        `json:"records" metric:"transaction_records" help:"Outcomes remembered to answer repeated requests."`
+	Prepared int        `json:"prepared" metric:"transactions_prepared" help:"Transactions that hold locks and await their outcome."`
 	Counts
 	// Unreadable counts commands that no leader should have proposed. Alarms counts outcomes that
 	// contradict the log.
@@ -159,7 +158,7 @@ type Stats struct {
 func (r *Reader) Stats() Stats {
 	return Stats{
 		Store: r.store.Stats(), Sessions: len(r.sessions), Records: r.records, Prepared: r.locks.Len(),
-		Counts: r.counts, Unreadable: r.unreadable, Alarms: r.alarms, HistoryBytes: r.history.Bytes(),
+		Counts: r.counts, Unreadable: r.unreadable, Alarms: r.alarms,
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 			deletes = append(deletes, txn.Write{Key: key, Delete: true})
 		}
 	}
-	s.store.Apply(deletes, at, time)
+	s.write(deletes, at, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
 }

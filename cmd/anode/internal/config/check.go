@@ -39,6 +39,9 @@ const (
 	maxWindow = 4096
 	// maxBatchCommands is more than fit in a batch.
 	maxBatchCommands = 1 << 20
+	// minHistory takes the largest value. With more than maxHistory, snapshots delay a replica.
+	minHistory = 2 << 20
+	maxHistory = 4 << 30
 	// minMemory is enough for a node with little data. maxMemory is more than any machine has.
 	minMemory = 128 << 20
 	maxMemory = 1 << 50
@@ -126,6 +129,7 @@ func (f *File) check() (m mistakes) {
 	f.checkBytes(&m)
 	inside(&m, "stop-wait", f.StopWait, 0, maxStopWait)
 	inside(&m, "loss-window", f.LossWindow, minLossWindow, maxLossWindow)
+	inside(&m, "watch-history", f.WatchHistory, minHistory, maxHistory)
 	if f.MemoryLimit != 0 {
 		inside(&m, "memory-limit", f.MemoryLimit, minMemory, maxMemory)
 	}

@@ -56,6 +56,8 @@ type File struct {
 	StopWait time.Duration `mapstructure:"stop-wait"`
 	// MemoryLimit is how much memory the node may take; 0 stands for the limits of the system.
 	MemoryLimit size `mapstructure:"memory-limit"`
+	// WatchHistory is how much of its latest changes each shard keeps for watches.
+	WatchHistory size `mapstructure:"watch-history"`
 	// FeatureLevel is the newest feature level for the shards; 0 is the newest that is known.
 	FeatureLevel int `mapstructure:"feature-level"`
 	// Offload is auto, on or off.
@@ -86,7 +88,7 @@ func defaults() map[string]any {
 		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
-		"bpf-dir": "/sys/fs/bpf/anode", "redis": RedisOff,
+		"bpf-dir": "/sys/fs/bpf/anode", "redis": RedisOff, "watch-history": size(16 << 20),
 	}
 }
 
@@ -146,7 +148,8 @@ func (f *File) Server() (server.Config, error) {
 	c := server.Config{
 		Topology: f.topology(&m), Name: f.Node, DataDir: f.DataDir, LossWindow: f.LossWindow, DatagramBytes: f.DatagramBytes,
 		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), RecoverAfter: f.RecoverAfter, SessionTimeout: f.Session,
-		MemoryLimit: int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
+		WatchHistory: int64(f.WatchHistory),
+		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: f.BPFDir, EarlyCommits: f.Commit == admin.CommitTapir,
 	}
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)

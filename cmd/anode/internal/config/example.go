@@ -137,6 +137,11 @@ nodes:
 # machine divided by the number of nodes on it.
 # memory-limit: 0
 
+# How much of its latest changes each shard keeps, once it is watched. A watch that falls
+# further behind must read the keys again. All shards of a node together keep at most a
+# sixteenth of its memory.
+# watch-history: 16MiB
+
 # Newest feature level that the shards may use; 0 is the newest that this version
 # knows. A lower one keeps the way back to an older version open after an upgrade.
 # feature-level: 0
