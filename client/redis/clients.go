@@ -82,6 +82,8 @@ func (c *conn) line() string {
 	flags := "N"
 	if c.blockedBy() != nil {
 		flags = "b"
+	} else if c.subscribed.count.Load() > 0 {
+		flags = "P"
 	}
 	l := &c.labels
 	l.mu.Lock()
@@ -96,7 +98,12 @@ var attributes = map[string]func(*conn) string{
 	"addr":  func(c *conn) string { return c.sock.RemoteAddr().String() },
 	"laddr": func(c *conn) string { return c.sock.LocalAddr().String() },
 	"user":  func(*conn) string { return "default" },
-	"type":  func(*conn) string { return "normal" },
+	"type": func(c *conn) string {
+		if c.subscribed.count.Load() > 0 {
+			return "pubsub"
+		}
+		return "normal"
+	},
 }
 
 // having returns the connections whose attribute has one of the values.

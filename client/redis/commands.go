@@ -21,7 +21,7 @@ type serverCommand struct {
 	name  string
 	arity int
 	flags serverFlags
-	run   func(*conn, [][]byte)
+	run   func(*conn, [][]byte) // nil for PUBLISH, which is a part of a transaction
 }
 
 type serverFlags uint8
@@ -50,10 +50,16 @@ func init() {
 		{"info", -1, 0, (*conn).info},
 		{"multi", 1, notQueued, (*conn).beginMulti},
 		{"ping", -1, whileSubscribed, (*conn).ping},
+		{"psubscribe", -2, notInMulti | whileSubscribed, patterns.subscribe},
+		{"publish", 3, 0, nil},
+		{"pubsub", -2, 0, (*conn).pubsub},
+		{"punsubscribe", -1, notInMulti | whileSubscribed, patterns.unsubscribe},
 		{"quit", -1, beforeAuth | notQueued | whileSubscribed, func(c *conn, _ [][]byte) { c.w.OK(); c.end() }},
 		{"reset", 1, beforeAuth | notQueued | whileSubscribed, (*conn).resetAll},
 		{"select", 2, 0, (*conn).selectDB},
+		{"subscribe", -2, notInMulti | whileSubscribed, channels.subscribe},
 		{"time", 1, 0, (*conn).time},
+		{"unsubscribe", -1, notInMulti | whileSubscribed, channels.unsubscribe},
 		{"unwatch", 1, 0, func(c *conn, _ [][]byte) { c.unwatch(); c.w.OK() }},
 		{"wait", 3, 0, (*conn).wait},
 		{"watch", -2, notQueued, (*conn).watch},
@@ -70,6 +76,8 @@ func (c *conn) ping(args [][]byte) {
 	switch {
 	case len(args) > 2:
 		c.w.Error(command.ArityError("ping"))
+	case c.onlyListens():
+		c.w.Strings([]string{"pong", string(slices.Concat(args[1:]...))})
 	case len(args) == 2:
 		c.w.Bulk(args[1])
 	default:

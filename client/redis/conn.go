@@ -22,14 +22,15 @@ const authTimeout = 10 * time.Second
 // conn is the connection of one client. One goroutine reads, runs and answers its commands.
 type conn struct {
 	// Other goroutines use these fields, too.
-	s      *server
-	id     int64
-	began  time.Time
-	sock   net.Conn
-	out    *output
-	ending atomic.Bool
-	waiter atomic.Pointer[waiter] // while it is blocked
-	labels labels
+	s          *server
+	id         int64
+	began      time.Time
+	sock       net.Conn
+	out        *output
+	ending     atomic.Bool
+	waiter     atomic.Pointer[waiter] // while it is blocked
+	labels     labels
+	subscribed subscriptions
 
 	in            input
 	w             resp.Writer // the replies that are not sent yet
@@ -159,6 +160,8 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 		return cl, command.ArityError(entry.Name)
 	case !c.authenticated && !cl.has(beforeAuth):
 		return cl, "NOAUTH Authentication required."
+	case c.onlyListens() && !cl.has(whileSubscribed):
+		return cl, "ERR Can't execute '" + entry.Name + "': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	case c.multi != nil && cl.has(notInMulti):
 		return cl, "ERR Command not allowed inside a transaction"
 	}
@@ -222,4 +225,5 @@ func (c *conn) runAlone(cl call) {
 func (c *conn) reset() {
 	c.multi = nil
 	c.unwatch()
+	c.unsubscribeAll()
 }

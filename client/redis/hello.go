@@ -73,7 +73,7 @@ func (c *conn) hello(args [][]byte) {
 	if name != nil && !c.setLabel(&c.labels.name, name) {
 		return
 	}
-	c.w.RESP3 = protocol == 3
+	c.setRESP3(protocol == 3)
 	c.w.Map(7)
 	for _, s := range []string{"server", "redis", "version", version, "proto"} {
 		c.w.BulkString(s)
@@ -91,6 +91,7 @@ func (c *conn) hello(args [][]byte) {
 func (c *conn) resetAll([][]byte) {
 	c.reset()
 	c.setLabel(&c.labels.name, nil)
-	c.w.RESP3, c.authenticated = false, c.s.Password == ""
+	c.setRESP3(false)
+	c.authenticated = c.s.Password == ""
 	c.w.Status("RESET")
 }

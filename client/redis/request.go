@@ -171,6 +171,8 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, cl.data, cl.args, r.w)
+		case cl.usesData():
+			err = s.publish(ctx, tx, cl.args, r.w)
 		default:
 			r.multi.deferred = append(r.multi.deferred, deferred{cl, len(r.w.Buf)})
 		}

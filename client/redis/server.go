@@ -61,6 +61,7 @@ type server struct {
 
 	batches  batches
 	blocked  blocked
+	pubsub   pubsub
 	settings settings
 
 	commands, transactions, rejected atomic.Int64
@@ -113,6 +114,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s := &server{Config: cfg, db: db, store: command.New(db), addr: addr, began: time.Now(), ctx: ctx, conns: map[int64]*conn{}}
 	s.batches.init()
 	s.blocked.init()
+	s.pubsub.init()
 	s.settings.init(cfg.MaxClients)
 	return s
 }

@@ -28,7 +28,7 @@ var tuning = map[string]string{
 func (s *settings) init(maxClients int) {
 	s.values = map[string]string{
 		"appendonly": "no", "save": "", "databases": "1", "timeout": "0", "maxmemory": "0", "maxmemory-policy": "noeviction",
-		"maxclients": strconv.Itoa(maxClients), "proto-max-bulk-len": strconv.Itoa(encoding.MaxValueBytes),
+		"maxclients": strconv.Itoa(maxClients), "proto-max-bulk-len": strconv.Itoa(encoding.MaxValueBytes), eventsSetting: "",
 	}
 	maps.Copy(s.values, tuning)
 }
@@ -74,6 +74,8 @@ func (c *conn) setSettings(pairs [][]byte) {
 		case !known:
 			c.w.Error(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%.128s'", name))
 			return
+		case name == eventsSetting:
+			value, valid = parseEvents(value)
 		case tuning[name] != "":
 			valid = len(value) <= maxLabel
 		}
@@ -82,6 +84,12 @@ func (c *conn) setSettings(pairs [][]byte) {
 			return
 		}
 		values[name] = value
+	}
+	if events := values[eventsSetting]; events != c.s.settings.values[eventsSetting] {
+		if err := c.s.setEvents(events); err != nil {
+			c.w.Error(errorReply(err))
+			return
+		}
 	}
 	c.s.settings.values = values
 	c.w.OK()

@@ -3,6 +3,8 @@ package redis
 import (
 	"context"
 	"time"
+
+	"github.com/anodekv/anode/client"
 )
 
 const (
@@ -104,7 +106,21 @@ func (s *server) signalChanges(prefix string) context.CancelFunc {
 }
 
 func (s *server) signalUntilError(ctx context.Context, prefix string) {
-	s.blocked.signalAll(prefix)
+	after, err := s.db.Stamp(ctx)
+	if err != nil {
+		return
+	}
+	s.blocked.signalAll(prefix) // for the changes before the stamp
+	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Prefix: prefix, After: after, KeysOnly: true}) {
+		if err != nil {
+			return
+		}
+		for _, change := range commit.Changes {
+			if !change.Deleted {
+				s.blocked.signal(change.Key)
+			}
+		}
+	}
 }
 
 func (b *blocked) signal(key string) {
