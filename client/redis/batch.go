@@ -42,6 +42,7 @@ type batches struct {
 	opened  uint64
 	byKey   map[string]*batch
 	byShard map[shardAccess]*batch
+	keyWait time.Duration // keyWait, except in tests
 }
 
 // access is a set of ways in which commands use their keys.
@@ -59,7 +60,9 @@ type shardAccess struct {
 	how   access
 }
 
-func (bs *batches) init() { bs.byKey, bs.byShard = map[string]*batch{}, map[shardAccess]*batch{} }
+func (bs *batches) init() {
+	bs.byKey, bs.byShard, bs.keyWait = map[string]*batch{}, map[shardAccess]*batch{}, keyWait
+}
 
 func accessOf(requests []request) (how access) {
 	for i := range requests {
@@ -177,7 +180,7 @@ func (s *server) submitByKeys(requests []request, keys []string) {
 		return
 	}
 
-	s.runBatch(b, keyWait)
+	s.runBatch(b, bs.keyWait)
 	s.serveBlocked(b.keys)
 	bs.mu.Lock()
 	for _, key := range b.keys {

@@ -61,9 +61,12 @@ type blocked struct {
 	queues   map[string]*queue
 	arrived  uint64
 	watches  watches
+	poll     time.Duration // pollInterval, except in tests
 }
 
-func (b *blocked) init() { b.queues, b.released.L = map[string]*queue{}, &b.mu }
+func (b *blocked) init() {
+	b.queues, b.released.L, b.poll = map[string]*queue{}, &b.mu, pollInterval
+}
 
 // block runs a blocking command.
 func (c *conn) block(cl call) {

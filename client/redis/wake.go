@@ -39,7 +39,7 @@ func (s *server) followKeys(keys []string) {
 
 // followKey serves the waiters of a key after each change, until there were none for a while.
 func (s *server) followKey(key string, q *queue, stop func()) {
-	poll := time.NewTicker(pollInterval)
+	poll := time.NewTicker(s.blocked.poll)
 	defer poll.Stop()
 	for {
 		select {

@@ -1,0 +1,108 @@
+package redis
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// block returns a client that a command has blocked.
+func (s *testServer) block(command string) *testClient {
+	s.t.Helper()
+	c := s.dial()
+	c.send("PING", command)
+	c.expect("PONG") // the server sends it when the client is blocked
+	return c
+}
+
+func TestBlockedClientsAreServedInOrder(t *testing.T) {
+	s := start(t, Config{})
+	c, push := s.dial(), "RPUSH q"
+	otherType := s.block("BZPOPMIN q 0")
+	var waiting []*testClient
+	for i := range maxWoken + 3 {
+		waiting, push = append(waiting, s.block("BLPOP empty q q 0")), fmt.Sprint(push, " ", i)
+	}
+	c.do(push+" last", fmt.Sprint(len(waiting)+1), "BLPOP q 0", "[q last]")
+	for i, w := range waiting {
+		w.expect(fmt.Sprintf("[q %d]", i))
+	}
+	if info := c.ask("INFO clients"); !strings.Contains(info, "blocked_clients:1\r\n") {
+		t.Error(info)
+	}
+	c.do("ZADD q 1 m", "1")
+	otherType.expect("[q m 1]")
+}
+
+func TestBlockedCommandEndsWithItsConnection(t *testing.T) {
+	s := start(t, Config{})
+	gone := s.block("BRPOPLPUSH q taken 0")
+	gone.send("SET taken x") // unread bytes must not hide the end
+	gone.Close()
+	s.await("the end of the connection", func() bool { return len(s.connections()) == 0 })
+	s.dial().do("RPUSH q job", "1", "LLEN q", "1", "EXISTS taken", "0")
+}
+
+func TestBlockedCommandEnds(t *testing.T) {
+	s := start(t, Config{})
+	first, second, c := s.block("BLPOP q 0"), s.block("BLPOP q 0"), s.dial()
+	first.send("ECHO next")
+	c.do("CLIENT UNBLOCK 1", "1", "CLIENT UNBLOCK 2 ERROR", "1", "CLIENT UNBLOCK 3", "0")
+	first.expect("nil", "next")
+	second.expect("UNBLOCKED ...")
+	c.do("BLPOP q 0.01", "nil", "BLPOP q -1", "ERR ...", "BLMPOP 0 0 q LEFT", "ERR ...", "SET s v", "OK", "BLPOP s 0", "WRONGTYPE ...")
+}
+
+// The timeout comes while a transaction takes an element. The client must get that element.
+func TestTimeoutLosesNoElement(t *testing.T) {
+	s := start(t, Config{})
+	other := s.another().dial()
+	s.blocked.queues["q"] = &queue{followed: true} // the test wakes the client itself
+	waiting, c := s.block("BLPOP q 0"), s.dial()
+	other.do("RPUSH q job", "1")
+	resume := s.pause("commit", s.dial(), "BLPOP q 0")
+	c.do("CLIENT UNBLOCK 1", "1")
+	s.await("the end of the wait", func() bool { return s.connections()[0].waiter.Load() == nil })
+	resume()
+	waiting.expect("[q job]")
+}
+
+// One element passes through more keys than have watches of their own.
+func TestOtherServersWakeBlockedClients(t *testing.T) {
+	s := start(t, Config{})
+	servers := []*testServer{s, s.another()}
+	var chain []*testClient
+	for i := range 2*maxKeyWatches + 4 {
+		chain = append(chain, servers[i%2].block(fmt.Sprintf("BLMOVE q%d. q%d. LEFT LEFT 0", i, i+1)))
+	}
+	s.dial().do("RPUSH q0. job", "1")
+	for _, c := range chain {
+		c.expect("job")
+	}
+}
+
+func TestEachJobIsTakenOnce(t *testing.T) {
+	s := start(t, Config{})
+	servers := []*testServer{s, s.another()}
+	var taken sync.Map
+	var wg sync.WaitGroup
+	for i := range 6 {
+		producer, worker := servers[i%2].dial(), servers[i/3].dial()
+		wg.Go(func() {
+			for n := range 20 {
+				producer.ask(fmt.Sprintf("RPUSH q%d %d.%d", n%2, i, n))
+			}
+		})
+		wg.Go(func() {
+			for range 20 {
+				job := worker.ask("BLPOP q0 q1 0")
+				if _, twice := taken.LoadOrStore(job, true); twice || !strings.HasPrefix(job, "[q") {
+					t.Errorf("got %s", job)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	s.dial().do("EXISTS q0 q1", "0")
+}

@@ -1,0 +1,42 @@
+package redis
+
+import "testing"
+
+func TestExec(t *testing.T) {
+	c := start(t, Config{}).dial()
+	c.do("EXEC", "ERR EXEC without MULTI", "MULTI", "OK", "EXEC", "[]")
+	c.do("MULTI", "OK", "SET a x", "QUEUED", "PING", "QUEUED", "INCR a", "QUEUED", "BLPOP l 0", "QUEUED", "ECHO e", "QUEUED", "GET a", "QUEUED",
+		"EXEC", "[OK PONG ERR value is not an integer or out of range nil e x]")
+	c.do("MULTI", "OK", "GET", "ERR wrong number...", "SET a y", "QUEUED", "EXEC", "EXECABORT ...")
+	c.do("MULTI", "OK", "SET a y", "QUEUED", "DISCARD", "OK", "GET a", "x")
+}
+
+func TestWatchNoticesEveryChange(t *testing.T) {
+	s := start(t, Config{})
+	c, other := s.dial(), s.another().dial()
+	other.do("SET s v", "OK", "HSET h f 1", "1", "RPUSH l a", "1", "ZADD z 1 m", "1")
+	for _, changes := range [][]string{{"SET s v"}, {"EXPIRE s 1000"}, {"HSET h f 2"}, {"LSET l 0 b"}, {"ZINCRBY z 1 m"}, {"SET new 1", "DEL new"}} {
+		t.Log(changes)
+		c.do("WATCH s h l z new", "OK")
+		for _, change := range changes {
+			other.ask(change)
+		}
+		c.do("WATCH s", "OK", "MULTI", "OK", "INCR n", "QUEUED", "CLIENT SETNAME x", "QUEUED", "EXEC", "nil", "CLIENT GETNAME", "nil")
+	}
+	c.do("WATCH s", "OK", "SET s w", "OK", "MULTI", "OK", "EXEC", "nil")
+	c.do("WATCH s", "OK", "SET s w", "OK", "UNWATCH", "OK", "MULTI", "OK", "INCR n", "QUEUED", "EXEC", "[1]")
+}
+
+func TestExecRetriesOtherConflicts(t *testing.T) {
+	s := start(t, Config{})
+	c, other, watched, n := s.dial(), s.another().dial(), s.keyAt(0), s.keyAt(1)
+	for range 10 { // the attempt that fails may still hold its lock on the watched key
+		for _, first := range []string{"UNWATCH", "WATCH " + watched} {
+			c.do(first, "OK", "MULTI", "OK", "SET "+watched+" x", "QUEUED", "INCR "+n, "QUEUED")
+			resume := s.pause("commit", c, "EXEC")
+			other.do("SET "+n+" 10", "OK")
+			resume()
+			c.expect("[OK 11]")
+		}
+	}
+}
