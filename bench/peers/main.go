@@ -31,7 +31,7 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), raftNodeCommand(), etcdNodeCommand())
+	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), protocolCommand(), raftNodeCommand(), etcdNodeCommand())
 	return root
 }
 

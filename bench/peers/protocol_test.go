@@ -1,0 +1,32 @@
+package main
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Both systems answer all workloads without an error.
+func TestProtocolComparison(t *testing.T) {
+	c := protocolComparison{anode: anodeOptions{shards: 1}, conns: 2, pairs: 1, keys: 10, length: 30 * time.Millisecond}
+	for _, l := range protocolLoads {
+		c.loads = append(c.loads, l.name)
+	}
+	var table strings.Builder
+	err := error(syscall.EADDRINUSE)
+	for errors.Is(err, syscall.EADDRINUSE) {
+		c.anode.port = anodePort + 1000 + rand.IntN(10_000)
+		err = c.run(t.Context(), &table)
+	}
+	if errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
+		t.Skip(err)
+	}
+	if err != nil || strings.Count(table.String(), "\n") != 2+len(protocolLoads) {
+		t.Errorf("%v\n%s", err, &table)
+	}
+}
