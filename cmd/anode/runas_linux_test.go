@@ -41,7 +41,13 @@ func TestRootIsGivenUp(t *testing.T) {
 	binary = static
 	t.Setenv("ANODE_RUN_AS", "7000:7001")
 	t.Setenv("ANODE_BPF_DIR", filepath.Join(mountBPF(t), "anode"))
+	redis := loopback() + ":7379"
+	t.Setenv("ANODE_REDIS", redis)
 	cmd, _ = serve(t, path)
+	if status := statusOfProcess(redisPID(t, redis, "PING")); !strings.Contains(status, "Uid:\t7000\t7000\t7000\t7000\n") ||
+		!strings.Contains(status, "CapPrm:\t0000000000000000\n") {
+		t.Errorf("the Redis server has privileges:\n%s", status)
+	}
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", cmd.Process.Pid))
 	if err != nil || len(threads) < 2 {
 		t.Fatalf("%v, %v", threads, err)
