@@ -13,6 +13,7 @@ import (
 //   - ANODE_SERVERS contains the addresses of some nodes, as host:port,host:port. The default is
 //     127.0.0.1:7000.
 //   - ANODE_KEY_FILE names the key file, see [ReadKeyFile]. Without it there is no key.
+//   - ANODE_TRANSPORT is auto, udp or tcp, see [Transport]. The default is auto.
 //
 // Configuration files are only for the command. So that a program does not use another cluster than
 // the command, ConfigFromEnv fails if ANODE_CONFIG is set and ANODE_SERVERS is not.
@@ -24,7 +25,8 @@ func ConfigFromEnv() (Config, error) {
 		}
 		cfg.Servers = []string{access.DefaultServer}
 	}
-	err := access.CheckServers(cfg.Servers)
+	cfg.Transport = Transport(os.Getenv(access.TransportVariable))
+	err := errors.Join(access.CheckServers(cfg.Servers), access.CheckTransport(string(cfg.Transport)))
 	if path := os.Getenv(access.KeyFileVariable); path != "" {
 		var bad error
 		cfg.Key, cfg.AlsoKey, bad = ReadKeyFile(path)

@@ -40,6 +40,9 @@ type Config struct {
 	AlsoKey []byte
 	// Cluster is the cluster's number. If it is set, the client accepts no other cluster.
 	Cluster uint64
+	// Transport says how to reach the nodes. By default the client uses UDP, and TCP where UDP gets
+	// no answer.
+	Transport Transport
 	// CloseWait is how long [Client.Close] waits for unfinished transactions. The default is 2 s.
 	CloseWait time.Duration
 	// DatagramBytes is the maximum size of a datagram that several requests share. The default fits
@@ -53,10 +56,9 @@ type Config struct {
 	// Observer follows the operations of the client, for traces and metrics. It may be nil. Package
 	// client/otel, a module of its own, has one for OpenTelemetry.
 	Observer Observer
-	// Conn carries the datagrams. By default, Open creates a UDP socket, and TCP connections to the
-	// servers for larger messages. Servers never open connections to the client, so it may be
-	// behind a NAT. Use [transport.Network] for clusters inside one process. The client closes
-	// Conn, even if Open fails.
+	// Conn carries the datagrams. By default, Open creates one as Transport says. Servers never
+	// open connections to the client, so it may be behind a NAT. Use [transport.Network] for
+	// clusters inside one process. The client closes Conn, even if Open fails.
 	Conn transport.Conn
 }
 
@@ -115,6 +117,9 @@ func (cfg *Config) check() (keys wire.Keys, err error) {
 		return keys, fmt.Errorf("DatagramBytes is %d: choose between %d and %d, or 0 for the default",
 			cfg.DatagramBytes, minDatagramBytes, transport.MaxDatagram)
 	}
+	if err := access.CheckTransport(string(cfg.Transport)); err != nil {
+		return keys, err
+	}
 	if len(cfg.AlsoKey) > 0 && len(cfg.Key) == 0 {
 		return keys, errors.New("AlsoKey is set and Key is not: requests need a key")
 	}
@@ -150,6 +155,7 @@ func newCoordinator(d *discovery) (*coordinator.Coordinator, error) {
 		Proof:    d.proof,
 		Rand:     rand.New(rand.NewPCG(word(1), word(2))),
 		Secret:   [32]byte(b[24:]),
+		LogOnly:  func() bool { return tunneled(d.conn) },
 	}), nil
 }
 

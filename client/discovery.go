@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,8 +64,7 @@ func (d *discovery) findTopology(ctx context.Context) error {
 		return err
 	}
 	if d.conn == nil {
-		options := transport.Options{DatagramBytes: d.cfg.DatagramBytes, Keys: d.frameKeys}
-		if d.conn, err = transport.Open(anyPort(servers[0]), options); err != nil {
+		if d.conn, err = d.open(servers[0]); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func resolve(ctx context.Context, host string, port uint16) (wire.Addr, error) {
 func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	stop := context.AfterFunc(ctx, d.conn.Wake)
 	defer stop()
-	last := errNoAnswer
+	var last error
 	in := make([]transport.Datagram, recvBatch)
 	var askAt time.Time
 	for ctx.Err() == nil {
@@ -148,7 +148,7 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 			}
 		}
 	}
-	return last
+	return cmp.Or(last, d.noAnswer())
 }
 
 // send sends a request for the topology.
@@ -217,7 +217,7 @@ func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, c
 	known, complete := map[string]netip.Addr{}, true
 	addrs = make([][]wire.Addr, len(d.topology.Groups))
 	for g := range d.topology.Groups {
-		for r := range d.topology.Groups[g].Members {
+		for r, node := range d.topology.Groups[g].Members {
 			host, port, _ := d.topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
 			ip, tried := known[host]
 			if !tried {
@@ -228,6 +228,7 @@ func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, c
 				known[host] = ip
 			}
 			addrs[g] = append(addrs[g], netip.AddrPortFrom(ip, port))
+			d.addPort(node, addrs[g][r])
 		}
 	}
 	for _, ip := range known {

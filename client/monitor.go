@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -98,6 +99,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	}
 	in := make([]transport.Datagram, recvBatch)
 	limit, askAt := time.Now().Add(silentAfter), time.Time{}
+	dialed := m.d.conn.Stats().Stream.Dialed
 	for first := true; m.waiting() && time.Now().Before(limit); {
 		if now := time.Now(); !now.Before(askAt) {
 			if err := m.ask(first); err != nil {
@@ -116,6 +118,10 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			if m.read(&in[i]) {
 				limit = time.Now().Add(busyWait)
 			}
+		}
+		// The handshakes of TCP take three round trips. They prolong the wait once.
+		if m.d.conn.Stats().Stream.Dialed > dialed {
+			limit, dialed = limit.Add(silentAfter), math.MaxUint64
 		}
 	}
 	out := ClusterStatus{Topology: m.d.topology}
@@ -155,7 +161,10 @@ func (m *Monitor) resolve(ctx context.Context) {
 	for i := range m.nodes {
 		if n := m.d.topology.Nodes[i]; !m.nodes[i].addr.IsValid() {
 			// The address stays invalid if that fails.
-			all.Go(func() { m.nodes[i].addr, _ = resolve(ctx, n.Host, n.Port) })
+			all.Go(func() {
+				m.nodes[i].addr, _ = resolve(ctx, n.Host, n.Port)
+				m.d.addPort(n.Name, m.nodes[i].addr)
+			})
 		}
 	}
 	all.Wait()

@@ -27,7 +27,9 @@ func clientFlags(cmd *cobra.Command, timeout string) {
 		"`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
 	fileFlag(cmd, "key-file", "", "`file` with the cluster's client key [$ANODE_KEY_FILE]")
 	f.Duration("timeout", config.DefaultTimeout, timeout+" [$ANODE_TIMEOUT]")
-	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "`file` that sets servers, key-file and timeout, or the configuration file of a node [$ANODE_CONFIG]")
+	f.String("transport", string(client.TransportAuto), "`protocol`: udp, tcp, or auto for TCP where UDP gets no answer [$ANODE_TRANSPORT]")
+	complete(cmd, "transport", cobra.ShellCompDirectiveNoFileComp, "auto", "udp", "tcp")
+	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "`file` that sets servers, key-file, timeout and transport, or the configuration file of a node [$ANODE_CONFIG]")
 }
 
 // totalTimeout describes --timeout where it limits the whole command.
@@ -39,11 +41,11 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 	if err != nil {
 		return config.Client{}, err
 	}
-	return config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout"))
+	return config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport"))
 }
 
 func clientConfig(c *config.Client) client.Config {
-	return client.Config{Servers: c.Servers, Key: c.Key, AlsoKey: c.AlsoKey}
+	return client.Config{Servers: c.Servers, Key: c.Key, AlsoKey: c.AlsoKey, Transport: client.Transport(c.Transport)}
 }
 
 // withClient calls fn with a client of the cluster. --timeout limits both, and a signal ends them.
@@ -107,7 +109,7 @@ func openClient(ctx context.Context, c *config.Client) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	note := time.AfterFunc(time.Second, func() {
-		if refused(c.Servers) {
+		if refused(c) {
 			fmt.Fprintf(os.Stderr, "anode: no node answers at %s; trying for %v\n",
 				strings.Join(c.Servers, ","), c.Timeout)
 		}
@@ -121,8 +123,12 @@ func openClient(ctx context.Context, c *config.Client) (*client.Client, error) {
 }
 
 // refused reports whether the hosts of all servers say that nothing listens at their UDP ports.
-func refused(servers []string) bool {
-	return !slices.ContainsFunc(servers, func(server string) bool {
+// With transport tcp it reports whether none of them accepts a connection.
+func refused(c *config.Client) bool {
+	if client.Transport(c.Transport) == client.TransportTCP {
+		return !slices.ContainsFunc(c.Servers, acceptsTCP)
+	}
+	return !slices.ContainsFunc(c.Servers, func(server string) bool {
 		conn, err := net.Dial("udp", server)
 		if err != nil {
 			return true
@@ -156,7 +162,7 @@ func notConnected(c *config.Client, err error) error {
 	if c.Key != nil {
 		hint = "nodes ignore clients with another key than theirs; check --key-file"
 	}
-	if refused(c.Servers) {
+	if refused(c) {
 		hint = "no node answers there; start the nodes, or check --servers"
 		if slices.ContainsFunc(c.Servers, acceptsTCP) {
 			hint = "no node answers there; is this the admin address (TCP)? --servers needs the port of a node (UDP)"

@@ -34,7 +34,7 @@ func examined(t *testing.T, args ...string) (r doctor.Report, states map[string]
 
 func TestDoctor(t *testing.T) {
 	r, states := examined(t, "--interface", "lo")
-	if r.Interface != "lo" || states["interface"] != doctor.OK || states["udp ports"] != doctor.OK {
+	if r.Interface != "lo" || states["interface"] != doctor.OK || states["ports"] != doctor.OK {
 		t.Errorf("%+v", r)
 	}
 	stdout, _, _ := run(t, "doctor")
@@ -48,7 +48,7 @@ func TestDoctor(t *testing.T) {
 func TestDoctorReadsTheConfiguration(t *testing.T) {
 	path, addr := oneNode(t)
 	r, states := examined(t, "--config", path)
-	if r.Interface != "lo" || states["udp ports"] != doctor.OK || states["members"] != doctor.OK {
+	if r.Interface != "lo" || states["ports"] != doctor.OK || states["members"] != doctor.OK {
 		t.Errorf("%+v", r)
 	}
 	at, err := net.ResolveUDPAddr("udp", addr)
@@ -59,12 +59,12 @@ func TestDoctorReadsTheConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, states = examined(t, "--config", path); states["udp ports"] != doctor.Fail {
+	if _, states = examined(t, "--config", path); states["ports"] != doctor.Fail {
 		t.Error("a port that is taken was not noticed")
 	}
 	_ = stranger.Close()
 	serve(t, path)
-	if _, states = examined(t, "--config", path); states["udp ports"] != doctor.OK {
+	if _, states = examined(t, "--config", path); states["ports"] != doctor.OK {
 		t.Error("the node that runs was not recognized by its admin endpoint")
 	}
 }

@@ -105,7 +105,7 @@ func (e errPrinted) Unwrap() error { return e.seen }
 
 // refuse returns an error if a command in the shell has a flag for its connection to the cluster.
 func (s *shell) refuse(cmd *cobra.Command) error {
-	for name := range changed(cmd, "servers", "key-file", "timeout", "config") {
+	for name := range changed(cmd, "servers", "key-file", "timeout", "transport", "config") {
 		return fmt.Errorf("--%s applies to the whole shell: leave it, and set it for 'anode shell'", name)
 	}
 	return nil

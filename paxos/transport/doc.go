@@ -10,6 +10,9 @@
 // every queue is bounded, and what exceeds the bound is dropped. If a node accepts no connections
 // from another node, frames go there in fragments. [ListenUDP] opens a socket without streams.
 //
+// A client that cannot use UDP sends all its datagrams through tunnels: one TCP connection to the
+// [Gateway] of each node. See [OpenTCP] and [OpenAuto].
+//
 // One goroutine owns a Conn's Recv and Send, as it owns the core that it drives. Any other
 // goroutine may call Wake to get its attention. The owner's loop is
 //

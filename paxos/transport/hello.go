@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"time"
 
@@ -64,41 +65,81 @@ func drawNumber() uint64 {
 	return max(1, binary.LittleEndian.Uint64(b[:]))
 }
 
+// ownFeatures returns the features that this process offers.
+func ownFeatures() wire.View {
+	if wire.CanHash() {
+		return featureHashed
+	}
+	return 0
+}
+
+// greeter does the steps of a handshake, for streams and for tunnels.
+type greeter struct {
+	keys     wire.Keys
+	features wire.View // that this end offers
+	timeout  time.Duration
+}
+
+func (s *streams) greeter() *greeter { return &greeter{s.keys(), s.features, s.timeouts.hello} }
+
+func (s *streams) seal(f *wire.Frame) []byte { return s.greeter().seal(f) }
+
+func (s *streams) frame(raw []byte) (wire.Frame, bool) { return s.greeter().frame(raw) }
+
 // seal encodes a frame under the key of its kind.
-func (s *streams) seal(f *wire.Frame) []byte {
+func (g *greeter) seal(f *wire.Frame) []byte {
 	raw, err := f.Append(nil)
 	if err != nil {
 		panic(err) // ours are small
 	}
-	s.keys().For(f.Kind).Seal(raw)
+	g.keys.For(f.Kind).Seal(raw)
 	return raw
 }
 
 // frame reads an encoded frame, and reports whether it is one, alone and under the right key.
-func (s *streams) frame(raw []byte) (f wire.Frame, ok bool) {
+func (g *greeter) frame(raw []byte) (f wire.Frame, ok bool) {
 	f, _, rest, err := wire.Parse(raw)
-	return f, err == nil && len(rest) == 0 && s.keys().Verify(f.Kind, raw)
+	return f, err == nil && len(rest) == 0 && g.keys.Verify(f.Kind, raw)
 }
 
-// accept does the node's part of the handshake. Until the other end is authenticated it costs about
-// 100 bytes of buffer.
-func (c *stream) serverHandshake() (client bool, err error) {
-	_ = c.conn.SetDeadline(time.Now().Add(c.s.timeouts.hello)) // fails only where reading does
+// challenge sends a challenge and returns the authentic answer. It costs about 100 bytes of buffer.
+func (g *greeter) challenge(conn net.Conn) (hello wire.Frame, err error) {
+	_ = conn.SetDeadline(time.Now().Add(g.timeout)) // fails only where reading does
 	var b [helloBytes]byte
 	number := drawNumber()
 	copy(b[:], challengeMagic[:])
 	b[4] = helloVersion
 	binary.LittleEndian.PutUint64(b[8:], number)
-	if _, err := c.conn.Write(b[:challengeBytes]); err != nil {
-		return false, timeoutError(err)
+	if _, err := conn.Write(b[:challengeBytes]); err != nil {
+		return hello, timeoutError(err)
 	}
-	if _, err := io.ReadFull(c.conn, b[:]); err != nil {
-		return false, timeoutError(err)
+	if _, err := io.ReadFull(conn, b[:]); err != nil {
+		return hello, timeoutError(err)
 	}
-	f, ok := c.s.frame(b[:])
+	f, ok := g.frame(b[:])
 	if !ok || f.Op != wire.Op(number) {
-		return false, errHello
+		return hello, errHello
 	}
+	return f, nil
+}
+
+// welcome accepts a hello, and returns the features that both ends have.
+func (g *greeter) welcome(conn net.Conn, hello *wire.Frame) (wire.View, error) {
+	f := wire.Frame{Header: wire.Header{Kind: welcomeTo(hello.Kind), View: hello.View & g.features, Op: hello.Chosen}}
+	if _, err := conn.Write(g.seal(&f)); err != nil {
+		return 0, timeoutError(err)
+	}
+	return f.View, conn.SetDeadline(time.Time{})
+}
+
+// serverHandshake does the node's part of the handshake of a stream.
+func (c *stream) serverHandshake() (client bool, err error) {
+	g := c.s.greeter()
+	f, err := g.challenge(c.conn)
+	if err != nil {
+		return false, err
+	}
+	var ok bool
 	var from wire.Addr
 	switch f.Kind {
 	case wire.KindHello:
@@ -106,18 +147,13 @@ func (c *stream) serverHandshake() (client bool, err error) {
 	case wire.KindClientHello:
 		client = true
 		from, ok = c.s.invited((*identity)(f.Body))
-	default:
-		ok = false
 	}
 	if !ok {
 		return false, errHello
 	}
-	c.features = f.View & c.s.features
-	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(f.Kind), View: c.features, Op: f.Chosen}}
-	if _, err := c.conn.Write(c.s.seal(&welcome)); err != nil {
-		return false, timeoutError(err)
+	if c.features, err = g.welcome(c.conn, &f); err != nil {
+		return false, err
 	}
-	_ = c.conn.SetDeadline(time.Time{})
 	return client, c.s.promote(c, client, from)
 }
 
@@ -136,31 +172,35 @@ func (s *streams) replicaAt(said []byte, host netip.Addr) (from wire.Addr, ok bo
 	return from, from.Addr() == host && from.Port() != 0 && getAddr(said[addrBytes:]) == s.local
 }
 
-// introduce does the part of the end that opened the connection.
-func (c *stream) clientHandshake(kind wire.Kind, who *identity) error {
-	s, conn := c.s, c.conn
-	_ = conn.SetDeadline(time.Now().Add(s.timeouts.hello)) // fails only where reading does
+func (c *stream) clientHandshake(kind wire.Kind, who *identity) (err error) {
+	c.features, err = c.s.greeter().hello(c.conn, kind, who)
+	return err
+}
+
+// hello does the part of the end that opened the connection. It returns the features that both ends
+// have.
+func (g *greeter) hello(conn net.Conn, kind wire.Kind, who *identity) (wire.View, error) {
+	_ = conn.SetDeadline(time.Now().Add(g.timeout)) // fails only where reading does
 	var b [max(challengeBytes, wire.HeaderSize)]byte
 	if _, err := io.ReadFull(conn, b[:challengeBytes]); err != nil {
-		return fmt.Errorf("no challenge: %w", err)
+		return 0, fmt.Errorf("no challenge: %w", err)
 	}
 	if [4]byte(b[:]) != challengeMagic || b[4] != helloVersion {
-		return errHello
+		return 0, errHello
 	}
 	number := wire.Op(drawNumber())
-	hello := wire.Frame{Header: wire.Header{Kind: kind, View: s.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
-	if _, err := conn.Write(s.seal(&hello)); err != nil {
-		return err
+	hello := wire.Frame{Header: wire.Header{Kind: kind, View: g.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
+	if _, err := conn.Write(g.seal(&hello)); err != nil {
+		return 0, err
 	}
 	if _, err := io.ReadFull(conn, b[:wire.HeaderSize]); err != nil {
-		return fmt.Errorf("no welcome, do both ends have the same keys? %w", err)
+		return 0, fmt.Errorf("no welcome, do both ends have the same keys? %w", err)
 	}
-	f, ok := s.frame(b[:wire.HeaderSize])
+	f, ok := g.frame(b[:wire.HeaderSize])
 	if !ok || f.Kind != welcomeTo(kind) || f.Op != number {
-		return errHello
+		return 0, errHello
 	}
-	c.features = f.View & s.features
-	return conn.SetDeadline(time.Time{})
+	return f.View & g.features, conn.SetDeadline(time.Time{})
 }
 
 // invitation makes an invitation. For invitationTime it proves that its holder receives what is

@@ -118,7 +118,7 @@ func (b *inbox) tryGrow(r *reception) (freed <-chan struct{}, ok bool) {
 func (b *inbox) reserve(r *reception, n int) (freed <-chan struct{}, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	u, host := b.budget(r), r.from.Addr()
+	u, host := b.budget(r), wire.HostOf(r.from)
 	if !r.finishing && (u.taken+n > u.limit || u.hosts[host]+n > u.perHost) {
 		if u.finishing {
 			if b.freed == nil {
@@ -141,7 +141,7 @@ func (b *inbox) drop(r *reception) {
 }
 
 func (b *inbox) free(r *reception) {
-	u, host := b.budget(r), r.from.Addr()
+	u, host := b.budget(r), wire.HostOf(r.from)
 	u.taken -= cap(r.data)
 	if u.hosts[host] -= cap(r.data); u.hosts[host] == 0 {
 		delete(u.hosts, host)

@@ -64,6 +64,7 @@ type streamCounters struct {
 	sent, sentBytes, sendDrops   atomic.Uint64
 	refused, expired, evicted    atomic.Uint64
 	fragmented                   atomic.Uint64
+	received, recvDrops          atomic.Uint64 // of tunnels
 }
 
 func (c *streamCounters) stats() StreamStats {

@@ -106,13 +106,18 @@ func (c *stream) serve(fromClient, writeOnly bool) {
 
 // end closes the connection and counts why.
 func (c *stream) end(why error) {
+	c.s.counters.countEnd(why)
+	c.s.drop(c)
+}
+
+// countEnd counts why a connection has ended.
+func (c *streamCounters) countEnd(why error) {
 	switch {
 	case errors.Is(why, errHello), errors.Is(why, errLength), errors.Is(why, errUnexpected):
-		c.s.counters.refused.Add(1)
+		c.refused.Add(1)
 	case errors.Is(why, errSlow):
-		c.s.counters.expired.Add(1)
+		c.expired.Add(1)
 	}
-	c.s.drop(c)
 }
 
 // receive reads one frame.

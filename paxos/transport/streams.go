@@ -113,14 +113,12 @@ func newStreams(socket socket, listener *net.TCPListener, o *Options, p streamTi
 		fragments: fragments{size: o.fragmentBytes(), arriving: map[wire.Addr]*assembly{}},
 		peers:     map[wire.Addr]*peer{}, open: map[*stream]struct{}{}, requests: map[wire.Op]request{},
 	}
-	if wire.CanHash() {
-		s.features = featureHashed
-	}
+	s.features = ownFeatures()
 	if s.keys == nil {
 		s.keys = func() wire.Keys { return wire.Keys{} }
 	}
 	if listener != nil {
-		s.wg.Go(s.accept)
+		s.wg.Go(func() { acceptAll(ctx, listener, s.admit) })
 	}
 	return s
 }
@@ -132,18 +130,19 @@ func family(ip netip.Addr) string {
 	return "6"
 }
 
-func (s *streams) accept() {
+// acceptAll accepts connections until the listener is closed.
+func acceptAll(ctx context.Context, listener *net.TCPListener, admit func(*net.TCPConn)) {
 	for {
-		conn, err := s.listener.AcceptTCP()
+		conn, err := listener.AcceptTCP()
 		switch {
 		case err == nil:
-			s.admit(conn)
-		case s.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
+			admit(conn)
+		case ctx.Err() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
 			select {
 			case <-time.After(acceptPause):
-			case <-s.ctx.Done():
+			case <-ctx.Done():
 			}
 		}
 	}

@@ -16,3 +16,16 @@ func HostOf(a Addr) Host {
 	network, _ := ip.Prefix(64) // it fails only if there is no address
 	return network.Addr()
 }
+
+// tunnelZone marks the addresses of tunnels. Addresses of datagrams have no zone.
+const tunnelZone = "tcp"
+
+// Tunneled returns the address of a client whose datagrams arrive over a TCP connection from a. It
+// has the same host as a, and differs from every UDP address. The UDP port with the same number
+// may belong to another program or, behind NAT, to another machine.
+func Tunneled(a Addr) Addr {
+	return netip.AddrPortFrom(netip.AddrFrom16(a.Addr().As16()).WithZone(tunnelZone), a.Port())
+}
+
+// IsTunneled reports whether an address was made by [Tunneled].
+func IsTunneled(a Addr) bool { return a.Addr().Zone() == tunnelZone }

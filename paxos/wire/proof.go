@@ -49,7 +49,13 @@ func (k Key) proof(addr Addr, step int64) Op {
 	var b [26]byte
 	ip := addr.Addr().As16()
 	copy(b[:], ip[:])
-	binary.LittleEndian.PutUint16(b[16:], addr.Port())
+	if IsTunneled(addr) {
+		// Each connection of a client has another port, and proves it by its handshake. The proof
+		// holds for all tunnels of the host, and for none of its UDP ports.
+		step = ^step
+	} else {
+		binary.LittleEndian.PutUint16(b[16:], addr.Port())
+	}
 	binary.LittleEndian.PutUint64(b[18:], uint64(step))
 	return Op(siphash.Hash(k.k0, k.k1, b[:]))
 }

@@ -77,3 +77,26 @@ func BenchmarkAddressProofs(b *testing.B) {
 		})
 	}
 }
+
+// The proof from a tunnel holds for the other tunnels of its host. It must not direct datagrams at
+// a UDP port.
+func TestProofsOfTunnels(t *testing.T) {
+	addr, proofs := netip.MustParseAddrPort, wire.NewAddressProofs(wire.NewKey([wire.KeySize]byte{1}))
+	now := int64(1_700_000_000_000_000_000)
+	proof := proofs.For(wire.Tunneled(addr("10.0.0.1:5000")), now)
+	for from, good := range map[wire.Addr]bool{
+		wire.Tunneled(addr("10.0.0.1:5001")): true,
+		wire.Tunneled(addr("10.0.0.2:5000")): false,
+		addr("10.0.0.1:5000"):                false,
+		addr("10.0.0.1:0"):                   false,
+	} {
+		if proofs.Valid(from, now, proof) != good {
+			t.Errorf("%v: want %v", from, good)
+		}
+	}
+	for _, a := range []wire.Addr{addr("10.0.0.1:5000"), addr("[2001:db8::1]:5000")} {
+		if host := wire.HostOf(wire.Tunneled(a)); host != wire.HostOf(a) {
+			t.Errorf("a tunnel from %v counts for host %v", a, host)
+		}
+	}
+}

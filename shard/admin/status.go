@@ -59,6 +59,8 @@ type DiscoveryStatus struct {
 	// Rejected counts frames that are malformed or have a wrong MAC, by reason. A client with a
 	// wrong key shows here.
 	Rejected map[string]uint64 `json:"rejected,omitempty" metric:"discovery_rejected_total" label:"reason" help:"Frames at the base port that were not answered; a client with a wrong key shows here."`
+	// Tunnels describes the connections of clients that use only TCP.
+	Tunnels transport.GatewayStats `json:"tunnels"`
 }
 
 // ReplicaStatus describes one replica. Views and ops are counted from the start of the generation.

@@ -29,10 +29,12 @@ const (
 // cluster, and other nodes the founding number. It is the only place that uses the keys of the key
 // file as they are.
 type discovery struct {
-	keys  wire.Keys
-	conn  transport.Conn
-	out   *transport.Outbox
-	reply wire.Frame // to clients
+	keys wire.Keys
+	conn transport.Conn
+	// gateway serves the clients that use only TCP, for this port and for those of the replicas.
+	gateway *transport.Gateway
+	out     *transport.Outbox
+	reply   wire.Frame // to clients
 	// proofs are for clients' addresses: the layout is sent only to an address that has proved
 	// itself.
 	proofs wire.AddressProofs
@@ -88,6 +90,11 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	if d.conn, err = transport.ListenUDP(addr, transport.Options{}); err != nil {
 		return err
 	}
+	if d.gateway, err = transport.ListenGateway(addr, n.cfg.Keys); err != nil {
+		_ = d.conn.Close()
+		return err
+	}
+	d.conn = d.gateway.Attach(d.conn)
 	n.discovery.Store(d)
 	n.reportFounding(d)
 	n.wg.Go(func() {
@@ -102,6 +109,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 // can be started again at once.
 func (d *discovery) serve(run context.Context) error {
 	defer func() { _ = d.conn.Close() }()
+	defer d.gateway.Close()
 	stop := context.AfterFunc(run, d.conn.Wake)
 	defer stop()
 	in := make([]transport.Datagram, 16)
@@ -177,5 +185,6 @@ func (n *Node) Discovery() admin.DiscoveryStatus {
 	defer d.mu.Unlock()
 	out := d.counters
 	out.Rejected = byReason(&d.badFrames)
+	out.Tunnels = d.gateway.Stats()
 	return out
 }

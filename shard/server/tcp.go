@@ -21,9 +21,13 @@ type blockedPorts struct {
 
 // listen opens the port of a replica.
 func (n *Node) listen(addr wire.Addr) (transport.Conn, error) {
-	return transport.Listen(addr, transport.Options{
+	conn, err := transport.Listen(addr, transport.Options{
 		DatagramBytes: n.cfg.DatagramBytes, Keys: n.keys, Blocked: n.tcpBlocked,
 	})
+	if err != nil {
+		return nil, err
+	}
+	return n.discovery.Load().gateway.Attach(conn), nil
 }
 
 // tcpBlocked records that a port of another node accepts no TCP connections or, if why is nil, that

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -54,19 +56,68 @@ func TestLargeValuesWithoutTCPBetweenNodes(t *testing.T) {
 	c.roundTrip(db, "open again", 1<<20)
 }
 
-// A client behind a router that translates addresses writes and reads large values:
+// behindNAT makes a namespace for clients behind a router that translates addresses:
 //
 //	client ─ 10.99.0.2 ── 10.99.0.1 ─ router ─ 10.77.0.100 ── nodes
 //
 // The router is the namespace of the lab's clients.
-func TestLargeValuesBehindNAT(t *testing.T) {
-	c := start(t, Config{Offload: offload.Off})
-	router, inner := c.state.Config.space(Clients), c.state.Config.space("inner")
+func (c *cluster) behindNAT() (router, inner string) {
+	router, inner = c.state.Config.space(Clients), c.state.Config.space("inner")
 	c.must(ip(c.within(), "", "netns add "+inner+"\n"))
 	c.must(ip(c.within(), router, "link add inner type veth peer name eth0 netns "+inner+"\naddr add 10.99.0.1/24 dev inner\nlink set inner up\n"))
 	c.must(ip(c.within(), inner, "link set lo up\naddr add 10.99.0.2/24 dev eth0\nlink set eth0 up\nroute add default via 10.99.0.1\n"))
 	c.must(nft(c.within(), router, "table ip TABLE { chain out { type nat hook postrouting priority 100; oifname eth0 masquerade random; }; }\n"))
 	c.must(os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600))
+	return router, inner
+}
+
+func TestLargeValuesBehindNAT(t *testing.T) {
+	c := start(t, Config{Offload: offload.Off})
+	_, inner := c.behindNAT()
+	c.putAndGetInside(inner)
+}
+
+// The router lets nothing pass but TCP connections to the base ports. Commands work without any
+// setting, and with transport tcp they send nothing else.
+func TestOnlyTCPBehindNAT(t *testing.T) {
+	c := start(t, Config{Offload: offload.On, Shards: 4})
+	router, inner := c.behindNAT()
+	_, base, err := net.SplitHostPort(c.Servers()[0])
+	c.must(err)
+	c.must(nft(c.within(), router, "table ip TABLE { chain through { type filter hook forward priority 0; "+
+		"ct state established accept; iifname inner tcp dport "+base+" accept; meta l4proto udp counter; drop; }; }\n"))
+	expect := func(want string, args ...string) {
+		t.Helper()
+		if out, err := c.inside(inner, args...).CombinedOutput(); !bytes.Contains(out, []byte(want)) {
+			t.Fatalf("%v: want %q, got %s (%v)", args, want, out, err)
+		}
+	}
+	dropped := func() bool {
+		rules, err := exec.Command("ip", "netns", "exec", router, "nft", "list", "ruleset").Output()
+		c.must(err)
+		return !bytes.Contains(rules, []byte("meta l4proto udp counter packets 0 "))
+	}
+	file := filepath.Join(t.TempDir(), "client.yaml")
+	c.must(os.WriteFile(file, []byte("transport: tcp\n"), 0o600))
+	expect("4711", "add", "sum", "4711", "--transport", "tcp")
+	expect("4711", "scan", "--config", file)
+	if dropped() {
+		t.Error("transport tcp sends datagrams")
+	}
+	expect("cannot connect", "get", "sum", "--transport", "udp", "--timeout", "500ms")
+	if !dropped() {
+		t.Error("the router drops no datagrams")
+	}
+	c.putAndGetInside(inner)
+	c.eventually("the status is good", func() bool { return c.inside(inner, "status").Run() == nil })
+	leader, _ := c.roles()
+	c.must(c.Kill(c.within(), leader))
+	expect("4712", "add", "sum", "1")
+}
+
+// putAndGetInside writes and reads large values from a namespace.
+func (c *cluster) putAndGetInside(inner string) {
+	t := c.tb
 	for _, size := range []int{30_000, 1 << 20} {
 		value, key := bytes.Repeat([]byte("v"), size), fmt.Sprint("nat", size)
 		put := c.inside(inner, "put", key, "-")

@@ -28,6 +28,8 @@ type Config struct {
 	// Secret must be 32 random bytes that nobody else knows. The secrets of transactions are
 	// derived from it.
 	Secret [32]byte
+	// LogOnly, if set, reports whether new transactions must do without early decisions.
+	LogOnly func() bool
 
 	// Retry and RetryMax are those of [route.Config].
 	Retry, RetryMax wire.Duration

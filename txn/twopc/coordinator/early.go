@@ -15,7 +15,7 @@ import (
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
 func (c *Coordinator) wantsEarly(t *transaction) bool {
-	if t.stamped {
+	if t.stamped || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
 		return false
 	}
 	for i := range t.participants {

@@ -32,21 +32,25 @@ type Client struct {
 	RedisPassword string
 	// Timeout is the time limit of the command.
 	Timeout time.Duration
+	// Transport is auto, udp or tcp. Empty means auto.
+	Transport string
 }
 
 // clientFile is the part of a file that clients use. The file can be that of a node.
 type clientFile struct {
-	Servers []string      `mapstructure:"servers"`
-	KeyFile string        `mapstructure:"key-file"`
-	Timeout time.Duration `mapstructure:"timeout"`
-	Nodes   []Node        `mapstructure:"nodes"`
+	Servers   []string      `mapstructure:"servers"`
+	KeyFile   string        `mapstructure:"key-file"`
+	Timeout   time.Duration `mapstructure:"timeout"`
+	Transport string        `mapstructure:"transport"`
+	Nodes     []Node        `mapstructure:"nodes"`
 }
 
 // LoadClient returns how to connect to a cluster. Flags override the variables ANODE_SERVERS,
-// ANODE_KEY_FILE and ANODE_TIMEOUT, and these override the file, if path is not empty. If the file
-// is that of a node, its nodes are the servers. All mistakes are reported at once.
+// ANODE_KEY_FILE, ANODE_TIMEOUT and ANODE_TRANSPORT, and these override the file, if path is not
+// empty. If the file is that of a node, its nodes are the servers. All mistakes are reported at
+// once.
 func LoadClient(path string, flags map[string]string) (Client, error) {
-	v := newViper(map[string]any{"servers": nil, "key-file": "", "timeout": DefaultTimeout, "nodes": nil})
+	v := newViper(map[string]any{"servers": nil, "key-file": "", "timeout": DefaultTimeout, "transport": "", "nodes": nil})
 	where := ""
 	if path != "" {
 		where = "config " + path + ": "
@@ -75,7 +79,7 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 // clientKeys returns the keys that the file of a client may have. Those of a node are allowed and
 // ignored.
 func clientKeys() []string {
-	known := append(slices.Collect(maps.Keys(defaults())), "servers", "timeout")
+	known := append(slices.Collect(maps.Keys(defaults())), "servers", "timeout", "transport")
 	slices.Sort(known)
 	return known
 }
@@ -106,7 +110,7 @@ func (c *Client) ReadKeys(path string) error {
 
 func (f *clientFile) client() (Client, error) {
 	var m mistakes
-	c := Client{Servers: f.Servers, Timeout: f.Timeout}
+	c := Client{Servers: f.Servers, Timeout: f.Timeout, Transport: f.Transport}
 	if len(c.Servers) == 0 {
 		for _, n := range f.Nodes {
 			c.Servers = append(c.Servers, net.JoinHostPort(n.Host, strconv.Itoa(n.Port)))
@@ -116,6 +120,7 @@ func (f *clientFile) client() (Client, error) {
 		c.Servers = []string{access.DefaultServer}
 	}
 	m.join(access.CheckServers(c.Servers))
+	m.join(access.CheckTransport(f.Transport))
 	inside(&m, "timeout", f.Timeout, time.Millisecond, maxTimeout)
 	if f.KeyFile != "" {
 		m.join(c.ReadKeys(f.KeyFile))

@@ -133,10 +133,10 @@ func TestProblems(t *testing.T) {
 		}, "boot-time clock", Fail, "invalid", "CLOCK_BOOTTIME"},
 		{"a port taken", func(p *patient) {
 			p.Bind = func(netip.AddrPort) error { return &wrapped{syscall.EADDRINUSE} }
-		}, "udp ports", Fail, "another program", "sport = :7000"},
+		}, "ports", Fail, "another program", "sport = :7000"},
 		{"an address of another host", func(p *patient) {
 			p.Bind = func(netip.AddrPort) error { return &wrapped{syscall.EADDRNOTAVAIL} }
-		}, "udp ports", Fail, "this machine", "ip -brief"},
+		}, "ports", Fail, "this machine", "ip -brief"},
 		{"a read-only disk", func(p *patient) {
 			p.Sync = func(string) ([]time.Duration, error) { return nil, syscall.EROFS }
 		}, "data directory", Fail, "read-only", "let the user of the node write"},
@@ -355,7 +355,7 @@ func TestThisMachine(t *testing.T) {
 	}
 	defer conn.Close()
 	taken := conn.LocalAddr().(*net.UDPAddr).AddrPort()
-	for at, want := range map[netip.AddrPort]string{taken: "ss -lunp", netip.MustParseAddrPort("203.0.113.1:7000"): "ip -brief"} {
+	for at, want := range map[netip.AddrPort]string{taken: "ss -ltunp", netip.MustParseAddrPort("203.0.113.1:7000"): "ip -brief"} {
 		if f := m.ports(Target{Ports: []netip.AddrPort{at}}); f.State != Fail || !strings.Contains(f.Fix, want) {
 			t.Errorf("%v: %+v", at, f)
 		}

@@ -64,7 +64,12 @@ func bind(at netip.AddrPort) error {
 	if err != nil {
 		return err
 	}
-	return conn.Close()
+	defer conn.Close()
+	listener, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
+	if err != nil {
+		return err
+	}
+	return listener.Close()
 }
 
 func devices() (names []string) {

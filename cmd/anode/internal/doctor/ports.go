@@ -7,7 +7,7 @@ import (
 
 // ports checks whether the ports of the node are free: its base port, and one for each replica.
 func (m *Machine) ports(t Target) Finding {
-	const check = "udp ports"
+	const check = "ports"
 	if t.Running {
 		return ok(check, "%d, used by the running node", len(t.Ports))
 	}
@@ -22,7 +22,7 @@ func (m *Machine) ports(t Target) Finding {
 		}
 		f := ok(check, "%v: %v", at, err)
 		if addressInUse(err) {
-			return f.fail("another program uses the port", fmt.Sprintf("find it with ss -lunp 'sport = :%d' and stop it, or change the port of the node", at.Port()))
+			return f.fail("another program uses the port", fmt.Sprintf("find it with ss -ltunp 'sport = :%d' and stop it, or change the port of the node", at.Port()))
 		}
 		return f.fail("the node cannot use this address on this machine", "compare with ip -brief address; ANODE_NODE or --node says which node this is")
 	}

@@ -1,0 +1,67 @@
+package client
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Transport says how a client reaches the nodes. The zero value means [TransportAuto].
+type Transport string
+
+const (
+	// TransportAuto is like TransportUDP, but uses TCP to a node for as long as the node does not
+	// answer by UDP.
+	TransportAuto Transport = "auto"
+	// TransportUDP uses UDP, and TCP only for messages above 16 KiB.
+	TransportUDP Transport = "udp"
+	// TransportTCP uses one outgoing TCP connection to the base port of each node, and no UDP.
+	// Commits always wait for the log, as with commit: log.
+	TransportTCP Transport = "tcp"
+)
+
+// Transport returns [TransportTCP] if the client reaches some node by TCP alone at present, and
+// otherwise [TransportUDP].
+func (c *Client) Transport() Transport {
+	if tunneled(c.loop.conn) {
+		return TransportTCP
+	}
+	return TransportUDP
+}
+
+func tunneled(conn transport.Conn) bool {
+	c, ok := conn.(*transport.ClientConn)
+	return ok && c.Tunneled()
+}
+
+// open returns a connection that can reach a server.
+func (d *discovery) open(server wire.Addr) (transport.Conn, error) {
+	options := transport.Options{DatagramBytes: d.cfg.DatagramBytes, Keys: d.frameKeys}
+	switch d.cfg.Transport {
+	case TransportUDP:
+		return transport.Open(anyPort(server), options)
+	case TransportTCP:
+		return transport.OpenTCP(d.keys), nil
+	}
+	return transport.OpenAuto(anyPort(server), options, d.keys), nil
+}
+
+// addPort tells the connection to which node an address belongs.
+func (d *discovery) addPort(name string, addr wire.Addr) {
+	if c, ok := d.conn.(*transport.ClientConn); ok && addr.IsValid() {
+		node, _ := d.topology.Node(name)
+		c.AddPort(netip.AddrPortFrom(addr.Addr(), node.Port), addr)
+	}
+}
+
+// noAnswer returns the error for servers that do not answer. Without UDP the reason is known.
+func (d *discovery) noAnswer() error {
+	if c, ok := d.conn.(*transport.ClientConn); ok && c.Tunneled() {
+		if why := c.Failure(); why != nil {
+			return fmt.Errorf("%w (%v)", errNoAnswer, why)
+		}
+	}
+	return errNoAnswer
+}
