@@ -22,8 +22,8 @@ func casCommand() *cobra.Command {
 		Long: `Compare and swap: set KEY to NEW if its value is OLD.
 
 With --absent, set KEY to NEW if it does not exist. With --delete, delete KEY
-if its value is OLD.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  the value is not the expected one; nothing was changed\n"),
-		Example: `  anode cas --absent lock me
+if its value is OLD.` + ttlHelp + recordHelp + fmt.Sprintf(writeExitCodes, "  2  the value is not the expected one; nothing was changed\n"),
+		Example: `  anode cas --absent --ttl 30s lock me
   anode cas lock me you
   anode cas --delete lock you`,
 		DisableFlagsInUseLine: true,
@@ -41,13 +41,19 @@ if its value is OLD.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  the value
 			if !remove {
 				after = []byte(args[len(args)-1])
 			}
+			expiry, err := ttlOption(cmd)
+			if err != nil {
+				return err
+			}
 			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
-				swapped, err := db.CompareAndSwap(ctx, args[0], before, after)
+				err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+					return tx.CompareAndSwap(ctx, args[0], before, after, expiry)
+				})
 				switch {
-				case err != nil:
-					return err
-				case swapped:
+				case err == nil:
 					return printRecords(os.Stdout, output, record{key: args[0], result: "swapped"})
+				case !errors.Is(err, client.ErrConditionFailed):
+					return err
 				}
 				return errors.Join(printRecords(os.Stdout, output, record{key: args[0], result: "differs"}), unexpected(args[0], absent))
 			})
@@ -57,6 +63,8 @@ if its value is OLD.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  the value
 	cmd.Flags().BoolVar(&absent, "absent", false, "expect that the key does not exist")
 	cmd.Flags().BoolVar(&remove, "delete", false, "delete the key")
 	cmd.MarkFlagsMutuallyExclusive("absent", "delete")
+	ttlFlag(cmd)
+	cmd.MarkFlagsMutuallyExclusive("ttl", "delete")
 	outputFlag(cmd, &output)
 	return cmd
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"time"
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
@@ -11,21 +12,23 @@ import (
 
 // record is one line of output: a key and what a command found or did.
 type record struct {
-	key    string
-	result string // found, absent, stored, deleted, swapped or differs
-	value  []byte // nil if there is none
+	key     string
+	result  string    // found, absent, stored, deleted, swapped or differs
+	value   []byte    // nil if there is none
+	expires time.Time // zero if the key never expires, or if the command does not show that
 }
 
 // MarshalJSON encodes keys and values that are not valid UTF-8 in base64, in fields of their own.
 func (r record) MarshalJSON() ([]byte, error) {
 	var out struct {
-		Key         string  `json:"key,omitempty"`
-		KeyBase64   []byte  `json:"key_base64,omitempty"`
-		Result      string  `json:"result"`
-		Value       *string `json:"value,omitempty"`
-		ValueBase64 []byte  `json:"value_base64,omitempty"`
+		Key         string    `json:"key,omitempty"`
+		KeyBase64   []byte    `json:"key_base64,omitempty"`
+		Result      string    `json:"result"`
+		Value       *string   `json:"value,omitempty"`
+		ValueBase64 []byte    `json:"value_base64,omitempty"`
+		Expires     time.Time `json:"expires,omitzero"`
 	}
-	out.Result = r.result
+	out.Result, out.Expires = r.result, r.expires.UTC()
 	if utf8.ValidString(r.key) {
 		out.Key = r.key
 	} else {
@@ -72,6 +75,8 @@ func printRecords(w io.Writer, output string, records ...record) error {
 			err = json.NewEncoder(w).Encode(r)
 		case r.result == "absent":
 			_, err = fmt.Fprintf(w, "%s\t(absent)\n", statement.Quote(r.key))
+		case r.value != nil && !r.expires.IsZero():
+			_, err = fmt.Fprintf(w, "%s\t%s\t(expires %s)\n", statement.Quote(r.key), statement.Quote(string(r.value)), r.expires.UTC().Format(time.RFC3339))
 		case r.value != nil:
 			_, err = fmt.Fprintf(w, "%s\t%s\n", statement.Quote(r.key), statement.Quote(string(r.value)))
 		}

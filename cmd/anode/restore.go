@@ -31,6 +31,7 @@ and nothing else. The times are those of the shards' clocks. The command first
 makes a dump in $TMPDIR, which needs room for twice the data.
 
 A restore consists of many transactions. Let clients in when it is done.
+Keys keep the time at which they expire. If it has passed, they are left out.
 
 With --resume, continue an interrupted restore. Keys that have the value of the
 dump are skipped, and a key with another value ends the restore.
@@ -172,5 +173,8 @@ func printRestored(output string, keys uint64, c backup.Counts) error {
 	}
 	_, err := fmt.Printf("restored: %d of %d keys written; %d existed already, %d exist with another value and were not changed\n",
 		c.Written, keys, c.Same, c.Left)
+	if err == nil && c.Expired > 0 {
+		_, err = fmt.Printf("%d keys have expired and were not written\n", c.Expired)
+	}
 	return err
 }

@@ -31,7 +31,8 @@ func scanCommand() *cobra.Command {
 
 Keys are in the order of their bytes. Each line has a key, a tab and its value.
 Words with spaces or unprintable characters are in double quotes. The list
-shows one point in time.
+shows one point in time. If a key expires, a third column says when; in JSON,
+the field "expires".
 
 A scan is a transaction: it reads everything before it prints the first line,
 and starts over when other transactions change what it reads. For long lists
@@ -100,12 +101,12 @@ func (s *scan) run(ctx context.Context, db *client.Client, out *bufio.Writer) er
 func (s *scan) print(out *bufio.Writer, p *client.Pair) error {
 	switch {
 	case s.keysOnly && s.output == "json":
-		return printRecords(out, s.output, record{key: p.Key, result: "found"})
+		return printRecords(out, s.output, record{key: p.Key, result: "found", expires: p.Expires})
 	case s.keysOnly:
 		_, err := fmt.Fprintln(out, statement.Quote(p.Key))
 		return err
 	case p.Value == nil:
 		p.Value = []byte{} // the key exists, and its value is empty
 	}
-	return printRecords(out, s.output, found(p.Key, p.Value))
+	return printRecords(out, s.output, record{key: p.Key, result: "found", value: p.Value, expires: p.Expires})
 }

@@ -19,6 +19,7 @@ const maxScript = 64 << 20
 // statementHelp describes the statements of transactions.
 const statementHelp = `  get KEY                 print a key and its value
   put KEY VALUE           set a key
+  put KEY VALUE ttl TIME  set a key that expires, for example after 30s or 12h
   delete KEY              delete a key
   add KEY NUMBER          add to an integer, stored as decimal text; a missing
                           key counts as 0
@@ -80,6 +81,7 @@ meet no conflicts.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  a check fai
 func printResults(results []statement.Result, output string) error {
 	for _, r := range results {
 		line := found(r.Key, r.Value)
+		line.expires = r.Expires
 		if r.Stored {
 			line.result = "stored"
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/txn"
 )
 
 // progressKeys is after how many keys the progress is printed.
@@ -77,7 +78,11 @@ func (d *Dump) To(ctx context.Context, stream io.Writer) (s dump.Summary, err er
 		if err != nil {
 			return s, explain(ctx, err)
 		}
-		if err := w.Add([]byte(pair.Key), pair.Value); err != nil {
+		var expires txn.Timestamp
+		if !pair.Expires.IsZero() {
+			expires = txn.Timestamp(pair.Expires.UnixNano())
+		}
+		if err := w.AddExpiring([]byte(pair.Key), pair.Value, expires); err != nil {
 			return s, err
 		}
 		stalled.Reset(d.Timeout)

@@ -50,11 +50,12 @@ type Restore struct {
 // Counts is what became of the keys of a dump.
 type Counts struct {
 	Written uint64 `json:"written"`
-	Same    uint64 `json:"same"` // existed with the value of the dump
-	Left    uint64 `json:"left"` // existed with another value, and kept it
+	Same    uint64 `json:"same"`    // existed with the value of the dump
+	Left    uint64 `json:"left"`    // existed with another value, and kept it
+	Expired uint64 `json:"expired"` // have expired, and were not written
 }
 
-func (c *Counts) total() uint64 { return c.Written + c.Same + c.Left }
+func (c *Counts) total() uint64 { return c.Written + c.Same + c.Left + c.Expired }
 
 // Verify reads a whole dump and checks it.
 func Verify(path string) (whole dump.Summary, err error) {
@@ -189,7 +190,11 @@ func (w *writer) read(ctx context.Context, f io.Reader) error {
 		if err != nil {
 			return err
 		}
-		w.add(ctx, client.Pair{Key: string(key), Value: value})
+		pair := client.Pair{Key: string(key), Value: value}
+		if at := in.Expires(); at != 0 {
+			pair.Expires = time.Unix(0, int64(at))
+		}
+		w.add(ctx, pair)
 		if n%progressKeys == 0 {
 			fmt.Fprintf(w.Progress, "%d of %d keys\n", n, w.Whole.Pairs)
 		}
@@ -237,6 +242,7 @@ func (w *writer) write(ctx context.Context, pairs []client.Pair) error {
 			w.counts.Written += counts.Written
 			w.counts.Same += counts.Same
 			w.counts.Left += counts.Left
+			w.counts.Expired += counts.Expired
 			return nil
 		}
 		again := errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded)
@@ -258,11 +264,17 @@ func (w *writer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, er
 		if err != nil {
 			return n, err
 		}
+		now, err := w.DB.Now(ctx)
+		if err != nil {
+			return n, err
+		}
 		for i, p := range pairs {
 			switch {
+			case !p.Expires.IsZero() && !p.Expires.After(now):
+				n.Expired++
 			case existing[i] == nil:
 				n.Written++
-				err = tx.Put(ctx, p.Key, p.Value)
+				err = tx.Put(ctx, p.Key, p.Value, client.ExpiresAt(p.Expires))
 			case bytes.Equal(existing[i], p.Value):
 				n.Same++
 			case w.Shard != nil:

@@ -4,7 +4,7 @@
 // A file is a sequence of frames:
 //
 //	length  4 bytes, little-endian: length of the body
-//	kind    1 byte: head, block or end
+//	kind    1 byte: head, block, block with expiries, or end
 //	body    MessagePack
 //	sum     4 bytes, little-endian: CRC-32C of the frame up to here
 //

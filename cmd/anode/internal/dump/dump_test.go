@@ -218,3 +218,27 @@ func framed(kind byte, body []byte) []byte {
 	b = append(append(b, kind), body...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
+
+// Only the blocks in the middle have expiries.
+func TestExpiries(t *testing.T) {
+	expiries := []txn.Timestamp{0, 0, 0, 7, 8, 0, 0, 0}
+	var b bytes.Buffer
+	w, _ := NewWriter(&b, head)
+	for i, at := range expiries {
+		if err := w.AddExpiring(fmt.Append(nil, i), make([]byte, blockBytes/2), at); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, _ := NewReader(&b)
+	for i, want := range expiries {
+		if _, _, err := r.Next(); err != nil || r.Expires() != want || (r.expires == nil) != (i < 2 || i > 5) {
+			t.Errorf("pair %d expires at %d, in a block with %v: %v", i, r.Expires(), r.expires, err)
+		}
+	}
+	for _, wrong := range [][]txn.Timestamp{nil, {-1}, {1, 2}} {
+		_ = w.frame(kindExpiring, &expiringBlock{block{[][]byte{{'k'}}, [][]byte{{'v'}}}, wrong})
+		if _, _, err := r.Next(); !errors.Is(err, ErrDamaged) {
+			t.Errorf("one pair with the expiries %v: %v", wrong, err)
+		}
+	}
+}

@@ -31,6 +31,9 @@ const (
 	kindHead byte = iota + 1
 	kindBlock
 	kindEnd
+	// kindExpiring is a block with expiries. It has a kind of its own, so that older versions
+	// refuse the dump. They would restore keys that never expire.
+	kindExpiring
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -60,6 +63,12 @@ type Incomplete struct {
 
 // block has some pairs. Keys and values have the same indexes.
 type block struct{ Keys, Values [][]byte }
+
+// expiringBlock is a block in which a key expires. The others have the expiry 0.
+type expiringBlock struct {
+	Block   block
+	Expires []txn.Timestamp
+}
 
 // end is the last frame of a dump.
 type end struct {

@@ -9,6 +9,7 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -17,17 +18,18 @@ import (
 // Reader reads a dump, with one block in memory. The dump is complete only if [Reader.Next] returns
 // [io.EOF] in the end.
 type Reader struct {
-	in     io.Reader
-	sum    hash.Hash
-	head   Head
-	count  Count
-	offset int64 // of the frame that was read last
-	read   int64
-	block  block
-	next   int // of the block
-	last   []byte
-	done   bool
-	whole  Summary
+	in      io.Reader
+	sum     hash.Hash
+	head    Head
+	count   Count
+	offset  int64 // of the frame that was read last
+	read    int64
+	block   block
+	expires []txn.Timestamp // of the keys in the block, or nil
+	next    int             // of the block
+	last    []byte
+	done    bool
+	whole   Summary
 }
 
 // NewReader reads the head. It returns [ErrDamaged] if this version cannot read the dump.
@@ -69,6 +71,14 @@ func (r *Reader) Next() (key, value []byte, err error) {
 	return key, value, nil
 }
 
+// Expires returns when the pair expires that Next has returned last, or 0 if it never does.
+func (r *Reader) Expires() txn.Timestamp {
+	if r.expires == nil || r.next == 0 {
+		return 0
+	}
+	return r.expires[r.next-1]
+}
+
 // Summary returns the summary of the dump. It is valid when Next has returned [io.EOF].
 func (r *Reader) Summary() Summary { return r.whole }
 
@@ -81,10 +91,18 @@ func (r *Reader) advance() error {
 	}
 	switch kind {
 	case kindBlock:
-		r.block, r.next = block{}, 0
+		r.block, r.expires, r.next = block{}, nil, 0
 		if wire.DecodeValue(body, &r.block) != nil || len(r.block.Keys) != len(r.block.Values) || len(r.block.Keys) == 0 {
 			return damaged("the block at byte %d cannot be read", r.offset)
 		}
+		return nil
+	case kindExpiring:
+		var b expiringBlock
+		err := wire.DecodeValue(body, &b)
+		if n := len(b.Expires); err != nil || n == 0 || len(b.Block.Keys) != n || len(b.Block.Values) != n || slices.Min(b.Expires) < 0 {
+			return damaged("the block at byte %d cannot be read", r.offset)
+		}
+		r.block, r.expires, r.next = b.Block, b.Expires, 0
 		return nil
 	case kindEnd:
 		return r.finish(body, before)

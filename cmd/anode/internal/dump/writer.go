@@ -9,6 +9,7 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -16,14 +17,15 @@ import (
 
 // Writer writes a dump, with one block in memory.
 type Writer struct {
-	out   io.Writer
-	sum   hash.Hash
-	head  Head
-	count Count
-	block block
-	bytes int // of the block
-	last  []byte
-	buf   []byte
+	out     io.Writer
+	sum     hash.Hash
+	head    Head
+	count   Count
+	block   block
+	expires []txn.Timestamp // of the keys in the block
+	bytes   int             // of the block
+	last    []byte
+	buf     []byte
 }
 
 // NewWriter writes the head. It sets the fields Magic and Version.
@@ -34,7 +36,10 @@ func NewWriter(out io.Writer, h Head) (*Writer, error) {
 }
 
 // Add writes a pair. Keys must be in ascending order. Add copies the key and the value.
-func (w *Writer) Add(key, value []byte) error {
+func (w *Writer) Add(key, value []byte) error { return w.AddExpiring(key, value, 0) }
+
+// AddExpiring is [Writer.Add] for a pair with an expiry. 0 is never.
+func (w *Writer) AddExpiring(key, value []byte, expires txn.Timestamp) error {
 	switch {
 	case txn.CheckKey(key) != nil || txn.CheckValue(value) != nil:
 		return fmt.Errorf("key %.64q is invalid, or its value of %d bytes is too large", key, len(value))
@@ -43,9 +48,10 @@ func (w *Writer) Add(key, value []byte) error {
 	}
 	w.block.Keys = append(w.block.Keys, bytes.Clone(key))
 	w.block.Values = append(w.block.Values, append([]byte{}, value...))
+	w.expires = append(w.expires, expires)
 	w.last = w.block.Keys[len(w.block.Keys)-1]
 	w.count.add(key, value)
-	const perPairBytes = 16 // more than MessagePack adds
+	const perPairBytes = 24 // more than MessagePack adds
 	if w.bytes += len(key) + len(value) + perPairBytes; w.bytes < blockBytes {
 		return nil
 	}
@@ -56,8 +62,12 @@ func (w *Writer) flush() error {
 	if len(w.block.Keys) == 0 {
 		return nil
 	}
-	err := w.frame(kindBlock, &w.block)
-	w.block, w.bytes = block{}, 0
+	kind, body := kindBlock, any(&w.block)
+	if slices.Max(w.expires) > 0 {
+		kind, body = kindExpiring, &expiringBlock{w.block, w.expires}
+	}
+	err := w.frame(kind, body)
+	w.block, w.expires, w.bytes = block{}, w.expires[:0], 0
 	return err
 }
 

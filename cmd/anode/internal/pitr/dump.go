@@ -100,7 +100,7 @@ func (a *Archive) writePart(path string, state *participant.Reader, at txn.Times
 			if v.Deleted || reserved(key) {
 				continue
 			}
-			if err := w.Add(key, v.Value); err != nil {
+			if err := w.AddExpiring(key, v.Value, v.Expires); err != nil {
 				return err
 			}
 		}
@@ -152,6 +152,7 @@ func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path str
 		}
 		sources = append(sources, &source{next: func() (w txn.Write, err error) {
 			w.Key, w.Value, err = r.Next()
+			w.Expiry = txn.Expiry(r.Expires())
 			return w, err
 		}})
 	}
@@ -163,6 +164,7 @@ func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path str
 }
 
 // source is a list of writes in the order of keys. The key of the first one is nil at the end.
+// Their expiries are absolute times.
 type source struct {
 	first txn.Write
 	next  func() (txn.Write, error)
@@ -199,7 +201,7 @@ func merge(sources []*source, w *dump.Writer) error {
 		if next.first.Delete {
 			continue
 		}
-		if err := w.Add(key, next.first.Value); err != nil {
+		if err := w.AddExpiring(key, next.first.Value, txn.Timestamp(next.first.Expiry)); err != nil {
 			return err
 		}
 	}

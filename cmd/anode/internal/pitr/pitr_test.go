@@ -39,7 +39,7 @@ func read(t testing.TB, path string) map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		values[string(key)] = string(value)
+		values[string(key)] = fmt.Sprintf("%s until %d", value, r.Expires())
 	}
 }
 

@@ -91,7 +91,8 @@ func (r *replay) settle() {
 			if reserved(w.Key) {
 				continue
 			}
-			r.late = append(r.late, txn.Write{Key: bytes.Clone(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete})
+			r.late = append(r.late, txn.Write{Key: bytes.Clone(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete,
+				Expiry: txn.Expiry(w.Expiry.Time(result.Time))})
 		}
 	}
 }

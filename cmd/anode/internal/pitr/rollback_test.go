@@ -54,10 +54,6 @@ var powerCuts = []powerCut{
 // restore makes dumps, and says which time has another state than it should.
 func (p *powerCut) restore(t *testing.T) string {
 	w := newWorld(t, 3, 2)
-	for _, m := range w.shards {
-		level := &twopc.Level{To: participant.NewestLevel}
-		m.add(wire.KindLevel, twopc.LevelBody.Append(nil, level), ignore)
-	}
 	for range 300 {
 		w.step()
 	}

@@ -88,6 +88,7 @@ func newWorld(t testing.TB, seed uint64, shards int) *world {
 		t.Cleanup(m.Abandon)
 		w.append(m, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, Begins: paxos.Empty}})
 		w.shards = append(w.shards, m)
+		m.add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: participant.NewestLevel}), func(participant.Result) {})
 		m.add(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: 7, First: 1}), func(r participant.Result) { m.session = r.Session })
 		w.log(m)
 	}
@@ -147,7 +148,7 @@ func (w *world) write(id int) txn.Write {
 	if w.r.IntN(6) == 0 {
 		return txn.Write{Key: w.key(id), Delete: true}
 	}
-	return txn.Write{Key: w.key(id), Value: fmt.Append(nil, w.seq)}
+	return txn.Write{Key: w.key(id), Value: fmt.Append(nil, w.seq), Expiry: txn.TTL(wire.Duration(w.seq%3) * wire.Second)}
 }
 
 // step does one thing at random.
@@ -256,7 +257,7 @@ func (w *world) at(t txn.Timestamp) map[string]string {
 			if c.time > t || c.time < times[key] {
 				continue
 			}
-			times[key], values[key] = c.time, string(write.Value)
+			times[key], values[key] = c.time, fmt.Sprintf("%s until %d", write.Value, write.Expiry.Time(c.time))
 			if write.Delete {
 				delete(values, key)
 			}

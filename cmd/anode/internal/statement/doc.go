@@ -2,6 +2,7 @@
 //
 //	get KEY
 //	put KEY VALUE
+//	put KEY VALUE ttl TIME
 //	delete KEY
 //	add KEY NUMBER
 //	append KEY VALUE

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
@@ -67,6 +68,7 @@ func withoutFlags(line []word) ([]word, error) {
 			}
 			return line, nil
 		case isLimit(w) && strings.EqualFold(line[0].text, string(Scan)):
+		case w.text == "--ttl" && i == 2 && strings.EqualFold(line[0].text, string(Put)):
 		case isFlag(w.text):
 			return nil, mistake(w.at,
 				"unknown flag %s: if it is a key or a value, write it in quotes or after --", w.text)
@@ -102,7 +104,7 @@ func parse(line []word) (Statement, error) {
 		return s, mistake(line[1].at, "the key is empty")
 	}
 	read := map[Verb]func(*Statement, []word) (rest []word, err error){
-		Get: nothing, Delete: nothing, Put: putValue, Append: putValue, Add: addNumber, Check: checkTest, Scan: scanLimit,
+		Get: nothing, Delete: nothing, Put: putTTL, Append: putValue, Add: addNumber, Check: checkTest, Scan: scanLimit,
 	}[s.Verb]
 	rest, err := read(&s, line[2:])
 	switch {
@@ -122,6 +124,21 @@ func putValue(s *Statement, line []word) ([]word, error) {
 	}
 	s.Value = line[0].text
 	return line[1:], nil
+}
+
+// putTTL reads a value and its time to live, if it has one. It accepts the flag of `anode put`.
+func putTTL(s *Statement, line []word) ([]word, error) {
+	line, err := putValue(s, line)
+	if err != nil || len(line) == 0 || line[0].quoted || !strings.EqualFold(strings.TrimPrefix(line[0].text, "--"), "ttl") {
+		return line, err
+	}
+	if len(line) == 1 {
+		return nil, mistake(line[0].at, "ttl has no time: write one such as 30s or 12h")
+	}
+	if s.TTL, err = time.ParseDuration(line[1].text); err != nil || s.TTL <= 0 {
+		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time such as 30s or 12h", Quote(line[1].text))
+	}
+	return line[2:], nil
 }
 
 func addNumber(s *Statement, line []word) (_ []word, err error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/anodekv/anode/client"
 )
@@ -17,9 +18,10 @@ type List []Statement
 
 // Result is a key that a statement has read or computed.
 type Result struct {
-	Key    string
-	Value  []byte // nil if the key does not exist, or for a sum that is not known yet
-	Stored bool   // the statement has set the key to this value
+	Key     string
+	Value   []byte    // nil if the key does not exist, or for a sum that is not known yet
+	Stored  bool      // the statement has set the key to this value
+	Expires time.Time // of a key that a scan has found
 }
 
 // Execute runs the statements as one transaction. Additions do not read their keys, unless other
@@ -89,7 +91,11 @@ func (l List) prefetch(ctx context.Context, tx *client.Txn, unread map[string]bo
 func (s *Statement) run(ctx context.Context, tx *client.Txn, unread bool) ([]Result, error) {
 	switch s.Verb {
 	case Put:
-		return nil, tx.Put(ctx, s.Key, []byte(s.Value))
+		var expiry client.PutOption
+		if s.TTL > 0 {
+			expiry = client.WithTTL(s.TTL)
+		}
+		return nil, tx.Put(ctx, s.Key, []byte(s.Value), expiry)
 	case Delete:
 		return nil, tx.Delete(ctx, s.Key)
 	case Append:
@@ -114,7 +120,7 @@ func (s *Statement) scan(ctx context.Context, tx *client.Txn) (out []Result, err
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, Result{Key: pair.Key, Value: append([]byte{}, pair.Value...)})
+		out = append(out, Result{Key: pair.Key, Value: append([]byte{}, pair.Value...), Expires: pair.Expires})
 	}
 	return out, nil
 }

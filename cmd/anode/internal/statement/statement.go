@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -42,8 +43,10 @@ type Statement struct {
 	Value string
 	// Number is the number to add, or the limit of a scan, where 0 is no limit.
 	Number int64
-	Test   Test
-	At     Position
+	// TTL is the time to live of a put, or 0.
+	TTL  time.Duration
+	Test Test
+	At   Position
 }
 
 // Position is a position in the text. Lines and columns begin at 1, and columns count characters.
@@ -57,6 +60,9 @@ func (s Statement) String() string {
 	switch s.Verb {
 	case Put, Append:
 		words = append(words, argument(s.Value))
+		if s.TTL > 0 {
+			words = append(words, "ttl", s.TTL.String())
+		}
 	case Add:
 		words = append(words, strconv.FormatInt(s.Number, 10))
 	case Check:
