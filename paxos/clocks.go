@@ -7,7 +7,9 @@ import (
 )
 
 // A leader timestamps log entries with the median of the group's wall clocks, so that one wrong
-// clock has no effect. Votes and echoes carry the clock of their sender.
+// clock has no effect. Votes and echoes carry the clock of their sender. Heartbeats do so, too.
+// Otherwise the successor of a leader that is down would know two clocks of three, and could not
+// tell which one is wrong.
 
 // clocks holds what a replica knows about the wall clocks of its group. It stores by how many
 // nanoseconds each one is ahead of this replica's boot-time clock. So an entry stays correct when

@@ -67,12 +67,14 @@ func TestOneWrongClockDoesNotMoveTheLogs(t *testing.T) {
 	}
 }
 
-// The leader crashes while another clock is ahead. The next leader knows two clocks when it begins
-// to serve, and uses the lower one.
+// The leader crashes while another clock is ahead or behind. The next leader remembers the clock of
+// the last one.
 func TestANewLeaderKnowsTheClocksOfAMajority(t *testing.T) {
-	for wrong := 1; wrong < 3; wrong++ {
+	for i, by := range []Duration{hour, hour, -hour, -hour} {
+		wrong := 1 + i%2
 		g := quietGroup(t, 3, DefaultLimits())
-		g.hosts[wrong].wrong = hour
+		g.hosts[wrong].wrong = by
+		g.run(100 * wire.Millisecond)
 		g.crash(g.hosts[0])
 		for g.serving() == nil {
 			g.run(5 * wire.Millisecond)
@@ -92,5 +94,15 @@ func TestAGroupOfOneHasOneClock(t *testing.T) {
 	g.hosts[0].wrong = hour
 	if off := g.stamp(t); off != hour {
 		t.Errorf("it is off by %d", off)
+	}
+}
+
+// A time that is ahead would delete keys at once, so of two clocks the lower one counts.
+func TestTheLowerOfTwoClocksCounts(t *testing.T) {
+	var c Core
+	c.clocks.learn(0, int64(hour), 0)
+	c.clocks.learn(1, 5, 0)
+	if wall := c.Wall(0); wall != 5 {
+		t.Errorf("the time is %d", wall)
 	}
 }

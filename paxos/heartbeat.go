@@ -130,7 +130,7 @@ func (c *Core) sendHeartbeat() {
 	l.nonce++
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
-	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims}
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall()}
 	c.learnClaims(claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -152,6 +152,9 @@ func (c *Core) stepHeartbeat(m *Message) {
 	}
 	c.learnClaims(claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
+	if hb.Wall != 0 {
+		c.clocks.learn(m.Sender, hb.Wall, c.now)
+	}
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{hb.Nonce, c.cfg.Timing.Lease, c.ownWall(), c.memoryLimit, c.offeredLevel()}))
 	if m.Op > c.log.last() {
 		c.askForGap()

@@ -27,6 +27,8 @@ type Heartbeat struct {
 	Vector []Incarnation
 	// Claims has the last op that each replica holds in this view, as far as the leader knows.
 	Claims []Op
+	// Wall is the leader's own wall clock, or 0 from an older version.
+	Wall int64
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is
