@@ -185,6 +185,9 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 			// Only lists begin with a space, if somebody has appended to them unread.
 			value := check.Value{Present: v.Found, Data: strings.TrimPrefix(string(v.Value), " ")}
 			a.value[keys[i]] = value
+			if v.Found && isExpiring(raw[i]) {
+				a.c.s.c.expiries.expect(v.Value, v.Expires)
+			}
 			if recorded(keys[i]) {
 				a.txn.Ops = append(a.txn.Ops, check.Read(keys[i], value))
 			}
@@ -234,6 +237,7 @@ func (a *attempt) commit() {
 			} else {
 				a.c.committed(a, done.Time)
 			}
+			a.c.s.c.recordExpiring(a, done.Time)
 			a.end(check.Committed)
 		case coordinator.ResultUnknown:
 			a.end(check.Unknown)

@@ -17,6 +17,7 @@ func newCluster(w *world, plan Plan) *cluster {
 	c := &cluster{w: w, net: newNetwork(w), plan: plan, situations: map[string]int{}, copies: map[wire.GroupID]copied{}}
 	c.keys = wire.Keys{Replica: wire.NewKey([16]byte{1}), Client: wire.NewKey([16]byte{2})}
 	c.deleted = map[string]bool{}
+	c.expiries = newExpiries()
 	c.layOut()
 	c.powerUp()
 	return c
@@ -87,6 +88,7 @@ func (c *cluster) inspect(s *hosted) {
 	}
 	c.countSituations(s, &now)
 	c.checkReads(s, &now)
+	c.checkSweeps(s)
 	c.live(s, &now)
 	s.seen = now
 }

@@ -17,9 +17,10 @@ import (
 
 // clock is a host's clock. It drifts, and its wall clock is wrong and may jump.
 type clock struct {
-	offset wire.Duration
-	rate   float64
-	skew   int64
+	offset  wire.Duration
+	rate    float64
+	skew    int64
+	setBack int64 // by how much skew is below its highest value so far
 }
 
 func (c *clock) read(now wire.Time) replica.Instant {
@@ -63,6 +64,7 @@ type hosted struct {
 	offload                        *kernelOffload // while the replica runs, if the host has offloads
 	seen                           replica.State
 	checked                        wire.Op // ops up to this one were compared with other replicas
+	expired                        uint64  // the count of expired keys that was checked last
 	// lost says that the replica has lost its state or its disk and has not recovered since; wiped
 	// says that it was the disk.
 	lost, wiped bool
@@ -271,7 +273,9 @@ type cluster struct {
 	// copies has the keys that a group must still have after it continued from a surviving copy.
 	copies map[wire.GroupID]copied
 	// deleted has the keys that a client has tried to delete.
-	deleted map[string]bool
+	deleted  map[string]bool
+	copies   map[wire.GroupID]copied
+	expiries expiries
 	// situations counts situations by name.
 	situations map[string]int
 	// calm says that offloads are no longer switched.

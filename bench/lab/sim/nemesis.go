@@ -129,7 +129,8 @@ func (n *nemesis) lossBurst() func() {
 // clockJump changes a host's wall clock.
 func (n *nemesis) clockJump() func() {
 	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
-	h.clock.skew += int64(n.c.w.between(-2*wire.Second, 2*wire.Second))
+	by := int64(n.c.w.between(-2*wire.Second, 2*wire.Second))
+	h.clock.skew, h.clock.setBack = h.clock.skew+by, max(0, h.clock.setBack-by)
 	return func() {}
 }
 

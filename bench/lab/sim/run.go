@@ -209,6 +209,9 @@ func (s *simulation) held(final map[string]check.Value) map[string]check.Value {
 
 // judge reads all keys and checks the history.
 func (s *simulation) judge() error {
+	if err := s.judgeExpiry(); err != nil {
+		return err
+	}
 	var final map[string]check.Value
 	s.clients[0].readAll(func(v map[string]check.Value) { final = v })
 	if !s.w.run(s.w.now.Add(healing), func() bool { return final != nil && !s.clients[0].busy }) {

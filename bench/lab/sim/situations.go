@@ -44,6 +44,7 @@ func Situations(loss bool) (all []Situation) {
 		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
+		keyExpired, keyRenewed, keySeenGone, keyUsedLate,
 		readOnlyOneRound, readOnlyValidated,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,

@@ -79,6 +79,7 @@ func (n *nemesis) stall() func() {
 // all clocks leap together.
 func (n *nemesis) leap() func() {
 	d := n.c.w.between(wire.Millisecond, 2*wire.Second)
+	n.c.expiries.leaps += d
 	if n.c.plan.Lease == 0 {
 		n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))].clock.offset += d
 		return func() {}

@@ -29,6 +29,8 @@ func (c *client) next() {
 	}
 	r := c.s.w.rand
 	switch n := r.Intn(100); {
+	case c.s.w.chance(expiringShare):
+		c.useExpiring()
 	case n < 20:
 		a := c.begin()
 		a.read(true, func() { a.end(check.Committed) }, register(r.Intn(c.s.plan().Registers)))

@@ -1,0 +1,204 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Expiring keys. Each one is created once, may be renewed while it exists, and is never deleted by
+// a client. For each, the history gets one delete with an unknown outcome. So the checkers find a
+// key that comes back, and an expiry that fits no serial order. Times are checked here.
+
+// Situations of expiring keys.
+const (
+	keyExpired  = "key expired"
+	keyRenewed  = "expiring key renewed"
+	keySeenGone = "read of a key that has expired"
+	keyUsedLate = "commit that has read a key after its expiry and before its Sweep"
+)
+
+const (
+	expiringPrefix = "e"
+	// expiringShare is the share of the transactions that use expiring keys. They read one of the
+	// recentExpiring newest ones.
+	expiringShare  = 0.12
+	recentExpiring = 3
+	longestTTL     = 150 * wire.Millisecond
+	// firstSweeper is the client of the first delete in the history. Each one has its own.
+	firstSweeper = 100_000
+)
+
+// expiries is what a run knows about its expiring keys.
+type expiries struct {
+	keys    int
+	created []string // whose first commit was reported
+	// byValue has the expiry of each value, as it was first computed or found.
+	byValue map[string]txn.Timestamp
+	// swept is the time of a key's tombstone, and needed that of the last commit that found it.
+	swept, needed map[string]txn.Timestamp
+	// wrong is the first expiry that contradicts another one. A loss of data can explain that.
+	wrong error
+	// leaps is the sum of the leaps of all boot-time clocks.
+	leaps wire.Duration
+}
+
+func newExpiries() expiries {
+	type times = map[string]txn.Timestamp
+	return expiries{byValue: times{}, swept: times{}, needed: times{}}
+}
+
+func (e *expiries) expect(value []byte, at txn.Timestamp) {
+	if before, ok := e.byValue[string(value)]; !ok {
+		e.byValue[string(value)] = at
+	} else if before != at {
+		e.wrong = cmp.Or(e.wrong, fmt.Errorf("the value %q expires at %d and at %d", value, before, at))
+	}
+}
+
+// useExpiring creates expiring keys, or reads one together with a register. If the key exists, it
+// may renew it or write the register.
+func (c *client) useExpiring() {
+	e, r := &c.s.c.expiries, c.s.w.rand
+	if len(e.created) == 0 || r.Intn(4) == 0 {
+		c.createExpiring(1 + r.Intn(2))
+		return
+	}
+	key := e.created[len(e.created)-1-r.Intn(min(len(e.created), recentExpiring))]
+	other := register(r.Intn(c.s.plan().Registers))
+	if r.Intn(4) == 0 {
+		c.view(key, other)
+		return
+	}
+	a := c.begin()
+	a.read(false, func() {
+		switch {
+		case !a.value[key].Present:
+			c.s.c.situations[keySeenGone]++
+		case r.Intn(3) == 0:
+			a.putExpiring(key)
+		default:
+			a.put(other, c.unique())
+		}
+		a.commit()
+	}, key, other)
+}
+
+func (c *client) createExpiring(n int) {
+	a, e := c.begin(), &c.s.c.expiries
+	for range n {
+		e.keys++
+		key := fmt.Sprint(expiringPrefix, e.keys)
+		a.putExpiring(key)
+		c.s.history = append(c.s.history, check.Txn{
+			Client: firstSweeper + e.keys, Start: a.txn.Start, End: check.Never, Outcome: check.Unknown, Ops: []check.Op{check.Delete(key)},
+		})
+	}
+	a.commit()
+}
+
+// putExpiring writes a key with a time to live, or with a time by the clocks of its shard.
+func (a *attempt) putExpiring(key string) {
+	c := a.c.s.c
+	ttl := c.w.between(wire.Millisecond, longestTTL)
+	expiry := txn.TTL(ttl)
+	for _, s := range c.groups[c.topology.Map.Of([]byte(key))] {
+		if s.engine != nil && s.engine.Wall() != 0 && c.w.chance(0.5) {
+			expiry = txn.Expiry(s.engine.Wall() + int64(ttl))
+		}
+	}
+	a.put(key, a.c.unique())
+	a.write[len(a.write)-1].Expiry = expiry
+}
+
+func isExpiring(key []byte) bool { return bytes.HasPrefix(key, []byte(expiringPrefix)) }
+
+// recordExpiring records a commit. Its time is 0 if the client does not know it.
+func (c *cluster) recordExpiring(a *attempt, time txn.Timestamp) {
+	e := &c.expiries
+	for _, r := range a.reads {
+		if key := string(r.Key); r.Found && isExpiring(r.Key) {
+			e.needed[key] = max(e.needed[key], time)
+			if time > e.byValue[a.value[key].Data] {
+				c.situations[keyUsedLate]++
+			}
+		}
+	}
+	for _, w := range a.write {
+		switch {
+		case w.Expiry == 0:
+			continue
+		case len(a.reads) == 0:
+			e.created = append(e.created, string(w.Key))
+		default:
+			c.situations[keyRenewed]++
+		}
+		if time != 0 || w.Expiry > 0 {
+			e.expect(w.Value, w.Expiry.Time(time))
+		}
+	}
+}
+
+// checkSweeps checks that a replica has deleted no key before its time.
+func (c *cluster) checkSweeps(s *hosted) {
+	e, state := &c.expiries, s.engine.Participant()
+	n := state.Stats().ExpiredKeys
+	if n == s.expired {
+		return
+	}
+	s.expired = n
+	for key, versions := range state.Store().ChainsFrom([]byte(expiringPrefix)) {
+		last := len(versions) - 1
+		if !isExpiring(key) {
+			break
+		}
+		if last == 0 || !versions[last].Deleted || e.swept[string(key)] == versions[last].Time {
+			continue
+		}
+		v, at := &versions[last-1], versions[last].Time
+		if wall := c.latestWall(s.group); v.Expires > min(at, wall) {
+			c.w.fail("%v: %q expires at %d, and is deleted at %d; the wall clocks show at most %d", s, key, v.Expires, at, wall)
+		}
+		e.expect(v.Value, v.Expires)
+		e.swept[string(key)] = at
+		c.situations[keyExpired]++
+	}
+}
+
+// latestWall bounds the time that a leader of a group can have assumed. The clock that has been
+// furthest ahead does not count. A leader continues the others with its own boot-time clock.
+func (c *cluster) latestWall(g wire.GroupID) txn.Timestamp {
+	var skews []int64
+	for _, s := range c.groups[g] {
+		skews = append(skews, s.host.clock.skew+s.host.clock.setBack)
+	}
+	slices.Sort(skews)
+	return txn.Timestamp(epoch + int64(c.w.now)*(1000+maxRate)/1000 + int64(c.expiries.leaps) + skews[max(len(skews)-2, 0)])
+}
+
+// judgeExpiry waits until all expiring keys are gone, and compares the recorded times.
+func (s *simulation) judgeExpiry() error {
+	for _, h := range slices.Concat(s.c.groups...) {
+		s.w.run(s.w.now.Add(healing), func() bool { return h.engine.Participant().Store().Stats().Expiring == 0 })
+		for key, versions := range h.engine.Participant().Store().Chains() {
+			if v := &versions[len(versions)-1]; isExpiring(key) && !v.Deleted {
+				s.w.fail("%v: %q with the expiry %d still exists", h, key, v.Expires)
+			}
+		}
+	}
+	e := &s.c.expiries
+	if s.w.failed != nil || s.memory.void {
+		return s.w.failed
+	}
+	for _, key := range e.created {
+		if at, ok := e.swept[key]; ok && at <= e.needed[key] {
+			return fmt.Errorf("%q was deleted at %d, and a transaction that has read it committed at %d", key, at, e.needed[key])
+		}
+	}
+	return e.wrong
+}
