@@ -95,6 +95,7 @@ func (c *client) createExpiring(n int) {
 		e.keys++
 		key := fmt.Sprint(expiringPrefix, e.keys)
 		a.putExpiring(key)
+		c.s.c.deleted[key] = true
 		c.s.history = append(c.s.history, check.Txn{
 			Client: firstSweeper + e.keys, Start: a.txn.Start, End: check.Never, Outcome: check.Unknown, Ops: []check.Op{check.Delete(key)},
 		})

@@ -272,7 +272,7 @@ type cluster struct {
 	epochs, decided []wire.Epoch
 	// copies has the keys that a group must still have after it continued from a surviving copy.
 	copies map[wire.GroupID]copied
-	// deleted has the keys that a client has tried to delete.
+	// deleted has the keys that a client has tried to delete, and those that expire.
 	deleted  map[string]bool
 	copies   map[wire.GroupID]copied
 	expiries expiries
