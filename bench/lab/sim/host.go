@@ -274,7 +274,6 @@ type cluster struct {
 	copies map[wire.GroupID]copied
 	// deleted has the keys that a client has tried to delete, and those that expire.
 	deleted  map[string]bool
-	copies   map[wire.GroupID]copied
 	expiries expiries
 	// situations counts situations by name.
 	situations map[string]int
