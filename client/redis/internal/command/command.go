@@ -68,6 +68,7 @@ var (
 	keysAndValues  = Positions{First: 1, Last: -1, Step: 2}
 	keysAndTimeout = Positions{First: 1, Last: -2, Step: 1}
 	countedKeys    = Positions{Counted: 1}
+	subcommandKey  = Positions{First: 2, Last: 2, Step: 1}
 	keyAndCounted  = Positions{First: 1, Last: 1, Step: 1, Counted: 2}
 )
 

@@ -190,6 +190,9 @@ func (h *harness) wantNoOrphans() {
 func TestSameTableAsRedis(t *testing.T) {
 	redis := startRedis(&harness{t: t})
 	for _, cmd := range All() {
+		if cmd.Positions == subcommandKey {
+			continue // Redis describes each subcommand
+		}
 		_, entry, _ := strings.Cut(redis.run("command info " + cmd.Name)[0], cmd.Name+"\r\n")
 		var numbers []int
 		var flags Flags

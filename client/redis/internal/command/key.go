@@ -17,6 +17,8 @@ var keyCommands = []*Command{
 	{"copy", -3, Write, twoKeys, copyKey},
 	{"sort", -2, Write, oneKey, sortKey},
 	{"sort_ro", -2, 0, oneKey, sortKey},
+	{"object", -2, 0, subcommandKey, object},
+	{"memory", -2, 0, subcommandKey, memory},
 	{"scan", -2, Alone, noKeys, scan},
 	{"keys", 2, Alone, noKeys, listKeys},
 	{"randomkey", 1, Alone, noKeys, randomkey},

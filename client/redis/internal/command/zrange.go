@@ -104,15 +104,35 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 		in := interval{scoreBound(low, false), scoreBound(high, true)}
 		return c.sortedSet(i), in
 	}
-	// Redis defines ranges of names only for sets whose members all have the same score.
 	at := func(score float64) interval {
 		return interval{lexBound(low, false, score), lexBound(high, true, score)}
 	}
-	in, z := at(0), c.sortedSet(i)
-	if z.stored {
-		in = at(z.ranked(0, 1, false)[0].score)
+	names, z := at(0), c.sortedSet(i)
+	if !z.stored {
+		return z, names
 	}
-	return z, in
+	if score := z.ranked(0, 1, front)[0].score; score == z.ranked(0, 1, back)[0].score {
+		return z, at(score)
+	}
+	return z, z.search(names)
+}
+
+// search finds a range of names, given at score 0, among members with different scores. Redis does
+// not define the result, but gets the expected one if the names rise with the scores.
+func (z sortedSet) search(names interval) interval {
+	in := interval{allScores.end, allScores.end}
+	for suffix := range z.scan(z.floor(), allScores.end, false, 0) {
+		_, name := encoding.ParseScore(suffix)
+		at := encoding.AtScore(0, name)
+		if at >= names.end {
+			in.end = suffix
+			break
+		}
+		if at >= names.start {
+			in.start = min(in.start, suffix)
+		}
+	}
+	return in
 }
 
 func zcount(c *call, by order) {
