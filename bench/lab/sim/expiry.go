@@ -85,8 +85,34 @@ func (c *client) useExpiring() {
 		default:
 			a.put(other, c.unique())
 		}
-		a.commit()
+		a.commitNearExpiry(key)
 	}, key, other)
+}
+
+// commitNearExpiry commits. Often it first waits until a key that it has read is about to expire,
+// so that the transaction meets the Sweep.
+func (a *attempt) commitNearExpiry(key string) {
+	c := a.c.s.c
+	left := wire.Duration(c.expiries.byValue[a.value[key].Data] - c.wallOf(key))
+	if left <= 0 || left > longestTTL*2/3 {
+		a.commit()
+		return
+	}
+	c.w.after(left+c.w.between(-3*wire.Millisecond, 2*wire.Millisecond), func() {
+		if a.c.attempt == a { // the client has not crashed
+			a.commit()
+		}
+	})
+}
+
+// wallOf returns the time that the leader of a key's shard assumes, or 0 if there is none.
+func (c *cluster) wallOf(key string) txn.Timestamp {
+	for _, s := range c.groups[c.topology.Map.Of([]byte(key))] {
+		if s.engine != nil && s.engine.Wall() != 0 {
+			return txn.Timestamp(s.engine.Core().Wall(s.host.clock.read(c.w.now).Now))
+		}
+	}
+	return 0
 }
 
 func (c *client) createExpiring(n int) {
@@ -106,12 +132,9 @@ func (c *client) createExpiring(n int) {
 // putExpiring writes a key with a time to live, or with a time by the clocks of its shard.
 func (a *attempt) putExpiring(key string) {
 	c := a.c.s.c
-	ttl := c.w.between(wire.Millisecond, longestTTL)
-	expiry := txn.TTL(ttl)
-	for _, s := range c.groups[c.topology.Map.Of([]byte(key))] {
-		if s.engine != nil && s.engine.Wall() != 0 && c.w.chance(0.5) {
-			expiry = txn.Expiry(s.engine.Wall() + int64(ttl))
-		}
+	expiry := txn.TTL(c.w.between(wire.Millisecond, longestTTL))
+	if wall := c.wallOf(key); wall != 0 && c.w.chance(0.5) {
+		expiry = txn.Expiry(expiry.Time(wall))
 	}
 	a.put(key, a.c.unique())
 	a.write[len(a.write)-1].Expiry = expiry
@@ -164,6 +187,10 @@ func (c *cluster) checkSweeps(s *hosted) {
 		v, at := &versions[last-1], versions[last].Time
 		if wall := c.latestWall(s.group); v.Expires > min(at, wall) {
 			c.w.fail("%v: %q expires at %d, and is deleted at %d; the wall clocks show at most %d", s, key, v.Expires, at, wall)
+		}
+		// A transaction that finds the key absent writes nothing, and is never prepared.
+		if _, locked := state.Blocker(txn.ID{}, &txn.Work{Writes: []txn.Write{{Key: key}}}); locked {
+			c.w.fail("%v: %q has expired, and a prepared transaction has read it", s, key)
 		}
 		e.expect(v.Value, v.Expires)
 		e.swept[string(key)] = at
