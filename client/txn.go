@@ -291,7 +291,7 @@ func (t *Txn) entry(key string) *entry {
 	case t.index != nil:
 		t.index[key] = last
 	case last >= maxUnindexed:
-		t.index = make(map[string]int, 2*len(t.entries))
+		t.index = make(map[string]int, max(2*len(t.entries), cap(t.entries)))
 		for i := range t.entries {
 			t.index[t.entries[i].key] = i
 		}
