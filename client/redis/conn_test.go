@@ -70,6 +70,13 @@ func TestClientThatReadsLate(t *testing.T) {
 	c.expect("OK", "closed")
 }
 
+// The replies are larger than the buffers of the sockets.
+func TestLargeReplies(t *testing.T) {
+	c, text := start(t, Config{}).dial(), strings.Repeat("0123456", 150_000)
+	c.send(slices.Repeat([]string{"ECHO " + text}, 20)...)
+	c.expect(slices.Repeat([]string{text}, 20)...)
+}
+
 func (s *testServer) pipe(t *testing.T) *testClient {
 	ours, theirs := net.Pipe()
 	_ = ours.SetDeadline(time.Now().Add(patience))

@@ -132,7 +132,7 @@ func (s *server) accept(l net.Listener, conns *sync.WaitGroup) error {
 			}
 			time.Sleep(retryPause)
 		default:
-			if c := s.admit(sock); c != nil {
+			if c := s.admit(newSocket(sock)); c != nil {
 				conns.Go(c.serve)
 			}
 		}

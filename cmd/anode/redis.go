@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"sync"
 
@@ -16,10 +17,6 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/child"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 )
-
-// redisGarbagePercent is the default of GOGC. The server holds no data, so with Go's default it
-// would collect garbage after every few megabytes.
-const redisGarbagePercent = 400
 
 func redisCommand() *cobra.Command {
 	var listen, output, parent string
@@ -47,9 +44,7 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			if os.Getenv("GOGC") == "" {
-				debug.SetGCPercent(redisGarbagePercent)
-			}
+			adaptToRedis()
 			if parent != "" {
 				return serveRedisForNode(ctx, newLog(output).With("node", parent))
 			}
@@ -70,6 +65,18 @@ Exit codes:
 	clientFlags(cmd, "time limit of each Redis command")
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+// adaptToRedis adapts Go's runtime to a Redis server, unless the environment does. The server holds
+// no data, so by default it would collect garbage after every few megabytes. It shares its machine
+// with a node or a program, so it takes half of the processors.
+func adaptToRedis() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS((runtime.GOMAXPROCS(0) + 1) / 2)
+	}
 }
 
 // listenRedis opens the socket of a Redis server. name is that of the flag or setting.
