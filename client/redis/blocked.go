@@ -22,8 +22,8 @@ const (
 )
 
 // waiter is a command such as BLPOP that has no reply yet. It joins the queues of its keys before
-// its first attempt, so it cannot overtake others or miss a change. Each batch of one of these keys
-// then makes an attempt for it.
+// its first attempt, so older ones go first and it misses no change. Each batch of one of these
+// keys then makes an attempt for it.
 type waiter struct {
 	call
 	conn   *conn

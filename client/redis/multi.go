@@ -181,8 +181,7 @@ func (s *server) commitIfUnchanged(ctx context.Context, watched *client.Txn, fn 
 }
 
 // hasChanged reports whether a watched key has changed. A validation also fails while a transaction
-// has only locked the key, such as the attempt that has just failed. A read waits for that lock, so
-// the key has to fail again after one.
+// has only locked the key. A read waits for that lock, so the key has to fail again after one.
 func (s *server) hasChanged(ctx context.Context, watched *client.Txn) bool {
 	for awaited := map[string]bool{}; ; {
 		e, failed := errors.AsType[*client.Error](watched.Fork().Commit(ctx))

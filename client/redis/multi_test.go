@@ -1,6 +1,16 @@
 package redis
 
-import "testing"
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/transport"
+)
 
 func TestExec(t *testing.T) {
 	c := start(t, Config{}).dial()
@@ -30,13 +40,55 @@ func TestWatchNoticesEveryChange(t *testing.T) {
 func TestExecRetriesOtherConflicts(t *testing.T) {
 	s := start(t, Config{})
 	c, other, watched, n := s.dial(), s.another().dial(), s.keyAt(0), s.keyAt(1)
-	for range 10 { // the attempt that fails may still hold its lock on the watched key
-		for _, first := range []string{"UNWATCH", "WATCH " + watched} {
-			c.do(first, "OK", "MULTI", "OK", "SET "+watched+" x", "QUEUED", "INCR "+n, "QUEUED")
-			resume := s.pause("commit", c, "EXEC")
-			other.do("SET "+n+" 10", "OK")
-			resume()
-			c.expect("[OK 11]")
+	for _, first := range []string{"UNWATCH", "WATCH " + watched} {
+		c.do(first, "OK", "MULTI", "OK", "SET "+watched+" x", "QUEUED", "INCR "+n, "QUEUED")
+		resume := s.pause("commit", c, "EXEC")
+		other.do("SET "+n+" 10", "OK")
+		resume()
+		c.expect("[OK 11]")
+	}
+}
+
+// cutConn loses all datagrams to one port.
+type cutConn struct {
+	transport.Conn
+	port atomic.Uint32
+}
+
+func (c *cutConn) Send(batch []transport.Datagram) error {
+	return c.Conn.Send(slices.DeleteFunc(slices.Clone(batch), func(d transport.Datagram) bool { return uint32(d.Addr.Port()) == c.port.Load() }))
+}
+
+// A transaction locks a watched key, cannot reach its other shard, and is aborted.
+func TestLockIsNoChange(t *testing.T) {
+	s, ctx := start(t, Config{}), t.Context()
+	udp, err := transport.ListenUDP(netip.MustParseAddrPort("0.0.0.0:0"), transport.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, cut := s.cluster.Config(), &cutConn{Conn: udp}
+	cfg.Conn, cfg.CloseWait = cut, time.Millisecond
+	other, err := client.Open(ctx, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	write := func(ctx context.Context, tx *client.Txn) error {
+		_ = tx.Put(ctx, s.keyAt(0), nil)
+		return tx.Put(ctx, s.keyAt(1), nil)
+	}
+	if err := other.Update(ctx, write); err != nil {
+		t.Fatal(err)
+	}
+	watched := s.db.Begin()
+	if _, err := watched.GetAll(ctx, s.keyAt(0), s.keyAt(1)); err != nil {
+		t.Fatal(err)
+	}
+	cut.port.Store(uint32(netip.MustParseAddrPort(cfg.Servers[0]).Port()) + 2) // of shard 1
+	go func() { _ = other.Update(ctx, write, client.Attempts(1)) }()
+	for began := time.Now(); time.Since(began) < 200*time.Millisecond; {
+		if s.hasChanged(ctx, watched) {
+			t.Fatal("the key counts as changed")
 		}
 	}
 }

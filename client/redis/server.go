@@ -90,7 +90,7 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
 	var conns sync.WaitGroup
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	err := s.accept(l, &conns)
+	err := s.accept(ctx, l, &conns)
 	for _, c := range s.connections() {
 		c.end()
 	}
@@ -120,11 +120,11 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 }
 
 // accept starts a goroutine for each connection, until l is closed.
-func (s *server) accept(l net.Listener, conns *sync.WaitGroup) error {
+func (s *server) accept(ctx context.Context, l net.Listener, conns *sync.WaitGroup) error {
 	for failing := false; ; {
 		sock, err := l.Accept()
 		switch {
-		case errors.Is(err, net.ErrClosed):
+		case errors.Is(err, net.ErrClosed), err != nil && ctx.Err() != nil:
 			return err
 		case err != nil:
 			if !failing {
