@@ -53,6 +53,8 @@ func (c *conn) client(args [][]byte) {
 		label = &c.labels.version
 	case sub == "info" && n == 0:
 		c.w.Verbatim(c.line())
+	case sub == "reply" && n == 1:
+		c.setReplies(lower(args[2]))
 	case sub == "list":
 		c.listClients(args[2:])
 	case sub == "kill" && n > 0:
@@ -66,6 +68,43 @@ func (c *conn) client(args [][]byte) {
 	}
 	if label != nil && c.setLabel(label, args[len(args)-1]) {
 		c.w.OK()
+	}
+}
+
+// replyMode is the setting of CLIENT REPLY.
+type replyMode uint8
+
+const (
+	repliesOn replyMode = iota
+	repliesOff
+	skipNextReply
+	skipThisReply
+)
+
+func (c *conn) setReplies(mode string) {
+	c.flush() // so that dropReply keeps earlier replies
+	switch {
+	case mode == "on":
+		c.replies = repliesOn
+		c.w.OK()
+	case mode == "off":
+		c.replies = repliesOff
+	case mode != "skip":
+		c.w.Error(syntaxError)
+	case c.replies != repliesOff:
+		c.replies = skipNextReply
+	}
+}
+
+// dropReply finishes the last command without a reply.
+func (c *conn) dropReply() {
+	c.runPending()
+	c.w.Buf = c.w.Buf[:0]
+	switch c.replies {
+	case skipNextReply:
+		c.replies = skipThisReply
+	case skipThisReply:
+		c.replies = repliesOn
 	}
 }
 

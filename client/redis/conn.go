@@ -34,6 +34,7 @@ type conn struct {
 
 	in            input
 	w             resp.Writer // the replies that are not sent yet
+	replies       replyMode
 	authenticated bool
 	authTimer     *time.Timer
 	// pending has the commands that have arrived together and not run yet. Their replies come
@@ -64,6 +65,9 @@ func (c *conn) serve() {
 			c.end()
 		case args != nil:
 			c.handle(args)
+			if c.replies != repliesOn {
+				c.dropReply()
+			}
 			if len(c.w.Buf) > keptBuffer {
 				c.flush()
 			}
@@ -223,7 +227,7 @@ func (c *conn) runAlone(cl call) {
 
 // reset ends everything that the client has begun.
 func (c *conn) reset() {
-	c.multi = nil
+	c.multi, c.replies = nil, repliesOn
 	c.unwatch()
 	c.unsubscribeAll()
 }

@@ -114,6 +114,8 @@ func TestServerCommands(t *testing.T) {
 		"CONFIG SET list-compress-depth 1 maxmemory 5", "ERR ...", "CONFIG GET list-c*", "[list-compress-depth 0]",
 		"CLIENT SETNAME a\nb", "ERR ...", "CLIENT LIST ID 2", "id=2 ...", "CLIENT KILL ID 2", "1")
 	killed.expect("closed")
+	c.send("INCR n", "CLIENT REPLY SKIP", "INCR n", "INCR n", "CLIENT REPLY OFF", "INCR n", "CLIENT REPLY ON", "INCR n")
+	c.expect("1", "3", "OK", "5")
 }
 
 // public is a listener that other hosts seem to reach.

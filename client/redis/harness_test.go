@@ -58,7 +58,7 @@ func startAt(t testing.TB, cluster *anodetest.Cluster, cfg Config) *testServer {
 	s.server = newServer(t.Context(), l.Addr(), db, cfg)
 	s.blocked.poll = time.Hour // so that it cannot hide a lost wake-up
 	var conns sync.WaitGroup
-	conns.Go(func() { _ = s.accept(t.Context(), l, &conns) })
+	conns.Go(func() { _ = s.accept(s.ctx, l, &conns) })
 	t.Cleanup(func() {
 		l.Close()
 		conns.Wait()

@@ -86,6 +86,7 @@ func (k subscriptionKind) unsubscribe(c *conn, args [][]byte) {
 		k.remove(c, string(name))
 		c.confirm(args[0], name)
 	}
+	c.flush() // CLIENT REPLY OFF does not apply to confirmations
 }
 
 func (c *conn) confirm(cmd, name []byte) {
