@@ -29,16 +29,15 @@ type client struct {
 	torn    int      // if not 0, the process crashes before it sends this many more requests
 	written int      // makes values unique
 	proof   proof
+	// tickEvery is the time between two turns without messages.
+	tickEvery wire.Duration
 }
-
-// tickEvery is the time between two turns of a client without messages.
-const tickEvery = 2 * wire.Millisecond
 
 // endEvery is how often a client closes its sessions, in transactions.
 const endEvery = 8
 
 func newClient(s *simulation, id int) *client {
-	c := &client{s: s, id: id, clock: s.c.drawClock()}
+	c := &client{s: s, id: id, clock: s.c.drawClock(), tickEvery: 2 * wire.Millisecond}
 	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(id + 1)}), 9000)
 	c.port = &port{addr: addr, host: len(s.c.hosts) + id, receive: c.receive}
 	s.c.net.ports[addr] = c.port
@@ -51,7 +50,7 @@ func (c *client) now() wire.Time { return c.clock.read(c.s.w.now).Now }
 
 func (c *client) tick() {
 	c.plan()
-	c.s.w.after(tickEvery, c.tick)
+	c.s.w.after(c.tickEvery, c.tick)
 }
 
 func (c *client) receive(d transport.Datagram) {
@@ -232,6 +231,7 @@ func (a *attempt) commit() {
 			if len(a.write) > 0 && done.Time == 0 { // the logs have not answered
 				a.c.s.c.situations[earlyCommit]++
 			}
+			a.c.s.watcher.expect(&done, a.write)
 			if work := (txn.Work{Writes: a.write}); work.HasOperations() {
 				a.c.operated(a, &done)
 			} else {

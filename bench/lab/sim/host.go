@@ -113,9 +113,9 @@ func (s *hosted) boot() {
 	s.plan(0)
 }
 
-// shardConfig returns what all replicas of the group have in common.
+// shardConfig returns the configuration of the replica's state.
 func (s *hosted) shardConfig() participant.Config {
-	return participant.Config{Group: s.group, Map: s.c.topology.Map}
+	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: historyBytes * int64(1+s.host.id%3)}
 }
 
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a

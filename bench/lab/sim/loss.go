@@ -72,6 +72,7 @@ func newLoss(seed int64) *loss {
 func (l *loss) run() (Report, error) { return l.finish(l.play()) }
 
 func (l *loss) play() error {
+	l.startWatcher()
 	for _, c := range l.clients {
 		l.w.after(l.w.between(0, 20*wire.Millisecond), c.next)
 	}

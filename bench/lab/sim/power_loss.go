@@ -63,6 +63,7 @@ func newPowerLoss(seed int64) *powerLoss {
 }
 
 func (p *powerLoss) play() error {
+	p.startWatcher()
 	for _, c := range p.clients {
 		p.w.after(p.w.between(0, 20*wire.Millisecond), c.next)
 	}

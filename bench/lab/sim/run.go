@@ -55,6 +55,7 @@ type simulation struct {
 	c        *cluster
 	clients  []*client
 	stranger *stranger
+	watcher  *watcher // nil in scenarios
 	nemesis  *nemesis
 	history  check.History
 	memory   memory
@@ -86,8 +87,11 @@ func (s *simulation) run() (Report, error) {
 	return s.finish(s.play())
 }
 
-// finish completes the report.
+// finish judges the watcher and completes the report.
 func (s *simulation) finish(err error) (Report, error) {
+	if err == nil && s.watcher != nil {
+		err = s.watcher.judge()
+	}
 	s.report.Simulated = wire.Duration(s.w.now)
 	s.report.Messages, s.report.Lost, s.report.Duplicated = s.c.net.sent, s.c.net.lost, s.c.net.dup
 	s.report.Faults = s.nemesis.count
@@ -139,6 +143,7 @@ func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
 }
 
 func (s *simulation) play() error {
+	s.startWatcher()
 	for _, c := range s.clients {
 		s.w.after(s.w.between(0, 20*wire.Millisecond), c.next)
 	}

@@ -45,6 +45,7 @@ func Situations(loss bool) (all []Situation) {
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate,
+		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		readOnlyOneRound, readOnlyValidated,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,

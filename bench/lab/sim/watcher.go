@@ -1,0 +1,251 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/watch"
+)
+
+// Situations of the watcher.
+const (
+	watchCommit     = "watched commit"
+	watchCompared   = "watched change compared with the store"
+	watchSameTime   = "watched commits with the same time"
+	watchExpired    = "watched expiry"
+	watchResumed    = "watch resumed from its stamp"
+	watchTooOld     = "watch behind the history"
+	watchGeneration = "watch ended by a new generation"
+	watchClock      = "watch ahead of a shard's clocks"
+)
+
+const (
+	// watchPause bounds the watcher's pause between two rounds.
+	watchPause = 60 * wire.Millisecond
+	// resumeShareOfCommits is the share of commits after which the watcher forgets all but its
+	// stamp.
+	resumeShareOfCommits = 0.02
+	// historyBytes is the history of the first host. Others have two or three times as much.
+	historyBytes = 1 << 10
+)
+
+// watcher is a client that keeps a copy of all keys, as the SDK's Follow does. It checks that
+//
+//   - stamps ascend, so that no commit comes twice;
+//   - each change is a version in the store, and the version before it is the one in the copy;
+//   - the sum of all accounts is right after each commit;
+//   - each acknowledged commit has come whole, unless a snapshot has replaced it;
+//   - the copy equals the store in the end.
+type watcher struct {
+	*client
+	watch *watch.Watch // nil while the watcher reads a snapshot
+	keys  map[string]string
+	last  txn.Stamp // of the copy
+	// seen and acknowledged have the number of changed keys of commits. gaps are the stamps that
+	// snapshots have skipped: after the first one, and up to the second.
+	seen, acknowledged map[txn.Stamp]int
+	gaps               [][2]txn.Stamp
+}
+
+// startWatcher starts a watch at the very beginning of the cluster.
+func (s *simulation) startWatcher() {
+	w := &watcher{client: newClient(s, s.plan().Clients+1), keys: map[string]string{}, seen: map[txn.Stamp]int{}, acknowledged: map[txn.Stamp]int{}}
+	w.tickEvery = 10 * wire.Millisecond
+	var shards []watch.Shard
+	for _, g := range w.groups() {
+		shards = append(shards, watch.Shard{Group: g, Known: true})
+	}
+	s.watcher = w
+	w.watchAfter(txn.EndOf(0), shards)
+	w.later(w.round)
+}
+
+func (w *watcher) groups() (all []wire.GroupID) {
+	for g := range w.s.plan().Groups {
+		all = append(all, wire.GroupID(g))
+	}
+	return all
+}
+
+func (w *watcher) watchAfter(stamp txn.Stamp, shards []watch.Shard) {
+	w.watch, w.last = watch.New(w.token, txn.Selection{}, stamp, shards), stamp
+}
+
+func (w *watcher) later(do func()) { w.s.w.after(w.s.w.between(0, watchPause), do) }
+
+func (w *watcher) round() {
+	count := w.s.c.situations
+	w.coord.Watch(w.now(), w.await(func(done coordinator.Completion) {
+		switch rejected := done.Result == coordinator.ResultRejected; {
+		case rejected && done.Cause.Reason == txn.ReasonTooOld:
+			count[watchTooOld]++
+			w.readSnapshot()
+		case rejected && done.Cause.Reason == txn.ReasonClock:
+			count[watchClock]++
+			w.moment(func(coordinator.Completion) { w.later(w.round) })
+		case done.Result != coordinator.ResultValues:
+			w.later(w.round)
+		case w.watch.Add(done.Watch.Replies) != nil:
+			count[watchGeneration]++
+			w.readSnapshot()
+		default:
+			w.replay()
+			w.later(w.round)
+		}
+	}), w.watch.Requests())
+	w.plan()
+}
+
+func (w *watcher) moment(then func(coordinator.Completion)) {
+	w.coord.Moment(w.now(), w.await(then), w.groups())
+	w.plan()
+}
+
+// readSnapshot replaces the copy, and watches from there.
+func (w *watcher) readSnapshot() {
+	w.watch = nil
+	w.moment(func(moment coordinator.Completion) {
+		if moment.Result != coordinator.ResultCommitted {
+			w.later(w.readSnapshot)
+			return
+		}
+		var pages []coordinator.Page
+		for _, g := range w.groups() {
+			pages = append(pages, coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Time: moment.Time}})
+		}
+		clear(w.keys)
+		w.scanPages(pages, w.keys, func(wire.GroupID, txn.Range) {}, func(done coordinator.Completion) {
+			if done.Result != coordinator.ResultValues {
+				w.later(w.readSnapshot)
+				return
+			}
+			w.gaps = append(w.gaps, [2]txn.Stamp{w.last, txn.EndOf(moment.Time)})
+			w.watchAfter(txn.EndOf(moment.Time), moment.Watch.Shards)
+			w.round()
+		})
+	})
+}
+
+// replay applies the commits that the watch has.
+func (w *watcher) replay() {
+	count, shards := w.s.c.situations, w.watch.Shards()
+	for commit, ok := w.watch.Next(); ok; commit, ok = w.watch.Next() {
+		stamp := commit[0].Stamp
+		if !w.last.Before(stamp) {
+			w.s.w.fail("the watch shows %v after %v", stamp, w.last)
+		}
+		if count[watchCommit]++; stamp.Time == w.last.Time {
+			count[watchSameTime]++
+		}
+		w.last, w.seen[stamp] = stamp, len(commit)
+		for i := range commit {
+			c := &commit[i]
+			w.compare(c, shards[w.s.c.topology.Map.Of(c.Key)])
+			if w.keys[string(c.Key)] = string(c.Value); c.Deleted {
+				delete(w.keys, string(c.Key))
+			}
+		}
+		w.checkAccounts()
+		if w.s.w.chance(resumeShareOfCommits) {
+			count[watchResumed]++
+			w.watchAfter(stamp, shards)
+		}
+	}
+}
+
+// compare compares a change with the store of a replica that has the versions of its time.
+func (w *watcher) compare(c *txn.Change, of watch.Shard) {
+	at := c.Stamp.Time
+	for _, s := range w.s.c.groups[of.Group] {
+		if s.engine == nil {
+			continue
+		}
+		state := s.engine.Participant()
+		if state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at {
+			continue
+		}
+		if v, _ := state.Store().AtTime(c.Key, at); v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) || v.Expires != c.Expires {
+			w.s.w.fail("%v: the watch shows %+v, and the store has %+v", s, c, v)
+		}
+		before, found := state.Store().AtTime(c.Key, at-1)
+		if value, has := w.keys[string(c.Key)]; has != (found && !before.Deleted) || value != string(before.Value) {
+			w.s.w.fail("%v: the watch has missed %q = %q before %v", s, c.Key, before.Value, c.Stamp)
+		}
+		if c.Expired {
+			w.s.c.situations[watchExpired]++
+			if before.Expires == 0 || before.Expires > at {
+				w.s.w.fail("%v: the watch shows %q as expired at %d, and the store has %+v", s, c.Key, at, before)
+			}
+		}
+		w.s.c.situations[watchCompared]++
+		return
+	}
+}
+
+func (w *watcher) checkAccounts() {
+	var sum int64
+	for i := range w.s.plan().Accounts {
+		value, found := w.keys[account(i)]
+		sum += balance(check.Value{Present: found, Data: value}) - opening
+	}
+	if sum != 0 && !w.s.memory.void {
+		w.s.w.fail("the watch shows a part of a transfer: the accounts are off by %d at %v", sum, w.last)
+	}
+}
+
+// expect records a commit that a client has made, if the client knows its time.
+func (w *watcher) expect(done *coordinator.Completion, writes []txn.Write) {
+	if w == nil || done.Time == 0 {
+		return
+	}
+	keys := map[string]bool{}
+	for i := range writes {
+		keys[string(writes[i].Key)] = true
+	}
+	w.acknowledged[txn.StampOf(done.ID, done.Time)] = len(keys)
+}
+
+// judge waits until the watcher has all commits of a cluster without faults and writers.
+func (w *watcher) judge() error {
+	world := w.s.w
+	for end := world.now.Add(healing); world.failed == nil; {
+		what := w.lacks()
+		switch {
+		case what == "":
+			return nil
+		case world.now > end:
+			return fmt.Errorf("the watch %s", what)
+		}
+		world.run(world.now.Add(watchPause/2), func() bool { return false })
+	}
+	return world.failed
+}
+
+// lacks says what the watcher has not seen, or returns "".
+func (w *watcher) lacks() string {
+	if w.watch == nil {
+		return "gets no snapshot"
+	}
+	stored := map[string]string{}
+	for _, group := range w.s.c.groups {
+		for key, v := range group[0].engine.Participant().Store().Ascend(nil, nil, mvcc.Newest) {
+			stored[string(key)] = string(v.Value)
+		}
+	}
+	if !maps.Equal(stored, w.keys) {
+		return fmt.Sprintf("has led to %v, and the store has %v", w.keys, stored)
+	}
+	for _, stamp := range slices.SortedFunc(maps.Keys(w.acknowledged), txn.Stamp.Compare) {
+		skipped := slices.ContainsFunc(w.gaps, func(gap [2]txn.Stamp) bool { return gap[0].Before(stamp) && !gap[1].Before(stamp) })
+		if want := w.acknowledged[stamp]; w.seen[stamp] != want && !skipped && !w.s.memory.void {
+			return fmt.Sprintf("has shown %d of the %d changes of the commit %v", w.seen[stamp], want, stamp)
+		}
+	}
+	return ""
+}
