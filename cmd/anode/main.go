@@ -93,7 +93,7 @@ Exit codes:
 func keyCommands() []*cobra.Command {
 	return []*cobra.Command{
 		getCommand(), putCommand(), deleteCommand(), casCommand(), addCommand(), appendCommand(),
-		scanCommand(), countCommand(),
+		scanCommand(), countCommand(), watchCommand(),
 		txnCommand(), dumpCommand(), backupCommand(), restoreCommand(),
 	}
 }
