@@ -131,6 +131,22 @@ func TestWatchShowsExpiry(t *testing.T) {
 	}
 }
 
+func TestWatchHidesReservedKeys(t *testing.T) {
+	f, ctx := newFake(t, 2), within(t, patience)
+	cfg := f.config()
+	cfg.ReservedKeys = true
+	allowed, err := client.Open(ctx, cfg)
+	must(t, err)
+	defer allowed.Close()
+	const reserved = "\x00p\x00\x01tkey"
+	now := stampNow(t, allowed)
+	stamped(t, allowed, nil, reserved, "k")
+	for db, keys := range map[*client.Client][]string{allowed: {reserved, "k"}, f.open(): {"k"}} {
+		watchAfter(t, db, now).expect(keys...)
+		streamOf(t, db.Follow(ctx, client.WatchOptions{})).expect(keys...)
+	}
+}
+
 // One shard has not got the Commit of a transfer. It applies a later put. The watch shows neither
 // half of the transfer, nor the put before it.
 func TestWatchWaitsForOpenVotes(t *testing.T) {
