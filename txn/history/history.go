@@ -63,9 +63,10 @@ func (h *History) Reset(after txn.Timestamp) {
 // [mvcc.RetainedBytes]. That must not change until [History.FirstShared] is after op, and all
 // snapshots from the time before are released.
 func (h *History) Add(op wire.Op, c *txn.Change) {
-	n := len(h.blocks)
-	if n == 0 || h.blocks[n-1].bytes+sizeOf(c) > min(blockBytes, h.limit/minBlocks) {
-		h.begin(op, h.pool.get())
+	if n := len(h.blocks); n == 0 {
+		h.begin(op, Block{})
+	} else if last := &h.blocks[n-1]; last.bytes+sizeOf(c) > min(blockBytes, h.limit/minBlocks) {
+		h.begin(op, h.pool.get(len(last.Text)))
 	}
 	b := &h.blocks[len(h.blocks)-1]
 	b.add(c)

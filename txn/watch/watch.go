@@ -143,8 +143,8 @@ func (s *source) partial() (n int) {
 	return n
 }
 
-// Add takes replies to the last requests, at most one for each. The only error is a
-// [GenerationError].
+// Add takes replies to the last requests, at most one for each, and keeps their memory. The only
+// error is a [GenerationError].
 func (w *Watch) Add(replies []Reply) error {
 	for i := range replies {
 		r := &replies[i]
@@ -164,7 +164,11 @@ func (w *Watch) Add(replies []Reply) error {
 			s.bytes += r.Changes[j].Size()
 			w.need = max(w.need, r.Changes[j].Stamp.Time)
 		}
-		s.changes = append(s.changes, r.Changes...)
+		if len(s.changes) == 0 {
+			s.changes = r.Changes
+		} else {
+			s.changes = append(s.changes, r.Changes...)
+		}
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ const (
 	// watchPause is the pause for each waiting request between two looks at all of them. A look at
 	// one takes a tenth of that, so that many watches delay each other and not the writers.
 	watchPause = 20 * wire.Microsecond
+	// watchReplyBytes is more than a reply without changes takes.
+	watchReplyBytes = 64
 	// watchAdvanceInterval is how often a leader may move the clock for watches.
 	watchAdvanceInterval = wire.Millisecond
 )
@@ -135,7 +137,12 @@ func (l *Leader) answerWatch(w *watch) bool {
 		}
 		return false
 	}
-	size := 1
+	return l.sendChanges(w, reply)
+}
+
+// sendChanges sends a reply, or returns false if there is no room for it.
+func (l *Leader) sendChanges(w *watch, reply txn.WatchReply) bool {
+	size := watchReplyBytes
 	for i := range reply.Changes {
 		size += reply.Changes[i].Size()
 	}
@@ -146,7 +153,7 @@ func (l *Leader) answerWatch(w *watch) bool {
 	l.answers.bytes += size
 	reply.Nonce, reply.Generation = w.Nonce, l.state.Generation()
 	l.traffic.countAnswer(wire.KindWatch, 0) // the time without changes is no latency
-	l.reply(w.from, wire.KindWatchReply, txn.WatchReplyBody.Append(nil, &reply))
+	l.reply(w.from, wire.KindWatchReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.WatchReplyBody.Append(to, &reply) }))
 	return true
 }
 
