@@ -17,9 +17,10 @@ import (
 const (
 	// maxWatches bounds the requests that wait.
 	maxWatches = 4096
-	// watchPause is the pause for each waiting request between two looks at all of them. A look at
-	// one takes a tenth of that, so that many watches delay each other and not the writers.
-	watchPause = 20 * wire.Microsecond
+	// The leader looks at watchesPerTurn waiting requests at a time, and then does other work for
+	// watchPause each. So many watches delay each other, and not the writers or the heartbeats.
+	watchesPerTurn = 64
+	watchPause     = 20 * wire.Microsecond
 	// watchReplyBytes is more than a reply without changes takes.
 	watchReplyBytes = 64
 	// watchAdvanceInterval is how often a leader may move the clock for watches.
@@ -45,8 +46,10 @@ type watchID struct {
 type watches struct {
 	list []*watch
 	byID map[watchID]*watch
-	// lookedAt is the applied op at the last look at all requests. There is none before lookAfter.
-	// At due there is one even if nothing was applied.
+	// The leader looks at all requests in passes. lookedAt is the applied op when the last pass
+	// began, and left is how many at the front of list it has not reached. There is no look before
+	// lookAfter. At due a pass begins even if nothing was applied.
+	left           int
 	lookedAt       wire.Op
 	lookAfter, due wire.Time
 	// settled is the settled time after the op settledAt.
@@ -184,16 +187,20 @@ func (l *Leader) watchesTick() {
 	if len(s.list) == 0 || l.now < l.nextLook() {
 		return
 	}
-	s.lookedAt, s.due = l.state.Applied(), l.now.Add(txn.WatchWait)
-	s.lookAfter = l.now.Add(wire.Duration(len(s.list)-1) * watchPause)
-	s.list = slices.DeleteFunc(s.list, func(w *watch) bool {
+	if s.left == 0 {
+		s.lookedAt, s.due, s.left = l.state.Applied(), l.now.Add(txn.WatchWait), len(s.list)
+	}
+	s.left = min(s.left, len(s.list))
+	n := min(s.left, watchesPerTurn)
+	s.left, s.lookAfter = s.left-n, l.now.Add(wire.Duration(n-1)*watchPause)
+	for _, w := range s.list[:n] {
 		if l.answerWatch(w) {
 			delete(s.byID, watchID{w.from, w.Watch})
-			return true
+		} else {
+			s.list, s.due = append(s.list, w), min(s.due, w.due(l.now))
 		}
-		s.due = min(s.due, w.due(l.now))
-		return false
-	})
+	}
+	s.list = slices.Delete(s.list, 0, n)
 }
 
 // watchesNeedAdvance reports whether an Advance is needed and none is under way. The first one
@@ -206,7 +213,7 @@ func (l *Leader) watchesNeedAdvance() bool {
 // nextLook returns when to look at the waiting requests.
 func (l *Leader) nextLook() wire.Time {
 	s := &l.watches
-	if s.lookedAt != l.state.Applied() {
+	if s.left > 0 || s.lookedAt != l.state.Applied() {
 		return s.lookAfter
 	}
 	return max(s.lookAfter, s.due)

@@ -98,6 +98,22 @@ func TestWaitingWatchesAreBounded(t *testing.T) {
 	}
 }
 
+func TestManyWatchesAreAnsweredInSeveralTurns(t *testing.T) {
+	o := newOne(t)
+	for id := range uint64(3 * watchesPerTurn) {
+		o.askChanges(txn.WatchRequest{Watch: id})
+	}
+	o.put("k")
+	for range 3 {
+		n := len(o.watchReplies())
+		due, _ := o.watchesDeadline()
+		if n != watchesPerTurn || due > o.now.Add(10*wire.Millisecond) {
+			t.Fatalf("%d replies, and the next ones at %d", n, due)
+		}
+		o.Tick(due)
+	}
+}
+
 func TestLargeChangesWaitForTheNetwork(t *testing.T) {
 	o, room := newOne(t), false
 	o.SetCanSend(func(wire.Addr, int) bool { return room })

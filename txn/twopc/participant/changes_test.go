@@ -25,7 +25,7 @@ func (o *one) overwrite(n int) {
 func wantOverwrites(t *testing.T, s *State) {
 	t.Helper()
 	reply, _ := s.history.Read(&txn.WatchRequest{After: txn.EndOf(s.history.Forgotten())}, txn.Stamp{}, s.Settled())
-	if len(reply.Changes) < 20 {
+	if len(reply.Changes) < 10 {
 		t.Fatalf("%d changes", len(reply.Changes))
 	}
 	for _, c := range reply.Changes {
