@@ -52,6 +52,12 @@
 // keys at one moment and never conflicts with writers, so it suits long scans. [Client.SnapshotAt]
 // shows them at a recent time of day.
 //
+// # Watches
+//
+// [Client.Watch] returns commits as they happen: each once, whole, and in the order of their
+// stamps. A saved [Stamp] lets it continue after a restart. [Client.Follow] keeps a copy of some
+// keys up to date.
+//
 // # Errors
 //
 // Every error is an [*Error] that wraps one of the errors defined in this package. Test for them
