@@ -27,12 +27,12 @@ const (
 
 const (
 	// watchPause bounds the watcher's pause between two rounds.
-	watchPause = 60 * wire.Millisecond
+	watchPause = 120 * wire.Millisecond
 	// resumeShareOfCommits is the share of commits after which the watcher forgets all but its
 	// stamp.
 	resumeShareOfCommits = 0.02
 	// historyBytes is the history of the first host. Others have two or three times as much.
-	historyBytes = 1 << 10
+	historyBytes = 1500
 )
 
 // watcher is a client that keeps a copy of all keys, as the SDK's Follow does. It checks that
@@ -222,7 +222,7 @@ func (w *watcher) judge() error {
 		case world.now > end:
 			return fmt.Errorf("the watch %s", what)
 		}
-		world.run(world.now.Add(watchPause/2), func() bool { return false })
+		world.run(world.now.Add(watchPause/4), func() bool { return false })
 	}
 	return world.failed
 }
