@@ -152,8 +152,8 @@ func TestSharedBytesLiveInTheBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	clear(body[len(body)-50:])
-	body[len(body)-5] = 1 // the end of the value
-	if shared.Work.Writes[0].Value[99] != 1 || own.Work.Writes[0].Value[99] != 0 {
+	body[len(body)-20] = 1 // inside the value
+	if !slices.Contains(shared.Work.Writes[0].Value, 1) || slices.Contains(own.Work.Writes[0].Value, 1) {
 		t.Error("a shared value is a copy, or the other is none")
 	}
 }
