@@ -97,7 +97,9 @@ func (l *loss) judgeAfter() error {
 		}
 		for _, op := range onlyWrites(t).Ops {
 			if wire.GroupID(l.c.topology.Map.Of([]byte(op.Key))) == l.group && t.Start <= int64(l.lossAt) {
-				lastTorn = max(lastTorn, t.End)
+				if t.End != check.Never { // an expiry has no end, and changes no account
+					lastTorn = max(lastTorn, t.End)
+				}
 				if l.survivors == 0 && t.Outcome == check.Committed && t.End < int64(l.lossAt) {
 					continue
 				}
