@@ -78,6 +78,8 @@ func accessOf(requests []request) (how access) {
 
 func (cl *call) access() access {
 	switch {
+	case cl.eval != nil && cl.eval.readOnly:
+		return readsElements
 	case cl.data == nil:
 		return updates
 	case cl.data.Blind(cl.args):

@@ -21,7 +21,7 @@ type serverCommand struct {
 	name  string
 	arity int
 	flags serverFlags
-	run   func(*conn, [][]byte) // nil for PUBLISH, which is a part of a transaction
+	run   func(*conn, [][]byte) // nil for PUBLISH and EVAL, which are parts of a transaction
 }
 
 type serverFlags uint8
@@ -31,6 +31,8 @@ const (
 	notQueued                               // runs at once after MULTI
 	notInMulti                              // is refused after MULTI
 	whileSubscribed                         // is allowed for subscribers with RESP2
+	runsScript                              // is a variant of EVAL
+	inScripts                               // may be called by scripts; it uses no state of a connection
 )
 
 // serverCommands is filled by init, because COMMAND refers to it.
@@ -43,22 +45,27 @@ func init() {
 		{"command", -1, 0, (*conn).command},
 		{"config", -2, 0, (*conn).config},
 		{"discard", 1, notQueued, (*conn).discard},
-		{"echo", 2, 0, func(c *conn, args [][]byte) { c.w.Bulk(args[1]) }},
+		{"echo", 2, inScripts, func(c *conn, args [][]byte) { c.w.Bulk(args[1]) }},
+		{"eval", -3, runsScript, nil},
+		{"eval_ro", -3, runsScript, nil},
+		{"evalsha", -3, runsScript, nil},
+		{"evalsha_ro", -3, runsScript, nil},
 		{"exec", 1, notQueued, (*conn).exec},
 		{"function", -2, 0, (*conn).function},
 		{"hello", -1, beforeAuth | notInMulti, (*conn).hello},
-		{"info", -1, 0, (*conn).info},
+		{"info", -1, inScripts, (*conn).info},
 		{"multi", 1, notQueued, (*conn).beginMulti},
-		{"ping", -1, whileSubscribed, (*conn).ping},
+		{"ping", -1, inScripts | whileSubscribed, (*conn).ping},
 		{"psubscribe", -2, notInMulti | whileSubscribed, patterns.subscribe},
-		{"publish", 3, 0, nil},
+		{"publish", 3, inScripts, nil},
 		{"pubsub", -2, 0, (*conn).pubsub},
 		{"punsubscribe", -1, notInMulti | whileSubscribed, patterns.unsubscribe},
 		{"quit", -1, beforeAuth | notQueued | whileSubscribed, func(c *conn, _ [][]byte) { c.w.OK(); c.end() }},
 		{"reset", 1, beforeAuth | notQueued | whileSubscribed, (*conn).resetAll},
-		{"select", 2, 0, (*conn).selectDB},
+		{"script", -2, 0, (*conn).script},
+		{"select", 2, inScripts, (*conn).selectDB},
 		{"subscribe", -2, notInMulti | whileSubscribed, channels.subscribe},
-		{"time", 1, 0, (*conn).time},
+		{"time", 1, inScripts, (*conn).time},
 		{"unsubscribe", -1, notInMulti | whileSubscribed, channels.unsubscribe},
 		{"unwatch", 1, 0, func(c *conn, _ [][]byte) { c.unwatch(); c.w.OK() }},
 		{"wait", 3, 0, (*conn).wait},
@@ -170,6 +177,9 @@ func (c *conn) describe(name []byte) {
 		return
 	case cmd == nil:
 		cmd = &command.Command{Name: own.name, Arity: own.arity}
+		if own.flags&runsScript != 0 {
+			cmd.Positions = scriptKeys.Positions
+		}
 	case cmd.Flags&command.Write != 0:
 		flags = append(flags, "write")
 	default:
@@ -208,6 +218,8 @@ func (c *conn) commandKeys(args [][]byte) {
 		return
 	case cmd != nil:
 		keys = cmd.AppendKeys(nil, args)
+	case serverCommands[lower(args[0])].flags&runsScript != 0:
+		keys = scriptKeys.AppendKeys(nil, args)
 	}
 	if len(keys) == 0 {
 		c.w.Error("ERR The command has no key arguments")

@@ -168,6 +168,8 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 		return cl, "ERR Can't execute '" + entry.Name + "': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	case c.multi != nil && cl.has(notInMulti):
 		return cl, "ERR Command not allowed inside a transaction"
+	case cl.own != nil:
+		c.prepareScript(&cl)
 	}
 	return cl, ""
 }

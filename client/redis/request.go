@@ -26,7 +26,8 @@ type call struct {
 	data *command.Command
 	own  *serverCommand
 	args [][]byte
-	keys []string // in their stored form
+	keys []string    // in their stored form
+	eval *evaluation // of EVAL and its variants
 }
 
 func (cl *call) usesData() bool { return cl.data != nil || cl.own.run == nil }
@@ -37,13 +38,16 @@ func (cl *call) flags() command.Flags {
 	switch {
 	case cl.data != nil:
 		return cl.data.Flags
-	case cl.usesData():
+	case cl.usesData() && (cl.eval == nil || !cl.eval.readOnly):
 		return command.Write
 	}
 	return 0
 }
 
 func (cl *call) appendKeys(keys []string) []string {
+	if cl.eval != nil {
+		return scriptKeys.AppendKeys(keys, cl.args)
+	}
 	if cl.data == nil {
 		return keys
 	}
@@ -144,7 +148,7 @@ func plan(requests []*request) (reads []string, writes bool) {
 	for _, r := range requests {
 		for _, cl := range r.calls() {
 			writes = writes || cl.flags()&command.Write != 0
-			if several && cl.data != nil && !cl.data.Blind(cl.args) {
+			if several && cl.data != nil && !cl.data.Blind(cl.args) || cl.eval != nil && (several || len(cl.keys) > 1) {
 				if reads == nil {
 					reads = make([]string, 0, len(requests))
 				}
@@ -171,6 +175,8 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, cl.data, cl.args, r.w)
+		case cl.eval != nil:
+			err = s.evaluate(ctx, tx, cl.eval, cl.args, r.w)
 		case cl.usesData():
 			err = s.publish(ctx, tx, cl.args, r.w)
 		default:

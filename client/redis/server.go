@@ -23,6 +23,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/script"
 )
 
 const (
@@ -43,6 +44,8 @@ type Config struct {
 	Password string
 	// Timeout is how long a command waits for the cluster. The default is 10 s.
 	Timeout time.Duration
+	// ScriptTimeout is how long one run of a script may take. The default is half of Timeout.
+	ScriptTimeout time.Duration
 	// MaxClients limits the number of connections. The default is 10,000.
 	MaxClients int
 	// Log gets the warnings of the server. By default they are dropped.
@@ -63,6 +66,7 @@ type server struct {
 	blocked  blocked
 	pubsub   pubsub
 	settings settings
+	scripts  script.Cache
 
 	commands, transactions, rejected atomic.Int64
 
@@ -79,8 +83,8 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 	if addr, ok := l.Addr().(*net.TCPAddr); ok && cfg.Password == "" && !addr.IP.IsLoopback() {
 		return fmt.Errorf("listen at %v: %w", addr, ErrNoPassword)
 	}
-	if cfg.Timeout < 0 || cfg.MaxClients < 0 {
-		return fmt.Errorf("%w: Timeout and MaxClients must not be negative", client.ErrInvalid)
+	if cfg.Timeout < 0 || cfg.ScriptTimeout < 0 || cfg.MaxClients < 0 {
+		return fmt.Errorf("%w: Timeout, ScriptTimeout and MaxClients must not be negative", client.ErrInvalid)
 	}
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := newServer(work, l.Addr(), db, cfg)
@@ -108,6 +112,7 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 }
 
 func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config) *server {
+	cfg.ScriptTimeout = cmp.Or(cfg.ScriptTimeout, cfg.Timeout/2, defaultTimeout/2)
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	cfg.MaxClients = cmp.Or(cfg.MaxClients, defaultMaxClients)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))

@@ -1,0 +1,139 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/client/redis/internal/script"
+)
+
+// scriptHeapBytes is by how much the heap may grow while a script runs.
+const scriptHeapBytes = 256 << 20
+
+// scriptKeys finds the keys among the arguments of EVAL and its variants.
+var scriptKeys = command.Command{Positions: command.Positions{Counted: 2}}
+
+// evaluation is what a call of EVAL runs. The script is looked up when the command arrives, so that
+// all attempts of its transaction run the same.
+type evaluation struct {
+	script   *script.Script
+	refusal  string // the reply if script is nil
+	keys     int
+	readOnly bool
+	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
+	// halved, so the other commands of the batch still have time.
+	stopped error
+}
+
+// prepareScript looks up the script of a call that has one.
+func (c *conn) prepareScript(cl *call) {
+	switch {
+	case cl.has(runsScript):
+		cl.eval = c.s.newEvaluation(cl.own.name, cl.args)
+	case c.multi != nil && cl.own.name == "script" && len(cl.args) == 3 && lower(cl.args[1]) == "load":
+		// The command itself runs after the commit, too late for an EVALSHA that follows it.
+		_, _ = c.s.scripts.Load(cl.args[2])
+	}
+}
+
+func (s *server) newEvaluation(name string, args [][]byte) *evaluation {
+	keys, ok := command.ParseInt(args[2])
+	e := &evaluation{keys: int(keys)}
+	switch {
+	case !ok:
+		e.refusal = notInteger
+	case keys < 0:
+		e.refusal = "ERR Number of keys can't be negative"
+	case keys > int64(len(args)-3):
+		e.refusal = "ERR Number of keys can't be greater than number of args"
+	case strings.HasPrefix(name, "evalsha"):
+		e.script, e.refusal = s.scripts.Find(args[1]), "NOSCRIPT No matching script. Please use EVAL."
+	default:
+		var err error
+		if e.script, err = s.scripts.Load(args[1]); err != nil {
+			e.refusal = err.Error()
+		}
+	}
+	e.readOnly = e.script == nil || e.script.ReadOnly || strings.HasSuffix(name, "_ro")
+	return e
+}
+
+// evaluate runs a script inside a transaction.
+func (s *server) evaluate(ctx context.Context, tx *client.Txn, e *evaluation, args [][]byte, w *resp.Writer) error {
+	switch {
+	case e.script == nil:
+		w.Error(e.refusal)
+		return nil
+	case e.stopped != nil:
+		return e.stopped
+	}
+	err := e.script.Run(ctx, script.Call{
+		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: s.Log,
+		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: scriptHeapBytes},
+		Command: func(args [][]byte, w *resp.Writer) error {
+			return s.guard(func() error { return s.runForScript(ctx, tx, e.readOnly, args, w) })
+		},
+	}, w)
+	if errors.Is(err, script.ErrLimit) {
+		e.stopped = err
+		s.Log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "error", err)
+	}
+	return err
+}
+
+// runForScript runs a command of redis.call.
+func (s *server) runForScript(ctx context.Context, tx *client.Txn, readOnly bool, args [][]byte, w *resp.Writer) (err error) {
+	cl := call{data: command.Lookup(args[0])}
+	entry := cl.data
+	if entry == nil {
+		if cl.own = serverCommands[lower(args[0])]; cl.own == nil {
+			w.Error("ERR Unknown Redis command called from script")
+			return nil
+		}
+		entry = &command.Command{Arity: cl.own.arity}
+	}
+	switch {
+	case !entry.Accepts(len(args)):
+		w.Error("ERR Wrong number of args calling Redis command from script")
+	case entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts):
+		w.Error("ERR This Redis command is not allowed from script")
+	case readOnly && cl.flags()&command.Write != 0:
+		w.Error("ERR Write commands are not allowed from read-only scripts.")
+	case cl.data != nil:
+		_, err = s.store.Run(ctx, tx, cl.data, args, w)
+	case cl.usesData():
+		err = s.publish(ctx, tx, args, w)
+	default:
+		c := conn{s: s, w: *w}
+		cl.own.run(&c, args)
+		*w = c.w
+	}
+	return err
+}
+
+func (c *conn) script(args [][]byte) {
+	switch sub := lower(args[1]); {
+	case sub == "load" && len(args) == 3:
+		if s, err := c.s.scripts.Load(args[2]); err != nil {
+			c.w.Error(err.Error())
+		} else {
+			c.w.BulkString(s.SHA)
+		}
+	case sub == "exists" && len(args) > 2:
+		c.w.Array(len(args) - 2)
+		for _, sha := range args[2:] {
+			c.w.Bit(c.s.scripts.Find(sha) != nil)
+		}
+	case sub == "flush" && (len(args) == 2 || len(args) == 3 && (lower(args[2]) == "sync" || lower(args[2]) == "async")):
+		c.s.scripts.Flush()
+		c.w.OK()
+	case sub == "kill" && len(args) == 2:
+		c.w.Error("NOTBUSY scripts do not block this server, and are stopped after " + c.s.ScriptTimeout.String())
+	default:
+		c.unknownSubcommand(args)
+	}
+}

@@ -1,0 +1,114 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+const (
+	// maxStringBytes bounds a string, and the arguments of a command together.
+	maxStringBytes = 16 << 20
+	// maxReplyBytes bounds the reply of a script.
+	maxReplyBytes = 64 << 20
+	// maxStackValues bounds the values on a Lua stack, and so the results of unpack.
+	maxStackValues = 1 << 16
+	// maxProtectedCalls bounds the levels of pcall.
+	maxProtectedCalls = 32
+	// maxArrayIndex bounds the array part of a table. gopher-lua fills it up to the highest index,
+	// so with its default one assignment takes a gigabyte.
+	maxArrayIndex = 1 << 22
+	// checkEvery is how often time and memory are checked. Most scripts end before the first check.
+	checkEvery = 5 * time.Millisecond
+)
+
+func init() { lua.MaxArrayIndex = maxArrayIndex }
+
+// ErrLimit means that a script was stopped because it took too much time or memory.
+var ErrLimit = errors.New("the script was stopped")
+
+// Limits bound one run of a script.
+type Limits struct {
+	// Time includes the time of its commands.
+	Time time.Duration
+	// HeapBytes is by how much the live heap of the process may grow. Go does not count memory by
+	// goroutine, and knows the live heap only after a collection. So this bound is approximate.
+	HeapBytes uint64
+}
+
+// guard stops a script. It is the context of the interpreter, which calls Done before each
+// instruction. Only the goroutine of the script uses it, except that the timer sets due.
+type guard struct {
+	context.Context
+	limits Limits
+	began  time.Time
+	heap   uint64 // the least live heap at any check
+	err    error  // once it is set, each further instruction fails
+	timer  *time.Timer
+	due    atomic.Bool
+}
+
+var closed = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+func (g *guard) start(ctx context.Context, limits Limits) {
+	g.Context, g.limits, g.began, g.heap, g.err = ctx, limits, time.Now(), ^uint64(0), nil
+	if g.timer == nil {
+		g.timer = time.AfterFunc(checkEvery, func() { g.due.Store(true) })
+	}
+	g.timer.Reset(checkEvery)
+}
+
+func (g *guard) stop() error {
+	g.timer.Stop()
+	g.Context = nil
+	return g.err
+}
+
+func (g *guard) Done() <-chan struct{} {
+	if g.Err() != nil {
+		return closed
+	}
+	return nil
+}
+
+func (g *guard) Err() error {
+	if g.due.Load() && g.err == nil {
+		g.err = g.measure()
+	}
+	return g.err
+}
+
+func (g *guard) measure() error {
+	g.due.Store(false)
+	g.timer.Reset(checkEvery)
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	heap := sample[0].Value.Uint64()
+	switch g.heap = min(g.heap, heap); {
+	case time.Since(g.began) > g.limits.Time:
+		return fmt.Errorf("%w: it ran for more than %v", ErrLimit, g.limits.Time)
+	case heap-g.heap > g.limits.HeapBytes:
+		return fmt.Errorf("%w: memory grew by more than %d MiB while it ran", ErrLimit, g.limits.HeapBytes>>20)
+	}
+	return g.Context.Err()
+}
+
+// check ends the script if it must stop, or if it is about to make a string of too many bytes. Each
+// loop of a library function that can take long calls it.
+func (v *vm) check(l *lua.LState, bytes int) {
+	if bytes > maxStringBytes {
+		v.guard.err = fmt.Errorf("%w: it needs a string or a command of more than %d MiB", ErrLimit, maxStringBytes>>20)
+	}
+	if err := v.guard.Err(); err != nil {
+		l.RaiseError("%v", err)
+	}
+}

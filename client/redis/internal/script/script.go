@@ -1,0 +1,101 @@
+// Package script runs the Lua scripts of EVAL, with the libraries and conversions of Redis 7.0. It
+// knows nothing about transactions: the caller runs the commands that a script calls.
+//
+// The interpreter is gopher-lua. Where its library differs from Lua 5.1, or can take unbounded time
+// or memory in one call, this package has its own functions.
+package script
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/parse"
+)
+
+const (
+	// maxSourceBytes bounds a script. The compiler cannot be interrupted, and its time grows with
+	// the square of the number of constants.
+	maxSourceBytes = 256 << 10
+	// maxDepth bounds everything that is handled by recursion: syntax, replies, JSON, patterns.
+	maxDepth = 1000
+	// chunkName is the name of a script in error messages.
+	chunkName = "user_script"
+)
+
+// Script is a compiled script. It is safe for concurrent use.
+type Script struct {
+	// SHA is the SHA-1 of the source, in lower-case hexadecimal.
+	SHA string
+	// ReadOnly is set by the flag no-writes in the first line.
+	ReadOnly bool
+
+	proto *lua.FunctionProto
+	bytes int
+}
+
+func digest(source []byte) string {
+	sum := sha1.Sum(source)
+	return hex.EncodeToString(sum[:])
+}
+
+func newScript(sha, source string) (s *Script, err error) {
+	s = &Script{SHA: sha, bytes: len(source)}
+	if strings.HasPrefix(source, "#!") {
+		line, _, ok := strings.Cut(source, "\n")
+		if !ok {
+			return nil, errors.New("ERR Invalid script shebang")
+		}
+		if err := s.readShebang(strings.Fields(line)); err != nil {
+			return nil, err
+		}
+		source = source[len(line):]
+	}
+	if s.proto, err = compile(source); err != nil {
+		return nil, fmt.Errorf("ERR Error compiling script (new function): %s", strings.TrimSpace(err.Error()))
+	}
+	return s, nil
+}
+
+func (s *Script) readShebang(words []string) error {
+	if words[0] != "#!lua" {
+		return fmt.Errorf("ERR Unexpected engine in script shebang: %s", words[0])
+	}
+	for _, word := range words[1:] {
+		flags, ok := strings.CutPrefix(word, "flags=")
+		if !ok {
+			return fmt.Errorf("ERR Unknown lua shebang option: %s", word)
+		}
+		for flag := range strings.SplitSeq(flags, ",") {
+			switch flag {
+			case "no-writes":
+				s.ReadOnly = true
+			case "", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys":
+			default:
+				return fmt.Errorf("ERR Unexpected flag in script shebang: %s", flag)
+			}
+		}
+	}
+	return nil
+}
+
+func compile(source string) (proto *lua.FunctionProto, err error) {
+	if len(source) > maxSourceBytes {
+		return nil, fmt.Errorf("the script has more than %d KiB", maxSourceBytes>>10)
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%s: %v", chunkName, p)
+		}
+	}()
+	chunk, err := parse.Parse(strings.NewReader(source), chunkName)
+	if err != nil {
+		return nil, err
+	}
+	new(rewriter).walk(reflect.ValueOf(chunk), 0)
+	return lua.Compile(chunk, chunkName)
+}
