@@ -45,7 +45,7 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 }
 
 func clientConfig(c *config.Client) client.Config {
-	return client.Config{Servers: c.Servers, Key: c.Key, AlsoKey: c.AlsoKey, Transport: client.Transport(c.Transport)}
+	return client.Config{Servers: c.Servers, Key: c.Key, AlsoKey: c.AlsoKey, ReservedKeys: c.ReservedKeys, Transport: client.Transport(c.Transport)}
 }
 
 // withClient calls fn with a client of the cluster. --timeout limits both, and a signal ends them.
@@ -90,7 +90,29 @@ func withLongClient(cmd *cobra.Command, fn func(ctx context.Context, db *client.
 	if err != nil {
 		return err
 	}
-	db, err := openClient(ctx, &c)
+	return withNewClient(ctx, &c, fn)
+}
+
+// withAllKeys is withLongClient with a client that may use reserved keys. The client of a shell may
+// not, so this one is always new.
+func withAllKeys(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) (err error) {
+	ctx, stop := untilSignal(cmd)
+	defer stop()
+	var c config.Client
+	if s := shellOf(cmd); s != nil {
+		c, err = s.client, s.refuse(cmd)
+	} else {
+		c, err = loadClient(cmd)
+	}
+	if err != nil {
+		return err
+	}
+	c.ReservedKeys = true
+	return withNewClient(ctx, &c, fn)
+}
+
+func withNewClient(ctx context.Context, c *config.Client, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
+	db, err := openClient(ctx, c)
 	if err != nil {
 		return err
 	}

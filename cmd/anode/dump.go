@@ -54,7 +54,7 @@ Exit codes:
 					return fmt.Errorf("%s exists: choose another name", args[0])
 				}
 			}
-			return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
+			return withAllKeys(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 				d := backup.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Progress: progressWriter()}
 				if len(args) == 0 {
 					s, err := d.To(ctx, os.Stdout)

@@ -95,7 +95,7 @@ func (r *restoreRun) dump(path string) error {
 	for _, i := range incompleteShards(&whole.Head) {
 		fmt.Fprintln(os.Stderr, &i)
 	}
-	return withLongClient(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
+	return withAllKeys(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 		to := backup.Restore{DB: db, Path: path, Whole: whole, Timeout: timeout, Resume: r.resume, Progress: progressWriter()}
 		if r.oneShard() {
 			to.Shard = &r.shard
@@ -121,7 +121,7 @@ func (r *restoreRun) backup(dir string) error {
 	}
 	if !r.check && !r.resume && !r.oneShard() {
 		// The dump can take long, so this is checked now and not only after it.
-		if err := withLongClient(r.cmd, backup.CheckEmpty); err != nil {
+		if err := withAllKeys(r.cmd, backup.CheckEmpty); err != nil {
 			return err
 		}
 	}

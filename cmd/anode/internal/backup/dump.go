@@ -23,7 +23,7 @@ var errStalled = errors.New("no progress within --timeout")
 
 // Dump copies all keys of a cluster into a file.
 type Dump struct {
-	DB *client.Client
+	DB *client.Client // with ReservedKeys
 	// Timeout limits how long the dump may go without progress.
 	Timeout time.Duration
 	// Incomplete includes shards without a leader, as far as a node still has their data.
@@ -74,9 +74,12 @@ func (d *Dump) To(ctx context.Context, stream io.Writer) (s dump.Summary, err er
 		return s, err
 	}
 	n := 0
-	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{}) {
+	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{Start: "\x00"}) {
 		if err != nil {
 			return s, explain(ctx, err)
+		}
+		if dump.Omits([]byte(pair.Key)) {
+			continue
 		}
 		var expires txn.Timestamp
 		if !pair.Expires.IsZero() {

@@ -2,11 +2,13 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,7 +33,7 @@ const (
 
 // Restore writes the keys of a dump into a cluster.
 type Restore struct {
-	DB *client.Client
+	DB *client.Client // with ReservedKeys
 	// Path is the file, and Whole its summary as [Verify] has returned it.
 	Path  string
 	Whole dump.Summary
@@ -89,20 +91,12 @@ func (r *Restore) Run(ctx context.Context) (Counts, error) {
 	if err := r.check(ctx); err != nil {
 		return Counts{}, err
 	}
-	f, err := open(r.Path)
-	if err != nil {
-		return Counts{}, err
-	}
-	defer f.Close()
 	w := &writer{Restore: r, batches: make([]batch, r.DB.Shards())}
 	w.batchBytes = max(1, min(batchBytes, pendingBytes/len(w.batches)))
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(workers)
-	w.workers = group
-	err = w.read(running, f)
-	// If a worker has failed, the reader fails as well. The error of the worker is the cause.
-	if failed := group.Wait(); failed != nil {
-		err = failed
+	err := w.pass(ctx)
+	if err == nil && w.skipped {
+		w.owners = true
+		err = w.pass(ctx)
 	}
 	if err != nil {
 		return r.counts, r.interrupted(ctx, err)
@@ -129,10 +123,18 @@ func (r *Restore) check(ctx context.Context) error {
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	pairs, err := db.Scan(ctx, client.ScanOptions{Limit: 1})
+	pairs, err := db.Scan(ctx, client.ScanOptions{Start: dump.Escaped, Limit: 1})
 	if err == nil && len(pairs) > 0 {
 		err = fmt.Errorf("the cluster is not empty: it has the key %.64q; nothing was written\n"+
 			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", pairs[0].Key)
+	}
+	if err != nil {
+		return err
+	}
+	pairs, err = db.Scan(ctx, client.ScanOptions{Start: dump.Owners, End: dump.Elements + "\xff", Limit: 1})
+	if err == nil && len(pairs) > 0 {
+		err = errors.New("the cluster is not empty: it has elements of deleted Redis keys; nothing was written\n" +
+			"Hint: a running Redis server deletes them; try again later")
 	}
 	return err
 }
@@ -169,11 +171,28 @@ type writer struct {
 	batches    []batch
 	batchBytes int
 	workers    *errgroup.Group
+	// owners selects the second pass, which writes the owner keys that the first one has skipped.
+	// A Redis server that found one before its root would delete the elements.
+	owners, skipped bool
 }
 
 type batch struct {
 	pairs []client.Pair
 	bytes int
+}
+
+// pass reads the file once, and waits until its keys are written.
+func (w *writer) pass(ctx context.Context) error {
+	f, err := open(w.Path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	w.workers, ctx = errgroup.WithContext(ctx)
+	w.workers.SetLimit(workers)
+	err = w.read(ctx, f)
+	// If a worker has failed, the reader fails as well. The error of the worker is the cause.
+	return cmp.Or(w.workers.Wait(), err)
 }
 
 // read reads the file and hands the batches to the workers.
@@ -195,7 +214,7 @@ func (w *writer) read(ctx context.Context, f io.Reader) error {
 			pair.Expires = time.Unix(0, int64(at))
 		}
 		w.add(ctx, pair)
-		if n%progressKeys == 0 {
+		if n%progressKeys == 0 && !w.owners {
 			fmt.Fprintf(w.Progress, "%d of %d keys\n", n, w.Whole.Pairs)
 		}
 	}
@@ -214,6 +233,10 @@ func (w *writer) read(ctx context.Context, f io.Reader) error {
 func (w *writer) add(ctx context.Context, p client.Pair) {
 	id := w.DB.ShardOf(p.Key)
 	if w.Shard != nil && id != *w.Shard {
+		return
+	}
+	if strings.HasPrefix(p.Key, dump.Owners) != w.owners {
+		w.skipped = true
 		return
 	}
 	b := &w.batches[id]

@@ -34,6 +34,8 @@ type Client struct {
 	Timeout time.Duration
 	// Transport is auto, udp or tcp. Empty means auto.
 	Transport string
+	// ReservedKeys is set by the commands that need such keys.
+	ReservedKeys bool
 }
 
 // clientFile is the part of a file that clients use. The file can be that of a node.

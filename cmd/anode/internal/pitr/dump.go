@@ -89,15 +89,12 @@ func (a *Archive) writeParts(dir string, at txn.Timestamp, progress io.Writer) (
 	return late, undecided, nil
 }
 
-// reserved reports whether a key is anode's own. A dump has only those of clients.
-func reserved(key []byte) bool { return len(key) > 0 && key[0] == shard.ReservedByte }
-
 func partPath(dir string, id shard.ID) string { return filepath.Join(dir, fmt.Sprint(uint32(id))) }
 
 func (a *Archive) writePart(path string, state *participant.Reader, at txn.Timestamp) error {
 	_, err := a.create(path, at, func(w *dump.Writer) error {
 		for key, v := range state.Store().Walk(nil, nil, at, false) {
-			if v.Deleted || reserved(key) {
+			if v.Deleted || dump.Omits(key) {
 				continue
 			}
 			if err := w.AddExpiring(key, v.Value, v.Expires); err != nil {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
@@ -88,7 +89,7 @@ func (r *replay) settle() {
 			continue
 		}
 		for _, w := range result.Released.Writes {
-			if reserved(w.Key) {
+			if dump.Omits(w.Key) {
 				continue
 			}
 			r.late = append(r.late, txn.Write{Key: bytes.Clone(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete,

@@ -138,6 +138,9 @@ func (w *world) lowWater() uint64 {
 func (w *world) key(id int) []byte {
 	for {
 		k := fmt.Appendf(nil, "key-%d", w.r.IntN(40*len(w.shards)))
+		if k[len(k)-1] == '7' { // an element of a Redis collection
+			k = append([]byte{0, 'e', 0, byte(len(k))}, k...)
+		}
 		if w.node.Topology.Map.Of(k) == shard.ID(id) {
 			return k
 		}

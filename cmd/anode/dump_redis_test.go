@@ -1,0 +1,95 @@
+package main_test
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/client/redis"
+	"github.com/anodekv/anode/cmd/anode/internal/dump"
+)
+
+// redisSession starts a cluster with a Redis server. do checks a command whose reply is one line.
+func redisSession(t *testing.T, shards int) (s *session, db *client.Client, do func(command, reply string)) {
+	cfg := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(shards)).Config()
+	cfg.ReservedKeys = true
+	db, err := client.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error)
+	go func() { served <- redis.Serve(t.Context(), l, db, redis.Config{Timeout: patience}) }()
+	conn, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close(); <-served; db.Close() })
+	in := bufio.NewReader(conn)
+	return sessionWith(t, cfg), db, func(command, reply string) {
+		t.Helper()
+		fmt.Fprintf(conn, "%s\r\n", command)
+		if got, err := in.ReadString('\n'); got != reply+"\r\n" {
+			t.Fatalf("%s: %q, %v", command, got, err)
+		}
+	}
+}
+
+func TestDumpAndRestoreRedisCollections(t *testing.T) {
+	s, _, do := redisSession(t, 2)
+	do("HSET h f 41", ":1")
+	do("ZADD z 1 a 2 b", ":2")
+	do("RENAME z renamed", "+OK")
+	do("PUBLISH channel message", ":0")
+	file := filepath.Join(t.TempDir(), "a.dump")
+	var n counts
+	if s.json(&n, "dump", file); n.Keys != 9 {
+		t.Fatalf("%d keys, want 2 roots, 2 owners and 5 of elements", n.Keys)
+	}
+
+	other, db, do := redisSession(t, 3)
+	ctx := within(t, patience)
+	before, err := db.Stamp(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	other.json(&n, "restore", file)
+	do("HINCRBY h f 1", ":42")
+	do("ZRANK renamed b", ":1")
+
+	// The clean-up must not find an owner key before its root is there.
+	restored := 0
+	for commit, err := range db.Watch(ctx, client.WatchOptions{After: before}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, change := range commit.Changes {
+			if strings.HasPrefix(change.Key, dump.Owners) {
+				if restored != 7 {
+					t.Errorf("an owner key was restored after %d other keys", restored)
+				}
+				return
+			}
+		}
+		restored += len(commit.Changes)
+	}
+}
+
+// A clean-up that is still at work would delete the restored elements, too.
+func TestRestoreWaitsForTheCleanUp(t *testing.T) {
+	s, db, _ := redisSession(t, 1)
+	file := filepath.Join(t.TempDir(), "a.dump")
+	s.json(new(counts), "dump", file)
+	if err := db.Put(t.Context(), dump.Elements+"\x00\x01tfield", nil); err != nil {
+		t.Fatal(err)
+	}
+	s.want(1, "", "elements of deleted Redis keys", "restore", file)
+}
