@@ -95,18 +95,33 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		var workers errgroup.Group
 		workers.SetLimit(cleanWorkers)
 		for _, id := range orphans {
-			workers.Go(func() error {
-				if err := cl.deleteRange(ctx, client.ScanOptions{Prefix: id.Elements()}); err != nil {
-					return err
-				}
-				return cl.db.Delete(ctx, id.Owner()) // last, so that the next pass can go on
-			})
+			workers.Go(func() error { return cl.free(ctx, id) })
 		}
 		if err := workers.Wait(); err != nil {
 			return err
 		}
 		return sleep(ctx, time.Duration(len(owners)-len(orphans))*ownerPause)
 	})
+}
+
+// free deletes the elements of a collection. The owner key goes last, so that the next pass can go
+// on after a failure. It asks only the collection's shard, whereas a snapshot read needs all.
+func (cl *cleaner) free(ctx context.Context, id encoding.ID) error {
+	for opts := (client.ScanOptions{Prefix: id.Elements(), Limit: pageKeys}); ; {
+		keys, err := client.ViewValue(ctx, cl.db, func(ctx context.Context, tx *client.Txn) ([]string, error) {
+			return keysOf(tx.Scan(ctx, opts))
+		})
+		if err != nil {
+			return err
+		}
+		if len(keys) < pageKeys {
+			return cl.deleteAll(ctx, append(keys, id.Owner()))
+		}
+		if err := cl.deleteAll(ctx, keys); err != nil {
+			return err
+		}
+		opts.Start = keys[pageKeys-1]
+	}
 }
 
 // orphans returns the collections without a root. It reads owner keys and roots at one moment,

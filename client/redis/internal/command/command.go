@@ -42,24 +42,6 @@ type Command struct {
 	run func(*call)
 }
 
-// Group is the commands for one type or purpose.
-type Group struct {
-	Name     string
-	Commands []*Command
-}
-
-// Groups is the command table. It must not be changed.
-var Groups = []Group{
-	{"keys", keyCommands},
-	{"expiry", expiryCommands},
-	{"strings", stringCommands},
-	{"bits", bitCommands},
-	{"hashes", hashCommands},
-	{"sets", setCommands},
-	{"lists", listCommands},
-	{"sorted sets", sortedSetCommands},
-}
-
 var (
 	noKeys         = Positions{}
 	oneKey         = Positions{First: 1, Last: 1, Step: 1}
@@ -82,10 +64,8 @@ var byName = func() map[string]*Command {
 
 // All returns all commands, ordered by name.
 func All() []*Command {
-	var all []*Command
-	for _, g := range Groups {
-		all = append(all, g.Commands...)
-	}
+	all := slices.Concat(keyCommands, expiryCommands, stringCommands, bitCommands,
+		hashCommands, setCommands, listCommands, sortedSetCommands)
 	slices.SortFunc(all, func(a, b *Command) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -132,6 +112,11 @@ func (c *Command) AppendKeys(keys []string, args [][]byte) []string {
 	if c.Counted > 0 && c.Counted < len(args) {
 		if n, ok := ParseInt(args[c.Counted]); ok && n > 0 && n < int64(len(args)) {
 			add(c.Counted+1, c.Counted+int(n), 1)
+		}
+	}
+	if c.Name == "sort" {
+		if i := sortTarget(args); i > 0 {
+			add(i, i, 1)
 		}
 	}
 	return keys

@@ -165,7 +165,8 @@ func flush(c *call) {
 		c.either(1, "sync", "async")
 	}
 	if c.tx == nil {
-		check(c.store.deleteRange(c.ctx, client.ScanOptions{Start: encoding.Escaped}))
+		check(c.store.eachPage(c.ctx, client.ScanOptions{Start: encoding.Escaped},
+			func(keys []string) error { return c.store.deleteAll(c.ctx, keys) }))
 	} else {
 		for key := range c.pairs(client.ScanOptions{}) {
 			c.delete(key)
@@ -174,9 +175,14 @@ func flush(c *call) {
 	c.w.OK()
 }
 
-// deleteRange deletes the keys of a range in many transactions.
-func (s *Store) deleteRange(ctx context.Context, opts client.ScanOptions) error {
-	return s.eachPage(ctx, opts, func(keys []string) error { return s.deleteAll(ctx, keys) })
+func keysOf(pairs iter.Seq2[client.Pair, error]) (keys []string, err error) {
+	for pair, err := range pairs {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, pair.Key)
+	}
+	return keys, nil
 }
 
 // eachPage calls fn with the keys of a range, a page at a time. It sees each key that exists for
@@ -187,12 +193,9 @@ func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(k
 		if err != nil {
 			return err
 		}
-		var keys []string
-		for pair, err := range snapshot.Scan(ctx, opts) {
-			if err != nil {
-				return err
-			}
-			keys = append(keys, pair.Key)
+		keys, err := keysOf(snapshot.Scan(ctx, opts))
+		if err != nil {
+			return err
 		}
 		if err := fn(keys[:min(len(keys), pageKeys)]); err != nil || len(keys) <= pageKeys {
 			return err

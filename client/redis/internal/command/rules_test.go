@@ -88,6 +88,22 @@ func TestChangesKeepATimeToLive(t *testing.T) {
 	}
 }
 
+func TestTheLongestTimesDoNotOverflow(t *testing.T) {
+	h := start(t)
+	h.run("set a 1 ex 9000000000000000", "set b 1 pxat 9223372036854775807")
+	h.want("expiretime a", "922337203?")
+	h.want("expiretime b", "922337203?")
+}
+
+func TestFlushAndCleanUpTakeManyPages(t *testing.T) {
+	h := start(t)
+	h.run(strings.Split(numbered("sadd s# a;", pageKeys+9)[1:]+" set v 1", "; ")...)
+	h.want("flushall", "OK")
+	h.want("dbsize", "0")
+	h.must(newCleaner(h.Store).pass(t.Context()))
+	h.wantStored(0, 0)
+}
+
 // WATCH reads only the root. It must notice each change, and nothing else.
 func TestOnlyChangesWriteTheRoot(t *testing.T) {
 	h := start(t)

@@ -48,6 +48,20 @@ func (c *call) sortOptions() (o sortOptions) {
 	return o
 }
 
+// sortTarget returns the index of the key after the last STORE, or 0.
+func sortTarget(args [][]byte) (target int) {
+	for i := 2; i < len(args); i++ {
+		switch strings.ToLower(string(args[i])) {
+		case "by", "get":
+			i++
+		case "store":
+			i++
+			target = i
+		}
+	}
+	return target
+}
+
 func sortKey(c *call) {
 	o, t := c.sortOptions(), c.typeOf(c.key(1))
 	var names []string
