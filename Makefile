@@ -71,6 +71,10 @@ peers: ## vet and test the benchmarks of other systems, a separate module
 otel: ## vet and test the OpenTelemetry observer of the client, a separate module
 	cd client/otel && $(GO) vet ./... && $(GO) test -vet=off ./...
 
+.PHONY: redis-suite
+redis-suite: ## run the tests of Redis 7.0 against anode demo (gets them from Debian)
+	GO=$(GO) bash .ci/redis-suite
+
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
