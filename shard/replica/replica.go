@@ -140,7 +140,7 @@ func New(cfg Config, engine Engine, disk Disk, offload Offload) *Replica {
 // withhold.go.
 func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender) error {
 	r.conn = conn
-	// After a pause, heartbeats wait in the transport. The engine gets them before it gets the time.
+	// After a pause, heartbeats wait in the transport. The engine gets them before the time.
 	paused := r.awaitsRoom(t.Now)
 	if still, err := r.standsStill(t); still || err != nil {
 		r.counters.Dropped += uint64(len(in))
