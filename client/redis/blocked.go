@@ -107,7 +107,8 @@ func (c *conn) await(w *waiter, began time.Time, timeout time.Duration) {
 	c.waiter.Store(w)
 	defer c.waiter.Store(nil)
 	if timeout > 0 {
-		defer time.AfterFunc(timeout-time.Since(began), w.leave).Stop()
+		timer := time.AfterFunc(timeout-time.Since(began), w.leave)
+		defer timer.Stop()
 	}
 	c.flush()
 	for !w.leaving.Load() && !c.ending.Load() {
