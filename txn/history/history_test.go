@@ -187,3 +187,12 @@ func TestLoaderRefusesWrongBlocks(t *testing.T) {
 		}
 	}
 }
+
+// A leader reads the history again in each turn for a request that waits.
+func TestARequestThatSkipsEverythingDoesNotWait(t *testing.T) {
+	h := New(1 << 20)
+	h.Add(1, &txn.Change{Stamp: txn.StampOf(txn.ID{Client: 1}, 5), Key: []byte("k")})
+	if reply, ok := h.Read(&txn.WatchRequest{After: txn.EndOf(1), Skip: 2}, txn.Stamp{}, 9); !ok || !reply.More {
+		t.Errorf("%+v, %v", reply, ok)
+	}
+}

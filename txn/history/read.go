@@ -36,6 +36,8 @@ func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timesta
 	}
 	changes := h.collect(&q.Select, from, upTo)
 	reply.Changes = changes[min(uint64(q.Skip), uint64(len(changes))):]
+	// No client skips everything. If such a request waited, each turn would collect all again.
+	reply.More = reply.More || len(changes) > 0 && len(reply.Changes) == 0
 	cut(&reply)
 	return reply, true
 }
