@@ -42,6 +42,8 @@ type journal struct {
 	syncing bool
 	hangs   bool // the disk
 	lags    bool // what Lags returned last
+	// usableAt is the last turn in which the log needed no checkpoint.
+	usableAt wire.Time
 }
 
 // written has records that wait for the disk, and when they were written.
@@ -276,9 +278,14 @@ func (j *journal) end() {
 	j.waiting, j.syncing, j.lags = nil, false, false
 }
 
-// checkpoint sometimes saves the state, and soon if the log cannot be used without.
+// checkpoint sometimes saves the state, and soon if the log cannot be used without. An idle replica
+// has few turns, so chance alone could take many seconds.
 func (j *journal) checkpoint() {
-	if share := 0.001; !j.s.c.w.chance(share) && !(j.disk.replaced && j.s.c.w.chance(30*share)) {
+	if !j.disk.replaced {
+		j.usableAt = j.s.c.w.now
+	}
+	overdue := j.s.c.w.now.Sub(j.usableAt) > 2*wire.Second
+	if share := 0.001; !overdue && !j.s.c.w.chance(share) && !(j.disk.replaced && j.s.c.w.chance(30*share)) {
 		return
 	}
 	snapshot, rest, ok := j.s.engine.Checkpoint()
