@@ -1,5 +1,5 @@
 # `make` lists the targets. Only `make ci`, `make bpf-test`, `make bpf-fuzz` and `make torture` need
-# root. None needs the internet after the Go modules and the linter have been downloaded.
+# root. Only `make redis-suite` and `make redis-clients` download more than Go modules.
 
 GO       ?= go
 FUZZTIME ?= 10s
@@ -74,6 +74,10 @@ otel: ## vet and test the OpenTelemetry observer of the client, a separate modul
 .PHONY: redis-suite
 redis-suite: ## run the tests of Redis 7.0 against anode demo (gets them from Debian)
 	GO=$(GO) bash .ci/redis-suite
+
+.PHONY: redis-clients
+redis-clients: ## run the examples in Python and Node.js, and the tests of go-redis, against anode demo
+	GO=$(GO) bash .ci/redis-clients
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME
