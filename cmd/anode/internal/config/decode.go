@@ -131,6 +131,8 @@ func unknown(m *mistakes, where string, keys, known []string) {
 		key, _, _ = strings.Cut(key, ".") // viper joins the keys of nested maps
 		switch meant := words.Nearest(key, known); {
 		case slices.Contains(known, key):
+		case key == "redis-password" || key == "requirepass":
+			m.add("unknown key %s%q: write redis-password into the key file", where, key)
 		case meant != "":
 			m.add("unknown key %s%q: do you mean %q?", where, key, meant)
 		default:
