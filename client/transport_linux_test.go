@@ -73,7 +73,6 @@ func awaitStatus(ctx context.Context, t *testing.T, cfg client.Config) {
 }
 
 func TestEverythingWorksOverTCP(t *testing.T) {
-	t.Parallel()
 	cluster := anodetest.Start(t, anodetest.Shards(4), func(cfg *local.Config) { cfg.EarlyCommits = true })
 	ctx, cfg := within(t, time.Minute), cluster.Config()
 	nodes := cfg.Servers
@@ -112,7 +111,6 @@ func TestEverythingWorksOverTCP(t *testing.T) {
 
 // Connections break while requests and answers are under way, and each node restarts.
 func TestExactlyOnceAcrossConnections(t *testing.T) {
-	t.Parallel()
 	cluster := anodetest.Start(t, anodetest.Shards(2))
 	ctx, cfg := within(t, time.Minute), cluster.Config()
 	cfg.Transport = client.TransportTCP
@@ -151,7 +149,6 @@ func TestExactlyOnceAcrossConnections(t *testing.T) {
 // No answer arrives by UDP when the client is opened, then all do, and then none again. The
 // requests arrive all the time, so they are repeated over TCP after they have taken effect.
 func TestTransportFollowsTheNetwork(t *testing.T) {
-	t.Parallel()
 	cluster := anodetest.Start(t, anodetest.Shards(2), func(cfg *local.Config) { cfg.Open, cfg.EarlyCommits = true, true })
 	blocked := func() client.Config {
 		cfg := cluster.Config()
