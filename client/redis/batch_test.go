@@ -3,15 +3,19 @@ package redis
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/paxos/transport"
 )
 
 // Another server writes between the read and the commit of a command. It runs again, with one
@@ -131,34 +135,70 @@ func TestManyClients(t *testing.T) {
 	}
 }
 
-// giveUp cancels the next operation of a kind as soon as the SDK has sent it.
-func (s *testServer) giveUp(op string) {
+// giveUp cancels the next n operations of a kind before they begin.
+func (s *testServer) giveUp(op string, n int) {
 	s.hook.Store(&hook{op, func(ctx context.Context) context.Context {
+		if n > 1 {
+			s.giveUp(op, n-1)
+		}
 		ctx, cancel := context.WithCancel(ctx)
-		go func() {
-			defer cancel()
-			for ctx.Err() == nil && s.db.Stats().InFlight == 0 {
-				time.Sleep(time.Millisecond)
-			}
-		}()
+		cancel()
 		return ctx
 	}})
 }
 
-func TestErrorsSayWhetherSomethingHappened(t *testing.T) {
+func TestHalvedPipelineStopsAtAFailure(t *testing.T) {
 	s := start(t, Config{})
+	var own, other resp.Writer
+	incr := [1]call{{data: command.Lookup([]byte("incr")), args: [][]byte{[]byte("incr"), []byte("n")}}}
+	s.giveUp("update", 2) // the whole batch and its first request
+	s.submit([]request{{w: &own, single: incr}, {w: &own, single: incr}, {w: &other, single: incr}}, nil)
+	if strings.Count(string(own.Buf), "-UNAVAILABLE") != 2 || string(other.Buf) != ":1\r\n" {
+		t.Errorf("%q, %q", own.Buf, other.Buf)
+	}
+}
+
+const longValue = 900
+
+// lossyConn loses the datagrams that can hold a longValue once onLoss is set.
+type lossyConn struct {
+	transport.Conn
+	onLoss atomic.Pointer[context.CancelFunc]
+}
+
+func (c *lossyConn) Send(batch []transport.Datagram) error {
+	isLong := func(d transport.Datagram) bool { return len(d.Data) > longValue }
+	if onLoss := c.onLoss.Load(); onLoss != nil && slices.ContainsFunc(batch, isLong) {
+		(*onLoss)()
+		return nil
+	}
+	return c.Conn.Send(batch)
+}
+
+func TestErrorsSayWhetherSomethingHappened(t *testing.T) {
+	udp, err := transport.ListenUDP(netip.MustParseAddrPort("0.0.0.0:0"), transport.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, lossy := anodetest.Start(t, anodetest.Nodes(1)), &lossyConn{Conn: udp}
+	sdk := cluster.Config()
+	sdk.Conn = lossy
+	s := startWith(t, cluster, sdk, Config{})
 	c := s.dial()
 	c.do("SET k 1", "OK")
-	s.cluster.Kill(t, 0)
-	s.giveUp("commit")
-	c.send("SET k 2", "SET k 3")
+	s.hook.Store(&hook{"commit", func(ctx context.Context) context.Context {
+		ctx, cancel := context.WithCancel(ctx)
+		lossy.onLoss.Store(&cancel)
+		return ctx
+	}})
+	c.send("SET k 2", "SET k "+strings.Repeat("3", longValue))
 	c.expect("UNKNOWN ...", "UNKNOWN ...")
 	if n := s.transactions.Load(); n != 2 {
 		t.Errorf("a transaction with an unknown outcome ran again: %d transactions", n)
 	}
-	s.giveUp("get")
+	s.giveUp("get", 1)
 	c.do("GETDEL k", "UNAVAILABLE ...")
-	s.giveUp("get")
+	s.giveUp("get", 1)
 	c.do("WATCH k", "UNAVAILABLE ...", "MULTI", "OK", "SET k 4", "QUEUED", "EXEC", "EXECABORT ...")
 
 	lost := &client.Error{Kind: client.ErrOutcomeUnknown, Cause: client.ErrDataLoss, Context: context.DeadlineExceeded}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +19,10 @@ const (
 	// maxBlockedKeys bounds the keys on which the clients of a server are blocked.
 	maxBlockedKeys = 1 << 16
 	// maxWoken is the number of blocked clients of one key that one transaction tries to serve.
+	// Those that wait for a list and for a sorted set count separately.
 	maxWoken = 64
+	// serveWait is how long the replies of a batch wait for its attempts to serve blocked clients.
+	serveWait = 500 * time.Millisecond
 )
 
 // waiter is a command such as BLPOP that has no reply yet. It joins the queues of its keys before
@@ -38,6 +42,7 @@ type waiter struct {
 	claimed, missed bool
 	tried, answered bool
 	timeout         time.Duration
+	failed          bool // the cluster has failed its last attempt
 
 	// These belong to the batch that has claimed the waiter.
 	reply resp.Writer
@@ -56,16 +61,17 @@ type queue struct {
 
 // blocked has the waiters of a server.
 type blocked struct {
-	mu       sync.Mutex
-	released sync.Cond // a claim has ended
-	queues   map[string]*queue
-	arrived  uint64
-	watches  watches
-	poll     time.Duration // pollInterval, except in tests
+	mu        sync.Mutex
+	released  sync.Cond // a claim has ended
+	queues    map[string]*queue
+	arrived   uint64
+	watches   watches
+	poll      time.Duration // pollInterval, except in tests
+	serveWait time.Duration // serveWait, except in tests
 }
 
 func (b *blocked) init() {
-	b.queues, b.released.L, b.poll = map[string]*queue{}, &b.mu, pollInterval
+	b.queues, b.released.L, b.poll, b.serveWait = map[string]*queue{}, &b.mu, pollInterval, serveWait
 }
 
 // block runs a blocking command.
@@ -86,8 +92,7 @@ func (c *conn) block(cl call) {
 		c.w.Error(fmt.Sprintf("ERR clients of this server are blocked on more than %d keys", maxBlockedKeys))
 		return
 	}
-	c.s.submitByKeys(nil, cl.keys)
-	if timeout, answered := b.firstResult(w); !answered {
+	if timeout, answered := c.firstAttempt(w); !answered {
 		c.s.followKeys(w.queues)
 		c.await(w, began, timeout)
 	}
@@ -99,6 +104,24 @@ func (c *conn) block(cl call) {
 	case !c.ending.Load():
 		c.w.NullArray()
 	}
+}
+
+// firstAttempt makes the first attempt for a waiter. That can take seconds, so it reads from the
+// socket meanwhile, as await does. It reads only a little ahead, because a long pipeline of
+// commands that do not block must not reach maxInput.
+func (c *conn) firstAttempt(w *waiter) (timeout time.Duration, answered bool) {
+	done := make(chan struct{}, 1)
+	go func() {
+		c.s.submitByKeys(nil, w.keys)
+		timeout, answered = c.s.blocked.firstResult(w)
+		done <- struct{}{}
+		c.interrupt()
+	}()
+	for len(done) == 0 && !c.ending.Load() && len(c.in.buf)-c.in.start < keptBuffer {
+		c.receive()
+	}
+	<-done
+	return timeout, answered
 }
 
 // await waits until a waiter has its reply or must leave. It reads from the socket meanwhile,
@@ -124,36 +147,72 @@ func (w *waiter) leave() {
 // try makes an attempt inside a transaction.
 func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn) (err error) {
 	switch {
-	case w.leaving.Load():
+	case w.leaving.Load() || w.conn.ending.Load():
+		w.leaving.Store(true)
 		w.wait = &command.Wait{}
 	case w.tried:
 		w.wait, err = store.Resume(ctx, tx, w.data, w.args, &w.reply)
 	default:
 		w.wait, err = store.Run(ctx, tx, w.data, w.args, &w.reply)
 	}
+	if err == nil && w.wait == nil && w.conn.ending.Load() {
+		return context.Canceled // the client has gone during the reads
+	}
 	return err
 }
 
-// serveBlocked makes attempts for the waiters of keys that may have changed.
+// serveBlocked makes attempts for the waiters of keys that may have changed. The caller has replies
+// to send, so after serveWait the attempts go on without it.
 func (s *server) serveBlocked(keys []string) {
-	// A round can make further waiters ready. The caller has replies to send, so after some rounds
-	// the goroutines of the keys go on.
+	requests := s.blocked.claim(keys)
+	if len(requests) == 0 {
+		return
+	}
+	done := make(chan struct{})
+	s.tasks.Go(func() {
+		defer close(done)
+		s.serveRounds(requests)
+	})
+	select {
+	case <-done:
+	case <-time.After(s.blocked.serveWait):
+	}
+}
+
+// serveRounds serves claimed waiters, and then those that this has made ready. After some rounds
+// the goroutines of the keys go on.
+func (s *server) serveRounds(requests []*request) {
 	const maxRounds = 8
-	for round := 0; len(keys) > 0 && round < maxRounds; round++ {
-		requests := s.blocked.claim(keys)
-		keys = nil
-		for part := range slices.Chunk(requests, maxBatch) {
-			ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
-			s.execute(ctx, part)
-			cancel()
-			keys = append(keys, s.blocked.release(part)...)
+	for round := 1; len(requests) > 0; round++ {
+		var shared []*request
+		for _, r := range requests {
+			if r.waiter.failed { // one of its shards may be down, which must not stop the others
+				s.tasks.Go(func() { s.serveRounds(s.blocked.claim(s.attempt([]*request{r}))) })
+			} else {
+				shared = append(shared, r)
+			}
 		}
-		slices.Sort(keys)
-		keys = slices.Compact(keys)
+		keys := s.attempt(shared)
+		if round == maxRounds {
+			for _, key := range keys {
+				s.blocked.signal(key)
+			}
+			return
+		}
+		requests = s.blocked.claim(keys)
 	}
-	for _, key := range keys {
-		s.blocked.signal(key)
+}
+
+// attempt runs and releases claimed waiters. It returns the keys that need another attempt.
+func (s *server) attempt(requests []*request) (again []string) {
+	for part := range slices.Chunk(requests, maxBatch) {
+		ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
+		s.execute(ctx, part)
+		cancel()
+		again = append(again, s.blocked.release(part)...)
 	}
+	slices.Sort(again)
+	return slices.Compact(again)
 }
 
 func (b *blocked) add(w *waiter) bool {
@@ -211,9 +270,14 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 	var waiters []*waiter
 	for _, key := range keys {
 		if q := b.queues[key]; q != nil {
-			from := len(waiters)
+			var lists, sortedSets int
 			for _, w := range q.waiters {
-				if !w.leaving.Load() && (len(waiters)-from < maxWoken || !w.tried) {
+				n := &lists
+				if strings.HasPrefix(w.data.Name, "bz") {
+					n = &sortedSets
+				}
+				if !w.leaving.Load() && (*n < maxWoken || !w.tried) {
+					*n++
 					waiters = append(waiters, w)
 				}
 			}
@@ -245,11 +309,13 @@ func (b *blocked) release(requests []*request) (again []string) {
 			w.answered = true
 			w.leave()
 		}
-		w.claimed, w.tried = false, true
+		// Waiters that fail would wake each other without end. They wait for a change or the poll.
+		missed, more := w.missed && (r.err == nil || !w.failed), w.failed || len(requests) >= maxWoken
+		w.claimed, w.tried, w.failed = false, true, r.err != nil
 		for _, key := range w.keys {
 			// The waiter may have moved an element to the key, or left some for waiters behind it.
 			_, source := slices.BinarySearch(w.queues, key)
-			if w.missed || w.leaving.Load() && (!source || len(requests) >= maxWoken) {
+			if missed || w.leaving.Load() && (!source || more) {
 				again = append(again, key)
 			}
 		}

@@ -1,10 +1,12 @@
 package redis
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // block returns a client that a command has blocked.
@@ -105,4 +107,78 @@ func TestEachJobIsTakenOnce(t *testing.T) {
 	}
 	wg.Wait()
 	s.dial().do("EXISTS q0 q1", "0")
+}
+
+func TestClientGoesBeforeItsFirstAttempt(t *testing.T) {
+	s := start(t, Config{})
+	s.batches.keyWait = time.Hour
+	gone, c := s.dial(), s.dial()
+	resume := s.pause("commit", c, "RPUSH q job")
+	gone.send("BLPOP q 0")
+	s.joined("q", 0)
+	gone.Close()
+	s.await("the server to notice", s.connections()[0].ending.Load)
+	resume()
+	c.expect("1")
+	c.do("LPOP q", "job")
+}
+
+func TestClientIsKilledDuringARead(t *testing.T) {
+	s := start(t, Config{})
+	killed, c := s.dial(), s.dial()
+	c.do("RPUSH q job", "1")
+	resume := s.pause("get", killed, "BLPOP q 0")
+	c.do("CLIENT KILL ID 1", "1")
+	resume()
+	s.await("the end of the connection", func() bool { return len(s.connections()) == 1 })
+	c.do("LPOP q", "job")
+}
+
+func TestWaitersOfAnotherTypeHideNobody(t *testing.T) {
+	s := start(t, Config{})
+	for range maxWoken {
+		s.block("BZPOPMIN q 0")
+	}
+	last := s.block("BLPOP q 0")
+	s.dial().do("RPUSH q job", "1")
+	last.expect("[q job]")
+}
+
+func TestStalledWaiterDelaysNoReply(t *testing.T) {
+	s := start(t, Config{})
+	s.blocked.serveWait = time.Millisecond
+	s.blocked.queues["q"] = &queue{followed: true}
+	waiting, c := s.block("BLPOP q 0"), s.dial()
+	push := s.pause("commit", c, "RPUSH q job")
+	resume := make(chan struct{})
+	s.hook.Store(&hook{"update", func(ctx context.Context) context.Context {
+		select {
+		case <-resume:
+		case <-ctx.Done():
+		}
+		return ctx
+	}})
+	push()
+	c.expect("1")
+	close(resume)
+	waiting.expect("[q job]")
+}
+
+func TestWaitersTrySeparatelyAfterAFailure(t *testing.T) {
+	s := start(t, Config{})
+	s.blocked.queues["q"] = &queue{followed: true}
+	a, b, other := s.block("BLPOP q 0"), s.block("BLPOP q 0"), s.another().dial()
+	other.do("RPUSH q job job", "2")
+	s.giveUp("update", 3) // the shared attempt and its halves
+	s.serveBlocked([]string{"q"})
+	stalled, resume := context.WithCancel(t.Context())
+	s.hook.Store(&hook{"update", func(ctx context.Context) context.Context {
+		<-stalled.Done()
+		return ctx
+	}})
+	s.tasks.Go(func() { s.serveBlocked([]string{"q"}) })
+	s.await("one of them to be served", func() bool { return other.ask("LLEN q") == "1" })
+	resume()
+	a.expect("[q job]")
+	b.expect("[q job]")
 }

@@ -21,6 +21,8 @@ func TestPassword(t *testing.T) {
 	c := s.dial()
 	c.do("AUTH wrong", "WRONGPASS ...", "AUTH root secret", "WRONGPASS ...", "HELLO 3", "NOAUTH ...", "HELLO 3 AUTH default x", "WRONGPASS ...")
 	for _, name := range commandNames() {
+		c.Close()
+		c = s.dial() // one connection could reach authTimeout
 		for n := 0; n < 7 && !slices.Contains([]string{"auth", "hello", "quit", "reset"}, name); n++ {
 			if got := c.ask(name + strings.Repeat(" 1", n)); !strings.HasPrefix(got, "NOAUTH") && !strings.HasPrefix(got, "ERR wrong number") {
 				t.Fatalf("%s: %s", name, got)

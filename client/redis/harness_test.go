@@ -43,9 +43,12 @@ func start(t testing.TB, cfg Config) *testServer {
 func (s *testServer) another() *testServer { return startAt(s.t, s.cluster, Config{}) }
 
 func startAt(t testing.TB, cluster *anodetest.Cluster, cfg Config) *testServer {
+	return startWith(t, cluster, cluster.Config(), cfg)
+}
+
+func startWith(t testing.TB, cluster *anodetest.Cluster, sdk client.Config, cfg Config) *testServer {
 	t.Helper()
 	s := &testServer{t: t, cluster: cluster}
-	sdk := cluster.Config()
 	sdk.ReservedKeys, sdk.Observer, sdk.CloseWait = true, s, time.Millisecond
 	opening, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -57,6 +60,7 @@ func startAt(t testing.TB, cluster *anodetest.Cluster, cfg Config) *testServer {
 	cfg.Timeout = patience
 	s.server = newServer(t.Context(), l.Addr(), db, cfg)
 	s.blocked.poll = time.Hour // so that it cannot hide a lost wake-up
+	s.blocked.serveWait = time.Hour
 	var conns sync.WaitGroup
 	conns.Go(func() { _ = s.accept(s.ctx, l, &conns) })
 	t.Cleanup(func() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/client/redis/internal/script"
 )
 
 const (
@@ -29,8 +30,9 @@ var errWatched = errors.New("a watched key has changed")
 type multi struct {
 	calls   []call
 	bytes   int
-	refused bool        // a command could not be queued
-	watched *client.Txn // set by EXEC, or nil
+	scripts map[*script.Script]bool // those that bytes includes
+	refused bool                    // a command could not be queued
+	watched *client.Txn             // set by EXEC, or nil
 	// deferred has the commands about the connection or the server. They run after the commit,
 	// because a transaction can run several times and can fail.
 	deferred []deferred
@@ -57,6 +59,13 @@ func (c *conn) queue(cl call) {
 	m := c.multi
 	for _, arg := range cl.args {
 		m.bytes += len(arg) + overhead
+	}
+	if e := cl.eval; e != nil && e.script != nil && !m.scripts[e.script] {
+		if m.scripts == nil {
+			m.scripts = map[*script.Script]bool{}
+		}
+		m.scripts[e.script] = true
+		m.bytes += e.script.Bytes
 	}
 	if m.bytes > maxQueued {
 		c.refuse(fmt.Sprintf("ERR the commands after MULTI take more than %d bytes", maxQueued))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/script"
 	"github.com/anodekv/anode/paxos/transport"
 )
 
@@ -19,6 +20,19 @@ func TestExec(t *testing.T) {
 		"EXEC", "[OK PONG ERR value is not an integer or out of range nil e x]")
 	c.do("MULTI", "OK", "GET", "ERR wrong number...", "SET a y", "QUEUED", "EXEC", "EXECABORT ...")
 	c.do("MULTI", "OK", "SET a y", "QUEUED", "DISCARD", "OK", "GET a", "x")
+	c.do("MULTI", "OK", "CLIENT REPLY OFF", "ERR Command not allowed...", "EXEC", "EXECABORT ...")
+}
+
+func TestQueuedScriptsCountOnce(t *testing.T) {
+	c := conn{multi: &multi{}}
+	a, b := &script.Script{Bytes: maxQueued}, &script.Script{Bytes: 1024}
+	a.Bytes -= b.Bytes
+	for _, s := range []*script.Script{a, a, b} {
+		c.queue(call{args: [][]byte{nil, nil, []byte("0")}, eval: &evaluation{script: s}})
+		if c.multi.refused != (s == b) {
+			t.Fatalf("%q", c.w.Buf)
+		}
+	}
 }
 
 func TestWatchNoticesEveryChange(t *testing.T) {

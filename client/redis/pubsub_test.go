@@ -72,3 +72,7 @@ func TestKeyspaceEvents(t *testing.T) {
 	far.do("SET k v", "OK", "DEL k", "1")
 	sub.expect("[pmessage * __keyspace@0__:k del]")
 }
+
+func TestLongPatternIsRefused(t *testing.T) {
+	start(t, Config{}).dial().do("PUBSUB CHANNELS "+string(make([]byte, maxChannel+1)), "ERR a pattern has at most ...")
+}

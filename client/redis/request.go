@@ -81,10 +81,26 @@ func (s *server) execute(ctx context.Context, requests []*request) {
 	err := s.transact(ctx, requests, opts)
 	if half := len(requests) / 2; err != nil && half > 0 && !mayHaveCommitted(err) && ctx.Err() == nil {
 		s.execute(ctx, requests[:half])
-		s.execute(ctx, requests[half:])
+		if rest := failAfter(requests[half-1], requests[half:]); len(rest) > 0 {
+			s.execute(ctx, rest)
+		}
 		return
 	}
 	fail(requests, err)
+}
+
+var errEarlier = fmt.Errorf("%w: an earlier command of the pipeline has failed", client.ErrUnavailable)
+
+// failAfter fails the next requests of a connection if the cluster has failed its last one, because
+// they may rely on its effect. It returns the others. The requests of a connection are adjacent.
+func failAfter(last *request, next []*request) []*request {
+	if !isTemporary(last.err) && !mayHaveCommitted(last.err) {
+		return next
+	}
+	for ; len(next) > 0 && next[0].w == last.w; next = next[1:] {
+		fail(next[:1], errEarlier)
+	}
+	return next
 }
 
 var sharedOptions = []client.Option{client.Attempts(sharedAttempts)}

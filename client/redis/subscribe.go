@@ -126,6 +126,8 @@ func (c *conn) pubsub(args [][]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch sub, rest := lower(args[1]), args[2:]; {
+	case sub == "channels" && len(rest) == 1 && len(rest[0]) > maxChannel:
+		c.w.Error(fmt.Sprintf("ERR a pattern has at most %d bytes", maxChannel))
 	case sub == "channels" && len(rest) <= 1:
 		c.w.Strings(slices.DeleteFunc(slices.Sorted(maps.Keys(p.byName[channels])), func(name string) bool {
 			return len(rest) == 1 && !command.Match(string(rest[0]), name)

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// A cache holds at most maxCached scripts, with maxCachedBytes of source.
+// A cache holds at most maxCached scripts, which take at most maxCachedBytes.
 const (
 	maxCached      = 2000
 	maxCachedBytes = 8 << 20
@@ -39,12 +39,12 @@ func (c *Cache) Load(source []byte) (*Script, error) {
 	}
 	if c.bySHA[sha] == nil {
 		c.bySHA[sha] = c.recent.PushFront(s)
-		c.bytes += s.bytes
+		c.bytes += s.Bytes
 	}
 	for len(c.bySHA) > maxCached || c.bytes > maxCachedBytes {
 		old := c.recent.Remove(c.recent.Back()).(*Script)
 		delete(c.bySHA, old.SHA)
-		c.bytes -= old.bytes
+		c.bytes -= old.Bytes
 	}
 	return s, nil
 }

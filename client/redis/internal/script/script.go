@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -33,9 +34,10 @@ type Script struct {
 	SHA string
 	// ReadOnly is set by the flag no-writes in the first line.
 	ReadOnly bool
+	// Bytes is about how much memory the script takes.
+	Bytes int
 
 	proto *lua.FunctionProto
-	bytes int
 }
 
 func digest(source []byte) string {
@@ -44,7 +46,7 @@ func digest(source []byte) string {
 }
 
 func newScript(sha, source string) (s *Script, err error) {
-	s = &Script{SHA: sha, bytes: len(source)}
+	s = &Script{SHA: sha, Bytes: len(source)}
 	if strings.HasPrefix(source, "#!") {
 		line, _, ok := strings.Cut(source, "\n")
 		if !ok {
@@ -58,7 +60,25 @@ func newScript(sha, source string) (s *Script, err error) {
 	if s.proto, err = compile(source); err != nil {
 		return nil, fmt.Errorf("ERR Error compiling script (new function): %s", strings.TrimSpace(err.Error()))
 	}
+	if s.Bytes += shrink(s.proto); s.Bytes > maxCachedBytes {
+		return nil, fmt.Errorf("ERR the compiled script takes more than %d MiB", maxCachedBytes>>20)
+	}
 	return s, nil
+}
+
+// shrink frees the spare capacity that the compiler leaves, about 16 KiB for each function. It
+// estimates the bytes that remain, without the texts of the source.
+func shrink(p *lua.FunctionProto) int {
+	const perFunction, perInstruction, perEntry = 1024, 12, 48
+	p.Code, p.DbgSourcePositions = slices.Clone(p.Code), slices.Clone(p.DbgSourcePositions)
+	p.Constants, p.FunctionPrototypes = slices.Clone(p.Constants), slices.Clone(p.FunctionPrototypes)
+	p.DbgLocals, p.DbgCalls, p.DbgUpvalues = slices.Clone(p.DbgLocals), slices.Clone(p.DbgCalls), slices.Clone(p.DbgUpvalues)
+	entries := len(p.Constants) + len(p.DbgLocals) + len(p.DbgCalls) + len(p.DbgUpvalues)
+	bytes := perFunction + perInstruction*len(p.Code) + perEntry*entries
+	for _, inner := range p.FunctionPrototypes {
+		bytes += shrink(inner)
+	}
+	return bytes
 }
 
 func (s *Script) readShebang(words []string) error {

@@ -137,7 +137,7 @@ func TestScriptCannotCatchAFailedTransaction(t *testing.T) {
 }
 
 func TestCacheKeepsScriptsInUse(t *testing.T) {
-	for padding, limit := range map[int]int{0: maxCached, maxSourceBytes - 100: maxCachedBytes/maxSourceBytes + 1} {
+	for padding, limit := range map[int]int{0: maxCached, maxSourceBytes - 2000: maxCachedBytes/maxSourceBytes + 1} {
 		var c Cache
 		used, _ := c.Load([]byte("return"))
 		for i := range limit + 3 {
@@ -148,6 +148,16 @@ func TestCacheKeepsScriptsInUse(t *testing.T) {
 		if c.Len() != limit {
 			t.Errorf("%d scripts, want %d", c.Len(), limit)
 		}
+	}
+}
+
+func TestCompiledSizeIsCounted(t *testing.T) {
+	s, err := newScript("", strings.Repeat("f = function() end ", 100))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p := s.proto.FunctionPrototypes[0]; s.Bytes < 100<<10 || cap(p.Code)+cap(p.DbgSourcePositions)+cap(p.DbgCalls) > 16 {
+		t.Errorf("%d bytes, room for %d instructions", s.Bytes, cap(p.Code))
 	}
 }
 
