@@ -2,13 +2,13 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -143,6 +143,7 @@ type redisWorker struct {
 type redisOp struct {
 	check.Op
 	args []any
+	err  error
 }
 
 // op returns a random read or write of a string, a field of a hash, or a list.
@@ -154,31 +155,34 @@ func (w *redisWorker) op(write bool) redisOp {
 	case 0:
 		hash, field := fmt.Sprint("hash", n/2), fmt.Sprint("field", n%2)
 		if write {
-			return redisOp{check.Write(hash+field, value), []any{"HSET", hash, field, value}}
+			return redisOp{Op: check.Write(hash+field, value), args: []any{"HSET", hash, field, value}}
 		}
-		return redisOp{check.Read(hash+field, check.Absent), []any{"HGET", hash, field}}
+		return redisOp{Op: check.Read(hash+field, check.Absent), args: []any{"HGET", hash, field}}
 	case 1:
 		list := fmt.Sprint("list", n, "/", w.commits.Load()/commitsPerList)
 		if write {
-			return redisOp{check.Append(list, value), []any{"RPUSH", list, value}}
+			return redisOp{Op: check.Append(list, value), args: []any{"RPUSH", list, value}}
 		}
-		return redisOp{check.Read(list, check.Absent), []any{"LRANGE", list, 0, -1}}
+		return redisOp{Op: check.Read(list, check.Absent), args: []any{"LRANGE", list, 0, -1}}
 	}
 	key := fmt.Sprint("string", n)
 	if write {
-		return redisOp{check.Write(key, value), []any{"SET", key, value}}
+		return redisOp{Op: check.Write(key, value), args: []any{"SET", key, value}}
 	}
-	return redisOp{check.Read(key, check.Absent), []any{"GET", key}}
+	return redisOp{Op: check.Read(key, check.Absent), args: []any{"GET", key}}
 }
 
-// step runs and records one transaction: a command, a pipeline, MULTI, WATCH or a script.
+// step runs and records a command, a pipeline, MULTI, WATCH or a script.
 func (w *redisWorker) step(ctx context.Context) {
 	ops := []redisOp{w.op(rand.IntN(2) == 0), w.op(rand.IntN(2) == 0), w.op(rand.IntN(2) == 0)}
+	kind := rand.IntN(6)
+	if kind == 0 {
+		w.pipeline(ctx, ops)
+		return
+	}
 	record := w.recorder.Begin(w.client)
 	var err error
-	switch rand.IntN(6) {
-	case 0:
-		err = sendAll(ctx, w.db.Pipeline(), ops)
+	switch kind {
 	case 1:
 		err = sendAll(ctx, w.db.TxPipeline(), ops)
 	case 2:
@@ -195,11 +199,27 @@ func (w *redisWorker) step(ctx context.Context) {
 		ops = ops[:1]
 		err = sendAll(ctx, w.db.Pipeline(), ops)
 	}
-	if err != nil {
-		ops = slices.DeleteFunc(ops, func(o redisOp) bool { return o.Kind == check.KindRead })
+	w.end(record, err, ops...)
+}
+
+// pipeline records each command as a transaction of another client, because the server may divide a
+// pipeline.
+func (w *redisWorker) pipeline(ctx context.Context, ops []redisOp) {
+	var records []*Record
+	for i := range ops {
+		records = append(records, w.recorder.Begin(w.client+i*clientsPerProcess))
 	}
+	_ = sendAll(ctx, w.db.Pipeline(), ops) // each command has its error
+	for i, o := range ops {
+		w.end(records[i], o.err, o)
+	}
+}
+
+func (w *redisWorker) end(record *Record, err error, ops ...redisOp) {
 	for _, o := range ops {
-		record.Op(o.Op)
+		if err == nil || o.Kind != check.KindRead {
+			record.Op(o.Op)
+		}
 	}
 	record.End(w.outcome(err))
 }
@@ -222,8 +242,8 @@ func (w *redisWorker) outcome(err error) check.Outcome {
 	return check.Unknown
 }
 
-// sendAll sends commands with one write.
-func sendAll(ctx context.Context, p goredis.Pipeliner, ops []redisOp) error {
+// sendAll sends commands with one write, and returns the first error.
+func sendAll(ctx context.Context, p goredis.Pipeliner, ops []redisOp) (first error) {
 	var cmds []*goredis.Cmd
 	for _, o := range ops {
 		cmds = append(cmds, p.Do(ctx, o.args...))
@@ -231,11 +251,11 @@ func sendAll(ctx context.Context, p goredis.Pipeliner, ops []redisOp) error {
 	_, _ = p.Exec(ctx) // each command has its error
 	for i, cmd := range cmds {
 		if err := cmd.Err(); err != nil && !errors.Is(err, goredis.Nil) {
-			return err
+			ops[i].err, first = err, cmp.Or(first, err)
 		}
 		ops[i].setReply(cmd.Val())
 	}
-	return nil
+	return first
 }
 
 // evalAll sends commands as a script.
