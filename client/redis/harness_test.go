@@ -164,7 +164,7 @@ func (c *testClient) read() string {
 	}
 	kind, text := line[:1], line[1:len(line)-2]
 	switch n, _ := strconv.Atoi(text); {
-	case strings.Contains("+-:,", kind):
+	case strings.ContainsAny(kind, "+-:,"):
 		return text
 	case kind == "_" || n < 0:
 		return "nil"

@@ -133,13 +133,13 @@ const noWait time.Duration = -1
 
 // multiPop parses LMPOP, ZMPOP and their blocking forms. The two words name the ends. If there is a
 // collection, it begins the reply, and the caller adds the elements.
-func (c *call) multiPop(t encoding.Type, blocking bool, front, back string) (o *collection, fromBack bool, n int64) {
+func (c *call) multiPop(t encoding.Type, blocking bool, front, back string) (o *collection, from side, n int64) {
 	i := 1
 	if blocking {
 		i++
 	}
 	end := i + 1 + int(min(c.atLeast(i, 1, errNumKeys), int64(len(c.args))))
-	fromBack, n = c.either(end, back, front), 1
+	from, n = side(c.either(end, back, front)), 1
 	if c.option(end+1, "count") {
 		n = c.atLeast(end+2, 1, "ERR count should be greater than 0")
 		c.atMost(end + 3)
@@ -154,7 +154,7 @@ func (c *call) multiPop(t encoding.Type, blocking bool, front, back string) (o *
 	}
 	c.w.Array(2)
 	c.w.BulkString(nameOf(o.key))
-	return o, fromBack, n
+	return o, from, n
 }
 
 // blockingPop parses BLPOP and its like. If there is a collection, it begins a reply of some parts

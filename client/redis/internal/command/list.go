@@ -10,10 +10,12 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
 
-// The ends of a list or sorted set.
+// side is an end of a list or sorted set.
+type side bool
+
 const (
-	front = false
-	back  = true
+	front side = false
+	back  side = true
 )
 
 var listCommands = []*Command{
@@ -46,7 +48,7 @@ type list struct{ *collection }
 
 func (c *call) list(i int) list { return list{c.open(c.key(i), encoding.List)} }
 
-func (c *call) end(i int) bool { return c.either(i, "right", "left") }
+func (c *call) end(i int) side { return side(c.either(i, "right", "left")) }
 
 func (c *call) replyValues(values [][]byte) {
 	c.w.Array(len(values))
@@ -76,9 +78,9 @@ func (l list) slice(first, n int64) (values [][]byte) {
 
 // search returns the positions of up to n elements with a value. It looks at up to limit elements
 // from one end.
-func (l list) search(value []byte, end bool, n, limit int64) (positions []int64) {
+func (l list) search(value []byte, end side, n, limit int64) (positions []int64) {
 	var seen int64
-	for _, v := range l.scan(l.at(0), l.at(l.Count), end, 0) {
+	for _, v := range l.scan(l.at(0), l.at(l.Count), end == back, 0) {
 		if bytes.Equal(v, value) {
 			l.c.load(0)
 			if end == back {
@@ -94,7 +96,7 @@ func (l list) search(value []byte, end bool, n, limit int64) (positions []int64)
 	return positions
 }
 
-func (l list) push(end bool, values ...[]byte) {
+func (l list) push(end side, values ...[]byte) {
 	for _, value := range values {
 		if end == back {
 			l.put(l.at(l.Count), value)
@@ -107,7 +109,7 @@ func (l list) push(end bool, values ...[]byte) {
 }
 
 // drop deletes n elements at one end.
-func (l list) drop(end bool, n int64) {
+func (l list) drop(end side, n int64) {
 	for range n {
 		l.Count--
 		if end == back {
@@ -120,7 +122,7 @@ func (l list) drop(end bool, n int64) {
 }
 
 // peek returns n elements at one end, the outermost first.
-func (l list) peek(end bool, n int64) [][]byte {
+func (l list) peek(end side, n int64) [][]byte {
 	if end == front {
 		return l.slice(0, n)
 	}
@@ -130,7 +132,7 @@ func (l list) peek(end bool, n int64) [][]byte {
 }
 
 // pop removes up to n elements at one end, and saves the list.
-func (l list) pop(end bool, n int64) [][]byte {
+func (l list) pop(end side, n int64) [][]byte {
 	n = min(n, l.Count)
 	values := l.peek(end, n)
 	if end == front {
@@ -174,14 +176,14 @@ func (l list) splice(first, n int64, values [][]byte) {
 	l.save()
 }
 
-func push(c *call, end bool) {
+func push(c *call, end side) {
 	l := c.list(1)
 	l.push(end, c.args[2:]...)
 	l.save()
 	c.w.Int(l.Count)
 }
 
-func pushExisting(c *call, end bool) {
+func pushExisting(c *call, end side) {
 	if c.get(c.key(1)) == nil {
 		c.w.Int(0)
 	} else {
@@ -189,7 +191,7 @@ func pushExisting(c *call, end bool) {
 	}
 }
 
-func pop(c *call, end bool) {
+func pop(c *call, end side) {
 	switch len(c.args) {
 	case 2:
 		if l := c.list(1); l.stored {
@@ -208,7 +210,7 @@ func pop(c *call, end bool) {
 	}
 }
 
-func bpop(c *call, end bool) {
+func bpop(c *call, end side) {
 	if o := c.blockingPop(encoding.List, 2); o != nil {
 		c.w.Bulk(list{o}.pop(end, 1)[0])
 	}
@@ -220,7 +222,7 @@ func lmpop(c *call, blocking bool) {
 	}
 }
 
-func move(c *call, fromEnd, toEnd bool, timeout time.Duration) {
+func move(c *call, fromEnd, toEnd side, timeout time.Duration) {
 	keys := c.keys(1, 3)
 	c.getAll(keys...)
 	from := list{c.firstOf(keys[:1], encoding.List, timeout)}

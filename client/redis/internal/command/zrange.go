@@ -111,7 +111,7 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 	if !z.stored {
 		return z, names
 	}
-	if score := z.ranked(0, 1, front)[0].score; score == z.ranked(0, 1, back)[0].score {
+	if score := z.ranked(0, 1, false)[0].score; score == z.ranked(0, 1, true)[0].score {
 		return z, at(score)
 	}
 	return z, z.search(names)

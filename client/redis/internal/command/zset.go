@@ -124,7 +124,7 @@ func replyScores(c *call) {
 	}
 }
 
-func zrank(c *call, end bool) {
+func zrank(c *call, end side) {
 	z := c.sortedSet(1)
 	value := c.field(z.collection)
 	if value == nil {
@@ -139,8 +139,8 @@ func zrank(c *call, end bool) {
 }
 
 // pop removes up to n members at one end, and saves the set.
-func (z sortedSet) pop(end bool, n int64) []element {
-	members := z.ranked(0, min(n, z.Count), end)
+func (z sortedSet) pop(end side, n int64) []element {
+	members := z.ranked(0, min(n, z.Count), end == back)
 	z.removeRange(members, end == front)
 	return members
 }
@@ -154,7 +154,7 @@ func (z sortedSet) removeRange(members []element, lowest bool) {
 	z.removeAll(members)
 }
 
-func zpop(c *call, end bool) {
+func zpop(c *call, end side) {
 	c.atMost(3)
 	n, counted := int64(1), len(c.args) == 3
 	if counted {
@@ -163,7 +163,7 @@ func zpop(c *call, end bool) {
 	c.replyPairs(encoding.SortedSet, c.sortedSet(1).pop(end, n), counted && c.w.RESP3)
 }
 
-func bzpop(c *call, end bool) {
+func bzpop(c *call, end side) {
 	if o := c.blockingPop(encoding.SortedSet, 3); o != nil {
 		m := sortedSet{o}.pop(end, 1)[0]
 		c.w.BulkString(m.name)

@@ -61,7 +61,7 @@ func (m *matcher) match(i int, p string, depth int) bool {
 			i, p = m.special(i, p[1], p[2:])
 		default:
 			class, rest := m.cutClass(p)
-			if rest != "" && strings.Contains("*+?-", rest[:1]) {
+			if rest != "" && strings.ContainsAny(rest[:1], "*+?-") {
 				return m.repeat(i, class, rest[0], rest[1:], depth+1)
 			}
 			if !m.has(i, class) {
