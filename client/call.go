@@ -42,6 +42,8 @@ type call struct {
 	result      coordinator.Completion // valid after done
 	values      []txn.Value            // of result
 	done        chan struct{}          // has a buffer of one
+	// cancelled means that the queue may refer to the call even after done, so it is not reused.
+	cancelled bool
 
 	class      coordinator.Class
 	waiting    bool
@@ -86,6 +88,7 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 		return nil
 	case <-ctx.Done():
 	}
+	k.cancelled = true
 	if first, _, _ := c.loop.queue.put(queued{call: k, cancel: true}); first {
 		c.loop.wake()
 	}

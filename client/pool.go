@@ -28,6 +28,9 @@ func (p *pool) getCall(kind callKind) *call {
 
 // putCall takes back a call that is complete or was never submitted.
 func (p *pool) putCall(k *call) {
+	if k.cancelled {
+		return
+	}
 	if max(cap(k.keys), cap(k.values), cap(k.work.Reads), cap(k.work.Writes)) > maxPooledKeys || cap(k.text) > maxPooledText {
 		return
 	}

@@ -72,3 +72,12 @@ func TestQueueIsBounded(t *testing.T) {
 		t.Errorf("%d messages were taken of a queue that is closed", n)
 	}
 }
+
+// A call can complete while its cancellation is queued. That must not hit its next user.
+func TestACancelledCallIsNotReused(t *testing.T) {
+	var p pool
+	k := &call{token: 7, cancelled: true}
+	if p.putCall(k); k.token != 7 || p.getCall(callRead) == k {
+		t.Error("the call is reused")
+	}
+}
