@@ -233,7 +233,7 @@ func (w *redisWorker) outcome(err error) check.Outcome {
 		return check.Aborted
 	}
 	w.failures.Add(1)
-	if goredis.HasErrorPrefix(err, "UNAVAILABLE") {
+	if goredis.HasErrorPrefix(err, "UNAVAILABLE") || goredis.HasErrorPrefix(err, "the script was stopped") {
 		return check.Aborted
 	}
 	if !goredis.HasErrorPrefix(err, "UNKNOWN") {
