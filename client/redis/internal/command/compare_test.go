@@ -81,6 +81,9 @@ type reference struct {
 
 func startRedis(h *harness) *reference {
 	if version, _ := exec.Command("redis-server", "--version").Output(); !strings.Contains(string(version), "v=7.0.") {
+		if os.Getenv("CI") != "" {
+			h.t.Fatalf("needs redis-server 7.0, found %q", version)
+		}
 		h.t.Skip("needs redis-server 7.0")
 	}
 	socket := filepath.Join(h.t.TempDir(), "s")
