@@ -12,7 +12,11 @@ type nemesis struct {
 	over  bool
 	mix   []fault // faults of this run
 	cut   Cut
+	gap   wire.Duration // added to the time between two faults
 }
+
+// longestFault is the time after which a fault is repaired at the latest.
+const longestFault = 1200 * wire.Millisecond
 
 type fault struct {
 	name string
@@ -35,7 +39,7 @@ var faults = []fault{
 }
 
 func (n *nemesis) start() {
-	n.c.w.after(n.c.w.between(20*wire.Millisecond, 500*wire.Millisecond), n.inject)
+	n.c.w.after(n.gap+n.c.w.between(20*wire.Millisecond, 500*wire.Millisecond), n.inject)
 }
 
 func (n *nemesis) inject() {
@@ -49,7 +53,7 @@ func (n *nemesis) inject() {
 	}
 	if undo := f.inject(n); undo != nil {
 		n.count[f.name]++
-		n.c.w.after(n.c.w.between(20*wire.Millisecond, 1200*wire.Millisecond), undo)
+		n.c.w.after(n.c.w.between(20*wire.Millisecond, longestFault), undo)
 	}
 	n.start()
 }

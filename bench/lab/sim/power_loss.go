@@ -55,7 +55,7 @@ func RunPowerLoss(seed int64) (Report, error) {
 func newPowerLoss(seed int64) *powerLoss {
 	s := newSimulation(seed)
 	for next := seed; s.plan().Groups < 2 || !s.plan().Journal || s.plan().AwaitSync; {
-		next += 1 << 32
+		next += otherPlan
 		s = newSimulation(next)
 	}
 	s.report.Seed = seed

@@ -148,6 +148,9 @@ func (s *simulation) play() error {
 		s.w.after(s.w.between(0, 20*wire.Millisecond), c.next)
 	}
 	s.nemesis.start()
+	// Overlapping faults can keep a cluster without a quorum nearly all the time. A run that still
+	// lacks operations after three times its planned length gets one fault at a time.
+	s.w.after(3*s.plan().Faults, func() { s.nemesis.gap = longestFault })
 	met := s.w.run(wire.Time(30*s.plan().Faults), func() bool {
 		enough := s.report.Operations() >= minOperations && s.nemesis.total() >= minFaults
 		return s.w.now >= wire.Time(s.plan().Faults) && (enough || s.cut.some())
