@@ -27,6 +27,8 @@ const (
 )
 
 // recovery is the state of transaction recovery in one term.
+//
+// Invariant: each prepared transaction is supervised or has an inquiry.
 type recovery struct {
 	sender *route.Sender
 	// supervised are the transactions that were prepared in this term, in the order in which they
@@ -308,11 +310,12 @@ func (l *Leader) recoveryApplied(result *participant.Result) {
 		r.longest = max(r.longest, l.now.Sub(q.since))
 	}
 	l.end(q)
-	if !wasFrozen {
-		return
-	}
-	if rec, ok := l.state.Find(id); ok && rec.Status == txn.StatusYes {
+	switch rec, ok := l.state.Find(id); {
+	case !ok || rec.Status != txn.StatusYes:
+	case wasFrozen:
 		l.inquire(l.now, &inquiry{id: id, since: q.since, prepared: true, frozen: true}, rec.Members)
+	default: // a Settle had no effect, because it was proposed before the transaction was frozen
+		l.supervise(l.now, id, q.since)
 	}
 }
 

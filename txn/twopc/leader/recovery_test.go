@@ -237,6 +237,22 @@ func TestAFrozenTransactionAcceptsNoOtherOutcome(t *testing.T) {
 	o.restored()
 }
 
+// Another shard freezes a transaction just before this leader's Settle is logged. That Settle has
+// no effect, so the leader must ask again.
+func TestRecoveryContinuesAfterAnOutdatedSettle(t *testing.T) {
+	o := newPeer(t)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	o.pass(defaultRecoverAfter)
+	o.Inquiry(o.now, peer, enc(&twopc.Inquiry{Generation: 2, Session: opened, ID: tid(2), Freeze: true}))
+	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
+	o.flush()
+	o.want(o.record(2).Status, txn.StatusYes, "after the outdated Settle")
+	o.pass(defaultRecoverAfter)
+	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes, Frozen: true})
+	o.flush()
+	o.want(o.record(2).Status, txn.StatusCommitted, "after the next inquiry")
+}
+
 // Clients cannot freeze a transaction.
 func TestClientsCannotFreeze(t *testing.T) {
 	o := newPeer(t)
