@@ -24,6 +24,7 @@ type client struct {
 	wait    map[uint64]func(coordinator.Completion)
 	planned bool
 	inbox   []transport.Datagram
+	out     *transport.Outbox
 	busy    bool
 	attempt *attempt // in progress, or nil
 	torn    int      // if not 0, the process crashes before it sends this many more requests
@@ -38,6 +39,7 @@ const endEvery = 8
 
 func newClient(s *simulation, id int) *client {
 	c := &client{s: s, id: id, clock: s.c.drawClock(), tickEvery: 2 * wire.Millisecond}
+	c.out = transport.NewOutbox(1400)
 	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(id + 1)}), 9000)
 	c.port = &port{addr: addr, host: len(s.c.hosts) + id, receive: c.receive}
 	s.c.net.ports[addr] = c.port
@@ -92,7 +94,6 @@ func (c *client) turn() {
 }
 
 func (c *client) flush() {
-	out := transport.NewOutbox(1400)
 	dead := false
 	for !dead {
 		r := c.coord.Ready()
@@ -105,7 +106,7 @@ func (c *client) flush() {
 			}
 			c.s.stranger.overhear(&m)
 			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
-			if err := out.Put(c.s.c.peers(m.To.Group)[m.To.Replica], &f, c.s.c.keys.Client); err != nil {
+			if err := c.out.Put(c.s.c.peers(m.To.Group)[m.To.Replica], &f, c.s.c.keys.Client); err != nil {
 				c.s.w.fail("client %d: %v", c.id, err)
 			}
 		}
@@ -118,7 +119,7 @@ func (c *client) flush() {
 			then(done)
 		}
 	}
-	if err := out.Flush(sender{c.s.c.net, c.port}); err != nil {
+	if err := c.out.Flush(sender{c.s.c.net, c.port}); err != nil {
 		c.s.w.fail("client %d: %v", c.id, err)
 	}
 	if dead {

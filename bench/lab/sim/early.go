@@ -37,7 +37,9 @@ func (n *nemesis) mute() func() {
 
 // countEarly counts the situations of early decisions that one turn of a replica shows.
 func (c *cluster) countEarly(s *hosted, now *replica.State) {
-	c.situations[earlyMerged] += int(now.Merged - s.seen.Merged)
+	if n := now.Merged - s.seen.Merged; n != 0 {
+		c.situations[earlyMerged] += int(n)
+	}
 }
 
 // checkEarly fails the run if a log has contradicted what the client has reported. After a loss of

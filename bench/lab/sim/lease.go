@@ -38,6 +38,9 @@ func (p *Plan) timing() paxos.Timing {
 // no other replica may serve in a later view. It runs after each turn, even if the disk holds up
 // what the replica sends: when the disk has recovered, another replica may serve.
 func (c *cluster) checkReads(s *hosted, now *replica.State) {
+	if now.Reads == s.seen.Reads {
+		return
+	}
 	byLease := now.Reads.ByLease - s.seen.Reads.ByLease
 	c.situations[readByLease] += int(byLease)
 	c.situations[readByRound] += int(now.Reads.ByRound - s.seen.Reads.ByRound)

@@ -176,7 +176,7 @@ func (f *kernelOffload) Acks(to []wire.Op) []wire.Op                  { return f
 func (f *kernelOffload) Acknowledge(member wire.ReplicaID, o wire.Op) { f.slot.Acknowledge(member, o) }
 
 func (f *kernelOffload) Wake(m replica.WakeMode) {
-	f.slot.Wake = map[replica.WakeMode]model.Wake{
+	f.slot.Wake = [...]model.Wake{
 		replica.WakeOnChosen: model.WakeOnChosen, replica.WakeNever: model.WakeNever, replica.WakeAlways: model.WakeAlways,
 	}[m]
 }

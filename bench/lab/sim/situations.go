@@ -82,7 +82,9 @@ func (c *cluster) countSituations(s *hosted, now *replica.State) {
 	if s.engine.Participant().Level() > was.Level && was.Level > 0 && was.Status == paxos.Normal {
 		c.situations[levelRaised]++
 	}
-	c.situations[imageAbandoned] += int(now.Snapshots.Dropped - was.Snapshots.Dropped)
+	if n := now.Snapshots.Dropped - was.Snapshots.Dropped; n != 0 {
+		c.situations[imageAbandoned] += int(n)
+	}
 	if now.Role.Serving && !was.Role.Serving && now.Base > now.Epoch.Base() {
 		c.situations[viewWithoutEntries]++
 	}
