@@ -68,8 +68,13 @@ func open(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
 }
 
 func newDual(udp Conn, l *net.TCPListener, o Options, p streamTimeouts) *dualConn {
-	limit := min(max(o.DatagramBytes, streamAboveBytes), MaxDatagram)
-	return &dualConn{Conn: udp, limit: limit, streams: newStreams(udp.(socket), l, &o, p)}
+	return &dualConn{Conn: udp, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(udp.(socket), l, &o, p)}
+}
+
+// StreamedAbove returns the size above which [Listen] and [Open] send data by TCP, for a value of
+// Options.DatagramBytes.
+func StreamedAbove(datagramBytes int) int {
+	return min(max(datagramBytes, streamAboveBytes), MaxDatagram)
 }
 
 // dualConn is a Conn that uses a UDP socket and streams. Data from a stream wakes the owner, which

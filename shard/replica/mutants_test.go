@@ -19,3 +19,7 @@ func TestMutantExhaustedClaimed(t *testing.T) {
 func TestMutantFreedUnsaved(t *testing.T) {
 	mutant.Catch(t, "freed-unsaved", "a settled proposal", func() string { return settle(t) })
 }
+
+func TestMutantBroadcastByTCP(t *testing.T) {
+	mutant.Catch(t, "broadcast-by-tcp", "entries of several sizes", func() string { return broadcastSizes(t) })
+}

@@ -322,12 +322,14 @@ func (r *Replica) updateOffload() {
 }
 
 // broadcast reports whether one datagram can carry a frame to all followers, and where to send it.
+// The kernel copies no frame that travels by TCP, even if it fits the MTU, as on a loopback.
 func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 	o := &r.offload
 	if f.Kind != wire.KindAccept {
 		return via, false // unicasts keep the entries of the neighbour table valid
 	}
-	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View {
+	byUDP := f.Size() <= transport.StreamedAbove(r.cfg.DatagramBytes)
+	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && byUDP {
 		via, ok = o.kernel.Broadcast(f.Size())
 	}
 	if ok {
