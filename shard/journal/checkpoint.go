@@ -130,6 +130,16 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// leadSegments is by how much the journal may outgrow a checkpoint: 1 GiB by default. With less, a
+// small state under heavy writes would spend much of its disk's time on checkpoints.
+const leadSegments = 16
+
+// Behind reports whether the journal has grown much more than the checkpoint. The caller must not
+// pause between writes then, or the journal would reach many times the size of the data.
+func (c *Checkpoint) Behind() bool {
+	return c.journal.writer.synced.Load() > c.end+c.length+leadSegments*uint64(c.journal.cfg.SegmentBytes)
+}
+
 // flush writes what is in the buffer. All but the last time that is the whole buffer.
 func (c *Checkpoint) flush() error {
 	_, _ = c.sum.Write(c.buffer[:c.filled])

@@ -313,7 +313,8 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 	return err
 }
 
-// writeSnapshot writes slowly, because the replica needs the processor and the disk, too.
+// writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
+// keeps pace with the journal.
 func (s *hosted) writeSnapshot(run context.Context, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
 	var cursor []byte
 	for last := false; !last; {
@@ -330,6 +331,9 @@ func (s *hosted) writeSnapshot(run context.Context, file *journal.Checkpoint, st
 			return err
 		}
 		cursor, last = next, end
+		if file.Behind() {
+			continue
+		}
 		select {
 		case <-run.Done():
 			file.Abort()
