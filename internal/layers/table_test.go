@@ -65,7 +65,7 @@ var table = []row{
 		never: with(world, "./paxos", "./txn/twopc/..."), pure: true},
 	// The store's index has a random seed, as Go's maps have. No result depends on it.
 	{packages: []string{"./shard/mvcc"},
-		may:   transactions,
+		may:   with(transactions, "./internal/nontemporal"),
 		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
 	{packages: []string{"./txn/..."},
 		may:   transactions,
@@ -92,7 +92,7 @@ var table = []row{
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
 		never: []string{"./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/journal"},
-		may:   []string{"./paxos", "./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/nontemporal", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
 		may:   []string{"./bpf", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},

@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/nontemporal"
 )
 
 // ring is the memory that holds the newest part of the stream. The byte at position p is at p
@@ -132,7 +134,7 @@ func (r *ring) from(position uint64) ([]byte, bool) {
 func (r *ring) free() int { return len(r.data) - int(r.end.Load()-r.begin.Load()) }
 
 func (r *ring) write(position uint64, p []byte) {
-	n := copy(r.data[position%uint64(len(r.data)):], p)
+	n := nontemporal.Copy(r.data[position%uint64(len(r.data)):], p)
 	copy(r.data, p[n:])
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/anodekv/anode/internal/nontemporal"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -66,7 +67,9 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	}
 	if n > 0 && n%roundBytes == 0 {
 		p.size |= flagApart
-		if value := append(s.pool.getValue(n), v.Value...); v.Expires == 0 {
+		value := s.pool.getValue(n)[:n]
+		nontemporal.Copy(value, v.Value)
+		if v.Expires == 0 {
 			p.block = unsafe.Pointer(&apart{sum, value})
 		} else {
 			p.block = unsafe.Pointer(&apartExpiring{apart{sum, value}, v.Expires})
@@ -80,7 +83,7 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	if v.Expires != 0 {
 		binary.LittleEndian.PutUint64(b[blockHeader:], uint64(v.Expires))
 	}
-	copy(b[header:], v.Value)
+	nontemporal.Copy(b[header:], v.Value)
 	p.block = unsafe.Pointer(&b[0])
 	return p
 }
