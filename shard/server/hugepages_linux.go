@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,8 +22,9 @@ const (
 	smallPage = 4 << 10
 	// hugeCheck is how often the process counts its page faults.
 	hugeCheck = time.Second
-	// hugeRest is the pause after a search for full ranges, as a multiple of its duration.
-	hugeRest = 200
+	// hugeWork is the processor time after which a search pauses, and hugeRest the pause as a
+	// multiple of that time.
+	hugeWork, hugeRest = 5 * time.Millisecond, 100
 	// leastGrowth is how much growHeap adds at least. For less it is not worth a garbage
 	// collection.
 	leastGrowth = 64 << 20
@@ -41,58 +43,60 @@ func useHugePages(ctx context.Context, loading func() bool) {
 	if choice, err := os.ReadFile(hugeChoice); err != nil || !bytes.Contains(choice, []byte("[madvise]")) {
 		return // always, or never
 	}
-	tick := time.NewTicker(hugeCheck)
-	defer tick.Stop()
-	var last hugeSearch
-	for {
+	runtime.LockOSThread() // for threadTime; the thread ends with the goroutine
+	sleep := func(d time.Duration) bool {
 		select {
 		case <-ctx.Done():
-			return
-		case <-tick.C:
+			return false
+		case <-time.After(d):
+			return true
 		}
-		next := hugeSearch{at: time.Now(), faults: pageFaults()}
-		if loading() || !next.due(last) {
+	}
+	pace := pacer{used: threadTime, sleep: sleep, rested: threadTime()}
+	var searched int64
+	for sleep(hugeCheck) {
+		// Only a page fault makes a page present, so without them there is nothing new to find.
+		faults := pageFaults()
+		if loading() || faults-searched < hugePage/smallPage {
 			continue
 		}
-		full, took, err := timedSearch()
-		if err != nil {
+		searched = faults
+		if moveToHugePages(pace.rest) != nil {
 			return // the process keeps its small pages
 		}
-		last = next
-		last.took = took
-		moveToHugePages(full)
 	}
 }
 
-// hugeSearch is a search for full ranges. Its cost grows with the memory of the process.
-type hugeSearch struct {
-	at     time.Time
-	faults int64 // of the process until then
-	took   time.Duration
+// pacer limits the share of a processor that the upkeep of huge pages takes. To move one page takes
+// milliseconds in a virtual machine whose host has to provide the memory first.
+type pacer struct {
+	used   func() time.Duration     // the processor time so far
+	sleep  func(time.Duration) bool // false if the work is to end
+	rested time.Duration            // the part of used for which there has been a pause
 }
 
-// due reports whether a search is worth its cost. Only a page fault makes a page present, so a
-// process without them has nothing new to find.
-func (s hugeSearch) due(last hugeSearch) bool {
-	return s.faults-last.faults >= hugePage/smallPage && s.at.Sub(last.at) >= hugeRest*last.took
+// rest pauses if enough work has been done. It reports whether to go on.
+func (p *pacer) rest() bool {
+	work := p.used() - p.rested
+	if work < hugeWork {
+		return true
+	}
+	p.rested += work
+	return p.sleep(hugeRest * work)
+}
+
+// threadTime returns the processor time of the calling thread. In a busy process the time of day
+// would be mostly that of other work.
+func threadTime() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // it fails only for wrong arguments
+	return time.Duration(t.Nano())
 }
 
 func pageFaults() int64 {
 	var u unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &u) // it fails only for wrong arguments
 	return int64(u.Minflt)                   //nolint:unconvert // it has 32 bits on some systems
-}
-
-// timedSearch returns the full ranges, and the processor time that it took to find them. In a busy
-// process the time of day would be mostly that of other work.
-func timedSearch() (full []addresses, took time.Duration, err error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var before, after unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before)
-	full, err = fullSpans()
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
-	return full, time.Duration(after.Nano() - before.Nano()), err
 }
 
 // growHeap lets the heap grow by a size in huge pages, before the data is loaded that will fill it.
@@ -109,33 +113,27 @@ func growHeap(size int) {
 	runtime.GC() // now the runtime can use it for other things
 }
 
-// fullSpans returns all ranges that can be moved to huge pages without using more memory.
-func fullSpans() (full []addresses, err error) {
+// moveToHugePages moves all ranges that need no more memory for that. It calls rest after each,
+// and ends if that returns false. A range for which the system has no huge page is tried again in
+// the next search.
+func moveToHugePages(rest func() bool) error {
 	spans, err := dataSpans()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	pagemap, err := os.Open("/proc/self/pagemap")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = pagemap.Close() }()
-	for _, s := range spans {
-		whole, err := wholeSpans(pagemap, s)
-		if err != nil {
-			return nil, err
+	// The rings are mapped above the heap. They come first, because they are small and gain most.
+	slices.Reverse(spans)
+	return eachRange(pagemap, spans, func(at uintptr, full bool) bool {
+		if full {
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, at, hugePage, unix.MADV_COLLAPSE)
 		}
-		full = append(full, whole...)
-	}
-	return full, nil
-}
-
-// moveToHugePages asks for huge pages. That fails for a part of a range if there are no free huge
-// pages. It is tried again after the next search.
-func moveToHugePages(full []addresses) {
-	for _, s := range full {
-		_, _, _ = unix.Syscall(unix.SYS_MADVISE, s.from, s.to-s.from, unix.MADV_COLLAPSE)
-	}
+		return rest()
+	})
 }
 
 // addresses is a part of the address space.
@@ -165,23 +163,22 @@ func dataSpans() (spans []addresses, err error) {
 	return spans, lines.Err()
 }
 
-// wholeSpans returns the parts of a range that can be huge pages and whose small pages are all
-// present.
-func wholeSpans(pagemap io.ReaderAt, s addresses) (whole []addresses, err error) {
+// eachRange calls visit for each part of the spans that can be a huge page, until it returns false.
+// full says whether all small pages of the part are present. That is read just before the call,
+// because the runtime may return memory to the system during a pause.
+func eachRange(pagemap io.ReaderAt, spans []addresses, visit func(at uintptr, full bool) bool) error {
 	entries := make([]byte, hugePage/smallPage*8)
-	for at := (s.from + hugePage - 1) &^ (hugePage - 1); at+hugePage <= s.to; at += hugePage {
-		if _, err := pagemap.ReadAt(entries, int64(at/smallPage*8)); err != nil {
-			return nil, err
-		}
-		switch n := len(whole); {
-		case !allPresent(entries):
-		case n > 0 && whole[n-1].to == at:
-			whole[n-1].to += hugePage
-		default:
-			whole = append(whole, addresses{at, at + hugePage})
+	for _, s := range spans {
+		for at := (s.from + hugePage - 1) &^ (hugePage - 1); at+hugePage <= s.to; at += hugePage {
+			if _, err := pagemap.ReadAt(entries, int64(at/smallPage*8)); err != nil {
+				return err
+			}
+			if !visit(at, allPresent(entries)) {
+				return nil
+			}
 		}
 	}
-	return whole, nil
+	return nil
 }
 
 // allPresent reports whether the pages of all these pagemap entries are present.

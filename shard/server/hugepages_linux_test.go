@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -33,40 +32,46 @@ func (f fakePagemap) ReadAt(b []byte, at int64) (int, error) {
 	return len(b), nil
 }
 
+// fullRanges returns the numbers of the huge pages in a span that could be moved.
+func fullRanges(pagemap fakePagemap, s addresses) (numbers []uintptr, err error) {
+	err = eachRange(pagemap, []addresses{s}, func(at uintptr, full bool) bool {
+		if full {
+			numbers = append(numbers, at/hugePage)
+		}
+		return true
+	})
+	return numbers, err
+}
+
 func TestOnlyWholeHugePagesAreMoved(t *testing.T) {
 	const first, last = 3 * hugePage / smallPage, 6*hugePage/smallPage - 1 // absent, at either end of a huge page
-	got, err := wholeSpans(fakePagemap{first: true, last: true}, addresses{smallPage, 9*hugePage + smallPage})
-	want := []addresses{{hugePage, 3 * hugePage}, {4 * hugePage, 5 * hugePage}, {6 * hugePage, 9 * hugePage}}
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("%x, want %x: %v", got, want, err)
+	got, err := fullRanges(fakePagemap{first: true, last: true}, addresses{smallPage, 9*hugePage + smallPage})
+	if want := []uintptr{1, 2, 4, 6, 7, 8}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("%d, want %d: %v", got, want, err)
 	}
-	if got, err := wholeSpans(fakePagemap{}, addresses{smallPage, 2*hugePage - 1}); err != nil || got != nil {
-		t.Errorf("%x lie in no huge page: %v", got, err)
+	if got, err := fullRanges(fakePagemap{}, addresses{smallPage, 2*hugePage - 1}); err != nil || got != nil {
+		t.Errorf("%d lie in no huge page: %v", got, err)
 	}
-	if _, err := wholeSpans(fakePagemap{}, addresses{1<<30 - hugePage, 1<<30 + hugePage}); err == nil {
+	if _, err := fullRanges(fakePagemap{}, addresses{1<<30 - hugePage, 1<<30 + hugePage}); err == nil {
 		t.Error("what could not be read was taken for present")
 	}
 }
 
-// An idle process never searches, and a busy one spends a small part of its time on that.
-func TestSearchesForFullRangesAreRare(t *testing.T) {
-	last := hugeSearch{at: time.Now(), faults: 5000, took: 100 * time.Millisecond}
-	for name, c := range map[string]struct {
-		after  time.Duration
-		faults int64
-		want   bool
-	}{
-		"idle":              {time.Hour, 10, false},
-		"growing, too soon": {10 * time.Second, 100_000, false},
-		"growing":           {time.Minute, 1000, true},
-	} {
-		next := hugeSearch{at: last.at.Add(c.after), faults: last.faults + c.faults}
-		if next.due(last) != c.want {
-			t.Errorf("%s: due is not %v", name, c.want)
+// However long a step takes, the upkeep of huge pages has about one per cent of the time.
+func TestTheUpkeepOfHugePagesIsPaced(t *testing.T) {
+	for _, step := range []time.Duration{10 * time.Microsecond, 8 * time.Millisecond} {
+		var used, slept time.Duration
+		p := pacer{
+			used:  func() time.Duration { return used },
+			sleep: func(d time.Duration) bool { slept += d; return true },
 		}
-	}
-	if !last.due(hugeSearch{}) || pageFaults() == 0 {
-		t.Error("the first search is never due")
+		for used < time.Second {
+			used += step
+			p.rest()
+		}
+		if slept < 99*used || slept > 100*used {
+			t.Errorf("in steps of %v: %v of work and %v of pauses", step, used, slept)
+		}
 	}
 }
 
@@ -82,15 +87,9 @@ func TestMemoryMovesToHugePages(t *testing.T) {
 		mapped[i] = byte(i / smallPage)
 	}
 	before, _ := smaps(t, mapped)
-	full, took, err := timedSearch()
-	n := uintptr(0)
-	for _, s := range full {
-		n += s.to - s.from
+	if err := moveToHugePages(func() bool { return true }); err != nil || pageFaults() == 0 {
+		t.Fatalf("after %d page faults: %v", pageFaults(), err)
 	}
-	if err != nil || n < size-2*hugePage || took <= 0 {
-		t.Fatalf("%d bytes of %d can be moved, found in %v: %v", n, size, took, err)
-	}
-	moveToHugePages(full)
 	after, huge := smaps(t, mapped)
 	if after != before {
 		t.Errorf("%d bytes were in memory, now %d", before, after)
