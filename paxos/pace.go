@@ -16,6 +16,9 @@ const (
 	// instantBytes is the size up to which entries are assumed to arrive at once. Larger ones
 	// travel by TCP, and heartbeats overtake them.
 	instantBytes = 16<<10 - wire.HeaderSize
+	// largeBatchBytes bounds an entry with several large commands. A follower receives it in one
+	// piece, and it stays in the processor's cache from one copy to the next.
+	largeBatchBytes = 128<<10 - wire.HeaderSize
 	// expectedBytes is about the size of the entries that a follower is given time for.
 	expectedBytes = 1 << 20
 )

@@ -162,3 +162,29 @@ func TestAFollowerThatHasCaughtUpBeginsNoFurtherSnapshot(t *testing.T) {
 		t.Errorf("it receives the snapshot at op %d", c.snapshot.op)
 	}
 }
+
+// Commands that travel by TCP share entries. An entry that fits a datagram never grows beyond one,
+// because it would leave the kernel path.
+func TestLargeCommandsShareEntries(t *testing.T) {
+	for name, c := range map[string]struct {
+		sizes       []int
+		limit, want int
+	}{
+		"large ones":                 {[]int{30000, 30000, 30000, 30000, 30000}, 0, 4},
+		"a small one first":          {[]int{100, 30000}, 0, 1},
+		"a small one second":         {[]int{30000, 100}, 0, 2},
+		"small enough for UDP":       {[]int{10000, 10000}, 0, 1},
+		"larger than a batch":        {[]int{1 << 20, 100}, 0, 1},
+		"with a limit of the number": {[]int{30000, 30000}, 1, 1},
+	} {
+		limits := DefaultLimits()
+		limits.BatchCommands = c.limit
+		var commands [][]byte
+		for _, size := range c.sizes {
+			commands = append(commands, make([]byte, size))
+		}
+		if n, _ := quietGroup(t, 3, limits).hosts[0].core.cut(commands); n != c.want {
+			t.Errorf("%s: %d commands in the entry, want %d", name, n, c.want)
+		}
+	}
+}

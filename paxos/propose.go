@@ -66,12 +66,17 @@ func (c *Core) proposeQueued() {
 }
 
 // cut returns how many of the commands fill the next batch, and an upper bound of its size in
-// bytes.
+// bytes. A batch that begins with a command too large for a datagram travels by TCP in any case,
+// so it takes more commands.
 func (c *Core) cut(commands [][]byte) (n, size int) {
+	limit := c.cfg.Limits.BatchBytes
+	if len(commands[0]) > max(limit, instantBytes) {
+		limit = max(limit, largeBatchBytes)
+	}
 	size = batchOverhead
 	for _, command := range commands {
 		next := size + len(command) + commandOverhead
-		if n > 0 && (next > c.cfg.Limits.BatchBytes || n == c.cfg.Limits.BatchCommands) {
+		if n > 0 && (next > limit || n == c.cfg.Limits.BatchCommands) {
 			break
 		}
 		size = next

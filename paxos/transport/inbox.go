@@ -23,6 +23,8 @@ const (
 	// frame gets growth times as much.
 	firstBytes = 32 << 10
 	growth     = 4
+	// firstNodeBytes replaces firstBytes for nodes, which are few. A batch of large commands fits.
+	firstNodeBytes = growth * firstBytes
 )
 
 // inbox holds the frames that arrived over TCP until the owner takes them. It limits their memory.
@@ -50,6 +52,7 @@ type inbox struct {
 // limit and perHost.
 type budget struct {
 	limit, perHost int
+	first          int // the memory of a frame when it begins to arrive
 	taken          int
 	hosts          map[netip.Addr]int
 	finishing      bool // a frame has the right to finish whatever the limits
@@ -67,9 +70,11 @@ type reception struct {
 
 func newInbox(wake func()) *inbox {
 	return &inbox{
-		wake:    wake,
-		nodes:   budget{limit: nodeInboxBytes, perHost: nodeInboxBytes, hosts: map[netip.Addr]int{}},
-		clients: budget{limit: clientInboxBytes, perHost: clientInboxBytes / 2, hosts: map[netip.Addr]int{}},
+		wake: wake,
+		nodes: budget{limit: nodeInboxBytes, perHost: nodeInboxBytes, first: firstNodeBytes,
+			hosts: map[netip.Addr]int{}},
+		clients: budget{limit: clientInboxBytes, perHost: clientInboxBytes / 2, first: firstBytes,
+			hosts: map[netip.Addr]int{}},
 	}
 }
 
@@ -105,7 +110,7 @@ func (b *inbox) grow(ctx context.Context, r *reception, limit time.Time) bool {
 
 // tryGrow gives a frame more memory if there is some now.
 func (b *inbox) tryGrow(r *reception) (freed <-chan struct{}, ok bool) {
-	room := min(r.size, max(firstBytes, growth*cap(r.data)))
+	room := min(r.size, max(b.budget(r).first, growth*cap(r.data)))
 	if freed, ok = b.reserve(r, room-cap(r.data)); !ok {
 		return freed, false
 	}
