@@ -23,6 +23,9 @@ func (c *Core) leaderDeadline() Time {
 	if len(l.readRounds) > 0 {
 		at = min(at, l.readRounds[0].allAt)
 	}
+	if l.queue.len() > 0 && l.throttle.holds(c.now) {
+		at = min(at, l.throttle.resumeAt())
+	}
 	for r := range c.cfg.Replicas {
 		if p := &l.followers[r]; p.known && p.acked < c.log.last() {
 			at = min(at, max(p.resendAt, p.arriveBy))

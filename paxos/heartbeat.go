@@ -23,7 +23,8 @@ type leaderState struct {
 	claims        []Op
 	heartbeatSent Time
 
-	queue queue // commands that wait for the window
+	queue    queue // commands that wait for the window or the throttle
+	throttle throttle
 	// logged counts the commands that have left the queue for the log.
 	logged uint64
 	batch  Batch // the batch that is being encoded; a field to avoid an allocation

@@ -15,6 +15,14 @@ func (l *oplog) last() Op { return l.base + Op(len(l.bodies)) }
 // at returns the body of an op that the log holds.
 func (l *oplog) at(op Op) []byte { return l.bodies[op-l.base-1] }
 
+// exceeds reports whether the entries after one op, up to another, have at least this many bytes.
+func (l *oplog) exceeds(after, upTo Op, bytes int) bool {
+	for op := after + 1; op <= upTo && bytes > 0; op++ {
+		bytes -= len(l.at(op))
+	}
+	return bytes <= 0
+}
+
 // append appends a copy of a body.
 func (l *oplog) append(body []byte) Op { return l.own(append(l.cut(len(body)), body...)) }
 

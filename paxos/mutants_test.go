@@ -183,6 +183,13 @@ func TestMutantOvertaken(t *testing.T) {
 	mutant.Catch(t, overtakenGoesOn, "the copies of paxos", func() string { return overtaken(t) })
 }
 
+// Under a heavy load, a follower that has missed entries never catches up.
+func TestMutantThrottle(t *testing.T) {
+	for _, name := range []string{"lag-unpinned", "unthrottled", "throttle-ends-early"} {
+		mutant.Catch(t, name, "a heavy load in paxos", func() string { return catchUp(t) })
+	}
+}
+
 func explorerNotices(seed int64) string {
 	if err := newExplorer(seed).run(); err != nil {
 		return err.Error()

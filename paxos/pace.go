@@ -71,12 +71,3 @@ func (c *Core) arrived(p *progress) {
 // arriving reports whether entries are still on their way, so that it is too early to send anything
 // again.
 func (p *progress) arriving(now Time) bool { return now < p.arriveBy }
-
-// inFlight returns the size of the entries that are not chosen yet. It stops counting at
-// windowBytes.
-func (c *Core) inFlight() (bytes int) {
-	for op := c.log.chosen + 1; op <= c.log.last() && bytes < windowBytes; op++ {
-		bytes += len(c.log.at(op))
-	}
-	return bytes
-}

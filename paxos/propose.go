@@ -53,7 +53,8 @@ func (c *Core) proposeQueued() {
 		return
 	}
 	l := &c.lead
-	for l.queue.len() > 0 && c.log.last()-c.log.chosen < Op(c.cfg.Limits.Window) && c.inFlight() < windowBytes {
+	c.adjustThrottle()
+	for l.queue.len() > 0 && c.windowOpen() && !l.throttle.holds(c.now) {
 		n, size := c.cut(l.queue.front(l.queue.len()))
 		l.batch = Batch{Proposed: c.Wall(c.now), Commands: l.queue.front(n)}
 		body := batchBody.Append(c.log.cut(size), &l.batch)
@@ -61,8 +62,15 @@ func (c *Core) proposeQueued() {
 		l.queue.drop(n)
 		l.logged += uint64(n)
 		c.appendEntry(body)
+		l.throttle.logged(c.now, len(body), c.cfg.Timing.Heartbeat)
 	}
 	c.startReadRound()
+}
+
+// windowOpen reports whether another op may be in flight.
+func (c *Core) windowOpen() bool {
+	l := &c.log
+	return l.last()-l.chosen < Op(c.cfg.Limits.Window) && !l.exceeds(l.chosen, l.last(), windowBytes)
 }
 
 // cut returns how many of the commands fill the next batch, and an upper bound of its size in

@@ -7,12 +7,15 @@ import "github.com/anodekv/anode/paxos/wire"
 // never dropped.
 
 const (
-	// pinFactor is how many times longer than usual the log may become while a replica receives a
-	// snapshot. In bytes, the log may always become as long as Limits.PinBytes. A receiver that is
-	// slower than that has to start again.
+	// pinFactor is how many times longer than usual the log may become while a replica lags or
+	// receives a snapshot. In bytes, the log may always become as long as Limits.PinBytes. A
+	// replica that is slower than that needs a new snapshot.
 	pinFactor = 8
 	// pinElections is the number of election timeouts after which a silent receiver loses its pin.
 	pinElections = 20
+	// lagElections is the same for a follower that lags. One whose journal is full is silent for
+	// some time.
+	lagElections = 5
 	// entryOverhead is the approximate memory of an entry besides its body.
 	entryOverhead = 48
 )
@@ -37,15 +40,26 @@ func (c *Core) repin(r ReplicaID) {
 	}
 }
 
-// pinned returns the lowest op after which the log is pinned.
+// keepsLogFor reports whether the log may exceed Limits.KeepBytes for a follower, to spare it a
+// snapshot. With large values that limit is reached after a lag of some milliseconds.
+func (c *Core) keepsLogFor(f *progress) bool {
+	return f.acked >= c.log.base && f.acked+Op(c.cfg.Limits.KeepEntries) >= c.delivered &&
+		c.now.Sub(f.heard) <= lagElections*c.cfg.Timing.Election
+}
+
+// pinned returns the lowest op after which the log is kept for another replica.
 func (c *Core) pinned() Op {
 	op := c.delivered
 	for r := range c.cfg.Replicas {
-		p := &c.pins[r]
+		p, f := &c.pins[r], &c.lead.followers[r]
+		follows := c.leads() && f.known
+		if follows && c.keepsLogFor(f) {
+			op = min(op, f.acked)
+		}
 		if p.until <= c.now {
 			continue
 		}
-		if f := &c.lead.followers[r]; c.leads() && f.known {
+		if follows {
 			p.op = max(p.op, f.acked) // it has received the entries up to there
 		}
 		op = min(op, p.op)
