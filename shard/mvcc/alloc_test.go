@@ -5,6 +5,7 @@
 package mvcc
 
 import (
+	"encoding/binary"
 	"fmt"
 	"testing"
 
@@ -66,5 +67,26 @@ func BenchmarkInsert(b *testing.B) {
 	for op := wire.Op(1); b.Loop(); op++ {
 		key = fmt.Appendf(key[:0], "%016x", uint64(op)*0x9e3779b97f4a7c15)
 		s.Put(key, value, txn.Position{Op: op}, txn.Timestamp(op))
+	}
+}
+
+// The memory that a quiet moment frees is there for the next burst of writes.
+func TestBurstsOfWritesLeaveNoGarbage(t *testing.T) {
+	keys, value := make([][]byte, 5000), make([]byte, 100)
+	for i := range keys {
+		keys[i] = binary.BigEndian.AppendUint64(nil, uint64(i))
+	}
+	s, now := New(), txn.Timestamp(0)
+	burst := func() {
+		now++
+		for _, key := range keys {
+			s.Put(key, value, txn.Position{Op: wire.Op(now)}, now)
+		}
+		s.Collect(now)
+	}
+	burst()
+	burst()
+	if n := testing.AllocsPerRun(5, burst); n > 50 {
+		t.Errorf("%v allocations for %d writes", n, len(keys))
 	}
 }

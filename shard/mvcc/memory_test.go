@@ -65,6 +65,10 @@ func TestMemoryPerKey(t *testing.T) {
 		s.Delete(key(i), pos(2, 0), 2)
 		s.Collect(2)
 	}
+	if n := len(s.pool.values); n > keptValues || len(s.pool.histories) > keptHistories {
+		t.Errorf("the pool keeps %d values and %d histories", n, len(s.pool.histories))
+	}
+	s.pool = pool{}
 	if each := (heapBytes() - before) / kept; each > 500 {
 		t.Errorf("a key that is left takes %d bytes", each)
 	}

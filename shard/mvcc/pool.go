@@ -1,11 +1,12 @@
 package mvcc
 
-// The number of free values and histories that a pool keeps: as many as one Collect frees.
-// keptValueBytes bounds the values together.
+// The number of free values and histories that a pool keeps. Versions are removed some time after
+// they were replaced, so the pool must even out a rate of writes that varies. keptValueBytes bounds
+// the values together.
 const (
-	keptValues     = 512
+	keptValues     = 16384
 	keptValueBytes = 4 << 20
-	keptHistories  = 512
+	keptHistories  = 16384
 )
 
 // wastedBytes is how much of a reused slice may stay empty: at most half of a small one, and about
