@@ -28,6 +28,7 @@ var plainMistakes = []struct {
 		o.flush()
 		return o.record(2).Status != txn.StatusYes
 	}},
+	{"outdated-settle-ends", func(t *testing.T) bool { return afterOutdatedSettle(t) != txn.StatusCommitted }},
 	{"one-sheet", func(t *testing.T) bool { return !repliesStay(t) }},
 	{"joins-late", joinsLate},
 	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},

@@ -240,6 +240,12 @@ func TestAFrozenTransactionAcceptsNoOtherOutcome(t *testing.T) {
 // Another shard freezes a transaction just before this leader's Settle is logged. That Settle has
 // no effect, so the leader must ask again.
 func TestRecoveryContinuesAfterAnOutdatedSettle(t *testing.T) {
+	if got := afterOutdatedSettle(t); got != txn.StatusCommitted {
+		t.Errorf("after the next inquiry the transaction is %v", got)
+	}
+}
+
+func afterOutdatedSettle(t *testing.T) txn.Status {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
 	o.pass(defaultRecoverAfter)
@@ -250,7 +256,7 @@ func TestRecoveryContinuesAfterAnOutdatedSettle(t *testing.T) {
 	o.pass(defaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes, Frozen: true})
 	o.flush()
-	o.want(o.record(2).Status, txn.StatusCommitted, "after the next inquiry")
+	return o.record(2).Status
 }
 
 // Clients cannot freeze a transaction.
