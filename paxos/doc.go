@@ -53,7 +53,8 @@
 //
 // The files follow the families of messages:
 //
-//	accept.go, pace.go              normal operation
+//	accept.go                       normal operation
+//	pace.go, throttle.go            flow control for large entries
 //	heartbeat.go, readindex.go      leadership and linearizable reads
 //	lease.go, clocks.go             leader leases, and the time in log entries
 //	suspect.go, viewchange.go       failure detection and view change
