@@ -9,8 +9,9 @@ type Group struct {
 	replicas int
 	// onlyLeader means that requests go to leader even if it does not lead.
 	onlyLeader bool
-	// view is the highest known view. leader is the replica that gets the next request: the leader
-	// of that view, or another replica while suspect is set.
+	// view is the highest known view, unless its leader has since named an older one. leader is the
+	// replica that gets the next request: the leader of that view, or another replica while suspect
+	// is set.
 	view    wire.View
 	leader  wire.ReplicaID
 	suspect bool      // the leader of view does not answer

@@ -286,6 +286,11 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 		s.resend(now, r)
 		return
 	}
+	if from == g.leaderOf(g.view) {
+		// The hint may be of a view that never began, from a replica that has since lost its disk.
+		// It would hide all true hints. If the view does begin, the next refusal names it again.
+		g.view = v
+	}
 	if g.leader == from {
 		g.tryNext()
 	}

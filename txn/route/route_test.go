@@ -49,6 +49,28 @@ func TestFollowersOfADeadLeaderAreAskedOften(t *testing.T) {
 	}
 }
 
+// A replica names a view that never begins, and forgets it. The sender still finds the leader.
+func TestAViewThatNeverBeganIsForgotten(t *testing.T) {
+	for view := range wire.View(3) {
+		s, r, sent := newSender(1)
+		s.Refused(0, r, 0, refusal(txn.ReasonNotLeader, 30+view))
+		leader, found := wire.ReplicaID(view+2)%3, false
+		*sent = (*sent)[len(*sent)-1:]
+		for now := wire.Time(0); now < wire.Time(200*wire.Millisecond) && !found; now = now.Add(wire.Millisecond) {
+			s.Tick(now)
+			for ; len(*sent) > 0 && !found; *sent = (*sent)[1:] {
+				to := (*sent)[0].To.Replica
+				if found = to == leader; !found {
+					s.Refused(now, r, to, refusal(txn.ReasonNotLeader, wire.View(leader)))
+				}
+			}
+		}
+		if !found {
+			t.Errorf("after view %d was named, replica %d is never asked", 30+view, leader)
+		}
+	}
+}
+
 // A newly elected leader serves a moment later. The sender asks it again soon, and then less and
 // less often.
 func TestALeaderThatIsNotReadyIsAskedAgainSoon(t *testing.T) {
