@@ -146,6 +146,9 @@ func (c *Core) bestCopy() (best BestCopy) {
 		if c.overtaken(r, held.View) {
 			s.Op, s.Overtaken = min(held.Op, c.knownChosen(held.View)), true
 		}
+		if held.Op = s.Op; held.empty() {
+			continue // none of its entries counts
+		}
 		if best.Source == (Source{}) || s.better(&best.Source) {
 			best = BestCopy{s, held.Summary}
 		}

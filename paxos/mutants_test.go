@@ -64,6 +64,7 @@ var mistakes = []struct {
 	{"restart-as-new", "lost_majority", true},
 	{"loss-on-demand", "lost_majority", true},
 	{"overtaken-tail", "lost_copy_overtaken", false},
+	{"empty-copy-is-source", "lost_copy_empty", false},
 	{"begins-without-copy", "lost_but_one", true},
 	{"wiped-as-new", "wiped_disk", true},
 	{"wiped-keeps-incarnation", "wiped_disk", true},
