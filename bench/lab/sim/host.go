@@ -54,6 +54,8 @@ type hosted struct {
 	journal journal // empty in runs without journals
 	replica *replica.Replica
 	engine  *multipaxos.Engine
+	// killed is the engine that was killed last, or nil.
+	killed  *multipaxos.Engine
 	starts  int // number of starts; turns that were scheduled in an earlier incarnation have no effect
 	inbox   []transport.Datagram
 	planned bool
@@ -163,6 +165,9 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 func (s *hosted) kill() {
 	s.countRecoveries()
 	s.closeOffload()
+	if s.engine != nil {
+		s.killed = s.engine
+	}
 	s.replica, s.engine = nil, nil
 	s.starts++
 	s.inbox = nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -198,17 +199,31 @@ func (l *loss) findUnsettled() map[int]bool {
 				continue
 			}
 			seen[op.Key] = true
-			for _, s := range l.c.groups[g] {
-				if s.engine == nil {
-					continue
-				}
-				if _, locked := s.engine.Participant().Writer([]byte(op.Key)); locked {
+			for _, e := range newestEngines(l.c.groups[g]) {
+				if _, locked := e.Participant().Writer([]byte(op.Key)); locked {
 					unsettled[i] = true
 				}
 			}
 		}
 	}
 	return unsettled
+}
+
+// newestEngines returns the running engines of a group, and those that had applied more when they
+// were killed. Followers do not apply the last entries of a leader until they have a new one.
+func newestEngines(group []*hosted) (engines []*multipaxos.Engine) {
+	var applied wire.Op
+	for _, s := range group {
+		if s.engine != nil {
+			engines, applied = append(engines, s.engine), max(applied, s.engine.State().Applied)
+		}
+	}
+	for _, s := range group {
+		if s.killed != nil && s.killed.State().Applied > applied {
+			engines = append(engines, s.killed)
+		}
+	}
+	return engines
 }
 
 func (l *loss) saidLost() bool {

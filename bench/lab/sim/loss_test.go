@@ -45,6 +45,14 @@ func TestAGroupIsLost(t *testing.T) {
 	}
 }
 
+// A transaction stays prepared for a second, because the leader of another group is killed before
+// its followers have applied the Prepare. It is given up with the lost group, which is no error.
+func TestOnlyAKilledLeaderKnewOfATransaction(t *testing.T) {
+	if _, err := RunLoss(1300404); err != nil {
+		t.Error(err)
+	}
+}
+
 // disaster is a run across a loss.
 type disaster struct {
 	*simulation
