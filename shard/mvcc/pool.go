@@ -25,6 +25,7 @@ type pool struct {
 func (p *pool) getValue(n int) []byte {
 	if free := len(p.values); free > 0 && n > 0 {
 		value := p.values[free-1]
+		p.values[free-1] = nil
 		p.values = p.values[:free-1]
 		p.bytes -= cap(value)
 		// A slice of another size is dropped, because the sizes of the values have changed.
