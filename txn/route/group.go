@@ -18,6 +18,9 @@ type Group struct {
 	refuses bool      // the last answer was that a replica does not lead, or not yet
 	lost    bool      // the last answer was that the group has lost its data
 	heardAt wire.Time // when leader last sent anything
+	// denied is the last view whose leader has named an older one, until a request is answered. Up
+	// to that view replicas may name each other, so their hints are followed only after a pause.
+	denied wire.View
 	// How far the leader has come with its answers.
 	reads, commands, watches progress
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
@@ -72,6 +75,9 @@ func (g *Group) avoid(replica wire.ReplicaID) {
 		g.tryNext()
 	}
 }
+
+// doubtful reports whether the known view is no newer than one that its leader has denied.
+func (g *Group) doubtful() bool { return g.denied != 0 && g.view <= g.denied }
 
 // heard records that a replica is alive.
 func (g *Group) heard(now wire.Time, from wire.ReplicaID) {

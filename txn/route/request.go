@@ -60,7 +60,7 @@ func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 		p.answered, p.answeredAt = r.rank, now
 	}
 	r.Group.heard(now, by)
-	r.Group.lost, r.Group.refuses = false, false
+	r.Group.lost, r.Group.refuses, r.Group.denied = false, false, 0
 }
 
 // countRefusal subtracts a refused copy from the outstanding ones. A refusal does not say which

@@ -253,12 +253,15 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 }
 
 // newView records a view. If it is new, it sends all unanswered requests to its leader, except
-// those that went there already.
+// those that went there already, or if the view is doubtful.
 func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
 	if v <= g.view {
 		return false
 	}
 	g.view, g.leader, g.suspect, g.heardAt = v, g.leaderOf(v), false, now
+	if g.doubtful() {
+		return true
+	}
 	for _, r := range g.requests {
 		r.tries = 0
 		if r.sentTo != g.leader {
@@ -282,14 +285,17 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 		return // another copy is on its way to another replica
 	}
 	if hinted := g.leaderOf(g.view); !g.suspect && hinted != from {
-		g.leader = hinted
-		s.resend(now, r)
+		if g.leader = hinted; g.doubtful() {
+			s.delay(now, r, s.backoff(0))
+		} else {
+			s.resend(now, r)
+		}
 		return
 	}
-	if from == g.leaderOf(g.view) {
+	if from == g.leaderOf(g.view) && v < g.view {
 		// The hint may be of a view that never began, from a replica that has since lost its disk.
 		// It would hide all true hints. If the view does begin, the next refusal names it again.
-		g.view = v
+		g.denied, g.view = g.view, v
 	}
 	if g.leader == from {
 		g.tryNext()

@@ -71,6 +71,27 @@ func TestAViewThatNeverBeganIsForgotten(t *testing.T) {
 	}
 }
 
+// Two replicas name each other as the leader. Requests do not travel between them without a pause.
+func TestReplicasThatNameEachOtherAreAskedSlowly(t *testing.T) {
+	const count = 20
+	s, first, sent := newSender(1)
+	requests := []*Request{first}
+	for i := 1; i < count; i++ {
+		requests = append(requests, &Request{Kind: wire.KindSubmit, Group: first.Group, Body: make([]byte, i)})
+		s.Send(0, requests[i])
+	}
+	views := []wire.View{7, 3, 3} // replica 1 leads view 7, and replica 0 view 3
+	copies := 0
+	for ; len(*sent) > 0; *sent = (*sent)[1:] {
+		m := (*sent)[0]
+		s.Refused(0, requests[len(m.Body)], m.To.Replica, refusal(txn.ReasonNotLeader, views[m.To.Replica]))
+		copies++
+	}
+	if copies > 2*count {
+		t.Errorf("%d copies of %d requests without a pause", copies, count)
+	}
+}
+
 // A newly elected leader serves a moment later. The sender asks it again soon, and then less and
 // less often.
 func TestALeaderThatIsNotReadyIsAskedAgainSoon(t *testing.T) {
