@@ -29,9 +29,12 @@ build: ## build the command anode into bin/
 portable: ## check that everything compiles for other systems than Linux
 	GOOS=darwin $(GO) build ./...
 
+# Tests of whole clusters mostly wait, so at least four packages run at a time.
+PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))
+
 .PHONY: test
 test: vet ## vet and test everything; takes a few minutes
-	$(GO) test -timeout 8m ./...
+	$(GO) test -p $(PACKAGES_AT_ONCE) -timeout 8m ./...
 
 .PHONY: vet
 vet: ## run go vet
