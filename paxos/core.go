@@ -16,7 +16,8 @@ type Core struct {
 	// Messages of older incarnations are ignored. Invariant: vector[self] == incarnation.
 	vector []Incarnation
 
-	memoryLimit int64 // see SetMemoryLimit
+	memoryLimit int64  // see SetMemoryLimit
+	throttled   uint64 // see Throttled
 
 	// formation identifies the disk and the generation of the group. Invariant: formation.Epoch ==
 	// promised.Epoch().

@@ -189,6 +189,9 @@ func TestMutantThrottle(t *testing.T) {
 	for _, name := range []string{"lag-unpinned", "unthrottled", "throttle-ends-early"} {
 		mutant.Catch(t, name, "a heavy load in paxos", func() string { return catchUp(t) })
 	}
+	mutant.Catch(t, "throttled-by-latency", "a heavy load in paxos", func() string { return lateFollower(t) })
+	mutant.Catch(t, "throttled-in-vain", "a heavy load in paxos", func() string { return slowSnapshot(t) })
+	mutant.Catch(t, "small-entries-kept", "a heavy load in paxos", func() string { return smallEntries(t) })
 }
 
 func explorerNotices(seed int64) string {

@@ -62,7 +62,7 @@ func (c *Core) proposeQueued() {
 		l.queue.drop(n)
 		l.logged += uint64(n)
 		c.appendEntry(body)
-		l.throttle.logged(c.now, len(body), c.cfg.Timing.Heartbeat)
+		c.delayNext(len(body))
 	}
 	c.startReadRound()
 }

@@ -14,12 +14,16 @@ type heavyLoad struct {
 	queue     []packet
 	proposed  int
 	snapshots int // parts that were sent
+	bytes     int // of each command
+	// late makes what replica 2 sends arrive a millisecond later, and delayed has that.
+	late    bool
+	delayed []packet
 }
 
 const heavyBytes = 2 * paceBytes // of a command; one is offered each millisecond
 
 func newHeavyLoad(t *testing.T) *heavyLoad {
-	l := &heavyLoad{group: quietGroup(t, 3, DefaultLimits())}
+	l := &heavyLoad{group: quietGroup(t, 3, DefaultLimits()), bytes: heavyBytes}
 	l.carry = func(p packet) { l.queue = append(l.queue, p) }
 	return l
 }
@@ -32,17 +36,25 @@ func (l *heavyLoad) run(ms int, cut bool) int {
 		l.now = l.now.Add(wire.Millisecond)
 		if leader.core.lead.queue.len() == 0 {
 			l.proposed++
-			_ = l.propose(leader, fmt.Sprint(l.proposed, strings.Repeat("x", heavyBytes)))
+			_ = l.propose(leader, fmt.Sprint(l.proposed, strings.Repeat("x", l.bytes)))
 		}
 		for _, h := range l.hosts {
 			l.tick(h)
 		}
+		for _, p := range l.delayed {
+			l.deliver(p)
+		}
+		l.delayed = nil
 		for ; len(l.queue) > 0; l.queue = l.queue[1:] {
 			p := l.queue[0]
 			if p.frame.Kind == wire.KindSnapshot {
 				l.snapshots++
 			}
-			if !cut || p.from != 2 && p.to != 2 {
+			switch {
+			case cut && (p.from == 2 || p.to == 2):
+			case l.late && p.from == 2:
+				l.delayed = append(l.delayed, p)
+			default:
 				l.deliver(p)
 			}
 		}
@@ -88,4 +100,74 @@ func TestADeadFollowerThrottlesForAShortTime(t *testing.T) {
 	if taken := l.run(20, true); taken < 20 || core.KeptBytes() > l.limits.KeepBytes {
 		t.Errorf("later: %d commands in 20 ms, and a log of %d bytes", taken, core.KeptBytes())
 	}
+}
+
+func TestTheThrottleEndsAlthoughAFollowerIsLate(t *testing.T) {
+	if wrong := lateFollower(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// lateFollower lets a follower catch up that always answers after the quorum. So it always seems to
+// lack one entry, which is larger than a burst.
+func lateFollower(t *testing.T) string {
+	l := newHeavyLoad(t)
+	l.bytes, l.late = burstBytes, true
+	l.run(40, true)
+	l.run(500, false)
+	core := l.hosts[0].core
+	before := core.Throttled()
+	if taken := l.run(50, false); before == 0 || core.Throttled() > before || taken < 50 {
+		return fmt.Sprintf("%d entries were throttled, then %d of %d", before, core.Throttled()-before, taken)
+	}
+	return ""
+}
+
+func TestAFutileThrottleEnds(t *testing.T) {
+	if wrong := slowSnapshot(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// slowSnapshot keeps the log for one snapshot after another, none of which arrives in time. The
+// leader slows down for the first one, and for one more after a long time.
+func slowSnapshot(t *testing.T) string {
+	l := newHeavyLoad(t)
+	core := l.hosts[0].core
+	core.cfg.Limits.KeepBytes, core.cfg.Limits.PinBytes = 1<<20, 8<<20
+	l.run(600, true)
+	attempt := func() (throttled bool) {
+		before, op := core.Throttled(), core.delivered
+		for ; op >= core.log.base; l.run(1, true) {
+			core.pin(2, op)
+		}
+		throttled = core.Throttled() > before
+		l.run(50, true)
+		return throttled
+	}
+	first, second := attempt(), attempt()
+	l.bytes = 1
+	l.run(int(futileElections*core.cfg.Timing.Election/wire.Millisecond), true)
+	l.bytes = heavyBytes
+	if third := attempt(); !first || second || !third {
+		return fmt.Sprintf("throttled: %v, %v, and later %v", first, second, third)
+	}
+	return ""
+}
+
+func TestSmallEntriesAreNotKeptForAFollower(t *testing.T) {
+	if wrong := smallEntries(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// smallEntries lets a follower miss more small entries than the log usually keeps.
+func smallEntries(t *testing.T) string {
+	l := newHeavyLoad(t)
+	core := l.hosts[0].core
+	l.bytes, core.cfg.Limits.KeepBytes = 1000, 64<<10
+	if l.run(200, true); core.KeptBytes() > core.cfg.Limits.KeepBytes {
+		return fmt.Sprintf("the log has %d bytes", core.KeptBytes())
+	}
+	return ""
 }

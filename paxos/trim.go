@@ -16,6 +16,12 @@ const (
 	// lagElections is the same for a follower that lags. One whose journal is full is silent for
 	// some time.
 	lagElections = 5
+	// lagEntryBytes is the least average size of the entries that are kept for such a follower. A
+	// burst has a limited number of entries, so with smaller ones a snapshot is faster.
+	lagEntryBytes = 4 << 10
+	// futileElections is for how many election timeouts snapshots for a receiver do not throttle
+	// the leader, after the log has outgrown one of them in spite of that.
+	futileElections = 200
 	// entryOverhead is the approximate memory of an entry besides its body.
 	entryOverhead = 48
 )
@@ -25,11 +31,18 @@ const (
 type pins [wire.MaxReplicas]struct {
 	op    Op
 	until Time
+	// throttles means that the leader slows down for this snapshot. It does not for one that begins
+	// before futileUntil.
+	throttles   bool
+	futileUntil Time
 }
 
 // pin keeps the log after op for a replica, for a limited time.
 func (c *Core) pin(r ReplicaID, op Op) {
 	p := &c.pins[r]
+	if op != p.op || p.until <= c.now {
+		p.throttles = c.now >= p.futileUntil
+	}
 	p.op, p.until = op, c.now.Add(pinElections*c.cfg.Timing.Election)
 }
 
@@ -44,6 +57,7 @@ func (c *Core) repin(r ReplicaID) {
 // snapshot. With large values that limit is reached after a lag of some milliseconds.
 func (c *Core) keepsLogFor(f *progress) bool {
 	return f.acked >= c.log.base && f.acked+Op(c.cfg.Limits.KeepEntries) >= c.delivered &&
+		c.kept >= int(c.delivered-c.log.base)*lagEntryBytes &&
 		c.now.Sub(f.heard) <= lagElections*c.cfg.Timing.Election
 }
 
@@ -83,6 +97,11 @@ func (c *Core) trim() {
 	}
 	l.bodies = l.bodies[n:]
 	l.pages.drop(l.base)
+	for r := range c.cfg.Replicas {
+		if p := &c.pins[r]; p.throttles && p.until > c.now && p.op < l.base {
+			p.throttles, p.futileUntil = false, c.now.Add(futileElections*c.cfg.Timing.Election)
+		}
+	}
 }
 
 // tooLong reports whether the applied part of the log exceeds factor times its limits. It may

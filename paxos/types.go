@@ -101,7 +101,7 @@ type Limits struct {
 	// KeepBytes and KeepEntries bound the applied entries that are kept for replicas that lag,
 	// whichever is reached first. Replicas that lag further are sent a snapshot. Zero is the
 	// default. While a snapshot is being sent, and for some time after, a multiple of this is kept.
-	// A leader also keeps more bytes for a follower that lags and still answers.
+	// A leader also keeps more bytes for a follower that lacks large entries and still answers.
 	KeepBytes, KeepEntries int
 	// PinBytes is what may always be kept in these cases; zero is the default.
 	PinBytes int

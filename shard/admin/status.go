@@ -117,11 +117,12 @@ type ReplicaStatus struct {
 
 // LogStatus describes the log of a replica.
 type LogStatus struct {
-	Base    uint64 `json:"base"`
-	Applied uint64 `json:"applied" metric:"log_applied_op" help:"Last op applied, from the start of the generation."`
-	Chosen  uint64 `json:"chosen" metric:"log_chosen_op" help:"Last op known to be chosen, from the start of the generation."`
-	Last    uint64 `json:"last" metric:"log_last_op" help:"Last op of the log, from the start of the generation."`
-	Bytes   int    `json:"bytes" metric:"log_bytes" help:"Bytes of applied entries that the log still holds."`
+	Base      uint64 `json:"base"`
+	Applied   uint64 `json:"applied" metric:"log_applied_op" help:"Last op applied, from the start of the generation."`
+	Chosen    uint64 `json:"chosen" metric:"log_chosen_op" help:"Last op known to be chosen, from the start of the generation."`
+	Last      uint64 `json:"last" metric:"log_last_op" help:"Last op of the log, from the start of the generation."`
+	Bytes     int    `json:"bytes" metric:"log_bytes" help:"Bytes of applied entries that the log still holds."`
+	Throttled uint64 `json:"throttled,omitempty" metric:"log_throttled_entries_total" help:"Entries that the leader has logged at a lower rate, because a member was catching up."`
 }
 
 // JournalStatus describes the log of a replica on disk. It is empty with durability: memory.

@@ -246,7 +246,7 @@ func (e *Engine) Acks(to []wire.Op) (wire.Op, []wire.Op) { return e.core.Acks(to
 func (e *Engine) State() replica.State {
 	return replica.State{
 		State: e.core.State(), Applied: e.state.Applied(), Ignored: e.core.Ignored(),
-		LogBytes: e.core.KeptBytes(), Snapshots: e.transfers.counts,
+		LogBytes: e.core.KeptBytes(), Throttled: e.core.Throttled(), Snapshots: e.transfers.counts,
 	}
 }
 

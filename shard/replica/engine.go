@@ -116,7 +116,9 @@ type State struct {
 	Applied wire.Op
 	Ignored paxos.Ignored
 	// LogBytes is the size of the applied entries that the log still holds.
-	LogBytes  int
+	LogBytes int
+	// Throttled counts the entries that were logged at a lower rate, while a member caught up.
+	Throttled uint64
 	Snapshots SnapshotCounts
 }
 

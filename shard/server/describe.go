@@ -76,7 +76,8 @@ func (n *Node) describe(s *ReplicaState) admin.ReplicaStatus {
 		out.Decide = n.deciding()
 	}
 	out.MembersMissing, out.OtherLayout, out.TCPBlocked = s.missing(), n.disagreeing(s), n.blockedNodes(s)
-	out.Log = admin.LogStatus{Base: s.op(s.Base), Applied: s.op(s.Applied), Chosen: s.op(s.Chosen), Last: s.op(s.Last), Bytes: s.LogBytes}
+	out.Log = admin.LogStatus{Base: s.op(s.Base), Applied: s.op(s.Applied), Chosen: s.op(s.Chosen), Last: s.op(s.Last),
+		Bytes: s.LogBytes, Throttled: s.Throttled}
 	out.Hash, out.Journal = fmt.Sprintf("%016x", s.Hash), s.Journal
 	out.Store, out.Transactions, out.Reads, out.Snapshots = s.Transactions.Store, s.Transactions, s.Reads, s.Snapshots
 	out.Requests = admin.RequestsStatus{Traffic: s.Traffic, Refused: refused(&s.Traffic)}

@@ -23,7 +23,7 @@ const (
 	// of each replica.
 	processBytes = 32 << 20
 	replicaBytes = 8 << 20
-	// pinnedLogs is how many times as long a log may become while the state is being copied; see
+	// pinnedLogs is how many times as long a log may become while a member catches up; see
 	// paxos.Limits.
 	pinnedLogs = 8
 	// leastData is the divisor of the limit for the part that data gets at least, however many

@@ -13,8 +13,8 @@ const (
 	// minLogBytes is the least that each replica keeps. With less, a member would need a snapshot
 	// after each short pause.
 	minLogBytes = 1 << 20
-	// maxPinBytes limits a log while another member copies a snapshot, unless eight times its usual
-	// size is more.
+	// maxPinBytes limits a log while another member catches up, unless eight times its usual size
+	// is more.
 	maxPinBytes = 64 << 20
 	// historyShare is the divisor of a node's memory for the histories of all its replicas.
 	historyShare = 16
