@@ -33,6 +33,8 @@ func (c *Abort) known(r *Reader) (Result, bool) {
 	switch {
 	case rec == nil, rec.status == txn.StatusYes:
 		return Result{}, false
+	case rec.conditional() && !c.provenFor(rec):
+		return Result{}, false // the transaction may be prepared later, and commit
 	case rec.status != txn.StatusCommitted:
 		return Result{Status: txn.StatusAborted}, true
 	case c.provenFor(rec):
@@ -50,6 +52,8 @@ func (c *Abort) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	switch {
 	case r == nil:
 		return s.refuse(&record{id: m.ID, hash: c.hash, secrets: &twopc.SecretHashes{Abort: m.Secret.Hash()}})
+	case r.conditional():
+		return Result{Status: txn.StatusAborted} // it holds no locks here
 	case !c.provenFor(r):
 		return Result{Objection: wrongSecret}
 	case r.status == txn.StatusCommitted:

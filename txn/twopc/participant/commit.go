@@ -33,6 +33,8 @@ func (c *Commit) known(r *Reader) (Result, bool) {
 	switch {
 	case rec == nil, rec.status == txn.StatusYes:
 		return Result{}, false
+	case rec.conditional():
+		return Result{}, false // the transaction may be prepared later, and commit
 	case rec.status != txn.StatusCommitted && c.provenFor(rec):
 		return Result{}, false // the coordinator contradicts the first outcome: apply raises an alarm
 	}
@@ -52,6 +54,8 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return Result{Status: txn.StatusLost} // it was prepared in the lost end of the log
 	case r == nil:
 		return Result{Objection: "a commit of a transaction that was never prepared here"}
+	case r.conditional():
+		return r.result()
 	case !c.provenFor(r):
 		return Result{Objection: wrongSecret}
 	case r.frozen && r.status == txn.StatusYes:

@@ -74,6 +74,14 @@ func TestSnapshotMutants(t *testing.T) {
 	}
 }
 
+func TestStrangerMutants(t *testing.T) {
+	for _, name := range []string{"commit-answered-by-stranger", "abort-answered-by-stranger"} {
+		mutant.Catch(t, name, "the secrets of txn/twopc/participant", func() string {
+			return mutant.Complaint(func() { strangersAbortAnswersNothing(complainer{}) })
+		})
+	}
+}
+
 // complainer is a failer that panics.
 type complainer struct{}
 

@@ -40,6 +40,24 @@ func TestAStrangerCannotEndATransaction(t *testing.T) {
 	}
 }
 
+func TestAStrangersAbortAnswersNothing(t *testing.T) { strangersAbortAnswersNothing(t) }
+
+// The refusal that a stranger has asked for is not final. A deposed leader that still has it must
+// not tell the coordinator an outcome, because the transaction may have committed since.
+func strangersAbortAnswersNothing(t failer) {
+	o := newOne(t)
+	o.status(wire.KindAbort, enc(&twopc.Abort{ID: tid(1), Because: 5, Secret: twopc.Secret{9}}))
+	for _, b := range [][]byte{Encode(wire.KindCommit, commit(1)), Encode(wire.KindAbort, abort(1))} {
+		d := o.NewDecoder()
+		c, _ := d.Decode(b)
+		if r, ok := o.Known(c); ok {
+			t.Errorf("%v is answered without the log: %v", wire.Kind(b[0]), r.Status)
+		}
+	}
+	o.want(o.status(wire.KindCommit, commit(1)), txn.StatusRefused, "a commit in the log")
+	o.want(o.status(wire.KindAbort, abort(1)), txn.StatusAborted, "an abort in the log")
+}
+
 // An abort that arrives before the prepare stops the transaction whose coordinator sent it, and no
 // other.
 func TestAStrangersAbortStopsNothing(t *testing.T) {
