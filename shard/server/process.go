@@ -19,6 +19,10 @@ const (
 	// it, a node with little data and a large heap would collect garbage all the time and free
 	// nothing.
 	memorySlack = 4
+	// leastSlack is the same for the garbage that is allowed in addition to the unused parts of the
+	// heap's spans. The runtime counts those against its limit. They are large when the versions
+	// that a checkpoint has kept alive are freed.
+	leastSlack = 8
 	// memoryCheck is how often the data is measured, and heapCheck how often the limit is adapted
 	// to the live heap. While a node receives a snapshot, its heap grows fast. If the limit
 	// followed late, the node would collect garbage all the time and free nothing.
@@ -65,9 +69,9 @@ func (n *Node) holdMemory(ctx context.Context) {
 		if !loading && (replicas == 0 || i%int(memoryCheck/heapCheck) == 0) {
 			replicas, live = n.LiveBytes(ctx)
 		}
-		heap := heapInUse()
+		heap, unused := heapInUse()
 		n.memory.measured(heap)
-		nextPercent, nextLimit := garbagePercent, memoryLimit(replicas, live, heap)
+		nextPercent, nextLimit := garbagePercent, memoryLimit(replicas, live, heap, unused)
 		switch {
 		case loading && n.memory.limit > 0:
 			// Nothing is collected before this limit. Data takes less than half of the node's
@@ -100,20 +104,21 @@ func moved(from, to int64) bool {
 }
 
 // memoryLimit returns how many bytes a node may use. live is the size of the keys and newest values
-// of its replicas, and heap is the size of the heap after the last garbage collection.
-func memoryLimit(replicas int, live, heap int64) int64 {
-	return max(memoryBase+int64(max(0, replicas-1))*memoryPerReplica+2*live, heap+heap/memorySlack)
+// of its replicas, and heap and unused are the results of [heapInUse].
+func memoryLimit(replicas int, live, heap, unused int64) int64 {
+	forData := memoryBase + int64(max(0, replicas-1))*memoryPerReplica + 2*live
+	return max(forData, heap+heap/memorySlack, heap+unused+heap/leastSlack)
 }
 
 // heapInUse returns the size of the heap after the last garbage collection, with the memory that is
-// never collected.
-func heapInUse() int64 {
+// never collected. It also returns the bytes that are unused in spans with other objects.
+func heapInUse() (heap, unused int64) {
 	samples := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 	}
 	metrics.Read(samples)
@@ -121,5 +126,5 @@ func heapInUse() int64 {
 	for _, s := range samples[2:] {
 		sum -= int64(s.Value.Uint64())
 	}
-	return sum
+	return sum, int64(samples[2].Value.Uint64())
 }

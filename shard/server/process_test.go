@@ -1,6 +1,9 @@
 package server
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+)
 
 // The memory limit is close to the size of the data, but leaves room for garbage. Otherwise a node
 // with little data would collect garbage all the time.
@@ -15,10 +18,29 @@ func TestMemoryLimitLeavesRoom(t *testing.T) {
 		"four replicas":        {4, 3 * mib, 60 * mib, 126 * mib},
 		"much that is no data": {1, 3 * mib, 80 * mib, 100 * mib},
 	} {
-		if got := memoryLimit(c.replicas, c.live, c.heap); got != c.want {
+		if got := memoryLimit(c.replicas, c.live, c.heap, c.heap/leastSlack); got != c.want {
 			t.Errorf("%s: %d MiB, not %d", name, got/mib, c.want/mib)
 		}
 	}
+}
+
+// When a checkpoint ends, old versions are freed all over the heap. The runtime counts the spans
+// whole, so the limit must lie above them.
+func TestMemoryLimitIsAboveAFragmentedHeap(t *testing.T) {
+	const size, count = 1 << 10, 128 << 10
+	values := make([][]byte, count)
+	for i := range values {
+		values[i] = make([]byte, size)
+	}
+	for i := 0; i < count; i += 2 {
+		values[i] = nil
+	}
+	runtime.GC()
+	heap, unused := heapInUse()
+	if limit := memoryLimit(1, 0, heap, unused); limit <= size*count {
+		t.Errorf("the limit is %d MiB, and the spans take %d", limit>>20, size*count>>20)
+	}
+	runtime.KeepAlive(values)
 }
 
 // A small change of the limit is ignored, because setting it stops the world.
