@@ -253,15 +253,12 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 }
 
 // newView records a view. If it is new, it sends all unanswered requests to its leader, except
-// those that went there already, or if the view is doubtful.
+// those that went there already.
 func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
 	if v <= g.view {
 		return false
 	}
 	g.view, g.leader, g.suspect, g.heardAt = v, g.leaderOf(v), false, now
-	if g.doubtful() {
-		return true
-	}
 	for _, r := range g.requests {
 		r.tries = 0
 		if r.sentTo != g.leader {

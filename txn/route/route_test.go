@@ -90,6 +90,11 @@ func TestReplicasThatNameEachOtherAreAskedSlowly(t *testing.T) {
 	if copies > 2*count {
 		t.Errorf("%d copies of %d requests without a pause", copies, count)
 	}
+	first.Answered(0, first.sentTo)
+	s.Refused(0, first, first.sentTo, refusal(txn.ReasonNotLeader, 3))
+	if len(*sent) != 1 {
+		t.Errorf("after an answer, a hint leads to %d copies at once", len(*sent))
+	}
 }
 
 // A newly elected leader serves a moment later. The sender asks it again soon, and then less and
