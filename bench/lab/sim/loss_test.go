@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/anodekv/anode/bench/check"
@@ -45,12 +47,33 @@ func TestAGroupIsLost(t *testing.T) {
 	}
 }
 
-// A transaction stays prepared for a second, because the leader of another group is killed before
-// its followers have applied the Prepare. It is given up with the lost group, which is no error.
-func TestOnlyAKilledLeaderKnewOfATransaction(t *testing.T) {
-	if _, err := RunLoss(1300404); err != nil {
-		t.Error(err)
+// A leader is killed before its followers have applied its last entry. That entry may be a Prepare,
+// so the search for unsettled transactions must still see the leader's state.
+func TestAKilledLeaderHasTheNewestState(t *testing.T) {
+	s := newSimulation(1)
+	for _, c := range s.clients {
+		s.w.after(0, c.next)
 	}
+	group := s.c.groups[0]
+	var leader *hosted
+	ahead := func() bool {
+		leader = slices.MaxFunc(group, func(a, b *hosted) int { return cmp.Compare(appliedBy(a), appliedBy(b)) })
+		return !slices.ContainsFunc(group, func(h *hosted) bool { return h != leader && appliedBy(h) == appliedBy(leader) })
+	}
+	if !s.w.run(wire.Time(5*wire.Second), ahead) {
+		t.Fatal("no replica gets ahead")
+	}
+	engine := leader.engine
+	if leader.kill(); !slices.Contains(newestEngines(group), engine) {
+		t.Error("the state of the killed leader is left out")
+	}
+}
+
+func appliedBy(h *hosted) wire.Op {
+	if h.engine == nil {
+		return 0
+	}
+	return h.engine.State().Applied
 }
 
 // disaster is a run across a loss.
