@@ -143,8 +143,8 @@ type progress struct {
 	// entry that was sent, and resent the end of the last burst that was sent again.
 	expected          int
 	lastLarge, resent Op
-	// repairedUntil is a little after the answer to its last report of a gap should have arrived.
-	repairedUntil Time
+	// repairingUntil is the time until which it counts as catching up, after it has reported a gap.
+	repairingUntil Time
 
 	// leaseFrom is when the latest message that it answered was first sent, or 0. leaseLength is
 	// the length of the leases that it grants.
@@ -247,7 +247,7 @@ func (c *Core) stepGap(m *Message) {
 		return
 	}
 	c.resend(m.Sender, m.Op)
-	p.repairedUntil = max(c.now, p.arriveBy).Add(c.throttleTime())
+	p.repairingUntil = max(c.now, p.arriveBy).Add(c.throttleTime())
 	p.resendAt = c.now.Add(p.resendDelay)
 }
 

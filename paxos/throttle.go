@@ -10,6 +10,9 @@ const (
 	throttleFactor = 2
 	// throttleHeartbeats is for how many heartbeats it lasts after the replica has caught up.
 	throttleHeartbeats = 3
+	// futileElections is for how many election timeouts the leader does not throttle for a receiver
+	// whose snapshot was too slow even with the throttle.
+	futileElections = 200
 )
 
 // throttle limits how fast a leader's log grows while another replica catches up. Under a load of
@@ -34,9 +37,9 @@ func (c *Core) delayNext(bytes int) {
 }
 
 // adjustThrottle starts the throttle when the log has become long because a replica catches up. It
-// lasts until that one has lacked less than a burst for some heartbeats. A follower that has just
-// caught up has often dropped one more entry, because its reorder buffer was full. At full speed,
-// the buffer would overflow again before that entry is repeated.
+// ends when none has done so for some heartbeats. A follower that has just caught up has often
+// dropped one more entry, because its reorder buffer was full. At full speed, the buffer would
+// overflow again before that entry is repeated.
 func (c *Core) adjustThrottle() {
 	t := &c.lead.throttle
 	running := c.now < t.until
@@ -50,8 +53,8 @@ func (c *Core) adjustThrottle() {
 func (c *Core) throttleTime() Duration { return throttleHeartbeats * c.cfg.Timing.Heartbeat }
 
 // somebodyCatchesUp reports whether a replica lacks at least a burst of the log that is kept for
-// it, because it receives a snapshot, has reported a gap, or is silent. A follower that is only
-// later than the quorum does not count: with large values, it always lacks that much.
+// it, and has recently asked for a snapshot, has reported a gap, or is silent. To answer later than
+// the quorum is not enough: with large values, such a follower always lacks that much.
 func (c *Core) somebodyCatchesUp() bool {
 	lacksBurst := func(has Op) bool { return c.log.exceeds(max(has, c.log.base), c.delivered, burstBytes) }
 	for r := range c.cfg.Replicas {
@@ -59,12 +62,29 @@ func (c *Core) somebodyCatchesUp() bool {
 		if p.until > c.now && p.throttles && lacksBurst(max(p.op, f.acked)) {
 			return true
 		}
-		interrupted := c.now < f.repairedUntil || c.now.Sub(f.heard) > c.throttleTime()
+		interrupted := c.now < f.repairingUntil || c.now.Sub(f.heard) > c.throttleTime()
 		if f.known && interrupted && c.keepsLogFor(f) && lacksBurst(f.acked) {
 			return true
 		}
 	}
 	return false
+}
+
+// stopThrottlingForLostSnapshots must follow each trim. A snapshot is lost when the log has dropped
+// the entries after it. If its receiver still asks for it, the next one would be as slow. A silent
+// receiver may have crashed, and gets the throttle again when it returns.
+func (c *Core) stopThrottlingForLostSnapshots() {
+	election := c.cfg.Timing.Election
+	for r := range c.cfg.Replicas {
+		p := &c.pins[r]
+		if !p.throttles || p.op >= c.log.base {
+			continue
+		}
+		p.throttles = false
+		if askedAt := p.until.Add(-pinElections * election); c.now.Sub(askedAt) <= election {
+			p.futileUntil = c.now.Add(futileElections * election)
+		}
+	}
 }
 
 // Throttled returns the number of entries that this replica has logged under the throttle.

@@ -130,12 +130,15 @@ func TestAFutileThrottleEnds(t *testing.T) {
 }
 
 // slowSnapshot keeps the log for one snapshot after another, none of which arrives in time. The
-// leader slows down for the first one, and for one more after a long time.
+// leader slows down for the first one, and for one more after a long time. A snapshot before them,
+// whose receiver has crashed, changes nothing.
 func slowSnapshot(t *testing.T) string {
 	l := newHeavyLoad(t)
 	core := l.hosts[0].core
 	core.cfg.Limits.KeepBytes, core.cfg.Limits.PinBytes = 1<<20, 8<<20
 	l.run(600, true)
+	core.pin(2, core.delivered)
+	l.run(400, true)
 	attempt := func() (throttled bool) {
 		before, op := core.Throttled(), core.delivered
 		for ; op >= core.log.base; l.run(1, true) {

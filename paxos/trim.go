@@ -19,9 +19,6 @@ const (
 	// lagEntryBytes is the least average size of the entries that are kept for such a follower. A
 	// burst has a limited number of entries, so with smaller ones a snapshot is faster.
 	lagEntryBytes = 4 << 10
-	// futileElections is for how many election timeouts snapshots for a receiver do not throttle
-	// the leader, after the log has outgrown one of them in spite of that.
-	futileElections = 200
 	// entryOverhead is the approximate memory of an entry besides its body.
 	entryOverhead = 48
 )
@@ -97,11 +94,7 @@ func (c *Core) trim() {
 	}
 	l.bodies = l.bodies[n:]
 	l.pages.drop(l.base)
-	for r := range c.cfg.Replicas {
-		if p := &c.pins[r]; p.throttles && p.until > c.now && p.op < l.base {
-			p.throttles, p.futileUntil = false, c.now.Add(futileElections*c.cfg.Timing.Election)
-		}
-	}
+	c.stopThrottlingForLostSnapshots()
 }
 
 // tooLong reports whether the applied part of the log exceeds factor times its limits. It may
