@@ -19,10 +19,10 @@ const (
 	// it, a node with little data and a large heap would collect garbage all the time and free
 	// nothing.
 	memorySlack = 4
-	// leastSlack is the same for the garbage that is allowed in addition to the unused parts of the
-	// heap's spans. The runtime counts those against its limit. They are large when the versions
-	// that a checkpoint has kept alive are freed.
-	leastSlack = 8
+	// fragmentedSlack divides the live heap to give the garbage that is allowed in addition to the
+	// unused parts of the heap's spans. The runtime counts those against its limit. They are large
+	// when the versions that a checkpoint has kept alive are freed.
+	fragmentedSlack = 8
 	// memoryCheck is how often the data is measured, and heapCheck how often the limit is adapted
 	// to the live heap. While a node receives a snapshot, its heap grows fast. If the limit
 	// followed late, the node would collect garbage all the time and free nothing.
@@ -107,7 +107,7 @@ func moved(from, to int64) bool {
 // of its replicas, and heap and unused are the results of [heapInUse].
 func memoryLimit(replicas int, live, heap, unused int64) int64 {
 	forData := memoryBase + int64(max(0, replicas-1))*memoryPerReplica + 2*live
-	return max(forData, heap+heap/memorySlack, heap+unused+heap/leastSlack)
+	return max(forData, heap+heap/memorySlack, heap+unused+heap/fragmentedSlack)
 }
 
 // heapInUse returns the size of the heap after the last garbage collection, with the memory that is

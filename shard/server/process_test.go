@@ -18,7 +18,7 @@ func TestMemoryLimitLeavesRoom(t *testing.T) {
 		"four replicas":        {4, 3 * mib, 60 * mib, 126 * mib},
 		"much that is no data": {1, 3 * mib, 80 * mib, 100 * mib},
 	} {
-		if got := memoryLimit(c.replicas, c.live, c.heap, c.heap/leastSlack); got != c.want {
+		if got := memoryLimit(c.replicas, c.live, c.heap, c.heap/fragmentedSlack); got != c.want {
 			t.Errorf("%s: %d MiB, not %d", name, got/mib, c.want/mib)
 		}
 	}
