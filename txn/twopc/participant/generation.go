@@ -47,10 +47,17 @@ func (s *State) RestoreEmpty(generation wire.Generation) {
 // It first executes merged, transactions that may have been decided early and that are in no log.
 // They belong to the old generation, whose sessions they name. But their versions get the number of
 // op, because the lost end may have had the next ones.
+//
+// A merged transaction that fails leaves no record. It may have succeeded in the lost
+// end, and have committed at other shards. A no would make further participants abort it.
 func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
 	ended := s.clock
 	s.applied = op - 1
-	s.Apply(op, s.clock, merged, nil)
+	for _, r := range s.Apply(op, s.clock, merged, nil) {
+		if r.Status == txn.StatusNo {
+			s.removeRecord(r.ID)
+		}
+	}
 	s.end(op.Generation(), ended)
 	s.generation, s.applied = op.Generation(), op
 	s.store.LoadFloor(txn.After(op))

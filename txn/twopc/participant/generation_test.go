@@ -234,6 +234,30 @@ func TestAGenerationBeginsWithMergedProposals(t *testing.T) {
 	o.checkSums()
 }
 
+// mergedOnAnOldCopy returns the state of a generation whose copy ends while transaction 1 locks a.
+// In the lost end, 1 has ended, and the merged transactions 2 and 3 have succeeded.
+func mergedOnAnOldCopy(t failer) *one {
+	o := newOne(t)
+	o.want(o.status(wire.KindPrepare, prepare(1, writes("a"))), txn.StatusYes, "before")
+	o.RestoreCopy(wire.Generation(1).Base()+1, [][]byte{
+		Encode(wire.KindPrepare, prepare(2, writes("a"))), Encode(wire.KindSubmit, submit(3, writes("a"))),
+	})
+	return o
+}
+
+// A conflict that a merged transaction meets in the copy says nothing about its first result.
+func TestAMergedProposalThatFailsIsLost(t *testing.T) {
+	o := mergedOnAnOldCopy(t)
+	o.want(o.status(wire.KindResolve, resolve(2)), txn.StatusLost, "another participant asks")
+	o.want(o.status(wire.KindCommit, commit(2)), txn.StatusLost, "the coordinator has the first vote")
+	o.want(o.status(wire.KindSubmit, submit(3, writes("a"))), txn.StatusExpired, "the client asks for the result")
+	o.wantPrepared(1)
+	if o.alarms != 0 {
+		t.Errorf("%d alarms", o.alarms)
+	}
+	o.checkSums()
+}
+
 // The list of recent commits is bounded by time. At the first feature level there is none, because
 // older versions would have another state.
 func TestRecentCommitsAreForgotten(t *testing.T) {

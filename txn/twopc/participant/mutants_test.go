@@ -43,6 +43,9 @@ var commandMistakes = []struct {
 	{"prepared-in-log", preparedChanges},
 	{"sum-not-recorded", repeatedSumDiffers},
 	{"operations-below-their-level", evaluatesBelowItsLevel},
+	{"merged-no-counts", func(t *testing.T) bool {
+		return mergedOnAnOldCopy(t).status(wire.KindResolve, resolve(2)) != txn.StatusLost
+	}},
 	{"generation-drops-records", func(t *testing.T) bool {
 		return continued(t).status(wire.KindSubmit, submit(1, writes("a"))) != txn.StatusCommitted
 	}},

@@ -92,6 +92,18 @@ func (s *State) addRecord(to *session, r *record) {
 	s.digest += r.digest()
 }
 
+// removeRecord removes the record of a transaction that holds no locks, if there is one.
+func (s *State) removeRecord(id txn.ID) {
+	r := s.find(id)
+	if r == nil {
+		return
+	}
+	of := s.sessions[id.Client]
+	of.records = slices.DeleteFunc(of.records, func(other *record) bool { return other == r })
+	s.digest -= r.digest()
+	s.records--
+}
+
 // recordOutcome gives a prepared transaction its outcome. If the record was kept below the mark
 // only for its locks, it is removed, unless others may ask for the commit.
 func (s *State) recordOutcome(r *record, outcome txn.Status, time txn.Timestamp) {
