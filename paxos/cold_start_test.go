@@ -177,6 +177,45 @@ func startColdWithProposals(sourceRestarts bool) string {
 	return ""
 }
 
+// A follower records a proposal, and misses the entry in which it may have failed. If the others
+// lose their disks, the group goes on without the proposal.
+func TestASingleCopyMergesNothing(t *testing.T) {
+	if wrong := acceptLossWithProposal(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func acceptLossWithProposal() string {
+	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
+	g.startFormed()
+	g.passAll(30 * wire.Millisecond)
+	if err := g.propose(g.hosts[0], "first"); err != nil {
+		return err.Error()
+	}
+	g.passAll(15 * wire.Millisecond)
+	if !g.offer(g.hosts[2], killedProposal) {
+		return "it is not recorded"
+	}
+	for _, h := range g.hosts[:2] {
+		g.wipe(h)
+		g.start(h)
+	}
+	g.passAll(3 * wire.Second)
+	if err := g.acceptLoss(g.hosts[2]); err != nil {
+		return err.Error()
+	}
+	g.passAll(3 * wire.Second)
+	switch merged := g.auditor.early.order; {
+	case g.auditor.err != nil:
+		return g.auditor.err.Error()
+	case g.auditor.begun == 0:
+		return "the group has not begun again"
+	case len(merged) > 0:
+		return fmt.Sprintf("it begins with %q", merged)
+	}
+	return ""
+}
+
 // restartSource lets a group form from the copy of a host, which learns that last. The host
 // restarts, and for a while it gets answers from replica 1 alone.
 func (g *group) restartSource(h *host) {

@@ -24,8 +24,9 @@ import "fmt"
 //
 // Transactions that were decided early may be in no log, see proposals.go. So every replica keeps
 // the proposals that it has recorded beside its copy. While the group forms, the others send them
-// to the source, which merges them into its copy. They cannot follow as entries of the old log: a
-// lost entry may have had their number, and clients may have read what it wrote.
+// to the source, which merges them into its copy if a majority has copies. They cannot follow as
+// entries of the old log: a lost entry may have had their number, and clients may have read what it
+// wrote.
 //
 // A copy lives in memory. If the source restarts before the others have its copy, the group is lost
 // again, and the next decision chooses among the remaining copies.

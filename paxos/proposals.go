@@ -228,15 +228,21 @@ func (c *Core) mergeVotes(best View) [][]byte {
 // conflict can both have enough votes. Nobody can tell which one was decided. Both are executed,
 // one after the other.
 //
+// Nothing is merged if more than f replicas have no copy. The best one may then lack any number of
+// chosen entries, among them one in which a proposal has failed. Its client may know that.
+//
 // Invariant: this replica has the records of f others. If it has restarted since the group formed,
 // it has asked for them again.
 func (c *Core) mergeCopies() [][]byte {
 	assert(c.knownCopies() >= c.f, "epoch %#x begins with the records of %d other replicas", c.formation.Epoch, c.knownCopies())
 	own := &formAnswer{FormReply: FormReply{Copy: c.carried, Proposals: c.proposals.record.Commands()}}
-	votes, records := 0, [][][]byte(nil)
+	votes, without, records := 0, 0, [][][]byte(nil)
 	for r, a := range c.lossDetector.answers[:c.cfg.Replicas] {
 		if ReplicaID(r) == c.cfg.Self {
 			a = own
+		}
+		if a != nil && a.Copy == (Copy{}) {
+			without++
 		}
 		if a == nil || a.Copy == (Copy{}) || ReplicaID(r) == c.leader(own.Copy.View) {
 			continue
@@ -245,6 +251,9 @@ func (c *Core) mergeCopies() [][]byte {
 		if a.Copy.View == own.Copy.View {
 			records = append(records, a.Proposals)
 		}
+	}
+	if without > c.f {
+		return nil
 	}
 	return ir.Merge(records, votes, c.cfg.Replicas)
 }
