@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
@@ -168,7 +169,10 @@ func (l *loss) loseState() {
 		l.torn = true
 	}
 	group := l.c.groups[l.group]
-	for i, index := range l.w.rand.Perm(len(group)) {
+	order := l.w.rand.Perm(len(group))
+	// A founding member that has not joined yet has nothing to lose. It is among the survivors.
+	slices.SortStableFunc(order, func(a, b int) int { return joined(group[a]) - joined(group[b]) })
+	for i, index := range order {
 		s := group[index]
 		if i < l.survivors {
 			continue
@@ -186,6 +190,14 @@ func (l *loss) loseState() {
 			}
 		})
 	}
+}
+
+// joined returns 0 for a replica that is known to be forming, and 1 for the others.
+func joined(s *hosted) int {
+	if s.engine != nil && s.engine.State().Status == paxos.Forming {
+		return 0
+	}
+	return 1
 }
 
 // findUnsettled returns the last commit of each key that is locked in another group. A group
