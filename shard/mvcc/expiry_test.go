@@ -45,7 +45,7 @@ func TestDueKeys(t *testing.T) {
 }
 
 func TestTheDigestCoversTheExpiry(t *testing.T) {
-	if digest(nil, &Version{Expires: 1}) == digest(nil, &Version{Expires: 2}) {
+	if s := New(); s.digest(nil, &Version{Expires: 1}) == s.digest(nil, &Version{Expires: 2}) {
 		t.Error("two expiries have one digest")
 	}
 }

@@ -2,9 +2,38 @@ package mvcc
 
 import (
 	"encoding/binary"
+	"fmt"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/cespare/xxhash/v2"
+	"github.com/zeebo/xxh3"
 )
+
+// LargeValue is the size from which XXH3 can replace XXH64. It is up to five times as fast there.
+// Hashes are a part of the replicated state, so the size must not change.
+const LargeValue = 1 << 10
+
+// UseXXH3From makes the store hash the large values of an op and of all later ones with XXH3; 0 is
+// never. Earlier versions keep their digests, so that nothing has to be read again.
+//
+// Invariant: the store has no such version yet. Otherwise a store that loads it from a snapshot
+// would get another hash.
+func (s *Store) UseXXH3From(op wire.Op) {
+	if s.xxh3From != 0 || op != 0 && op <= s.last.Op {
+		panic(fmt.Sprintf("mvcc: XXH3 from op %d, but it is used from op %d, and op %d has written", op, s.xxh3From, s.last.Op))
+	}
+	s.xxh3From = op
+}
+
+// XXH3From returns the op of [Store.UseXXH3From].
+func (r *Reader) XXH3From() wire.Op { return r.xxh3From }
+
+func (r *Reader) hashValue(v *Version) uint64 {
+	if len(v.Value) >= LargeValue && r.xxh3From != 0 && v.At.Op >= r.xxh3From {
+		return xxh3.Hash(v.Value)
+	}
+	return xxhash.Sum64(v.Value)
+}
 
 // Hash returns a digest of the whole state: all versions of all keys, the floor and the horizon.
 // Equal states have equal hashes on every machine. The digest is a sum over all versions, which is
@@ -20,10 +49,10 @@ func (r *Reader) Hash() uint64 {
 
 // digest hashes one version of a key. Key and value are hashed separately, so that moving bytes
 // from one to the other changes the result.
-func digest(key []byte, v *Version) uint64 {
+func (r *Reader) digest(key []byte, v *Version) uint64 {
 	var b [45]byte
 	binary.LittleEndian.PutUint64(b[:], xxhash.Sum64(key))
-	binary.LittleEndian.PutUint64(b[8:], xxhash.Sum64(v.Value))
+	binary.LittleEndian.PutUint64(b[8:], r.hashValue(v))
 	binary.LittleEndian.PutUint64(b[16:], uint64(v.At.Op))
 	binary.LittleEndian.PutUint32(b[24:], v.At.Index)
 	binary.LittleEndian.PutUint64(b[28:], uint64(v.Time))

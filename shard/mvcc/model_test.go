@@ -115,7 +115,7 @@ func checkAccounts(t *rapid.T, s *Store) {
 		want.Versions += len(versions)
 		for i, v := range versions {
 			want.Bytes += int64(len(v.Value))
-			sum += digest(key, &v)
+			sum += new(Reader).digest(key, &v)
 			if v.Deleted {
 				want.Tombstones++
 			} else if i == len(versions)-1 {

@@ -48,7 +48,9 @@ type Reader struct {
 	horizon txn.Timestamp
 	stats   Stats
 	sum     uint64 // sum of the digests of all versions, see Hash
-	age     uint64 // number of snapshots that were taken, see chain
+	// xxh3From is the first op whose large values are hashed with XXH3, or 0 if there is none.
+	xxh3From wire.Op
+	age      uint64 // number of snapshots that were taken, see chain
 }
 
 // Latest returns the newest version of key, which may be a tombstone. ok is false if there is none.

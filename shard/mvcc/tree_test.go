@@ -113,7 +113,7 @@ func TestValuesOfRoundLengths(t *testing.T) {
 		value := bytes.Repeat([]byte{byte(op)}, roundBytes+[]int{0, 1, -blockHeader}[op%3])
 		s.Put(key, value, pos(op, 0), txn.Timestamp(op))
 		s.Collect(txn.Timestamp(op))
-		if v, _ := s.Latest(key); !bytes.Equal(v.Value, value) || s.sum != digest(key, &v) {
+		if v, _ := s.Latest(key); !bytes.Equal(v.Value, value) || s.sum != new(Reader).digest(key, &v) {
 			t.Fatalf("op %d: another value, or another digest", op)
 		}
 	}

@@ -57,7 +57,7 @@ const roundBytes = 2048
 
 // pack returns a copy of a version of a key.
 func (s *Store) pack(key []byte, v *Version) stored {
-	n, sum := len(v.Value), digest(key, v)
+	n, sum := len(v.Value), s.digest(key, v)
 	p := stored{op: v.At.Op, time: v.Time, index: v.At.Index, size: uint32(n) << flagBits}
 	if v.Deleted {
 		p.size |= flagDeleted

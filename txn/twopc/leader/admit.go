@@ -5,7 +5,6 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
-	"github.com/cespare/xxhash/v2"
 )
 
 // Request takes a request from a client. It does not keep the body.
@@ -60,7 +59,7 @@ func withHost(from wire.Addr, body []byte) []byte {
 // admit decodes a new request. It returns false if it has answered or refused the request, or if it
 // is a copy of a request in flight.
 func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
-	r.hash = xxhash.Sum64(r.bytes)
+	r.hash = participant.HashCommand(r.bytes)
 	command, bad := l.decoder.DecodeHashed(r.bytes, r.hash)
 	r.command = command
 	if l.role != leading { // it cannot tell either whether a key belongs to this shard

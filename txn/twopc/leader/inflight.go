@@ -7,7 +7,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
-	"github.com/cespare/xxhash/v2"
 )
 
 // request is an in-flight request: a command that has arrived and is not applied.
@@ -77,7 +76,7 @@ func (f *inFlight) find(b []byte) *request {
 	if len(f.byHash) == 0 {
 		return nil
 	}
-	return f.findHashed(xxhash.Sum64(b), b)
+	return f.findHashed(participant.HashCommand(b), b)
 }
 
 func (f *inFlight) findHashed(hash uint64, b []byte) *request {

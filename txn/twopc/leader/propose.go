@@ -4,7 +4,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
-	"github.com/cespare/xxhash/v2"
 )
 
 // proposeOrWait proposes a command, or lets it wait for the locks of other transactions.
@@ -75,7 +74,7 @@ func (l *Leader) proposeOwn(kind wire.Kind, body []byte) {
 	if bad != nil {
 		panic("leader: a command of this leader is invalid: " + bad.Detail)
 	}
-	r := &request{command: c, kind: kind, hash: xxhash.Sum64(b), bytes: b}
+	r := &request{command: c, kind: kind, hash: participant.HashCommand(b), bytes: b}
 	l.inFlight.add(r)
 	l.propose(r)
 }

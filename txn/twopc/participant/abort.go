@@ -10,10 +10,10 @@ import (
 // sure that the transaction with this secret will never be prepared.
 type Abort struct {
 	Message twopc.Abort
-	hash    uint64
+	hash    commandHash
 }
 
-func decodeAbort(_ *Decoder, body []byte, hash uint64) (Command, error) {
+func decodeAbort(_ *Decoder, body []byte, hash commandHash) (Command, error) {
 	c := &Abort{hash: hash}
 	return c, twopc.AbortBody.Decode(body, &c.Message)
 }
@@ -51,7 +51,8 @@ func (c *Abort) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	r := s.find(m.ID)
 	switch {
 	case r == nil:
-		return s.refuse(&record{id: m.ID, hash: c.hash, secrets: &twopc.SecretHashes{Abort: m.Secret.Hash()}})
+		secrets := &twopc.SecretHashes{Abort: m.Secret.Hash()}
+		return s.refuse(&record{id: m.ID, hash: c.hash.forRecord(&s.Reader), secrets: secrets})
 	case r.conditional():
 		return Result{Status: txn.StatusAborted} // it holds no locks here
 	case !c.provenFor(r):

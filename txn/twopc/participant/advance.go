@@ -11,7 +11,7 @@ type Advance struct {
 	Message twopc.Advance
 }
 
-func decodeAdvance(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeAdvance(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Advance)
 	return c, twopc.AdvanceBody.Decode(body, &c.Message)
 }

@@ -11,7 +11,7 @@ type Collect struct {
 	Message twopc.Collect
 }
 
-func decodeCollect(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeCollect(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Collect)
 	return c, twopc.CollectBody.Decode(body, &c.Message)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/cespare/xxhash/v2"
 )
 
 // Command is one command of the log. A [Decoder] has read and checked it.
@@ -37,7 +36,7 @@ type Transaction interface {
 
 // decoders has one function for each kind of command. It reads the body of the command; hash is the
 // hash of kind and body. It returns what it could read even if it returns an error.
-var decoders = [256]func(d *Decoder, body []byte, hash uint64) (Command, error){
+var decoders = [256]func(d *Decoder, body []byte, hash commandHash) (Command, error){
 	wire.KindOpenSession: decodeOpenSession,
 	wire.KindEndSession:  decodeEndSession,
 	wire.KindSubmit:      decodeSubmit,
@@ -79,10 +78,10 @@ func NewDecoder(group wire.GroupID, keys shard.Map) Decoder { return Decoder{gro
 // Decode reads a command and checks everything that can be checked without the state. If the
 // command is refused, the returned Command is nil or incomplete. It is good only for its ID.
 //
-// The keys and values of a [Transaction] remain in b, which must not change while it is in use.
-func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) { return d.DecodeHashed(b, xxhash.Sum64(b)) }
+// The command refers to b, which must not change while it is in use.
+func (d *Decoder) Decode(b []byte) (Command, *txn.Refusal) { return d.DecodeHashed(b, HashCommand(b)) }
 
-// DecodeHashed is Decode for a caller that has the XXH64 hash of b.
+// DecodeHashed is Decode for a caller that has the result of [HashCommand].
 func (d *Decoder) DecodeHashed(b []byte, hash uint64) (Command, *txn.Refusal) {
 	if len(b) == 0 {
 		return nil, Malformed("a command of no bytes")
@@ -95,7 +94,7 @@ func (d *Decoder) DecodeHashed(b []byte, hash uint64) (Command, *txn.Refusal) {
 	if decode == nil {
 		return nil, Malformed("%v is not a command", kind)
 	}
-	c, err := decode(d, b[1:], hash)
+	c, err := decode(d, b[1:], newCommandHash(b, hash))
 	if err != nil {
 		return c, Malformed("%v", err)
 	}

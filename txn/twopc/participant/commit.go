@@ -13,7 +13,7 @@ import (
 // was never prepared here. To report them as applied would lose them.
 type Commit struct{ Message twopc.Commit }
 
-func decodeCommit(d *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeCommit(d *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := d.pool.commits.get()
 	return c, twopc.CommitBody.Decode(body, &c.Message)
 }

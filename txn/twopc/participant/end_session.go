@@ -9,7 +9,7 @@ type EndSession struct {
 	Message txn.EndSession
 }
 
-func decodeEndSession(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeEndSession(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(EndSession)
 	return c, txn.EndSessionBody.Decode(body, &c.Message)
 }

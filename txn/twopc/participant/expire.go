@@ -12,7 +12,7 @@ type Expire struct {
 	Message twopc.Expire
 }
 
-func decodeExpire(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeExpire(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Expire)
 	return c, twopc.ExpireBody.Decode(body, &c.Message)
 }

@@ -11,7 +11,7 @@ type Forget struct {
 	Message twopc.Forget
 }
 
-func decodeForget(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeForget(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Forget)
 	return c, twopc.ForgetBody.Decode(body, &c.Message)
 }

@@ -22,8 +22,10 @@ const (
 	// watchLevel is the level from which on snapshots have the history, and the clock follows the
 	// stamps of clients.
 	watchLevel wire.Level = 5
+	// xxh3Level is the level from which on large commands and values are hashed with XXH3.
+	xxh3Level wire.Level = 6
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 5
+	NewestLevel wire.Level = 6
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
@@ -33,7 +35,7 @@ type Level struct {
 	Message twopc.Level
 }
 
-func decodeLevel(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeLevel(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Level)
 	return c, twopc.LevelBody.Decode(body, &c.Message)
 }
@@ -43,7 +45,10 @@ func (c *Level) ID() txn.ID { return txn.ID{} }
 
 func (c *Level) check(*Decoder) *txn.Refusal { return nil }
 
-func (c *Level) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
+func (c *Level) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
+	if s.level < xxh3Level && c.Message.To >= xxh3Level {
+		s.store.UseXXH3From(at.Op + 1)
+	}
 	s.level = max(s.level, c.Message.To)
 	return Result{Status: txn.StatusNone}
 }

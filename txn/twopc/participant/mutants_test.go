@@ -91,3 +91,10 @@ type complainer struct{}
 func (complainer) Helper()                           {}
 func (complainer) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (complainer) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+
+func TestMutantsOfHashes(t *testing.T) {
+	mutant.Catch(t, "xxh3-below-its-level", "known hashes", func() string { return hashChanged(t) })
+	for _, name := range []string{"earlier-hash-unknown", "snapshot-all-xxh3"} {
+		mutant.Catch(t, name, "a level that rises among large values", func() string { return raiseAmongLargeValues(t) })
+	}
+}

@@ -5,7 +5,7 @@ import "github.com/anodekv/anode/txn"
 // OpenSession opens a client's session. It finds it open if it was applied before.
 type OpenSession struct{ Message txn.OpenSession }
 
-func decodeOpenSession(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeOpenSession(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(OpenSession)
 	return c, txn.OpenSessionBody.Decode(body, &c.Message)
 }

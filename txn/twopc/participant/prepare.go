@@ -11,11 +11,11 @@ import (
 // vote from then on.
 type Prepare struct {
 	Message twopc.Prepare
-	hash    uint64
+	hash    commandHash
 	lists   txn.Work // the empty lists of the pool, see pool.go
 }
 
-func decodePrepare(d *Decoder, body []byte, hash uint64) (Command, error) {
+func decodePrepare(d *Decoder, body []byte, hash commandHash) (Command, error) {
 	c := d.pool.prepares.get()
 	c.hash = hash
 	return c, twopc.PrepareBody.DecodeShared(body, &c.Message)
@@ -69,7 +69,7 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	}
 	secrets := m.Secrets // a copy, because the record outlives the Prepare
 	r := s.pool.getRecord()
-	r.id, r.hash, r.status, r.secrets = m.ID, c.hash, txn.StatusNo, &secrets
+	r.id, r.hash, r.status, r.secrets = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo, &secrets
 	if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {

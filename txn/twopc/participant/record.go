@@ -67,12 +67,12 @@ func (r *Reader) find(id txn.ID) *record {
 
 // repeated returns the result of a Submit or Prepare that has been applied before. It is the same
 // as the first time. secrets are those of a Prepare.
-func (r *Reader) repeated(id txn.ID, hash uint64, secrets *twopc.SecretHashes) (Result, bool) {
+func (r *Reader) repeated(id txn.ID, hash commandHash, secrets *twopc.SecretHashes) (Result, bool) {
 	rec := r.find(id)
 	switch {
 	case rec == nil, rec.conditional() && (secrets == nil || secrets.Abort != rec.secrets.Abort):
 		return Result{}, false
-	case rec.status != txn.StatusRefused && rec.hash != hash:
+	case rec.status != txn.StatusRefused && !hash.matches(rec):
 		return Result{Status: txn.StatusMismatch}, true
 	}
 	return rec.result(), true

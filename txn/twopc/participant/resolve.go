@@ -9,7 +9,7 @@ import (
 // refusal, so that the transaction will never be prepared here.
 type Resolve struct{ Message twopc.Resolve }
 
-func decodeResolve(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeResolve(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Resolve)
 	return c, twopc.ResolveBody.Decode(body, &c.Message)
 }

@@ -90,7 +90,7 @@ type Rollback struct {
 	Message twopc.Rollback
 }
 
-func decodeRollback(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeRollback(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Rollback)
 	return c, twopc.RollbackBody.Decode(body, &c.Message)
 }

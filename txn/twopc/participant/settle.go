@@ -12,7 +12,7 @@ type Settle struct {
 	Message twopc.Settle
 }
 
-func decodeSettle(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeSettle(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Settle)
 	return c, twopc.SettleBody.Decode(body, &c.Message)
 }

@@ -71,6 +71,7 @@ type snapshotHead struct {
 	Recent     []RecentCommit
 	Endings    endings
 	History    *history.Head // nil below watchLevel
+	XXH3From   wire.Op       // 0 below xxh3Level
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -79,7 +80,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Op: r.applied, Clock: r.clock, Undated: r.undated, FloorOp: floor.Op, FloorIndex: floor.Index, Horizon: r.store.Horizon(),
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
-		Recent: slices.Clip(r.recent.list), Endings: r.endings,
+		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(),
 	}
 }
 

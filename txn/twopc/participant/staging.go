@@ -86,6 +86,9 @@ func (g *Staging) addHead(body []byte) error {
 	s.unreadable, s.alarms, s.counts = h.Unreadable, h.Alarms, h.Counts
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
 	s.store.Reserve(h.Versions)
+	if h.Level >= xxh3Level {
+		s.store.UseXXH3From(h.XXH3From)
+	}
 	s.store.LoadFloor(txn.Position{Op: h.FloorOp, Index: h.FloorIndex})
 	s.store.LoadHorizon(h.Horizon)
 	if h.History == nil {

@@ -10,11 +10,11 @@ import (
 // Submit validates and applies a transaction of one shard in one step.
 type Submit struct {
 	Message txn.Submit
-	hash    uint64
+	hash    commandHash
 	lists   txn.Work // the empty lists of the pool, see pool.go
 }
 
-func decodeSubmit(d *Decoder, body []byte, hash uint64) (Command, error) {
+func decodeSubmit(d *Decoder, body []byte, hash commandHash) (Command, error) {
 	c := d.pool.submits.get()
 	c.hash = hash
 	return c, txn.SubmitBody.DecodeShared(body, &c.Message)
@@ -46,7 +46,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return Result{Status: why}
 	}
 	r := s.pool.getRecord()
-	r.id, r.hash, r.status = m.ID, c.hash, txn.StatusNo
+	r.id, r.hash, r.status = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo
 	if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {

@@ -16,7 +16,7 @@ type Sweep struct {
 	Message twopc.Sweep
 }
 
-func decodeSweep(_ *Decoder, body []byte, _ uint64) (Command, error) {
+func decodeSweep(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 	c := new(Sweep)
 	return c, twopc.SweepBody.Decode(body, &c.Message)
 }

@@ -1,0 +1,43 @@
+package participant
+
+import (
+	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/cespare/xxhash/v2"
+	"github.com/zeebo/xxh3"
+)
+
+// HashCommand returns the hash of a command: XXH3 if it is large, and otherwise XXH64.
+func HashCommand(b []byte) uint64 {
+	if len(b) >= mvcc.LargeValue {
+		return xxh3.Hash(b)
+	}
+	return xxhash.Sum64(b)
+}
+
+// commandHash tells a repeated command from another one with the same ID. Below xxh3Level, records
+// have the XXH64 of large commands, too. The level can rise after a command was decoded, and before
+// it is repeated. So a large command must be able to give both hashes.
+type commandHash struct {
+	sum   uint64 // of HashCommand
+	large []byte // the command, if sum is its XXH3
+}
+
+func newCommandHash(b []byte, sum uint64) commandHash {
+	if len(b) >= mvcc.LargeValue {
+		return commandHash{sum, b}
+	}
+	return commandHash{sum: sum}
+}
+
+// forRecord returns the hash for a new record of a shard.
+func (h commandHash) forRecord(of *Reader) uint64 {
+	if h.large != nil && of.level < xxh3Level {
+		return xxhash.Sum64(h.large)
+	}
+	return h.sum
+}
+
+// matches reports whether this command has made a record, at any level.
+func (h commandHash) matches(r *record) bool {
+	return r.hash == h.sum || h.large != nil && r.hash == xxhash.Sum64(h.large)
+}
