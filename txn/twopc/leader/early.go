@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/occ"
 	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/cespare/xxhash/v2"
 )
 
 // Early replies. A client may send a transaction to all replicas, see package tapir. As soon as the
@@ -140,7 +141,7 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 		r.promised, l.unapplied.promised = true, number+1
 	}
 	l.reply(r.senders[0].addr, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
-		ID: r.id(), Hash: r.hash, Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
+		ID: r.id(), Hash: xxhash.Sum64(r.bytes), Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
 	}))
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/cespare/xxhash/v2"
 )
 
 var terms = Terms{View: 3, Incarnations: []wire.Incarnation{4, 5, 6}}
@@ -39,7 +40,8 @@ func (o *one) proposal(kind wire.Kind, body []byte) *wire.Proposal {
 func (o *one) early(kind wire.Kind, body []byte) (status txn.Status) {
 	o.t.Helper()
 	o.replies = nil
-	o.Propose(o.now, alice, o.proposal(kind, body))
+	p := o.proposal(kind, body)
+	o.Propose(o.now, alice, p)
 	o.takeReady()
 	o.logged()
 	for _, r := range o.replies {
@@ -47,9 +49,20 @@ func (o *one) early(kind wire.Kind, body []byte) (status txn.Status) {
 		if err := txn.EarlyReplyBody.Decode(r.Body, &e); r.Kind != wire.KindEarly || err != nil || e.View != terms.View || len(e.Incarnations) != 3 {
 			o.t.Fatalf("%v %+v %v", r.Kind, e, err)
 		}
+		if want := xxhash.Sum64(p.Command); e.Hash != want {
+			o.t.Fatalf("the reply has the hash %#x, and the client expects %#x", e.Hash, want)
+		}
 		status = e.Status
 	}
 	return status
+}
+
+// An early reply has the XXH64 of the command, also if the shard uses XXH3 for it.
+func TestALargeProposalGetsItsEarlyReply(t *testing.T) {
+	work := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Value: make([]byte, 1100)}}}
+	if got := newEarly(t).early(wire.KindSubmit, submit(2, work)); got != txn.StatusCommitted {
+		t.Errorf("early reply: %v", got)
+	}
 }
 
 func TestABusyLeaderWantsNoProposals(t *testing.T) {
