@@ -136,13 +136,8 @@ func startColdWithProposals(sourceRestarts bool) string {
 	g := newGroup(5, 1, DefaultTiming(), DefaultLimits())
 	g.durability = journaled
 	g.startFormed()
-	syncAll := func() {
-		for _, h := range g.hosts {
-			g.syncJournal(h, len(h.journal.waiting))
-		}
-	}
 	g.passAll(30 * wire.Millisecond)
-	syncAll()
+	g.syncJournals()
 	if err := g.propose(g.hosts[0], "first"); err != nil {
 		return err.Error()
 	}
@@ -154,7 +149,7 @@ func startColdWithProposals(sourceRestarts bool) string {
 	if g.auditor.early.decided != 1 {
 		return "it is not decided early"
 	}
-	syncAll()
+	g.syncJournals()
 	for _, h := range g.hosts {
 		g.cutPower(h)
 	}
@@ -178,17 +173,22 @@ func startColdWithProposals(sourceRestarts bool) string {
 }
 
 // A follower records a proposal, and misses the entry in which it may have failed. If the others
-// lose their disks, the group goes on without the proposal.
+// lose their disks, the group goes on without the proposal. It also does so if the follower
+// restarts while the group forms, and gets only one answer at first.
 func TestASingleCopyMergesNothing(t *testing.T) {
-	if wrong := acceptLossWithProposal(); wrong != "" {
-		t.Error(wrong)
+	for _, sourceRestarts := range []bool{false, true} {
+		if wrong := acceptLossWithProposal(sourceRestarts); wrong != "" {
+			t.Errorf("source restarts %v: %s", sourceRestarts, wrong)
+		}
 	}
 }
 
-func acceptLossWithProposal() string {
+func acceptLossWithProposal(sourceRestarts bool) string {
 	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
+	g.durability = journaled
 	g.startFormed()
 	g.passAll(30 * wire.Millisecond)
+	g.syncJournals()
 	if err := g.propose(g.hosts[0], "first"); err != nil {
 		return err.Error()
 	}
@@ -196,6 +196,7 @@ func acceptLossWithProposal() string {
 	if !g.offer(g.hosts[2], killedProposal) {
 		return "it is not recorded"
 	}
+	g.syncJournals()
 	for _, h := range g.hosts[:2] {
 		g.wipe(h)
 		g.start(h)
@@ -203,6 +204,9 @@ func acceptLossWithProposal() string {
 	g.passAll(3 * wire.Second)
 	if err := g.acceptLoss(g.hosts[2]); err != nil {
 		return err.Error()
+	}
+	if sourceRestarts {
+		g.restartSource(g.hosts[2])
 	}
 	g.passAll(3 * wire.Second)
 	switch merged := g.auditor.early.order; {
@@ -214,6 +218,12 @@ func acceptLossWithProposal() string {
 		return fmt.Sprintf("it begins with %q", merged)
 	}
 	return ""
+}
+
+func (g *group) syncJournals() {
+	for _, h := range g.hosts {
+		g.syncJournal(h, len(h.journal.waiting))
+	}
 }
 
 // restartSource lets a group form from the copy of a host, which learns that last. The host

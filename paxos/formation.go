@@ -245,7 +245,7 @@ func (c *Core) restartForming(e Epoch) {
 // joinServed joins a group that has served. A founder that has acknowledged nothing in this epoch
 // may begin as the others did. Any other new disk replaces a lost one.
 func (c *Core) joinServed(a *formAnswer) {
-	if c.HoldsCopy() && a.Formation.Source.Replica == c.cfg.Self && c.knownCopies() < c.f {
+	if c.HoldsCopy() && a.Formation.Source.Replica == c.cfg.Self && !c.canMerge() {
 		return // it has restarted, and asks again
 	}
 	diskID := c.formation.DiskID

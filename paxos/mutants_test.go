@@ -113,7 +113,8 @@ func TestMutantEarlyDecisions(t *testing.T) {
 	for _, name := range []string{"cold-start-without-merge", "cold-start-merges-all"} {
 		mutant.Catch(t, name, "a cold start in paxos", func() string { return startColdWithProposals(false) })
 	}
-	mutant.Catch(t, "single-copy-merges", "an accepted loss in paxos", acceptLossWithProposal)
+	mutant.Catch(t, "single-copy-merges", "an accepted loss in paxos", func() string { return acceptLossWithProposal(false) })
+	mutant.Catch(t, "restarted-copy-merges", "an accepted loss in paxos", func() string { return acceptLossWithProposal(true) })
 	mutant.Catch(t, "source-begins-early", "a cold start in paxos", func() string {
 		return mutant.Complaint(func() { panic(startColdWithProposals(true)) })
 	})

@@ -2,6 +2,7 @@ package paxos
 
 import (
 	"bytes"
+	"math/bits"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/ir"
@@ -231,18 +232,15 @@ func (c *Core) mergeVotes(best View) [][]byte {
 // Nothing is merged if more than f replicas have no copy. The best one may then lack any number of
 // chosen entries, among them one in which a proposal has failed. Its client may know that.
 //
-// Invariant: this replica has the records of f others. If it has restarted since the group formed,
-// it has asked for them again.
+// Invariant: [Core.canMerge] holds. If this replica has restarted since the group formed, it has
+// asked the others again.
 func (c *Core) mergeCopies() [][]byte {
-	assert(c.knownCopies() >= c.f, "epoch %#x begins with the records of %d other replicas", c.formation.Epoch, c.knownCopies())
+	assert(c.canMerge(), "epoch %#x begins with the answers of too few replicas", c.formation.Epoch)
 	own := &formAnswer{FormReply: FormReply{Copy: c.carried, Proposals: c.proposals.record.Commands()}}
-	votes, without, records := 0, 0, [][][]byte(nil)
+	votes, records := 0, [][][]byte(nil)
 	for r, a := range c.lossDetector.answers[:c.cfg.Replicas] {
 		if ReplicaID(r) == c.cfg.Self {
 			a = own
-		}
-		if a != nil && a.Copy == (Copy{}) {
-			without++
 		}
 		if a == nil || a.Copy == (Copy{}) || ReplicaID(r) == c.leader(own.Copy.View) {
 			continue
@@ -252,20 +250,33 @@ func (c *Core) mergeCopies() [][]byte {
 			records = append(records, a.Proposals)
 		}
 	}
-	if without > c.f {
+	if _, without := c.countCopies(); without > c.f {
 		return nil
 	}
 	return ir.Merge(records, votes, c.cfg.Replicas)
 }
 
-// knownCopies returns how many other replicas have said what they hold, since the loss was decided.
-func (c *Core) knownCopies() (n int) {
+// countCopies returns how many other replicas have said, since the loss was decided, that they hold
+// a copy, and how many that they hold none.
+func (c *Core) countCopies() (with, without int) {
 	for _, a := range c.lossDetector.answers {
-		if a != nil {
-			n++
+		switch {
+		case a == nil:
+		case a.Copy == (Copy{}):
+			without++
+		default:
+			with++
 		}
 	}
-	return n
+	return with, without
+}
+
+// canMerge reports whether the source knows enough to begin an epoch: the records of f others, or
+// that most replicas have no copy, or the answers of all with which the group has formed.
+func (c *Core) canMerge() bool {
+	with, without := c.countCopies()
+	participants := c.cfg.Replicas - bits.OnesCount16(c.formation.Source.Absent)
+	return with >= c.f || without > c.f || with+without >= participants-1
 }
 
 // appendMerged appends the merged proposals to the log of a new leader, unless the log has them. If
