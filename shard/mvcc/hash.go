@@ -16,8 +16,8 @@ const LargeValue = 1 << 10
 // UseXXH3From makes the store hash the large values of an op and of all later ones with XXH3; 0 is
 // never. Earlier versions keep their digests, so that nothing has to be read again.
 //
-// Invariant: the store has no such version yet. Otherwise a store that loads it from a snapshot
-// would get another hash.
+// Invariant: the store has no version of op or of a later one. Otherwise a store that loads it from
+// a snapshot would get another hash.
 func (s *Store) UseXXH3From(op wire.Op) {
 	if s.xxh3From != 0 || op != 0 && op <= s.last.Op {
 		panic(fmt.Sprintf("mvcc: XXH3 from op %d, but it is used from op %d, and op %d has written", op, s.xxh3From, s.last.Op))

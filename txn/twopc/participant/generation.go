@@ -48,13 +48,20 @@ func (s *State) RestoreEmpty(generation wire.Generation) {
 // They belong to the old generation, whose sessions they name. But their versions get the number of
 // op, because the lost end may have had the next ones.
 //
-// A merged transaction that fails leaves no record. It may have succeeded in the lost
-// end, and have committed at other shards. A no would make further participants abort it.
+// A merged transaction that fails leaves no record, unless the copy had its no. It may have
+// succeeded in the lost end, and have committed at other shards. A no would make further
+// participants abort it.
 func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
 	ended := s.clock
 	s.applied = op - 1
+	known := map[txn.ID]bool{}
+	for _, command := range merged {
+		id, _ := Identify(command)
+		r := s.find(id)
+		known[id] = r != nil && r.status == txn.StatusNo
+	}
 	for _, r := range s.Apply(op, s.clock, merged, nil) {
-		if r.Status == txn.StatusNo {
+		if r.Status == txn.StatusNo && !known[r.ID] {
 			s.removeRecord(r.ID)
 		}
 	}

@@ -235,11 +235,14 @@ func TestAGenerationBeginsWithMergedProposals(t *testing.T) {
 }
 
 // mergedOnAnOldCopy returns the state of a generation whose copy ends while transaction 1 locks a.
-// In the lost end, 1 has ended, and the merged transactions 2 and 3 have succeeded.
+// In the lost end, 1 has ended, and the merged transactions 2 and 3 have succeeded. The copy has
+// the no of 4, which is merged, too.
 func mergedOnAnOldCopy(t failer) *one {
 	o := newOne(t)
 	o.want(o.status(wire.KindPrepare, prepare(1, writes("a"))), txn.StatusYes, "before")
+	o.want(o.status(wire.KindPrepare, prepare(4, writes("a"))), txn.StatusNo, "before")
 	o.RestoreCopy(wire.Generation(1).Base()+1, [][]byte{
+		Encode(wire.KindPrepare, prepare(4, writes("a"))),
 		Encode(wire.KindPrepare, prepare(2, writes("a"))), Encode(wire.KindSubmit, submit(3, writes("a"))),
 	})
 	return o
@@ -251,6 +254,7 @@ func TestAMergedProposalThatFailsIsLost(t *testing.T) {
 	o.want(o.status(wire.KindResolve, resolve(2)), txn.StatusLost, "another participant asks")
 	o.want(o.status(wire.KindCommit, commit(2)), txn.StatusLost, "the coordinator has the first vote")
 	o.want(o.status(wire.KindSubmit, submit(3, writes("a"))), txn.StatusExpired, "the client asks for the result")
+	o.want(o.status(wire.KindResolve, resolve(4)), txn.StatusNo, "a no of the log")
 	o.wantPrepared(1)
 	if o.alarms != 0 {
 		t.Errorf("%d alarms", o.alarms)

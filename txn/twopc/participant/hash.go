@@ -14,9 +14,9 @@ func HashCommand(b []byte) uint64 {
 	return xxhash.Sum64(b)
 }
 
-// commandHash tells a repeated command from another one with the same ID. Below xxh3Level, records
-// have the XXH64 of large commands, too. The level can rise after a command was decoded, and before
-// it is repeated. So a large command must be able to give both hashes.
+// commandHash tells a repeated command from another one with the same ID. Below xxh3Level, the
+// record of a large command has its XXH64. The feature level can rise after a command was decoded,
+// and before it is repeated. So a large command must be able to give both hashes.
 type commandHash struct {
 	sum   uint64 // of HashCommand
 	large []byte // the command, if sum is its XXH3
@@ -37,7 +37,7 @@ func (h commandHash) forRecord(of *Reader) uint64 {
 	return h.sum
 }
 
-// matches reports whether this command has made a record, at any level.
+// matches reports whether this command has made a record, at any feature level.
 func (h commandHash) matches(r *record) bool {
 	return r.hash == h.sum || h.large != nil && r.hash == xxhash.Sum64(h.large)
 }
