@@ -192,9 +192,9 @@ func (l *loss) loseState() {
 	}
 }
 
-// joined returns 0 for a replica that is known to be forming, and 1 for the others.
+// joined returns 0 for a replica whose disk has never served, and 1 for the others.
 func joined(s *hosted) int {
-	if s.engine != nil && s.engine.State().Status == paxos.Forming {
+	if p, _, _ := s.disk.Load(); p.Formation.Stage != paxos.Served {
 		return 0
 	}
 	return 1
