@@ -220,3 +220,7 @@ func (w witness) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, 
 func (w witness) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
 func (w witness) Logf(string, ...any)               {}
 func (w witness) Failed() bool                      { return false }
+
+func TestMutantSnapshotsMixed(t *testing.T) {
+	mutant.Catch(t, "snapshots-mixed", "a source that restarts", func() string { return sourceRestartsInSnapshot(t) })
+}

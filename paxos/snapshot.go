@@ -21,6 +21,9 @@ import (
 type snapshotCopy struct {
 	op     Op // the snapshot's last op; 0 means none
 	source ReplicaID
+	// incarnation is that of the source. After a restart, its snapshot of the same op can have
+	// other bytes, because not all of them are replicated state.
+	incarnation Incarnation
 	// offset is the number of bytes received. cursor is the source's position at the end of the
 	// last complete burst, and skip is the number of bytes received since.
 	offset uint64
@@ -145,6 +148,8 @@ func (c *Core) stepSnapshot(m *Message) {
 	case b.Offset == 0 && m.Op > c.snapshot.op && m.Op > x.have():
 		c.beginSnapshot(m)
 		c.appendChunk(m, &b)
+	case m.Op == c.snapshot.op && !c.snapshot.done && m.Incarnation != c.snapshot.incarnation:
+		c.dropSnapshot() // the next request is for the beginning
 	case m.Op == c.snapshot.op && b.Offset < c.snapshot.offset && !c.snapshot.done:
 		c.backOffFetch(x) // the part arrived twice, so the first one was only slow
 		c.ignore(IgnoredGap)
@@ -176,7 +181,7 @@ func (c *Core) needsSnapshot(m *Message, offset uint64) bool {
 // beginSnapshot drops what was staged before, and the entries copied after it.
 func (c *Core) beginSnapshot(m *Message) {
 	c.dropSnapshot()
-	c.snapshot = snapshotCopy{op: m.Op, source: m.Sender}
+	c.snapshot = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation}
 	x := c.xfer
 	x.from, x.bodies, x.chosen = c.log.chosen, nil, max(c.log.chosen, m.Chosen)
 }

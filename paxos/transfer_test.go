@@ -162,6 +162,33 @@ func TestBurstsOfASnapshotAreBounded(t *testing.T) {
 	}
 }
 
+// A source that has restarted may have another snapshot of the same op. The receiver does not
+// append its parts to the earlier ones, and takes it from the beginning.
+func TestASnapshotHasOneIncarnationOfItsSource(t *testing.T) {
+	if wrong := sourceRestartsInSnapshot(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func sourceRestartsInSnapshot(t *testing.T) string {
+	c, _ := copying(t)
+	send := func(from Incarnation, offset uint64) Ready {
+		chunk := SnapshotChunk{Purpose: Extend, Offset: offset, Data: []byte{1}, Next: []byte{1}}
+		m := Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, snapshotBody.Append(nil, &chunk))}
+		m.Incarnation = from
+		c.stepSnapshot(&m)
+		return c.Ready()
+	}
+	send(1, 0)
+	if r := send(2, 1); len(r.Stage) > 0 || !r.Unstage {
+		return "the snapshot has parts of two incarnations"
+	}
+	if len(send(2, 0).Stage) != 1 || len(send(2, 1).Stage) != 1 {
+		return "the snapshot does not begin again"
+	}
+	return ""
+}
+
 // The parts of a snapshot in one Ready stay intact while further ones arrive.
 func TestStagedPartsStayUntilTheNextReady(t *testing.T) {
 	if wrong := stagedStays(t); wrong != "" {
