@@ -133,15 +133,10 @@ func TestColdStartsMergeProposals(t *testing.T) {
 }
 
 func startColdWithProposals(sourceRestarts bool) string {
-	g := newGroup(5, 1, DefaultTiming(), DefaultLimits())
-	g.durability = journaled
-	g.startFormed()
-	g.passAll(30 * wire.Millisecond)
-	g.syncJournals()
-	if err := g.propose(g.hosts[0], "first"); err != nil {
+	g, err := journaledWithEntry(5)
+	if err != nil {
 		return err.Error()
 	}
-	g.passAll(15 * wire.Millisecond)
 	g.offer(g.hosts[1], "other/a")
 	for _, r := range []int{2, 3, 4, 0} { // the leader's frames are lost
 		g.offer(g.hosts[r], killedProposal)
@@ -160,16 +155,7 @@ func startColdWithProposals(sourceRestarts bool) string {
 	if sourceRestarts {
 		g.restartSource(g.hosts[3])
 	}
-	g.passAll(3 * wire.Second)
-	switch merged := g.auditor.early.order; {
-	case g.auditor.err != nil:
-		return g.auditor.err.Error()
-	case g.auditor.begun == 0:
-		return "the group has not begun again"
-	case !slices.Equal(merged, []string{killedProposal}):
-		return fmt.Sprintf("it begins with %q", merged)
-	}
-	return ""
+	return g.beginsWith(killedProposal)
 }
 
 // A follower records a proposal, and misses the entry in which it may have failed. If the others
@@ -184,15 +170,10 @@ func TestASingleCopyMergesNothing(t *testing.T) {
 }
 
 func acceptLossWithProposal(sourceRestarts bool) string {
-	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
-	g.durability = journaled
-	g.startFormed()
-	g.passAll(30 * wire.Millisecond)
-	g.syncJournals()
-	if err := g.propose(g.hosts[0], "first"); err != nil {
+	g, err := journaledWithEntry(3)
+	if err != nil {
 		return err.Error()
 	}
-	g.passAll(15 * wire.Millisecond)
 	if !g.offer(g.hosts[2], killedProposal) {
 		return "it is not recorded"
 	}
@@ -208,13 +189,30 @@ func acceptLossWithProposal(sourceRestarts bool) string {
 	if sourceRestarts {
 		g.restartSource(g.hosts[2])
 	}
+	return g.beginsWith()
+}
+
+// journaledWithEntry returns a group with journals that has chosen one entry.
+func journaledWithEntry(replicas int) (*group, error) {
+	g := newGroup(replicas, 1, DefaultTiming(), DefaultLimits())
+	g.durability = journaled
+	g.startFormed()
+	g.passAll(30 * wire.Millisecond)
+	g.syncJournals()
+	err := g.propose(g.hosts[0], "first")
+	g.passAll(15 * wire.Millisecond)
+	return g, err
+}
+
+// beginsWith lets a group begin again. It returns what is wrong, unless it merges these proposals.
+func (g *group) beginsWith(want ...string) string {
 	g.passAll(3 * wire.Second)
 	switch merged := g.auditor.early.order; {
 	case g.auditor.err != nil:
 		return g.auditor.err.Error()
 	case g.auditor.begun == 0:
 		return "the group has not begun again"
-	case len(merged) > 0:
+	case !slices.Equal(merged, want):
 		return fmt.Sprintf("it begins with %q", merged)
 	}
 	return ""

@@ -140,6 +140,7 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 	if status != txn.StatusNo {
 		r.promised, l.unapplied.promised = true, number+1
 	}
+	// Clients compare the hash with XXH64, and r.hash may be XXH3.
 	l.reply(r.senders[0].addr, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
 		ID: r.id(), Hash: xxhash.Sum64(r.bytes), Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
 	}))
