@@ -123,7 +123,10 @@ func (s *hosted) shardConfig() participant.Config {
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a
 // newer version of the program, so that the group is upgraded while other things happen to it.
 func (s *hosted) levels() paxos.Levels {
-	known := participant.NewestLevel + wire.Level(min(s.starts, 1))
+	known := s.c.plan.firstLevel()
+	if s.starts > 0 {
+		known = participant.NewestLevel + 1
+	}
 	return paxos.Levels{Known: known, Allowed: known}
 }
 

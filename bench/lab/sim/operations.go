@@ -40,7 +40,7 @@ func (c *client) insert(key string) {
 
 // swap reads a register, and sets it if it still has the same value.
 func (c *client) swap(key string) {
-	a, value := c.begin(), c.unique()
+	a, value := c.begin(), c.padded()
 	a.read(false, func() {
 		if old := a.value[key]; old.Present {
 			a.reads = nil

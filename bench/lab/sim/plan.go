@@ -29,6 +29,9 @@ type Plan struct {
 	Journal, AwaitSync bool
 	// Early says that leaders reply early to proposals.
 	Early bool
+	// Large says that some values have up to 32 kB. With OlderLevel, the replicas do not know the
+	// newest feature level until they restart.
+	Large, OlderLevel bool
 	// Kernel has the offloads of the hosts.
 	Kernel KernelPlan
 }

@@ -117,6 +117,7 @@ func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
 	plan.drawKernel(seed)
 	plan.drawJournal(seed)
 	plan.drawEarly(seed)
+	plan.drawLarge(seed)
 	if swarm {
 		plan.drawSizes(seed)
 	}

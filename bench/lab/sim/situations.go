@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of snapshots.
@@ -37,7 +38,7 @@ func Situations(loss bool) (all []Situation) {
 	}
 	return append(within(soon,
 		imageToFollower, imageInViewChange, imageInRecovery, imageAbandoned, imagePrepared, viewWithoutEntries,
-		viewSkipped, viewPrepared, viewSilent, levelRaised,
+		viewSkipped, viewPrepared, viewSilent, levelRaised, largeValue, largeUpgraded,
 		promiseWithheld, founded, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
 		diedSending, diedUnanswered, diedCommitting, diedIdle,
 		recoveries, settledCommits, settledAborts, refusedLate, forgottenAgreed, sessionsExpired,
@@ -81,6 +82,9 @@ func (c *cluster) countSituations(s *hosted, now *replica.State) {
 	c.countEarly(s, now)
 	if s.engine.Participant().Level() > was.Level && was.Level > 0 && was.Status == paxos.Normal {
 		c.situations[levelRaised]++
+		if c.plan.OlderLevel && was.Level < participant.NewestLevel && s.engine.Participant().Level() >= participant.NewestLevel {
+			c.situations[largeUpgraded]++
+		}
 	}
 	if n := now.Snapshots.Dropped - was.Snapshots.Dropped; n != 0 {
 		c.situations[imageAbandoned] += int(n)

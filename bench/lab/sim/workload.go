@@ -36,7 +36,7 @@ func (c *client) next() {
 		a.read(true, func() { a.end(check.Committed) }, register(r.Intn(c.s.plan().Registers)))
 	case n < 30:
 		a := c.begin()
-		a.put(register(r.Intn(c.s.plan().Registers)), c.unique())
+		a.put(register(r.Intn(c.s.plan().Registers)), c.padded())
 		a.commit()
 	case n < 32:
 		c.insert(register(r.Intn(c.s.plan().Registers)))
@@ -73,7 +73,7 @@ func (c *client) transfer() {
 	a := c.begin()
 	a.read(false, func() {
 		amount := int64(1 + r.Intn(5))
-		a.put(account(from), fmt.Sprint(balance(a.value[account(from)])-amount, " ", c.unique()))
+		a.put(account(from), fmt.Sprint(balance(a.value[account(from)])-amount, " ", c.padded()))
 		a.put(account(to), fmt.Sprint(balance(a.value[account(to)])+amount, " ", c.unique()))
 		a.commit()
 	}, account(from), account(to))

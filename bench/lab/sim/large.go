@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"math/rand"
+	"strings"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Situations of runs with large values.
+const (
+	largeValue    = "large value sent"
+	largeUpgraded = "newest feature level reached with large values"
+)
+
+const (
+	// largeRuns is the share of runs with large values, and largeShare the share of such values in
+	// their registers and accounts.
+	largeRuns  = 0.2
+	largeShare = 0.1
+)
+
+// paddings are the lower bounds of the sizes of large values. Near each of them, replicas begin to
+// use something else: another hash, overflow records, pooled buffers, or shared entries.
+var paddings = []int{1000, 1400, 4 << 10, 16 << 10}
+
+// drawLarge gives some runs large values. Half of them begin one feature level below the newest, so
+// that the hash of such values changes during the run.
+func (p *Plan) drawLarge(seed int64) {
+	r := rand.New(rand.NewSource(seed ^ 0x6c61726765))
+	p.Large = r.Float64() < largeRuns
+	p.OlderLevel = p.Large && r.Intn(2) == 0
+}
+
+// firstLevel returns the newest feature level that a replica knows before its first restart.
+func (p Plan) firstLevel() wire.Level {
+	if p.OlderLevel {
+		return participant.NewestLevel - 1
+	}
+	return participant.NewestLevel
+}
+
+// padded returns a unique value, which is sometimes large. It repeats itself, so that all parts of
+// two values differ.
+func (c *client) padded() string {
+	value, r := c.unique(), c.s.w.rand
+	if !c.s.plan().Large || !c.s.w.chance(largeShare) {
+		return value
+	}
+	c.s.c.situations[largeValue]++
+	least := paddings[r.Intn(len(paddings))]
+	return strings.Repeat(value+".", (least+r.Intn(least))/(len(value)+1))
+}
