@@ -145,6 +145,7 @@ type progress struct {
 	lastLarge, resent Op
 	// repairingUntil is the time until which it counts as catching up, after it has reported a gap.
 	repairingUntil Time
+	bursts         bursts
 
 	// leaseFrom is when the latest message that it answered was first sent, or 0. leaseLength is
 	// the length of the leases that it grants.
@@ -258,15 +259,20 @@ func (c *Core) resend(to ReplicaID, op Op) {
 	if op < c.log.base {
 		return
 	}
-	end, bytes := min(c.log.last(), op+Op(c.cfg.Limits.Burst)), 0
-	for op < end && bytes < burstBytes {
+	p := &c.lead.followers[to]
+	var more extra
+	if op >= p.bursts.op {
+		more = c.takeExtra(p)
+	}
+	end, bytes := min(c.log.last(), op+Op(c.cfg.Limits.Burst+more.entries)), 0
+	for op < end && bytes < burstBytes+more.bytes {
 		op++
 		body := c.log.at(op)
 		bytes += len(body)
 		c.send(to, frame(wire.KindAccept, c.lastNormal, op, c.log.chosen, body))
 	}
-	c.lead.followers[to].sent(c.now, bytes)
-	c.lead.followers[to].resent = op
+	p.sent(c.now, bytes)
+	p.resent, p.bursts.op = op, max(p.bursts.op, op)
 }
 
 // resendDue resends entries that followers have not acknowledged in time, with exponential

@@ -186,10 +186,22 @@ func TestMutantOvertaken(t *testing.T) {
 	mutant.Catch(t, overtakenGoesOn, "the copies of paxos", func() string { return overtaken(t) })
 }
 
+// Bursts do not grow with the load, or are spent on duplicates.
+func TestMutantBursts(t *testing.T) {
+	mutant.Catch(t, "bursts-stay-short", "a heavy load in paxos", func() string { return distantFollower(t) })
+	for _, name := range []string{"extra-counted-twice", "long-resend-repeated", "long-copy-repeated", "long-part-repeated"} {
+		mutant.Catch(t, name, "the sizes of bursts", func() string { return burstSizes(t) })
+	}
+	for _, name := range []string{"late-copy-dropped", "late-part-dropped"} {
+		mutant.Catch(t, name, "a late burst", func() string { return lateLongBurst(t) })
+	}
+}
+
 // Under a heavy load, a follower that has missed entries never catches up.
 func TestMutantThrottle(t *testing.T) {
-	for _, name := range []string{"lag-unpinned", "unthrottled", "throttle-ends-early"} {
-		mutant.Catch(t, name, "a heavy load in paxos", func() string { return catchUp(t) })
+	mutant.Catch(t, "lag-unpinned", "a heavy load in paxos", func() string { return catchUp(t) })
+	for _, name := range []string{"unthrottled", "throttle-ends-early"} {
+		mutant.Catch(t, name, "a heavy load in paxos", func() string { return distantFollower(t) })
 	}
 	mutant.Catch(t, "throttled-by-latency", "a heavy load in paxos", func() string { return lateFollower(t) })
 	mutant.Catch(t, "throttled-in-vain", "a heavy load in paxos", func() string { return slowSnapshot(t) })

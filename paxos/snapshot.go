@@ -51,6 +51,8 @@ type SnapshotRequest struct {
 	// Skip is the number of bytes after the cursor that have arrived. Bytes is the number of bytes
 	// wanted after them.
 	Skip, Bytes int
+
+	long bool // the answer is a single frame, see catchup.go
 }
 
 // SnapshotPiece answers a [SnapshotRequest]. Data holds up to Skip + Bytes bytes from the cursor
@@ -72,7 +74,7 @@ type Staging struct {
 	Last bool
 }
 
-// maxSnapshotSkip bounds SnapshotRequest.Skip. It is larger than any burst.
+// maxSnapshotSkip bounds SnapshotRequest.Skip. It is larger than any burst of several frames.
 const maxSnapshotSkip = 1 << 20
 
 // requestSnapshot asks the owner for the part of a snapshot that a receiver needs.
@@ -85,10 +87,16 @@ func (c *Core) requestSnapshot(to ReplicaID, purpose Purpose, f *Fetch) {
 	// rest of its burst, so that losses cannot make Skip grow beyond its bound.
 	size := c.snapshotChunkBytes()
 	chunks := max(min(c.cfg.Limits.Burst, burstBytes/size)-f.Skip/size, 1)
-	c.out.Snapshots = append(c.out.Snapshots, SnapshotRequest{
+	r := SnapshotRequest{
 		To: to, Purpose: purpose, View: c.promised, At: f.At, Offset: f.Offset, Cursor: f.Cursor, Skip: f.Skip,
 		Bytes: chunks * size,
-	})
+	}
+	if p := &c.lead.followers[to]; f.At != 0 && f.Skip == 0 && f.Offset >= p.bursts.offset {
+		if more := c.takeExtra(p); more.bytes > r.Bytes/2 {
+			r.Bytes, r.long = r.Bytes+more.bytes, true
+		}
+	}
+	c.out.Snapshots = append(c.out.Snapshots, r)
 }
 
 // chunkOverhead is the size of MessagePack, and of the cursor for a key of ordinary length.
@@ -112,6 +120,11 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 	}
 	c.pin(r.To, p.Op)
 	size, from := c.snapshotChunkBytes(), offset
+	if sent := &c.lead.followers[r.To].bursts; r.long {
+		size, sent.offset = r.Bytes, offset+uint64(len(data))
+	} else if offset == 0 {
+		sent.offset = 0
+	}
 	for left := (len(data) - 1) / size; left >= 0; left-- {
 		part := data[:min(size, len(data))]
 		data = data[len(part):]
@@ -150,6 +163,11 @@ func (c *Core) stepSnapshot(m *Message) {
 		c.appendChunk(m, &b)
 	case m.Op == c.snapshot.op && !c.snapshot.done && m.Incarnation != c.snapshot.incarnation:
 		c.dropSnapshot() // the next request is for the beginning
+	case m.Op == c.snapshot.op && b.continues(c.snapshot.offset) && !c.snapshot.done:
+		// A long burst has arrived after the answer to a repeated request. It counts as the answer
+		// to the latest one.
+		b.Data, b.From = b.Data[c.snapshot.offset-b.Offset:], c.snapshot.asked
+		c.appendChunk(m, &b)
 	case m.Op == c.snapshot.op && b.Offset < c.snapshot.offset && !c.snapshot.done:
 		c.backOffFetch(x) // the part arrived twice, so the first one was only slow
 		c.ignore(IgnoredGap)
@@ -158,6 +176,11 @@ func (c *Core) stepSnapshot(m *Message) {
 	default:
 		c.appendChunk(m, &b)
 	}
+}
+
+// continues reports whether the part begins before an offset, and ends after it.
+func (b *SnapshotChunk) continues(offset uint64) bool {
+	return b.Offset < offset && offset-b.Offset < uint64(len(b.Data))
 }
 
 // needsSnapshot reports whether a follower in status Normal needs the snapshot that its leader

@@ -15,15 +15,16 @@ type heavyLoad struct {
 	proposed  int
 	snapshots int // parts that were sent
 	bytes     int // of each command
-	// late makes what replica 2 sends arrive a millisecond later, and delayed has that.
-	late    bool
-	delayed []packet
+	// late is how many milliseconds later the messages of replica 2 arrive. delayed has them, by
+	// the time at which they were sent.
+	late    int
+	delayed map[Time][]packet
 }
 
 const heavyBytes = 2 * paceBytes // of a command; one is offered each millisecond
 
 func newHeavyLoad(t *testing.T) *heavyLoad {
-	l := &heavyLoad{group: quietGroup(t, 3, DefaultLimits()), bytes: heavyBytes}
+	l := &heavyLoad{group: quietGroup(t, 3, DefaultLimits()), bytes: heavyBytes, delayed: map[Time][]packet{}}
 	l.carry = func(p packet) { l.queue = append(l.queue, p) }
 	return l
 }
@@ -41,10 +42,11 @@ func (l *heavyLoad) run(ms int, cut bool) int {
 		for _, h := range l.hosts {
 			l.tick(h)
 		}
-		for _, p := range l.delayed {
+		sentAt := l.now.Add(-Duration(l.late) * wire.Millisecond)
+		for _, p := range l.delayed[sentAt] {
 			l.deliver(p)
 		}
-		l.delayed = nil
+		delete(l.delayed, sentAt)
 		for ; len(l.queue) > 0; l.queue = l.queue[1:] {
 			p := l.queue[0]
 			if p.frame.Kind == wire.KindSnapshot {
@@ -52,8 +54,8 @@ func (l *heavyLoad) run(ms int, cut bool) int {
 			}
 			switch {
 			case cut && (p.from == 2 || p.to == 2):
-			case l.late && p.from == 2:
-				l.delayed = append(l.delayed, p)
+			case l.late > 0 && p.from == 2:
+				l.delayed[l.now] = append(l.delayed[l.now], p)
 			default:
 				l.deliver(p)
 			}
@@ -112,7 +114,7 @@ func TestTheThrottleEndsAlthoughAFollowerIsLate(t *testing.T) {
 // lack one entry, which is larger than a burst.
 func lateFollower(t *testing.T) string {
 	l := newHeavyLoad(t)
-	l.bytes, l.late = burstBytes, true
+	l.bytes, l.late = burstBytes, 1
 	l.run(40, true)
 	l.run(500, false)
 	core := l.hosts[0].core

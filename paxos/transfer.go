@@ -145,9 +145,19 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 		return
 	}
 	p.copyFrom, p.arriveBy = op, 0 // it has received everything before this op
-	defer func() { p.sent(c.now, bytes) }()
-	for left := c.cfg.Limits.Burst - 1; left >= 0; left-- {
-		bodies, size := c.chunk(op)
+	frames, limit := c.cfg.Limits.Burst, c.cfg.Limits.BatchBytes
+	if op >= p.bursts.op {
+		// A long burst is a single frame, because small frames would overtake large ones.
+		if usual, more := min(frames*limit, burstBytes), c.takeExtra(p); more.bytes > usual/2 {
+			frames, limit = 1, usual+more.bytes
+		}
+	}
+	defer func() {
+		p.sent(c.now, bytes)
+		p.bursts.op = max(p.bursts.op, op)
+	}()
+	for left := frames - 1; left >= 0; left-- {
+		bodies, size := c.chunk(op, limit)
 		if len(bodies) == 0 {
 			return
 		}
@@ -160,15 +170,15 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 	}
 }
 
-// chunk returns the entries after op that fit into one datagram, and their size. It returns at
-// least one entry, if there is one.
-func (c *Core) chunk(op Op) (bodies [][]byte, size int) {
+// chunk returns the entries after op that fit into limit bytes, and their size. It returns at least
+// one entry, if there is one.
+func (c *Core) chunk(op Op, limit int) (bodies [][]byte, size int) {
 	size = batchOverhead
 	for op < c.log.last() {
 		op++
 		body := c.log.at(op)
 		next := size + len(body) + commandOverhead
-		if len(bodies) > 0 && next > c.cfg.Limits.BatchBytes {
+		if len(bodies) > 0 && next > limit {
 			break
 		}
 		size = next
@@ -191,15 +201,16 @@ func (c *Core) stepEntries(m *Message) {
 	case c.fencing:
 		c.ignore(IgnoredFencing)
 		return
-	case m.Op < x.have():
+	case m.Op+Op(len(e.Bodies)) <= x.have():
 		c.backOffFetch(x)
 		c.ignore(IgnoredGap)
 		return
-	case m.Op != x.have():
+	case m.Op > x.have():
 		c.ignore(IgnoredGap)
 		return
 	}
-	x.bodies = append(x.bodies, e.Bodies...)
+	// A long burst can arrive after the answer to a repeated request, which has its first entries.
+	x.bodies = append(x.bodies, e.Bodies[x.have()-m.Op:]...)
 	c.presence.copied += uint64(len(m.Body))
 	c.progressed(m)
 	if x.have() >= x.need || e.Left == 0 {

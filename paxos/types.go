@@ -96,7 +96,8 @@ type Limits struct {
 	QueueCommands, QueueBytes int
 	// Reads bounds the reads that wait for a read-index round.
 	Reads int
-	// Burst is the number of entries sent at once to a replica that lags.
+	// Burst is the number of entries sent at once to a replica that lags. A leader under load
+	// sends more, see catchup.go.
 	Burst int
 	// KeepBytes and KeepEntries bound the applied entries that are kept for replicas that lag,
 	// whichever is reached first. Replicas that lag further are sent a snapshot. Zero is the
