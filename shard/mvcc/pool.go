@@ -1,5 +1,10 @@
 package mvcc
 
+import (
+	"unsafe"
+	"weak"
+)
+
 // The number of free values and histories that a pool keeps. Versions are removed some time after
 // they were replaced, so the pool must even out a rate of writes that varies. keptValueBytes bounds
 // the values together.
@@ -13,12 +18,18 @@ const (
 // an eighth of a large one.
 const wastedBytes = 2048
 
+// longBytes is the size from which a value is worth a weak pointer.
+const longBytes = 8 << 10
+
 // pool keeps the memory of removed versions for new ones. A store whose keys are overwritten at a
 // steady rate allocates nothing.
 type pool struct {
 	values    [][]byte
 	bytes     int // the capacity of values
 	histories []*history
+	// spare has the long values for which values had no room. shared has those that a snapshot may
+	// still read.
+	spare, shared weakValues
 }
 
 // getValue returns an empty slice with room for n bytes.
@@ -29,11 +40,20 @@ func (p *pool) getValue(n int) []byte {
 		p.values = p.values[:free-1]
 		p.bytes -= cap(value)
 		// A slice of another size is dropped, because the sizes of the values have changed.
-		if cap(value) >= n && cap(value)-n <= min(n+1, max(n/8, wastedBytes)) {
+		if fits(value, n) {
+			return value
+		}
+	}
+	if n >= longBytes {
+		if value := p.spare.pop(); fits(value, n) {
 			return value
 		}
 	}
 	return make([]byte, 0, n)
+}
+
+func fits(value []byte, n int) bool {
+	return cap(value) >= n && cap(value)-n <= min(n+1, max(n/8, wastedBytes))
 }
 
 // putValue returns a value to the pool. No version may use it any more.
@@ -41,7 +61,47 @@ func (p *pool) putValue(value []byte) {
 	if n := cap(value); n > 0 && p.bytes+n <= keptValueBytes && len(p.values) < keptValues {
 		p.values = append(p.values, value[:0])
 		p.bytes += n
+	} else {
+		p.spare.push(value)
 	}
+}
+
+// putShared returns a value that no version uses any more, but perhaps a snapshot.
+func (p *pool) putShared(value []byte) { p.shared.push(value) }
+
+// unshare frees the values of putShared. No snapshot may be held.
+func (p *pool) unshare() {
+	p.spare = append(p.spare, p.shared...)
+	p.spare = p.spare[max(0, len(p.spare)-keptValues):]
+	p.shared = nil
+}
+
+// weakValues is a stack of long values. The garbage collector frees them as if it did not exist, so
+// they need no limit in bytes.
+type weakValues []weakValue
+
+type weakValue struct {
+	first    weak.Pointer[byte]
+	capacity int
+}
+
+// push adds a value, unless it is short or the stack is full.
+func (w *weakValues) push(value []byte) {
+	if cap(value) >= longBytes && len(*w) < keptValues {
+		*w = append(*w, weakValue{weak.Make(unsafe.SliceData(value)), cap(value)})
+	}
+}
+
+// pop returns an empty slice with the memory of the last value that still exists, or nil.
+func (w *weakValues) pop() []byte {
+	for n := len(*w); n > 0; n-- {
+		last := (*w)[n-1]
+		*w = (*w)[:n-1]
+		if first := last.first.Value(); first != nil {
+			return unsafe.Slice(first, last.capacity)[:0]
+		}
+	}
+	return nil
 }
 
 // getHistory returns an empty history.
