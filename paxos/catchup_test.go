@@ -13,6 +13,7 @@ func TestCatchingUp(t *testing.T) {
 		"a distant follower":        distantFollower,
 		"the size of bursts":        burstSizes,
 		"a long burst that is late": lateLongBurst,
+		"bursts that overlap":       overlappingBursts,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if wrong := story(t); wrong != "" {
@@ -134,6 +135,28 @@ func lateLongBurst(t *testing.T) string {
 	}
 	if copied := bytes.Join(c.xfer.bodies, nil); string(copied) != "abcd" || len(c.out.Send) != 1 {
 		return fmt.Sprintf("it has copied %q, and sends %d requests", copied, len(c.out.Send))
+	}
+	return ""
+}
+
+// overlappingBursts asks for entries that an earlier burst has had. The answer ends with that
+// burst, so that only one of the two causes the next request.
+func overlappingBursts(t *testing.T) string {
+	c := quietGroup(t, 3, DefaultLimits()).hosts[0].core
+	first := c.log.last()
+	for range 200 {
+		c.log.append(make([]byte, 300)) // four in a frame
+	}
+	end := func(from Op) (op Op, left int) {
+		c.sendEntries(1, Install, from)
+		var b Entries
+		last := c.out.Send[len(c.out.Send)-1].Frame
+		_ = entriesBody.Decode(last.Body, &b)
+		return last.Op + Op(len(b.Bodies)), b.Left
+	}
+	want, _ := end(first)
+	if got, left := end(first + 10); got != want || left != 0 {
+		return fmt.Sprintf("it ends at op %d with %d frames left, want op %d", got, left, want)
 	}
 	return ""
 }

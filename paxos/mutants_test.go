@@ -192,6 +192,7 @@ func TestMutantBursts(t *testing.T) {
 	for _, name := range []string{"extra-counted-twice", "long-resend-repeated", "long-copy-repeated", "long-part-repeated"} {
 		mutant.Catch(t, name, "the sizes of bursts", func() string { return burstSizes(t) })
 	}
+	mutant.Catch(t, "copy-requested-twice", "bursts that overlap", func() string { return overlappingBursts(t) })
 	for _, name := range []string{"late-copy-dropped", "late-part-dropped"} {
 		mutant.Catch(t, name, "a late burst", func() string { return lateLongBurst(t) })
 	}

@@ -8,7 +8,7 @@ const (
 	// windowBytes bounds the bytes in flight, as Limits.Window bounds the number of entries. One
 	// entry of any size is always sent.
 	windowBytes = 16 << 20
-	// burstBytes ends a burst of entries to one replica with the entry that exceeds it.
+	// burstBytes ends a usual burst of entries to one replica with the entry that exceeds it.
 	burstBytes = 256 << 10
 	// paceBytes is what every replica can receive in a millisecond: half of the capacity of a
 	// network of 1 Gbit/s.

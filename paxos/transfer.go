@@ -145,23 +145,24 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 		return
 	}
 	p.copyFrom, p.arriveBy = op, 0 // it has received everything before this op
-	frames, limit := c.cfg.Limits.Burst, c.cfg.Limits.BatchBytes
-	if op >= p.bursts.op {
-		// A long burst is a single frame, because small frames would overtake large ones.
-		if usual, more := min(frames*limit, burstBytes), c.takeExtra(p); more.bytes > usual/2 {
-			frames, limit = 1, usual+more.bytes
-		}
+	frames, limit, end := c.cfg.Limits.Burst, c.cfg.Limits.BatchBytes, c.log.last()
+	if op < p.bursts.op {
+		// The answer ends where the earlier one does. If both brought new entries, each would cause
+		// another request, and so on.
+		end = min(end, p.bursts.op)
+	} else if usual, more := min(frames*limit, burstBytes), c.takeExtra(p); more.bytes > usual/2 {
+		frames, limit = 1, usual+more.bytes // one frame, because small ones would overtake large ones
 	}
 	defer func() {
 		p.sent(c.now, bytes)
 		p.bursts.op = max(p.bursts.op, op)
 	}()
 	for left := frames - 1; left >= 0; left-- {
-		bodies, size := c.chunk(op, limit)
+		bodies, size := c.chunk(op, end, limit)
 		if len(bodies) == 0 {
 			return
 		}
-		if bytes += size; bytes >= burstBytes {
+		if bytes += size; bytes >= burstBytes || op+Op(len(bodies)) == p.bursts.op {
 			left = 0
 		}
 		e := Entries{Purpose: purpose, Bodies: bodies, Left: left}
@@ -170,11 +171,11 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 	}
 }
 
-// chunk returns the entries after op that fit into limit bytes, and their size. It returns at least
-// one entry, if there is one.
-func (c *Core) chunk(op Op, limit int) (bodies [][]byte, size int) {
+// chunk returns the entries after op and up to end that fit into limit bytes, and their size. It
+// returns at least one entry, if there is one.
+func (c *Core) chunk(op, end Op, limit int) (bodies [][]byte, size int) {
 	size = batchOverhead
-	for op < c.log.last() {
+	for op < end {
 		op++
 		body := c.log.at(op)
 		next := size + len(body) + commandOverhead
