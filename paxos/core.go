@@ -55,6 +55,7 @@ type Core struct {
 	tail         Op
 	claimOp      func(Op, []byte) bool
 	takeCells    func([]wire.Cell) bool // see SetTake
+	adopt        func([]byte) []byte    // see SetAdopt
 
 	// voteAt is when the last lease ends that this replica has granted. It sends no vote before.
 	voteAt Time

@@ -237,3 +237,7 @@ func (w witness) Failed() bool                      { return false }
 func TestMutantSnapshotsMixed(t *testing.T) {
 	mutant.Catch(t, "snapshots-mixed", "a source that restarts", func() string { return sourceRestartsInSnapshot(t) })
 }
+
+func TestMutantAdoptedFreedEarly(t *testing.T) {
+	mutant.Catch(t, "adopted-freed-early", "a follower in paxos", func() string { return adoptEntries(t) })
+}

@@ -24,7 +24,7 @@ func testCloseCurrent(t *testing.T, w world) {
 func testAfterClose(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	local := alice.Local()
-	send(t, bob, Datagram{local, []byte("too late")})
+	send(t, bob, Datagram{Addr: local, Data: []byte("too late")})
 	for range 2 {
 		if err := alice.Close(); err != nil {
 			t.Error(err)
@@ -36,7 +36,7 @@ func testAfterClose(t *testing.T, w world) {
 		}
 	}
 	for _, data := range [][]byte{nil, make([]byte, w.largest)} {
-		if err := alice.Send([]Datagram{{bob.Local(), data}}); !errors.Is(err, net.ErrClosed) {
+		if err := alice.Send([]Datagram{{Addr: bob.Local(), Data: data}}); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("send: %v", err)
 		}
 	}
@@ -64,7 +64,7 @@ func testCloseAndWake(t *testing.T, w world) {
 		wg.Go(func() {
 			<-start
 			for range 20 {
-				_ = bob.Send([]Datagram{{alice.Local(), []byte("x")}, {alice.Local(), []byte("y")}})
+				_ = bob.Send([]Datagram{{Addr: alice.Local(), Data: []byte("x")}, {Addr: alice.Local(), Data: []byte("y")}})
 			}
 		})
 		for range 2 {

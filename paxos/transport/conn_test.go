@@ -153,7 +153,7 @@ func collect(t *testing.T, c Conn, n int) []Datagram {
 			t.Fatal(err)
 		}
 		for _, d := range into[:k] {
-			got = append(got, Datagram{d.Addr, bytes.Clone(d.Data)})
+			got = append(got, Datagram{Addr: d.Addr, Data: bytes.Clone(d.Data)})
 		}
 		if time.Now().After(deadline) {
 			t.Fatalf("%d datagrams of %d have arrived", len(got), n)
@@ -171,12 +171,12 @@ func send(t *testing.T, from Conn, batch ...Datagram) {
 
 func testArrives(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
-	send(t, alice, Datagram{bob.Local(), []byte("hello")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("hello")})
 	got := collect(t, bob, 1)[0]
 	if got.Addr != alice.Local() || string(got.Data) != "hello" {
 		t.Fatalf("got %q from %v, sent by %v", got.Data, got.Addr, alice.Local())
 	}
-	send(t, bob, Datagram{got.Addr, []byte("and back")})
+	send(t, bob, Datagram{Addr: got.Addr, Data: []byte("and back")})
 	if got := collect(t, alice, 1)[0]; string(got.Data) != "and back" {
 		t.Fatalf("got %q", got.Data)
 	}
@@ -189,13 +189,13 @@ func testSizes(t *testing.T, w world) {
 			break
 		}
 		data := content(byte(size), size)
-		send(t, alice, Datagram{bob.Local(), data})
+		send(t, alice, Datagram{Addr: bob.Local(), Data: data})
 		if got := collect(t, bob, 1)[0]; !bytes.Equal(got.Data, data) {
 			t.Errorf("%d bytes sent, %d received", size, len(got.Data))
 		}
 	}
 	one, two := content('1', w.largest), content('2', w.largest)
-	send(t, alice, Datagram{bob.Local(), one}, Datagram{bob.Local(), nil}, Datagram{bob.Local(), two})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: one}, Datagram{Addr: bob.Local(), Data: nil}, Datagram{Addr: bob.Local(), Data: two})
 	got := collect(t, bob, 3)
 	// What travels over a stream keeps no order with the others.
 	slices.SortStableFunc(got, func(a, b Datagram) int { return bytes.Compare(a.Data, b.Data) })
@@ -209,13 +209,13 @@ func testSizes(t *testing.T, w world) {
 func testLargeBothWays(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	data := content('a', w.largest)
-	send(t, alice, Datagram{bob.Local(), data})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: data})
 	copy(data, "xxx")
 	got := collect(t, bob, 1)[0]
 	if got.Addr != alice.Local() || !bytes.Equal(got.Data, content('a', w.largest)) {
 		t.Fatalf("%d bytes from %v, sent by %v", len(got.Data), got.Addr, alice.Local())
 	}
-	send(t, bob, Datagram{got.Addr, got.Data[:len(got.Data)-1]}, Datagram{got.Addr, []byte("small")})
+	send(t, bob, Datagram{Addr: got.Addr, Data: got.Data[:len(got.Data)-1]}, Datagram{Addr: got.Addr, Data: []byte("small")})
 	for _, back := range collect(t, alice, 2) {
 		if back.Addr != bob.Local() || len(back.Data) != w.largest-1 && string(back.Data) != "small" {
 			t.Errorf("%d bytes from %v", len(back.Data), back.Addr)
@@ -230,7 +230,7 @@ func testLargeToSeveral(t *testing.T, w world) {
 		data := content(round, w.largest/2)
 		var batch []Datagram
 		for _, bob := range bobs {
-			batch = append(batch, Datagram{bob.Local(), data})
+			batch = append(batch, Datagram{Addr: bob.Local(), Data: data})
 		}
 		send(t, alice, batch...)
 		clear(data)
@@ -245,7 +245,7 @@ func testLargeToSeveral(t *testing.T, w world) {
 func testTooLarge(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	err := alice.Send([]Datagram{
-		{bob.Local(), []byte("first")}, {bob.Local(), make([]byte, w.largest+1)}, {bob.Local(), []byte("third")},
+		{Addr: bob.Local(), Data: []byte("first")}, {Addr: bob.Local(), Data: make([]byte, w.largest+1)}, {Addr: bob.Local(), Data: []byte("third")},
 	})
 	if !errors.Is(err, ErrTooLarge) {
 		t.Errorf("got %v", err)
@@ -261,7 +261,7 @@ func testBadAddress(t *testing.T, w world) {
 	}
 	for _, bad := range []wire.Addr{{}, other, netip.AddrPortFrom(bob.Local().Addr(), 0)} {
 		for _, data := range [][]byte{nil, make([]byte, w.largest)} {
-			err := alice.Send([]Datagram{{bob.Local(), []byte("first")}, {bad, data}, {bob.Local(), []byte("third")}})
+			err := alice.Send([]Datagram{{Addr: bob.Local(), Data: []byte("first")}, {Addr: bad, Data: data}, {Addr: bob.Local(), Data: []byte("third")}})
 			if !errors.Is(err, ErrAddress) {
 				t.Errorf("%v: %v", bad, err)
 			}
@@ -297,7 +297,7 @@ func testOrder(t *testing.T, w world) {
 	for range rounds {
 		var batch []Datagram
 		for i := range uint32(per) {
-			batch = append(batch, Datagram{bob.Local(), binary.BigEndian.AppendUint32(nil, next+i)})
+			batch = append(batch, Datagram{Addr: bob.Local(), Data: binary.BigEndian.AppendUint32(nil, next+i)})
 		}
 		send(t, alice, batch[:1]...)
 		send(t, alice, batch[1:]...)
@@ -312,7 +312,7 @@ func testOrder(t *testing.T, w world) {
 
 func testRoom(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
-	to := Datagram{bob.Local(), []byte("x")}
+	to := Datagram{Addr: bob.Local(), Data: []byte("x")}
 	send(t, alice, to, to, to, to, to)
 	for got := 0; got < 5; {
 		into := make([]Datagram, 3)
@@ -330,12 +330,12 @@ func testRoom(t *testing.T, w world) {
 func testDataStays(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	into := make([]Datagram, 1)
-	send(t, alice, Datagram{bob.Local(), []byte("one")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("one")})
 	if n, err := bob.Recv(into, patience); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
 	two := []byte("two")
-	send(t, alice, Datagram{bob.Local(), two})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: two})
 	copy(two, "xxx") // the sender's buffer is its own again
 	if string(into[0].Data) != "one" {
 		t.Errorf("changed to %q", into[0].Data)
@@ -351,7 +351,7 @@ func testFullQueue(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	const sent = 6000
 	for range sent {
-		send(t, alice, Datagram{bob.Local(), make([]byte, 4000)})
+		send(t, alice, Datagram{Addr: bob.Local(), Data: make([]byte, 4000)})
 	}
 	got := 0
 	for into := make([]Datagram, 64); ; {
@@ -368,7 +368,7 @@ func testFullQueue(t *testing.T, w world) {
 	if got == 0 || dropped == 0 || uint64(got)+dropped+alice.Stats().SendDrops != sent {
 		t.Errorf("%d received, %d dropped, %d sent", got, dropped, sent)
 	}
-	send(t, alice, Datagram{bob.Local(), []byte("room again")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("room again")})
 	collect(t, bob, 1)
 }
 
@@ -377,7 +377,7 @@ func testNobody(t *testing.T, w world) {
 	gone := bob.Local()
 	bob.Close()
 	for range 3 {
-		send(t, alice, Datagram{gone, []byte("anybody?")}, Datagram{gone, make([]byte, w.largest)})
+		send(t, alice, Datagram{Addr: gone, Data: []byte("anybody?")}, Datagram{Addr: gone, Data: make([]byte, w.largest)})
 		if n, err := alice.Recv(make([]Datagram, 1), time.Millisecond); n != 0 || err != nil {
 			t.Fatal(n, err)
 		}
@@ -402,7 +402,7 @@ func testLate(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	into := make([]Datagram, 8)
 	for late, received := 0, 0; received < 20; {
-		send(t, alice, Datagram{bob.Local(), []byte("x")})
+		send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("x")})
 		time.Sleep(time.Millisecond) // it is there, and nobody waits
 		n, err := bob.Recv(into, time.Nanosecond)
 		switch {
@@ -424,7 +424,7 @@ func testNoWait(t *testing.T, w world) {
 	if n, err := bob.Recv(make([]Datagram, 1), 0); n != 0 || err != nil {
 		t.Fatal(n, err)
 	}
-	send(t, alice, Datagram{bob.Local(), []byte("x")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("x")})
 	for begin := time.Now(); ; {
 		n, err := bob.Recv(make([]Datagram, 1), -1)
 		if err != nil || time.Since(begin) > patience {
@@ -443,7 +443,7 @@ func testWaits(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	_, _ = bob.Recv(make([]Datagram, 1), 0)
 	done := inRecv(t, bob)
-	send(t, alice, Datagram{bob.Local(), []byte("x")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("x")})
 	if r := <-done; r.n != 1 || r.err != nil {
 		t.Errorf("%d, %v", r.n, r.err)
 	}
@@ -559,14 +559,14 @@ func testReuse(t *testing.T, w world) {
 	port := alice.Local().Port()
 	alice.Close()
 	again := w.listen(port)
-	send(t, bob, Datagram{again.Local(), []byte("you too")})
+	send(t, bob, Datagram{Addr: again.Local(), Data: []byte("you too")})
 	collect(t, again, 1)
 }
 
 func testCounters(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
-	send(t, alice, Datagram{bob.Local(), []byte("abc")}, Datagram{bob.Local(), []byte("de")})
-	send(t, alice, Datagram{bob.Local(), []byte("f")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("abc")}, Datagram{Addr: bob.Local(), Data: []byte("de")})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: []byte("f")})
 	collect(t, bob, 3)
 	a, b := alice.Stats(), bob.Stats()
 	if a.Sent != 3 || a.SentBytes != 6 || a.SendCalls != 2 || a.SendDrops != 0 || a.Received != 0 {
@@ -583,7 +583,7 @@ func testCounters(t *testing.T, w world) {
 func testSteadyState(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
 	data := make([]byte, 300)
-	batch := []Datagram{{bob.Local(), data}, {bob.Local(), data}, {bob.Local(), data}}
+	batch := []Datagram{{Addr: bob.Local(), Data: data}, {Addr: bob.Local(), Data: data}, {Addr: bob.Local(), Data: data}}
 	into := make([]Datagram, len(batch))
 	round := func(n int) {
 		if err := alice.Send(batch[:n]); err != nil {

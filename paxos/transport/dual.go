@@ -115,6 +115,11 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 	return n + m, nil
 }
 
+// Adopt implements [Adopter].
+func (c *dualConn) Adopt(body []byte) []byte { return c.streams.inbox.adopt(body) }
+
+func (c *dualConn) gathers(d *Datagram) bool { return d.size() > c.limit }
+
 func (c *dualConn) Send(batch []Datagram) error {
 	var first error
 	note := func(err error) {
@@ -124,7 +129,7 @@ func (c *dualConn) Send(batch []Datagram) error {
 	}
 	begin := 0
 	for i := range batch {
-		if len(batch[i].Data) <= c.limit {
+		if batch[i].size() <= c.limit {
 			continue
 		}
 		if begin < i {
@@ -151,7 +156,7 @@ func (c *dualConn) takesHashed(d Datagram) bool {
 	c.streams.mu.Lock()
 	defer c.streams.mu.Unlock()
 	p := c.streams.peers[netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())]
-	return len(d.Data) > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
+	return d.size() > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
 }
 
 // sendLarge passes the large datagrams of a Send to the streams, those for one address together.
@@ -178,10 +183,10 @@ func (c *dualConn) addLarge(d *Datagram) error {
 		return fmt.Errorf("send on a stream of %v: %w", c.Local(), err)
 	}
 	next := addressed{to: netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())}
-	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d.Data) {
+	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d) {
 		next.datagram = c.large[n-1].datagram
 	} else {
-		next.datagram = &largeDatagram{source: d.Data}
+		next.datagram = &largeDatagram{source: *d}
 	}
 	c.large = append(c.large, next)
 	return nil
@@ -189,8 +194,8 @@ func (c *dualConn) addLarge(d *Datagram) error {
 
 // sendable returns an error for a datagram that no network could deliver.
 func sendable(d *Datagram, v4 bool, limit int) error {
-	if len(d.Data) > limit {
-		return fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, len(d.Data), d.Addr, limit)
+	if d.size() > limit {
+		return fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, d.size(), d.Addr, limit)
 	}
 	ip := d.Addr.Addr().Unmap()
 	if !ip.IsValid() || ip.Is4() != v4 || ip.Zone() != "" || d.Addr.Port() == 0 {

@@ -87,7 +87,7 @@ func receiving(t *testing.T, alice, bob Conn, reports <-chan news) (n news) {
 	into, begin := make([]Datagram, 1), time.Now()
 	for i := 0; time.Since(begin) < patience; i++ {
 		if i%100 == 0 {
-			send(t, alice, Datagram{bob.Local(), content(byte(i/100), 20_000)})
+			send(t, alice, Datagram{Addr: bob.Local(), Data: content(byte(i/100), 20_000)})
 		}
 		select {
 		case n = <-reports:

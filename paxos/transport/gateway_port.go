@@ -69,6 +69,18 @@ func (p *gatewayPort) HasRoom(to wire.Addr, bytes int) bool {
 	return own <= maxPeerAnswers && host+bytes <= maxAnswers/2 && all+bytes <= maxClientBytes
 }
 
+// Adopt implements [Adopter].
+func (p *gatewayPort) Adopt(body []byte) []byte {
+	if p.dual == nil {
+		return nil
+	}
+	return p.dual.Adopt(body)
+}
+
+func (p *gatewayPort) gathers(d *Datagram) bool {
+	return !wire.IsTunneled(d.Addr) && p.dual != nil && p.dual.gathers(d)
+}
+
 func (p *gatewayPort) takesHashed(d Datagram) bool {
 	if !wire.IsTunneled(d.Addr) {
 		return p.dual != nil && p.dual.takesHashed(d)

@@ -113,7 +113,7 @@ func TestWhoPretendsToBeANodeIsSentNothing(t *testing.T) {
 		n, _ := io.Copy(io.Discard, c)
 		heard <- int(n)
 	}()
-	send(t, alice, Datagram{netip.MustParseAddrPort(l.Addr().String()), content('x', 100_000)})
+	send(t, alice, Datagram{Addr: netip.MustParseAddrPort(l.Addr().String()), Data: content('x', 100_000)})
 	if n := <-heard; n != 0 {
 		t.Errorf("%d bytes", n)
 	}

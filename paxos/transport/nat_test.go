@@ -82,7 +82,7 @@ func (r *router) translate(from Conn, to func(*Datagram) (Conn, wire.Addr)) {
 		for _, d := range into[:n] {
 			r.mu.Lock()
 			conn, addr := to(&d)
-			_ = conn.Send([]Datagram{{addr, d.Data}})
+			_ = conn.Send([]Datagram{{Addr: addr, Data: d.Data}})
 			r.mu.Unlock()
 		}
 	}

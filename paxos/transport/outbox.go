@@ -37,6 +37,7 @@ type Outbox struct {
 	store buffers
 	// unsealed has the large frames. Their kind of MAC depends on the Sender.
 	unsealed []unsealed
+	borrowed []borrowed
 }
 
 // unsealed is a frame without its MAC. It is alone in the datagrams queue[from:to].
@@ -47,6 +48,14 @@ type unsealed struct {
 
 // hashing is implemented by a Sender that knows who takes frames with [wire.FlagHashed].
 type hashing interface{ takesHashed(Datagram) bool }
+
+func allTakeHashed(conn Sender, all []Datagram) bool {
+	h, hashed := conn.(hashing)
+	for _, d := range all {
+		hashed = hashed && h.takesHashed(d)
+	}
+	return hashed
+}
 
 // seal writes the MAC of an encoded frame, or leaves that to Flush. A large frame is in n datagrams
 // of the queue, from first on.
@@ -61,11 +70,7 @@ func (o *Outbox) seal(frame []byte, key wire.Key, first, n int) {
 // sealLarge writes the MACs of the large frames: the faster kind if all receivers know it.
 func (o *Outbox) sealLarge(conn Sender) {
 	for _, u := range o.unsealed {
-		h, hashed := conn.(hashing)
-		for _, d := range o.queue[u.from:u.to] {
-			hashed = hashed && h.takesHashed(d)
-		}
-		if frame := o.queue[u.from].Data; hashed {
+		if frame := o.queue[u.from].Data; allTakeHashed(conn, o.queue[u.from:u.to]) {
 			u.key.SealHashed(frame)
 		} else {
 			u.key.Seal(frame)
@@ -115,7 +120,7 @@ func (o *Outbox) PutAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
 	for _, to := range tos {
 		if o.alone(f) {
 			delete(o.growing, to)
-			o.queue = append(o.queue, Datagram{to, raw})
+			o.queue = append(o.queue, Datagram{Addr: to, Data: raw})
 		} else {
 			i := o.place(to, f)
 			o.queue[i].Data = append(o.queue[i].Data, raw...)
@@ -172,7 +177,7 @@ func (o *Outbox) place(to wire.Addr, f *wire.Frame) int {
 
 // add queues an empty datagram with room for n bytes and returns its index.
 func (o *Outbox) add(to wire.Addr, n int) int {
-	o.queue = append(o.queue, Datagram{to, o.buffer(n)})
+	o.queue = append(o.queue, Datagram{Addr: to, Data: o.buffer(n)})
 	return len(o.queue) - 1
 }
 
@@ -191,12 +196,14 @@ func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil
 	}
+	o.completeBorrowed(conn)
 	o.sealLarge(conn)
 	err := conn.Send(o.queue)
 	for _, b := range o.inUse {
 		o.store.put(b)
 	}
 	clear(o.growing)
+	clear(o.queue)
 	o.queue, o.inUse, o.bytes = o.queue[:0], o.inUse[:0], 0
 	return err
 }

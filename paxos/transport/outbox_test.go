@@ -25,7 +25,7 @@ type tape struct {
 func (c *tape) Send(batch []Datagram) error {
 	c.calls++
 	for _, d := range batch {
-		c.sent = append(c.sent, Datagram{d.Addr, bytes.Clone(d.Data)})
+		c.sent = append(c.sent, Datagram{Addr: d.Addr, Data: bytes.Clone(d.Data)})
 	}
 	return c.err
 }

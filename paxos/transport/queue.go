@@ -26,7 +26,7 @@ func (q *queue) push(from wire.Addr, data []byte) bool {
 		q.items = q.items[:copy(q.items, q.items[q.head:])]
 		q.head = 0
 	}
-	q.items = append(q.items, Datagram{from, append(q.store.get(len(data)), data...)})
+	q.items = append(q.items, Datagram{Addr: from, Data: append(q.store.get(len(data)), data...)})
 	return true
 }
 

@@ -97,7 +97,7 @@ func FuzzControl(f *testing.F) {
 			return
 		}
 		answers.bytes = 0
-		s.filter([]Datagram{{netip.MustParseAddrPort("127.9.9.9:9"), asked}})
+		s.filter([]Datagram{{Addr: netip.MustParseAddrPort("127.9.9.9:9"), Data: asked}})
 		if answers.bytes > len(asked) {
 			t.Errorf("%d bytes answer %d", answers.bytes, len(asked))
 		}

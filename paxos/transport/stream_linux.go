@@ -84,14 +84,16 @@ func writeNow(conn net.Conn, frames []*largeDatagram) (written int) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		var lengths [sendBatch][lengthBytes]byte
-		var parts [sendBatch][2]unix.Iovec
+		var parts [sendBatch][3]unix.Iovec
 		for i, f := range frames {
-			binary.LittleEndian.PutUint32(lengths[i][:], uint32(len(f.source)))
-			parts[i] = [2]unix.Iovec{{Base: &lengths[i][0], Len: lengthBytes}, {Base: &f.source[0]}}
-			parts[i][1].SetLen(len(f.source))
+			binary.LittleEndian.PutUint32(lengths[i][:], uint32(f.source.size()))
+			for k, part := range [...][]byte{lengths[i][:], f.source.Data, f.source.rest} {
+				parts[i][k].Base = unsafe.SliceData(part)
+				parts[i][k].SetLen(len(part))
+			}
 		}
 		message := unix.Msghdr{Iov: &parts[0][0]}
-		message.SetIovlen(2 * len(frames))
+		message.SetIovlen(len(parts[0]) * len(frames))
 		n, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&message)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
 		if errno == 0 {
 			written = int(n)

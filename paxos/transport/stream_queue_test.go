@@ -13,7 +13,7 @@ func TestABatchThatTheSocketTakesInPart(t *testing.T) {
 	patient := defaultTimeouts
 	patient.direct, patient.stuck = patience, patience
 	alice, bob := listenHasty(t, patient), listenHasty(t, patient)
-	send(t, alice, Datagram{bob.Local(), content(0, 30_000)})
+	send(t, alice, Datagram{Addr: bob.Local(), Data: content(0, 30_000)})
 	collect(t, bob, 1)
 	eventually(t, "the queue is in use", func() bool { return alice.streams.idleStream(bob.Local()) != nil })
 	if err := alice.streams.idleStream(bob.Local()).conn.(*net.TCPConn).SetWriteBuffer(128 << 10); err != nil {
@@ -24,7 +24,7 @@ func TestABatchThatTheSocketTakesInPart(t *testing.T) {
 	for round := range 2 {
 		var batch []Datagram
 		for i := range frames {
-			batch = append(batch, Datagram{bob.Local(), frame(round*frames + i)})
+			batch = append(batch, Datagram{Addr: bob.Local(), Data: frame(round*frames + i)})
 		}
 		send(t, alice, batch...)
 		for _, d := range batch {

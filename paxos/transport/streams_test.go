@@ -163,7 +163,7 @@ func transfer(t *testing.T, from, to *dualConn, at wire.Addr, data []byte) (seen
 	defer func() { close(stop); <-done }()
 	into := make([]Datagram, 4)
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		send(t, from, Datagram{at, data})
+		send(t, from, Datagram{Addr: at, Data: data})
 		for again := time.Now().Add(100 * time.Millisecond); time.Now().Before(again); {
 			n, err := to.Recv(into, time.Until(again))
 			if err != nil {
@@ -283,7 +283,7 @@ func TestAnInboxIsBounded(t *testing.T) {
 	for ; alice.Stats().SendDrops == 0; time.Sleep(time.Millisecond) {
 		data := content(0, each)
 		binary.LittleEndian.PutUint32(data, uint32(sent))
-		send(t, alice, Datagram{bob.Local(), data})
+		send(t, alice, Datagram{Addr: bob.Local(), Data: data})
 		if sent++; sent > 1000 {
 			t.Fatal("4 GB have gone nowhere")
 		}
@@ -317,7 +317,7 @@ func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 			t.Fatal(err)
 		}
 		testKeys.Replica.Seal(data)
-		send(t, alice, Datagram{to, data})
+		send(t, alice, Datagram{Addr: to, Data: data})
 	}
 	if s := alice.Stats().Stream; s.QueuedBytes != MaxStreamed || s.SendDrops != 4 {
 		t.Errorf("%+v", s)
@@ -347,7 +347,7 @@ func TestWhoSendsOnWhichConnection(t *testing.T) {
 // The first large answer finds a client that has not opened a connection yet.
 func TestALargeAnswerToAClientWithoutAConnection(t *testing.T) {
 	bob, client := listenHasty(t, defaultTimeouts), openClient(t, "0.0.0.0")
-	send(t, client, Datagram{bob.Local(), []byte("small")})
+	send(t, client, Datagram{Addr: bob.Local(), Data: []byte("small")})
 	at := collect(t, bob, 1)[0].Addr
 	if from := transfer(t, bob, client, at, contentOf(wire.KindReadReply, 'x', 200_000)); from != bob.Local() {
 		t.Errorf("from %v", from)
@@ -397,7 +397,7 @@ func TestAPeerThatWasStartedAgainIsFound(t *testing.T) {
 	at := bob.Local()
 	bob.Close()
 	for range 3 {
-		send(t, alice, Datagram{at, content(0, 100_000)}) // into nothing
+		send(t, alice, Datagram{Addr: at, Data: content(0, 100_000)}) // into nothing
 	}
 	again, err := listen(at, optionsWith(testKeys), defaultTimeouts)
 	if err != nil {
@@ -415,7 +415,7 @@ func TestAPeerThatWasStartedAgainIsFound(t *testing.T) {
 func TestTheDeadDoNotHoldUpTheLiving(t *testing.T) {
 	alice, bob := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
 	for i := range byte(100) {
-		send(t, alice, Datagram{netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 9, 9, i}), 9), content(0, 100_000)})
+		send(t, alice, Datagram{Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 9, 9, i}), 9), Data: content(0, 100_000)})
 	}
 	expectLarge(t, alice, bob, 'x')
 	eventually(t, "something waits for the dead", func() bool {
@@ -436,11 +436,11 @@ func TestCloseInTheMiddleOfEverything(t *testing.T) {
 		friend(t, alice, bob, length(MaxStreamed))
 		for _, to := range []Conn{alice, bob} {
 			for _, from := range []Conn{alice, bob, client} {
-				send(t, from, Datagram{to.Local(), content(0, MaxStreamed)})
+				send(t, from, Datagram{Addr: to.Local(), Data: content(0, MaxStreamed)})
 			}
 		}
-		send(t, alice, Datagram{netip.MustParseAddrPort(deaf.Addr().String()), content(0, MaxStreamed)})
-		send(t, alice, Datagram{client.Local(), contentOf(wire.KindReadReply, 0, MaxStreamed)})
+		send(t, alice, Datagram{Addr: netip.MustParseAddrPort(deaf.Addr().String()), Data: content(0, MaxStreamed)})
+		send(t, alice, Datagram{Addr: client.Local(), Data: contentOf(wire.KindReadReply, 0, MaxStreamed)})
 		expectQuick(t, "closing", func() {
 			var wg sync.WaitGroup
 			for _, c := range []Conn{alice, bob, alice, client} {
@@ -509,7 +509,7 @@ func TestManyStreamsAtOnce(t *testing.T) {
 func echo(t *testing.T, c Conn, to wire.Addr, mark byte, size int) {
 	into := make([]Datagram, 4)
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		if err := c.Send([]Datagram{{to, contentOf(wire.KindSubmit, mark, size)}}); err != nil {
+		if err := c.Send([]Datagram{{Addr: to, Data: contentOf(wire.KindSubmit, mark, size)}}); err != nil {
 			t.Error(err)
 			return
 		}

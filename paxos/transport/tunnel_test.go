@@ -90,9 +90,9 @@ func (n *gatewayNode) has(client wire.Addr) bool {
 func exchange(t *testing.T, c, port Conn, size int) wire.Addr {
 	t.Helper()
 	request, answer := contentOf(wire.KindRead, 1, size), contentOf(wire.KindReadReply, 2, size)
-	send(t, c, Datagram{port.Local(), request})
+	send(t, c, Datagram{Addr: port.Local(), Data: request})
 	got := collect(t, port, 1)[0]
-	send(t, port, Datagram{got.Addr, answer})
+	send(t, port, Datagram{Addr: got.Addr, Data: answer})
 	back := collect(t, c, 1)[0]
 	if !bytes.Equal(got.Data, request) || !bytes.Equal(back.Data, answer) || back.Addr != port.Local() {
 		t.Fatalf("of %d bytes, %d arrived, and %d came back from %v", size, len(got.Data), len(back.Data), back.Addr)
@@ -117,9 +117,9 @@ func TestTunnelCarriesOnlyRequestsForThisNode(t *testing.T) {
 	n, other := startGateway(t, calm), startGateway(t, calm).ports[0].Local()
 	c := n.client(t, nil, calm)
 	c.AddPort(n.addr, other)
-	send(t, c, Datagram{other, contentOf(wire.KindRead, 0, 50_000)})
+	send(t, c, Datagram{Addr: other, Data: contentOf(wire.KindRead, 0, 50_000)})
 	for _, kind := range []wire.Kind{wire.KindAccept, wire.KindPropose, wire.KindConnect, wire.KindReadReply} {
-		send(t, c, Datagram{n.ports[0].Local(), contentOf(kind, 0, 100)})
+		send(t, c, Datagram{Addr: n.ports[0].Local(), Data: contentOf(kind, 0, 100)})
 	}
 	exchange(t, c, n.ports[0], 200)
 	if s := n.Stats(); s.RecvDrops != 5 {
@@ -170,10 +170,10 @@ func TestSlowClientsOfAGateway(t *testing.T) {
 		conns = append(conns, conn)
 		for i := range 32 {
 			answer[wire.HeaderSize] = byte(i)
-			send(t, port, Datagram{from, answer})
+			send(t, port, Datagram{Addr: from, Data: answer})
 		}
 		for range 2000 {
-			send(t, port, Datagram{from, answer[:1000]})
+			send(t, port, Datagram{Addr: from, Data: answer[:1000]})
 		}
 		if _, own, host, _ := n.find(from); own > maxPeerBytes+len(answer) || host > maxClientBytes/2+len(answer) {
 			t.Fatalf("%d bytes wait for the client, and %d for its host", own, host)
@@ -217,7 +217,7 @@ func TestDeadTunnelIsReplaced(t *testing.T) {
 	n := startGateway(t, p)
 	c := n.client(t, nil, p)
 	eventually(t, "the client connects again", func() bool {
-		send(t, c, Datagram{n.ports[0].Local(), contentOf(wire.KindRead, 0, 100)})
+		send(t, c, Datagram{Addr: n.ports[0].Local(), Data: contentOf(wire.KindRead, 0, 100)})
 		return c.Stats().Stream.Dialed > 1
 	})
 	p.keepalive = time.Millisecond

@@ -167,7 +167,7 @@ func (c *udpConn) sendConcurrent(to wire.Addr, data []byte) {
 		c.counters.sendDrops.Add(1)
 		return
 	}
-	c.counters.countSent([]Datagram{{to, data}})
+	c.counters.countSent([]Datagram{{Addr: to, Data: data}})
 }
 
 // grantedBuffer returns the size of a socket buffer. The system reserves twice the requested size

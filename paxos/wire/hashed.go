@@ -36,10 +36,16 @@ var CanHash = sync.OnceValue(func() bool {
 
 // SealHashed is a faster [Key.Seal] for a frame of more than [HashedAbove] bytes. Both this process
 // and the receiver must be able to, see [CanHash].
-func (k Key) SealHashed(frame []byte) {
-	flags := binary.LittleEndian.Uint16(frame[offFlags:])
-	binary.LittleEndian.PutUint16(frame[offFlags:], flags|uint16(FlagHashed))
-	k.Seal(frame)
+func (k Key) SealHashed(frame []byte) { k.SealHeader(frame[:HeaderSize], frame[HeaderSize:]) }
+
+// SealHeader is like [Key.SealHashed] for a frame whose body lies apart from its header.
+func (k Key) SealHeader(header, body []byte) {
+	le := binary.LittleEndian
+	flags := Flags(le.Uint16(header[offFlags:])) | FlagHashed
+	le.PutUint16(header[offFlags:], uint16(flags&^FlagBroadcast))
+	le.PutUint64(header[offMAC:], 0)
+	le.PutUint64(header[offMAC:], k.sumHashed(header, body))
+	le.PutUint16(header[offFlags:], uint16(flags))
 }
 
 // hasher has the expanded keys that were used last, and the memory for one MAC.
@@ -60,7 +66,7 @@ func (k Key) newGMAC() (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-func (k Key) sumHashed(frame []byte) uint64 {
+func (k Key) sumHashed(header, body []byte) uint64 {
 	h := hashers.Get().(*hasher)
 	defer hashers.Put(h)
 	gmac := h.gmacs[k]
@@ -71,6 +77,5 @@ func (k Key) sumHashed(frame []byte) uint64 {
 		gmac, _ = k.newGMAC() // CanHash has tried it
 		h.gmacs[k] = gmac
 	}
-	header := append(h.input[:0], frame[:HeaderSize]...)
-	return siphash.Hash(k.k0, k.k1, gmac.Seal(header, h.nonce[:], nil, frame[HeaderSize:]))
+	return siphash.Hash(k.k0, k.k1, gmac.Seal(append(h.input[:0], header...), h.nonce[:], nil, body))
 }

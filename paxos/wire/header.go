@@ -120,8 +120,13 @@ func (f *Frame) Append(dst []byte) ([]byte, error) {
 	if len(f.Body) > MaxStreamBody {
 		return dst, fmt.Errorf("%w: %v of %d bytes, limit %d", ErrTooLarge, f.Kind, len(f.Body), MaxStreamBody)
 	}
+	return append(f.AppendHeader(slices.Grow(dst, f.Size())), f.Body...), nil
+}
+
+// AppendHeader appends the encoded frame without its body, which must not be too large.
+func (f *Frame) AppendHeader(dst []byte) []byte {
 	start := len(dst)
-	dst = append(slices.Grow(dst, f.Size()), zeroHeader[:]...)
+	dst = append(dst, zeroHeader[:]...)
 	h := dst[start:]
 	le := binary.LittleEndian
 	le.PutUint32(h[offMagic:], Magic)
@@ -136,7 +141,7 @@ func (f *Frame) Append(dst []byte) ([]byte, error) {
 	le.PutUint64(h[offChosen:], uint64(f.Chosen))
 	le.PutUint16(h[offSender:], uint16(f.Sender))
 	le.PutUint32(h[offIncarnation:], uint32(f.Incarnation))
-	return append(dst, f.Body...), nil
+	return dst
 }
 
 // Size returns the length of the encoded frame in bytes.

@@ -47,7 +47,7 @@ func (k Key) sum(frame []byte) uint64 {
 	binary.LittleEndian.PutUint64(frame[offMAC:], 0)
 	var s uint64
 	if Flags(flags)&FlagHashed != 0 && len(frame) > HashedAbove && CanHash() {
-		s = k.sumHashed(frame)
+		s = k.sumHashed(frame[:HeaderSize], frame[HeaderSize:])
 	} else {
 		s = siphash.Hash(k.k0, k.k1, frame)
 	}

@@ -236,6 +236,12 @@ func (e *Engine) RecordClaimed(write func(*paxos.JournalRecords) error) error {
 // SetRoom sets the function that reports whether the network has room for a large answer.
 func (e *Engine) SetRoom(room func(to wire.Addr, bytes int) bool) { e.leader.SetCanSend(room) }
 
+// SetAdopt sets the function that takes over the memory of a large frame. See [replica.Adopting].
+func (e *Engine) SetAdopt(adopt func(body []byte) []byte) {
+	e.core.SetAdopt(adopt)
+	e.leader.SetAdopt(adopt)
+}
+
 // ArmConfig returns the arguments for the offload, and whether it may act.
 func (e *Engine) ArmConfig() (paxos.Arm, bool) { return e.core.ArmConfig() }
 

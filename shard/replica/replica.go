@@ -285,7 +285,7 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if d.Fence && r.offload.engine != nil {
 		r.offload.engine.Drained(t, d.acknowledged)
 	}
-	if d.Flush {
+	if err = r.returnBorrowed(); d.Flush && err == nil {
 		err = r.flush()
 	}
 	return d.Fence || d.More || r.offload.rearm, err
@@ -312,6 +312,9 @@ func (r *Replica) replaceEngine(p paxos.Promise) error {
 func (r *Replica) use(engine Engine) {
 	r.engine = engine
 	engine.SetRoom(r.hasRoom)
+	if e, ok := engine.(Adopting); ok {
+		e.SetAdopt(r.adopt)
+	}
 	if r.offload.engine, _ = engine.(Offloadable); r.offload.engine != nil {
 		r.offload.engine.SetClaim(r.claim)
 		r.offload.engine.SetTake(func(cells []wire.Cell) bool { return !r.offload.armed || r.offload.kernel.Take(cells) })
@@ -358,12 +361,12 @@ func (r *Replica) send(e paxos.Envelope) {
 	if e.To != paxos.Everyone && !r.cfg.Peers[e.To].IsValid() {
 		r.counters.NoAddress++
 	} else if e.To != paxos.Everyone {
-		err = r.out.Put(r.cfg.Peers[e.To], &e.Frame, key)
+		err = r.out.Borrow(r.cfg.Peers[e.To:e.To+1], &e.Frame, key)
 	} else if via, ok := r.broadcast(&e.Frame); ok {
 		e.Frame.Flags |= wire.FlagBroadcast
 		err = r.out.Put(via, &e.Frame, key)
 	} else {
-		err = r.out.PutAll(r.others, &e.Frame, key)
+		err = r.out.Borrow(r.others, &e.Frame, key)
 	}
 	r.queued(err)
 }
@@ -379,17 +382,6 @@ func (r *Replica) reply(t Instant, a Reply) {
 	}
 	r.counters.FramesOut++
 	r.queued(r.out.Put(a.To, &f, r.cfg.Keys.For(a.Kind)))
-}
-
-// roomy is implemented by senders with queues.
-type roomy interface {
-	HasRoom(to wire.Addr, bytes int) bool
-}
-
-// hasRoom reports whether a large answer can be queued now.
-func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
-	conn, ok := r.conn.(roomy)
-	return !ok || conn.HasRoom(to, bytes)
 }
 
 // queued handles the result of queueing a frame. If the outbox is full, the frame is lost, which

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"bytes"
-
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -49,12 +47,12 @@ func (s sender) Send(batch []transport.Datagram) error {
 		if s.from.egress != nil {
 			if to, frame := s.from.egress(batch[i].Data); len(to) > 0 {
 				for _, addr := range to {
-					s.n.send(s.from, addr, bytes.Clone(frame))
+					s.n.send(s.from, addr, clone(frame))
 				}
 				continue
 			}
 		}
-		s.n.send(s.from, batch[i].Addr, bytes.Clone(batch[i].Data))
+		s.n.send(s.from, batch[i].Addr, clone(batch[i].Data))
 	}
 	return nil
 }
@@ -69,7 +67,7 @@ func (n *network) send(from *port, to wire.Addr, data []byte) {
 	n.deliver(from, p, data)
 	if n.w.chance(n.duplicate) {
 		n.dup++
-		n.deliver(from, p, bytes.Clone(data))
+		n.deliver(from, p, clone(data))
 	}
 }
 

@@ -1,0 +1,45 @@
+package replica_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// reusing is an engine that sends two large entries in one turn, from the same memory.
+type reusing struct {
+	listener
+	entry []byte
+	sent  byte
+}
+
+func (e *reusing) Ready(replica.Instant) replica.Ready {
+	e.sent++
+	e.entry = append(e.entry[:0], bytes.Repeat([]byte{e.sent}, 30_000)...)
+	accept := wire.Frame{Header: wire.Header{Kind: wire.KindAccept}, Body: e.entry}
+	return replica.Ready{Send: []paxos.Envelope{{To: 1, Frame: accept}}, More: e.sent < 2}
+}
+
+func TestLargeEntriesLeaveBeforeTheNextReady(t *testing.T) {
+	if wrong := reuseEntries(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func reuseEntries(t *testing.T) string {
+	cfg := replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1), at(0, 2)}, DatagramBytes: 1400}
+	conn := &post{}
+	r := replica.New(cfg, &reusing{}, &replica.MemoryDisk{}, replica.UserSpace{})
+	if err := r.Step(replica.Instant{}, nil, conn); err != nil || len(conn.sent) != 2 {
+		t.Fatalf("%d datagrams, %v", len(conn.sent), err)
+	}
+	for i, d := range conn.sent {
+		if !bytes.Equal(d.Data[wire.HeaderSize:], bytes.Repeat([]byte{byte(i + 1)}, 30_000)) {
+			return "an entry was overwritten before it was sent"
+		}
+	}
+	return ""
+}
