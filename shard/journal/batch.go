@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -46,6 +47,9 @@ const (
 	version  = 1
 	summed   = 12 // the checksum covers the batch from here on
 	maxBatch = 1 << 20
+	// sumPiece is how much of the ring is summed at a time. Package crc32 reads longer pieces at
+	// three distant places at once, which takes 1.4 times as long if they are in no cache.
+	sumPiece = 1008
 )
 
 var (
@@ -56,21 +60,19 @@ var (
 	errDamaged = errors.New("a batch is damaged")
 )
 
-// seal writes the header in front of the data, which is at b[headerSize:]. It returns the checksum.
-func (h header) seal(b []byte) uint32 { return setSum(b, h.begin(b, len(b)-headerSize)) }
-
-// begin writes the header of a batch with n bytes of data into its first part, and returns the
-// checksum of that part.
-func (h header) begin(b []byte, n int) uint32 {
-	h.Magic, h.Version, h.Length = batchMagic, version, uint32(n)
+// seal writes the header in front of the data, which is at b[headerSize:] and continues in more. It
+// returns the checksum.
+func (h header) seal(b []byte, more ...[]byte) uint32 {
+	h.Magic, h.Version, h.Length = batchMagic, version, uint32(len(b)-headerSize+totalLen(more))
 	if _, err := binary.Encode(b, binary.LittleEndian, &h); err != nil {
 		panic(err) // headerSize is its size
 	}
-	return crc32.Checksum(b[summed:], castagnoli)
-}
-
-// setSum writes the checksum into the header of a batch, and returns it.
-func setSum(b []byte, sum uint32) uint32 {
+	sum := crc32.Checksum(b[summed:], castagnoli)
+	for _, p := range more {
+		for piece := range slices.Chunk(p, sumPiece) {
+			sum = crc32.Update(sum, castagnoli, piece)
+		}
+	}
 	binary.LittleEndian.PutUint32(b[summed-4:], sum)
 	return sum
 }

@@ -70,7 +70,3 @@ func TestMutantsOfProposals(t *testing.T) {
 func TestMutantZerosOverwrite(t *testing.T) {
 	mutant.Catch(t, "zeros-overwrite", "a small batch after large ones", func() string { return mixBatches(t) })
 }
-
-func TestMutantOldSumUsed(t *testing.T) {
-	mutant.Catch(t, "old-sum-used", "many rounds of a ring", sumBatches)
-}

@@ -26,7 +26,6 @@ type ring struct {
 	mapping []byte // the addresses around it
 	// file is locked while a process uses the ring.
 	file *os.File
-	blockSums
 }
 
 // window is the first block of a ring.
@@ -46,8 +45,7 @@ var ringMagic = [8]byte([]byte("anodeRg1"))
 
 // over interprets memory as a ring.
 func over(memory []byte) *ring {
-	n := len(memory) / block
-	return &ring{window: (*window)(unsafe.Pointer(&memory[0])), data: memory[block:], blockSums: blockSums{make([]uint32, n), make([]uint64, n)}}
+	return &ring{window: (*window)(unsafe.Pointer(&memory[0])), data: memory[block:]}
 }
 
 // newRing returns an empty ring that begins at a position. It replaces the file at path, in one
@@ -136,12 +134,7 @@ func (r *ring) from(position uint64) ([]byte, bool) {
 func (r *ring) free() int { return len(r.data) - int(r.end.Load()-r.begin.Load()) }
 
 func (r *ring) write(position uint64, p []byte) {
-	rest := r.data[position%uint64(len(r.data)):]
-	if len(p) >= 4*block && len(p) <= len(rest) {
-		r.writeSummed(position, p)
-		return
-	}
-	n := nontemporal.Copy(rest, p)
+	n := nontemporal.Copy(r.data[position%uint64(len(r.data)):], p)
 	copy(r.data, p[n:])
 }
 

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"hash/crc32"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -34,7 +33,6 @@ type segments struct {
 	offset, size int64
 	previous     uint32
 	buffer       []byte
-	source       *ring // of the middle that take has returned
 }
 
 type usedSegment struct {
@@ -69,7 +67,6 @@ func (s *segments) take(r *ring, end uint64) (n int, middle []byte) {
 			from, to := wholeBlocks(at), wholeBlocks(at+n)-block
 			copy(s.data(), r.data[at:from])
 			copy(s.buffer[block:], r.data[to:at+n])
-			s.source = r
 			return n, r.data[from:to]
 		}
 	}
@@ -86,8 +83,7 @@ func (s *segments) seal(n int, middle []byte, ring bool) ([][]byte, uint32) {
 	if middle == nil {
 		return [][]byte{b}, h.seal(b[:used])
 	}
-	sum := s.source.addToSum(h.begin(b[:block], n), s.position+uint64(block-headerSize), len(middle))
-	return [][]byte{b[:block], middle, b[block:]}, setSum(b, crc32.Update(sum, castagnoli, b[block:used]))
+	return [][]byte{b[:block], middle, b[block:]}, h.seal(b[:block], middle, b[block:used])
 }
 
 // write writes a batch with n bytes of the stream, and returns when it is on stable storage. They
