@@ -90,8 +90,10 @@ func TestWaitsLastAsLongAsTheyShould(t *testing.T) {
 		time.AfterFunc(long, arrive)
 		receive(time.Minute, 1)
 		leave()
+		began := time.Now()
 		time.AfterFunc(long, c.Wake)
-		if took := receive(patience, 0); took < long || took >= patience {
+		receive(patience, 0)
+		if took := time.Since(began); took < long || took >= patience {
 			t.Errorf("after %s a sleeper was woken after %v", what, took)
 		}
 	}
