@@ -33,6 +33,11 @@ func (p *Plan) drawLarge(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x6c61726765))
 	p.Large = r.Float64() < largeRuns
 	p.OlderLevel = p.Large && r.Intn(2) == 0
+	if p.Large && p.Keep > 0 {
+		// A snapshot with megabytes of old versions is slower than a short log. A replica would
+		// never recover under load, and no further fault would be possible.
+		p.Garbage = min(p.Garbage, 64<<10)
+	}
 }
 
 // firstLevel returns the newest feature level that a replica knows before its first restart.
