@@ -151,7 +151,8 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 		// another request, and so on.
 		end = min(end, p.bursts.op)
 	} else if usual, more := min(frames*limit, burstBytes), c.takeExtra(p); more.bytes > usual/2 {
-		frames, limit = 1, usual+more.bytes // one frame, because small ones would overtake large ones
+		// A long burst is one frame, because small frames would overtake large ones.
+		frames, limit = 1, usual+more.bytes
 	}
 	defer func() {
 		p.sent(c.now, bytes)

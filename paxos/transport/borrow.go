@@ -6,8 +6,8 @@ import "github.com/anodekv/anode/paxos/wire"
 // queue[from:to], which have its header as Data and its body as rest.
 type borrowed unsealed
 
-// gathering is implemented by a Sender that can send some datagrams from two pieces of memory.
-type gathering interface{ gathers(*Datagram) bool }
+// splitSender is implemented by a Sender that can send some datagrams from two pieces of memory.
+type splitSender interface{ takesSplit(*Datagram) bool }
 
 // Borrow is like [Outbox.PutAll], but does not copy a large body. The body must not change until
 // Flush has returned.
@@ -41,9 +41,9 @@ func (o *Outbox) completeBorrowed(conn Sender) {
 	for _, b := range o.borrowed {
 		all := o.queue[b.from:b.to]
 		header, body := all[0].Data, all[0].rest
-		g, apart := conn.(gathering)
+		s, apart := conn.(splitSender)
 		for i := range all {
-			apart = apart && g.gathers(&all[i])
+			apart = apart && s.takesSplit(&all[i])
 		}
 		switch {
 		case apart && b.key.Zero():

@@ -55,7 +55,7 @@ func borrowBodies(t *testing.T) string {
 	return ""
 }
 
-// A Sender that cannot gather gets each frame in one piece, and in order with the small ones.
+// A plain Sender gets each frame in one piece, and in order with the small ones.
 func TestBorrowedBodiesAreJoinedForOtherSenders(t *testing.T) {
 	out, conn := NewOutbox(0), &tape{}
 	for i, size := range []int{100, 30_000, 100} {

@@ -251,10 +251,10 @@ func (c *ClientConn) takesHashed(d Datagram) bool {
 	return c.udp.takesHashed(d)
 }
 
-func (c *ClientConn) gathers(d *Datagram) bool {
+func (c *ClientConn) takesSplit(d *Datagram) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.udp != nil && !c.port(d.Addr).node.fallback && c.udp.gathers(d)
+	return c.udp != nil && !c.port(d.Addr).node.fallback && c.udp.takesSplit(d)
 }
 
 // Local returns the address of the UDP socket. It is invalid if there is none.

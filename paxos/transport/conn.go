@@ -35,7 +35,7 @@ var (
 type Datagram struct {
 	Addr wire.Addr
 	Data []byte
-	// rest continues Data. An Outbox sets it only for a Sender that implements gathering.
+	// rest continues Data. An Outbox sets it only for a splitSender.
 	rest []byte
 }
 

@@ -118,7 +118,7 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 // Adopt implements [Adopter].
 func (c *dualConn) Adopt(body []byte) []byte { return c.streams.inbox.adopt(body) }
 
-func (c *dualConn) gathers(d *Datagram) bool { return d.size() > c.limit }
+func (c *dualConn) takesSplit(d *Datagram) bool { return d.size() > c.limit }
 
 func (c *dualConn) Send(batch []Datagram) error {
 	var first error

@@ -77,8 +77,8 @@ func (p *gatewayPort) Adopt(body []byte) []byte {
 	return p.dual.Adopt(body)
 }
 
-func (p *gatewayPort) gathers(d *Datagram) bool {
-	return !wire.IsTunneled(d.Addr) && p.dual != nil && p.dual.gathers(d)
+func (p *gatewayPort) takesSplit(d *Datagram) bool {
+	return !wire.IsTunneled(d.Addr) && p.dual != nil && p.dual.takesSplit(d)
 }
 
 func (p *gatewayPort) takesHashed(d Datagram) bool {
