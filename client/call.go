@@ -44,6 +44,7 @@ type call struct {
 	done        chan struct{}          // has a buffer of one
 	// cancelled means that the queue may refer to the call even after done, so it is not reused.
 	cancelled bool
+	waited    bool // for its turn in the window
 
 	class      coordinator.Class
 	waiting    bool
@@ -85,6 +86,9 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 	}
 	select {
 	case <-k.done:
+		if k.waited {
+			prefetchCaller(k)
+		}
 		return nil
 	case <-ctx.Done():
 	}

@@ -61,7 +61,7 @@ type loop struct {
 	addrs   [][]wire.Addr // by group and replica
 	out     *transport.Outbox
 	token   uint64
-	pending map[uint64]*call // submitted and not complete, by token
+	pending map[uint64]*call // passed to the coordinator and not complete, by token
 	stats   Stats            // without Retries and InFlight
 	taken   []queued         // memory for queue.take
 	batcher batcher
@@ -126,7 +126,7 @@ func (l *loop) park() bool {
 func (l *loop) parkTime() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.pending) > 0 || l.queue.len() > 0 || l.closing.Load() {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() {
 		return 0
 	}
 	now := l.now()
@@ -190,7 +190,8 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	for i := range in {
 		transport.Each(in[i].Data, l.keys, func(f wire.Frame) { l.receive(now, &f) })
 	}
-	if l.batcher.wait(&l.queue) {
+	// While calls wait for the window, new ones would only queue behind them.
+	if l.window.len == 0 && l.batcher.wait(&l.queue) {
 		now = l.now()
 	}
 	l.takeQueue(now)
@@ -220,7 +221,7 @@ func (l *loop) tryDirect(k *call) bool {
 		return false
 	}
 	defer l.mu.Unlock()
-	if l.over || l.closing.Load() || len(l.pending) > 0 || l.queue.len() > 0 {
+	if l.over || l.closing.Load() || l.incomplete() > 0 || l.queue.len() > 0 {
 		return false
 	}
 	l.batcher = batcher{}
@@ -267,7 +268,7 @@ func (l *loop) completeAddrs(d *discovery) {
 // the sessions and waits a little for the answers. The shards would let the sessions expire
 // otherwise.
 func (l *loop) finished() bool {
-	if len(l.pending) > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
 		return false
 	}
 	if !l.sessionsEnded {
@@ -323,7 +324,7 @@ func (l *loop) takeQueue(now wire.Time) {
 	defer clear(l.taken)
 	for _, m := range l.taken {
 		if m.cancel {
-			l.cancel(now, m.call.token)
+			l.cancel(now, m.call)
 			continue
 		}
 		l.begin(now, m.call)
@@ -334,8 +335,7 @@ func (l *loop) takeQueue(now wire.Time) {
 func (l *loop) begin(now wire.Time, k *call) {
 	l.token++
 	k.token = l.token
-	l.pending[k.token] = k
-	if len(l.pending) > 1 {
+	if l.incomplete() > 0 {
 		l.single.Store(0)
 	}
 	l.startOrWait(now, k)
@@ -364,6 +364,9 @@ func (l *loop) carryOut() int {
 	}
 	_ = l.out.Flush(l.conn)
 	for i := range r.Done {
+		if l.window.len > 0 {
+			l.prefetchDone(r.Done[i+1:])
+		}
 		l.complete(&r.Done[i])
 	}
 	return len(r.Done)
@@ -376,6 +379,11 @@ func (l *loop) complete(done *coordinator.Completion) {
 		k.inWindow = false
 		l.window.calls--
 	}
+	l.deliver(k, done)
+}
+
+// deliver returns a call to its goroutine, with a result.
+func (l *loop) deliver(k *call, done *coordinator.Completion) {
 	l.stats.count(k.kind, done.Result)
 	k.result = *done
 	k.values = append(k.values[:0], done.Values...)
@@ -391,8 +399,8 @@ func (l *loop) cancelAll() {
 	l.queue.close()
 	now := l.now()
 	l.takeQueue(now)
-	for token := range l.pending {
-		l.cancel(now, token)
+	for _, k := range l.incompleteCalls() {
+		l.cancel(now, k)
 	}
 	for _, done := range l.coord.Ready().Done {
 		l.complete(&done)

@@ -22,7 +22,7 @@ func (c *Client) Stats() Stats {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	s := c.loop.stats
-	s.InFlight, s.Retries = len(c.loop.pending), c.retries.Load()
+	s.InFlight, s.Retries = c.loop.incomplete(), c.retries.Load()
 	return s
 }
 

@@ -293,9 +293,9 @@ func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error
 
 // cancelWatches ends the rounds of all watches, so that Close does not wait for them.
 func (l *loop) cancelWatches(now wire.Time) {
-	for token, k := range l.pending {
+	for _, k := range l.incompleteCalls() {
 		if k.kind == callWatch {
-			l.cancel(now, token)
+			l.cancel(now, k)
 		}
 	}
 	l.flush()

@@ -2,6 +2,8 @@ package client
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -14,6 +16,9 @@ const (
 	// slowCall is the time after which a call may leave the window, and half of the time after
 	// which it does. So calls to a shard that is down do not keep those to others waiting.
 	slowCall = 100 * wire.Millisecond
+	// startCalls is the number of waiting calls that are sent together. The shards work on them
+	// while the client prepares the next ones.
+	startCalls = 256
 	// maxWaiting bounds each queue of waiting calls.
 	maxWaiting = 1 << 16
 )
@@ -67,6 +72,7 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(now, k.class):
 		l.start(now, k)
 	case w.queueOf(k).len < maxWaiting:
+		k.waited = true
 		w.queueOf(k).push(k)
 		w.len++
 	default:
@@ -76,6 +82,7 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 
 // start passes a call to the coordinator.
 func (l *loop) start(now wire.Time, k *call) {
+	l.pending[k.token] = k
 	if k.kind != callWatch { // it would keep its place while nothing changes
 		k.started, k.inWindow = now, true
 		l.window.calls++
@@ -106,7 +113,7 @@ func (l *loop) start(now wire.Time, k *call) {
 	}
 }
 
-// startWaiting starts the waiting calls that have room, and reports whether there were any.
+// startWaiting starts some of the waiting calls that have room, and reports whether there were any.
 func (l *loop) startWaiting() (started bool) {
 	w := &l.window
 	if w.len == 0 {
@@ -121,11 +128,12 @@ func (l *loop) startWaiting() (started bool) {
 			}
 		}
 	}
-	for w.calls < windowCalls {
+	for range min(startCalls, windowCalls-w.calls) {
 		k := l.nextWaiting(now)
 		if k == nil {
 			break
 		}
+		prefetchWaiting(k)
 		w.stopWaiting(k)
 		l.start(now, k)
 		started = true
@@ -144,22 +152,36 @@ func (l *loop) nextWaiting(now wire.Time) (next *call) {
 }
 
 // cancel completes a call at once, unless it is complete.
-func (l *loop) cancel(now wire.Time, token uint64) {
-	if k := l.pending[token]; k != nil && k.waiting {
+func (l *loop) cancel(now wire.Time, k *call) {
+	if k.waiting {
 		l.window.stopWaiting(k)
 		l.refuse(k)
 		return
 	}
-	l.coord.Cancel(now, token)
+	l.coord.Cancel(now, k.token)
+}
+
+// incomplete returns the number of calls that wait or are under way.
+func (l *loop) incomplete() int { return len(l.pending) + l.window.len }
+
+// incompleteCalls returns the calls that wait or are under way.
+func (l *loop) incompleteCalls() []*call {
+	calls := slices.Collect(maps.Values(l.pending))
+	for i := range l.window.waiting {
+		for k := l.window.waiting[i].first; k != nil; k = k.next {
+			calls = append(calls, k)
+		}
+	}
+	return calls
 }
 
 // refuse completes a call that has not started.
 func (l *loop) refuse(k *call) {
-	cause := coordinator.Cause{Detail: fmt.Sprintf("nothing was sent: %d requests wait in this client", len(l.pending))}
+	cause := coordinator.Cause{Detail: fmt.Sprintf("nothing was sent: %d requests wait in this client", l.incomplete()+1)}
 	if k.class != coordinator.ClassRead && !l.coord.HasRoom(l.now(), k.class) {
 		cause = l.coord.Obstacle()
 	}
-	l.complete(&coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Cause: cause})
+	l.deliver(k, &coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Cause: cause})
 }
 
 // callList is a list of waiting calls. Unlike container/list it allocates nothing.

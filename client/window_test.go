@@ -88,3 +88,37 @@ func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
 		}
 	})
 }
+
+// Calls that wait for the window count as in flight, and Close ends them like those under way.
+func TestCloseEndsWaitingCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const calls = 8 * client.WindowCalls
+		f := newFake(t, 1)
+		cfg := f.config()
+		cfg.CloseWait = 50 * time.Millisecond
+		db, err := client.Open(t.Context(), cfg)
+		must(t, err)
+		f.lose(0, wire.KindRead)
+		errs := make(chan error, calls)
+		for range calls {
+			go func() {
+				_, err := db.Get(t.Context(), "a")
+				errs <- err
+			}()
+		}
+		synctest.Wait()
+		if n := db.Stats().InFlight; n != calls {
+			t.Errorf("%d calls in flight, want %d", n, calls)
+		}
+		must(t, db.Close())
+		unsent := 0
+		for range calls {
+			if errors.Is(<-errs, client.ErrOverloaded) {
+				unsent++
+			}
+		}
+		if want := calls - client.WindowCalls; unsent != want {
+			t.Errorf("%d calls were not sent, want %d", unsent, want)
+		}
+	})
+}

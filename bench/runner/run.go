@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/prefetch"
 )
 
 // Config configures a run.
@@ -74,8 +75,10 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	var begun, ended atomic.Int64
 	var all sync.WaitGroup
 	for i, s := range cfg.Stores {
-		l := &loop{run: r, store: s, generator: cfg.Workload.Generator(i), record: records[i%len(records)], begun: &begun, ended: &ended}
-		all.Go(func() { l.turns(ctx) })
+		all.Go(func() {
+			l := loop{run: r, store: s, generator: cfg.Workload.Generator(i), record: records[i%len(records)], begun: &begun, ended: &ended}
+			l.turns(ctx)
+		})
 	}
 	before := int64(0)
 	stop := every(cfg.Progress, func(n int) string {
@@ -137,6 +140,7 @@ func (l *loop) turns(ctx context.Context) {
 		counts := !now.Before(l.from)
 		l.begun.Add(1)
 		out := l.store.Do(limit.context(now), &op)
+		prefetch.Object(l.generator) // with thousands of clients it has left the caches
 		took := time.Since(due)
 		l.ended.Add(1)
 		l.generator.Done(&op)

@@ -9,13 +9,16 @@ import (
 )
 
 // Generator generates the operations of one client. It is not safe for concurrent use.
+//
+// Its parts lie together in memory, so that thousands of clients cause few cache misses.
 type Generator struct {
 	w      *Workload
-	rng    *rand.Rand
-	source *rand.PCG     // of rng; values are filled faster without the interface
+	rng    rand.Rand
+	source rand.PCG      // of rng; values are filled faster without the interface
 	stream cipher.Stream // fills large values; nil before the first one
 	choose chooser
 	value  []byte
+	short  [128]byte // holds a short value
 	drawn  [maxTimeline]uint64
 	names  [maxTimeline]string
 }
@@ -23,9 +26,13 @@ type Generator struct {
 // Generator returns the generator of a client. Generators with the same number generate the same
 // operations, except for the effects of inserts.
 func (w *Workload) Generator(client int) *Generator {
-	source := rand.NewPCG(w.cfg.Seed, uint64(client))
-	return &Generator{w: w, choose: w.newChooser(), rng: rand.New(source), source: source,
-		value: make([]byte, w.cfg.ValueBytes)}
+	d := &Generator{w: w, choose: w.choose, source: *rand.NewPCG(w.cfg.Seed, uint64(client))}
+	if w.cfg.Distribution == Latest { // its chooser has a state
+		d.choose = w.newChooser()
+	}
+	d.rng = *rand.New(&d.source)
+	d.value = slices.Grow(d.short[:0], w.cfg.ValueBytes)[:w.cfg.ValueBytes]
+	return d
 }
 
 // Next returns the next operation. Its slices are valid until the following call.
@@ -110,7 +117,7 @@ func (d *Generator) newOp(kind Kind) Op {
 func (d *Generator) draw(n int) []string {
 	drawn := d.drawn[:0]
 	for len(drawn) < n {
-		if k := d.choose(d.rng); !slices.Contains(drawn, k) {
+		if k := d.choose(&d.rng); !slices.Contains(drawn, k) {
 			d.names[len(drawn)] = d.w.Key(k)
 			drawn = append(drawn, k)
 		}

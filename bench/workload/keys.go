@@ -68,7 +68,7 @@ func (k *keyspace) settle(n uint64) {
 	k.done.Store(done)
 }
 
-// chooser draws the number of an existing key for one client.
+// chooser draws the number of an existing key.
 type chooser func(*rand.Rand) uint64
 
 // newChooser returns a chooser for the initial keys and, if the workload inserts, for new keys.

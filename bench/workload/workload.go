@@ -132,6 +132,8 @@ type Workload struct {
 	shape shape
 	space *keyspace
 	ranks Zipf // over the number of keys, if the distribution is Latest
+	// choose is shared by all generators, unless the distribution is Latest.
+	choose chooser
 }
 
 // New returns a workload, or an error if the configuration is invalid.
@@ -157,6 +159,7 @@ func New(cfg Config) (*Workload, error) {
 	if w.cfg.Distribution == Latest {
 		w.ranks = *NewZipf(uint64(cfg.Keys))
 	}
+	w.choose = w.newChooser()
 	return w, nil
 }
 

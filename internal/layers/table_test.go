@@ -104,7 +104,7 @@ var table = []row{
 		may:   []string{"./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/access", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 

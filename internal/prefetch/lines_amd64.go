@@ -1,0 +1,8 @@
+package prefetch
+
+import "unsafe"
+
+// lines loads the cache lines of n bytes at p.
+//
+//go:noescape
+func lines(p unsafe.Pointer, n uintptr)
