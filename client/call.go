@@ -44,7 +44,8 @@ type call struct {
 	done        chan struct{}          // has a buffer of one
 	// cancelled means that the queue may refer to the call even after done, so it is not reused.
 	cancelled bool
-	waited    bool // for its turn in the window
+	// waited means that the call has been in a queue of the window.
+	waited bool
 
 	class      coordinator.Class
 	waiting    bool

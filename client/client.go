@@ -30,7 +30,7 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.topology.Cluster), addrs: d.addrs,
 		coord: coord, out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
-		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
+		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}), poller: poller{local: d.loopback},
 	}
 	go l.run()
 	if !d.complete {

@@ -47,10 +47,11 @@ type loop struct {
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
 
-	// receiver is held by the goroutine that receives, and protects in. Invariant: while calls are
-	// pending, somebody holds it, or the loop is about to.
+	// receiver is held by the goroutine that receives, and protects in and poller. Invariant: while
+	// calls are pending, somebody holds it, or the loop is about to.
 	receiver sync.Mutex
 	in       []transport.Datagram
+	poller   poller
 	parked   atomic.Bool   // the loop does not receive before it gets a signal on resume
 	resume   chan struct{} // has a buffer of one
 	single   atomic.Int32  // how many calls in succession were the only one
@@ -159,7 +160,7 @@ func (l *loop) awaitDirect(k *call) {
 func (l *loop) receiveDirect(k *call) bool {
 	defer l.receiver.Unlock()
 	for {
-		n, err := l.conn.Recv(l.in, directWait)
+		n, err := l.pollOrWait()
 		if err != nil {
 			return false
 		}
@@ -190,7 +191,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	for i := range in {
 		transport.Each(in[i].Data, l.keys, func(f wire.Frame) { l.receive(now, &f) })
 	}
-	// While calls wait for the window, new ones would only queue behind them.
+	// While calls wait for the window, most new ones would only queue behind them.
 	if l.window.len == 0 && l.batcher.wait(&l.queue) {
 		now = l.now()
 	}

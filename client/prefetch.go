@@ -6,8 +6,8 @@ import (
 )
 
 // While a call waits behind thousands of others, its memory leaves the processor's caches. These
-// functions load it shortly before it is used. Each follows only pointers that the step before has
-// loaded, so that none of them waits for memory.
+// functions load it shortly before it is used. They follow only pointers that the step before has
+// loaded, so that they rarely wait for memory themselves.
 
 // prefetchWaiting loads what is needed to start the calls that wait behind k.
 func prefetchWaiting(k *call) {
