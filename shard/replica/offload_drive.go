@@ -8,9 +8,10 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// drainBatch is how many entries a follower lets the kernel store before it reads them. A large
-// entry counts like the Ethernet frames that it would fill.
-const drainBatch = 32
+// drainBatch is how many entries a follower lets the kernel store before it reads them. An entry
+// counts once more for each drainBytes. So the follower applies about a hundred small commands at a
+// time, and does not keep the processor from leaders and clients for milliseconds.
+const drainBatch, drainBytes = 32, 400
 
 // offloadState is the state of a replica's offload.
 type offloadState struct {
@@ -139,7 +140,7 @@ func (r *Replica) drainOffload(t Instant) {
 }
 
 func (r *Replica) takeStored(t Instant, f wire.Frame) {
-	r.offload.drained += 1 + uint64(len(f.Body)/transport.LimitBytes)
+	r.offload.drained += 1 + uint64(len(f.Body)/drainBytes)
 	if f.Kind == wire.KindPropose {
 		r.offload.stats.Proposals++
 	} else {
