@@ -65,7 +65,7 @@ var table = []row{
 		never: with(world, "./paxos", "./txn/twopc/..."), pure: true},
 	// The store's index has a random seed, as Go's maps have. No result depends on it.
 	{packages: []string{"./shard/mvcc"},
-		may:   with(transactions, "./internal/nontemporal"),
+		may:   with(transactions, "./internal/nontemporal", "./internal/prefetch"),
 		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
 	{packages: []string{"./txn/..."},
 		may:   transactions,

@@ -32,7 +32,7 @@ func (s *Store) CollectSome(below txn.Timestamp, limit int) (removed int) {
 }
 
 // prefetch brings what is read to remove the first candidates into the processor's cache, in the
-// same way as the function [prefetch].
+// same way as the function [prefetchChains].
 //
 //go:noinline
 func (q *queue) prefetch(below txn.Timestamp, limit int) (sum uint64) {

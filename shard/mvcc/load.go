@@ -17,7 +17,7 @@ func (r *Reader) ChainsFrom(start []byte) iter.Seq2[[]byte, []Version] {
 	return func(yield func([]byte, []Version) bool) {
 		var list []Version
 		r.keys.ascend(start, func(chains []*chain) bool {
-			prefetch(chains)
+			prefetchChains(chains)
 			for _, c := range chains {
 				list = list[:0]
 				for i := range c.len() {
@@ -32,12 +32,12 @@ func (r *Reader) ChainsFrom(start []byte) iter.Seq2[[]byte, []Version] {
 	}
 }
 
-// prefetch brings chains and their short values into the processor's cache. Adjacent keys lie
+// prefetchChains brings chains and their short values into the processor's cache. Adjacent keys lie
 // anywhere in memory. In loops this short the processor waits for many cache misses at once. The
 // result only keeps the compiler from removing them.
 //
 //go:noinline
-func prefetch(chains []*chain) (sum byte) {
+func prefetchChains(chains []*chain) (sum byte) {
 	for _, c := range chains {
 		sum += byte(c.fixed)
 	}

@@ -120,5 +120,11 @@ func (q *confirmQueue) issueTicket() Ticket {
 // ticket has confirmed that this replica led when the round began, and the replica has applied
 // everything that was chosen by then.
 func (l *Leader) Confirmed(ticket uint64) {
-	l.confirm.take(func(b *readBatch) bool { return b.ticket != 0 && b.ticket <= ticket }, func(r *read) { l.answerOrWait(r, nil) })
+	confirmed := func(b *readBatch) bool { return b.ticket != 0 && b.ticket <= ticket }
+	for _, b := range l.confirm.batches {
+		if confirmed(b) {
+			l.state.Prefetch(b.keys)
+		}
+	}
+	l.confirm.take(confirmed, func(r *read) { l.answerOrWait(r, nil) })
 }

@@ -37,6 +37,9 @@ func (r *Reader) Store() *mvcc.Reader { return &r.store.Reader }
 // Value returns the newest committed value of a key.
 func (r *Reader) Value(key []byte) txn.Value { return r.valueOf(r.store.Latest(key)) }
 
+// Prefetch prepares reads of these keys. It only saves time.
+func (r *Reader) Prefetch(keys [][]byte) { r.store.Prefetch(keys) }
+
 // ValueAt returns the value that a key had at a time.
 func (r *Reader) ValueAt(key []byte, time txn.Timestamp) txn.Value {
 	return r.valueOf(r.store.AtTime(key, time))
