@@ -66,8 +66,20 @@ func fillDisk(disk string) error {
 	return nil
 }
 
-// emptyDisk frees the space again.
-func emptyDisk(disk string) error { return os.Remove(filepath.Join(disk, ballast)) }
+// emptyDisk frees the space again. A power cut must not undo that, or the node could not start.
+func emptyDisk(disk string) error {
+	return errors.Join(os.Remove(filepath.Join(disk, ballast)), syncDisk(disk))
+}
+
+// syncDisk makes the creation and removal of the files at the top of a disk durable.
+func syncDisk(disk string) error {
+	f, err := os.Open(disk)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.Sync()
+}
 
 // DropDisks removes the disks that a killed run has left. name is the name of its lab, which must
 // be down.

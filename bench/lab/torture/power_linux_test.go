@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A disk keeps what was synced before its power was cut, and nothing else.
-func TestPowerCutLosesWhatIsNotSynced(t *testing.T) {
+// newDisk returns an empty disk that can lose power.
+func newDisk(t *testing.T) string {
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
 		t.Skip("make bpf-test does it")
 	}
@@ -22,7 +22,23 @@ func TestPowerCutLosesWhatIsNotSynced(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	disk := filepath.Join(dir, "n0")
+	return filepath.Join(dir, "n0")
+}
+
+// A power cut does not bring back the file that has filled a disk.
+func TestEmptiedDiskStaysEmpty(t *testing.T) {
+	disk := newDisk(t)
+	if err := errors.Join(fillDisk(disk), syncDisk(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(disk, ballast)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the disk is full again: %v", err)
+	}
+}
+
+// A disk keeps what was synced before its power was cut, and nothing else.
+func TestPowerCutLosesWhatIsNotSynced(t *testing.T) {
+	disk := newDisk(t)
 	for _, name := range []string{"synced", "unsynced"} {
 		f, err := os.Create(filepath.Join(disk, name))
 		if err != nil {
