@@ -85,6 +85,7 @@ func TestADumpAfterClocksWereWrong(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 			must(db.Put(ctx, "after", []byte("1")))
 			must(db.Delete(ctx, "deleted"))
+			written := time.Now()
 
 			const want = "after=1 before=1 meanwhile=1 "
 			file := filepath.Join(t.TempDir(), "dump")
@@ -94,6 +95,12 @@ func TestADumpAfterClocksWereWrong(t *testing.T) {
 			}
 			if got := dumpText(t, file); got != want {
 				t.Errorf("the dump holds %q, want %q", got, want)
+			}
+			// The client's idea of the shards' time is late by the delay of an answer.
+			for now := (time.Time{}); now.Before(written.Add(time.Millisecond)); time.Sleep(time.Millisecond) {
+				var err error
+				now, err = db.Now(ctx)
+				must(err)
 			}
 			seen := ""
 			must(db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
