@@ -92,7 +92,7 @@ var table = []row{
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
 		never: []string{"./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/journal"},
-		may:   []string{"./internal/nontemporal", "./paxos", "./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/crc32c", "./internal/nontemporal", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
 		may:   []string{"./bpf", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},

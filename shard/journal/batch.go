@@ -5,8 +5,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-	"slices"
 
+	"github.com/anodekv/anode/internal/crc32c"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -29,10 +29,20 @@ type header struct {
 	Position uint64
 	// Previous is the checksum of the batch before in the same segment, or 0.
 	Previous uint32
-	// Ring: the state is complete only with the ring, because records may be there that are not on
-	// disk. So this must be on disk before the first such record is in the ring.
-	Ring bool
+	Flags    flags
 }
+
+// flags describe a batch. Older builds read any flag as needsRing.
+type flags uint8
+
+const (
+	// needsRing: the state is complete only with the ring, because records may be there that are
+	// not on disk. So this must be on disk before the first such record is in the ring.
+	needsRing flags = 1 << iota
+	// sameWrite: the batch was written together with the one before, so it does not show that the
+	// one before was synced. It is only set together with needsRing.
+	sameWrite
+)
 
 // segmentID is the same in all batches of a segment, and in no others. Without it, batches from the
 // former use of a file could follow a torn tail.
@@ -47,9 +57,6 @@ const (
 	version  = 1
 	summed   = 12 // the checksum covers the batch from here on
 	maxBatch = 1 << 20
-	// sumPiece is how much of the ring is summed at a time. Package crc32 reads longer pieces at
-	// three distant places at once, which takes 1.4 times as long if they are in no cache.
-	sumPiece = 1008
 )
 
 var (
@@ -69,9 +76,7 @@ func (h header) seal(b []byte, more ...[]byte) uint32 {
 	}
 	sum := crc32.Checksum(b[summed:], castagnoli)
 	for _, p := range more {
-		for piece := range slices.Chunk(p, sumPiece) {
-			sum = crc32.Update(sum, castagnoli, piece)
-		}
+		sum = crc32c.Update(sum, p)
 	}
 	binary.LittleEndian.PutUint32(b[summed-4:], sum)
 	return sum

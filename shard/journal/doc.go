@@ -24,9 +24,12 @@
 //
 // # Segments
 //
-// A segment consists of batches. A batch is one write, which is synced at once. It begins at a new
-// block, so no write touches a block that holds synced data. Its header names the journal, the
-// segment, the incarnation, the position in the stream, and the checksum of the batch before.
+// A segment consists of batches of up to 1 MiB. A batch begins at a new block, so no write touches
+// a block that holds synced data. Its header names the journal, the segment, the incarnation, the
+// position in the stream, and the checksum of the batch before.
+//
+// Each write is synced before the next one begins. It has one batch, or with a shared ring several.
+// The header of a batch says whether it is the first one of its write.
 //
 // A segment counts up to the position where the next one begins. This is how a process drops a torn
 // tail, and how it repeats a failed write: it begins a new segment at an earlier position. No batch
@@ -42,11 +45,12 @@
 // # Restart
 //
 // [Open] loads the newest valid checkpoint, and then reads the stream from there. If a batch is
-// invalid, it looks for a later one:
+// invalid, it looks for the first batch of a later write:
 //
 //   - If there is one, the damage is corruption. Records are missing that the replica may have
 //     acknowledged, so its state is incomplete.
-//   - If there is none, it is a torn tail, which was never acknowledged.
+//   - If there is none, it is a torn tail, which never counted as on disk. Later damage to the last
+//     write looks the same.
 //
 // If a snapshot has replaced the state, and there is no checkpoint since, the records behind it are
 // of no use. If the replica has not acknowledged them, they are cut off like a torn tail. Otherwise

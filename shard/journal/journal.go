@@ -205,9 +205,9 @@ func (j *Journal) Close() error {
 		return fmt.Errorf("close the journal in %s: %w", j.cfg.Dir, ErrFull)
 	}
 	w := j.writer
-	err := w.write(0, nil, false)
+	err := w.write(false, w.segments.fill(nil))
 	for try := 0; err != nil && try < 3; try++ {
-		err = w.write(0, nil, false)
+		err = w.write(false, w.segments.fill(nil))
 	}
 	j.release()
 	if err != nil {

@@ -40,8 +40,9 @@ func TestMutantBackupOverwritten(t *testing.T) {
 
 func TestMutantPinnedIgnored(t *testing.T) {
 	for _, name := range []string{"pinned-ignored", "pinned-proposals-ignored"} {
-		mutant.Catch(t, name, "killed starts", func() string { return findPinned(t) })
+		mutant.Catch(t, name, "killed starts", func() string { return findPinned(t, 6) })
 	}
+	mutant.Catch(t, "ring-continues-pinned", "killed starts", func() string { return findPinned(t, 100_000) })
 }
 
 func TestMutantReplacedCounts(t *testing.T) {
@@ -69,4 +70,13 @@ func TestMutantsOfProposals(t *testing.T) {
 
 func TestMutantZerosOverwrite(t *testing.T) {
 	mutant.Catch(t, "zeros-overwrite", "a small batch after large ones", func() string { return mixBatches(t) })
+}
+
+func TestMutantsOfLargeWrites(t *testing.T) {
+	for _, name := range []string{"torn-write-is-corruption", "writes-run-together"} {
+		mutant.Catch(t, name, "a torn write of several batches", func() string { return tearWrite(t) })
+	}
+	mutant.Catch(t, "torn-write-hides-ring", "two damaged blocks", func() string { return hideRing(t) })
+	mutant.Catch(t, "unsynced-batches-count", "a power cut after a restart", func() string { return repeatWrite(t) })
+	mutant.Catch(t, "ring-freed-late", "killed starts", func() string { return killStarts(t) })
 }

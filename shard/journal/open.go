@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
@@ -104,11 +105,9 @@ func (j *Journal) replayRing(d *disk, r *replay) {
 	old, err := readRing(filepath.Join(j.cfg.Dir, ringLink))
 	if err == nil && old.journal == d.journal {
 		pinned := old.pinned.Load()
-		rest, ok := old.from(d.end)
 		// An earlier start may have written pinned entries to disk, and ended before it replaced
-		// the ring.
-		if ok || pinned != 0 && d.end > old.end.Load() {
-			d.feed(r, rest)
+		// the ring. Then the disk has all records of the ring that count.
+		if d.continueIn(old, r) || pinned != 0 && d.end >= old.begin.Load() {
 			if pinned != 0 {
 				j.replayPinned(pinned, d, r)
 			}
@@ -125,8 +124,27 @@ func (j *Journal) replayRing(d *disk, r *replay) {
 	}
 }
 
-// resume continues the stream after the last record that counts, in a new segment. The last batch
-// is written again, because the process may have ended before it was synced. Then the new ring
+// continueIn feeds the rest of a ring. It returns false if the ring does not continue the disk.
+func (d *disk) continueIn(old *ring, r *replay) bool {
+	window, onDisk := old.contents(), d.end-old.begin.Load()
+	if d.end < old.begin.Load() || onDisk > uint64(len(window)) {
+		return false
+	}
+	both := min(int(onDisk), len(d.tail))
+	if !bytes.HasSuffix(window[:onDisk], d.tail[len(d.tail)-both:]) {
+		return false
+	}
+	// What is still in the ring may not be synced, so all of it is written again. Earlier batches
+	// are not: if this start were killed after the first of them, the others would be lost.
+	if int(onDisk) > len(d.tail) {
+		d.tail = window[:onDisk:onDisk]
+	}
+	d.feed(r, window[onDisk:])
+	return true
+}
+
+// resume continues the stream after the last record that counts, in a new segment. The tail is
+// written again, because the process may have ended before it was synced. Then the new ring
 // replaces the old one. Only then the disk says that the ring is needed.
 func (j *Journal) resume(d *disk, r *replay) (err error) {
 	// An incomplete state is recorded in the batch that hides the damage. Otherwise a crash in
@@ -160,9 +178,9 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		}
 	}()
 	for {
-		n := copy(s.data(), rest)
-		rest = rest[n:]
-		if err := s.write(n, nil, d.ring && len(rest) > 0); err != nil {
+		b := s.fill(rest)
+		rest = rest[b.length():]
+		if _, err := s.write(d.ring && len(rest) > 0, b); err != nil {
 			return err
 		}
 		if len(rest) == 0 {
@@ -174,7 +192,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		return err
 	}
 	if shared {
-		if err := s.write(0, nil, true); err != nil {
+		if _, err := s.write(true, s.fill(nil)); err != nil {
 			return err
 		}
 	}

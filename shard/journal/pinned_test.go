@@ -40,18 +40,20 @@ func (h *host) store(n, size int) (lose func()) {
 // A process is killed when the kernel has acknowledged entries and recorded proposals that are not
 // in the ring. The next ones are killed while they move these to disk, after each write.
 func TestEntriesOfTheKernelAreFound(t *testing.T) {
-	if why := findPinned(t); why != "" {
-		t.Fatal(why)
+	for _, staged := range []int{6, 100_000} { // less than a batch, and more
+		if why := findPinned(t, staged); why != "" {
+			t.Fatalf("%d bytes are staged: %s", staged, why)
+		}
 	}
 }
 
-func findPinned(t *testing.T) string {
+func findPinned(t *testing.T, staged int) string {
 	h, s := withFaults(t, true)
 	h.extend(9, 1000)
 	h.SetPinned(pinnedNumber)
 	h.extend(9, 1000)
 	// An enter record that is incomplete does not count, and the entries of the kernel follow.
-	h.ring.end.Store(h.ring.putEntry(h.ring.end.Load(), stagedRecord, &paxos.Entry{Op: 3, Body: []byte("staged")}, 0))
+	h.ring.end.Store(h.ring.putEntry(h.ring.end.Load(), stagedRecord, &paxos.Entry{Op: 3, Body: make([]byte, staged)}, 0))
 	lose := h.store(200, 1000)
 	h.Abandon()
 	kills := 0

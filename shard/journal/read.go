@@ -66,7 +66,7 @@ type disk struct {
 	// batch says that the ring is needed.
 	corrupt error
 	ring    bool
-	// tail is the data of the last batch, which ends at position end.
+	// tail is the data that may not be synced, at least the last batch. It ends at position end.
 	tail []byte
 	end  uint64
 	read int64 // bytes of batches
@@ -93,7 +93,7 @@ func readSegments(dir string, owner Owner) (*disk, error) {
 			return nil, fmt.Errorf("%s: %w: it is of replica %d of shard %d in cluster %d, founded as %d, and this is replica %d of shard %d in cluster %d, founded as %d: give every node its own data directory",
 				dir, ErrForeign, h.Owner.Replica, h.Owner.Group, uint64(h.Owner.Cluster), h.Owner.Founding, owner.Replica, owner.Group, uint64(owner.Cluster), owner.Founding)
 		case err != nil || h.Segment != n:
-			// A segment gets its name when its first batch is synced.
+			// A segment gets its name when its first write is synced.
 			if len(d.segments) == 0 {
 				d.corrupt = errCorrupt
 			}
@@ -165,7 +165,7 @@ func (d *disk) readSegment(s segment, r *replay) (offset int64) {
 		if position > s.end {
 			data, position = data[:s.end-h.Position], s.end
 		}
-		d.ring, d.end, d.tail = h.Ring, position, append(d.tail[:0], data...)
+		d.ring, d.end, d.tail = h.Flags&needsRing != 0, position, append(d.tail[:0], data...)
 		if position > r.next {
 			d.read += int64(wholeBlocks(headerSize + len(data)))
 			r.feed(data[r.next-h.Position:])
@@ -174,14 +174,19 @@ func (d *disk) readSegment(s segment, r *replay) (offset int64) {
 	return offset
 }
 
-// continues reports whether the last segment has a valid batch after an invalid one. Then the
-// damage is corruption, because a batch is written when the one before is synced. Otherwise it is a
-// torn tail, which was never acknowledged.
+// continues reports whether a valid batch begins a write after an invalid batch of the last
+// segment. Then the damage is corruption, because a write begins when the one before is synced.
+// Otherwise it is taken for a torn tail. Its valid batches still show that the ring is needed.
 func (d *disk) continues(s segment, offset, size int64) bool {
 	for ; offset < size; offset += block {
-		if h, _, err := d.scanner.batch(offset); err == nil && h.segmentID == s.segmentID {
+		h, _, err := d.scanner.batch(offset)
+		if err != nil || h.segmentID != s.segmentID {
+			continue
+		}
+		if h.Flags&sameWrite == 0 {
 			return true
 		}
+		d.ring = true
 	}
 	return false
 }

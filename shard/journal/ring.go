@@ -120,15 +120,11 @@ func readRing(path string) (*ring, error) {
 	return r, nil
 }
 
-// from returns a copy of the stream from a position on. It returns false if the position is not in
-// the window.
-func (r *ring) from(position uint64) ([]byte, bool) {
-	if position < r.begin.Load() || position > r.end.Load() {
-		return nil, false
-	}
-	b := make([]byte, r.end.Load()-position)
-	r.read(position, b)
-	return b, true
+// contents returns a copy of the window.
+func (r *ring) contents() []byte {
+	b := make([]byte, r.end.Load()-r.begin.Load())
+	r.read(r.begin.Load(), b)
+	return b
 }
 
 func (r *ring) free() int { return len(r.data) - int(r.end.Load()-r.begin.Load()) }

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// largeBatch is the size from which a batch extends its file itself. To write zeros first would
-// cost more than it saves.
+// largeBatch is the size from which a write extends its file itself. To write zeros first would
+// cost more than it saves. With a shared ring, only batches below this size are copied.
 const largeBatch = 128 << 10
 
 // extendBytes is the step in which large batches extend their file.
@@ -32,7 +32,9 @@ type segments struct {
 	file         file
 	offset, size int64
 	previous     uint32
-	buffer       []byte
+	// buffer and batches are reused for each write.
+	buffer  []byte
+	batches []batch
 }
 
 type usedSegment struct {
@@ -45,66 +47,51 @@ func newSegments(dir string, f files, limit int, id segmentID) *segments {
 	return &segments{dir: dir, files: f, limit: int64(limit), id: id, buffer: aligned(min(maxBatch, limit))}
 }
 
-// data is where the data of the next batch belongs.
-func (s *segments) data() []byte { return s.buffer[headerSize:] }
-
-// take prepares the next batch from the stream in a ring, up to a position at most. It returns the
-// arguments of write.
-//
-// Full batches are written straight from the ring, but for their first and last block. For that,
-// the blocks of the ring must be blocks of the file, so the batch must begin headerSize bytes into
-// a block of the ring. Each full batch ends at such a position, for the sake of the next one.
-//
-// Invariant: middle is in the window of the ring, so it does not change until the write has ended.
-func (s *segments) take(r *ring, end uint64) (n int, middle []byte) {
-	n = min(int(end-s.position), len(s.data()))
-	at := int(s.position % uint64(len(r.data)))
-	if n > 2*block {
-		if s.position+uint64(n) < end {
-			n -= (at + n - headerSize) % block
-		}
-		if at%block == headerSize && at+n <= len(r.data) {
-			from, to := wholeBlocks(at), wholeBlocks(at+n)-block
-			copy(s.data(), r.data[at:from])
-			copy(s.buffer[block:], r.data[to:at+n])
-			return n, r.data[from:to]
-		}
+// seal completes the batches of a write. It returns the blocks to write, and the position and the
+// checksum that the next batch continues.
+func (s *segments) seal(ring bool, batches []batch) (parts [][]byte, position uint64, sum uint32) {
+	h := header{segmentID: s.id, Position: s.position, Previous: s.previous}
+	if ring {
+		h.Flags = needsRing
+	} else if len(batches) > 1 {
+		panic("journal: several batches in a write without a shared ring")
 	}
-	r.read(s.position, s.data()[:n])
-	return n, nil
+	for _, b := range batches {
+		blocks := b.buffer[:wholeBlocks(len(b.buffer))]
+		clear(blocks[len(b.buffer):])
+		if b.middle == nil {
+			h.Previous = h.seal(b.buffer)
+			parts = append(parts, blocks)
+		} else {
+			h.Previous = h.seal(blocks[:block], b.middle, b.buffer[block:])
+			parts = append(parts, blocks[:block], b.middle, blocks[block:])
+		}
+		h.Position += uint64(b.length())
+		h.Flags |= sameWrite
+	}
+	return parts, h.Position, h.Previous
 }
 
-// seal completes a batch for write. It returns the blocks to write, and the checksum.
-func (s *segments) seal(n int, middle []byte, ring bool) ([][]byte, uint32) {
-	h := header{segmentID: s.id, Position: s.position, Previous: s.previous, Ring: ring}
-	used := headerSize + n - len(middle)
-	b := s.buffer[:wholeBlocks(used)]
-	clear(b[used:])
-	if middle == nil {
-		return [][]byte{b}, h.seal(b[:used])
-	}
-	return [][]byte{b[:block], middle, b[block:]}, h.seal(b[:block], middle, b[block:used])
-}
-
-// write writes a batch with n bytes of the stream, and returns when it is on stable storage. They
-// are in data, except for middle, which is nil or belongs after the first block of the batch.
+// write writes batches, and returns their size when they are on stable storage. ring says whether
+// the state is complete only with the ring.
 //
 // After a failure the same bytes are written again, into another segment. The system may regard
 // data as written that a failed sync has lost.
-func (s *segments) write(n int, middle []byte, ring bool) error {
-	size := wholeBlocks(headerSize + n)
-	if s.offset+int64(size) > s.limit {
+func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
+	for _, b := range batches {
+		size += sizeOnDisk(b.length())
+	}
+	if s.offset+size > s.limit {
 		s.close()
 	}
 	begins := s.file == nil
 	if begins {
 		if err := s.begin(); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	parts, sum := s.seal(n, middle, ring)
-	var err error
-	if end := s.offset + int64(size); size < largeBatch {
+	parts, position, sum := s.seal(ring, batches)
+	if end := s.offset + size; size < largeBatch {
 		err = s.grow(end)
 	} else {
 		s.file.extend(min(end+extendBytes-end%extendBytes, s.limit))
@@ -117,19 +104,19 @@ func (s *segments) write(n int, middle []byte, ring bool) error {
 	}
 	if err != nil {
 		s.abandon(begins)
-		return err
+		return 0, err
 	}
 	if begins {
 		s.used = append(s.used, usedSegment{number: s.id.Segment, first: s.position})
 	}
-	s.offset, s.position, s.previous = s.offset+int64(size), s.position+uint64(n), sum
-	s.size = max(s.size, s.offset) // grow must not overwrite the batch
-	return nil
+	s.offset, s.position, s.previous = s.offset+size, position, sum
+	s.size = max(s.size, s.offset) // grow must not overwrite the batches
+	return size, nil
 }
 
 func (s *segments) unnamed() string { return filepath.Join(s.dir, "log"+unfinished) }
 
-// begin opens the next segment. It gets its name when its first batch is synced.
+// begin opens the next segment. It gets its name when its first write is synced.
 func (s *segments) begin() error {
 	s.release()
 	if n := len(s.spare); n > 0 {

@@ -1,8 +1,6 @@
 package journal
 
 import (
-	"bytes"
-	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -40,46 +38,6 @@ func mixBatches(t *testing.T) string {
 		return "the end of the log is lost"
 	}
 	return h.compare(saved, state)
-}
-
-// Wherever the stream begins and ends in the ring, the batches have exactly its bytes. Full ones
-// are not copied, except for the first one, and one at the end of the ring's memory.
-func TestBatchesComeStraightFromTheRing(t *testing.T) {
-	r := over(aligned(65 * block))
-	_, _ = rand.NewChaCha8([32]byte{}).Read(r.data)
-	s, scan := newSegments("", nil, 8*block, segmentID{}), newScanner()
-	edges := []int{0, 1, headerSize - 1, headerSize, headerSize + 1, block - 1}
-	check := func(begin, end int) {
-		copied := 0
-		for s.position = uint64(begin); s.position < uint64(end); {
-			n, middle := s.take(r, uint64(end))
-			parts, _ := s.seal(n, middle, true)
-			for _, p := range parts {
-				if len(p)%block != 0 || uintptr(unsafe.Pointer(&p[0]))%block != 0 {
-					t.Fatalf("%d to %d: a part of %d bytes at %p", s.position, end, len(p), p)
-				}
-			}
-			want := make([]byte, n)
-			r.read(s.position, want)
-			scan.reset(bytes.NewReader(bytes.Join(parts, nil)))
-			if _, got, err := scan.batch(0); err != nil || !bytes.Equal(got, want) {
-				t.Fatalf("%d to %d: the batch has other bytes, %v", s.position, end, err)
-			}
-			if s.position += uint64(n); middle == nil && s.position < uint64(end) {
-				copied++
-			}
-		}
-		if copied > 2 || s.position != uint64(end) {
-			t.Fatalf("%d to %d: %d full batches are copied, up to %d", begin, end, copied, s.position)
-		}
-	}
-	for _, begin := range edges {
-		for _, end := range edges {
-			for _, blocks := range []int{1, 2, 3, 7, 8, 9, 14, 15, 60} {
-				check(50*block+begin, (50+blocks)*block+end)
-			}
-		}
-	}
 }
 
 // The disk reads the ring during a write, so the replica must not get that room before it ends.

@@ -81,8 +81,7 @@ func (w *writer) run() {
 		if n := len(w.sights); n == 0 || w.sights[n-1].end < end {
 			w.sights = append(w.sights, sight{end, now})
 		}
-		n, middle := w.segments.take(w.ring, end)
-		if err := w.write(n, middle, w.shared); err != nil {
+		if err := w.write(w.shared, w.segments.take(w.ring, end, w.shared)...); err != nil {
 			select {
 			case <-time.After(retry):
 			case <-w.killed:
@@ -91,7 +90,6 @@ func (w *writer) run() {
 			continue
 		}
 		retry = retryFirst
-		w.ring.begin.Store(w.synced.Load())
 		for len(w.sights) > 0 && w.sights[0].end <= w.synced.Load() {
 			w.oldest.Store(&w.sights[0].at)
 			w.sights = w.sights[1:]
@@ -102,10 +100,10 @@ func (w *writer) run() {
 	}
 }
 
-// write writes a batch, and counts it.
-func (w *writer) write(n int, middle []byte, ring bool) error {
+// write writes batches, frees their room in the ring, and counts them.
+func (w *writer) write(ring bool, batches ...batch) error {
 	began := time.Now()
-	err := w.segments.write(n, middle, ring)
+	size, err := w.segments.write(ring, batches...)
 	took := time.Since(began)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,7 +116,10 @@ func (w *writer) write(n int, middle []byte, ring bool) error {
 	w.stats.SyncTotal += took
 	w.stats.SyncMax = max(w.stats.SyncMax, took)
 	w.stats.Position = w.segments.position
-	w.stats.SinceCheckpoint += int64(wholeBlocks(headerSize + n))
+	w.stats.SinceCheckpoint += size
+	// begin moves before synced. A checkpoint counts once synced has passed it, and a restart
+	// rewrites the stream from begin.
+	w.ring.begin.Store(w.segments.position)
 	w.synced.Store(w.segments.position)
 	return nil
 }
