@@ -51,20 +51,29 @@ func (h *host) replayBackup(dir string, atLeast wire.Op) string {
 
 // overwriteBackup fills the journal several times after a backup, and returns what is wrong with
 // the backup then.
+//
+// Of its free files the journal reuses some and removes the others, depending on how many become
+// free at once. So each write has the same entries in every run, and checkpoints follow closely.
 func overwriteBackup(t testing.TB) string {
 	h := newHost(t, false)
+	fillSegment := func() {
+		for range 3 {
+			h.extend(1, 18_000)
+			h.awaitDurable()
+		}
+	}
 	h.enter(0, 0, 0, paxos.Empty)
-	h.extend(60, 5000) // several segments
 	h.awaitDurable()
+	for range 4 {
+		fillSegment()
+	}
 	dir, chosen := h.backUp(t.TempDir()), h.chosen
 	for range 6 {
-		h.extend(40, 5000)
 		if err := h.checkpoint(10); err != nil {
 			t.Fatal(err)
 		}
+		fillSegment()
 	}
-	h.extend(5, 10)
-	h.awaitDurable()
 	return h.replayBackup(dir, chosen)
 }
 
