@@ -139,15 +139,18 @@ func TestProposalsInABurst(t *testing.T) {
 	severalCPUs(t)
 	k, s, c := recorder(t, 1024)
 	rng := rand.New(rand.NewPCG(1, 1))
-	lost := func() uint64 {
+	// A program has raced if it lost a claim, and contended if it saw another one at work and
+	// claimed nothing. Programs that do not compare before they swap contend, too.
+	met := func() (raced, contended uint64) {
 		counts, err := s.Counters()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return counts[kernelReasonREASON_RACED] + counts[kernelReasonREASON_CONTENDED]
+		return counts[kernelReasonREASON_RACED], counts[kernelReasonREASON_CONTENDED]
 	}
+	var raced, contended uint64
 	began := time.Now()
-	for round := 0; lost() < 3 && time.Since(began) < hammerPatience; round++ {
+	for round := 0; raced < 3 && time.Since(began) < hammerPatience; round++ {
 		var ready, all sync.WaitGroup
 		ready.Add(hammerThreads)
 		var answered [hammerThreads][]uint64
@@ -188,8 +191,9 @@ func TestProposalsInABurst(t *testing.T) {
 		if err := s.Arm(c, 0); err != nil {
 			t.Fatal(err)
 		}
+		raced, contended = met()
 	}
-	if lost() == 0 {
+	if raced+contended == 0 {
 		t.Error("no two programs have met")
 	}
 }
