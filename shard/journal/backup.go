@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // Backup copies the journal of a replica into another directory while the replica writes it. On the
@@ -111,7 +113,7 @@ func (b *Backup) update() error {
 	if now, _ := list(b.from, checkpointPrefix); len(now) > 0 && (now[0] > newest || damaged != nil && now[0] > needed) {
 		return errMoved
 	}
-	return errors.Join(damaged, syncDir(b.to))
+	return errors.Join(damaged, fsync.Dir(b.to))
 }
 
 // survey reads the first batch of each segment of any replica's journal. If a segment is removed

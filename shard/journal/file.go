@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"unsafe"
+
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // block is the unit of writes. Every write begins at a new block.
@@ -63,16 +65,7 @@ func (system) rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(to))
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return fsync.Dir(filepath.Dir(to))
 }
 
 func (system) remove(path string) error { return os.Remove(path) }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/paxos"
 )
 
@@ -45,7 +46,7 @@ func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
 	if err := os.MkdirAll(j.cfg.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := syncDir(filepath.Dir(j.cfg.Dir)); err != nil {
+	if err := fsync.Dir(filepath.Dir(j.cfg.Dir)); err != nil {
 		return nil, err
 	}
 	if j.cfg.Ring != "" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -220,7 +221,7 @@ func (p *PromiseFile) create(block []byte) error {
 		err = os.Rename(p.Path+".new", p.Path)
 	}
 	if err == nil {
-		err = syncDir(filepath.Dir(p.Path))
+		err = fsync.Dir(filepath.Dir(p.Path))
 	}
 	if err != nil {
 		_ = f.Close()
@@ -236,13 +237,4 @@ func (p *PromiseFile) Close() {
 		_ = p.file.Close() // everything in it was synced
 		p.file = nil
 	}
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }

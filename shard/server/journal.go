@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -204,12 +205,7 @@ func (n *Node) setAside(dir string) error {
 		return err
 	}
 	n.cfg.Log.Warn("the node does not use the data on its disk, because its durability is memory: delete it when the shards serve", "path", old)
-	parent, err := os.Open(n.cfg.DataDir)
-	if err != nil {
-		return err
-	}
-	defer parent.Close()
-	return parent.Sync()
+	return fsync.Dir(n.cfg.DataDir)
 }
 
 // describeJournal describes the journal of a replica. It is called in the replica's goroutine.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/shard/journal"
 )
 
@@ -68,17 +69,7 @@ func fillDisk(disk string) error {
 
 // emptyDisk frees the space again. A power cut must not undo that, or the node could not start.
 func emptyDisk(disk string) error {
-	return errors.Join(os.Remove(filepath.Join(disk, ballast)), syncDisk(disk))
-}
-
-// syncDisk makes the creation and removal of the files at the top of a disk durable.
-func syncDisk(disk string) error {
-	f, err := os.Open(disk)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
+	return errors.Join(os.Remove(filepath.Join(disk, ballast)), fsync.Dir(disk))
 }
 
 // DropDisks removes the disks that a killed run has left. name is the name of its lab, which must

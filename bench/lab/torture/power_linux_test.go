@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // newDisk returns an empty disk that can lose power.
@@ -28,7 +30,7 @@ func newDisk(t *testing.T) string {
 // A power cut does not bring back the file that has filled a disk.
 func TestEmptiedDiskStaysEmpty(t *testing.T) {
 	disk := newDisk(t)
-	if err := errors.Join(fillDisk(disk), syncDisk(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
+	if err := errors.Join(fillDisk(disk), fsync.Dir(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(disk, ballast)); !errors.Is(err, os.ErrNotExist) {
