@@ -14,7 +14,8 @@ import (
 	"syscall"
 )
 
-func (l *Lab) program() string { return filepath.Join(l.Dir(), "anode") }
+// Program is the path of the command anode that the nodes run.
+func (l *Lab) Program() string { return filepath.Join(l.Dir(), "anode") }
 
 func (l *Lab) logFile(node string) string { return filepath.Join(l.Dir(), node+".log") }
 
@@ -38,7 +39,7 @@ func (l *Lab) copyProgram() (err error) {
 		return err
 	}
 	defer from.Close()
-	to, err := os.OpenFile(l.program(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700)
+	to, err := os.OpenFile(l.Program(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700)
 	if err != nil {
 		return err
 	}
@@ -64,6 +65,9 @@ func (l *Lab) writeConfig(i int) error {
 	return os.WriteFile(l.configFile(n.Name), []byte(b.String()), 0o600)
 }
 
+// ConfigFile is the path of a node's configuration.
+func (l *Lab) ConfigFile(i int) string { return l.configFile(l.state.Nodes[i].Name) }
+
 func (l *Lab) configFile(node string) string { return filepath.Join(l.Dir(), node+".yaml") }
 
 // Start starts a node's process. It returns [ErrRuns] if there is one. [Lab.AwaitNode] waits until
@@ -80,7 +84,7 @@ func (l *Lab) Start(i int) error {
 		return err
 	}
 	// ip replaces itself by the program, so the process is the node.
-	args := []string{"netns", "exec", cfg.space(n.Name), l.program(), "serve", "--config", l.configFile(n.Name)}
+	args := []string{"netns", "exec", cfg.space(n.Name), l.Program(), "serve", "--config", l.configFile(n.Name)}
 	cmd := exec.Command("ip", append(args, cfg.Flags...)...)
 	cmd.Env = append(append(plainEnviron(), "ANODE_STOP_WAIT=0s"), cfg.Env...) // the caller holds the lock
 	cmd.Stdout, cmd.Stderr = log, log

@@ -136,7 +136,7 @@ func (c *cluster) putAndGetInside(inner string) {
 func (c *cluster) inside(space string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	c.tb.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", space, c.program()}, args...)...)
+	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", space, c.Program()}, args...)...)
 	cmd.Env = c.Command(ctx, "true").Env
 	return cmd
 }

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -31,7 +34,8 @@ type Dump struct {
 	Progress   io.Writer
 }
 
-// ToFile writes the dump to a new file. The file gets its name when it is complete and synced.
+// ToFile writes the dump to a new file. The file gets its name when it is complete and synced,
+// and the name is synced, too.
 func (d *Dump) ToFile(ctx context.Context, path string) (s dump.Summary, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
 	if err != nil {
@@ -45,7 +49,16 @@ func (d *Dump) ToFile(ctx context.Context, path string) (s dump.Summary, err err
 		// Unlike a rename, a link does not replace a file that was created in the meantime.
 		err = os.Link(f.Name(), path)
 	}
-	return s, errors.Join(err, os.Remove(f.Name()))
+	if err = errors.Join(err, os.Remove(f.Name())); err != nil {
+		return s, err
+	}
+	// Some directories cannot be synced: those that the user may not read, and those of some
+	// network file systems.
+	err = fsync.Dir(filepath.Dir(path))
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return s, nil
+	}
+	return s, err
 }
 
 // To writes the dump to a stream.

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
@@ -111,16 +112,26 @@ func (b *Backup) prepareDir() error {
 	return nil
 }
 
+// writeInfo writes the description of the backup to stable storage. Without it, nothing in the
+// backup can be read.
 func (b *Backup) writeInfo() error {
 	path := filepath.Join(b.dir, infoFile)
 	text, err := json.Marshal(&b.info)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(path+".new", append(text, '\n'), 0o600); err != nil {
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_SYNC, 0o600)
+	if err != nil {
 		return err
 	}
-	return os.Rename(path+".new", path)
+	_, err = f.Write(append(text, '\n'))
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		return err
+	}
+	return fsync.Dir(b.dir)
 }
 
 // Close lets another process continue the backup.
