@@ -149,13 +149,20 @@ func (a *Summary) Markdown() string {
 	table(&b, []string{"fault", "injected", "in seeds"}, a.faults(&s))
 	b.WriteString("Clients that crashed during a commit:\n\n")
 	table(&b, []string{"crash point", "clients"}, crashed(&s))
-	b.WriteString("## Seeds\n\nThe column _by kernels_ has the share of the followers' log entries that kernel programs acknowledged, and _early_ the commits\nthat leaders replied to before they were chosen, both counted by the processes that ran at the end.\n\n")
+	b.WriteString(`## Seeds
+
+The column _by kernels_ has the share of the followers' log entries that kernel programs
+acknowledged, and _early_ the commits that leaders replied to before they were chosen, both counted
+by the processes that ran at the end.
+
+`)
 	table(&b, []string{"seed", "replicas", "shards", "commit", "offload", "leases", "commands per entry", "seconds", "rounds", "faults", "committed", "checked",
 		"operations", "leader changes", "by kernels", "early", "verdict"}, a.seeds())
-	b.WriteString("Faults by seed:\n\n")
+	var bySeed [][]string
 	for _, r := range a.Runs {
-		fmt.Fprintf(&b, "- %d: %s\n", r.Plan.Seed, strings.Join(r.faultCounts(), ", "))
+		bySeed = append(bySeed, []string{fmt.Sprint(r.Plan.Seed), strings.Join(r.faultCounts(), ", ")})
 	}
+	table(&b, []string{"seed", "faults"}, bySeed)
 	a.failures(&b)
 	return b.String()
 }

@@ -80,9 +80,14 @@ func TestSummaryPage(t *testing.T) {
 	text := a.Markdown()
 	for _, want := range []string{"**All checks passed** with 2 of 2 seeds.", "| version | anode 1234, go1 |", "| machine | 2 cores |", "| command | `torture it` |", "| CPU time is limited by | control groups |",
 		"| hours | 1.00 |", "| cut off | 4 | 2 |", "| between prepares | 2 |", "| 11 | 5 | 2 | tapir | toggling | 80ms | many | 1800 | 3 |", "| 50 % | 40 | ok |",
-		"- 10: clients 2,", "operations of the committed ones | 200; 600 |", "| anomalies | 0 |"} {
+		"| 10 | clients 2,", "operations of the committed ones | 200; 600 |", "| anomalies | 0 |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("missing: %q", want)
+		}
+	}
+	for line := range strings.Lines(text) { // the page is a part of the documentation
+		if len(line) > 101 && line[0] != '|' {
+			t.Errorf("longer than 100 columns: %s", line)
 		}
 	}
 	if strings.Contains(text, "FAILED") || strings.Contains(text, "is incomplete") {
