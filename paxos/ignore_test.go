@@ -1,11 +1,13 @@
 package paxos
 
 import (
+	"encoding/binary"
 	"fmt"
-	"hash/fnv"
-	"io"
 	"reflect"
+	"strconv"
 	"testing"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -63,7 +65,7 @@ func TestReasonsHaveNames(t *testing.T) {
 // digest returns a hash of everything in a core but the time, the current message, and the counts
 // of ignored messages.
 func digest(c *Core) uint64 {
-	h := fnv.New64a()
+	h := xxhash.New()
 	v := reflect.ValueOf(c).Elem()
 	for i := range v.NumField() {
 		switch v.Type().Field(i).Name {
@@ -76,7 +78,7 @@ func digest(c *Core) uint64 {
 }
 
 // describeValue writes a value, and what its pointers refer to.
-func describeValue(w io.Writer, v reflect.Value) {
+func describeValue(w *xxhash.Digest, v reflect.Value) {
 	if v.Type() == reflect.TypeFor[oplog]() { // one message only extends or replaces it
 		fmt.Fprintf(w, "%v,%v,%d;", v.FieldByName("base"), v.FieldByName("chosen"), v.FieldByName("bodies").Len())
 		return
@@ -84,7 +86,7 @@ func describeValue(w io.Writer, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {
-			_, _ = io.WriteString(w, "nil")
+			_, _ = w.WriteString("nil")
 			return
 		}
 		describeValue(w, v.Elem())
@@ -93,7 +95,7 @@ func describeValue(w io.Writer, v reflect.Value) {
 			describeValue(w, v.Field(i))
 		}
 	case reflect.Slice, reflect.Array:
-		fmt.Fprintf(w, "%d:", v.Len())
+		describeNumber(w, uint64(v.Len()))
 		if v.Type().Elem().Kind() == reflect.Uint8 && v.Kind() == reflect.Slice {
 			_, _ = w.Write(v.Bytes())
 			return
@@ -101,7 +103,20 @@ func describeValue(w io.Writer, v reflect.Value) {
 		for i := range v.Len() {
 			describeValue(w, v.Index(i))
 		}
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		describeNumber(w, uint64(v.Int()))
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		describeNumber(w, v.Uint())
+	case reflect.Bool:
+		_, _ = w.WriteString(strconv.FormatBool(v.Bool()))
 	default:
 		fmt.Fprintf(w, "%v;", v)
 	}
+}
+
+// describeNumber is several times faster than package fmt.
+func describeNumber(w *xxhash.Digest, n uint64) {
+	var b [8]byte
+	binary.LittleEndian.PutUint64(b[:], n)
+	_, _ = w.Write(b[:])
 }
