@@ -31,10 +31,13 @@ portable: ## check that everything compiles for other systems than Linux
 
 # Tests of whole clusters mostly wait, so at least four packages run at a time.
 PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))
+# Those that wait longest start first, so that they wait while the others are compiled.
+SLOWEST = ./cmd/anode ./shard/server
 
+# With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
-test: vet ## vet and test everything; takes a few minutes
-	$(GO) test -p $(PACKAGES_AT_ONCE) -timeout 8m ./...
+test: ## test everything; takes a few minutes
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m $(SLOWEST) ./...
 
 .PHONY: vet
 vet: ## run go vet
