@@ -199,6 +199,13 @@ func TestNothingIsDurableBeforeItIsWritten(t *testing.T) {
 
 func watchWrite(t *testing.T) string {
 	h, s := withFaults(t, false)
+	// The write that hangs must be that of the entry. Durable is under test, so it cannot tell
+	// whether the earlier ones have ended.
+	for began := time.Now(); h.Stats().Position < h.ring.end.Load(); time.Sleep(100 * time.Microsecond) {
+		if time.Since(began) > testPatience {
+			t.Fatalf("the first write does not end: %+v", h.Stats())
+		}
+	}
 	begun, hanging := make(chan struct{}, 1), make(chan struct{})
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
 		select {
