@@ -53,6 +53,9 @@ func TestAsynchronousWrites(t *testing.T) {
 		t.Skip("the system has no asynchronous writes")
 	}
 	defer w.release()
+	for len(idleWriters.all) > 0 { // earlier tests may have left some
+		defer takeAsyncWriter().release()
+	}
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
