@@ -16,8 +16,8 @@ const maxLabel = 1024
 
 // labels is what a client says about itself.
 type labels struct {
-	mu                     sync.Mutex // the connection itself reads without it
-	name, library, version string
+	mu                        sync.Mutex // the connection itself reads without it
+	name, libName, libVersion string
 }
 
 // setLabel sets a field of c.labels. If the text is invalid, it writes the error.
@@ -48,9 +48,9 @@ func (c *conn) client(args [][]byte) {
 	case sub == "setname" && n == 1:
 		label = &c.labels.name
 	case sub == "setinfo" && n == 2 && lower(args[2]) == "lib-name":
-		label = &c.labels.library
+		label = &c.labels.libName
 	case sub == "setinfo" && n == 2 && lower(args[2]) == "lib-ver":
-		label = &c.labels.version
+		label = &c.labels.libVersion
 	case sub == "info" && n == 0:
 		c.w.Verbatim(c.line())
 	case sub == "reply" && n == 1:
@@ -128,7 +128,7 @@ func (c *conn) line() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 user=default lib-name=%s lib-ver=%s\n",
-		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, l.library, l.version)
+		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, l.libName, l.libVersion)
 }
 
 // attributes are what CLIENT LIST and CLIENT KILL select connections by.

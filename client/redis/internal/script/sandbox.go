@@ -33,17 +33,17 @@ func newVM() *vm {
 		f.GFunction = func(l *lua.LState) int { v.writable(l); change(l); l.SetTop(1); return 1 }
 	}
 	v.globals.RawGetString("math").(*lua.LTable).ForEach(convertArguments)
-	v.library("math", v.mathFunctions()).RawSetString("huge", lua.LNumber(math.Inf(1)))
-	v.library("table", v.tableFunctions())
-	v.library("bit", bitFunctions)
-	v.library("struct", functions{"pack": v.structPack, "unpack": v.structUnpack, "size": structSize})
-	v.library("cmsgpack", v.msgpackFunctions())
-	v.library("cjson", v.jsonFunctions()).RawSetString("null", v.null)
-	redis := v.library("redis", v.redisFunctions())
+	v.addLibrary("math", v.mathFunctions()).RawSetString("huge", lua.LNumber(math.Inf(1)))
+	v.addLibrary("table", v.tableFunctions())
+	v.addLibrary("bit", bitFunctions)
+	v.addLibrary("struct", functions{"pack": v.structPack, "unpack": v.structUnpack, "size": structSize})
+	v.addLibrary("cmsgpack", v.msgpackFunctions())
+	v.addLibrary("cjson", v.jsonFunctions()).RawSetString("null", v.null)
+	redis := v.addLibrary("redis", v.redisFunctions())
 	for name, value := range redisConstants {
 		redis.RawSetString(name, value)
 	}
-	text := v.library("string", v.stringFunctions())
+	text := v.addLibrary("string", v.stringFunctions())
 	text.RawSetString("__index", lua.LNil) // gopher-lua uses the library as the metatable of strings
 	text.RawSetString("dump", lua.LNil)
 	l.SetMetatable(lua.LString(""), l.SetFuncs(v.freeze(text).Metatable.(*lua.LTable), stringArithmetic))
@@ -57,8 +57,8 @@ func newVM() *vm {
 	return v
 }
 
-// library adds functions to a global table, and makes it read-only for scripts.
-func (v *vm) library(name string, fs functions) *lua.LTable {
+// addLibrary adds functions to a global table, and makes it read-only for scripts.
+func (v *vm) addLibrary(name string, fs functions) *lua.LTable {
 	t, ok := v.globals.RawGetString(name).(*lua.LTable)
 	if !ok {
 		t = v.root.NewTable()
