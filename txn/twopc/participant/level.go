@@ -24,8 +24,10 @@ const (
 	watchLevel wire.Level = 5
 	// xxh3Level is the level from which on large commands and values are hashed with XXH3.
 	xxh3Level wire.Level = 6
+	// DiskLevel is the level from which on all members report what their disks hold.
+	DiskLevel wire.Level = 7
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 6
+	NewestLevel wire.Level = 7
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
