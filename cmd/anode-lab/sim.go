@@ -26,7 +26,7 @@ const garbagePercent = 400
 func simCommand() *cobra.Command {
 	var seeds, parallel int
 	var first int64
-	var verbose, loss, swarm, shrink bool
+	var verbose, loss, power, swarm, shrink bool
 	var limit time.Duration
 	var less cutFlags
 	cmd := &cobra.Command{
@@ -41,7 +41,9 @@ although the number of seeds should be sufficient: 300 for most, 10,000 for the 
 
 With --swarm, each seed also chooses the size of the cluster and a subset of the faults. With
 --loss, one group loses its data while others hold transactions that it has prepared, and the loss
-is accepted.
+is accepted. With --power, any hosts lose power, at once or seconds apart and several times, usually
+in a cluster of five hosts and five shards. These runs are shorter. Each transaction must be there as
+a whole or not at all, and no shard may lose more than the loss window.
 
 With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that repeats it.`,
@@ -58,6 +60,9 @@ run that fails is printed with the command that repeats it.`,
 				t.play, t.flags = sim.RunSwarm, " --swarm"
 			case loss:
 				t.play, t.flags = sim.RunLoss, " --loss"
+			case power:
+				t = newTotalsOf(cmd.OutOrStdout(), sim.RunPowerLoss, sim.PowerSituations())
+				t.verbose, t.flags = verbose, " --power"
 			}
 			cut, err := less.cut()
 			if err != nil {
@@ -82,14 +87,16 @@ run that fails is printed with the command that repeats it.`,
 	cmd.Flags().DurationVar(&limit, "for", 0, "start no more seeds after this time; 0 is no limit")
 	cmd.Flags().BoolVar(&swarm, "swarm", false, "let each seed choose the size of the cluster and the kinds of faults")
 	cmd.Flags().BoolVar(&loss, "loss", false, "simulate the loss of one shard's data")
+	cmd.Flags().BoolVar(&power, "power", false, "simulate power cuts of any hosts")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")
 	less.register(cmd.Flags())
-	cmd.MarkFlagsMutuallyExclusive("loss", "swarm")
+	cmd.MarkFlagsMutuallyExclusive("loss", "power", "swarm")
 	for _, name := range cutFlagNames {
 		cmd.MarkFlagsMutuallyExclusive("loss", name)
+		cmd.MarkFlagsMutuallyExclusive("power", name)
 		cmd.MarkFlagsMutuallyExclusive("shrink", name)
 	}
-	cmd.MarkFlagsMutuallyExclusive("loss", "shrink")
+	cmd.MarkFlagsMutuallyExclusive("loss", "power", "shrink")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print a line for every seed")
 	return cmd
 }
@@ -112,7 +119,11 @@ type totals struct {
 
 // newTotals returns totals that list every situation, even if it does not occur.
 func newTotals(out io.Writer, play func(int64) (sim.Report, error), loss bool) *totals {
-	t := &totals{out: out, play: play, faults: map[string]int{}, situations: map[string]int{}, expected: sim.Situations(loss)}
+	return newTotalsOf(out, play, sim.Situations(loss))
+}
+
+func newTotalsOf(out io.Writer, play func(int64) (sim.Report, error), expected []sim.Situation) *totals {
+	t := &totals{out: out, play: play, faults: map[string]int{}, situations: map[string]int{}, expected: expected}
 	for _, s := range t.expected {
 		t.situations[s.Name] = 0
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
@@ -28,6 +29,7 @@ type client struct {
 	busy    bool
 	attempt *attempt // in progress, or nil
 	torn    int      // if not 0, the process crashes before it sends this many more requests
+	rests   int      // counts the pauses that were cut short
 	written int      // makes values unique
 	proof   proof
 	// tickEvery is the time between two turns without messages.
@@ -161,6 +163,8 @@ type attempt struct {
 	forbidden string
 	// consistent is what the coordinator has said about the last read.
 	consistent bool
+	// entry is that of the ledger, or nil.
+	entry *entry
 }
 
 func (c *client) begin() *attempt {
@@ -232,7 +236,7 @@ func (a *attempt) commit() {
 			if len(a.write) > 0 && done.Time == 0 { // the logs have not answered
 				a.c.s.c.situations[earlyCommit]++
 			}
-			a.c.s.watcher.expect(&done, a.write)
+			a.c.s.watcher.expect(&done, slices.Concat(a.write, a.entry.receipts()))
 			if work := (txn.Work{Writes: a.write}); work.HasOperations() {
 				a.c.operated(a, &done)
 			} else {
@@ -253,7 +257,7 @@ func (a *attempt) commit() {
 		a.readBeside(besideReads)
 	}
 	a.c.planCrash()
-	a.c.coord.CommitScanned(a.c.now(), token, txn.Work{Reads: a.reads, Writes: a.write}, a.scanned)
+	a.c.coord.CommitScanned(a.c.now(), token, txn.Work{Reads: a.reads, Writes: a.withReceipts()}, a.scanned)
 	a.c.plan()
 }
 
@@ -265,6 +269,9 @@ func (a *attempt) end(outcome check.Outcome) {
 	a.txn.End, a.txn.Outcome = int64(a.c.s.w.now), outcome
 	if a.adds {
 		a.c.s.sums.count(outcome)
+	}
+	if e := a.entry; e != nil {
+		e.end, e.outcome, e.index = a.c.s.w.now, outcome, len(a.c.s.history)
 	}
 	a.c.s.history = append(a.c.s.history, a.txn)
 	a.c.s.report.count(outcome)
@@ -285,7 +292,12 @@ func (c *client) done() {
 		// fault.
 		pause *= 10
 	}
-	c.s.w.after(c.s.w.between(0, pause), c.next)
+	rests := c.rests
+	c.s.w.after(c.s.w.between(0, pause+c.s.lull), func() {
+		if rests == c.rests {
+			c.next()
+		}
+	})
 }
 
 func (c *client) unique() string {

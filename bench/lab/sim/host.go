@@ -124,7 +124,7 @@ func (s *hosted) shardConfig() participant.Config {
 // newer version of the program, so that the group is upgraded while other things happen to it.
 func (s *hosted) levels() paxos.Levels {
 	known := s.c.plan.firstLevel()
-	if s.starts > 0 {
+	if s.starts > 0 && s.c.plan.OnlyLevel == 0 {
 		known = participant.NewestLevel + 1
 	}
 	return paxos.Levels{Known: known, Allowed: known}

@@ -42,6 +42,9 @@ func (p *Plan) drawLarge(seed int64) {
 
 // firstLevel returns the newest feature level that a replica knows before its first restart.
 func (p Plan) firstLevel() wire.Level {
+	if p.OnlyLevel != 0 {
+		return p.OnlyLevel
+	}
 	if p.OlderLevel {
 		return participant.NewestLevel - 1
 	}

@@ -58,7 +58,7 @@ func TestMutants(t *testing.T) {
 	}))
 	mutant.Catch(t, "snapshot-loses-state", "two power cuts", func() string { return cutPowerTwice(t) })
 	mutant.Catch(t, "cold-start-without-merge", "power cuts in the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
-		if _, err := RunPowerLoss(seed); err != nil {
+		if _, err := runRollback(seed); err != nil {
 			return err.Error()
 		}
 		return ""

@@ -32,6 +32,8 @@ type Plan struct {
 	// Large says that some values have up to 32 kB. With OlderLevel, the replicas do not know the
 	// newest feature level until they restart.
 	Large, OlderLevel bool
+	// OnlyLevel, if not 0, is the feature level at which the groups stay.
+	OnlyLevel wire.Level
 	// Kernel has the offloads of the hosts.
 	Kernel KernelPlan
 }
@@ -66,6 +68,14 @@ func drawPlan(r *rand.Rand) Plan {
 		p.Keep = 8 + r.Intn(57)
 	}
 	return p
+}
+
+// drawFive gives most clusters with five hosts and three replicas five groups. Then each host has
+// three replicas, and no two groups have the same hosts. It uses a random stream of its own.
+func (p *Plan) drawFive(seed int64) {
+	if p.Hosts == 5 && p.Replicas == 3 && rand.New(rand.NewSource(seed^0x66697665)).Intn(3) > 0 {
+		p.Groups = 5
+	}
 }
 
 // async reports whether a power cut loses what was acknowledged last.

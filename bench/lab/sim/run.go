@@ -57,6 +57,7 @@ type simulation struct {
 	stranger *stranger
 	watcher  *watcher // nil in scenarios
 	nemesis  *nemesis
+	ledger   *ledger // nil unless hosts lose power
 	history  check.History
 	memory   memory
 	sums     sumChecks
@@ -66,6 +67,8 @@ type simulation struct {
 	// mortality is the share of commits that end with a crash of the client.
 	mortality float64
 	healed    bool
+	// lull is added to the longest pause of a client between two transactions.
+	lull wire.Duration
 	// torn says that a group continued from an old copy, and so lost a part of some transactions.
 	torn bool
 }
@@ -111,8 +114,14 @@ func (s *simulation) finish(err error) (Report, error) {
 func newSimulation(seed int64) *simulation { return newCutSimulation(seed, false, Cut{}) }
 
 func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
+	return newPlanned(seed, swarm, cut, cut.plan)
+}
+
+// newPlanned draws the plan of a seed, lets change adapt it, and builds the cluster.
+func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation {
 	w := newWorld(seed)
 	plan := drawPlan(w.rand)
+	plan.drawFive(seed)
 	plan.drawLeases(seed)
 	plan.drawKernel(seed)
 	plan.drawJournal(seed)
@@ -121,7 +130,7 @@ func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
 	if swarm {
 		plan.drawSizes(seed)
 	}
-	cut.plan(&plan)
+	change(&plan)
 	s := &simulation{w: w, c: newCluster(w, plan), cut: cut, mortality: deathShare, report: Report{Seed: seed, Plan: plan}}
 	s.c.giveKernels(seed)
 	s.memory.seen = map[txn.Timestamp]string{}
@@ -243,12 +252,13 @@ func (s *simulation) judge() error {
 		verdicts[counter(i)] = check.Counter(s.history, counter(i), final[counter(i)])
 	}
 	var bad []string
+	short := s.cut.some() || s.ledger != nil
 	if wrong := s.sums.judge(final, s.memory.void); wrong != "" {
 		bad = append(bad, wrong)
 	}
 	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
 		v := verdicts[name]
-		if none := s.cut.some() && v.Checked == 0; !v.OK && !none { // short runs have few operations
+		if none := short && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none { // short runs have few operations
 			bad = append(bad, name+": "+v.String())
 		}
 	}

@@ -54,6 +54,13 @@ func Situations(loss bool) (all []Situation) {
 	), within(late, foundedLate, viewDeposed, viewVoteFound)...)
 }
 
+// PowerSituations lists the situations of [RunPowerLoss].
+func PowerSituations() []Situation {
+	return append(within(always, sawLoss, coldStart, powerPartial, powerApart, writeLost, wholeKept),
+		within(soon, coldWithout, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
+			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored)...)
+}
+
 func within(seeds int, names ...string) (all []Situation) {
 	for _, name := range names {
 		all = append(all, Situation{Name: name, Seeds: seeds})
