@@ -253,6 +253,7 @@ func (c *Core) carryCopy(e Epoch, source Source) {
 		reads: c.reads, ignored: c.ignored, reportedRole: c.reportedRole, clocks: c.clocks,
 	}
 	next.vector[c.cfg.Self] = next.incarnation
+	next.presence.since, next.presence.ledAt = c.now, c.presence.ledAt
 	next.proposals.record = c.proposals.record
 	next.out = Ready{Unstage: c.snapshot.op != 0, Chosen: rest}
 	*c = *next
