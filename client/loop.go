@@ -203,7 +203,11 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 			l.closeDeadline = time.Now().Add(l.closeWait)
 			l.cancelWatches(now)
 		}
-		if !time.Now().Before(l.closeDeadline) || l.finished() {
+		if !time.Now().Before(l.closeDeadline) {
+			l.endSessions() // of the shards that have finished their part
+			return 0, true
+		}
+		if l.finished() {
 			return 0, true
 		}
 	}
@@ -272,15 +276,19 @@ func (l *loop) finished() bool {
 	if l.incomplete() > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
 		return false
 	}
+	l.endSessions() // in each turn, because one may have been opened for a cancelled call
 	if !l.sessionsEnded {
 		l.sessionsEnded = true
-		l.coord.End(l.now())
-		l.flush()
 		if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
 			l.closeDeadline = limit
 		}
 	}
 	return l.coord.Ending() == 0
+}
+
+func (l *loop) endSessions() {
+	l.coord.End(l.now())
+	l.flush()
 }
 
 func (l *loop) now() wire.Time { return wire.Time(time.Since(l.epoch)) }

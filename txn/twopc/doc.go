@@ -48,8 +48,9 @@
 // closes the old one in the same way.
 //
 // A client that is closed ends its sessions itself ([txn.EndSession]). It does so only if it has no
-// unfinished transaction at the shard, and if no copy of a request to open the session can arrive
-// later. Everything else that arrives late names a session that is not open, and is refused.
+// unfinished transaction at the shard. A late copy of the request to open the session opens another
+// one, which nobody uses. Everything else that arrives late names a session that is not open, and
+// is refused.
 //
 // The protocol assumes that no datagram arrives later than the session timeout, ten minutes by
 // default.

@@ -29,8 +29,6 @@ type group struct {
 
 	opening, ending *request       // the unanswered OpenSession and EndSession
 	waiting         []*transaction // for the session
-	// mayReopen means that copies of an OpenSession may still arrive at the shard.
-	mayReopen bool
 
 	repliesEarly bool // the leader's last answer has said so
 
@@ -120,10 +118,8 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 	}
 }
 
-// releaseOpening releases an answered OpenSession. It records whether copies of it may still
-// arrive.
+// releaseOpening releases an answered OpenSession.
 func (c *Coordinator) releaseOpening(g *group) {
-	g.mayReopen = g.mayReopen || g.opening.Outstanding() > 1
 	c.release(g.opening)
 	g.opening = nil
 }
@@ -161,14 +157,16 @@ func noPlace(g *group, status txn.Status) Cause {
 // End ends the client's sessions, so that the shards need not keep them until they expire. Use it
 // before the client stops. Later transactions open new sessions.
 //
-// Two kinds of sessions are left to expire: those with unfinished transactions, whose outcome may
-// depend on the session, and those that a late copy of an OpenSession would open again. Everything
+// End skips sessions with unfinished transactions, whose outcome may depend on the session, and
+// those that are being opened. Call it again to end them later.
+//
+// A late copy of an OpenSession opens another session, which stays unused and expires. Everything
 // else that is still on its way names a session that is closed, and is refused.
 func (c *Coordinator) End(now wire.Time) {
 	var groups []*group
 	for _, g := range c.groups {
 		settled := g.unfinished == 0
-		if g.session != 0 && g.opening == nil && len(g.waiting) == 0 && settled && !g.mayReopen {
+		if g.session != 0 && g.opening == nil && len(g.waiting) == 0 && settled {
 			groups = append(groups, g)
 		}
 	}
@@ -184,11 +182,12 @@ func (c *Coordinator) End(now wire.Time) {
 	c.check()
 }
 
-// Ending returns the number of sessions whose end was not acknowledged yet.
+// Ending returns the number of sessions whose end was not acknowledged yet. It includes those that
+// are being opened, which [Coordinator.End] cannot end yet.
 func (c *Coordinator) Ending() int {
 	n := 0
 	for _, g := range c.groups {
-		if g.ending != nil {
+		if g.ending != nil || g.opening != nil {
 			n++
 		}
 	}

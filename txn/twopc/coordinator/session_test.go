@@ -44,36 +44,32 @@ func TestCoordinatorEndsItsSessions(t *testing.T) {
 	}
 }
 
-func TestSessionsThatMayNotBeEnded(t *testing.T) {
-	stuck := single(t, func(*Config) {})
-	stuck.Commit(0, 1, putWork("k"))
-	asked := single(t, func(*Config) {})
-	asked.groups[0].mayReopen = true
-	for name, c := range map[string]*Coordinator{"a transaction is under way": stuck, "it may be opened again": asked} {
-		c.Ready()
-		c.End(0)
-		if r := c.Ready(); len(r.Send) != 0 || c.Ending() != 0 {
-			t.Errorf("%s: %+v", name, r.Send)
-		}
+func TestASessionWithATransactionIsNotEnded(t *testing.T) {
+	c := single(t, func(*Config) {})
+	c.Commit(0, 1, putWork("k"))
+	c.Ready()
+	c.End(0)
+	if r := c.Ready(); len(r.Send) != 0 || c.Ending() != 0 {
+		t.Errorf("%+v", r.Send)
 	}
 }
 
-// A copy of an OpenSession that was refused cannot open a session any more. An unanswered one can.
-func TestCopiesOfAnOpening(t *testing.T) {
-	for _, doubled := range []bool{false, true} {
-		c := New(testConfig(1))
-		c.Commit(0, 1, putWork("k"))
-		to := c.Ready().Send[0].To
-		if doubled {
-			due, _ := c.NextDeadline()
-			c.Tick(due)
-		} else {
-			c.Step(0, to, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindOpenSession, ID: txn.ID{Client: 0xc, Seq: 1}, Reason: txn.ReasonNotLeader, View: 1}))
-		}
-		to = c.Ready().Send[0].To
-		c.Step(0, to, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1, Session: 1}))
-		if got := c.groups[to.Group].mayReopen; got != doubled {
-			t.Errorf("doubled is %v, want %v", got, doubled)
-		}
+// The client is closed while a session is being opened, with two requests, for a cancelled write.
+func TestASessionIsEndedWhenItIsOpen(t *testing.T) {
+	c := New(testConfig(1))
+	c.Commit(0, 1, putWork("k"))
+	c.Ready()
+	due, _ := c.NextDeadline()
+	c.Tick(due)
+	to := c.Ready().Send[0].To
+	c.Cancel(due, 1)
+	c.End(due)
+	if r := c.Ready(); len(r.Send) != 0 || c.Ending() != 1 {
+		t.Fatalf("%d sessions end, %+v", c.Ending(), r.Send)
+	}
+	c.Step(due, to, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1, Session: 1}))
+	c.End(due)
+	if r := c.Ready(); len(r.Send) != 1 || r.Send[0].Kind != wire.KindEndSession {
+		t.Errorf("%+v", r.Send)
 	}
 }
