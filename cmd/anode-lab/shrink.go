@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -30,6 +31,9 @@ func (c *cutFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&c.maxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
 	flags.IntVar(&c.clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
 	flags.DurationVar(&c.faults, "faults-for", 0, "maximum time with faults; 0 lets the seed choose")
+	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(deprecated.FlagName("anode-lab sim", name))
+	})
 }
 
 func (c *cutFlags) cut() (sim.Cut, error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/doctor"
+	"github.com/anodekv/anode/internal/deprecated"
 )
 
 func doctorCommand() *cobra.Command {
@@ -92,7 +93,7 @@ Exit codes:
 func printReport(w io.Writer, r *doctor.Report, output string) error {
 	out := bufio.NewWriter(w)
 	if output == "json" {
-		if err := json.NewEncoder(out).Encode(r); err != nil {
+		if err := json.NewEncoder(out).Encode(deprecated.WithFields(deprecated.DoctorCommand, r)); err != nil {
 			return err
 		}
 		return out.Flush()

@@ -86,6 +86,7 @@ Exit codes:
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand())
 	root.AddCommand(benchCommand(), versionCommand())
+	addDeprecatedFlags(root)
 	return root
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -83,7 +84,7 @@ Exit codes:
 
 func printOffloads(r *admin.OffloadReply, output string) error {
 	if output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(r)
+		return json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.Offload, r))
 	}
 	fmt.Printf("node %s: %s\n", r.Node, offloadLine(&r.Offload))
 	for _, s := range r.Replicas {

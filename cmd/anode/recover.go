@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -107,7 +108,7 @@ Exit codes:
 func printLosses(lost []adminclient.LostShard, output string) error {
 	for i := range lost {
 		if output == "json" {
-			if err := json.NewEncoder(os.Stdout).Encode(&lost[i]); err != nil {
+			if err := json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.RecoverCommand, &lost[i])); err != nil {
 				return err
 			}
 			continue
@@ -144,7 +145,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		switch {
 		case !l.Accepted:
 		case output == "json":
-			if err := json.NewEncoder(os.Stdout).Encode(l); err != nil {
+			if err := json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.RecoverCommand, l)); err != nil {
 				return err
 			}
 		case l.Serves && l.From == "":

@@ -20,6 +20,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -166,7 +167,7 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 	out := bufio.NewWriter(w)
 	if output == "json" {
 		for i := range nodes {
-			if err := json.NewEncoder(out).Encode(&nodes[i]); err != nil {
+			if err := json.NewEncoder(out).Encode(deprecated.WithFields(deprecated.Status, &nodes[i])); err != nil {
 				return err
 			}
 		}

@@ -98,7 +98,7 @@ var table = []row{
 		may:   []string{"./bpf", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/admin"},
-		may:   []string{"./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
+		may:   []string{"./internal/deprecated", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/server"},
 		may:   []string{"./internal/fsync", "./paxos/...", "./shard/...", "./txn/..."},

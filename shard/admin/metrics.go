@@ -23,7 +23,9 @@ func (e *Endpoint) metrics() http.Handler {
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{e.node},
 	)
-	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry})
+	options := promhttp.HandlerOpts{Registry: registry}
+	return metricsByLabels(promhttp.HandlerFor(deprecatedMetrics{registry, false}, options),
+		promhttp.HandlerFor(deprecatedMetrics{registry, true}, options))
 }
 
 // The metrics that are fields of the status, and those that are not.

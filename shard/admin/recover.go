@@ -80,12 +80,13 @@ func readCommand(r *http.Request, q any, command, expected string) (code int, er
 	if t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || t != "application/json" {
 		return http.StatusUnsupportedMediaType, fmt.Errorf("send application/json, or use `%s`", command)
 	}
-	d := json.NewDecoder(r.Body)
+	body, err := renamedBody(r)
+	if tooLong := new(http.MaxBytesError); errors.As(err, &tooLong) {
+		return http.StatusRequestEntityTooLarge, err
+	}
+	d := json.NewDecoder(body)
 	d.DisallowUnknownFields()
-	if err := d.Decode(q); err != nil || d.Decode(&struct{}{}) != io.EOF {
-		if tooLong := new(http.MaxBytesError); errors.As(err, &tooLong) {
-			return http.StatusRequestEntityTooLarge, err
-		}
+	if err != nil || d.Decode(q) != nil || d.Decode(&struct{}{}) != io.EOF {
 		return http.StatusBadRequest, fmt.Errorf("expected %s", expected)
 	}
 	return 0, nil

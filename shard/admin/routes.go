@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/anodekv/anode/internal/deprecated"
 )
 
 // route is one path of the endpoint.
@@ -23,14 +25,14 @@ type route struct {
 
 func (e *Endpoint) routes() []route {
 	all := []route{
-		{"/status", http.MethodGet, answerTime, inJSON(e.status)},
+		{"/status", http.MethodGet, answerTime, inJSON(withDeprecated(deprecated.Status, e.status))},
 		{"/livez", http.MethodGet, answerTime, inJSON(e.livez)},
 		{"/readyz", http.MethodGet, answerTime, inJSON(e.readyz)},
 		{"/metrics", http.MethodGet, answerTime, e.metrics()},
-		{"/offload", http.MethodPost, answerTime, inJSON(e.switchOffloads)},
+		{"/offload", http.MethodPost, answerTime, inJSON(withDeprecated(deprecated.Offload, e.switchOffloads))},
 		{"/commit", http.MethodPost, answerTime, inJSON(e.switchCommit)},
 		{"/losses", http.MethodGet, answerTime, inJSON(e.losses)},
-		{"/recover", http.MethodPost, answerTime, inJSON(e.decide)},
+		{"/recover", http.MethodPost, answerTime, inJSON(withDeprecated(deprecated.Recover, e.decide))},
 	}
 	if e.pprof {
 		for path, h := range map[string]http.HandlerFunc{

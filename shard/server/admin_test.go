@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -68,13 +69,13 @@ func (o *operator) do(method, path, body string, header ...string) (code int, an
 	return a.StatusCode, string(b), a.Header
 }
 
-// read decodes the answer to a GET into v, and rejects unknown fields.
+// read decodes the answer to a GET into v, and rejects unknown fields that are not deprecated.
 func (o *operator) read(path string, v any) (code int) {
 	o.tb.Helper()
 	code, answer, h := o.do(http.MethodGet, path, "")
-	d := json.NewDecoder(strings.NewReader(answer))
-	d.DisallowUnknownFields()
-	if err := d.Decode(v); err != nil || strings.Count(answer, "\n") != 1 || h.Get("Content-Type") != "application/json" {
+	err := json.Unmarshal([]byte(answer), v)
+	again, _ := json.Marshal(deprecated.WithFields(path, v))
+	if err != nil || answer != string(again)+"\n" || h.Get("Content-Type") != "application/json" {
 		o.tb.Fatalf("%s: %v, %q", path, err, answer)
 	}
 	return code
