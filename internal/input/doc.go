@@ -1,0 +1,7 @@
+// Package input reads what people type and save: text, words, numbers, durations, sizes, times,
+// addresses and paths. Flags, environment variables, configuration files, key files and statements
+// all use these readers, so a value has one meaning wherever it is written.
+//
+// A reader accepts the usual spellings, and refuses one that can mean two things. Its error says
+// why, and what to write. The caller adds the name of the setting and the value.
+package input
