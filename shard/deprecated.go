@@ -1,0 +1,11 @@
+package shard
+
+// Seat is an earlier name.
+//
+// Deprecated: Use [ReplicaRef].
+type Seat = ReplicaRef
+
+// Seats is an earlier name.
+//
+// Deprecated: Use [Topology.ReplicasOn].
+func (t *Topology) Seats(name string) []ReplicaRef { return t.ReplicasOn(name) }
