@@ -89,6 +89,9 @@ func (r *restoreRun) dump(path string) error {
 	if err != nil {
 		return err
 	}
+	for _, warning := range whole.Unreserved.Warnings() {
+		fmt.Fprintln(os.Stderr, warning)
+	}
 	if r.check {
 		return printSummary(os.Stdout, r.output, "ok", &whole)
 	}

@@ -95,6 +95,8 @@ type Summary struct {
 	Count
 	// Sum is the SHA-256 of everything before the end.
 	Sum [sha256.Size]byte
+	// Unreserved is empty unless the dump is older than reserved keys.
+	Unreserved Unreserved
 }
 
 func damaged(format string, args ...any) error {

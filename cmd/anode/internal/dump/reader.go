@@ -30,6 +30,8 @@ type Reader struct {
 	last    []byte
 	done    bool
 	whole   Summary
+	// unreserved is nil unless the dump is older than reserved keys.
+	unreserved *Unreserved
 }
 
 // NewReader reads the head. It returns [ErrDamaged] if this version cannot read the dump.
@@ -43,12 +45,15 @@ func NewReader(in io.Reader) (*Reader, error) {
 		return nil, damaged("it does not begin with the head of a dump")
 	case r.head.Version != version:
 		return nil, damaged("it has format version %d, and this program supports %d", r.head.Version, version)
+	case body[0] == unreservedHead:
+		r.unreserved = &Unreserved{}
 	}
 	return r, nil
 }
 
 // Next returns the next pair, which the caller may keep. It returns [io.EOF] at the end of a
-// complete dump, and [ErrDamaged] if the dump is damaged.
+// complete dump, and [ErrDamaged] if the dump is damaged. It returns the pair as it has to be
+// stored, see [Unreserved].
 func (r *Reader) Next() (key, value []byte, err error) {
 	for r.next == len(r.block.Keys) {
 		if r.done {
@@ -58,16 +63,21 @@ func (r *Reader) Next() (key, value []byte, err error) {
 			return nil, nil, err
 		}
 	}
-	key, value = r.block.Keys[r.next], r.block.Values[r.next]
+	dumpedKey, dumpedValue := r.block.Keys[r.next], r.block.Values[r.next]
 	r.next++
+	if key, value = dumpedKey, dumpedValue; r.unreserved != nil {
+		if key, value, err = r.unreserved.convert(key, value); err != nil {
+			return nil, nil, err
+		}
+	}
 	if err := cmp.Or(txn.CheckKey(key), txn.CheckValue(value)); err != nil {
 		return nil, nil, damaged("the block at byte %d has an invalid key or value: %w", r.offset, err)
 	}
-	if r.count.Pairs > 0 && bytes.Compare(key, r.last) <= 0 {
+	if r.count.Pairs > 0 && bytes.Compare(dumpedKey, r.last) <= 0 {
 		return nil, nil, damaged("the block at byte %d has keys that are not in order", r.offset)
 	}
-	r.last = key
-	r.count.add(key, value)
+	r.last = dumpedKey
+	r.count.add(dumpedKey, dumpedValue)
 	return key, value, nil
 }
 
@@ -127,7 +137,10 @@ func (r *Reader) finish(body []byte, sum [sha256.Size]byte) error {
 	case !errors.Is(err, io.EOF):
 		return err
 	}
-	r.done, r.whole = true, Summary{r.head, r.count, sum}
+	r.done, r.whole = true, Summary{Head: r.head, Count: r.count, Sum: sum}
+	if r.unreserved != nil {
+		r.whole.Unreserved = *r.unreserved
+	}
 	r.block, r.next = block{}, 0
 	return nil
 }
