@@ -54,6 +54,7 @@ var noticing = map[string]string{
 	"log-dropped":       fences,
 	"c-answer-lost":     fences,
 	"c-unfenced":        fences,
+	"c-any-label":       "TestLabelsKeepFoundingsApart",
 	"c-exactly-f":       twinned,
 	"c-no-limit":        twinned,
 	"c-absolute-ops":    twinned,

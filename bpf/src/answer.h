@@ -125,7 +125,9 @@ static __always_inline void make_answer(struct scratch *s, enum kind kind, const
 
 	answer_headers(&s->in, &s->out, kind);
 	answer_frame(&s->in.frame, &s->out.frame, kind, c);
-	if (k0 || k1)
+	if (k1 == LABEL_MARK)
+		s->out.frame.mac = k0;
+	else if (k0 || k1)
 		s->out.frame.mac = siphash(frame_parts(&s->out), FRAME_BYTES + body_of(kind), k0, k1);
 }
 

@@ -33,6 +33,9 @@ enum kind {
 
 #define FLAG_BROADCAST 1
 
+/* In the second word of a key, it says that the first one is a label; as in wire/mac.go. */
+#define LABEL_MARK 0x6c6562616c0df09dULL
+
 struct frame {
 	__u32 magic;
 	__u8 version;

@@ -59,13 +59,15 @@ static __always_inline __u64 op_of(const struct packet *p, const struct config *
 }
 
 /* Verifies the MAC of the frame in the scratch memory, and leaves the frame unchanged. Without a
- * key there is no MAC, as in package paxos/wire. */
+ * key there is no MAC, or a label in its place, as in package paxos/wire. */
 static __always_inline enum reason check_mac(struct packet *p, __u32 length, const __u64 key[2])
 {
 	__u64 k0 = key[0], k1 = key[1], got = p->frame.mac, want;
 
 	if (!k0 && !k1)
 		return REASON_NONE;
+	if (k1 == LABEL_MARK)
+		return got == k0 || !got ? REASON_NONE : REASON_WRONG_MAC;
 	p->frame.mac = 0;
 	want = siphash(frame_parts(p), length, k0, k1);
 	p->frame.mac = got;

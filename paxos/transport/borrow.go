@@ -47,6 +47,7 @@ func (o *Outbox) completeBorrowed(conn Sender) {
 		}
 		switch {
 		case apart && b.key.Zero():
+			b.key.Seal(header)
 		case apart && allTakeHashed(conn, all):
 			b.key.SealHeader(header, body)
 		default:

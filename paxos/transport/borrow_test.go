@@ -17,7 +17,7 @@ func TestBorrowedBodiesArrive(t *testing.T) {
 // borrowBodies overwrites the bodies as soon as Flush returns. The sockets take the first frame at
 // once, and only a part of the second one. The third one waits in the queue.
 func borrowBodies(t *testing.T) string {
-	for _, key := range []wire.Key{{}, testKeys.Replica} {
+	for _, key := range []wire.Key{wire.Keys{}.Founded(1).Replica, testKeys.Replica} {
 		alice, bob, carol := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
 		for _, to := range []*dualConn{bob, carol} {
 			expectLarge(t, alice, to, 'x')
@@ -44,7 +44,7 @@ func borrowBodies(t *testing.T) string {
 						continue // expectLarge may have sent copies
 					}
 					want := frame(wire.KindAccept, wire.Op(next+1), sizes[next])
-					if got, raw, _, err := wire.Parse(d.Data); err != nil || !key.Verify(raw) || !bytes.Equal(got.Body, want.Body) {
+					if got, raw, _, err := wire.Parse(d.Data); err != nil || got.MAC == 0 || !key.Verify(raw) || !bytes.Equal(got.Body, want.Body) {
 						return fmt.Sprintf("frame %d has changed: %v", next, err)
 					}
 					next++

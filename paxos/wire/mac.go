@@ -12,7 +12,14 @@ const KeySize = 16
 // Key authenticates frames with SipHash-2-4 (Aumasson and Bernstein, INDOCRYPT 2012), which is
 // short enough for an XDP program. With the zero Key, frames have a MAC of zero and are not
 // verified.
+//
+// A cluster without keys has a label in place of each key, see [Keys.Founded].
 type Key struct{ k0, k1 uint64 }
+
+// labelMark in k1 makes a Key a label. The kernel programs have the same number. A label is no
+// secret: k0 is a founding number, which stands in the frames in place of their MAC. A label accepts
+// frames with this number, and those with 0, which earlier versions send.
+const labelMark = 0x6c6562616c0df09d
 
 // NewKey returns the key with these bytes.
 func NewKey(b [KeySize]byte) Key {
@@ -36,8 +43,8 @@ func (k Key) Derive(purpose string, number uint64) Key {
 	return Key{siphash.Hash(k.k0, k.k1, append(b, 0)), siphash.Hash(k.k0, k.k1, append(b, 1))}
 }
 
-// Zero reports whether this is the zero Key.
-func (k Key) Zero() bool { return k == Key{} }
+// Zero reports whether this is the zero Key or a label. Neither authenticates anything.
+func (k Key) Zero() bool { return k == Key{} || k.k1 == labelMark }
 
 // sum returns the MAC of an encoded frame, computed with a MAC field of zero and the broadcast flag
 // clear.
@@ -55,9 +62,12 @@ func (k Key) sum(frame []byte) uint64 {
 	return s
 }
 
-// Seal writes the MAC into an encoded frame. The zero Key does nothing.
+// Seal writes the MAC into an encoded frame. The zero Key does nothing. A zero Key or a label needs
+// only the header.
 func (k Key) Seal(frame []byte) {
-	if !k.Zero() {
+	if k.k1 == labelMark {
+		binary.LittleEndian.PutUint64(frame[offMAC:], k.k0)
+	} else if k != (Key{}) {
 		s := k.sum(frame)
 		binary.LittleEndian.PutUint64(frame[offMAC:], s)
 	}
@@ -66,10 +76,13 @@ func (k Key) Seal(frame []byte) {
 // Verify reports whether the MAC of an encoded frame is valid. The zero Key accepts every frame.
 // Verify changes the frame and restores it, so no other goroutine may read it at the same time.
 func (k Key) Verify(frame []byte) bool {
-	if k.Zero() {
+	if k == (Key{}) {
 		return true
 	}
 	got := binary.LittleEndian.Uint64(frame[offMAC:])
+	if k.k1 == labelMark {
+		return got == k.k0 || got == 0
+	}
 	want := k.sum(frame)
 	binary.LittleEndian.PutUint64(frame[offMAC:], got)
 	return got == want
@@ -91,12 +104,18 @@ type AcceptOnlyKeys struct{ Replica, Client Key }
 // Founded returns the keys for frames in a cluster with that founding number. Frames of another
 // cluster are invalid under them, even if both clusters have the same key file. Only the base ports
 // of nodes use the keys of the file itself, because the founding number is exchanged there.
+//
+// Without keys the result has labels. They keep clusters apart, too, but anybody can forge them.
 func (k Keys) Founded(number uint64) Keys {
+	if k.Open() && number != 0 {
+		label := Key{number, labelMark}
+		return Keys{Replica: label, Client: label}
+	}
 	derive := func(k Key) Key { return k.Derive("frames", number) }
 	return Keys{Replica: derive(k.Replica), Client: derive(k.Client), AcceptOnly: AcceptOnlyKeys{derive(k.AcceptOnly.Replica), derive(k.AcceptOnly.Client)}}
 }
 
-// Open reports whether there are no keys, so that every frame is accepted.
+// Open reports whether there are no keys, so that no frame is authenticated.
 func (k Keys) Open() bool { return k.Replica.Zero() && k.Client.Zero() }
 
 // For returns the key for frames of that kind.
@@ -117,7 +136,7 @@ func (k Keys) Verify(kind Kind, frame []byte) bool {
 	}
 	switch {
 	case key.Zero():
-		return k.Open()
+		return k.Open() && key.Verify(frame)
 	case key.Verify(frame):
 		return true
 	}

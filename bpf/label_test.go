@@ -1,0 +1,54 @@
+//go:build linux
+
+package bpf
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/anodekv/anode/bpf/model"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// labelled returns c as a node without keys has it. Founding 0 is an earlier version.
+func labelled(c Config, founding uint64) Config {
+	c.Key = wire.Keys{}.Founded(founding).Replica.Bytes()
+	return c
+}
+
+// Without keys, the programs acknowledge and count the frames of their own founding and those of
+// earlier versions, which have no label.
+func TestLabelsKeepFoundingsApart(t *testing.T) {
+	const own, other = 7, 8
+	for _, h := range hooks {
+		t.Run(h.name, func(t *testing.T) {
+			k, c := loadKernelFor(t, Options{LogSlots: 8}), labelled(testConfig(3, 1), own)
+			if err := open(t, k, Key{replicaAddr(1), testGroup}).Arm(c, 4); err != nil {
+				t.Fatal(err)
+			}
+			if v, _ := h.run(t, k, toFollower(accept(labelled(c, other), testGroup, 5, nil))); v != model.Pass {
+				t.Errorf("an entry of another founding: verdict %d", v)
+			}
+			for i, founding := range []uint64{own, 0} {
+				v, out := h.run(t, k, toFollower(accept(labelled(c, founding), testGroup, wire.Op(5+i), nil)))
+				if label := binary.LittleEndian.Uint64(out[len(out)-8:]); v != model.Answer || label != own {
+					t.Errorf("an entry with label %d: verdict %d, label %d", founding, v, label)
+				}
+			}
+
+			c.Self = 0
+			s := open(t, k, Key{replicaAddr(0), testGroup})
+			if err := s.Lead(c, make([]wire.Op, 3), 100); err != nil {
+				t.Fatal(err)
+			}
+			for _, ack := range []struct {
+				founding   uint64
+				op, chosen wire.Op
+			}{{own, 1, 1}, {other, 2, 1}, {0, 3, 3}} {
+				if h.run(t, k, toLeader(labelled(c, ack.founding), 1, ack.op)); s.Chosen() != ack.chosen {
+					t.Errorf("%+v: op %d is chosen", ack, s.Chosen())
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,23 @@
+package wire
+
+import "testing"
+
+// Without keys, a frame counts in its own founding only. Earlier versions use the zero Keys, and
+// work with every founding.
+func TestLabelsKeepFoundingsApart(t *testing.T) {
+	one, other, earlier := Keys{}.Founded(1), Keys{}.Founded(2), Keys{}
+	if !one.Open() || !one.Replica.Zero() {
+		t.Error("a label counts as a key")
+	}
+	for _, kind := range []Kind{KindAccept, KindRead} {
+		for i, c := range []struct {
+			from, to Keys
+			valid    bool
+		}{{one, one, true}, {one, other, false}, {one, earlier, true}, {earlier, one, true}} {
+			raw := (&Frame{Header: Header{Kind: kind}}).AppendHeader(nil)
+			if c.from.For(kind).Seal(raw); c.to.Verify(kind, raw) != c.valid {
+				t.Errorf("%v, case %d: valid is not %v", kind, i, c.valid)
+			}
+		}
+	}
+}
