@@ -160,7 +160,7 @@ func (c *Core) bestCopy() (best BestCopy) {
 // mayDecide returns an error if the loss of the group cannot be accepted here.
 func (c *Core) mayDecide() error {
 	switch {
-	case c.ended || c.status == Forming:
+	case c.ended || c.status == Forming && !c.barred():
 		return fmt.Errorf("%w: the shard is already forming again", ErrNotLost)
 	case c.installing():
 		return fmt.Errorf("%w: this replica is copying another one's log; wait until it has finished", ErrNotLost)

@@ -52,10 +52,10 @@ func (a *formAnswer) sameAs(other *formAnswer) bool {
 		slices.Equal(a.Vector, other.Vector)
 }
 
-// startForming begins the formation. A group of one is formed at once.
+// startForming begins the formation. A group of one is formed at once, unless it is barred.
 func (c *Core) startForming() {
 	c.promised = c.formation.first(c.cfg.Replicas)
-	if c.cfg.Replicas == 1 {
+	if c.cfg.Replicas == 1 && !c.barred() {
 		c.formation.Members = []uint64{c.formation.DiskID}
 		c.finishForming()
 		return
@@ -79,6 +79,13 @@ func (c *Core) sendForm(to ReplicaID) {
 }
 
 func (c *Core) tickForming() {
+	switch {
+	case c.barred():
+		c.tickBarred()
+	case c.cfg.Replicas == 1: // it was barred
+		c.startForming()
+		return
+	}
 	if c.now >= c.poll.repeatAt {
 		c.sendForm(Everyone)
 	}
@@ -178,6 +185,9 @@ func (c *Core) continueForming(from ReplicaID, a *formAnswer) {
 
 // tryForm completes the first round if no replica has served.
 func (c *Core) tryForm() {
+	if c.barred() {
+		return
+	}
 	members := make([]uint64, c.cfg.Replicas)
 	for r := range members {
 		a := c.poll.answers[r]

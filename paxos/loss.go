@@ -147,7 +147,7 @@ func (c *Core) AcceptLoss(now Time) error {
 
 // beginAgain decides how the group begins again.
 func (c *Core) beginAgain(source Source) error {
-	next, ok := c.formation.Epoch.Next()
+	next, ok := c.nextEpoch()
 	if !ok {
 		return ErrLastGeneration
 	}

@@ -156,6 +156,8 @@ type Config struct {
 	ColdStart Duration
 	// Saved is the state that this replica found in its journal, or nil.
 	Saved *SavedState
+	// Past is what others know about the group, see past.go.
+	Past Past
 	// Levels are the feature levels that this replica knows and allows, see level.go.
 	Levels Levels
 	// Rand is used for election timeouts and nonces. No other code may use it.

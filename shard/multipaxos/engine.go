@@ -220,6 +220,9 @@ func (e *Engine) BestCopy() (paxos.BestCopy, error) { return e.core.BestCopy() }
 // AcceptLoss lets a lost group begin again from that copy, or empty.
 func (e *Engine) AcceptLoss(t replica.Instant) error { return e.core.AcceptLoss(t.Now) }
 
+// SetPast passes on what other nodes know about the group, see [paxos.Past].
+func (e *Engine) SetPast(p paxos.Past) { e.core.SetPast(p) }
+
 // SetClaim sets the function that a follower calls before it appends an op. See
 // [replica.Offloadable].
 func (e *Engine) SetClaim(claim func(wire.Op, []byte) bool) { e.core.SetClaim(claim) }
