@@ -27,6 +27,8 @@ type tortureFlags struct {
 	seed             uint64
 	seeds            int
 	replicas, shards int
+	nodes            int
+	power            bool
 	offload, commit  string
 	durability       string
 	kinds            []string
@@ -44,6 +46,10 @@ func tortureCommand() *cobra.Command {
 The seed determines the number of replicas and shards, the offloads, how transactions commit, and
 for each round the workloads and the faults. After each round all faults are repaired, the cluster
 must converge, all keys are read, and the history is checked.
+
+With --power, five nodes hold five shards, with durability: async and default settings. In each
+round any of the nodes lose power, at once or seconds apart. Each transaction must be there as a
+whole or not at all, no shard may lose more than the loss window, and each loss must be logged.
 
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
@@ -70,7 +76,9 @@ The command needs root, ip, nft and mkfs.ext4.`,
 	f.DurationVar(&t.cfg.For, "for", time.Minute, "total duration; each seed plays at least one round")
 	f.Uint64Var(&t.seed, "seed", 1, "first seed")
 	f.IntVar(&t.seeds, "seeds", 1, "number of seeds, each with a new cluster")
-	f.IntVar(&t.replicas, "replicas", 0, "number of nodes, and of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
+	f.IntVar(&t.replicas, "replicas", 0, "number of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
+	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
+	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, with durability: async")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
@@ -82,6 +90,8 @@ The command needs root, ip, nft and mkfs.ext4.`,
 	f.StringSliceVar(&t.cfg.Env, "env", nil, "additional environment variables of the nodes, NAME=VALUE")
 	f.StringVar(&t.report, "report", "", "write a Markdown page about all seeds to this file")
 	f.StringVarP(&t.output, "output", "o", "text", "output format: text or json")
+	cmd.MarkFlagsMutuallyExclusive("power", "only")
+	cmd.MarkFlagsMutuallyExclusive("power", "durability")
 	return cmd
 }
 
@@ -96,10 +106,13 @@ func kindNames() string {
 // given are the flags that were, but for those that [tortureFlags.repeat] sets.
 func given(cmd *cobra.Command) string {
 	var b strings.Builder
-	for _, name := range []string{"replicas", "shards", "offload", "commit", "durability", "only", "env"} {
+	for _, name := range []string{"replicas", "nodes", "shards", "offload", "commit", "durability", "only", "env"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
+	}
+	if power, _ := cmd.Flags().GetBool("power"); power {
+		b.WriteString(" --power")
 	}
 	return b.String()
 }
@@ -116,8 +129,10 @@ func (t *tortureFlags) check() error {
 		return fmt.Errorf("--commit is %q: must be tapir or log", t.commit)
 	case !slices.Contains([]string{"", "async", "sync", "memory"}, t.durability):
 		return fmt.Errorf("--durability is %q: must be async, sync or memory", t.durability)
-	case t.replicas < 0 || t.shards < 0:
-		return errors.New("--replicas and --shards must not be negative")
+	case t.replicas < 0 || t.shards < 0 || t.nodes < 0:
+		return errors.New("--replicas, --nodes and --shards must not be negative")
+	case t.nodes > 0 && t.nodes < max(t.replicas, 3):
+		return fmt.Errorf("--nodes is %d: must be at least the number of replicas, %d", t.nodes, max(t.replicas, 3))
 	}
 	for _, k := range t.kinds {
 		if !slices.Contains(torture.Kinds(), torture.Kind(k)) {
@@ -190,8 +205,19 @@ func (t *tortureFlags) write(a *torture.Summary) error {
 // plan is what the seed draws, but for what the flags say.
 func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	p := torture.Draw(seed)
+	if t.power {
+		p = torture.DrawPower(seed)
+	}
 	if t.replicas > 0 {
 		p.Replicas = t.replicas
+	}
+	if !t.power && t.replicas+t.shards > 0 {
+		p.Nodes = 0 // the seed has drawn them for another cluster
+	}
+	if t.nodes > 0 {
+		if p.Nodes = t.nodes; p.Replicas > t.nodes {
+			p.Replicas = 3
+		}
 	}
 	if t.shards > 0 {
 		p.Shards = t.shards

@@ -72,12 +72,14 @@ func TestDownTakesTheDisksToo(t *testing.T) {
 
 func TestTortureRefuses(t *testing.T) {
 	for want, args := range map[string][]string{
-		"text or json":      {"-o", "xml"},
-		"--seeds":           {"--seeds", "0"},
-		"--offload":         {"--offload", "maybe"},
-		"unknown fault":     {"--only", "tickle"},
-		"no such file":      {"--report", "/nowhere/torture.md", "--program", "/bin/true"},
-		"must not be negat": {"--shards", "-1"},
+		"text or json":       {"-o", "xml"},
+		"--seeds":            {"--seeds", "0"},
+		"--offload":          {"--offload", "maybe"},
+		"unknown fault":      {"--only", "tickle"},
+		"no such file":       {"--report", "/nowhere/torture.md", "--program", "/bin/true"},
+		"must not be negat":  {"--shards", "-1"},
+		"--nodes is 3":       {"--nodes", "3", "--replicas", "5"},
+		"none of the others": {"--power", "--durability", "sync"},
 	} {
 		cmd := tortureCommand()
 		cmd.SetArgs(args)

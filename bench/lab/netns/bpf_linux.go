@@ -44,6 +44,16 @@ func unmountBPF(name string) error {
 	return err
 }
 
+// RemovePinnedOf deletes the entries that the kernel keeps for one replica, if there are any. Its
+// node must not run.
+func (l *Lab) RemovePinnedOf(shard, replica int) error {
+	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), fmt.Sprintf("*-%d-%d", shard, replica)))
+	for _, dir := range dirs {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	return err
+}
+
 // RemovePinned deletes the entries that the kernel keeps for the nodes, as a reboot does. No node
 // may run. It fails if there are none.
 func (l *Lab) RemovePinned() error {

@@ -22,6 +22,8 @@ const ClientsCommand = "torture-clients"
 type task struct {
 	Load *loadTask `json:"load,omitempty"`
 	Last *lastTask `json:"last,omitempty"`
+	// Ledger does one of these in a round with power cuts.
+	Ledger *ledgerTask `json:"ledger,omitempty"`
 }
 
 type loadTask struct {
@@ -47,13 +49,17 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	var result any
 	var err error
+	run, stop := context.WithCancel(ctx)
+	go func() {
+		defer stop()
+		_, _ = io.Copy(io.Discard, in) // returns when the parent closes the pipe or ends
+	}()
 	switch {
+	case t.Ledger != nil && t.Ledger.Read:
+		result, err = t.Ledger.read(ctx)
+	case t.Ledger != nil:
+		result, err = t.Ledger.load(run)
 	case t.Load != nil:
-		run, stop := context.WithCancel(ctx)
-		go func() {
-			defer stop()
-			_, _ = io.Copy(io.Discard, in) // returns when the parent closes the pipe or ends
-		}()
 		result, err = history.RunLoad(run, t.Load.Spec, t.Load.Dir, t.Load.CrashSafe)
 	case t.Last != nil:
 		result, err = history.ReadLast(ctx, t.Last.Cluster, t.Last.Dir, t.Last.Rounds...)

@@ -10,5 +10,8 @@
 // is checked while the next round runs. At the end of the run the keys of all rounds are read
 // again, because acknowledged writes must survive all later faults.
 //
+// A plan from [DrawPower] has other rounds: any nodes lose power, and with it their last writes.
+// Receipts then show what is left of each transaction.
+//
 // Clients are processes in a namespace of their own. Some of them are killed too.
 package torture

@@ -123,6 +123,8 @@ type Round struct {
 	YCSB     float64       `json:"ycsb"`
 	Kinds    []Kind        `json:"kinds"`
 	Faults   []Fault       `json:"faults"`
+	// Outages follow each other in the rounds of a plan with [Plan.Power].
+	Outages []Outage `json:"outages,omitempty"`
 }
 
 // Way says how a run uses the offloads.
@@ -142,6 +144,10 @@ type Plan struct {
 	Replicas int    `json:"replicas"`
 	Shards   int    `json:"shards"`
 	Way      Way    `json:"way"`
+	// Nodes is the number of nodes; 0 is one for each replica.
+	Nodes int `json:"nodes,omitempty"`
+	// Power says that any nodes lose power in each round, see [DrawPower].
+	Power bool `json:"power,omitempty"`
 	// Durability is that of the nodes.
 	Durability server.Durability `json:"durability"`
 	// Commit is that of the nodes: [admin.CommitTapir] or [admin.CommitLog].
@@ -175,8 +181,14 @@ func Draw(seed uint64) Plan {
 	}
 	p.Durability = []server.Durability{server.Async, server.Async, server.Sync, server.Memory}[r.IntN(4)]
 	p.Commit = []string{admin.CommitTapir, admin.CommitLog}[r.IntN(2)]
+	if p.Replicas == 3 && r.IntN(3) == 0 {
+		p.Nodes, p.Shards = 5, 5
+	}
 	return p
 }
+
+// nodes returns the number of nodes.
+func (p *Plan) nodes() int { return max(p.Nodes, p.Replicas) }
 
 const (
 	// roundLength is the average length of a round.
@@ -191,6 +203,9 @@ const (
 // Round draws a round. Rounds are numbered from 1.
 func (p *Plan) Round(number int) Round {
 	r := rand.New(rand.NewPCG(p.Seed, uint64(sourceRound+number)))
+	if p.Power {
+		return p.powerRound(r, number)
+	}
 	round := Round{Number: number, Length: roundLength/2 + time.Duration(r.Int64N(int64(roundLength))),
 		Workers: 6 + r.IntN(10), Pause: time.Duration(2+r.IntN(12)) * time.Millisecond,
 		Crashing: r.IntN(maxCrashing + 1), YCSB: []float64{0, 100, 300}[r.IntN(3)]}
@@ -235,7 +250,7 @@ func (p *Plan) drawKinds(r *rand.Rand) []Kind {
 func (p *Plan) drawFault(r *rand.Rand, kinds []Kind, at time.Duration) Fault {
 	return Fault{
 		Kind: kinds[r.IntN(len(kinds))], At: at, For: shortest + time.Duration(r.Float64()*r.Float64()*float64(longest-shortest)),
-		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Group: r.IntN(p.Shards), Index: r.IntN(p.Replicas)},
+		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Group: r.IntN(p.Shards), Index: r.IntN(p.nodes())},
 		Degree: r.Float64(), Part: r.IntN(1 << 16),
 	}
 }

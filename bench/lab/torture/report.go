@@ -44,6 +44,10 @@ type Report struct {
 	Operations int    `json:"operations"`
 	Anomalies  int    `json:"anomalies"`
 	Settled    uint64 `json:"settled"`
+	// ColdStarts counts the new generations of shards after power cuts, and Lost the acknowledged
+	// transactions that these have taken.
+	ColdStarts int `json:"cold_starts,omitempty"`
+	Lost       int `json:"lost,omitempty"`
 	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
 	// plan.
 	Folder string `json:"folder,omitempty"`
@@ -136,6 +140,12 @@ func (r *Report) String() string {
 	s := fmt.Sprintf("%s: seed %d, %d replicas of %d shards, commit by %s, offload %s: %.0f s, %d rounds, %d faults (%s), %d committed, %d aborted, %d unknown, %d judged, %d leader changes",
 		word, r.Plan.Seed, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, r.Seconds, r.Rounds, r.injected(), strings.Join(r.faultCounts(), ", "),
 		r.Committed, r.Aborted, r.Unknown, r.Checked, r.LeaderChanges)
+	if r.Plan.nodes() > r.Plan.Replicas {
+		s += fmt.Sprintf(", %d nodes", r.Plan.nodes())
+	}
+	if r.Plan.Power {
+		s += fmt.Sprintf(", %d cold starts took %d acknowledged transactions", r.ColdStarts, r.Lost)
+	}
 	if !r.OK {
 		s += fmt.Sprintf("\n%s\nlogs and histories are in %s; repeat the run with: %s", strings.Join(r.Failures, "\n"), r.Folder, r.Repeat)
 	}

@@ -84,15 +84,18 @@ func whyBusy(all []*admin.NodeStatus) string {
 	return ""
 }
 
-// wrong returns errors that no fault may cause.
-func wrong(all []*admin.NodeStatus) (failures []string) {
+// wrong returns errors that no fault may cause. With cold, shards may have started cold.
+func wrong(all []*admin.NodeStatus, cold bool) (failures []string) {
 	for _, s := range all {
 		for i := range s.Replicas {
 			r := &s.Replicas[i]
 			if r.Transactions.Alarms > 0 {
 				failures = append(failures, fmt.Sprintf("node %s, shard %d: %d outcomes contradict the log", s.Node, r.Shard, r.Transactions.Alarms))
 			}
-			if r.Lost || r.Generation > 0 {
+			if t := &r.Transactions; t.RolledBack+t.Split > 0 {
+				failures = append(failures, fmt.Sprintf("node %s, shard %d: %d writes were rolled back, %d transactions are split", s.Node, r.Shard, t.RolledBack, t.Split))
+			}
+			if r.Lost || r.Generation > 0 && !cold {
 				failures = append(failures, fmt.Sprintf("node %s, shard %d: data loss", s.Node, r.Shard))
 			}
 			if r.Snapshots.Wrong > 0 {

@@ -79,7 +79,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 
 // up starts the cluster.
 func (r *run) up(ctx context.Context) (err error) {
-	if r.disks, err = makeDisks(r.Name, r.Plan.Replicas); err != nil {
+	if r.disks, err = makeDisks(r.Name, r.Plan.nodes()); err != nil {
 		return err
 	}
 	clocks := newClocks(filepath.Join(r.dir, "clocks"))
@@ -122,7 +122,7 @@ func (r *run) down(ctx context.Context) (err error) {
 }
 
 func (r *run) labConfig(clocks string) netns.Config {
-	c := netns.Config{Name: r.Name, Replicas: r.Plan.Replicas, Shards: r.Plan.Shards, Program: r.Program, Owned: true,
+	c := netns.Config{Name: r.Name, Nodes: r.Plan.nodes(), Replicas: r.Plan.Replicas, Shards: r.Plan.Shards, Program: r.Program, Owned: true,
 		BatchCommands: r.Plan.Batch, DataDir: r.disks, Env: append([]string{clocksVariable + "=" + clocks}, r.Env...),
 		Durability: r.Plan.Durability, Offload: offload.On, Settings: map[string]string{"lease": r.Plan.Lease.String(), "commit": r.Plan.Commit}}
 	if r.Plan.Way == KernelOff {
@@ -156,26 +156,31 @@ func (r *run) failed() bool {
 
 // play plays one or more rounds, until the time is over or a round fails.
 func (r *run) play(ctx context.Context) error {
-	r.say("%d replicas of %d shards, durability %v, commit by %s, offload %s, leases of %v", r.Plan.Replicas, r.Plan.Shards, r.Plan.Durability,
-		r.Plan.Commit, r.Plan.Way, r.Plan.Lease)
+	r.say("%d replicas of %d shards on %d nodes, durability %v, commit by %s, offload %s, leases of %v", r.Plan.Replicas, r.Plan.Shards, r.Plan.nodes(),
+		r.Plan.Durability, r.Plan.Commit, r.Plan.Way, r.Plan.Lease)
 	watch, stop := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { r.nemesis.watch(watch) })
 	defer watching.Wait()
 	defer stop()
+	play, again := r.round, r.again
+	if r.Plan.Power {
+		o := &outages{run: r, kept: map[string]string{}}
+		play, again = o.round, o.again
+	}
 	for number := 1; !r.failed(); number++ {
 		round := r.Plan.Round(number)
 		if number > 1 && time.Since(r.began)+round.Length > r.For {
 			break
 		}
-		if err := r.round(ctx, round); err != nil {
+		if err := play(ctx, round); err != nil {
 			return err
 		}
 	}
 	if r.failed() {
 		return nil
 	}
-	return r.again(ctx)
+	return again(ctx)
 }
 
 // round plays one round.
@@ -293,7 +298,7 @@ func (r *run) again(ctx context.Context) error {
 func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 	patient := context.WithoutCancel(ctx)
 	if all, e := hashes(patient, r.lab); e == nil {
-		r.fail(wrong(all)...)
+		r.fail(wrong(all, r.Plan.Power)...)
 		r.lookAt(all)
 	} else if err == nil && !r.failed() {
 		r.fail(e.Error())

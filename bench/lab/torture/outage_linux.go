@@ -1,0 +1,313 @@
+package torture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// outages plays the rounds of a plan with [Plan.Power].
+type outages struct {
+	*run
+	// before is the status of the nodes at the beginning of the round, and logged the sizes of their
+	// logs.
+	before []*admin.NodeStatus
+	logged []int
+	// kept has the keys of all rounds.
+	kept map[string]string
+
+	cutsMu sync.Mutex
+	cuts   []int64
+}
+
+// round cuts the power under load, and checks what is left.
+func (o *outages) round(ctx context.Context, round Round) (err error) {
+	o.rounds = append(o.rounds, round)
+	o.say("round %d: %d outages, other faults %v", round.Number, len(round.Outages), round.Kinds)
+	if err := o.begin(ctx); err != nil {
+		return err
+	}
+	load := ledgerTask{Cluster: o.cluster, Prefix: fmt.Sprint(roundsPrefix, round.Number), Seed: o.Plan.LoadSeed(round.Number, 0),
+		Workers: round.Workers, Pause: round.Pause, Puts: true}
+	steady, err := launch(ctx, o.lab, o.Self, task{Ledger: &load})
+	if err != nil {
+		return err
+	}
+	var network sync.WaitGroup
+	network.Go(func() { o.nemesis.play(ctx, &Round{Faults: round.Faults}) })
+	for i := 0; i < len(round.Outages) && err == nil && !o.failed(); i++ {
+		doomed := load
+		doomed.Process, doomed.Seed, doomed.Workers, doomed.Puts = i+1, o.Plan.LoadSeed(round.Number, i+1), killableWorkers, false
+		err = o.outage(ctx, &round.Outages[i], &doomed)
+	}
+	network.Wait()
+	if err = errors.Join(err, o.nemesis.heal(ctx)); err != nil {
+		steady.kill()
+		return err
+	}
+	if o.fail(o.nemesis.failures()...); !o.failed() {
+		o.awaitWrites(ctx)
+	}
+	l := &ledger{Cuts: o.cuts, Window: server.DefaultLossWindow}
+	if err := steady.finish(&l.Entries); err != nil {
+		o.fail(err.Error())
+	}
+	if o.report.Rounds++; ctx.Err() != nil || o.failed() {
+		return ctx.Err()
+	}
+	if err := o.judge(ctx, &round, l, load.Prefix+"/"); err != nil {
+		o.fail(err.Error())
+	}
+	return ctx.Err()
+}
+
+// begin notes the state of the cluster at rest.
+func (o *outages) begin(ctx context.Context) (err error) {
+	o.cuts, o.logged = nil, nil
+	for i := range o.lab.Nodes() {
+		log, err := os.ReadFile(o.lab.LogFile(i))
+		if err != nil {
+			return err
+		}
+		o.logged = append(o.logged, len(log))
+	}
+	o.before, err = hashes(ctx, o.lab)
+	for _, s := range o.before {
+		if rings := ringsOf(s); len(rings) < len(s.Replicas) { // a power cut would take nothing
+			return fmt.Errorf("node %s has %d replicas, and only the rings %q are found", s.Node, len(s.Replicas), rings)
+		}
+	}
+	return err
+}
+
+// awaitWrites waits until all replicas take part at the newest feature level, and apply writes. If
+// they do not, the run fails.
+func (o *outages) awaitWrites(ctx context.Context) {
+	const writes = 20
+	first, why := map[[2]int]uint64{}, ""
+	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, 50*time.Millisecond) {
+		why = ""
+		for i, s := range look(ctx, o.lab) {
+			if s == nil || len(s.Replicas) < len(o.before[i].Replicas) {
+				why = fmt.Sprintf("n%d does not answer", i)
+				continue
+			}
+			for _, r := range s.Replicas {
+				id := [2]int{i, int(r.Shard)}
+				if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
+					delete(first, id)
+				} else if _, ok := first[id]; !ok {
+					first[id] = r.Log.Applied
+				}
+				if from, ok := first[id]; !ok || r.Log.Applied < from+writes {
+					why = fmt.Sprintf("n%d, shard %d: status %s, feature level %d, applied op %d", i, r.Shard, r.Status, r.FeatureLevel, r.Log.Applied)
+				}
+			}
+		}
+		if why == "" {
+			return
+		}
+	}
+	if ctx.Err() == nil {
+		o.fail(fmt.Sprintf("not all shards take writes after %v: %s", restTime, why))
+	}
+}
+
+// outage cuts the power of some nodes and restores it. One client process dies with the first node.
+func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask) error {
+	p, err := launch(ctx, o.lab, o.Self, task{Ledger: doomed})
+	if err != nil {
+		return err
+	}
+	if !outage.Hasty {
+		o.awaitWrites(ctx)
+	}
+	pause(ctx, outage.After)
+	o.say("power cut: %v", outage.Cuts)
+	began := time.Now()
+	var all errgroup.Group
+	for _, c := range outage.Cuts {
+		all.Go(func() error { return o.cut(ctx, c, began) })
+	}
+	p.kill()
+	o.report.ClientsKilled++
+	return all.Wait()
+}
+
+// cut takes the power from a node for some time.
+func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
+	n := o.nemesis
+	pause(ctx, time.Until(began.Add(c.From)))
+	if !n.claim(c.Node, PowerCut) {
+		return nil // it has ended unexpectedly, which is reported
+	}
+	defer n.release(c.Node)
+	err := n.cutPower(ctx, c.Node)
+	o.cutsMu.Lock()
+	o.cuts = append(o.cuts, time.Now().UnixNano())
+	o.cutsMu.Unlock()
+	if err := errors.Join(err, o.clearMemory(o.before[c.Node])); err != nil {
+		return err
+	}
+	n.mu.Lock()
+	n.count[PowerCut]++
+	n.mu.Unlock()
+	pause(ctx, time.Until(began.Add(c.Until)))
+	if err := restorePower(o.lab.DataDir(c.Node)); err != nil {
+		return err
+	}
+	return o.lab.Start(c.Node)
+}
+
+// ringsOf returns the paths of a node's rings.
+func ringsOf(s *admin.NodeStatus) []string {
+	rings, _ := filepath.Glob(filepath.Join(server.RingDir, fmt.Sprintf("anode-%s-%s-*", strings.TrimLeft(s.Founding, "0"), s.Node))) // the pattern is valid
+	return rings
+}
+
+// clearMemory removes what a node has left in memory, as a reboot does.
+func (o *outages) clearMemory(s *admin.NodeStatus) error {
+	var err error
+	for _, ring := range ringsOf(s) {
+		err = errors.Join(err, os.Remove(ring))
+	}
+	for _, r := range s.Replicas {
+		err = errors.Join(err, o.lab.RemovePinnedOf(int(r.Shard), int(r.Replica)))
+	}
+	return err
+}
+
+// judge waits until the cluster is at rest, reads the keys of the round, and checks them.
+func (o *outages) judge(ctx context.Context, round *Round, l *ledger, prefix string) error {
+	if err := rest(ctx, o.lab); err != nil {
+		return err
+	}
+	after, err := hashes(ctx, o.lab)
+	if err != nil {
+		return err
+	}
+	if l.Stored, err = o.read(ctx, prefix); err != nil {
+		return err
+	}
+	maps.Copy(o.kept, l.Stored)
+	cold := generations(after)
+	for shard, before := range generations(o.before) {
+		cold[shard] -= before
+		o.report.ColdStarts += cold[shard]
+	}
+	l.Windows = o.windows(round, cold)
+	failures, lost := l.judge()
+	o.count(l, lost, len(failures))
+	o.say("round %d: %d transactions, %d of the acknowledged ones are lost; cold starts by shard %v", round.Number, len(l.Entries), lost, cold)
+	failures = slices.Concat(failures[:min(len(failures), shownFailures)], wrong(after, true), o.unlogged(ctx, cold))
+	if o.fail(failures...); len(failures) > 0 {
+		return os.WriteFile(o.roundDir(round.Number)+".json", encode(l), 0o600)
+	}
+	return nil
+}
+
+// generations returns the generation of each shard.
+func generations(all []*admin.NodeStatus) map[int]int {
+	of := map[int]int{}
+	for _, s := range all {
+		for _, r := range s.Replicas {
+			of[int(r.Shard)] = max(of[int(r.Shard)], int(r.Generation))
+		}
+	}
+	return of
+}
+
+// windows returns how many loss windows each shard may have lost: one in each cold start. If it
+// starts without a node, what only that node has on disk is lost, too. That is the last moment of
+// another node, which may have lost power earlier.
+func (o *outages) windows(round *Round, cold map[int]int) map[int]int {
+	windows := maps.Clone(cold)
+	for _, outage := range round.Outages {
+		for _, c := range outage.Cuts {
+			for _, r := range o.before[c.Node].Replicas {
+				if c.Late && cold[int(r.Shard)] > 0 {
+					windows[int(r.Shard)]++
+				}
+			}
+		}
+	}
+	return windows
+}
+
+func (o *outages) count(l *ledger, lost, anomalies int) {
+	r := o.report
+	r.Checked, r.Lost, r.Anomalies = r.Checked+len(l.Entries), r.Lost+lost, r.Anomalies+anomalies
+	for _, e := range l.Entries {
+		switch e.Outcome {
+		case check.Committed:
+			r.Committed++
+			r.Operations += len(e.Shards)
+		case check.Aborted:
+			r.Aborted++
+		default:
+			r.Unknown++
+		}
+	}
+}
+
+// unlogged reports the shards that have started cold in this round, and for which no node has
+// logged a data loss.
+func (o *outages) unlogged(ctx context.Context, cold map[int]int) (failures []string) {
+	const patience = 15 * time.Second
+	for until := time.Now().Add(patience); ; pause(ctx, watchEvery) {
+		var logs []byte
+		for i, from := range o.logged {
+			log, err := os.ReadFile(o.lab.LogFile(i))
+			if err != nil {
+				return []string{err.Error()}
+			}
+			logs = append(logs, log[from:]...)
+		}
+		failures = nil
+		for _, shard := range slices.Sorted(maps.Keys(cold)) {
+			if cold[shard] > 0 && !regexp.MustCompile(fmt.Sprintf(`data loss.*\bshard"?[=:]%d\b`, shard)).Match(logs) {
+				failures = append(failures, fmt.Sprintf("shard %d has started cold, and no node has logged a data loss", shard))
+			}
+		}
+		if len(failures) == 0 || time.Now().After(until) || ctx.Err() != nil {
+			return failures
+		}
+	}
+}
+
+func (o *outages) read(ctx context.Context, prefix string) (stored map[string]string, err error) {
+	p, err := launch(ctx, o.lab, o.Self, task{Ledger: &ledgerTask{Cluster: o.cluster, Prefix: prefix, Read: true}})
+	if err != nil {
+		return nil, err
+	}
+	return stored, p.finish(&stored)
+}
+
+// again reads the keys of all rounds at the end. They must not have changed since their round.
+func (o *outages) again(ctx context.Context) error {
+	now, err := o.read(ctx, roundsPrefix)
+	switch {
+	case err != nil:
+		o.fail(err.Error())
+	case !maps.Equal(now, o.kept):
+		o.fail(fmt.Sprintf("the rounds have left %d keys, and at the end of the run there are %d, or they have other values", len(o.kept), len(now)))
+	default:
+		o.say("all %d keys of %d rounds are unchanged", len(now), o.report.Rounds)
+	}
+	return ctx.Err()
+}
