@@ -13,14 +13,12 @@ import (
 // asyncWriter writes and syncs with Linux's asynchronous I/O, one request at a time. Its goroutine
 // waits for the disk in Go's network poller.
 //
-// A usual write blocks in a system call that Go's runtime knows about. For a millisecond after each
-// of them, a thread of the runtime looks every 20 µs whether a goroutine needs the processor. With
-// a thousand small writes a second, a node spent a third of its processor time on that, and on
-// switching between threads.
+// A usual write blocks in a system call. For a millisecond after each of them, a thread of the
+// runtime looks every 20 µs whether a goroutine needs the processor. With a thousand small writes a
+// second, a node spent a third of its processor time on that, and on switching between threads.
 //
-// The runtime does not know about the call that begins a request. If that call blocked, a processor
-// of the node would stand still. So a write does not extend its file, and is synced by a second
-// request. With O_DSYNC, the system sometimes syncs within the call.
+// So the call that begins a request should not block: a write does not extend its file, and is
+// synced by a second request. With O_DSYNC, the system sometimes syncs within the call.
 type asyncWriter struct {
 	context uintptr
 	// ended is an eventfd that the system signals when a request ends. The poller reports each
@@ -134,7 +132,14 @@ func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 // do returns the result of a request when it has ended.
 func (w *asyncWriter) do(request *iocb) (int, error) {
 	request.flags, request.signalTo = flagSignal, w.ended
-	_, _, e := unix.RawSyscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
+	var e unix.Errno
+	if request.command == commandWrite {
+		// On a frozen file system this blocks in spite of RWF_NOWAIT. The runtime must know about
+		// it, or the next garbage collection would wait for it, and with that the whole process.
+		_, _, e = unix.Syscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
+	} else { // a thread of the system syncs
+		_, _, e = unix.RawSyscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
+	}
 	if e != 0 {
 		return 0, e
 	}

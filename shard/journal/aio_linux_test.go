@@ -4,16 +4,22 @@ import (
 	"bytes"
 	"errors"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 // Asynchronous writes do the same as usual ones, and so does the journal where the system has no
 // more of them.
 func TestAsynchronousWrites(t *testing.T) {
-	opened, size, err := system{}.open(filepath.Join(t.TempDir(), "file"))
+	dir, err := opendir.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	opened, size, err := (&system{dir}).open("file")
 	if err != nil || size != 0 {
 		t.Fatal(size, err)
 	}

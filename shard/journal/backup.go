@@ -80,7 +80,7 @@ func (b *Backup) update() error {
 		return fmt.Errorf("%s: %w, of a cluster that was founded later or earlier", b.from, ErrForeign)
 	}
 	if to := filepath.Join(b.into, fmt.Sprintf("journal-%016x", d.journal)); to != b.to {
-		if err := os.MkdirAll(to, 0o700); err != nil {
+		if err := fsync.MkdirAll(to); err != nil {
 			return err
 		}
 		b.to, b.copied = to, map[uint64]place{}

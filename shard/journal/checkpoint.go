@@ -59,14 +59,14 @@ type checkpoints struct {
 // more than the size of the data, or the state is incomplete without one. Only one is written at a
 // time.
 func (j *Journal) CheckpointDue(dataBytes int64) bool {
-	if j.writing.Load() {
+	if j.writing.Load() || j.gap.position.Load() == unrepaired {
 		return false
 	}
 	growth := max(dataBytes, minJournal)
 	if len(j.kept) == 0 {
 		growth += int64(j.cfg.CheckpointOffset * float64(growth))
 	}
-	return j.replaced > j.covered.Load() || j.Stats().SinceCheckpoint > growth
+	return j.needsCheckpoint() || j.Stats().SinceCheckpoint > growth
 }
 
 // Checkpoint writes a checkpoint. Another goroutine than the replica's may use it.
@@ -104,7 +104,7 @@ func (j *Journal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords) (*Chec
 		j.writing.Store(false)
 		return nil, err
 	}
-	c := &Checkpoint{journal: j, op: op, position: position, end: j.ring.end.Load(), since: j.Stats().SinceCheckpoint, sum: xxhash.New()}
+	c := &Checkpoint{journal: j, op: op, position: position, end: j.end, since: j.Stats().SinceCheckpoint, sum: xxhash.New()}
 	c.path = numbered(j.cfg.Dir, checkpointPrefix, c.position)
 	c.buffer = aligned(maxBatch)
 	h := checkpointHeader{checkpointMagic, version, j.id.Journal, j.cfg.Owner, op, c.position}
@@ -135,9 +135,11 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 const leadSegments = 16
 
 // Behind reports whether the journal has grown much more than the checkpoint. The caller must not
-// pause between writes then, or the journal would reach many times the size of the data.
+// pause between writes then, or the journal would reach many times the size of the data. Nor
+// must it while files are lost, because the replica acknowledges nothing then.
 func (c *Checkpoint) Behind() bool {
-	return c.journal.writer.synced.Load() > c.end+c.length+leadSegments*uint64(c.journal.cfg.SegmentBytes)
+	return !c.journal.Repaired() ||
+		c.journal.writer.synced.Load() > c.end+c.length+leadSegments*uint64(c.journal.cfg.SegmentBytes)
 }
 
 // flush writes what is in the buffer. All but the last time that is the whole buffer.

@@ -59,4 +59,9 @@
 // Then the stream continues in the ring, if the last batch says that the ring is needed. If the
 // ring is missing or does not fit, the host was restarted, and the state is incomplete. An
 // incomplete state is recorded, and lasts until the replica enters a view again.
+//
+// # Lost files
+//
+// If files or the ring are removed while the replica runs, the stream continues in a new segment
+// or ring, and a checkpoint replaces what is missing. See repair.go.
 package journal

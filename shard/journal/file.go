@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 // block is the unit of writes. Every write begins at a new block.
@@ -14,6 +14,8 @@ const block = 4096
 
 // files is what the journal needs to write to a directory. Tests inject faults here.
 type files interface {
+	// use sets the directory. All paths are in it, wherever it is moved.
+	use(*opendir.Dir)
 	// open opens a file for writing, and creates it if it is missing. It returns the file's size. A
 	// file that a backup has linked is replaced by a new one.
 	open(path string) (file, int64, error)
@@ -32,7 +34,9 @@ type file interface {
 }
 
 // system is the real file system.
-type system struct{}
+type system struct{ dir *opendir.Dir }
+
+func (s *system) use(dir *opendir.Dir) { s.dir = dir }
 
 type systemFile struct {
 	*os.File
@@ -41,8 +45,8 @@ type systemFile struct {
 	blocking bool
 }
 
-func (s system) open(path string) (file, int64, error) {
-	f, err := openDirect(path)
+func (s *system) open(path string) (file, int64, error) {
+	f, err := openDirect(s.dir, filepath.Base(path))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -53,7 +57,7 @@ func (s system) open(path string) (file, int64, error) {
 	}
 	if names := info.Sys().(*syscall.Stat_t).Nlink; names > 1 {
 		_ = f.Close()
-		if err := os.Remove(path); err != nil {
+		if err := s.remove(path); err != nil {
 			return nil, 0, err
 		}
 		return s.open(path)
@@ -61,14 +65,11 @@ func (s system) open(path string) (file, int64, error) {
 	return &systemFile{File: f, size: info.Size()}, info.Size(), nil
 }
 
-func (system) rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return fsync.Dir(filepath.Dir(to))
+func (s *system) rename(from, to string) error {
+	return s.dir.Rename(filepath.Base(from), filepath.Base(to))
 }
 
-func (system) remove(path string) error { return os.Remove(path) }
+func (s *system) remove(path string) error { return s.dir.Remove(filepath.Base(path)) }
 
 func (f *systemFile) close() { _ = f.Close() } // everything in it is synced
 

@@ -5,14 +5,16 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 // openDirect opens a file for writes that bypass the page cache, or a usual one where the file
 // system has no such writes.
-func openDirect(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|unix.O_DIRECT, 0o600)
+func openDirect(dir *opendir.Dir, name string) (*os.File, error) {
+	f, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) {
-		return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+		return dir.OpenFile(name, os.O_RDWR|os.O_CREATE)
 	}
 	return f, err
 }

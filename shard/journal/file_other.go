@@ -6,10 +6,12 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/opendir"
 )
 
-func openDirect(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+func openDirect(dir *opendir.Dir, name string) (*os.File, error) {
+	return dir.OpenFile(name, os.O_RDWR|os.O_CREATE)
 }
 
 func (f *systemFile) write(offset int64, parts ...[]byte) error {

@@ -84,7 +84,7 @@ func newHost(t testing.TB, ring bool, adapt ...func(*Config)) *host {
 	for _, f := range adapt {
 		f(&cfg)
 	}
-	h := &host{t: t, cfg: cfg, files: system{}}
+	h := &host{t: t, cfg: cfg, files: &system{}}
 	if saved, _, err := h.open(); err != nil || saved != nil {
 		t.Fatalf("a new journal: %+v, %v", saved, err)
 	}

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -60,11 +62,15 @@ var (
 // Journal is the log of one replica on disk. One goroutine calls its methods, unless noted.
 type Journal struct {
 	cfg        Config
+	dir        *opendir.Dir
 	files      files
 	id         segmentID
 	incomplete error
-	ring       *ring
+	ring       *ring // replaced in the replica's goroutine, under the writer's lock
 	writer     *writer
+	// end is the position after the last whole record that was appended, and pinned the argument
+	// of SetPinned. The ring has both, too, but it can be truncated.
+	end, pinned uint64
 
 	// durable is what Durable returns, and marks has what follows when the disk has more.
 	durable mark
@@ -79,6 +85,7 @@ type Journal struct {
 	// replaced is the position after the last record that replaced the state by a snapshot. The
 	// journal is complete when there is a checkpoint from there on.
 	replaced uint64
+	gap      gap
 	ended    atomic.Bool
 
 	checkpoints
@@ -95,7 +102,7 @@ type mark struct {
 func (j *Journal) Incomplete() error { return j.incomplete }
 
 // Complete reports whether the next process would find the present state if this one ended now.
-func (j *Journal) Complete() bool { return j.entered && j.replaced <= j.covered.Load() }
+func (j *Journal) Complete() bool { return j.entered && !j.needsCheckpoint() }
 
 // Append copies records into the ring. It returns ErrFull if there is no room. Then nothing was
 // appended, and the caller tries again later. Only an entry that is larger than the ring never
@@ -114,7 +121,10 @@ func (j *Journal) append(r *paxos.JournalRecords) (begin uint64, err error) {
 	if j.ended.Load() {
 		return 0, ErrClosed
 	}
+	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
 	switch n := size(r); {
+	case !j.ring.usable():
+		err = errRingBroken
 	case n > len(j.ring.data):
 		begin, err = j.appendLarge(r)
 	case n > j.ring.free():
@@ -134,6 +144,7 @@ func (j *Journal) append(r *paxos.JournalRecords) (begin uint64, err error) {
 // appended notes what was appended.
 func (j *Journal) appended(r *paxos.JournalRecords) {
 	end := j.ring.end.Load()
+	j.end = end
 	j.writer.appended(end)
 	m := mark{position: end, view: j.view, op: j.last}
 	if r.Enter != nil {
@@ -154,13 +165,13 @@ func (j *Journal) appended(r *paxos.JournalRecords) {
 }
 
 // Durable returns up to which op the log of a view is durable. After the state was replaced by a
-// snapshot, it does not rise before there is a checkpoint.
+// snapshot, or files were lost, it does not rise before there is a checkpoint.
 func (j *Journal) Durable() (wire.View, wire.Op) {
 	synced := j.writer.synced.Load()
 	if j.cfg.Ring != "" {
-		synced = j.ring.end.Load()
+		synced = j.end
 	}
-	if j.replaced > j.covered.Load() {
+	if j.needsCheckpoint() {
 		return j.durable.view, j.durable.op
 	}
 	n := 0
@@ -175,10 +186,10 @@ func (j *Journal) Durable() (wire.View, wire.Op) {
 }
 
 // Lags reports whether a power cut would take more than the loss window: a record that is not on
-// disk is older, or the state was replaced by a snapshot and there is no checkpoint since.
+// disk is older, or the state cannot be built from the files before the next checkpoint.
 func (j *Journal) Lags() bool {
 	oldest := j.writer.oldest.Load()
-	return j.replaced > j.covered.Load() || oldest != nil && time.Since(*oldest) > j.cfg.LossWindow
+	return j.needsCheckpoint() || oldest != nil && time.Since(*oldest) > j.cfg.LossWindow
 }
 
 // Stats describes the journal. Any goroutine may call it.
@@ -198,25 +209,45 @@ func (j *Journal) Close() error {
 		return nil
 	}
 	close(j.writer.closing)
+	done := make(chan error, 1)
+	go func() {
+		<-j.writer.ended
+		done <- j.finish()
+	}()
+	var err error
 	select {
-	case <-j.writer.ended:
+	case err = <-done:
 	case <-time.After(patience):
 		close(j.writer.killed)
-		return fmt.Errorf("close the journal in %s: %w", j.cfg.Dir, ErrFull)
+		err = ErrFull
 	}
-	w := j.writer
-	err := w.write(false, w.segments.fill(nil))
-	for try := 0; err != nil && try < 3; try++ {
-		err = w.write(false, w.segments.fill(nil))
-	}
-	j.release()
 	if err != nil {
 		return fmt.Errorf("close the journal in %s: %w", j.cfg.Dir, err)
 	}
-	if j.cfg.Ring != "" {
+	return nil
+}
+
+// finish records that the ring is not needed any more, and removes it. The writer has ended.
+func (j *Journal) finish() (err error) {
+	defer j.release()
+	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
+	w := j.writer
+	select {
+	case <-w.killed: // Close has given up, and another process may use the journal
+		return ErrClosed
+	default:
+	}
+	if !j.ring.usable() {
+		return errRingBroken
+	}
+	err = w.write(false, w.segments.fill(nil))
+	for try := 0; err != nil && try < 3; try++ {
+		err = w.write(false, w.segments.fill(nil))
+	}
+	if err == nil && j.cfg.Ring != "" {
 		_ = os.Remove(j.cfg.Ring)
 	}
-	return nil
+	return err
 }
 
 // Abandon ends the journal and leaves its files as a killed process would. It does nothing after
@@ -237,4 +268,5 @@ func (j *Journal) Abandon() {
 func (j *Journal) release() {
 	j.writer.segments.close()
 	j.ring.unmap()
+	j.dir.Close()
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/paxos"
 )
 
@@ -27,25 +28,28 @@ var errNoRing = errors.New("the newest records were in shared memory, and are lo
 //
 // An error is something that an operator has to solve.
 func Open(cfg Config, state Loader) (*Journal, *paxos.SavedState, error) {
-	return open(cfg, state, system{})
+	return open(cfg, state, &system{})
 }
 
 func open(cfg Config, state Loader, f files) (*Journal, *paxos.SavedState, error) {
 	cfg.SegmentBytes = cmp.Or(cfg.SegmentBytes, defaultSegment)
 	cfg.RingBytes = cmp.Or(cfg.RingBytes, defaultRing)
 	cfg.KeepBytes = cmp.Or(cfg.KeepBytes, defaultKeep)
-	j := &Journal{cfg: cfg, files: f}
+	dir, err := opendir.Open(cfg.Dir)
+	if err != nil {
+		return nil, nil, fmt.Errorf("open the journal: %w", err)
+	}
+	f.use(dir)
+	j := &Journal{cfg: cfg, dir: dir, files: f}
 	saved, err := j.open(state)
 	if err != nil {
+		dir.Close()
 		return nil, nil, fmt.Errorf("open the journal: %w", err)
 	}
 	return j, saved, nil
 }
 
 func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
-	if err := os.MkdirAll(j.cfg.Dir, 0o700); err != nil {
-		return nil, err
-	}
 	if err := fsync.Dir(filepath.Dir(j.cfg.Dir)); err != nil {
 		return nil, err
 	}
@@ -205,6 +209,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 	}
 	j.writer.synced.Store(s.position)
 	j.writer.stats = Stats{Position: s.position, SinceCheckpoint: d.read, Checkpoint: j.loaded}
+	_ = j.lostFile() // notes which files there are
 	go j.writer.run()
 	return nil
 }
@@ -243,11 +248,11 @@ func Remove(dir string) error {
 func (j *Journal) replaceRing(position uint64) (err error) {
 	link := filepath.Join(j.cfg.Dir, ringLink)
 	old, _ := os.Readlink(link)
-	dir, err := filepath.Abs(j.cfg.Dir)
-	if err != nil {
-		return err
+	j.ring, err = newRing(j.cfg.Ring, j.dir.Path(), j.cfg.RingBytes, j.id.Journal, position)
+	if err == nil && j.cfg.Ring != "" {
+		err = os.Rename(j.cfg.Ring+unfinished, j.cfg.Ring)
 	}
-	if j.ring, err = newRing(j.cfg.Ring, dir, j.cfg.RingBytes, j.id.Journal, position); err != nil {
+	if err != nil {
 		return err
 	}
 	if old == j.cfg.Ring {

@@ -3,6 +3,7 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 )
 
 // Kernel programs can acknowledge entries and record proposals in the name of the replica. They
@@ -16,12 +17,16 @@ var errNotPinned = errors.New("the newest entries were in the kernel, and are lo
 
 // SetPinned notes that there may be entries in the kernel that are not in the ring, or, with 0,
 // that there are none. It is called before the first such entry is acknowledged.
-func (j *Journal) SetPinned(number uint64) { j.ring.pinned.Store(number) }
+func (j *Journal) SetPinned(number uint64) {
+	defer j.ring.catch(debug.SetPanicOnFault(true), new(error)) // the next ring gets the number
+	j.pinned = number
+	j.ring.pinned.Store(number)
+}
 
 // TakePinned appends what only the kernel has stored. The replica has ended. After an
 // error the next start tries again, if the journal is abandoned and not closed.
 func (j *Journal) TakePinned() error {
-	number := j.ring.pinned.Load()
+	number := j.pinned
 	if number == 0 || !j.entered {
 		return nil
 	}

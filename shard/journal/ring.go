@@ -26,6 +26,8 @@ type ring struct {
 	mapping []byte // the addresses around it
 	// file is locked while a process uses the ring.
 	file *os.File
+	// broken: the file was truncated, and the memory must not be used.
+	broken atomic.Bool
 }
 
 // window is the first block of a ring.
@@ -34,7 +36,8 @@ type window struct {
 	journal uint64
 	// pinned is the argument of [Journal.SetPinned].
 	pinned atomic.Uint64
-	_      [40]byte
+	size   uint64 // of the data; 0 in the rings of earlier versions
+	_      [32]byte
 	begin  atomic.Uint64 // the disk has everything before; moved by the writer
 	_      [56]byte
 	end    atomic.Uint64 // moved by the replica
@@ -48,8 +51,8 @@ func over(memory []byte) *ring {
 	return &ring{window: (*window)(unsafe.Pointer(&memory[0])), data: memory[block:]}
 }
 
-// newRing returns an empty ring that begins at a position. It replaces the file at path, in one
-// step. Without a path it is private memory. The journal is in dir.
+// newRing returns an empty ring that begins at a position. Its file is path+unfinished, and the
+// caller renames it. Without a path it is private memory. The journal is in dir.
 func newRing(path, dir string, size int, journal, position uint64) (*ring, error) {
 	if path == "" {
 		r := over(aligned(block + size))
@@ -59,26 +62,28 @@ func newRing(path, dir string, size int, journal, position uint64) (*ring, error
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	_ = os.Remove(path + unfinished) // of a process that was killed
+	f, err := os.OpenFile(path+unfinished, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := reserve(f, int64(block+size)); err != nil {
-		return nil, errors.Join(fmt.Errorf("%d bytes of shared memory: %w", block+size, err),
-			f.Close(), os.Remove(path+".new"))
+	// The file is locked while it is empty. Later [RemoveAbandoned] could hold the lock.
+	var memory, mapping []byte
+	if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
+		err = reserve(f, int64(block+size))
 	}
-	memory, mapping, err := mapAligned(f, block+size)
 	if err == nil {
-		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		memory, mapping, err = mapAligned(f, block+size)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("map %s: %w", path, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("%d bytes of shared memory for %s: %w", block+size, path, err),
+			f.Close(), os.Remove(path+unfinished))
 	}
 	r := over(memory)
 	r.memory, r.mapping, r.file = memory, mapping, f
 	r.start(journal, position)
 	r.setHome(dir)
-	return r, os.Rename(path+".new", path)
+	return r, nil
 }
 
 // mapAligned maps a file at a multiple of the size of a huge page. Only there can the system move
@@ -99,7 +104,7 @@ func mapAligned(f *os.File, size int) (memory, mapping []byte, err error) {
 }
 
 func (r *ring) start(journal, position uint64) {
-	r.magic, r.journal = ringMagic, journal
+	r.magic, r.journal, r.size = ringMagic, journal, uint64(len(r.data))
 	r.begin.Store(position)
 	r.end.Store(position)
 }
@@ -114,6 +119,9 @@ func readRing(path string) (*ring, error) {
 		return nil, errors.New("the file is too short")
 	}
 	r := over(b)
+	if r.size > uint64(len(r.data)) {
+		return nil, errors.New("the file was truncated")
+	}
 	if r.magic != ringMagic || r.end.Load()-r.begin.Load() > uint64(len(r.data)) {
 		return nil, errors.New("the file is damaged")
 	}

@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"errors"
+	"io/fs"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -122,7 +124,8 @@ func (s *segments) begin() error {
 	if n := len(s.spare); n > 0 {
 		number := s.spare[n-1]
 		s.spare = s.spare[:n-1]
-		if err := s.files.rename(numbered(s.dir, segmentPrefix, number), s.unnamed()); err != nil {
+		err := s.files.rename(numbered(s.dir, segmentPrefix, number), s.unnamed())
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

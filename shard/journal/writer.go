@@ -2,6 +2,7 @@ package journal
 
 import (
 	"math"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,9 @@ type Stats struct {
 
 // writer copies the stream from the ring to the segments, in a goroutine of its own.
 type writer struct {
+	// busy protects the ring and the segments from a repair. The writer's goroutine holds it,
+	// except while it sleeps and between two writes.
+	busy     sync.Mutex
 	ring     *ring
 	segments *segments
 	shared   bool // the ring
@@ -75,6 +79,21 @@ func (w *writer) rouse() {
 
 func (w *writer) run() {
 	defer close(w.ended)
+	w.busy.Lock()
+	defer w.busy.Unlock()
+	for w.copyStream() != nil { // the ring is broken
+		if !w.rest(nil) {
+			return
+		}
+	}
+}
+
+// copyStream writes until the writer has to end. It fails if the ring does.
+func (w *writer) copyStream() (err error) {
+	defer func(panicOnFault bool) { // the ring may have been replaced by then
+		debug.SetPanicOnFault(panicOnFault)
+		w.ring.caught(recover(), &err)
+	}(debug.SetPanicOnFault(true))
 	retry := retryFirst
 	for w.await() {
 		now, end := time.Now(), w.ring.end.Load()
@@ -82,10 +101,12 @@ func (w *writer) run() {
 			w.sights = append(w.sights, sight{end, now})
 		}
 		if err := w.write(w.shared, w.segments.take(w.ring, end, w.shared)...); err != nil {
+			w.busy.Unlock()
 			select {
 			case <-time.After(retry):
 			case <-w.killed:
 			}
+			w.busy.Lock()
 			retry = min(2*retry, retryMax)
 			continue
 		}
@@ -97,7 +118,13 @@ func (w *writer) run() {
 		if w.wrote != nil {
 			w.wrote()
 		}
+		w.busy.Unlock()
+		w.busy.Lock() //nolint:staticcheck // a repair gets its turn
 	}
+	if !w.ring.usable() {
+		return errRingBroken
+	}
+	return nil
 }
 
 // write writes batches, frees their room in the ring, and counts them.
@@ -124,9 +151,10 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	return nil
 }
 
-// await waits until there is something to write. It returns false when the writer has to end.
+// await waits until there is something to write. It returns false when the writer has to end, or
+// the ring is broken.
 func (w *writer) await() bool {
-	for {
+	for w.ring.usable() {
 		end, synced := w.ring.end.Load(), w.synced.Load()
 		oldest := w.oldest.Load()
 		if end == synced {
@@ -154,6 +182,7 @@ func (w *writer) await() bool {
 		}
 		w.sleep(half, wait)
 	}
+	return false
 }
 
 // sleep returns when the stream has reached a position, after a time if it is not 0, or when the
@@ -168,10 +197,20 @@ func (w *writer) sleep(position uint64, limit time.Duration) {
 	if limit > 0 {
 		after = time.After(limit)
 	}
+	w.rest(after)
+}
+
+// rest waits until the writer is woken, or until a time. It returns false if the writer has to end.
+func (w *writer) rest(until <-chan time.Time) bool {
+	w.busy.Unlock()
+	defer w.busy.Lock()
 	select {
 	case <-w.wake:
-	case <-after:
+	case <-until:
 	case <-w.killed:
+		return false
 	case <-w.closing:
+		return false
 	}
+	return true
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -49,6 +50,9 @@ var oldPromiseMagics = []string{"anodepr2", "anodepr3"}
 type PromiseFile struct {
 	Path string
 
+	// mu keeps Rewrite, which another goroutine calls, apart from Save.
+	mu   sync.Mutex
+	last []byte   // the block of the last saved promise
 	file *os.File // open since Load has found it or Save has made it
 	// newest is the block that certainly holds the last saved promise, and number is that promise's
 	// number. A save begins with the other block, because a failed write may leave anything there.
@@ -128,6 +132,10 @@ func openBlock(b []byte) (body []byte, number uint64) {
 
 // Save writes the promise, and returns when it is synced. The first save creates the file.
 func (p *PromiseFile) Save(promise paxos.Promise) error {
+	if !p.mu.TryLock() { // the replica must not wait for Rewrite
+		return ErrDiskHangs
+	}
+	defer p.mu.Unlock()
 	body := wire.AppendValue(nil, &promise)
 	if room := promiseBlock - promiseBody; len(body) > room {
 		return fmt.Errorf("%s: a promise of %d bytes does not fit: there is room for %d", p.Path, len(body), room)
@@ -145,7 +153,7 @@ func (p *PromiseFile) Save(promise paxos.Promise) error {
 	if err := p.write(other, b); err != nil {
 		return fmt.Errorf("write promise: %w", err)
 	}
-	p.newest, p.number = other, p.number+1
+	p.newest, p.number, p.last = other, p.number+1, b
 	// One block now holds the promise. If the second write fails, the next save begins with that
 	// block.
 	_ = p.write(1-other, b)
@@ -227,8 +235,20 @@ func (p *PromiseFile) create(block []byte) error {
 		_ = f.Close()
 		return fmt.Errorf("write promise: %w", err)
 	}
-	p.file, p.newest, p.number = f, 0, p.number+1
+	p.Close()
+	p.file, p.newest, p.number, p.last = f, 0, p.number+1, block
 	return nil
+}
+
+// Rewrite makes the file again, with the last saved promise, after somebody has removed it. Any
+// goroutine may call it, between the first Save and Close.
+func (p *PromiseFile) Rewrite() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.last == nil {
+		return fmt.Errorf("%s: no promise was saved", p.Path)
+	}
+	return p.create(p.last)
 }
 
 // Close closes the file. The next Load opens it again.

@@ -3,12 +3,10 @@ package server
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
@@ -22,26 +20,20 @@ var ErrDataDirInUse = errors.New("the data directory is in use")
 // locked, and the files stay open, until the node has stopped.
 type dataDir struct {
 	path    string
-	lock    *os.File
+	dir     *opendir.Dir
 	files   []*replica.PromiseFile
 	closing sync.Once
 }
 
 func openDataDir(path string) (*dataDir, error) {
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+	dir, err := opendir.OpenLocked(path)
+	if errors.Is(err, opendir.ErrLocked) {
+		return nil, fmt.Errorf("%s: %w: this node seems to run already; if another one uses it, give each a directory of its own", path, ErrDataDirInUse)
 	}
-	lock, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	// Some network file systems have no locks for directories. There nothing prevents a second
-	// node.
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
-		_ = lock.Close()
-		return nil, fmt.Errorf("%s: %w: this node seems to run already; if another one uses it, give each a directory of its own", path, ErrDataDirInUse)
-	}
-	return &dataDir{path: path, lock: lock}, nil
+	return &dataDir{path: path, dir: dir}, nil
 }
 
 // disk is the promise file of one replica.
@@ -60,7 +52,7 @@ func (d *dataDir) close() {
 		for _, f := range d.files {
 			f.Close()
 		}
-		_ = d.lock.Close()
+		d.dir.Close()
 	})
 }
 

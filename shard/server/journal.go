@@ -357,6 +357,6 @@ func (n *Node) closeJournal(s *hosted) {
 		return
 	}
 	if err := s.journal.Close(); err != nil {
-		n.cfg.Log.Warn("the newest entries are only in shared memory", "shard", uint32(s.Group), "error", err)
+		n.cfg.Log.Warn("the newest entries may not be on disk", "shard", uint32(s.Group), "error", err)
 	}
 }

@@ -57,6 +57,7 @@ type Node struct {
 	problems    problems
 	summary     atomic.Pointer[summary] // the latest status for clients
 	blocked     blockedPorts
+	files       fileWatch
 
 	stopping, stopped sync.Once
 	stopAt            atomic.Pointer[time.Time] // when Stop was called
@@ -98,6 +99,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n := &Node{cfg: cfg, data: data, stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
+	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.names = names{lookUp: cfg.LookUp, ips: map[string]netip.Addr{}}
 	n.memory.divide(plan, len(cfg.Topology.ReplicasOn(cfg.Name)))
@@ -122,8 +124,9 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.wg.Go(func() { n.watch(run) })
 	if n.cfg.Durability != Memory {
-		n.wg.Go(func() { n.writeCheckpoints(run) })
+		n.goWithDisk(run, n.writeCheckpoints)
 	}
+	n.goWithDisk(run, n.watchFiles)
 	n.wg.Go(func() { n.watchMemory(run) })
 	return n, nil
 }

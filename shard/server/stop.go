@@ -14,8 +14,8 @@ import (
 // stopPoll is how often a node that waits to stop asks the others again.
 const stopPoll = 20 * time.Millisecond
 
-// StopWait returns how long AwaitStop may take. It is 0 if the node has its data on disk, because
-// then a stop loses nothing.
+// StopWait returns how long AwaitStop may wait for other nodes. It is 0 if the node has its data on
+// disk, because then a stop loses nothing.
 func (n *Node) StopWait() time.Duration {
 	if n.cfg.Durability != Memory {
 		return 0
@@ -27,7 +27,11 @@ func (n *Node) StopWait() time.Duration {
 // milliseconds if all other nodes are well, and at most [Node.StopWait]. If it takes longer,
 // AwaitStop calls report, unless that is nil, with the nodes that it waits for. Nodes that are
 // stopped together take turns, in the order of the topology. The caller then calls Stop.
+//
+// A node whose files were removed first writes its data to the disk again, for at most
+// Config.StopWait. It calls report then, too.
 func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
+	n.awaitFiles(ctx, report)
 	ctx, cancel := context.WithTimeout(ctx, n.StopWait())
 	defer cancel()
 	reported := ""

@@ -1,0 +1,242 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// A node checks regularly that its files and rings are still there. It has all data in memory, so
+// it writes again what was removed. It follows a directory that was moved or unmounted, and writes
+// nothing to the old path, which may be on another disk.
+
+const (
+	// filesEvery is how often the files are checked.
+	filesEvery = time.Second
+	// repairedFor is how long a repair remains a warning. The alert for warnings needs 15 minutes.
+	repairedFor = 20 * time.Minute
+	// diskPatience is how long a node that stops waits for a disk that hangs.
+	diskPatience = 5 * time.Second
+)
+
+// fileWatch is the state of [Node.watchFiles]. Other goroutines use only the channels.
+type fileWatch struct {
+	// asked takes requests for a check. The answer is whether a repair is under way.
+	asked chan chan bool
+	ended <-chan struct{} // closed when the node stops
+	// lost is what has begun the last repair, and repairedAt is when that ended, or zero.
+	lost       error
+	repairedAt time.Time
+	problem    admin.Problem // the one that is reported; without text if there is none
+}
+
+// findings is the result of one check. Each field has the first of its kind.
+type findings struct {
+	lost error
+	// stuck says why a repair fails. moved says where a directory is that the node still uses.
+	stuck, moved error
+	repairing    bool
+}
+
+// add adds the results of a step.
+func (f *findings) add(lost, err error) {
+	f.lost = cmp.Or(f.lost, lost)
+	if errors.As(err, new(opendir.MovedError)) {
+		f.moved = cmp.Or(f.moved, err)
+	} else {
+		f.stuck = cmp.Or(f.stuck, err)
+	}
+}
+
+// goWithDisk runs a part of the node that uses the disk. A stop waits for it only for a while.
+func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		part(run)
+	}()
+	n.wg.Go(func() {
+		<-run.Done()
+		select {
+		case <-ended:
+		case <-time.After(diskPatience):
+		}
+	})
+}
+
+// watchFiles checks and repairs the files until the node stops.
+func (n *Node) watchFiles(run context.Context) {
+	tick := time.NewTicker(filesEvery)
+	defer tick.Stop()
+	for {
+		var answer chan bool
+		select {
+		case <-run.Done():
+			return
+		case <-tick.C:
+		case answer = <-n.files.asked:
+		}
+		found := n.repairFiles()
+		if run.Err() != nil {
+			return // the journals may be closed
+		}
+		n.reportFiles(time.Now(), &found)
+		if answer != nil {
+			answer <- found.repairing && found.stuck == nil
+		}
+	}
+}
+
+// repairFiles checks all files once, and begins to repair them.
+func (n *Node) repairFiles() (f findings) {
+	var away error // why nothing can be created in the data directory
+	if n.data != nil {
+		var lost error
+		if away = n.data.dir.Check(); errors.Is(away, opendir.ErrRemoved) {
+			lost, away = away, n.data.dir.Recreate(true)
+		}
+		f.add(lost, away)
+	}
+	for _, s := range n.hosted {
+		loop := s.loop.Load()
+		if loop == nil {
+			continue
+		}
+		lost, noPromise := n.repairPromise(s, away)
+		f.lost, f.stuck = cmp.Or(f.lost, lost), cmp.Or(f.stuck, noPromise)
+		if s.journal == nil {
+			continue
+		}
+		f.add(s.journal.RepairRing(func(fn func()) {
+			// Without a time limit, fn has run or never will.
+			_ = loop.Do(context.Background(), func(*replica.Replica) { fn() })
+		}))
+		if noPromise != nil { // the next process would ignore the journal
+			s.journal.Suspend()
+			continue
+		}
+		f.add(s.journal.RepairFiles(away == nil))
+		f.repairing = f.repairing || !s.journal.Repaired()
+	}
+	return f
+}
+
+// repairPromise writes the promise file of a replica again if it is lost.
+func (n *Node) repairPromise(s *hosted, away error) (lost, err error) {
+	file, ok := s.disk.(*replica.PromiseFile)
+	if !ok || n.data == nil {
+		return nil, nil
+	}
+	name := filepath.Base(file.Path)
+	if lost = n.data.dir.CheckFile(name); lost == nil {
+		return nil, nil
+	}
+	if away != nil {
+		return lost, away
+	}
+	if err := file.Rewrite(); err != nil {
+		return lost, err
+	}
+	n.data.dir.Forget(name)
+	return lost, nil
+}
+
+// reportFiles reports the problem with the files, and logs each change of it.
+func (n *Node) reportFiles(now time.Time, f *findings) {
+	w := &n.files
+	if f.lost != nil && (w.lost == nil || !w.repairedAt.IsZero()) {
+		w.lost, w.repairedAt = f.lost, time.Time{}
+	}
+	if w.lost != nil && w.repairedAt.IsZero() && f.stuck == nil && !f.repairing {
+		w.repairedAt = now
+	}
+	if !w.repairedAt.IsZero() && now.Sub(w.repairedAt) > repairedFor {
+		w.lost, w.repairedAt = nil, time.Time{}
+	}
+	p, before := w.diagnose(f), w.problem
+	w.problem = p
+	switch {
+	case p.Text == before.Text && (f.lost == nil || f.stuck != nil):
+	case p.Text == "":
+		n.Solved(p)
+		n.cfg.Log.Info("the files of the node are in place", "cause", p.Cause)
+	default:
+		level := slog.LevelError
+		if p.Severity == admin.Warning {
+			level = slog.LevelWarn
+		}
+		n.Report(p)
+		n.cfg.Log.Log(context.Background(), level, p.Text, "cause", p.Cause)
+	}
+}
+
+// diagnose returns the problem with the files. It has no text if there is none.
+func (w *fileWatch) diagnose(f *findings) admin.Problem {
+	p := admin.Problem{Cause: admin.CauseDisk, Severity: admin.Failure, Logged: true}
+	switch {
+	case f.stuck != nil:
+		p.Text = fmt.Sprintf("%v, and the node cannot write it again: %v. Do not restart the node: "+
+			"its data is in memory, and it saves the data when you have solved this. "+
+			"Until then writes can wait", w.lost, f.stuck)
+	case f.moved != nil:
+		p.Text = fmt.Sprintf("%v. The node goes on writing to that directory, but would not find "+
+			"its data after a restart. Do not restart it before", f.moved)
+	case f.repairing:
+		p.Text = fmt.Sprintf("%v. The node writes its data to the disk again, from memory, and "+
+			"acknowledges no writes until it is done. Do not kill it", w.lost)
+	case w.lost != nil:
+		p.Severity = admin.Warning
+		p.Text = fmt.Sprintf("%v. The node has written it again, from memory, and nothing is lost. "+
+			"Find out who did that; to empty a data directory, stop its node first", w.lost)
+	}
+	return p
+}
+
+// awaitFiles checks the files before a stop, and waits for a repair. It logs an error if the next
+// start will not find the data.
+func (n *Node) awaitFiles(ctx context.Context, report func(string)) {
+	repairing := n.askFiles(ctx)
+	if repairing {
+		const why = "writes its data to the disk again, because files were lost"
+		n.cfg.Log.Warn("the node waits before it stops: it "+why, "at_most", n.cfg.StopWait)
+		if report != nil {
+			report("waits before it stops: " + why)
+		}
+	}
+	for end := time.Now().Add(n.cfg.StopWait); repairing && time.Now().Before(end); {
+		time.Sleep(stopPoll)
+		repairing = n.askFiles(ctx)
+	}
+	for _, p := range n.problems.open() {
+		if p.Cause == admin.CauseDisk && p.Shard == nil && p.Severity == admin.Failure {
+			n.cfg.Log.Error("the node stops, and its next start may not find its data",
+				"cause", p.Cause, "problem", p.Text)
+		}
+	}
+}
+
+// askFiles has the files checked now, and reports whether a repair is under way.
+func (n *Node) askFiles(ctx context.Context) (repairing bool) {
+	ctx, cancel := context.WithTimeout(ctx, diskPatience)
+	defer cancel()
+	answer := make(chan bool, 1)
+	for asked := n.files.asked; ; asked = nil {
+		select {
+		case asked <- answer:
+		case repairing = <-answer:
+			return repairing
+		case <-n.files.ended:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
