@@ -92,7 +92,7 @@ var table = []row{
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
 		never: []string{"./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/journal"},
-		may:   []string{"./internal/crc32c", "./internal/fsync", "./internal/nontemporal", "./paxos", "./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/crc32c", "./internal/fsync", "./internal/nontemporal", "./internal/opendir", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
 		may:   []string{"./bpf", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
@@ -101,7 +101,7 @@ var table = []row{
 		may:   []string{"./internal/deprecated", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/server"},
-		may:   []string{"./internal/fsync", "./paxos/...", "./shard/...", "./txn/..."},
+		may:   []string{"./internal/fsync", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/..."}},
 	{packages: []string{"./client"},
 		may: []string{"./internal/access", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
@@ -117,6 +117,7 @@ var table = []row{
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./paxos/wire"}},
+	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }
 
