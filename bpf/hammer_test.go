@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	hammerThreads = 3
+	hammerThreads = 2
 	burstOps      = 64
 	// wantedRaces is how many claims must have been lost to another CPU, and how many fences must
 	// have fallen into a burst, before the test has seen enough. Programs that do not compare
@@ -30,7 +30,7 @@ const (
 // Bug 2: state was read, changed and written back, which races with the fence and with other CPUs.
 // Bug 8: all CPUs shared one scratch cell, so a reply could have the op of another packet.
 //
-// Several threads send the same ops in the same order through both programs. One of them owns the
+// Two threads send the same ops in the same order through both programs. One of them owns the
 // slot and fences it at a random moment. Every op that was acknowledged must be drained exactly
 // once, in order and with its own body, and every reply must have the op of its own packet.
 func TestFenceInABurst(t *testing.T) {
@@ -42,6 +42,7 @@ func TestFenceInABurst(t *testing.T) {
 	began := time.Now()
 	for round := 0; fencedEarly < wantedRaces || raced < wantedRaces; round++ {
 		b := newBurst(c, last)
+		b.staggered = round%2 == 1
 		end, drained := b.run(t, k, s, rng.IntN(burstOps))
 		if wire.Op(drained) != end-last {
 			t.Fatalf("round %d: fenced at op %d after %d, drained %d", round, end, last, drained)
@@ -87,6 +88,8 @@ type burst struct {
 	first   wire.Op
 	packets [hammerThreads][][]byte
 	highest atomic.Uint64 // op acknowledged
+	// staggered: thread 1 is one op behind, so different ops meet. Otherwise the same ones do.
+	staggered bool
 }
 
 func newBurst(c Config, after wire.Op) *burst {
@@ -105,15 +108,18 @@ func newBurst(c Config, after wire.Op) *burst {
 
 // run sends everything. The owner fences after it has sent a number of packets.
 func (b *burst) run(t *testing.T, k *Kernel, s *Slot, fenceAt int) (end wire.Op, drained int) {
-	var ready, all sync.WaitGroup
-	ready.Add(hammerThreads)
+	var all sync.WaitGroup
+	var together lockstep
 	for i := range b.packets {
 		all.Go(func() {
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			ready.Done()
-			ready.Wait()
+			together.join(t, i)
+			if b.staggered && i == 1 {
+				together.step(i)
+			} else if b.staggered {
+				defer together.step(i)
+			}
 			for n, p := range b.packets[i] {
+				together.step(i)
 				if i == 0 && n == fenceAt {
 					end, drained = b.fence(t, s)
 				}
@@ -179,21 +185,26 @@ func TestNoDuplicateIsAnsweredBehindAFence(t *testing.T) {
 		hooks[round%2].run(t, k, p)
 		before := refused()
 		var sent sync.WaitGroup
-		var started atomic.Bool
+		var together lockstep
+		var at wire.Time
 		sent.Go(func() {
+			together.join(t, 0)
+			together.step(0)
+			together.step(0)
 			for range 20 {
-				started.Store(true)
 				hooks[round%2].run(t, k, p)
 			}
 		})
-		for !started.Load() {
-			runtime.Gosched()
-		}
-		for spin := rng.IntN(20000); spin > 0; spin-- {
-			_ = s.AckedAt()
-		}
-		s.Fence()
-		at := s.AckedAt()
+		sent.Go(func() {
+			together.join(t, 1)
+			together.step(1) // the other thread may have lost its CPU while it waited here
+			together.step(1)
+			for spin := rng.IntN(20000); spin > 0; spin-- {
+				_ = s.AckedAt()
+			}
+			s.Fence()
+			at = s.AckedAt()
+		})
 		sent.Wait()
 		if s.AckedAt() != at && refused() == before {
 			t.Fatalf("round %d: acknowledged at %d, behind the fence that read %d", round, s.AckedAt(), at)
@@ -215,6 +226,8 @@ func severalCPUs(t *testing.T) {
 	if runtime.NumCPU() < 2 {
 		t.Skip("one CPU races nobody")
 	}
+	before := runtime.GOMAXPROCS(max(2, runtime.GOMAXPROCS(0)))
+	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
 }
 
 // A reader that finds the tag of a record always finds a complete record.

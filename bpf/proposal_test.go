@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -133,42 +132,42 @@ func TestProposalNumbersComeToTheirEnd(t *testing.T) {
 	}
 }
 
-// Several threads send proposals that conflict with each other, until one of them fences the slot.
-// User space finds all that were answered, and no two that conflict.
+// Two threads send proposals at the same moments, until one of them fences the slot. User space
+// finds all that were answered, and no two that conflict.
+//
+// Every other pair conflicts. The other pairs race whenever their programs overlap at all, because
+// only the claim keeps them apart.
 func TestProposalsInABurst(t *testing.T) {
+	const threads = hammerThreads
 	severalCPUs(t)
 	k, s, c := recorder(t, 1024)
 	rng := rand.New(rand.NewPCG(1, 1))
-	// A program has raced if it lost a claim, and contended if it saw another one at work and
-	// claimed nothing. Programs that do not compare before they swap contend, too.
-	met := func() (raced, contended uint64) {
-		counts, err := s.Counters()
-		if err != nil {
-			t.Fatal(err)
+	cell := func(seq uint64) wire.Cell {
+		if seq/threads%2 == 0 {
+			return wire.Cell(seq - seq%threads)
 		}
-		return counts[kernelReasonREASON_RACED], counts[kernelReasonREASON_CONTENDED]
+		return wire.Cell(seq)
 	}
-	var raced, contended uint64
+	var raced uint64 // programs that do not compare before they swap never lose a claim
 	began := time.Now()
-	for round := 0; raced < 3 && time.Since(began) < hammerPatience; round++ {
-		var ready, all sync.WaitGroup
-		ready.Add(hammerThreads)
-		var answered [hammerThreads][]uint64
+	for round := 0; raced < wantedRaces && time.Since(began) < hammerPatience; round++ {
+		var all sync.WaitGroup
+		var together lockstep
+		var answered [threads][]uint64
 		var drained []uint64
 		fenceAt := rng.IntN(burstOps)
 		for i := range answered {
 			all.Go(func() {
-				runtime.LockOSThread()
-				defer runtime.UnlockOSThread()
-				ready.Done()
-				ready.Wait()
+				together.join(t, i)
 				for n := range burstOps {
+					seq := uint64(n*threads + i)
+					p := proposal(c, seq, cell(seq))
+					together.step(i)
 					if i == 0 && n == fenceAt {
 						s.Fence()
 						drained = proposals(s)
 					}
-					seq := uint64(n*hammerThreads + i)
-					if v, _ := hooks[i%len(hooks)].run(t, k, proposal(c, seq, wire.Cell(n))); v == model.Answer {
+					if v, _ := hooks[round>>i%len(hooks)].run(t, k, p); v == model.Answer {
 						answered[i] = append(answered[i], seq)
 					}
 				}
@@ -183,7 +182,7 @@ func TestProposalsInABurst(t *testing.T) {
 		if left := proposals(s); len(left) > 0 {
 			t.Fatalf("round %d: %d were recorded behind the fence", round, left)
 		}
-		same := func(a, b uint64) bool { return a/hammerThreads == b/hammerThreads }
+		same := func(a, b uint64) bool { return cell(a) == cell(b) }
 		if n := len(drained); len(slices.CompactFunc(drained, same)) != n {
 			t.Fatalf("round %d: some of %d conflict", round, found)
 		}
@@ -191,9 +190,13 @@ func TestProposalsInABurst(t *testing.T) {
 		if err := s.Arm(c, 0); err != nil {
 			t.Fatal(err)
 		}
-		raced, contended = met()
+		counts, err := s.Counters()
+		if err != nil {
+			t.Fatal(err)
+		}
+		raced = counts[kernelReasonREASON_RACED]
 	}
-	if raced+contended == 0 {
+	if raced == 0 {
 		t.Error("no two programs have met")
 	}
 }
