@@ -13,6 +13,7 @@
 //	scan PREFIX
 //	scan PREFIX limit NUMBER
 //
-// Statements end at a semicolon or at the end of a line. # begins a comment. Spaces separate words.
-// A word in double quotes can have any characters, with the escapes of Go.
+// Statements end at a semicolon or at the end of a line. Spaces separate words. A # at the start of
+// a word begins a comment. A word in double quotes can have any characters, with the escapes of Go.
+// In single quotes nothing has a special meaning. `anode shell` has the same words.
 package statement

@@ -1,13 +1,15 @@
 package statement
 
 import (
+	"errors"
+	"fmt"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
+	"github.com/anodekv/anode/internal/input"
 )
 
 // usage is the syntax of each verb.
@@ -48,6 +50,9 @@ func Parse(text string) ([]Statement, error) {
 			return nil, err
 		}
 		one, err := parse(line)
+		if e := new(Error); errors.As(err, &e) && s.tag != "" {
+			e.Why += fmt.Sprintf("; %s begins a comment, unless it is in quotes", s.tag)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +140,9 @@ func putTTL(s *Statement, line []word) ([]word, error) {
 	if len(line) == 1 {
 		return nil, mistake(line[0].at, "ttl has no time: write one such as 30s or 12h")
 	}
-	if s.TTL, err = time.ParseDuration(line[1].text); err != nil || s.TTL <= 0 {
+	if s.TTL, err = input.Duration(line[1].text); err != nil {
+		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time; %v", Quote(line[1].text), err)
+	} else if s.TTL <= 0 {
 		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time such as 30s or 12h", Quote(line[1].text))
 	}
 	return line[2:], nil
@@ -145,8 +152,8 @@ func addNumber(s *Statement, line []word) (_ []word, err error) {
 	if len(line) == 0 {
 		return nil, mistake(s.At, "add has no number: write %s", usage[Add])
 	}
-	if s.Number, err = strconv.ParseInt(line[0].text, 10, 64); err != nil {
-		return nil, mistake(line[0].at, "%s is not an integer of 64 bits", Quote(line[0].text))
+	if s.Number, err = input.Int(line[0].text); err != nil {
+		return nil, mistake(line[0].at, "%s is not an integer of 64 bits: %v", Quote(line[0].text), err)
 	}
 	return line[1:], nil
 }
@@ -185,7 +192,7 @@ func scanLimit(s *Statement, line []word) (_ []word, err error) {
 	if len(line) == 1 {
 		return nil, mistake(line[0].at, "limit has no number: write %s", usage[Scan])
 	}
-	if s.Number, err = strconv.ParseInt(line[1].text, 10, 32); err != nil || s.Number < 1 {
+	if s.Number, err = input.Int(line[1].text); err != nil || s.Number < 1 || s.Number > math.MaxInt32 {
 		return nil, mistake(line[1].at, "the limit is %s: must be an integer above 0", Quote(line[1].text))
 	}
 	return line[2:], nil

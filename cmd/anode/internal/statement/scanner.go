@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/anodekv/anode/internal/input"
 )
 
 // word is one word of a text.
@@ -18,8 +20,8 @@ type word struct {
 type scanner struct {
 	rest string
 	at   Position
-	// shell: words may be in single quotes, too, as in a shell.
-	shell bool
+	// tag is the comment of the last statement if it looks like a word, as #fff does.
+	tag string
 }
 
 // Command is the words of a command of `anode shell`.
@@ -58,10 +60,9 @@ func (c Command) Statements() ([]Statement, error) {
 	return out, nil
 }
 
-// Split splits the text of `anode shell` into commands. A word may be in single quotes, in which
-// nothing has a special meaning.
+// Split splits the text of `anode shell` into commands. Their words are those of statements.
 func Split(text string) (commands []Command, err error) {
-	s := scanner{rest: text, at: Position{1, 1}, shell: true}
+	s := scanner{rest: text, at: Position{1, 1}}
 	for {
 		line, err := s.next()
 		if err != nil || len(line) == 0 {
@@ -75,17 +76,20 @@ func Split(text string) (commands []Command, err error) {
 // statements.
 func (s *scanner) next() ([]word, error) {
 	var words []word
+	s.tag = ""
 	for s.rest != "" {
 		r, size := utf8.DecodeRuneInString(s.rest)
 		switch {
-		case r == ';' || r == '\n':
+		case r == ';' || r == '\n' || r == '\r':
 			s.advance(size)
 			if len(words) > 0 {
 				return words, nil
 			}
 		case r == '#':
-			s.comment()
-		case unicode.IsSpace(r):
+			if text := s.comment(); len(words) > 0 {
+				s.tag = strings.TrimSuffix(strings.Fields(text)[0], "#")
+			}
+		case unicode.IsSpace(r), len(words) == 0 && strings.HasPrefix(s.rest, input.ByteOrderMark):
 			s.advance(size)
 		default:
 			w, err := s.word()
@@ -98,65 +102,101 @@ func (s *scanner) next() ([]word, error) {
 	return words, nil
 }
 
-func (s *scanner) comment() {
-	end := strings.IndexByte(s.rest, '\n')
-	if end < 0 {
-		end = len(s.rest)
-	}
-	s.advance(end)
+// comment skips a comment, and returns it.
+func (s *scanner) comment() string {
+	text := s.line()
+	s.advance(len(text))
+	return text
 }
 
-func (s *scanner) word() (word, error) {
-	switch {
-	case s.rest[0] == '"':
-		return s.quoted()
-	case s.rest[0] == '\'' && s.shell:
-		return s.literal()
+// line returns the rest of the line.
+func (s *scanner) line() string {
+	if end := strings.IndexAny(s.rest, "\r\n"); end >= 0 {
+		return s.rest[:end]
 	}
-	end := strings.IndexFunc(s.rest, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`;#"`, r) })
+	return s.rest
+}
+
+// typographic are the quotes that word processors put in place of " and '.
+const typographic = "“”„‘’"
+
+func (s *scanner) word() (w word, err error) {
+	w.at = s.at
+	var size int
+	switch first, _ := utf8.DecodeRuneInString(s.rest); {
+	case first == '"':
+		w.text, size, err = s.doubleQuoted()
+	case first == '\'':
+		w.text, size, err = s.singleQuoted()
+	case strings.ContainsRune(typographic, first):
+		err = mistake(s.at, `the word begins with the typographic quote %c: write " in its place, or around the word`, first)
+	default:
+		return s.bare()
+	}
+	if err != nil {
+		return w, err
+	}
+	w.quoted = true
+	s.advance(size)
+	if r, _ := utf8.DecodeRuneInString(s.rest); s.rest != "" && !endsWord(r) {
+		return w, mistake(s.at, "a space is missing after the quote")
+	}
+	return w, nil
+}
+
+func endsWord(r rune) bool { return unicode.IsSpace(r) || r == ';' }
+
+// bare reads a word without quotes.
+func (s *scanner) bare() (word, error) {
+	end := strings.IndexFunc(s.rest, func(r rune) bool { return endsWord(r) || r == '"' })
 	if end < 0 {
 		end = len(s.rest)
 	}
 	w := word{text: s.rest[:end], at: s.at}
 	s.advance(end)
-	if strings.HasPrefix(s.rest, `"`) {
+	r, size := utf8.DecodeRuneInString(s.rest)
+	next, _ := utf8.DecodeRuneInString(s.rest[size:])
+	switch {
+	case r == '"':
 		return w, mistake(s.at, "a quote in the middle of a word: put the whole word in quotes")
+	case size > 1 && len(s.rest) > size && !endsWord(next):
+		return w, mistake(s.at, "the special space %U can be a part of the word or end it: write a plain space, or put the word in quotes", r)
 	}
 	return w, nil
 }
 
-// literal reads a word in single quotes.
-func (s *scanner) literal() (word, error) {
-	w := word{quoted: true, at: s.at}
+// singleQuoted returns the word in the single quotes at the position, and its size with them.
+func (s *scanner) singleQuoted() (text string, size int, err error) {
 	text, _, closed := strings.Cut(s.rest[1:], "'")
-	if !closed {
-		return w, mistake(s.at, "the quote is not closed")
+	if !closed || strings.Contains(text, "\n") {
+		return "", 0, mistake(s.at, "the quote is not closed")
 	}
-	w.text = text
-	s.advance(len(text) + 2)
-	return w, nil
+	return text, len(text) + 2, nil
 }
 
-// quoted reads a word in quotes. The word must end on its line, so that the error for a missing
-// quote has the right position.
-func (s *scanner) quoted() (word, error) {
-	w := word{quoted: true, at: s.at}
-	text, err := strconv.QuotedPrefix(s.rest)
-	if err != nil {
-		line, _, _ := strings.Cut(s.rest, "\n")
-		if strings.Count(line, `"`)-strings.Count(line, `\"`) < 2 {
-			return w, mistake(s.at, "the quote is not closed on this line")
+// doubleQuoted is singleQuoted for double quotes. The word must end on its line, so that the error
+// for a missing quote has the right position. Bytes that are not UTF-8 stay as they are.
+func (s *scanner) doubleQuoted() (text string, size int, err error) {
+	var b []byte
+	for rest := s.rest[1:]; rest != "" && rest[0] != '\n'; {
+		switch rest[0] {
+		case '"':
+			return string(b), len(s.rest) - len(rest) + 1, nil
+		case '\\':
+			r, multibyte, tail, err := strconv.UnquoteChar(rest, '"')
+			if err != nil {
+				return "", 0, mistake(s.at, `unknown escape in quotes: use \n, \t, \", \\, \xNN, \uNNNN, or single quotes, which have no escapes`)
+			}
+			if rest = tail; multibyte {
+				b = utf8.AppendRune(b, r)
+			} else {
+				b = append(b, byte(r))
+			}
+		default:
+			b, rest = append(b, rest[0]), rest[1:]
 		}
-		return w, mistake(s.at, `unknown escape in quotes: use \n, \t, \", \\, \xNN, \uNNNN`)
 	}
-	if w.text, err = strconv.Unquote(text); err != nil {
-		return w, mistake(s.at, "invalid word in quotes")
-	}
-	s.advance(len(text))
-	if r, _ := utf8.DecodeRuneInString(s.rest); s.rest != "" && !unicode.IsSpace(r) && r != ';' && r != '#' {
-		return w, mistake(s.at, "a space is missing after the quote")
-	}
-	return w, nil
+	return "", 0, mistake(s.at, "the quote is not closed on this line")
 }
 
 // advance skips n bytes.

@@ -87,9 +87,11 @@ func argument(word string) string {
 }
 
 // Quote returns a word as it is written in a statement. It is in double quotes if it has spaces,
-// unprintable characters or separators, or begins with a parenthesis like "(absent)".
+// unprintable characters or separators, or begins with a quote, or with a parenthesis like
+// "(absent)".
 func Quote(word string) string {
-	plain := word != "" && word[0] != '(' && utf8.ValidString(word)
+	first, _ := utf8.DecodeRuneInString(word)
+	plain := word != "" && !strings.ContainsRune("('"+typographic, first) && utf8.ValidString(word)
 	for _, r := range word {
 		plain = plain && unicode.IsPrint(r) && !unicode.IsSpace(r) && !strings.ContainsRune(`";#`, r)
 	}
