@@ -2,9 +2,12 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"strings"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/input"
 )
 
 // ConfigFromEnv returns the configuration that the environment describes, as the command anode
@@ -18,18 +21,22 @@ import (
 // Configuration files are only for the command. So that a program does not use another cluster than
 // the command, ConfigFromEnv fails if ANODE_CONFIG is set and ANODE_SERVERS is not.
 func ConfigFromEnv() (Config, error) {
-	cfg := Config{Servers: access.SplitServers(os.Getenv(access.ServersVariable))}
+	cfg := Config{Servers: input.List(os.Getenv(access.ServersVariable))}
 	if len(cfg.Servers) == 0 {
 		if file := os.Getenv("ANODE_CONFIG"); file != "" {
 			return Config{}, errors.New("ANODE_CONFIG is set, but programs do not read " + file + ": set ANODE_SERVERS, and ANODE_KEY_FILE if the cluster has keys")
 		}
 		cfg.Servers = []string{access.DefaultServer}
 	}
-	cfg.Transport = Transport(os.Getenv(access.TransportVariable))
+	cfg.Transport = Transport(strings.ToLower(input.Word(os.Getenv(access.TransportVariable))))
 	err := errors.Join(access.CheckServers(cfg.Servers), access.CheckTransport(string(cfg.Transport)))
-	if path := os.Getenv(access.KeyFileVariable); path != "" {
-		var bad error
-		cfg.Key, cfg.AlsoKey, bad = ReadKeyFile(path)
+	if path := os.Getenv(access.KeyFileVariable); input.Word(path) != "" {
+		name, bad := input.Path(path)
+		if bad == nil {
+			cfg.Key, cfg.AlsoKey, bad = ReadKeyFile(name)
+		} else {
+			bad = fmt.Errorf("%s is %q: %w", access.KeyFileVariable, path, bad)
+		}
 		err = errors.Join(err, bad)
 	}
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func main() {
@@ -17,6 +19,7 @@ func main() {
 	}
 	root.AddCommand(simCommand(), soakCommand())
 	root.AddCommand(labCommands()...)
+	flagvalue.Wrap(root)
 	if root.Execute() != nil {
 		os.Exit(1)
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -26,9 +26,9 @@ conflicts. Write "--" before a negative number.` + recordHelp + fmt.Sprintf(writ
   anode add -- stock -5`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			delta, err := strconv.ParseInt(args[1], 10, 64)
+			delta, err := input.Int(args[1])
 			if err != nil {
-				return fmt.Errorf("%q is not an integer of 64 bits", args[1])
+				return fmt.Errorf("%q is not an integer of 64 bits: %w", args[1], err)
 			}
 			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
 				sum, err := db.Add(ctx, args[0], delta)

@@ -27,7 +27,7 @@ To ask several nodes, separate their admin addresses by commas.`
 // adminAddresses reads the flags, the environment and the file of --config.
 func adminAddresses(cmd *cobra.Command) ([]string, error) {
 	f := cmd.Flags()
-	path, err := f.GetString("config")
+	path, err := configPath(cmd)
 	if err != nil {
 		return nil, err
 	}

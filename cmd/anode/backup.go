@@ -58,15 +58,22 @@ Exit codes:
   1  failure; what the message does not name is saved, and earlier parts are
      not touched`,
 		Example: `  anode backup --config /etc/anode/anode.yaml /backup
-  anode backup --config /etc/anode/anode.yaml --follow --keep 168h /backup`,
+  anode backup --config /etc/anode/anode.yaml --follow --keep 7d /backup`,
 		DisableFlagsInUseLine: true,
 		Args:                  cobra.ExactArgs(1),
 		ValidArgsFunction:     completeDir,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") && keep <= 0 {
-				return fmt.Errorf("--keep is %v: must be positive, such as 168h for a week", keep)
+				return fmt.Errorf("--keep is %v: must be positive, such as 7d", keep)
 			}
-			r := backupRun{into: args[0], keep: keep, output: output}
+			into, err := pathArgument(args[0])
+			if err != nil {
+				return err
+			}
+			if into == "-" {
+				return errors.New("a backup is a directory, and cannot go to standard output: name one, or use 'anode dump'")
+			}
+			r := backupRun{into: into, keep: keep, output: output}
 			defer r.close()
 			if err := r.begin(cmd); err != nil {
 				return explainBackup(err)

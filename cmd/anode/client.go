@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -23,8 +24,8 @@ import (
 // clientFlags adds the flags of commands that use a cluster as its clients do.
 func clientFlags(cmd *cobra.Command, timeout string) {
 	f := cmd.Flags()
-	f.String("servers", access.DefaultServer,
-		"`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
+	f.Var(new(serverList), "servers", "`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
+	f.Lookup("servers").DefValue = strconv.Quote(access.DefaultServer) // for the help
 	fileFlag(cmd, "key-file", "", "`file` with the cluster's client key [$ANODE_KEY_FILE]")
 	f.Duration("timeout", config.DefaultTimeout, timeout+" [$ANODE_TIMEOUT]")
 	f.String("transport", string(client.TransportAuto), "`protocol`: udp, tcp, or auto for TCP where UDP gets no answer [$ANODE_TRANSPORT]")
@@ -37,11 +38,13 @@ const totalTimeout = "time limit of the command"
 
 // loadClient reads the flags, the environment and the file of --config.
 func loadClient(cmd *cobra.Command) (config.Client, error) {
-	path, err := cmd.Flags().GetString("config")
+	path, err := configPath(cmd)
 	if err != nil {
 		return config.Client{}, err
 	}
-	return config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport"))
+	c, err := config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport"))
+	printWarnings(c.Warnings)
+	return c, err
 }
 
 func clientConfig(c *config.Client) client.Config {
@@ -186,6 +189,9 @@ func notConnected(c *config.Client, err error) error {
 	}
 	if refused(c) {
 		hint = "no node answers there; start the nodes, or check --servers"
+		if servers == access.DefaultServer {
+			hint += "; this is the default, and --config with the file of a node finds a cluster elsewhere"
+		}
 		if slices.ContainsFunc(c.Servers, acceptsTCP) {
 			hint = "no node answers there; is this the admin address (TCP)? --servers needs the port of a node (UDP)"
 		}

@@ -32,7 +32,7 @@ Exit codes:
 		Example: `  anode commit tapir
   anode commit log --admin 127.0.0.1:7070,127.0.0.1:7071`,
 		ValidArgs: []string{admin.CommitTapir, admin.CommitLog},
-		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		Args:      choiceArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			addrs, err := adminAddresses(cmd)
 			if err != nil {

@@ -32,7 +32,8 @@ func configCheckCommand() *cobra.Command {
 		Long: `Check a configuration file, and print all mistakes in it.
 
 The file is read as 'anode serve' reads it, with the same environment
-variables. Nothing is started and nothing is written.
+variables. Nothing is started and nothing is written. A node that already has
+data goes on with some mistakes, such as "shards: 010". They are warnings then.
 
 Exit codes:
   0  a node can start from the file
@@ -42,10 +43,12 @@ Exit codes:
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := config.Load(args[0], changed(cmd, "node"))
+			s, err := config.LoadNode(args[0], changed(cmd, "node"))
 			if err != nil {
 				return err
 			}
+			c := &s.Server
+			printWarnings(s.Warnings)
 			if output == "json" {
 				return json.NewEncoder(os.Stdout).Encode(map[string]any{
 					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
@@ -90,8 +93,8 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			fmt.Print(file)
-			return nil
+			_, err = fmt.Print(file)
+			return err
 		},
 	}
 	cmd.Flags().StringSliceVar(&hosts, "hosts", []string{"127.0.0.1", "127.0.0.1", "127.0.0.1"}, "`host` of each node, separated by commas")
@@ -109,13 +112,15 @@ func configKeysCommand() *cobra.Command {
 
 Nodes need both keys. Give clients only the line that begins with "client:":
 anyone who has the replica key can act as a node. With -o json, print the keys
-as one line, which is not a key file.
+as one line, which is not a key file. If standard output is a file that other
+users can read, the command makes it private first.
 
 Exit codes:
   0  success
   1  failure`,
-		Example: `  (umask 077; anode config keys > keys; grep ^client: keys > client-keys)`,
-		Args:    cobra.NoArgs,
+		Example: `  anode config keys > keys
+  (umask 077; grep ^client: keys > client-keys)`,
+		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			keys, err := access.NewKeys()
 			if err != nil {
@@ -125,10 +130,22 @@ Exit codes:
 			if output == "json" {
 				format = `{"replica":"%x","client":"%x"}` + "\n"
 			}
-			fmt.Printf(format, keys.Replica, keys.Client)
-			return nil
+			if err := makePrivate(os.Stdout); err != nil {
+				printWarnings([]string{fmt.Sprintf("other users can read the keys: %v; run chmod 0600 on the file", err)})
+			}
+			_, err = fmt.Printf(format, keys.Replica, keys.Client)
+			return err
 		},
 	}
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+// makePrivate takes the rights of other users from a regular file, if a node would refuse it as a
+// key file.
+func makePrivate(f *os.File) error {
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o027 != 0 {
+		return f.Chmod(0o600)
+	}
+	return nil
 }

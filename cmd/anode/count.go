@@ -36,6 +36,9 @@ Exit codes:
 				if err != nil {
 					return err
 				}
+				if n == 0 {
+					hintAtPattern(prefix)
+				}
 				format := "%d\n"
 				if output == "json" {
 					format = `{"keys":%d}` + "\n"

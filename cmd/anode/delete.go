@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,17 +13,41 @@ import (
 
 func deleteCommand() *cobra.Command {
 	var output string
+	var prefix prefixFlag
 	cmd := &cobra.Command{
 		Use:   "delete KEY...",
 		Short: "Delete keys",
 		Long: `Delete one or more keys in one transaction.
 
-It is not an error if a key does not exist.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
+It is not an error if a key does not exist. Keys have no wildcards.
+
+With --prefix, delete all keys that begin with the argument, and print how many.
+The prefix must not be empty. This takes one transaction for each 1,000 keys or
+fewer, and --timeout limits each. After a failure, some keys may be deleted:
+repeat the command. Keys that others write meanwhile can stay.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
 		Example: `  anode delete greeting
-  anode delete user/ann user/bob`,
-		Args: cobra.MinimumNArgs(1),
+  anode delete user/ann user/bob
+  anode delete --prefix user/`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("prefix") {
+				_, err := prefix.prefixes(args)
+				return err
+			}
+			return cobra.MinimumNArgs(1)(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, keys []string) error {
+			if cmd.Flags().Changed("prefix") {
+				prefixes, _ := prefix.prefixes(keys) // Args has checked them
+				return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
+					return deletePrefixes(ctx, db, timeout, prefixes, output)
+				})
+			}
 			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+				hint, err := hintAtPrefix(ctx, db, keys)
+				if err != nil {
+					return err
+				}
+				fmt.Fprint(os.Stderr, hint)
 				if err := deleteKeys(ctx, db, keys); err != nil {
 					return err
 				}
@@ -36,6 +61,7 @@ It is not an error if a key does not exist.` + recordHelp + fmt.Sprintf(writeExi
 		},
 	}
 	clientFlags(cmd, totalTimeout)
+	cmd.Flags().VarPF(&prefix, "prefix", "", "delete all keys that begin with the argument").NoOptDefVal = "true"
 	outputFlag(cmd, &output)
 	return cmd
 }

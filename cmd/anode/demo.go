@@ -15,6 +15,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/demo"
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -68,6 +69,9 @@ Exit codes:
 			// offloads.
 			log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 			if l.Listen != "" {
+				if l.KeyFile, err = input.Path(l.KeyFile); err != nil {
+					return fmt.Errorf("--key-file: %w", err)
+				}
 				l.Nodes, l.Shards, l.Offload, l.Log = cfg.Nodes, cfg.Shards, offloads, log
 				return explainStart(l.Run(ctx, func(at demo.Endpoints, c *local.Cluster) error {
 					return serveDemo(ctx, cmd, &l, at, c, output)
@@ -124,7 +128,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 		}
 	}
 	var redis net.Listener
-	if flag := cmd.Flag("redis"); flag.Value.String() != config.RedisOff {
+	if flag := cmd.Flag("redis"); !input.Off(flag.Value.String()) {
 		switch redis, err = listenRedis("--redis", flag.Value.String(), &c); {
 		case err == nil:
 			defer redis.Close()

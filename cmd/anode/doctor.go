@@ -51,12 +51,13 @@ Exit codes:
 				return doctor.ExamineUnit(cmd.Context(), unit, "--output="+output, fmt.Sprintf("--prove=%t", prove))
 			}
 			t := doctor.Target{Device: device}
-			if file != "" {
-				c, err := config.Load(file, changed(cmd, "node"))
+			if cmd.Flags().Changed("config") {
+				s, err := config.LoadNode(file, changed(cmd, "node"))
 				if err != nil {
 					return err
 				}
-				if t, err = doctor.TargetOf(cmd.Context(), c); err != nil {
+				printWarnings(s.Warnings)
+				if t, err = doctor.TargetOf(cmd.Context(), s.Server); err != nil {
 					return err
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/cmd/anode/internal/spool"
 )
 
 func dumpCommand() *cobra.Command {
@@ -23,13 +24,13 @@ func dumpCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump [FILE]",
 		Short: "Save all keys to a file",
-		Long: `Save all keys and values to a new file, or to standard output. 'anode restore'
-reads the dump.
+		Long: `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
+goes to standard output. 'anode restore' reads the dump.
 
 A dump shows the point in time at which it begins, and does not block writes.
 It reads old versions, which the shards keep for 30 s, or for less if there are
 many writes. A dump that takes longer fails: repeat it when there are fewer
-writes.
+writes. Up to 256 MiB wait in memory if standard output is read slowly.
 
 FILE appears when the dump is complete. A dump on standard output is complete
 only if the exit code is 0. Dumps have checksums and are not encrypted.
@@ -45,11 +46,17 @@ Exit codes:
   anode dump | zstd > monday.anode.zst`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeFile,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 1 && (args[0] == "-" || args[0] == "/dev/stdout") {
+				args = nil
+			}
 			if len(args) == 0 && isTerminal(os.Stdout) {
 				return errors.New("a dump is binary and standard output is a terminal: name a file")
 			}
 			if len(args) == 1 {
+				if args[0], err = pathArgument(args[0]); err != nil {
+					return err
+				}
 				if _, err := os.Lstat(args[0]); !errors.Is(err, fs.ErrNotExist) {
 					return fmt.Errorf("%s exists: choose another name", args[0])
 				}
@@ -57,6 +64,7 @@ Exit codes:
 			return withAllKeys(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 				d := backup.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Progress: progressWriter()}
 				if len(args) == 0 {
+					d.Spool = spool.DefaultLimit
 					s, err := d.To(ctx, os.Stdout)
 					if err != nil {
 						return err

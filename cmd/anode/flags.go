@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
+
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
+	"github.com/anodekv/anode/internal/input"
 )
 
 // choice is the value of a flag that accepts one of a few words.
@@ -23,13 +25,73 @@ func (c *choice) String() string { return *c.value }
 
 func (c *choice) Type() string { return strings.Join(c.allowed, "|") }
 
-func (c *choice) Set(word string) error {
-	if !slices.Contains(c.allowed, word) {
-		last := len(c.allowed) - 1
-		return fmt.Errorf("must be %s or %s", strings.Join(c.allowed[:last], ", "), c.allowed[last])
+func (c *choice) Set(text string) error {
+	word, err := input.Choice(text, c.allowed...)
+	if err == nil {
+		*c.value = word
 	}
-	*c.value = word
+	return err
+}
+
+// choiceArgument accepts one argument of a command's ValidArgs, and replaces it by its spelling
+// there.
+func choiceArgument(cmd *cobra.Command, args []string) error {
+	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
+		return err
+	}
+	if word, err := input.Choice(args[0], cmd.ValidArgs...); err == nil {
+		args[0] = word
+	}
+	return cobra.OnlyValidArgs(cmd, args)
+}
+
+// serverList is the value of --servers. Each use of the flag adds some.
+type serverList []string
+
+func (l *serverList) Type() string { return "string" }
+
+func (l *serverList) String() string { return strings.Join(*l, ",") }
+
+func (l *serverList) Set(text string) error {
+	servers := input.List(text)
+	if *l = append(*l, servers...); len(servers) == 0 {
+		return flagvalue.ErrEmpty
+	}
 	return nil
+}
+
+// pathArgument reads the name of a file. It replaces a ~ or a variable at its start, which
+// `anode shell`, systemd and quotes leave there.
+func pathArgument(text string) (string, error) {
+	if text == "" {
+		return "", errors.New("the name of the file or directory is empty")
+	}
+	if text[0] != '~' && text[0] != '$' {
+		return text, nil
+	}
+	path, err := input.Path(text)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", text, err)
+	}
+	if expanded, _ := input.Expand(text); expanded != path {
+		printWarnings([]string{fmt.Sprintf("%s exists in the working directory, and is taken as it is written", text)})
+	}
+	return path, nil
+}
+
+// configPath returns the value of --config. An empty one can only switch ANODE_CONFIG off.
+func configPath(cmd *cobra.Command) (string, error) {
+	f := cmd.Flag("config")
+	if f.Changed && f.Value.String() == "" && os.Getenv("ANODE_CONFIG") == "" {
+		return "", fmt.Errorf("--config: %w", flagvalue.ErrEmpty)
+	}
+	return f.Value.String(), nil
+}
+
+func printWarnings(warnings []string) {
+	for _, w := range warnings {
+		fmt.Fprintln(os.Stderr, "warning:", w)
+	}
 }
 
 // choiceFlag adds a flag that accepts one of a few words. The shell completes them.

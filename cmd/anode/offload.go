@@ -46,7 +46,7 @@ Exit codes:
   anode offload on --only ack,quorum --shard 3
   anode offload on --admin 127.0.0.1:7070,127.0.0.1:7071`,
 		ValidArgs: []string{"on", "off"},
-		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		Args:      choiceArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			addrs, err := adminAddresses(cmd)
 			if err != nil {
@@ -54,7 +54,7 @@ Exit codes:
 			}
 			offloads := replica.AllOffloads
 			if len(only) > 0 {
-				if offloads, err = replica.ParseOffloads(strings.Join(only, ",")); err != nil {
+				if offloads, err = replica.ParseOffloads(strings.ToLower(strings.Join(only, ","))); err != nil {
 					return fmt.Errorf("--only: %w", err)
 				}
 			}

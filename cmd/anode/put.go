@@ -48,7 +48,7 @@ With --ttl, the key is deleted that long after the commit. Without it, the key
 never expires, even if it had an expiry before. 'anode scan' shows expiries.`
 
 func ttlFlag(cmd *cobra.Command) {
-	cmd.Flags().Duration("ttl", 0, "time to live of the key, such as 30s or 12h")
+	cmd.Flags().Duration("ttl", 0, "time to live of the key, such as 30s, 12h or 7d")
 }
 
 // ttlOption returns the expiry that --ttl selects.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/pitr"
+	"github.com/anodekv/anode/internal/input"
 )
 
 func restoreCommand() *cobra.Command {
@@ -53,14 +55,17 @@ Exit codes:
 		ValidArgsFunction: completeFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.cmd = cmd
-			info, err := os.Stat(args[0])
-			if err == nil && info.IsDir() {
-				return r.backup(args[0])
+			path, err := pathArgument(args[0])
+			if err != nil {
+				return err
+			}
+			if info, err := os.Stat(path); err == nil && info.IsDir() {
+				return r.backup(path)
 			}
 			if r.at != "" {
-				return fmt.Errorf("%s is no directory: --at needs that of a backup, because a dump shows only one time", args[0])
+				return fmt.Errorf("%s is no directory: --at needs that of a backup, because a dump shows only one time", path)
 			}
-			return r.dump(args[0])
+			return r.dump(path)
 		},
 	}
 	clientFlags(cmd, "time limit of each transaction")
@@ -87,7 +92,7 @@ func (r *restoreRun) oneShard() bool { return r.cmd.Flags().Changed("shard") }
 func (r *restoreRun) dump(path string) error {
 	whole, err := backup.Verify(path)
 	if err != nil {
-		return err
+		return cmp.Or(backup.Identify(path), err)
 	}
 	for _, warning := range whole.Unreserved.Warnings() {
 		fmt.Fprintln(os.Stderr, warning)
@@ -158,12 +163,10 @@ func parseTime(text string) (t time.Time, err error) {
 	if text == "" {
 		return t, nil
 	}
-	for _, format := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04"} {
-		if t, err = time.ParseInLocation(format, text, time.Local); err == nil {
-			return t, nil
-		}
+	if t, err = input.Time(text, time.Local); err != nil {
+		return t, fmt.Errorf("--at is %q: %w", text, err)
 	}
-	return t, fmt.Errorf("--at is %q: write a time such as 2026-12-17T20:17:49Z or, in the time zone of this machine, \"2026-12-17 20:17:49\"", text)
+	return t, nil
 }
 
 func printRestored(output string, keys uint64, c backup.Counts) error {

@@ -2,8 +2,8 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 )
 
@@ -20,6 +21,7 @@ type scan struct {
 	stale    time.Duration
 	keysOnly bool
 	output   string
+	printed  bool
 }
 
 func scanCommand() *cobra.Command {
@@ -55,9 +57,9 @@ Exit codes:
 			case s.stale < 0:
 				return fmt.Errorf("--stale is %v: it must not be negative", s.stale)
 			}
-			return withClient(cmd, func(ctx context.Context, db *client.Client) error {
-				out := bufio.NewWriter(os.Stdout)
-				return errors.Join(s.run(ctx, db, out), out.Flush())
+			began := time.Now()
+			return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
+				return s.spooled(ctx, db, began.Add(timeout))
 			})
 		},
 	}
@@ -71,6 +73,23 @@ Exit codes:
 	f.DurationVar(&s.stale, "stale", 0, staleUsage)
 	outputFlag(cmd, &s.output)
 	return cmd
+}
+
+// spooled runs the scan. Only the reads from the cluster must end by the deadline.
+func (s *scan) spooled(ctx context.Context, db *client.Client, deadline time.Time) error {
+	ahead := spool.New(ctx, os.Stdout, spool.DefaultLimit)
+	out := bufio.NewWriterSize(ahead, 64<<10)
+	reading, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	err := s.run(reading, db, out)
+	if err != nil && ahead.Waited() > time.Second {
+		err = fmt.Errorf("the output is too slow: the scan has waited %v for it; write it to a file: %w", ahead.Waited().Round(time.Second), err)
+	}
+	if err == nil && !s.printed {
+		hintAtPattern(s.opts.Prefix)
+	}
+	flushed := out.Flush()
+	return cmp.Or(err, flushed, ahead.Close())
 }
 
 func (s *scan) run(ctx context.Context, db *client.Client, out *bufio.Writer) error {
@@ -99,6 +118,7 @@ func (s *scan) run(ctx context.Context, db *client.Client, out *bufio.Writer) er
 }
 
 func (s *scan) print(out *bufio.Writer, p *client.Pair) error {
+	s.printed = true
 	switch {
 	case s.keysOnly && s.output == "json":
 		return printRecords(out, s.output, record{key: p.Key, result: "found", expires: p.Expires})

@@ -66,11 +66,15 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			c, redis, err := config.LoadWithRedis(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload"))
+			settings, err := config.LoadNode(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload"))
 			if err != nil {
 				return err
 			}
+			c, redis := settings.Server, settings.Redis
 			c.Log = newLog(output).With("node", c.Name)
+			for _, warning := range settings.Warnings {
+				c.Log.Warn("configuration: "+warning, "file", path)
+			}
 			var process *child.Process
 			if redis.Listen != "" {
 				if process, err = redisChild(&redis, c.Name, output, c.Log); err != nil {

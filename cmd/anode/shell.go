@@ -17,6 +17,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
+	"github.com/anodekv/anode/internal/input"
 )
 
 func shellCommand() *cobra.Command {
@@ -43,8 +45,9 @@ no part of a pasted transaction takes effect. If another transaction changes
 what this one has read, commit fails, and nothing has changed.
 
 Words with spaces are in single or double quotes, and double quotes have the
-escapes of Go. A semicolon ends a command, and # begins a comment. On a
-terminal, Tab completes commands and keys, and Up shows earlier lines.
+escapes of Go. A semicolon ends a command. A # at the start of a word begins a
+comment. On a terminal, Tab completes commands and keys, and Up shows earlier
+lines.
 
 If the commands come from a file or a pipe, the first one that fails ends the
 shell. With -o json, all commands print JSON.
@@ -121,9 +124,10 @@ func (s *shell) limited() (context.Context, context.CancelFunc) {
 
 // runAll runs the commands of a file or pipe until one fails.
 func (s *shell) runAll(in io.Reader) error {
-	lines := bufio.NewScanner(in)
+	lines := bufio.NewScanner(input.NewTextReader(in))
 	lines.Buffer(nil, maxScript)
-	for number := 1; lines.Scan(); number++ {
+	// After an error of the input, the scanner still returns the part of a line that it has.
+	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
 		switch err := s.run(lines.Text()); {
 		case errors.Is(err, errExit):
 			return s.unfinished()
@@ -246,6 +250,7 @@ func shellRoot() *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	addGroup(root, "keys", "Keys:", keyCommands()...)
 	root.AddCommand(statusCommand())
+	flagvalue.Wrap(root)
 	return root
 }
 

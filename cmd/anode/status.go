@@ -67,7 +67,11 @@ Exit codes:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("admin") {
-				return nodeStatus(cmd.Context(), nodes, output)
+				addrs, err := config.AdminAddresses(nodes)
+				if err != nil {
+					return err
+				}
+				return nodeStatus(cmd.Context(), addrs, output)
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()

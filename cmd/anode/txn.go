@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/input"
 )
 
 // maxScript is more than the statements of the largest transaction take if every byte is escaped.
@@ -42,9 +43,10 @@ none. They may use any keys of any shards:
 
 ` + statementHelp + `
 A statement sees the changes of those before it. It ends at a semicolon or at
-the end of the line; # begins a comment. Write words with spaces in double
-quotes, with the escapes of Go: "two words", "\x00\n". Keys and values that look
-like flags, such as --this, need quotes, too, or a "--" before them.
+the end of the line. A # at the start of a word begins a comment. Write words
+with spaces in single quotes, or in double quotes, which have the escapes of Go:
+'two words', "\x00\n". Keys and values that look like flags, such as --this,
+need quotes, too, or a "--" before them.
 
 Results are printed after the commit. If the transaction conflicts with another
 one, it is run again. Additions and appends to keys that no other statement uses
@@ -97,9 +99,9 @@ const attemptsUsage = "give up a transaction after this `number` of tries; 0 is 
 // readStatements parses the arguments, one line each, or standard input if there are none.
 func readStatements(args []string, in io.Reader) (statement.List, error) {
 	text, source := strings.Join(args, "\n"), "arguments"
-	if len(args) == 0 {
+	if len(args) == 0 || text == "-" {
 		source = "standard input"
-		b, err := io.ReadAll(io.LimitReader(in, maxScript+1))
+		b, err := io.ReadAll(io.LimitReader(input.NewTextReader(in), maxScript+1))
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("read standard input: %w", err)

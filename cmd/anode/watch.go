@@ -2,17 +2,21 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/input"
 )
 
 // watchFlags are the flags of `anode watch`.
@@ -57,8 +61,14 @@ Exit codes:
 			if w.limit < 0 {
 				return fmt.Errorf("--limit is %d: it must not be negative", w.limit)
 			}
-			if w.opts.After, err = client.ParseStamp(w.after); err != nil {
+			if w.opts.After, err = client.ParseStamp(input.Word(w.after)); err != nil {
 				return fmt.Errorf("--after is %q: it must be a stamp that 'anode watch' has printed", w.after)
+			}
+			if cmd.Flags().Changed("after") && w.opts.After.IsZero() {
+				printWarnings([]string{"--after is empty, so the watch begins now"})
+			}
+			if strings.HasSuffix(w.opts.Prefix, "*") {
+				hintAtPattern(w.opts.Prefix)
 			}
 			return withLongClient(cmd, w.run)
 		},
@@ -73,8 +83,21 @@ Exit codes:
 	return cmd
 }
 
-func (w *watchFlags) run(ctx context.Context, db *client.Client, _ time.Duration) error {
-	commits, out, printed := db.Watch, bufio.NewWriter(os.Stdout), 0
+func (w *watchFlags) run(ctx context.Context, db *client.Client, timeout time.Duration) error {
+	// After a signal, the reader of the output has --timeout for the commits that wait.
+	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(timeout, cancel) })()
+	ahead := spool.New(writing, os.Stdout, spool.DefaultLimit)
+	err := w.watch(ctx, db, bufio.NewWriter(ahead))
+	if errors.Is(err, client.ErrTooOld) && ahead.Waited() > time.Second {
+		err = fmt.Errorf("the output is too slow: the watch has waited %v for it: %w", ahead.Waited().Round(time.Second), err)
+	}
+	return cmp.Or(err, ahead.Close())
+}
+
+func (w *watchFlags) watch(ctx context.Context, db *client.Client, out *bufio.Writer) error {
+	commits, printed := db.Watch, 0
 	if w.follow {
 		commits = db.Follow
 	}

@@ -5,9 +5,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -49,9 +51,13 @@ func ReadKeys(path string) (Keys, error) {
 	if err != nil {
 		return keys, fmt.Errorf("key file: %w", err)
 	}
-	for i, line := range strings.Split(string(b), "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "#") {
+	text, err := input.Text(b)
+	if err != nil {
+		return keys, fmt.Errorf("key file %s: %w", path, err)
+	}
+	for i, line := range lineEnd.Split(text, -1) {
+		line = strings.TrimSpace(strings.TrimPrefix(line, input.ByteOrderMark))
+		if line == "" || line == "---" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		if err := readKey(&keys, line); err != nil {
@@ -115,20 +121,40 @@ func (k *Keys) setPassword(password string) error {
 	return nil
 }
 
+// PasswordWarning returns a warning if the password has a part that seems not to belong to it.
+func (k *Keys) PasswordWarning() string {
+	if input.Word(k.RedisPassword) == k.RedisPassword && !comment.MatchString(k.RedisPassword) {
+		return ""
+	}
+	return "redis-password has quotes around it or a # after a space: the whole rest of the line is the password, and Redis clients must send all of it"
+}
+
+var (
+	lineEnd = regexp.MustCompile(`\r\n|\n|\r`)
+	setting = regexp.MustCompile(`^([\w-]+)[\s\pZ]*[:=](.*)$`)
+	comment = regexp.MustCompile(`\s#.*`)
+)
+
+// readKey reads a line. Its errors never show the line, because it can have a secret.
 func readKey(keys *Keys, line string) (err error) {
-	name, value, _ := strings.Cut(line, ":")
-	if strings.TrimSpace(name) == "redis-password" {
+	var name, value string
+	if part := setting.FindStringSubmatch(line); part != nil {
+		name, value = strings.ReplaceAll(strings.ToLower(part[1]), "_", "-"), part[2]
+	}
+	if name == "redis-password" {
 		return keys.setPassword(strings.TrimSpace(value))
 	}
 	key := map[string]*[wire.KeySize]byte{"replica": &keys.Replica, "client": &keys.Client,
-		"replica-also": &keys.AlsoReplica, "client-also": &keys.AlsoClient}[strings.TrimSpace(name)]
+		"replica-also": &keys.AlsoReplica, "client-also": &keys.AlsoClient}[name]
 	switch {
+	case strings.HasPrefix(line, "{"):
+		return errors.New("this is JSON, and no key file: run 'anode config keys' without -o json")
 	case key == nil:
-		return errors.New("expected `replica: HEX` or `client: HEX`")
+		return errors.New("expected `replica: HEX` or `client: HEX`; the other names are replica-also, client-also and redis-password")
 	case *key != [wire.KeySize]byte{}:
 		return errors.New("this key is set twice")
 	}
-	*key, err = parseKey(strings.TrimSpace(value))
+	*key, err = parseKey(strings.TrimPrefix(input.Word(comment.ReplaceAllString(value, "")), "0x"))
 	return err
 }
 

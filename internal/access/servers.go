@@ -3,9 +3,8 @@ package access
 import (
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
-	"strings"
+
+	"github.com/anodekv/anode/internal/input"
 )
 
 const (
@@ -20,29 +19,18 @@ const (
 // ErrBadServer means that the address of a server has another form than host:port.
 var ErrBadServer = errors.New("write host:port, as in " + DefaultServer)
 
-// SplitServers splits a list of servers at its commas.
-func SplitServers(list string) []string {
-	var servers []string
-	for server := range strings.SplitSeq(list, ",") {
-		if server = strings.TrimSpace(server); server != "" {
-			servers = append(servers, server)
-		}
-	}
-	return servers
-}
-
 // SplitServer splits the address of a server. If it cannot, the error wraps [ErrBadServer].
 func SplitServer(server string) (host string, port uint16, err error) {
-	host, text, err := net.SplitHostPort(server)
-	if err != nil || host == "" {
+	a, err := input.HostPort(server, "")
+	switch {
+	case errors.Is(err, input.ErrNoPort), err == nil && a.Host == "":
 		return "", 0, fmt.Errorf("server %q: %w", server, ErrBadServer)
+	case err != nil:
+		return "", 0, fmt.Errorf("server %q: %w; %w", server, ErrBadServer, err)
+	case a.Port == 0:
+		return "", 0, fmt.Errorf("server %q: %w; the port is not a number from 1 to 65535", server, ErrBadServer)
 	}
-	n, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || n == 0 {
-		return "", 0, fmt.Errorf("server %q: the port is not a number from 1 to 65535: %w",
-			server, ErrBadServer)
-	}
-	return host, uint16(n), nil
+	return a.Host, a.Port, nil
 }
 
 // CheckServers returns the mistakes in the addresses of servers.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/txn"
 )
@@ -27,8 +28,11 @@ var errStalled = errors.New("no progress within --timeout")
 // Dump copies all keys of a cluster into a file.
 type Dump struct {
 	DB *client.Client // with ReservedKeys
-	// Timeout limits how long the dump may go without progress.
+	// Timeout limits how long the dump may go without progress. Waiting for the output does not
+	// count.
 	Timeout time.Duration
+	// Spool is how many bytes [Dump.To] may read ahead of its output.
+	Spool int
 	// Incomplete includes shards without a leader, as far as a node still has their data.
 	Incomplete bool
 	Progress   io.Writer
@@ -69,6 +73,31 @@ func (d *Dump) To(ctx context.Context, stream io.Writer) (s dump.Summary, err er
 			return s, err
 		}
 	}
+	ahead := spool.New(ctx, stream, d.Spool)
+	defer ahead.Discard()
+	if s, err = d.write(ctx, copies, ahead); errors.Is(err, client.ErrTooOld) && ahead.Waited() > time.Second {
+		return s, fmt.Errorf("the output is too slow: the dump has waited %v for it, and the shards keep old versions for 30 s at most: %w\n"+
+			"Hint: dump to a file on a fast disk, and pass that on", ahead.Waited().Round(time.Second), client.ErrTooOld)
+	} else if err != nil {
+		return s, err
+	}
+	return s, ahead.Close()
+}
+
+// untimed stops the timer of a dump's progress while it writes.
+type untimed struct {
+	out     io.Writer
+	stalled *time.Timer
+	timeout time.Duration
+}
+
+func (u untimed) Write(p []byte) (int, error) {
+	u.stalled.Stop()
+	defer u.stalled.Reset(u.timeout)
+	return u.out.Write(p)
+}
+
+func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer) (s dump.Summary, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := time.AfterFunc(d.Timeout, func() { cancel(errStalled) })
@@ -77,7 +106,7 @@ func (d *Dump) To(ctx context.Context, stream io.Writer) (s dump.Summary, err er
 	if err != nil {
 		return s, explain(ctx, err)
 	}
-	out := bufio.NewWriterSize(stream, 1<<20)
+	out := bufio.NewWriterSize(untimed{stream, stalled, d.Timeout}, 1<<20)
 	head := dump.Head{Cluster: d.DB.Cluster(), Shards: d.DB.Shards(), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
 		head.Incomplete = append(head.Incomplete, dump.Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()})

@@ -1,11 +1,10 @@
 package config
 
 import (
+	"errors"
 	"fmt"
-	"net"
-	"strconv"
-	"strings"
 
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -21,46 +20,61 @@ func (f *File) checkAdmin(m *mistakes) {
 		}
 		return
 	}
-	_, port, err := net.SplitHostPort(f.Admin)
-	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 {
-		m.add("admin is %q: write host:port, as in %s, or %s", f.Admin, admin.DefaultAddr, AdminOff)
+	if a, err := input.HostPort(string(f.Admin), "http"); err != nil || a.Port == 0 {
+		m.add("admin is %q: write host:port, as in %s, or %s%s", f.Admin, admin.DefaultAddr, AdminOff, cause(err))
 	}
+}
+
+// cause returns why an address cannot be read, to follow the advice to write host:port.
+func cause(err error) string {
+	if err == nil || errors.Is(err, input.ErrNoPort) {
+		return ""
+	}
+	return "; " + err.Error()
 }
 
 func (f *File) admin() admin.Config {
 	if !f.hasAdmin() {
 		return admin.Config{}
 	}
-	return admin.Config{Addr: f.Admin, Pprof: f.AdminPprof}
+	a, _ := input.HostPort(string(f.Admin), "http") // checkAdmin reports the error
+	return admin.Config{Addr: a.String(), Pprof: f.AdminPprof}
 }
 
 // LoadAdmin returns the admin addresses that a command calls. The flag overrides ANODE_ADMIN, which
 // overrides the file, if path is not empty.
 func LoadAdmin(path string, flag []string) ([]string, error) {
 	if len(flag) > 0 {
-		return flag, nil
+		return AdminAddresses(flag)
 	}
-	v := newViper(map[string]any{"admin": admin.DefaultAddr})
-	where := ""
-	if path != "" {
-		where = "config " + path + ": "
-		v.SetConfigFile(path)
-		if err := v.ReadInConfig(); err != nil {
-			return nil, fmt.Errorf("config %s: %w", path, err)
-		}
+	s, err := newSource(path, nil, clientKeys())
+	if err != nil {
+		return nil, err
 	}
 	var f struct {
-		Admin string `mapstructure:"admin"`
+		Admin listener `key:"admin"`
 	}
-	if err := decode(v, clientKeys(), &f); err != nil {
-		return nil, fmt.Errorf("%s%w", where, err)
+	s.decode(&f, defaults())
+	s.settleForClient()
+	addrs, err := AdminAddresses(input.List(string(f.Admin)))
+	if f.Admin == AdminOff || f.Admin == "" {
+		err = errors.New("admin is off: set --admin to the address of another node")
 	}
-	if f.Admin == "" || f.Admin == AdminOff {
-		return nil, fmt.Errorf("%sadmin is off: set --admin to the address of another node", where)
+	s.join(err)
+	return addrs, inFile(path, s.err())
+}
+
+// AdminAddresses reads the addresses of admin endpoints, which may be URLs.
+func AdminAddresses(written []string) (addrs []string, err error) {
+	for _, text := range written {
+		a, err := input.HostPort(text, "http")
+		if err != nil {
+			return nil, fmt.Errorf("admin address %q: must be host:port, such as %s%s", text, admin.DefaultAddr, cause(err))
+		}
+		addrs = append(addrs, a.String())
 	}
-	var addrs []string
-	for addr := range strings.SplitSeq(f.Admin, ",") {
-		addrs = append(addrs, strings.TrimSpace(addr))
+	if len(addrs) == 0 {
+		return nil, fmt.Errorf("no admin address: write host:port, such as %s", admin.DefaultAddr)
 	}
 	return addrs, nil
 }

@@ -57,7 +57,7 @@ func TestAdminLayers(t *testing.T) {
 	for content, want := range map[string]string{
 		good + "admin: off\n": "admin is off: set --admin",
 		"adnim: h:1\n":        `unknown key "adnim": do you mean "admin"?`,
-		"admin: true\n":       "'admin' is true: write a text",
+		"admin: true\n":       `admin address "true": must be host:port`,
 	} {
 		if got, err := LoadAdmin(write(t, "anode.yaml", content), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %q, %v", content, got, err)

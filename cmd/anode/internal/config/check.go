@@ -2,9 +2,12 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/anodekv/anode/paxos/transport"
@@ -151,6 +154,8 @@ func (f *File) checkNode(m *mistakes) {
 	}
 	if f.DataDir == "" {
 		m.add("data-dir is not set: name a directory that survives restarts")
+	} else if _, err := os.ReadDir(string(f.DataDir)); errors.Is(err, syscall.ENOTDIR) {
+		m.add("data-dir is %s: that is a file, or lies below one; name a directory", f.DataDir)
 	}
 }
 

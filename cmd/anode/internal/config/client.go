@@ -6,12 +6,10 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/spf13/viper"
-
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/input"
 )
 
 const (
@@ -36,15 +34,17 @@ type Client struct {
 	Transport string
 	// ReservedKeys is set by the commands that need such keys.
 	ReservedKeys bool
+	// Warnings name what the user should mend.
+	Warnings []string
 }
 
 // clientFile is the part of a file that clients use. The file can be that of a node.
 type clientFile struct {
-	Servers   []string      `mapstructure:"servers"`
-	KeyFile   string        `mapstructure:"key-file"`
-	Timeout   time.Duration `mapstructure:"timeout"`
-	Transport string        `mapstructure:"transport"`
-	Nodes     []Node        `mapstructure:"nodes"`
+	Servers   addresses     `key:"servers"`
+	KeyFile   filePath      `key:"key-file"`
+	Timeout   time.Duration `key:"timeout"`
+	Transport keyword       `key:"transport"`
+	Nodes     []Node        `key:"nodes"`
 }
 
 // LoadClient returns how to connect to a cluster. Flags override the variables ANODE_SERVERS,
@@ -52,30 +52,40 @@ type clientFile struct {
 // empty. If the file is that of a node, its nodes are the servers. All mistakes are reported at
 // once.
 func LoadClient(path string, flags map[string]string) (Client, error) {
-	v := newViper(map[string]any{"servers": nil, "key-file": "", "timeout": DefaultTimeout, "transport": "", "nodes": nil})
-	where := ""
-	if path != "" {
-		where = "config " + path + ": "
-		v.SetConfigFile(path)
-		if err := v.ReadInConfig(); err != nil {
-			return Client{}, fmt.Errorf("config %s: %w", path, err)
-		}
-	}
-	for key, value := range flags {
-		v.Set(key, value)
-	}
-	if list, ok := v.Get("servers").(string); ok {
-		v.Set("servers", access.SplitServers(list))
+	s, err := newSource(path, flags, clientKeys())
+	if err != nil {
+		return Client{}, err
 	}
 	var f clientFile
-	if err := decode(v, clientKeys(), &f); err != nil {
-		return Client{}, fmt.Errorf("%s%w", where, err)
+	s.decode(&f, map[string]any{"timeout": DefaultTimeout})
+	s.checkVariables([]string{"servers", "key-file", "timeout", "transport"})
+	if s.settleForClient(); s.err() != nil {
+		return Client{}, inFile(path, s.err())
 	}
 	c, err := f.client()
 	if err != nil {
-		return Client{}, fmt.Errorf("%s%w", where, err)
+		return Client{}, inFile(path, err)
 	}
+	c.Warnings = s.warnings
 	return c, nil
+}
+
+// settleForClient refuses the doubts in the file of a client. Those in the file of a node are read
+// as a running node reads them, so that commands find it.
+func (s *source) settleForClient() {
+	if s.file["nodes"] == nil {
+		s.refuseDoubts()
+	} else {
+		s.tolerateDoubts("this command")
+	}
+}
+
+// inFile adds the name of the file to an error, if there are both.
+func inFile(path string, err error) error {
+	if path == "" || err == nil {
+		return err
+	}
+	return fmt.Errorf("config %s: %w", path, err)
 }
 
 // clientKeys returns the keys that the file of a client may have. Those of a node are allowed and
@@ -84,19 +94,6 @@ func clientKeys() []string {
 	known := append(slices.Collect(maps.Keys(defaults())), "servers", "timeout", "transport")
 	slices.Sort(known)
 	return known
-}
-
-// newViper returns a viper with some defaults. The environment overrides them and the file.
-func newViper(defaults map[string]any) *viper.Viper {
-	v := viper.New()
-	v.SetConfigType("yaml")
-	v.SetEnvPrefix("anode")
-	v.SetEnvKeyReplacer(strings.NewReplacer("-", "_"))
-	for key, value := range defaults {
-		v.SetDefault(key, value)
-	}
-	v.AutomaticEnv()
-	return v
 }
 
 // ReadKeys sets the keys and the password from a key file.
@@ -112,9 +109,17 @@ func (c *Client) ReadKeys(path string) error {
 
 func (f *clientFile) client() (Client, error) {
 	var m mistakes
-	c := Client{Servers: f.Servers, Timeout: f.Timeout, Transport: f.Transport}
+	c := Client{Servers: f.Servers, Timeout: f.Timeout, Transport: string(f.Transport)}
 	if len(c.Servers) == 0 {
-		for _, n := range f.Nodes {
+		// One node with a host that can be read is enough.
+		nodes := slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool {
+			_, err := input.Host(n.Host)
+			return err != nil
+		})
+		if len(nodes) == 0 {
+			nodes = f.Nodes
+		}
+		for _, n := range nodes {
 			c.Servers = append(c.Servers, net.JoinHostPort(n.Host, strconv.Itoa(n.Port)))
 		}
 	}
@@ -122,10 +127,10 @@ func (f *clientFile) client() (Client, error) {
 		c.Servers = []string{access.DefaultServer}
 	}
 	m.join(access.CheckServers(c.Servers))
-	m.join(access.CheckTransport(f.Transport))
+	m.join(access.CheckTransport(c.Transport))
 	inside(&m, "timeout", f.Timeout, time.Millisecond, maxTimeout)
 	if f.KeyFile != "" {
-		m.join(c.ReadKeys(f.KeyFile))
+		m.join(c.ReadKeys(string(f.KeyFile)))
 	}
 	return c, m.err()
 }

@@ -1,81 +1,83 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn"
 )
 
 // File is the content of a configuration file.
 type File struct {
 	// Cluster identifies the cluster: any number but 0, the same on all nodes.
-	Cluster uint64 `mapstructure:"cluster"`
+	Cluster uint64 `key:"cluster"`
 	// Node is the name of this node among Nodes.
-	Node    string `mapstructure:"node"`
-	DataDir string `mapstructure:"data-dir"`
+	Node    string   `key:"node"`
+	DataDir dataPath `key:"data-dir"`
 	// Durability is memory, async or sync.
-	Durability string `mapstructure:"durability"`
+	Durability keyword `key:"durability"`
 	// LossWindow is how much a loss of power may cost with async.
-	LossWindow time.Duration `mapstructure:"loss-window"`
+	LossWindow time.Duration `key:"loss-window"`
 	// Commit is tapir or log.
-	Commit string `mapstructure:"commit"`
+	Commit keyword `key:"commit"`
 	// KeyFile has the keys of the cluster. Without it, the node serves everybody who reaches it.
-	KeyFile string `mapstructure:"key-file"`
+	KeyFile filePath `key:"key-file"`
 	// Shards is the number of shards. 0 stands for the length of Groups, or 1.
-	Shards   int    `mapstructure:"shards"`
-	Replicas int    `mapstructure:"replicas"`
-	Nodes    []Node `mapstructure:"nodes"`
+	Shards   int    `key:"shards"`
+	Replicas int    `key:"replicas"`
+	Nodes    []Node `key:"nodes"`
 	// Groups are the names of the members of each shard, the first leader first. By default, the
 	// shards are spread over the nodes.
-	Groups    [][]string    `mapstructure:"placement"`
-	Heartbeat time.Duration `mapstructure:"heartbeat"`
-	Election  time.Duration `mapstructure:"election-timeout"`
+	Groups    [][]string    `key:"placement"`
+	Heartbeat time.Duration `key:"heartbeat"`
+	Election  time.Duration `key:"election-timeout"`
 	// Lease is the length of leader leases, or 0. Drift is by how much two clocks may drift apart.
-	Lease        time.Duration `mapstructure:"lease"`
-	Drift        ppm           `mapstructure:"clock-drift"`
-	RecoverAfter time.Duration `mapstructure:"transaction-timeout"`
-	Session      time.Duration `mapstructure:"session-timeout"`
-	BatchBytes   int           `mapstructure:"batch-bytes"`
+	Lease        time.Duration `key:"lease"`
+	Drift        ppm           `key:"clock-drift"`
+	RecoverAfter time.Duration `key:"transaction-timeout"`
+	Session      time.Duration `key:"session-timeout"`
+	BatchBytes   byteCount     `key:"batch-bytes"`
 	// BatchCommands limits the number of commands in a log entry; 0 is no limit.
-	BatchCommands int `mapstructure:"batch-commands"`
-	Window        int `mapstructure:"window"`
-	DatagramBytes int `mapstructure:"datagram-bytes"`
+	BatchCommands int       `key:"batch-commands"`
+	Window        int       `key:"window"`
+	DatagramBytes byteCount `key:"datagram-bytes"`
 	// StopWait limits how long a node waits before it stops, if a shard would lose its data by the
 	// stop.
-	StopWait time.Duration `mapstructure:"stop-wait"`
+	StopWait time.Duration `key:"stop-wait"`
 	// MemoryLimit is how much memory the node may take; 0 stands for the limits of the system.
-	MemoryLimit size `mapstructure:"memory-limit"`
+	MemoryLimit size `key:"memory-limit"`
 	// WatchHistory is how much of its latest changes each shard keeps for watches.
-	WatchHistory size `mapstructure:"watch-history"`
+	WatchHistory size `key:"watch-history"`
 	// FeatureLevel is the newest feature level for the shards; 0 is the newest that is known.
-	FeatureLevel int `mapstructure:"feature-level"`
+	FeatureLevel int `key:"feature-level"`
 	// Offload is auto, on or off.
-	Offload string `mapstructure:"offload"`
+	Offload onOff `key:"offload"`
 	// BPFDir is a directory in a BPF file system.
-	BPFDir string `mapstructure:"bpf-dir"`
+	BPFDir filePath `key:"bpf-dir"`
 	// Admin is the address of the admin endpoint, or "off". AdminPprof adds profiles.
-	Admin      string `mapstructure:"admin"`
-	AdminPprof bool   `mapstructure:"admin-pprof"`
+	Admin      listener `key:"admin"`
+	AdminPprof bool     `key:"admin-pprof"`
 	// Redis is the address at which the node serves the Redis protocol, or "off".
-	Redis string `mapstructure:"redis"`
+	Redis listener `key:"redis"`
 }
 
 // Node is one node of the file.
 type Node struct {
-	Name string `mapstructure:"name"`
-	Host string `mapstructure:"host"`
-	Port int    `mapstructure:"port"`
+	Name string `key:"name"`
+	Host string `key:"host"`
+	Port int    `key:"port"`
 }
 
 // defaults returns all keys of a file and their default values.
@@ -92,37 +94,58 @@ func defaults() map[string]any {
 	}
 }
 
-// Load reads the configuration file of a node. Environment variables override the file:
-// ANODE_DATA_DIR overrides data-dir. Flags override both. Unknown keys in the file are mistakes.
-// Unknown variables are not, because container runtimes set some. All mistakes are reported at
-// once.
-func Load(path string, flags map[string]string) (server.Config, error) {
-	c, _, err := LoadWithRedis(path, flags)
-	return c, err
+// Settings is the configuration of a node.
+type Settings struct {
+	Server server.Config
+	Redis  Redis
+	// Warnings name what the operator should mend. The node can run nevertheless.
+	Warnings []string
 }
 
-// LoadWithRedis is [Load], and also returns the node's Redis server.
-func LoadWithRedis(path string, flags map[string]string) (server.Config, Redis, error) {
-	v := newViper(defaults())
-	v.SetConfigFile(path)
-	if err := v.ReadInConfig(); err != nil {
-		return server.Config{}, Redis{}, fmt.Errorf("config %s: %w", path, err)
+// Load is [LoadNode] for commands that need only the configuration of the server.
+func Load(path string, flags map[string]string) (server.Config, error) {
+	s, err := LoadNode(path, flags)
+	return s.Server, err
+}
+
+// LoadNode reads the configuration file of a node. Environment variables override the file:
+// ANODE_DATA_DIR overrides data-dir. Flags override both. All mistakes are reported at once.
+func LoadNode(path string, flags map[string]string) (Settings, error) {
+	if path == "" {
+		return Settings{}, errors.New("the name of the configuration file is empty")
 	}
-	for key, value := range flags {
-		v.Set(key, value)
+	keys := slices.Sorted(maps.Keys(defaults()))
+	s, err := newSource(path, flags, keys)
+	if err != nil {
+		return Settings{}, err
 	}
 	var f File
-	var m mistakes
-	m.join(decode(v, slices.Sorted(maps.Keys(defaults())), &f))
-	unread := len(m)
-	c, err := f.Server()
-	m.join(err)
-	redis := f.redis(&m)
-	m.forgetEchoes(unread)
-	if err := m.err(); err != nil {
-		return server.Config{}, Redis{}, fmt.Errorf("config %s%s: %w", path, fromEnvironment(flags), err)
+	s.decode(&f, defaults())
+	s.checkVariables(keys)
+	f.matchNode()
+	unread := len(s.mistakes)
+	c, err := f.server(&s.findings)
+	s.join(err)
+	redis := f.redis(&s.mistakes)
+	f.checkHosts(&s.findings)
+	f.checkPorts(&s.findings, &c, redis.Listen)
+	s.forgetEchoes(unread)
+	if hasRun(&c) {
+		s.tolerateDoubts("this node, which has data,")
+	} else {
+		s.refuseDoubts()
 	}
-	return c, redis, nil
+	if err := s.err(); err != nil {
+		return Settings{}, fmt.Errorf("config %s%s: %w", path, fromEnvironment(flags), err)
+	}
+	return Settings{c, redis, s.warnings}, nil
+}
+
+// matchNode removes spaces and quotes around the name of this node, unless they are part of it.
+func (f *File) matchNode() {
+	if !slices.Contains(f.names(), f.Node) {
+		f.Node = input.Word(f.Node)
+	}
 }
 
 // fromEnvironment names the variables that override the file, because a mistake can be in one of
@@ -130,8 +153,8 @@ func LoadWithRedis(path string, flags map[string]string) (server.Config, Redis, 
 func fromEnvironment(flags map[string]string) string {
 	var names []string
 	for key := range defaults() {
-		name := "ANODE_" + strings.ToUpper(strings.ReplaceAll(key, "-", "_"))
-		if _, flag := flags[key]; !flag && os.Getenv(name) != "" {
+		name := variableOf(key)
+		if _, flag := flags[key]; !flag && variable(name) != nil {
 			names = append(names, name)
 		}
 	}
@@ -142,32 +165,35 @@ func fromEnvironment(flags map[string]string) string {
 	return " with " + strings.Join(names, ", ") + " from the environment"
 }
 
-// Server returns the configuration of the node, or all mistakes of the file.
-func (f *File) Server() (server.Config, error) {
+// server returns the configuration of the node, or all mistakes of the file.
+func (f *File) server(found *findings) (server.Config, error) {
 	m := f.check()
 	c := server.Config{
-		Topology: f.topology(&m), Name: f.Node, DataDir: f.DataDir, LossWindow: f.LossWindow, DatagramBytes: f.DatagramBytes,
+		Topology: f.topology(&m), Name: f.Node, DataDir: string(f.DataDir), LossWindow: f.LossWindow, DatagramBytes: int(f.DatagramBytes),
 		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), RecoverAfter: f.RecoverAfter, SessionTimeout: f.Session,
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
-		BPFDir: f.BPFDir, EarlyCommits: f.Commit == admin.CommitTapir,
+		BPFDir: string(f.BPFDir), EarlyCommits: f.Commit == admin.CommitTapir,
 	}
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)
 	c.Timing.Lease, c.Timing.DriftPPM = wire.Duration(f.Lease), int(f.Drift)
-	c.Limits.BatchBytes, c.Limits.BatchCommands, c.Limits.Window = f.BatchBytes, f.BatchCommands, f.Window
+	c.Limits.BatchBytes, c.Limits.BatchCommands, c.Limits.Window = int(f.BatchBytes), f.BatchCommands, f.Window
 	var err error
-	if c.Offload, err = offload.ParseMode(f.Offload); err != nil {
+	if c.Offload, err = offload.ParseMode(string(f.Offload)); err != nil {
 		m.join(err)
 	}
-	if c.Durability, err = server.ParseDurability(f.Durability); err != nil {
+	if c.Durability, err = server.ParseDurability(string(f.Durability)); err != nil {
 		m.join(err)
 	}
 	if f.KeyFile != "" {
-		keys, err := access.ReadKeys(f.KeyFile)
+		keys, err := access.ReadKeys(string(f.KeyFile))
 		if c.Keys = keys.Wire(); err != nil {
 			m.join(err)
 		} else if c.Keys.Replica.Zero() {
 			m.add("key file %s has no replica key: nodes need both keys", f.KeyFile)
+		}
+		if warning := keys.PasswordWarning(); warning != "" {
+			found.warn("key file %s: %s", f.KeyFile, warning)
 		}
 	}
 	return c, m.err()
@@ -190,6 +216,9 @@ func (f *File) topology(m *mistakes) shard.Topology {
 		t.Groups = shard.Place(t.Nodes, f.shards(), f.Replicas)
 	}
 	m.join(t.Validate())
+	if n := len(txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: t})); n > wire.MaxBody {
+		m.add("the list of nodes and shards takes %d bytes, and a node can send %d: use fewer shards or shorter names", n, wire.MaxBody)
+	}
 	return t
 }
 

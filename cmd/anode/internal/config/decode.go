@@ -1,74 +1,247 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"math"
+	"math/big"
+	"os"
+	"path/filepath"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/spf13/viper"
+	"go.yaml.in/yaml/v3"
 
-	"github.com/anodekv/anode/cmd/anode/internal/words"
+	"github.com/anodekv/anode/internal/input"
 )
 
-// decode copies the settings from viper to out, a pointer to a struct. It reports unknown keys and
-// values that cannot be read.
-func decode(v *viper.Viper, known []string, out any) error {
-	var m mistakes
-	unknown(&m, "", v.AllKeys(), known)
-	list, _ := v.Get("nodes").([]any)
-	for i, entry := range list {
-		if node, ok := entry.(map[string]any); ok {
-			unknown(&m, fmt.Sprintf("of node number %d ", i+1), slices.Collect(maps.Keys(node)), []string{"name", "host", "port"})
+// Types of settings. The type of a field decides how its value is read.
+type (
+	// keyword is one of a few words, in any case.
+	keyword string
+	// onOff is a keyword for which truth values stand.
+	onOff string
+	// listener is an address, or "off".
+	listener string
+	// filePath is the name of a file, and dataPath that of a data directory.
+	filePath string
+	dataPath string
+	// byteCount is a size that messages show without a unit.
+	byteCount int
+	// addresses is a list, or a text with commas.
+	addresses []string
+)
+
+// decode sets the fields of out, a pointer to a struct, by their tags. It reports values that
+// cannot be read.
+func (s *source) decode(out any, defaults map[string]any) {
+	for field, v := range reflect.ValueOf(out).Elem().Fields() {
+		key := field.Tag.Get("key")
+		if preset := defaults[key]; preset != nil {
+			v.Set(reflect.ValueOf(preset).Convert(field.Type))
+		}
+		n := s.lookUp(key, func(a, b *yaml.Node) bool {
+			x, y := reflect.New(field.Type), reflect.New(field.Type)
+			var both source
+			both.set(key, a, x.Interface())
+			both.set(key, b, y.Interface())
+			return both.err() == nil && reflect.DeepEqual(x.Interface(), y.Interface())
+		})
+		switch {
+		case n == nil:
+		case !isNull(n):
+			s.set(key, n, v.Addr().Interface())
+		case key == "shards" || key == "durability": // the default can cost data
+			s.doubt("takes the default", "%s has no value: write one, or remove the line", key)
+		default:
+			s.warn("%s has no value, and the default applies: write one, or remove the line", key)
 		}
 	}
-	if err := v.Unmarshal(out, viper.DecodeHook(convert)); err != nil {
-		m.join(cmp.Or(errors.Unwrap(err), err)) // the library wraps its mistakes in a headline
-	}
-	return m.err()
 }
 
-// convert converts a value to the type of its field. The library alone would accept 1.5 and true as
-// 1, and -1 as the largest number.
-func convert(_, to reflect.Type, data any) (any, error) {
-	text, isText := data.(string)
-	value := reflect.ValueOf(data)
-	switch kind := to.Kind(); {
-	case value.Type() == to:
-	case to == reflect.TypeFor[time.Duration]():
-		d, err := time.ParseDuration(text)
-		if err != nil {
-			return nil, fmt.Errorf("is %v: write a number and a unit, such as 150ms", data)
+// set reads a value into the variable that to points at.
+func (s *source) set(key string, n *yaml.Node, to any) {
+	var err error
+	switch to := to.(type) {
+	case *[]Node:
+		err = setList(s, key, n, to)
+	case *[][]string:
+		err = setList(s, key, n, to)
+	case *[]string:
+		err = setList(s, key, n, to)
+	case *Node:
+		err = s.setNode(key, n, to)
+	case *addresses:
+		items := []string{n.Value}
+		if n.Kind != yaml.ScalarNode {
+			err = setList(s, key, n, &items)
 		}
-		return d, nil
-	case to == reflect.TypeFor[ppm]():
-		return parsePPM(data)
-	case to == reflect.TypeFor[size]():
-		return parseSize(fmt.Sprint(data))
-	case kind == reflect.Slice && value.Kind() != reflect.Slice:
-		return nil, fmt.Errorf("is %v: write a list, in the file", data)
-	case kind == reflect.Uint64 || kind == reflect.Int:
-		bits := 63
-		if kind == reflect.Uint64 {
-			bits = 64
+		for _, item := range items {
+			*to = append(*to, input.List(item)...)
 		}
-		n, err := strconv.ParseUint(fmt.Sprint(data), 10, bits)
-		if err != nil {
-			return nil, fmt.Errorf("is %v: write a whole number that is not negative", data)
+	default:
+		if n.Kind != yaml.ScalarNode {
+			err = errors.New("write one value; one with brackets or braces needs quotes")
+		} else {
+			err = s.setScalar(key, n, to)
 		}
-		return n, nil
-	case kind == reflect.Bool && text != "true" && text != "false":
-		return nil, fmt.Errorf("is %v: write true or false", data)
-	case kind == reflect.String && !isText && !value.CanInt():
-		return nil, fmt.Errorf("is %v: write a text", data)
 	}
-	return data, nil
+	if err != nil {
+		s.add("'%s' is %s: %w", key, shown(n), err)
+	}
+}
+
+// shown returns a value for a message.
+func shown(n *yaml.Node) string {
+	switch {
+	case n.Kind == yaml.SequenceNode:
+		return "a list"
+	case n.Kind == yaml.MappingNode:
+		return "a map"
+	case n.Value == "" || n.Value != strings.TrimSpace(n.Value) || strconv.Quote(n.Value) != `"`+n.Value+`"`:
+		return strconv.Quote(n.Value)
+	}
+	return n.Value
+}
+
+func setList[T any](s *source, key string, n *yaml.Node, to *[]T) error {
+	if n.Kind != yaml.SequenceNode {
+		return errors.New("write a list, in the file")
+	}
+	*to = make([]T, len(n.Content))
+	for i, item := range n.Content {
+		if item = resolved(item); !isNull(item) {
+			s.set(fmt.Sprintf("%s[%d]", key, i), item, &(*to)[i])
+		}
+	}
+	return nil
+}
+
+func (s *source) setNode(key string, n *yaml.Node, to *Node) error {
+	if n.Kind != yaml.MappingNode {
+		s.add("'%s' expected a map, as in {name: a, host: 10.0.0.1, port: 7000}, and is %s", key, shown(n))
+		return nil
+	}
+	index, _ := strconv.Atoi(strings.Trim(key, "nodes[]"))
+	values, err := s.mapping(n, fmt.Sprintf("of node number %d ", index+1), []string{"name", "host", "port"})
+	for field, v := range reflect.ValueOf(to).Elem().Fields() {
+		if name := field.Tag.Get("key"); values[name] != nil && !isNull(values[name]) {
+			s.set(key+"."+name, values[name], v.Addr().Interface())
+		}
+	}
+	if host, err := input.Host(to.Host); err == nil { // checkHosts reports the others
+		to.Host = host
+	}
+	return err
+}
+
+func (s *source) setScalar(key string, n *yaml.Node, to any) (err error) {
+	text := s.scalarText(key, n, to)
+	var number int64
+	switch to := to.(type) {
+	case *string:
+		*to = text
+	case *keyword:
+		*to = keyword(strings.ToLower(input.Word(text)))
+	case *onOff:
+		*to = onOff(strings.ToLower(input.Word(text)))
+		if word, err := input.Choice(text, "on", "off"); err == nil {
+			*to = onOff(word)
+		}
+	case *listener:
+		if *to = listener(input.Word(text)); input.Off(text) {
+			*to = AdminOff
+		}
+	case *filePath:
+		*to, err = readPath[filePath](s, key, text, exists)
+	case *dataPath:
+		*to, err = readPath[dataPath](s, key, text, hasData)
+	case *bool:
+		*to, err = input.Bool(text)
+	case *uint64:
+		*to, err = input.Uint(text)
+	case *int:
+		if _, err = input.Uint(text); err == nil {
+			number, err = input.Int(text)
+		}
+		*to = int(number)
+	case *byteCount:
+		number, err = input.Size(text)
+		*to = byteCount(number)
+	case *size:
+		number, err = input.Size(text)
+		*to = size(number)
+	case *ppm:
+		*to, err = parsePPM(text)
+	case *time.Duration:
+		if key == "lease" && input.Off(text) {
+			text = "0"
+		}
+		*to, err = input.Duration(text)
+	default:
+		panic(fmt.Sprintf("config: %s has the unknown type %T", key, to))
+	}
+	return err
+}
+
+// scalarText returns the text of a value. If YAML reads it as another number than people do, as
+// 010, that is a doubt, and the result is the number of YAML.
+func (s *source) scalarText(key string, n *yaml.Node, to any) string {
+	if !strings.HasPrefix(n.ShortTag(), "!!") {
+		s.doubt("ignores the tag", "'%s' has the YAML tag %s, which has no meaning here: write the value itself", key, n.Tag)
+	}
+	var value any
+	if n.Decode(&value) != nil {
+		return n.Value
+	}
+	if text, ok := value.(string); ok {
+		return text
+	}
+	byYAML := fmt.Sprint(value)
+	number, err := strconv.ParseUint(byYAML, 10, 64)
+	if err != nil || byYAML == n.Value {
+		return n.Value
+	}
+	switch to.(type) {
+	case *int, *uint64, *byteCount, *size:
+		byPeople, err := input.Uint(n.Value)
+		switch {
+		case err != nil:
+			s.doubt("takes "+byYAML, "'%s' is %s: %v; if the cluster has run with this file, write %s", key, n.Value, err, byYAML)
+		case byPeople != number:
+			s.doubt("takes "+byYAML, "'%s' is %s, which YAML reads as %s: write %d or, if the cluster has run with this file, %[3]s", key, n.Value, byYAML, byPeople)
+		}
+		return byYAML
+	case *string, *filePath, *dataPath:
+		if n.ShortTag() == "!!int" {
+			s.doubt("takes "+byYAML, "'%s' is %s, which YAML reads as the number %s: put it in quotes or, if the cluster has run with this file, write %[3]s", key, n.Value, byYAML)
+			return byYAML
+		}
+	}
+	return n.Value
+}
+
+// readPath expands a path. If the path is in use as it is written, it stays, with a warning.
+func readPath[T ~string](s *source, key, text string, inUse func(string) bool) (T, error) {
+	path, err := input.Expand(text)
+	if path == text || !inUse(text) {
+		return T(path), err
+	}
+	abs, _ := filepath.Abs(text) // it exists
+	s.warn("%s is %q, and is taken as it is written, because %q is in use: move that to a path without ~, $, quotes or spaces around it "+
+		"while nothing uses it, and write the new path", key, text, abs)
+	return T(text), nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+func hasData(dir string) bool {
+	shards, err := storedShards(dir)
+	return len(shards) > 0 || errors.Is(err, os.ErrPermission) && exists(dir)
 }
 
 // ppm is a ratio in parts per million.
@@ -77,66 +250,28 @@ type ppm int
 func (p ppm) String() string { return strconv.Itoa(int(p)) + "ppm" }
 
 // parsePPM reads "2000ppm" or "0.2%".
-func parsePPM(data any) (ppm, error) {
-	text, _ := data.(string)
-	number, unit := strings.TrimSuffix(text, "ppm"), 1.0
+func parsePPM(text string) (ppm, error) {
+	text = strings.ToLower(input.Word(text))
+	number, unit := strings.TrimSuffix(text, "ppm"), int64(1)
 	if percent, ok := strings.CutSuffix(text, "%"); ok {
 		number, unit = percent, 10_000
 	}
-	v, err := strconv.ParseFloat(number, 64)
-	if rounded := math.Round(v * unit); err == nil && number != text && math.Abs(rounded) <= 1e6 && math.Abs(v*unit-rounded) < 1e-6 {
-		return ppm(rounded), nil
+	if n, err := input.Number(number); err == nil && number != text {
+		if n.Mul(n, big.NewRat(unit, 1)); n.IsInt() && n.Num().BitLen() < 31 {
+			return ppm(n.Num().Int64()), nil
+		}
 	}
-	return 0, fmt.Errorf("is %v: write whole parts per million, such as 2000ppm, or percent, such as 0.2%%", data)
+	return 0, errors.New("write whole parts per million, such as 2000ppm, or percent, such as 0.2%")
 }
 
 // size is a number of bytes.
 type size int64
 
 func (s size) String() string {
-	for _, u := range sizeUnits {
-		if s != 0 && int64(s)%u.bytes == 0 {
-			return strconv.FormatInt(int64(s)/u.bytes, 10) + u.name
+	for _, unit := range []string{"GiB", "MiB", "GB", "MB"} {
+		if bytes, _ := input.Size("1" + unit); s != 0 && int64(s)%bytes == 0 {
+			return strconv.FormatInt(int64(s)/bytes, 10) + unit
 		}
 	}
 	return strconv.FormatInt(int64(s), 10)
-}
-
-// sizeUnits are the units of sizes. Those of one letter mean the same as in Docker and systemd.
-var sizeUnits = []struct {
-	name  string
-	bytes int64
-}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"GB", 1e9}, {"MB", 1e6}, {"G", 1 << 30}, {"M", 1 << 20}}
-
-// parseSize reads a number of bytes with a unit, or without one.
-func parseSize(text string) (size, error) {
-	number, unit := text, int64(1)
-	for _, u := range sizeUnits {
-		if n, ok := strings.CutSuffix(text, u.name); ok {
-			number, unit = strings.TrimSpace(n), u.bytes
-			break
-		}
-	}
-	v, err := strconv.ParseFloat(number, 64)
-	if bytes := v * float64(unit); err == nil && bytes >= 0 && bytes < 1<<60 {
-		return size(bytes), nil
-	}
-	return 0, fmt.Errorf("is %s: write a number and a unit, such as 500MB or 2GiB", text)
-}
-
-// unknown reports unknown keys, and suggests similar ones.
-func unknown(m *mistakes, where string, keys, known []string) {
-	slices.Sort(keys)
-	for _, key := range keys {
-		key, _, _ = strings.Cut(key, ".") // viper joins the keys of nested maps
-		switch meant := words.Nearest(key, known); {
-		case slices.Contains(known, key):
-		case key == "redis-password" || key == "requirepass":
-			m.add("unknown key %s%q: write redis-password into the key file", where, key)
-		case meant != "":
-			m.add("unknown key %s%q: do you mean %q?", where, key, meant)
-		default:
-			m.add("unknown key %s%q: the keys are %s", where, key, strings.Join(known, ", "))
-		}
-	}
 }

@@ -3,10 +3,11 @@ package config
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/spf13/viper"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
@@ -16,6 +17,8 @@ import (
 
 const (
 	exampleBase = 7000
+	// defaultAdminPort is the port of [admin.DefaultAddr].
+	defaultAdminPort = 7070
 	// exampleStep separates the ports of nodes on one host. It grows with the number of shards.
 	exampleStep = 100
 )
@@ -28,9 +31,11 @@ func Example(hosts []string, shards int) (string, error) {
 		m.add("no hosts: name at least one")
 	}
 	inside(&m, "shards", shards, 1, maxShards)
-	for _, host := range hosts {
-		if host == "" || strings.ContainsAny(host, ":{}[], \t\"'#") {
-			m.add("host %q: must be a name or an IPv4 address, without a port", host)
+	hosts = slices.Clone(hosts)
+	for i, host := range hosts {
+		var err error
+		if hosts[i], err = nodeHost(host); err != nil {
+			m.add("host %q: must be a name or an IPv4 address, without a port: %w", host, err)
 		}
 	}
 	if last := exampleBase + len(hosts)*step(shards); last > maxPort {
@@ -46,24 +51,26 @@ func Example(hosts []string, shards int) (string, error) {
 		replicas = 1
 	}
 	var nodes strings.Builder
-	seen := map[string]int{}
+	seen, adminLine := map[string]int{}, "# admin: "+admin.DefaultAddr
 	for i, host := range hosts {
-		port := exampleBase + seen[host]*step(shards)
-		seen[host]++
+		port := exampleBase + seen[sameHost(host)]*step(shards)
+		seen[sameHost(host)]++
+		if sameHost(host) == loopback && port == exampleBase && port+shards >= defaultAdminPort {
+			adminLine = fmt.Sprintf("admin: %s:%d", loopback, exampleBase-1)
+		}
 		fmt.Fprintf(&nodes, "  - {name: n%d, host: %s, port: %d}\n", i+1, host, port)
 	}
-	return fmt.Sprintf(exampleFile, replicas, shards, server.DefaultLossWindow, nodes.String(), admin.DefaultAddr,
+	return fmt.Sprintf(exampleFile, replicas, shards, server.DefaultLossWindow, nodes.String(), adminLine,
 		heartbeat, election, 2*heartbeat, election, ppm(timing.DriftPPM), limits.Window, offload.Auto), nil
 }
 
 // JSON returns the settings of a file as one line of JSON. A node can read that as well.
 func JSON(file string) (string, error) {
-	v := viper.New()
-	v.SetConfigType("yaml")
-	if err := v.ReadConfig(strings.NewReader(file)); err != nil {
+	var settings map[string]any
+	if err := yaml.Unmarshal([]byte(file), &settings); err != nil {
 		return "", err
 	}
-	b, err := json.Marshal(v.AllSettings())
+	b, err := json.Marshal(settings)
 	return string(b) + "\n", err
 }
 
@@ -96,6 +103,7 @@ shards: %d                   # cannot be changed later
 # commit: tapir
 
 # A node uses UDP and TCP, at its port and at one more port for each shard above it.
+# A host is an IPv4 address, or a name that has one.
 nodes:
 %s
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
@@ -104,7 +112,7 @@ nodes:
 
 # HTTP endpoint for operators and Prometheus, or "off". It needs no key: keep it on
 # loopback. Nodes on one host need different addresses.
-# admin: %s
+%s
 # admin-pprof: false        # profiles at /debug/pprof/
 
 # Address for Redis clients, such as 127.0.0.1:6379. Other addresses than loopback need
@@ -128,7 +136,7 @@ nodes:
 # window: %d                  # log entries in flight, for each shard
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
-# Sizes in bytes; 0 is what the network interface sends in one packet.
+# Sizes, such as 1400 or 16KiB; 0 is what the network interface sends in one packet.
 # batch-bytes: 0
 # datagram-bytes: 0
 

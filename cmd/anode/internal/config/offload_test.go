@@ -7,7 +7,6 @@ import (
 	"github.com/anodekv/anode/shard/offload"
 )
 
-// The words on and off are no truth values here.
 func TestOffload(t *testing.T) {
 	for line, want := range map[string]offload.Mode{
 		"": offload.Auto, "offload: auto\n": offload.Auto, "offload: on\n": offload.On,
@@ -31,7 +30,7 @@ func TestOffload(t *testing.T) {
 func TestOffloadMistakes(t *testing.T) {
 	for value, want := range map[string]string{
 		"perhaps": `offload is "perhaps": choose auto, on or off`,
-		"true":    "'offload' is true: write a text",
+		"[on]":    "'offload' is a list: write one value",
 	} {
 		if _, err := load(t, good+"offload: "+value+"\n"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("offload: %s: %v", value, err)

@@ -3,7 +3,9 @@ package config
 import (
 	"fmt"
 	"net"
-	"strconv"
+	"strings"
+
+	"github.com/anodekv/anode/internal/input"
 )
 
 const (
@@ -20,29 +22,31 @@ type Redis struct {
 	Client
 }
 
-// CheckRedis returns an error if a Redis server cannot listen at an address. name is that of the
-// flag or setting.
-func CheckRedis(name, addr, password string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if _, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil {
-		return fmt.Errorf("%s is %q: write host:port, as in %s", name, addr, DefaultRedis)
+// RedisAddress reads the address at which a Redis server is to listen. name is that of the flag or
+// setting.
+func RedisAddress(name, text, password string) (string, error) {
+	a, err := input.HostPort(text, "redis")
+	if err != nil {
+		return "", fmt.Errorf("%s is %q: write host:port, as in %s%s", name, text, DefaultRedis, cause(err))
 	}
-	if password == "" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
-		return fmt.Errorf("%s is %s, which other hosts can reach: add redis-password to the key file, or listen on 127.0.0.1", name, addr)
+	if password == "" && !strings.EqualFold(a.Host, "localhost") && !net.ParseIP(a.Host).IsLoopback() {
+		return "", fmt.Errorf("%s is %s, which other hosts can reach: add redis-password to the key file, or listen on 127.0.0.1", name, a)
 	}
-	return nil
+	return a.String(), nil
 }
 
 // redis returns the Redis server of a node.
-func (f *File) redis(m *mistakes) Redis {
+func (f *File) redis(m *mistakes) (r Redis) {
 	if f.Redis == "" || f.Redis == RedisOff {
-		return Redis{}
+		return r
 	}
-	c, err := (&clientFile{KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes}).client()
+	var err error
+	r.Client, err = (&clientFile{KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes}).client()
 	if err == nil {
-		m.join(CheckRedis("redis", f.Redis, c.RedisPassword))
+		r.Listen, err = RedisAddress("redis", string(f.Redis), r.RedisPassword)
+		m.join(err)
 	} else if len(*m) == 0 { // otherwise it has been reported
 		m.join(err)
 	}
-	return Redis{Listen: f.Redis, Client: c}
+	return r
 }

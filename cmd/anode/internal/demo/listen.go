@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -71,7 +71,7 @@ func (l *Listener) config() (cfg local.Config, err error) {
 	if cfg.Host, cfg.Port, err = splitHostPort("listen", l.Listen, cfg.Ports()); err != nil {
 		return cfg, err
 	}
-	if l.Admin != config.AdminOff {
+	if !input.Off(l.Admin) {
 		host, port, err := splitHostPort("admin", l.Admin, l.Nodes)
 		if err != nil {
 			return cfg, err
@@ -97,9 +97,12 @@ func (l *Listener) config() (cfg local.Config, err error) {
 
 // splitHostPort reads an address that is the first of several ports.
 func splitHostPort(flag, addr string, ports int) (host string, port int, err error) {
-	host, text, err := net.SplitHostPort(addr)
-	port, bad := strconv.Atoi(text)
-	if err != nil || bad != nil || host == "" || port < 1 || port+ports-1 > 65535 {
+	a, err := input.HostPort(addr, "")
+	host, port = a.Host, int(a.Port)
+	if ip := net.ParseIP(host); flag == "listen" && ip != nil && ip.To4() == nil {
+		return "", 0, fmt.Errorf("--listen is %q: nodes need IPv4", addr)
+	}
+	if err != nil || host == "" || port < 1 || port+ports-1 > 65535 {
 		return "", 0, fmt.Errorf("--%s is %q: must be host:port, such as 127.0.0.1:7000, with a port from 1 to %d", flag, addr, 65536-ports)
 	}
 	return host, port, nil

@@ -1,0 +1,115 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/server"
+)
+
+const loopback = "127.0.0.1"
+
+// nodeHost reads the host of a node.
+func nodeHost(text string) (string, error) {
+	host, err := input.Host(text)
+	switch ip, _ := netip.ParseAddr(host); {
+	case ip.Unmap().Is6():
+		return "", errors.New("nodes need IPv4, and IPv6 is not supported: write an IPv4 address, or a name that has one")
+	case ip.IsMulticast(), host == "255.255.255.255":
+		return "", errors.New("this is the address of many hosts: write that of one")
+	}
+	return host, err
+}
+
+// sameHost returns one spelling for the spellings of a host. It does not ask the name service.
+func sameHost(host string) string {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap().String()
+	}
+	if host = strings.TrimSuffix(strings.ToLower(host), "."); host == "localhost" {
+		return loopback
+	}
+	return host
+}
+
+// checkHosts checks the hosts of the nodes. A node can run without some of the others.
+func (f *File) checkHosts(found *findings) {
+	var local, remote []string
+	for _, n := range f.Nodes {
+		_, err := nodeHost(n.Host)
+		ip, _ := netip.ParseAddr(sameHost(n.Host))
+		switch {
+		case n.Host == "": // the topology reports that
+		case err != nil && n.Name == f.Node && strings.Trim(n.Host, "0123456789.") != "": // some resolvers accept 127.1
+			found.add("host of node %q is %q: %w", n.Name, n.Host, err)
+		case err != nil:
+			found.doubt("tries it as a name", "host of node %q is %q: %v", n.Name, n.Host, err)
+		case ip.IsUnspecified() && len(f.Nodes) > 1:
+			found.doubt("keeps it", "host of node %q is %s: write the address at which the other nodes reach it", n.Name, n.Host)
+		case ip.IsLoopback():
+			local = append(local, n.Name)
+		case ip.IsValid():
+			remote = append(remote, n.Name)
+		}
+	}
+	if len(local) > 0 && len(remote) > 0 {
+		found.warn("node %q has a loopback address and node %q has not: they reach each other only if they run on one host", local[0], remote[0])
+	}
+}
+
+// port is a TCP port at which a node listens.
+type port struct {
+	input.Address
+	node, use string
+}
+
+// checkPorts finds ports that are used twice. The topology has checked those of nodes whose hosts
+// are written in the same way.
+func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
+	if len(found.mistakes) > 0 {
+		return
+	}
+	var all []port
+	for _, n := range c.Topology.Nodes {
+		all = append(all, port{input.Address{Host: sameHost(n.Host), Port: n.Port}, n.Name, fmt.Sprintf("node %q", n.Name)})
+		for _, r := range c.Topology.ReplicasOn(n.Name) {
+			_, number, _ := c.Topology.Endpoint(r)
+			all = append(all, port{input.Address{Host: sameHost(n.Host), Port: number}, n.Name, fmt.Sprintf("shard %d of node %q", r.Group, n.Name)})
+		}
+	}
+	taken := map[input.Address]port{}
+	for _, p := range all {
+		if other, twice := taken[p.Address]; twice {
+			found.doubt("tries to start", "%s and %s both listen at %s: move the ports of the nodes further apart", other.use, p.use, p)
+			break
+		}
+		taken[p.Address] = p
+	}
+	self, _ := c.Topology.Node(c.Name)
+	for _, own := range [][2]string{{"admin", c.Admin.Addr}, {"redis", redis}} {
+		a, err := input.HostPort(own[1], "")
+		if err != nil || a.Port == 0 { // it is off, or the system chooses the port
+			continue
+		}
+		p := port{input.Address{Host: sameHost(a.Host), Port: a.Port}, c.Name, own[0]}
+		const twice = "%s is %s, and %s listens at that port, too: choose another one; a node uses its port and one more for each shard"
+		if i := slices.IndexFunc(all, func(other port) bool { return p.meets(other, self) }); i >= 0 && all[i].node == c.Name {
+			found.add(twice, p.use, a, all[i].use)
+		} else if i >= 0 {
+			found.doubt("tries to start", twice, p.use, a, all[i].use)
+		}
+		all = append(all, p)
+	}
+}
+
+// meets reports whether a port of the node self is the same as another one.
+func (p port) meets(other port, self shard.Node) bool {
+	everywhere := func(host string) bool { return host == "" || host == "0.0.0.0" || host == "::" }
+	here := other.node == self.Name || other.Host == sameHost(self.Host)
+	return p.Port == other.Port && (p.Host == other.Host || here && (everywhere(p.Host) || everywhere(other.Host)))
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/txn"
+)
+
+// Limits of one transaction of `anode delete --prefix`. A scan also reads the values.
+const (
+	deleteBatchKeys       = 1000
+	deleteBatchKeyBytes   = txn.MaxTransactionKeyBytes / 2
+	deleteBatchValueBytes = 16 << 20
+)
+
+// prefixFlag is --prefix. Alone it says that an argument is a prefix. It also takes one after "=".
+type prefixFlag struct {
+	alone  int
+	values []string
+}
+
+func (p *prefixFlag) Type() string   { return "bool" }
+func (p *prefixFlag) String() string { return fmt.Sprint(p.alone > 0 || len(p.values) > 0) }
+
+func (p *prefixFlag) Set(text string) error {
+	if text == "true" {
+		p.alone++
+	} else {
+		p.values = append(p.values, text)
+	}
+	return nil
+}
+
+// prefixes returns the prefixes of a command line. Each needs its own flag, so that a key beside a
+// prefix is never taken for one.
+func (p *prefixFlag) prefixes(args []string) ([]string, error) {
+	all := slices.Concat(p.values, args)
+	switch {
+	case len(args) < p.alone:
+		return nil, errors.New("--prefix needs a prefix: anode delete --prefix user/")
+	case len(args) > p.alone:
+		return nil, errors.New("keys and prefixes cannot be mixed: write --prefix before each prefix, and delete keys with another command")
+	case slices.Contains(all, ""):
+		return nil, errors.New("the prefix is empty, and would delete all keys; nothing was changed")
+	}
+	return all, nil
+}
+
+// deletePrefixes deletes all keys that begin with one of the prefixes, and prints how many.
+func deletePrefixes(ctx context.Context, db *client.Client, timeout time.Duration, prefixes []string, output string) error {
+	total := 0
+	for _, prefix := range prefixes {
+		before := total
+		for start := ""; ; {
+			keys, err := deleteBatch(ctx, db, timeout, client.ScanOptions{Prefix: prefix, Start: start, Limit: deleteBatchKeys})
+			if err != nil && total == 0 {
+				return unchanged(err)
+			} else if err != nil {
+				return fmt.Errorf("%w; %d keys were deleted before: repeat the command for the rest", err, total)
+			}
+			if len(keys) == 0 {
+				break
+			}
+			total, start = total+len(keys), keys[len(keys)-1]+"\x00"
+			fmt.Fprintf(progressWriter(), "%d keys\r", total)
+		}
+		if total == before {
+			hintAtPattern(prefix)
+		}
+		if err := printDeleted(prefix, total-before, output); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteBatch deletes the first keys of a range. It finds them in a snapshot, so that writers in
+// the range cause no conflicts.
+func deleteBatch(ctx context.Context, db *client.Client, timeout time.Duration, opts client.ScanOptions) (keys []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	snapshot, err := db.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keyBytes, valueBytes := 0, 0
+	for pair, err := range snapshot.Scan(ctx, opts) {
+		if err != nil {
+			return nil, err
+		}
+		keys, keyBytes, valueBytes = append(keys, pair.Key), keyBytes+len(pair.Key), valueBytes+len(pair.Value)
+		if keyBytes > deleteBatchKeyBytes || valueBytes > deleteBatchValueBytes {
+			break
+		}
+	}
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	return keys, deleteKeys(ctx, db, keys)
+}
+
+func printDeleted(prefix string, keys int, output string) error {
+	if output == "json" {
+		return json.NewEncoder(os.Stdout).Encode(map[string]any{"prefix": prefix, "result": "deleted", "keys": keys})
+	}
+	_, err := fmt.Printf("deleted: %d keys that begin with %s\n", keys, statement.Quote(prefix))
+	return err
+}
+
+// hintAtPattern explains why no key begins with a prefix, if the prefix looks like a pattern.
+func hintAtPattern(prefix string) {
+	if before, _, found := strings.Cut(prefix, "*"); found {
+		fmt.Fprintf(os.Stderr, "Hint: * is no wildcard; the prefix %s selects all keys that begin with it\n", statement.Quote(before))
+	}
+}
+
+// hintAtPrefix returns a hint for the first of some keys that looks like a pattern or a folder and
+// does not exist, or "".
+func hintAtPrefix(ctx context.Context, db *client.Client, keys []string) (string, error) {
+	i := slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, "*") || strings.HasSuffix(key, "/") })
+	if i < 0 {
+		return "", nil
+	}
+	values, err := db.GetMulti(ctx, keys[i])
+	if err != nil || values[0] != nil {
+		return "", err
+	}
+	prefix := strings.TrimRight(keys[i], "*")
+	if prefix == "" || strings.Contains(prefix, "*") {
+		prefix = "PREFIX"
+	} else {
+		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
+	}
+	return fmt.Sprintf("Hint: there is no key %.64q, and keys have no wildcards or folders; to delete all keys with a prefix: anode delete --prefix %s\n", keys[i], prefix), nil
+}
