@@ -1,15 +1,20 @@
-# `make` lists the targets. Only `make ci`, `make bpf-test`, `make bpf-fuzz` and `make torture` need
-# root. Only `make redis-suite` and `make redis-clients` download more than Go modules.
+# `make` lists the targets. Only ci, slow, compat, bpf-test, bpf-fuzz and torture need root.
+# Only `make redis-suite` and `make redis-clients` download more than Go modules.
 
 GO       ?= go
 FUZZTIME ?= 10s
 SEEDS    ?= 200
 SEED     ?= 1
 
-# The linter is built from source at a fixed version. It is not in go.mod, which lists only what the
-# product needs.
+# The linter and apidiff are built from source at fixed versions. They are not in go.mod, which lists
+# only what the product needs.
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI_DIR      = $(shell $(GO) env GOPATH)/tools/golangci-lint-$(GOLANGCI_VERSION)
+APIDIFF_VERSION  := v0.0.0-20261211212107-2c960c75c82f
+APIDIFF_DIR       = $(shell $(GO) env GOPATH)/tools/apidiff-$(APIDIFF_VERSION)
+
+# In bench/peers and in shell scripts, only what is newer than this commit is linted.
+LINT_SINCE := 7e64ab8
 
 SHELL       := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -41,7 +46,21 @@ test: ## test everything; takes a few minutes
 
 .PHONY: vet
 vet: ## run go vet
-	$(GO) vet ./...
+	$(GO) vet -tags slow,compat ./...
+
+# The tests with the build tag slow take more than a second each, or start processes.
+SLOW_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^//go:build.*\<slow\>' .)))
+
+.PHONY: slow
+slow: ## run the tests that are too slow for make test; needs root, and a skipped test fails
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -tags slow -run '^TestSlow' $(SLOW_PACKAGES)
+
+.PHONY: compat
+compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
+	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(PACKAGES_AT_ONCE) -timeout 20m ./internal/compat
+
+$(APIDIFF_DIR)/apidiff:
+	GOBIN=$(APIDIFF_DIR) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 # Each test of these packages runs in one goroutine, so the race detector only makes it ten times
 # slower. It still sees their code in the tests of nodes and clients.
@@ -100,9 +119,12 @@ torture: ## inject faults into clusters of real processes and check what clients
 	$(GO) run ./cmd/anode-lab torture --for 96s --seeds 4 --seed $(SEED) --offload on -o json
 
 .PHONY: lint
-lint: $(GOLANGCI_DIR)/golangci-lint ## run the linters of .golangci.yml (built on first use)
+lint: $(GOLANGCI_DIR)/golangci-lint ## run the linters of .golangci.yml (built on first use), and shellcheck
+	@git cat-file -e '$(LINT_SINCE)^{commit}' || { echo 'the history lacks $(LINT_SINCE); in a shallow clone, run git fetch --unshallow'; exit 1; }
 	$< run ./...
 	cd client/otel && $< run ./...
+	cd bench/peers && $< run --new-from-rev $(LINT_SINCE) ./...
+	bash .ci/shellcheck $(LINT_SINCE)
 
 $(GOLANGCI_DIR)/golangci-lint:
 	GOBIN=$(GOLANGCI_DIR) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)

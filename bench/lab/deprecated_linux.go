@@ -38,6 +38,12 @@ const (
 // Deprecated: Use the names on the right.
 var (
 	ErrPrivileges = netns.ErrPrivileges
+	ErrConfig     = netns.ErrConfig
+	ErrExists     = netns.ErrExists
+	ErrNone       = netns.ErrNone
+	ErrRuns       = netns.ErrRuns
+	ErrStopped    = netns.ErrStopped
+	ErrTool       = netns.ErrTool
 	ErrLimits     = netns.ErrLimits
 	Build         = netns.Build
 	Down          = netns.Down
