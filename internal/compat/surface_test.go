@@ -255,7 +255,7 @@ func (s *survey) document(name, lines string) {
 	}
 }
 
-// sendGarbage makes each port of each node reject a datagram, so that the nodes show these counters.
+// sendGarbage makes each port of each node reject a datagram, so that its counter appears.
 func (s *survey) sendGarbage() {
 	for i := range s.nodes {
 		s.await("rejected frames are counted", func() error {

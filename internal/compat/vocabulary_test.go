@@ -67,7 +67,7 @@ func (all tags) addDeprecated() {
 // vocabulary is what a release says that it understands.
 type vocabulary struct {
 	tags
-	// flags has the flags of each command, such as "config check". Some have a value: --output=json.
+	// flags has the flags of each command, such as "config check". Choices are --output=json.
 	flags     map[string][]string
 	variables set
 	// examples are the lines of the example of a configuration file.
