@@ -88,6 +88,7 @@ var syntaxHints = []struct {
 }{
 	{regexp.MustCompile(`^[ -]*\t\s*[^\s#]`), "is indented with a tab: use spaces"},
 	{regexp.MustCompile(`^[^#]*[\x{a0}\x{200b}\x{feff}]`), "has an invisible character, such as a no-break space: type it again"},
+	{regexp.MustCompile("^ *```"), "belongs to a page of Markdown: remove it"},
 	{regexp.MustCompile(`^\s*[\w-]+\s*=`), "has = after the key: write key: value"},
 	{regexp.MustCompile(`^\s*[\w-]+:\S`), "lacks a space after the colon"},
 	{regexp.MustCompile(`^[^#"']*\[[0-9a-fA-F:]*\]:`), "has an IPv6 address: put the value in quotes"},

@@ -118,6 +118,7 @@ func TestWhatNoNodeRunsWith(t *testing.T) {
 		with("", "admin: a:1,b:1"):                   "only one address",
 		with(": data", ": data/promise-0"):           "that is a file",
 		with(": data", ": $ANODE_IS_NOT_SET/data"):   "ANODE_IS_NOT_SET is not set",
+		"```yaml\n" + good:                           "line 1 belongs to a page of Markdown",
 		with("", "stop-wait: 60"):                    "a number and a unit",
 		with("", "memory-limit: 1,5G"):               "a comma",
 		with("  - {name: b", "\t- {name: b"):         "line 7 is indented with a tab",

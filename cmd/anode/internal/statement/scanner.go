@@ -96,6 +96,10 @@ func (s *scanner) next() ([]word, error) {
 			if err != nil {
 				return nil, err
 			}
+			if last := len(words) - 1; last > 0 && !words[last].quoted && strings.HasSuffix(words[last].text, `\`) &&
+				strings.EqualFold(words[0].text, string(Delete)) { // it would delete two other keys
+				return nil, mistake(w.at, "a backslash does not escape a space: put the key in quotes")
+			}
 			words = append(words, w)
 		}
 	}

@@ -37,6 +37,7 @@ func TestWordsAsTyped(t *testing.T) {
 func TestAmbiguousWords(t *testing.T) {
 	for text, want := range map[string]string{
 		"put colour #fff": "#fff begins a comment", `delete "a"#7`: "a space is missing", "delete 'it''s'": "a space is missing",
+		`delete a\ b`:        "does not escape a space",
 		"put a 'x\nput b y'": "not closed", "put a “x”": "typographic quote", "delete a\u00a0b": "U+00A0", "put a b ttl 1M": "minutes or months",
 	} {
 		if got, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
