@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"syscall"
 	"time"
 
@@ -73,10 +72,16 @@ Exit codes:
 			if into == "-" {
 				return errors.New("a backup is a directory, and cannot go to standard output: name one, or use 'anode dump'")
 			}
-			r := backupRun{into: into, keep: keep, output: output}
+			r := backupRun{cmd: cmd, into: into, keep: keep, output: output}
 			defer r.close()
 			if err := r.begin(cmd); err != nil {
 				return explainBackup(err)
+			}
+			if follow && shellOf(cmd) == nil {
+				ctx, stop, _ := asDaemon(cmd, output)
+				defer stop()
+				r.follow(ctx)
+				return nil
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
@@ -99,6 +104,7 @@ Exit codes:
 // backupRun is one run of the command.
 type backupRun struct {
 	*pitr.Backup
+	cmd    *cobra.Command // for its outputs
 	node   *server.Config
 	reach  config.Client
 	db     *client.Client
@@ -205,11 +211,11 @@ func (r *backupRun) unconfirmed(err error) error {
 // print says what the backup contains.
 func (r *backupRun) print(begin, end time.Time) error {
 	if r.output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(map[string]any{
+		return json.NewEncoder(r.cmd.OutOrStdout()).Encode(map[string]any{
 			"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": r.node.Topology.Map.Shards, "from": begin, "to": end,
 		})
 	}
-	_, err := fmt.Printf("backed up: %d of %d shards, as of any time from %s to %s\n", r.Shards(), r.node.Topology.Map.Shards,
+	_, err := fmt.Fprintf(r.cmd.OutOrStdout(), "backed up: %d of %d shards, as of any time from %s to %s\n", r.Shards(), r.node.Topology.Map.Shards,
 		begin.Format(time.RFC3339Nano), end.Format(time.RFC3339Nano))
 	return err
 }
@@ -232,10 +238,10 @@ func (r *backupRun) follow(ctx context.Context) {
 		switch {
 		case err != nil && err.Error() != last:
 			last = err.Error()
-			fmt.Fprintln(os.Stderr, message(explainBackup(err)))
+			fmt.Fprintln(r.cmd.ErrOrStderr(), message(explainBackup(err)))
 		case err == nil && last != "":
 			last = ""
-			fmt.Fprintln(os.Stderr, "the backup continues")
+			fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup continues")
 		}
 		select {
 		case <-ctx.Done():

@@ -123,9 +123,14 @@ func withNewClient(ctx context.Context, c *config.Client, fn func(ctx context.Co
 	return explain(fn(ctx, db, c.Timeout), c.Timeout)
 }
 
-// untilSignal returns a context that ends with SIGINT or SIGTERM.
+// untilSignal returns a context that ends with SIGINT or SIGTERM. It also ends with SIGHUP, when
+// the terminal is closed, unless nohup ignores that or a shell of anode has to end by it.
 func untilSignal(cmd *cobra.Command) (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) && shellOf(cmd) == nil {
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(cmd.Context(), signals...)
 }
 
 // openClient connects to the cluster. If no node runs, it says so after a second, and goes on

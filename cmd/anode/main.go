@@ -22,10 +22,11 @@ func execute(root *cobra.Command, help func(*cobra.Command) string) error {
 	accepted := false
 	root.PersistentPreRun = func(*cobra.Command, []string) { accepted = true }
 	cmd, err := root.ExecuteC()
+	defer flushOutput(cmd)
 	if err == nil {
 		return nil
 	}
-	fmt.Fprintln(os.Stderr, message(suggest(root, err)))
+	fmt.Fprintln(cmd.ErrOrStderr(), message(suggest(root, err)))
 	if !accepted || cmd.ValidateRequiredFlags() != nil || cmd.ValidateFlagGroups() != nil { // the command line is wrong
 		if cmd.Runnable() {
 			fmt.Fprintln(os.Stderr, "Usage:", cmd.UseLine())

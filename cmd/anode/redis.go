@@ -33,7 +33,7 @@ beside each program. A node runs one itself if its configuration file has
 If the key file has a line "redis-password: TEXT", clients must send this
 password. Without it the server listens on loopback only.
 
-The log is written to standard error.
+The log is written to standard error. SIGHUP is ignored.
 
 Exit codes:
   0  the server was stopped by a signal
@@ -42,11 +42,11 @@ Exit codes:
   anode redis --listen 10.0.0.5:6379 --servers 10.0.0.1:7000 --key-file keys`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := untilSignal(cmd)
+			ctx, stop, log := asDaemon(cmd, output)
 			defer stop()
 			adaptToRedis()
 			if parent != "" {
-				return serveRedisForNode(ctx, newLog(output).With("node", parent))
+				return serveRedisForNode(ctx, log.With("node", parent))
 			}
 			c, err := loadClient(cmd)
 			if err != nil {
@@ -56,7 +56,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			return serveRedis(ctx, l, &c, newLog(output))
+			return serveRedis(ctx, l, &c, log)
 		},
 	}
 	cmd.Flags().StringVar(&listen, "listen", config.DefaultRedis, "`address` for Redis clients, as host:port")

@@ -52,7 +52,7 @@ waits for up to 60 s (stop-wait) if a shard would lose its data by the stop.
 Under systemd, in a unit with Type=notify, the start of the node is complete
 when the node is ready.
 
-The log is written to standard error.
+The log is written to standard error. SIGHUP is ignored.
 
 Exit codes:
   0  the node was stopped by a signal
@@ -71,7 +71,9 @@ Exit codes:
 				return err
 			}
 			c, redis := settings.Server, settings.Redis
-			c.Log = newLog(output).With("node", c.Name)
+			signaled, release, log := asDaemon(cmd, output)
+			defer release()
+			c.Log = log.With("node", c.Name)
 			for _, warning := range settings.Warnings {
 				c.Log.Warn("configuration: "+warning, "file", path)
 			}
@@ -81,7 +83,7 @@ Exit codes:
 					return err
 				}
 			}
-			return runNode(cmd.Context(), c, process)
+			return runNode(signaled, cmd, c, process)
 		},
 	}
 	nodeFlags(cmd)
@@ -91,23 +93,13 @@ Exit codes:
 	return cmd
 }
 
-// newLog returns a log on standard error, in the format of --output.
-func newLog(output string) *slog.Logger {
-	if output == "json" {
-		return slog.New(slog.NewJSONHandler(os.Stderr, nil))
-	}
-	return slog.New(slog.NewTextHandler(os.Stderr, nil))
-}
-
-// runNode runs a node until the process gets a signal. redis is its Redis server, or nil.
-func runNode(parent context.Context, c server.Config, redis *child.Process) error {
+// runNode runs a node until a signal ends the context. redis is its Redis server, or nil.
+func runNode(signaled context.Context, cmd *cobra.Command, c server.Config, redis *child.Process) error {
 	var err error
 	if c.BPFDir, err = privileges.Drop(c.DataDir, c.BPFDir); err != nil {
 		return err
 	}
 	// The first signal stops the node in good order. The second one ends the process.
-	signaled, release := signal.NotifyContext(parent, os.Interrupt, syscall.SIGTERM)
-	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer func() {
@@ -128,13 +120,18 @@ func runNode(parent context.Context, c server.Config, redis *child.Process) erro
 		stopRedis = background(signaled, redis.Supervise)
 	}
 	defer stopRedis()
-	running, end := context.WithCancel(context.WithoutCancel(parent))
+	running, end := context.WithCancel(context.WithoutCancel(signaled))
 	defer end()
 	context.AfterFunc(signaled, func() {
-		go endAtNextSignal(signals, c.Log)
+		go endAtNextSignal(cmd, signals, c.Log)
 		systemd.NotifyStopping(node.StopWait())
 		stopRedis() // its last commands may need this node
-		node.AwaitStop(running, systemd.NotifyStatus)
+		node.AwaitStop(running, func(status string) {
+			if node.StopWait() == 0 { // it waits for its disk
+				systemd.NotifyStopping(c.StopWait)
+			}
+			systemd.NotifyStatus(status)
+		})
 		end()
 		node.Stop()
 	})
@@ -161,11 +158,12 @@ func explainStart(err error) error {
 const sameSignal = 100 * time.Millisecond
 
 // endAtNextSignal ends the process at the next signal, unless the channel is closed before.
-func endAtNextSignal(signals <-chan os.Signal, log *slog.Logger) {
+func endAtNextSignal(cmd *cobra.Command, signals <-chan os.Signal, log *slog.Logger) {
 	began := time.Now()
 	for range signals {
 		if time.Since(began) > sameSignal {
 			log.Warn("the node ends at once, because it got a second signal; shards that waited for other nodes can lose their data")
+			flushOutput(cmd)
 			os.Exit(exitFailure)
 		}
 	}

@@ -242,6 +242,7 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 		return nil
 	}
 	if _, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) {
+		delete(b.copied, s.Segment) // somebody may have removed the copy
 		if linked, err := link(from, to); linked || err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func resolve(path string) string {
 
 // prepareDir creates and locks the directory, and refuses that of another cluster.
 func (b *Backup) prepareDir() error {
-	if err := os.MkdirAll(b.dir, 0o700); err != nil {
+	if err := fsync.MkdirAll(b.dir); err != nil {
 		return err
 	}
 	lock, err := os.Open(b.dir)
@@ -142,6 +142,10 @@ func (b *Backup) Shards() int { return len(b.shards) }
 
 // Update adds what the journals have gained. If one of them fails, it continues with the others.
 func (b *Backup) Update() error {
+	if _, err := readInfo(b.dir); errors.Is(err, ErrNoBackup) {
+		return fmt.Errorf("%s is gone, and nothing is backed up: put it back, or start the command again",
+			filepath.Join(b.dir, infoFile))
+	}
 	var failed error
 	for i, s := range b.shards {
 		if err := s.Update(); err != nil {

@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // runAsVariable names the environment variable with the user and group of the node, such as
@@ -61,7 +63,7 @@ func hold(dir string, uid, gid int) string {
 }
 
 func chown(dir string, uid, gid int) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := fsync.MkdirAll(dir); err != nil {
 		return err
 	}
 	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
