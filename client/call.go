@@ -102,8 +102,8 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 }
 
 func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
-	if c.loop.closing.Load() {
-		return newError(op, key, ErrClosed, nil)
+	if c.loop.closing.Load() || c.loop.refounded.Load() {
+		return c.loop.closed(op, key)
 	}
 	if err := ctx.Err(); err != nil {
 		e := newError(op, key, contextKind(err), errors.New("nothing was sent"))
@@ -123,7 +123,7 @@ func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
 		case ok:
 			return nil
 		case full == nil:
-			return newError(op, key, ErrClosed, nil)
+			return c.loop.closed(op, key)
 		}
 		select {
 		case <-full:

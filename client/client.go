@@ -23,6 +23,7 @@ type Client struct {
 	pool     pool
 
 	reservedKeys bool
+	config       Config // for Reopen
 }
 
 func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
@@ -31,12 +32,13 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 		coord: coord, out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}), poller: poller{local: d.loopback},
+		probe: newProbe(d),
 	}
 	go l.run()
 	if !d.complete {
 		go l.completeAddrs(d)
 	}
-	return &Client{loop: l, topology: d.topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys}
+	return &Client{loop: l, topology: d.topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.

@@ -175,6 +175,8 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
 		switch {
 		case found:
+		case f.Kind == wire.KindTopologyReply && f.View == d.nonce && f.Incarnation != 0 && !d.unfounded:
+			err = errOutvoted
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
 			err = d.accept(uint64(f.Op), f.Body)
 			found = err == nil
@@ -191,6 +193,9 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 
 // errUnfounded means that some nodes of the cluster have never run.
 var errUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes; `anode health` on a node says which are missing")
+
+// errOutvoted means that a node differs from the majority of the nodes.
+var errOutvoted = errors.New("the node that has answered has the data directory of another founding of the cluster than most nodes: ask another one; `anode status` says more")
 
 func (d *discovery) accept(founding uint64, body []byte) error {
 	if founding == 0 && !d.unfounded {

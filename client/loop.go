@@ -46,6 +46,8 @@ type loop struct {
 	queue   queue
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
+	// refounded: the nodes belong to another founding, and the loop ends.
+	refounded atomic.Bool
 
 	// receiver is held by the goroutine that receives, and protects in and poller. Invariant: while
 	// calls are pending, somebody holds it, or the loop is about to.
@@ -67,6 +69,7 @@ type loop struct {
 	taken   []queued         // memory for queue.take
 	batcher batcher
 	window  window
+	probe   probe
 
 	idle          time.Duration // idleSleep, except in tests
 	sleepsUntil   wire.Time     // if nothing arrives
@@ -127,7 +130,7 @@ func (l *loop) park() bool {
 func (l *loop) parkTime() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() || l.probe.answered != nil {
 		return 0
 	}
 	now := l.now()
@@ -189,6 +192,9 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	defer l.mu.Unlock()
 	now := l.now()
 	for i := range in {
+		if k := wire.KindOf(in[i].Data); (k == wire.KindTopologyReply || k == wire.KindChallenge) && l.receiveProbe(&in[i]) {
+			continue
+		}
 		transport.Each(in[i].Data, l.keys, func(f wire.Frame) { l.receive(now, &f) })
 	}
 	// While calls wait for the window, most new ones would only queue behind them.
@@ -197,7 +203,13 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	}
 	l.takeQueue(now)
 	l.coord.Tick(now)
+	if now >= l.probe.lookAt {
+		l.tickProbe(now)
+	}
 	l.flush()
+	if l.refounded.Load() {
+		return 0, true
+	}
 	if l.closing.Load() {
 		if l.closeDeadline.IsZero() {
 			l.closeDeadline = time.Now().Add(l.closeWait)

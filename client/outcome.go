@@ -65,6 +65,6 @@ func (c *Client) outcome(ctx context.Context, id txn.ID) (Outcome, error) {
 	case ctx.Err() != nil:
 		return Pending, nil
 	default:
-		return Pending, failure("outcome", "", done, nil)
+		return Pending, c.loop.blameFounding(failure("outcome", "", done, nil))
 	}
 }

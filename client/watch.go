@@ -81,11 +81,16 @@ type Change struct {
 //
 // While a shard has no leader the watch waits. A slow loop delays nobody else, but shards keep only
 // their latest changes. An error is the last element. It is [ErrTooOld] if a shard has forgotten
-// changes after the stamp, or has lost data since; see [Client.Follow]. When the context ends, it
-// wraps the error of the context.
+// changes after the stamp, or has lost data since; see [Client.Follow]. It is ErrTooOld and
+// [ErrRefounded] if the cluster was founded again. When the context ends, it wraps the error of the
+// context.
 func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Commit, error] {
 	return func(yield func(Commit, error) bool) {
-		if err := c.watch(ctx, opts, yield); err != nil {
+		err := c.watch(ctx, opts, yield)
+		if errors.Is(err, ErrRefounded) {
+			err = newError("watch", "", ErrTooOld, fmt.Errorf("%w: %w", ErrClosed, ErrRefounded))
+		}
+		if err != nil {
 			yield(Commit{}, err)
 		}
 	}
@@ -96,7 +101,7 @@ func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Commit,
 // commit with Reset, and watches from there. So they must fit into memory.
 //
 // Follow fails with ErrTooOld only if the shards remove old values faster than it can read a
-// snapshot, several times in succession.
+// snapshot, several times in succession. It fails with [ErrRefounded] like every call of the client.
 func (c *Client) Follow(ctx context.Context, opts WatchOptions) iter.Seq2[Commit, error] {
 	return func(yield func(Commit, error) bool) {
 		if err := c.follow(ctx, opts, yield); err != nil {
@@ -233,8 +238,8 @@ func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, grou
 	}
 	err := failure(op, "", &k.result, ctx.Err())
 	switch {
-	case c.loop.closing.Load():
-		return newError(op, "", ErrClosed, nil)
+	case c.loop.closing.Load(), c.loop.refounded.Load():
+		return c.loop.closed(op, "")
 	case ctx.Err() != nil && k.round[0].Need == 0 && k.result.Cause.Reason == 0:
 		return newError(op, "", ctx.Err(), nil) // the shards were silent because nothing has changed
 	case hasKind(err, ErrClock):

@@ -153,6 +153,7 @@ func (l *loop) nextWaiting(now wire.Time) (next *call) {
 
 // cancel completes a call at once, unless it is complete.
 func (l *loop) cancel(now wire.Time, k *call) {
+	l.probe.cancelled = true
 	if k.waiting {
 		l.window.stopWaiting(k)
 		l.refuse(k)

@@ -80,9 +80,11 @@ func (c *conn) unknownSubcommand(args [][]byte) {
 }
 
 func (c *conn) ping(args [][]byte) {
-	switch {
+	switch why := c.s.cutOff.Load(); {
 	case len(args) > 2:
 		c.w.Error(command.ArityError("ping"))
+	case why != nil:
+		c.w.Error("UNAVAILABLE " + (*why).Error())
 	case c.onlyListens():
 		c.w.Strings([]string{"pong", string(slices.Concat(args[1:]...))})
 	case len(args) == 2:

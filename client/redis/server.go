@@ -69,6 +69,8 @@ type server struct {
 	scripts  script.Cache
 
 	commands, transactions, rejected atomic.Int64
+	// cutOff is set while no node has answered for a long time.
+	cutOff atomic.Pointer[error]
 
 	mu     sync.Mutex
 	conns  map[int64]*conn
@@ -78,6 +80,9 @@ type server struct {
 // Serve serves the connections of l until the context ends. Then it lets running commands finish
 // for up to 2 s, closes l and all connections, and returns nil. The client must have been opened
 // with ReservedKeys.
+//
+// If the cluster is founded again, Serve closes all connections as a restart would, and goes on
+// with a client of its own from [client.Client.Reopen]. It fails if that is impossible.
 func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) error {
 	defer l.Close()
 	if addr, ok := l.Addr().(*net.TCPAddr); ok && cfg.Password == "" && !addr.IP.IsLoopback() {
@@ -86,15 +91,42 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 	if cfg.Timeout < 0 || cfg.ScriptTimeout < 0 || cfg.MaxClients < 0 {
 		return fmt.Errorf("%w: Timeout, ScriptTimeout and MaxClients must not be negative", client.ErrInvalid)
 	}
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	var accepting sync.WaitGroup
+	defer accepting.Wait()
+	listening, stop := context.WithCancel(ctx)
+	defer stop()
+	context.AfterFunc(listening, func() { _ = l.Close() })
+	shared := &relay{l, make(chan accepted)}
+	accepting.Go(func() { shared.run(listening) })
+
+	err := serve(ctx, shared, db, cfg)
+	for errors.Is(err, client.ErrRefounded) {
+		cfg.Log.Warn("the cluster was founded again, and has other data: the Redis server has closed its connections, and connects again")
+		if db, err = reopen(ctx, db, cfg.Log); err == nil {
+			err = serve(ctx, shared, db, cfg)
+			_ = db.Close()
+		}
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// serve serves one founding of the cluster. It returns why it has ended.
+func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := newServer(work, l.Addr(), db, cfg)
 	defer s.tasks.Wait()
 	defer cancel()
 
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
+	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
 	var conns sync.WaitGroup
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	err := s.accept(ctx, l, &conns)
+	err := s.accept(ctx, turn{l, ctx.Done()}, &conns)
 	for _, c := range s.connections() {
 		c.end()
 	}
@@ -105,10 +137,7 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 		}
 	}).Stop()
 	conns.Wait()
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config) *server {

@@ -1,0 +1,98 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/anodekv/anode/client"
+)
+
+// pingEvery is how often a server asks whether the nodes are still those of its cluster.
+const pingEvery = 500 * time.Millisecond
+
+// watchCluster returns [client.ErrRefounded] when the cluster was founded again, or nil when the
+// context ends. It also notes whether the nodes answer.
+func (s *server) watchCluster(ctx context.Context) error {
+	for {
+		waiting, cancel := context.WithTimeout(ctx, max(s.Timeout, defaultTimeout))
+		err := s.db.Ping(waiting)
+		cancel()
+		if errors.Is(err, client.ErrRefounded) {
+			return err
+		}
+		if err != nil && ctx.Err() == nil {
+			s.cutOff.Store(&err)
+		} else {
+			s.cutOff.Store(nil)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(pingEvery):
+		}
+	}
+}
+
+// reopen opens the successor of a client. It tries until the cluster answers.
+func reopen(ctx context.Context, db *client.Client, log *slog.Logger) (*client.Client, error) {
+	for first := true; ; first = false {
+		opening, cancel := context.WithTimeout(ctx, defaultTimeout)
+		next, err := db.Reopen(opening)
+		cancel()
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return next, err
+		case errors.Is(err, client.ErrInvalid):
+			return nil, errors.Join(errCannotReopen, err)
+		case first:
+			log.Warn("the Redis server cannot connect to the cluster, and tries again", "error", err)
+		}
+		time.Sleep(retryPause)
+	}
+}
+
+var errCannotReopen = errors.New("the cluster was founded again, and the Redis server cannot connect to it")
+
+// relay passes the connections of a listener to one server after the other.
+type relay struct {
+	net.Listener
+	accepted chan accepted
+}
+
+type accepted struct {
+	sock net.Conn
+	err  error
+}
+
+// run accepts connections until the context ends. The caller closes the listener then.
+func (r *relay) run(ctx context.Context) {
+	for {
+		sock, err := r.Listener.Accept()
+		select {
+		case r.accepted <- accepted{sock, err}:
+		case <-ctx.Done():
+			if err == nil {
+				_ = sock.Close()
+			}
+			return
+		}
+	}
+}
+
+// turn is a relay for one server. It counts as closed after end.
+type turn struct {
+	*relay
+	end <-chan struct{}
+}
+
+func (t turn) Accept() (net.Conn, error) {
+	select {
+	case a := <-t.accepted:
+		return a.sock, a.err
+	case <-t.end:
+		return nil, net.ErrClosed
+	}
+}

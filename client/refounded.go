@@ -1,0 +1,235 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// A client belongs to one founding of its cluster. The replicas of another one ignore it, so that
+// it sees only silence. While calls go unanswered, it therefore asks the base ports of the nodes
+// for their founding number. If they have another one, it ends as a whole: nothing that it knows of
+// the layout, of sessions, versions and stamps holds there.
+
+// ErrRefounded means that the nodes now belong to another founding of the cluster: they were started
+// with empty data directories, or with those of another cluster. The client has closed itself, and
+// the error is an [ErrClosed] too, or an [ErrOutcomeUnknown]. That of a watch is also an
+// [ErrTooOld]. See [Client.Reopen].
+var ErrRefounded = errors.New("the cluster was founded again since this client was opened, and has other data: open the client again")
+
+const (
+	// slowAfter is how long a call may be under way before the client asks the nodes. askEvery is
+	// the least time between two rounds of questions.
+	slowAfter = 250 * wire.Millisecond
+	askEvery  = wire.Second
+	// aloneRounds is for how many rounds only a smaller cluster must answer before it counts as the
+	// successor.
+	aloneRounds = 3
+)
+
+// Ping returns when a node of the cluster has answered. It needs no shard that serves. It fails
+// with [ErrRefounded] if the cluster was founded again. A client that makes no calls does not
+// notice that.
+func (c *Client) Ping(ctx context.Context) error {
+	l := c.loop
+	l.mu.Lock()
+	if l.probe.answered == nil {
+		l.probe.answered = make(chan struct{})
+	}
+	answered := l.probe.answered
+	l.probe.lookAt, l.probe.askAt = 0, 0
+	l.mu.Unlock()
+	l.wake()
+	select {
+	case <-answered:
+		return nil
+	case <-l.stopped:
+		return l.closed("ping", "")
+	case <-ctx.Done():
+		e := newError("ping", "", contextKind(ctx.Err()), errNoAnswer)
+		e.Context = ctx.Err()
+		return e
+	}
+}
+
+// Reopen opens another client with the configuration of this one, which stays as it is. It fails
+// with [ErrInvalid] if the configuration has a Conn.
+func (c *Client) Reopen(ctx context.Context) (*Client, error) {
+	if c.config.Conn != nil {
+		return nil, newError("open", "", ErrInvalid, errors.New("a client with a Conn of its own cannot be reopened: call Open with a new one"))
+	}
+	return Open(ctx, c.config)
+}
+
+// probe asks the nodes for their founding number, in rounds.
+type probe struct {
+	keys     wire.Keys // from the configuration
+	founding uint64
+	nodes    []probed  // those that have a replica
+	nonce    wire.View // of the present round
+
+	lookAt, askAt wire.Time
+	// token is that of the last call before the last look. cancelled: a call was cancelled since
+	// the last round.
+	token     uint64
+	cancelled bool
+	// alone counts the last rounds in which only a smaller cluster has answered.
+	alone int
+	// answered is closed at the next answer of this founding. It is nil if nobody waits.
+	answered chan struct{}
+}
+
+// probed is a node, and its answer in the present round.
+type probed struct {
+	group, replica int    // one of its replicas, for the address
+	port           uint16 // the base port
+	proof          wire.Op
+
+	founding uint64 // 0 if there is no answer
+	size     int    // how many nodes its cluster has, if that is of another founding
+}
+
+func newProbe(d *discovery) probe {
+	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce}
+	for _, node := range d.topology.Nodes {
+		for g := range d.topology.Groups {
+			if r := slices.Index(d.topology.Groups[g].Members, node.Name); r >= 0 {
+				p.nodes = append(p.nodes, probed{group: g, replica: r, port: node.Port, proof: d.proof})
+				break
+			}
+		}
+	}
+	return p
+}
+
+// votes returns how many nodes have answered with a founding number in this round.
+func (p *probe) votes(founding uint64) (n int) {
+	for i := range p.nodes {
+		if p.nodes[i].founding == founding {
+			n++
+		}
+	}
+	return n
+}
+
+// endRound forgets the answers. It reports whether a cluster with fewer nodes has taken the place
+// of the client's.
+func (p *probe) endRound() bool {
+	smaller := slices.ContainsFunc(p.nodes, func(n probed) bool { return n.size > 0 && 2*p.votes(n.founding) > n.size })
+	if p.alone++; !smaller || p.votes(p.founding) > 0 {
+		p.alone = 0
+	}
+	for i := range p.nodes {
+		p.nodes[i].founding, p.nodes[i].size = 0, 0
+	}
+	p.nonce++
+	return p.alone >= aloneRounds
+}
+
+func (l *loop) baseAddr(n *probed) wire.Addr {
+	return netip.AddrPortFrom(l.addrs[n.group][n.replica].Addr(), n.port)
+}
+
+// tickProbe begins a round if there is a reason. The next flush sends its questions.
+func (l *loop) tickProbe(now wire.Time) {
+	p := &l.probe
+	slow := p.cancelled || p.answered != nil || p.alone > 0
+	for token := range l.pending {
+		if slow = slow || token <= p.token; slow {
+			break
+		}
+	}
+	p.token, p.lookAt = l.token, now.Add(slowAfter)
+	if !slow || now < p.askAt || l.closing.Load() {
+		return
+	}
+	p.cancelled, p.askAt = false, now.Add(askEvery)
+	if p.endRound() {
+		l.refound()
+		return
+	}
+	for i := range p.nodes {
+		l.askNode(&p.nodes[i])
+	}
+}
+
+func (l *loop) askNode(n *probed) {
+	f := wire.Frame{
+		Header: wire.Header{Kind: wire.KindTopology, View: l.probe.nonce, Op: wire.Op(l.probe.founding), Chosen: n.proof, Sender: wire.ClientSender},
+		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{}),
+	}
+	if to := l.baseAddr(n); to.IsValid() {
+		_ = l.out.Put(to, &f, l.probe.keys.Client) // the next round asks again
+	}
+}
+
+// receiveProbe handles a datagram if it comes from a base port, and reports whether it does.
+func (l *loop) receiveProbe(in *transport.Datagram) bool {
+	p := &l.probe
+	i := slices.IndexFunc(p.nodes, func(n probed) bool { return l.baseAddr(&n) == in.Addr })
+	if i < 0 {
+		return false
+	}
+	n := &p.nodes[i]
+	transport.Each(in.Data, p.keys, func(f wire.Frame) {
+		switch {
+		case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
+			n.proof = f.Chosen
+			l.askNode(n)
+		case f.Kind == wire.KindTopologyReply && f.View == p.nonce && f.Op != 0:
+			n.proof = f.Chosen
+			l.countAnswer(n, uint64(f.Op), f.Body)
+		}
+	})
+	return true
+}
+
+// countAnswer takes the answer of a node. A single node with the data directory of another cluster
+// does not end the client.
+func (l *loop) countAnswer(n *probed, founding uint64, topology []byte) {
+	p := &l.probe
+	if n.founding = founding; founding == p.founding {
+		if p.answered != nil {
+			close(p.answered)
+			p.answered = nil
+		}
+		return
+	}
+	var r txn.TopologyReply
+	if txn.TopologyReplyBody.Decode(topology, &r) == nil {
+		n.size = len(r.Topology.Nodes)
+	}
+	if 2*p.votes(founding) > len(p.nodes) {
+		l.refound()
+	}
+}
+
+// refound ends the loop. This turn may be made by the goroutine of a call.
+func (l *loop) refound() {
+	l.refounded.Store(true)
+	l.wake()
+}
+
+// closed returns the error of a call that a client refuses because it has ended.
+func (l *loop) closed(op, key string) *Error {
+	if l.refounded.Load() {
+		return newError(op, key, ErrClosed, ErrRefounded)
+	}
+	return newError(op, key, ErrClosed, nil)
+}
+
+// blameFounding gives the true cause to the error of a call that the end of the loop has cancelled.
+func (l *loop) blameFounding(e *Error) *Error {
+	if !l.refounded.Load() || !hasKind(e, ErrUnavailable, ErrOverloaded, ErrOutcomeUnknown) {
+		return e
+	}
+	if e.Cause, e.Shard = ErrRefounded, -1; !hasKind(e, ErrOutcomeUnknown) {
+		e.Kind = ErrClosed
+	}
+	return e
+}
