@@ -101,7 +101,7 @@ var table = []row{
 		may:   []string{"./internal/deprecated", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/server"},
-		may:   []string{"./internal/fsync", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
+		may:   []string{"./internal/directory", "./internal/fsync", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
 		may: []string{"./internal/access", "./internal/input", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
@@ -117,6 +117,7 @@ var table = []row{
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
+	{packages: []string{"./internal/directory"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }

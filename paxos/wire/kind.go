@@ -65,8 +65,8 @@ const (
 	KindSweep Kind = 47
 )
 
-// Messages between the base ports of nodes, authenticated with the keys of the key file. They have
-// no bodies.
+// Messages between the base ports of nodes, authenticated with the keys of the key file. Their
+// bodies carry the directory, and are optional; package shard/server defines them.
 const (
 	// KindFounding asks another node for the founding number of the cluster. Header.Op is a nonce.
 	KindFounding Kind = 48
@@ -80,7 +80,8 @@ const (
 const (
 	// KindTopology asks a node for the layout of its cluster, at the base port. Header.View is a
 	// nonce. The reply repeats it, and its Header.Op is the cluster's founding number, or 0 if
-	// there is none yet.
+	// there is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number
+	// than this one. If the question has the number in its Header.Op, the reply may lack its body.
 	KindTopology    Kind = 64
 	KindRead        Kind = 65
 	KindValidate    Kind = 66

@@ -56,6 +56,7 @@ func (n *Node) diagnoseAll(reports []report) []admin.Problem {
 	for i := range reports {
 		all = append(all, n.diagnose(&reports[i])...)
 	}
+	all = n.withoutSymptoms(all)
 	all = append(all, n.misconfigured(all)...)
 	sortProblems(all)
 	return all
@@ -158,7 +159,7 @@ func (n *Node) diagnoseShard(s *report) admin.Problem {
 	answer := len(n.members(s.Group)) - len(missing)
 	switch status := s.state.Status; {
 	case s.state.Lost:
-		p = s.problem(admin.CauseDataLoss, admin.Failure, "%s. If it stays closed, see what is left with: %s", n.lossText(), n.deciding())
+		p = s.problem(admin.CauseDataLoss, admin.Failure, "%s. If it stays closed, see what is left with: %s", n.lossText(&s.state), n.deciding())
 		p.Logged = true
 	case s.state.UnknownLevel != 0:
 		p = s.problem(admin.CauseFeatureLevel, admin.Failure, "the shard uses feature level %d, and this version of anode knows only levels up to %d: the replica does not "+

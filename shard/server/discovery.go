@@ -26,8 +26,8 @@ const (
 )
 
 // discovery is the discovery endpoint. At the node's base port it tells clients the layout of the
-// cluster, and other nodes the founding number. It is the only place that uses the keys of the key
-// file as they are.
+// cluster, and other nodes the founding number and the directory. It is the only place that uses
+// the keys of the key file as they are.
 type discovery struct {
 	keys wire.Keys
 	conn transport.Conn
@@ -47,16 +47,21 @@ type discovery struct {
 	addr    func(shard.Node) wire.Addr // of a node's base port; not valid while it is not known
 	report  func(*discovery)           // is called now and then to report the state of the founding
 	founded chan uint64                // receives the number when it is known
+	founder string                     // name of the node that draws the number
+	facts   *facts
 
-	mu        sync.Mutex
-	founding  *founding
-	published bool        // the number was sent to founded
-	askAt     time.Time   // when others are to be asked again
-	missed    []int       // questions since the last answer, by node
-	rejected  []rejected  // by node
-	heard     []time.Time // when each node last sent a valid frame; at first, when this one started
-	counters  admin.DiscoveryStatus
-	badFrames [transport.Rejects]uint64
+	mu         sync.Mutex
+	founding   *founding
+	peers      []peer // by node
+	oldFounder oldFounder
+	askedAt    time.Time   // when others were asked last
+	published  bool        // the number was sent to founded
+	askAt      time.Time   // when others are to be asked again
+	missed     []int       // questions since the last answer, by node
+	rejected   []rejected  // by node
+	heard      []time.Time // when each node last sent a valid frame; at first, when this one started
+	counters   admin.DiscoveryStatus
+	badFrames  [transport.Rejects]uint64
 }
 
 // openDiscovery opens the base port. number is the founding number on the disk, or 0.
@@ -66,21 +71,24 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	n.cfg.sizes(addr)
 	d := &discovery{
 		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey),
-		addr: n.names.addr, report: n.reportFounding, founded: make(chan uint64, 1),
+		addr: n.names.addr, report: n.reportFounding, founded: make(chan uint64, 1), founder: self.Name, facts: &n.facts,
 	}
 	n.summary.CompareAndSwap(nil,
 		&summary{at: time.Now(), Node: status.Node{Name: n.cfg.Name, Starting: true}})
 	d.summary = func() summary { return *n.summary.Load() }
-	founds := true
 	for _, other := range n.cfg.Topology.Nodes {
 		if other.Name != self.Name {
 			d.nodes = append(d.nodes, other)
-			founds = founds && self.Name < other.Name
+			d.founder = min(d.founder, other.Name)
 		}
 	}
 	d.missed, d.rejected = make([]int, len(d.nodes)), make([]rejected, len(d.nodes))
 	d.heard = slices.Repeat([]time.Time{time.Now()}, len(d.nodes))
-	d.founding = newFounding(number, founds, len(d.nodes), drawNumber)
+	d.peers = make([]peer, len(d.nodes))
+	d.founding = newFounding(number, d.founder == self.Name, len(d.nodes), drawNumber)
+	if d.founding.number != number { // there is no other node
+		d.beginDirectory(true)
+	}
 	d.reply.Kind, d.reply.Cluster = wire.KindTopologyReply, wire.ClusterID(n.cfg.Topology.Cluster)
 	d.reply.Body = txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: n.cfg.Topology})
 	if len(d.reply.Body) > wire.MaxBody {
@@ -97,6 +105,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	d.conn = d.gateway.Attach(d.conn)
 	n.discovery.Store(d)
 	n.reportFounding(d)
+	n.goWithDisk(run, func(run context.Context) { n.keepDirectory(run, d) })
 	n.wg.Go(func() {
 		if err := d.serve(run); err != nil {
 			n.cfg.Log.Error("the node's base port has closed", "error", err)
@@ -141,8 +150,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 		switch {
 		case f.Kind == wire.KindTopology && d.proofs.Valid(in.Addr, now, f.Chosen):
 			d.counters.Answered++
-			reply = d.reply
-			reply.View, reply.Op = f.View, wire.Op(d.founding.number)
+			reply = d.answerTopology(&f)
 		case f.Kind == wire.KindStatus && d.proofs.Valid(in.Addr, now, f.Chosen):
 			// A client that asks for the layout, too, wants to know whether this node can answer.
 			reply = wire.Frame{}
@@ -151,8 +159,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 			d.counters.Challenged++
 			reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge, Cluster: d.reply.Cluster}}
 		case f.Kind == wire.KindFounding && f.Cluster == d.reply.Cluster:
-			number, process := d.founding.asked()
-			reply = wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: f.Cluster, View: wire.View(process), Op: f.Op, Chosen: wire.Op(number)}}
+			reply = d.answerNode(in.Addr, &f)
 		case f.Kind == wire.KindFoundingReply && f.Cluster == d.reply.Cluster:
 			d.learn(&f)
 		default:
@@ -173,6 +180,20 @@ func (d *discovery) answer(in *transport.Datagram) {
 		why = replica.RejectionOf(bad)
 	}
 	d.judge(in.Addr, why)
+}
+
+// answerTopology returns the answer to a client's question for the layout, see [wire.KindTopology].
+// A node that differs from the majority keeps its number to itself, so that no client takes it.
+func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
+	reply := d.reply
+	reply.View, reply.Op = question.View, wire.Op(d.founding.number)
+	switch {
+	case d.founding.number != 0 && d.outvoted():
+		reply.Op, reply.Incarnation = 0, 1
+	case question.Op != 0 && question.Op == reply.Op:
+		reply.Body = nil
+	}
+	return reply
 }
 
 // Discovery counts the questions at the node's base port.

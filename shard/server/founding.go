@@ -3,12 +3,13 @@ package server
 // founding is how a node learns the founding number of its cluster. This random number is drawn
 // once, when all nodes are started for the first time. The keys of all frames are derived from it,
 // so that nothing from an earlier cluster with the same key file is accepted. It stands in the
-// promise files, and a node that finds it there asks nobody.
+// directory and in the promise files. A node that finds it there asks only to compare.
 //
-// A node that does not know the number asks all others. If one of them knows it, that is the
-// number. If none does, one node draws it: the founder, whose name is the first in the alphabet. It
-// may do so only if no other number is left anywhere, not even in an answer that is still on its
-// way. Three rules ensure that, whatever is lost, late or wiped:
+// A node that does not know the number asks all others. It takes the number that most of them know,
+// because one of them may have the data directory of an earlier cluster. If none knows one, one
+// node draws it: the founder, whose name is the first in the alphabet. It may do so only if no
+// other number is left anywhere, not even in an answer that is still on its way. Three rules ensure
+// that, whatever is lost, late or wiped:
 //
 //   - All others must have said in one round of questions that they know none.
 //   - They must have said the same in the round before, each in the same run of its process. So no
@@ -32,6 +33,7 @@ type counterpart struct {
 	none   uint64 // the run in which it said, in this round, that it knows no number; or 0
 	before uint64 // the same in the round before
 	number uint64 // the last number that it has reported, or 0
+	asked  bool   // it has answered once, or had the time to
 }
 
 // newFounding begins with the number on the disk, or 0.
@@ -42,13 +44,31 @@ func newFounding(number uint64, founds bool, others int, draw func() uint64) *fo
 	return f
 }
 
-// ask makes a new question for each node that has not reported the number that is known here.
+// ask makes a new question for each node.
 func (f *founding) ask() {
 	for i := range f.others {
-		if o := &f.others[i]; f.number == 0 || o.number != f.number {
-			o.nonce = f.draw()
+		f.others[i].nonce = f.draw()
+	}
+}
+
+// silent notes that a node does not answer. It has no say in which number this node takes.
+func (f *founding) silent(i int) { f.others[i].asked, f.others[i].number = true, 0 }
+
+// prevails reports whether more nodes know a number than any other one.
+func (f *founding) prevails(number uint64) bool {
+	nodes := map[uint64]int{}
+	for i := range f.others {
+		if !f.others[i].asked {
+			return false
+		}
+		nodes[f.others[i].number]++
+	}
+	for other, count := range nodes {
+		if other != 0 && other != number && count >= nodes[number] {
+			return false
 		}
 	}
+	return true
 }
 
 // asked answers another node: with the number, or with 0 and the run of this process.
@@ -67,13 +87,17 @@ func (f *founding) answered(nonce, number, run uint64) int {
 		if nonce == 0 || o.nonce != nonce {
 			continue
 		}
-		o.nonce, o.number = 0, number
-		if number == 0 {
-			o.none = run
-		} else if f.number == 0 {
+		o.number, o.asked = number, true
+		switch {
+		case f.number == 0 && number == 0:
+			o.nonce, o.none = 0, run
+			f.conclude()
+		case f.number == 0 && f.prevails(number):
 			f.number = number
+			f.ask()
+		default: // the round does not end while a node knows a number
+			o.nonce = f.draw()
 		}
-		f.conclude()
 		return i
 	}
 	return -1

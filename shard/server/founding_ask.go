@@ -4,10 +4,14 @@ import (
 	crand "crypto/rand"
 	"encoding/binary"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -16,7 +20,8 @@ import (
 const foundingPatience = 3 * time.Second
 
 // someMissed is how many answers of a running node may be missing because they were lost or late.
-const someMissed = 3
+// After manyMissed, a node that has no founding number no longer waits for that node's answer.
+const someMissed, manyMissed = 3, 10
 
 // drawNumber returns a random number other than 0.
 func drawNumber() uint64 {
@@ -28,23 +33,9 @@ func drawNumber() uint64 {
 // Founding returns the founding number of the cluster, or 0 if the cluster has none yet.
 func (n *Node) Founding() uint64 { return n.founding.Load() }
 
-// recall reads the founding number from the promises of the node, and returns 0 if there is none.
-func (n *Node) recall() (number uint64, err error) {
-	for _, s := range n.hosted {
-		p, written, err := s.disk.Load()
-		if err != nil {
-			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
-		}
-		if written && p.Founding != 0 {
-			number = p.Founding
-		}
-	}
-	return number, nil
-}
-
 // ask asks other nodes for the founding number if it is time, and returns the time until the next
-// question. It goes on when all have the same number: the questions and answers show which nodes
-// run.
+// question. It goes on when all have the same number: the questions and answers carry the
+// directory, and show which nodes run.
 func (d *discovery) ask(now time.Time) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,36 +48,140 @@ func (d *discovery) ask(now time.Time) time.Duration {
 		return wait
 	}
 	d.report(d)
+	wait := comparedEvery
+	if f.number == 0 {
+		wait = foundingEvery
+	}
 	for i := range f.others {
-		if f.number == 0 && f.others[i].nonce == 0 {
+		if f.others[i].nonce == 0 {
 			continue // it has answered in this round
 		}
-		d.missed[i]++
+		if d.differs(i) {
+			wait = foundingEvery
+		}
+		if d.missed[i]++; f.number == 0 && d.missed[i] > manyMissed {
+			f.silent(i)
+		}
 		if to := d.addr(d.nodes[i]); to.IsValid() {
-			question := wire.Frame{Header: wire.Header{Kind: wire.KindFounding, Cluster: d.reply.Cluster, Op: wire.Op(f.others[i].nonce)}}
+			question := wire.Frame{
+				Header: wire.Header{Kind: wire.KindFounding, Cluster: d.reply.Cluster, Op: wire.Op(f.others[i].nonce)},
+				Body:   d.newsFor(d.peers[i].digest),
+			}
 			_ = d.out.Put(to, &question, d.keys.Replica) // what is lost is asked again
 		}
 	}
-	wait := foundingEvery
-	if f.number != 0 {
-		wait = comparedEvery
-	}
-	d.askAt = now.Add(wait)
+	d.askedAt, d.askAt = now, now.Add(wait)
 	return wait
+}
+
+// askSoon asks the other nodes as soon as the pause after the last question allows it.
+func (d *discovery) askSoon() {
+	if at := d.askedAt.Add(foundingEvery); at.Before(d.askAt) {
+		d.askAt = at
+	}
+}
+
+// answerNode returns the answer to a question for the founding number. Only the base ports of
+// nodes get news, which can be larger than the question.
+func (d *discovery) answerNode(from wire.Addr, question *wire.Frame) wire.Frame {
+	number, process := d.founding.asked()
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: question.Cluster, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
+	i := slices.IndexFunc(d.nodes, func(other shard.Node) bool { return d.addr(other) == from })
+	if i < 0 {
+		return reply
+	}
+	got := readNews(question)
+	d.merge(&got)
+	if number == 0 && got.Disk == 0 && d.nodes[i].Name == d.founder {
+		d.oldFounder.asks(question.Op)
+	}
+	if got.Digest != 0 {
+		reply.Body = d.newsFor(got.Digest)
+	}
+	if got.Disk != d.peers[i].disk || d.missed[i] > 1 {
+		d.askSoon() // the node is back, perhaps with another data directory
+	}
+	return reply
 }
 
 // learn processes an answer. The founder asks again at once, because it needs two answers from each
 // node.
 func (d *discovery) learn(reply *wire.Frame) {
-	f := d.founding
-	who := f.answered(uint64(reply.Op), uint64(reply.Chosen), uint64(reply.View))
+	f, theirs := d.founding, uint64(reply.Chosen)
+	had := f.number
+	who := f.answered(uint64(reply.Op), theirs, uint64(reply.View))
 	if who < 0 {
 		return
 	}
+	got, p := readNews(reply), &d.peers[who]
 	d.missed[who] = 0
-	if f.founds && f.number == 0 || f.number != 0 && !d.published {
+	p.disk, p.digest, p.layout, p.answeredAt = got.Disk, got.Digest, got.Directory.Layout, time.Now()
+	if had == 0 && f.number != 0 {
+		d.beginDirectory(theirs == 0)
+	}
+	d.merge(&got)
+	if d.foreign(who) {
+		p.foreignAt = p.answeredAt
+	}
+	d.facts.signal() // the replicas may have to know
+	d.report(d)
+	if f.founds && f.number == 0 && theirs == 0 || f.number != 0 && !d.published {
 		d.askAt = time.Time{}
 	}
+}
+
+// oldFounder counts the rounds in which a founder of an earlier version has been told that this
+// node knows no number. Such a founder does not say who has taken part in the founding. But it
+// needs two rounds, and a node that joins a cluster has the number before it is asked twice.
+type oldFounder struct {
+	nonce  wire.Op // of the last question
+	rounds int
+}
+
+func (o *oldFounder) asks(nonce wire.Op) {
+	if nonce != 0 && nonce != o.nonce {
+		o.nonce = nonce
+		o.rounds++
+	}
+}
+
+// beginDirectory begins the directory when the founding number has become known. drawn says that
+// this node has drawn it.
+func (d *discovery) beginDirectory(drawn bool) {
+	d.facts.update(func(known *directory.Directory) bool {
+		known.Founding = d.founding.number
+		if drawn || d.oldFounder.rounds >= 2 {
+			known.AddFounder(d.facts.disk)
+		}
+		for i := 0; drawn && i < len(d.peers); i++ {
+			known.AddFounder(d.peers[i].disk)
+		}
+		return true
+	})
+}
+
+// noteFounding stores the founding number if it is new to the node, and logs where it comes from.
+func (n *Node) noteFounding() {
+	if n.facts.recalled {
+		return
+	}
+	n.saveDirectory() // before a promise has the number
+	var founder bool
+	n.facts.read(func(known *directory.Directory, _ uint64) { founder = known.Founder(n.facts.disk) })
+	about := []any{"founding", fmt.Sprintf("%016x", n.Founding()), "data_dir", n.dataPath()}
+	if founder {
+		n.cfg.Log.Info("a new cluster was founded, because the data directories of all nodes were empty", about...)
+	} else {
+		n.cfg.Log.Info("the data directory is empty, and the node joins the cluster that other nodes remember", about...)
+	}
+}
+
+// dataPath returns the absolute path of the data directory, or nothing if there is none.
+func (n *Node) dataPath() string {
+	if path, err := filepath.Abs(n.cfg.DataDir); err == nil && n.cfg.DataDir != "" {
+		return path
+	}
+	return n.cfg.DataDir
 }
 
 // unfounded is the problem of a node that waits for the others before it starts its replicas for
@@ -96,26 +191,22 @@ var unfounded = admin.Problem{Cause: admin.CauseFounding, Severity: admin.Passin
 // reportFounding reports the nodes that the founding waits for, and those with another founding
 // number.
 func (n *Node) reportFounding(d *discovery) {
-	var silent []string
-	f := d.founding
-	for i, other := range d.nodes {
-		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name, Resolved: "the node belongs to the same cluster again"}
-		switch number := f.others[i].number; {
-		case f.number == 0 && d.missed[i] > someMissed && !d.rejects(i):
-			silent = append(silent, other.Name)
-		case f.number != 0 && number != 0 && number != f.number:
-			p.Text = fmt.Sprintf("the data directories of %s and of this node belong to different foundings of the cluster, and the two nodes "+
-				"reject each other: find out which directory was left over from an earlier cluster, stop that node, empty the directory, and start the node again", other.Name)
-			n.Report(p)
-		default:
-			n.Solved(p)
-		}
+	if d.founding.number != 0 {
+		n.reportForeign(d)
+		return // the problem unfounded ends when the replicas have started
 	}
-	if f.number != 0 {
-		return // the problem ends when the replicas have started
+	var silent []string
+	for i, other := range d.nodes {
+		if d.missed[i] > someMissed && !d.rejects(i) {
+			silent = append(silent, other.Name)
+		}
 	}
 	p := unfounded
 	p.Text = "a new cluster begins when all of its nodes run"
+	if rivals := d.rivals(); rivals != "" {
+		p.Text = "the data directory is empty, and those of the other nodes belong to different foundings of the cluster (" + rivals +
+			"): stop the nodes whose directories are left over from an earlier cluster, and empty these"
+	}
 	if len(silent) > 0 {
 		p.Text += "; no answer from " + strings.Join(silent, ", ") + ": start the missing nodes; if they run, compare cluster, nodes and key-file in the " +
 			"configuration files, and look at the network between the nodes"

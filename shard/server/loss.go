@@ -23,11 +23,15 @@ func (n *Node) lost(place shard.ReplicaRef, s replica.State) {
 			copied += ": do not restart it"
 		}
 	}
-	n.cfg.Log.Error(n.lossText()+". If it stays closed, run the command to see what is left", "shard", uint32(place.Group), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
+	n.cfg.Log.Error(n.lossText(&s)+". If it stays closed, run the command to see what is left", "shard", uint32(place.Group), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
 }
 
 // lossText says what it means that a shard is lost, and what to do first.
-func (n *Node) lossText() string {
+func (n *Node) lossText(s *replica.State) string {
+	if s.Status == paxos.Forming {
+		return "data loss: the shard has served before, but its members have started with empty data directories, and the shard is closed. Start every " +
+			"node that is down, and check that each has its own data directory, for example that the volume is mounted"
+	}
 	switch n.cfg.Durability {
 	case Async:
 		return "data loss: more than half of the members have lost their newest writes, as after a power cut, and the shard is closed. Start every " +

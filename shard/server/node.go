@@ -40,6 +40,7 @@ type Node struct {
 	memory nodeMemory
 	// founding is the founding number of the cluster, or 0 while it is not known.
 	founding  atomic.Uint64
+	facts     facts
 	startedAt time.Time
 	// earlyCommits begins as the value of the configuration.
 	earlyCommits atomic.Bool
@@ -205,6 +206,7 @@ func (n *Node) startReplicas(run context.Context) error {
 	select {
 	case number := <-n.discovery.Load().founded:
 		n.founding.Store(number)
+		n.noteFounding()
 	case <-run.Done():
 		return nil
 	}
@@ -311,7 +313,9 @@ func (n *Node) newReplica(s *hosted) (*replica.Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.New(cfg, engine, s.disk, kernel), nil
+	r := replica.New(cfg, engine, tellingDisk{s.disk, n.discovery.Load()}, kernel)
+	r.Locate(n.partners())
+	return r, nil
 }
 
 // newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
@@ -326,9 +330,9 @@ func (n *Node) newEngine(place shard.ReplicaRef, promise paxos.Promise, share fu
 	core, err := paxos.New(paxos.Config{
 		Cluster: cluster, Group: group, Self: self, Replicas: n.cfg.Topology.Replicas(place.Group), Timing: n.cfg.Timing, Limits: n.cfg.Limits,
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, Saved: saved,
-		ColdStart: n.coldStart(),
-		Levels:    paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
-		Layout:    n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(binary.LittleEndian.Uint64(seed[:])))),
+		ColdStart: n.coldStart(), Past: n.discovery.Load().past(group, n.members(place.Group)),
+		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
+		Layout: n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(binary.LittleEndian.Uint64(seed[:])))),
 	}, promise, n.cfg.Clock.Now().Now)
 	if err != nil {
 		return nil, err

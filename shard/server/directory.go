@@ -1,0 +1,231 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// directoryName is the name of the directory's file in the data directory.
+const directoryName = "directory"
+
+// facts is the node's copy of the directory. Any goroutine may use it.
+type facts struct {
+	// disk is the ID of the data directory. It does not change.
+	disk uint64
+	// recalled: the founding number was in the data directory at the start.
+	recalled bool
+	// changed gets a signal when the file or the replicas may be out of date.
+	changed chan struct{}
+
+	mu     sync.Mutex
+	known  directory.Directory
+	digest uint64 // of known
+
+	// saving is held while the file is written, and protects the fields below.
+	saving sync.Mutex
+	saved  uint64 // the digest of what is in the file
+	failed bool   // the last write has failed
+}
+
+// update calls change, which reports whether it has added something.
+func (f *facts) update(change func(*directory.Directory) bool) (news bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if news = change(&f.known); news {
+		f.digest = f.known.Digest()
+		f.signal()
+	}
+	return news
+}
+
+func (f *facts) signal() {
+	select {
+	case f.changed <- struct{}{}:
+	default: // it has a signal already
+	}
+}
+
+// read calls look, which must not keep the directory.
+func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	look(&f.known, f.digest)
+}
+
+// recall reads the directory and the promises of the node. It returns the founding number, or 0 if
+// there is none.
+func (n *Node) recall() (number uint64, err error) {
+	promised := directory.Directory{Layout: n.cfg.Topology.Digest()}
+	for _, s := range n.hosted {
+		p, written, err := s.disk.Load()
+		if err != nil {
+			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
+		}
+		if written && p.Founding != 0 {
+			promised.Founding = p.Founding
+			if p.Formation.Layout == promised.Layout || p.Formation.Layout == 0 {
+				addServed(&promised, &p)
+			}
+		}
+	}
+	f := &n.facts
+	f.changed = make(chan struct{}, 1)
+	file, found := n.readDirectory()
+	if file.Directory.Layout != promised.Layout {
+		file.Directory.Layout, file.Directory.Shards = promised.Layout, nil
+	}
+	if found { // so a start with a wrong configuration file leaves it as it is
+		f.saved = file.Directory.Digest()
+	}
+	if promised.Founding != 0 && promised.Founding != file.Directory.Founding {
+		// An earlier version has written the promises, and they say all that this node knows.
+		file.Directory = directory.Directory{Founding: promised.Founding, Layout: promised.Layout, Founders: []uint64{file.Disk}}
+	}
+	file.Directory.Merge(&promised)
+	f.disk, f.known, f.digest = file.Disk, file.Directory, file.Directory.Digest()
+	f.recalled = file.Directory.Founding != 0
+	n.saveDirectory() // before any other node learns the ID
+	return file.Directory.Founding, nil
+}
+
+// readDirectory returns the stored directory, or an empty one with a new ID. The promises and the
+// other nodes make up for a file that cannot be read.
+func (n *Node) readDirectory() (file directory.File, found bool) {
+	if n.data != nil {
+		b, err := os.ReadFile(filepath.Join(n.data.path, directoryName))
+		if err == nil {
+			if file, err = directory.Decode(b); err == nil {
+				return file, true
+			}
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			n.cfg.Log.Warn("the node cannot read its file "+directoryName+", and asks the other nodes for its content", "data_dir", n.dataPath(), "error", err)
+		}
+	}
+	return directory.File{Disk: drawNumber()}, false
+}
+
+// saveDirectory syncs the directory if it has changed, or if its file is gone. The node goes on if
+// that fails, because its replicas can work on a full disk.
+func (n *Node) saveDirectory() {
+	if n.data == nil {
+		return
+	}
+	f := &n.facts
+	f.saving.Lock()
+	defer f.saving.Unlock()
+	if n.data.dir.CheckFile(directoryName) != nil {
+		f.saved = 0
+	}
+	var content []byte
+	var digest uint64
+	f.read(func(known *directory.Directory, now uint64) {
+		if digest = now; digest != f.saved {
+			content = (&directory.File{Disk: f.disk, Directory: *known}).Encode()
+		}
+	})
+	if content == nil {
+		return
+	}
+	err := replaceFile(n.data.dir, directoryName, content)
+	if err == nil {
+		f.saved = digest
+	} else if !f.failed {
+		n.cfg.Log.Warn("the node cannot write its file "+directoryName+", and tries again", "error", err)
+	}
+	f.failed = err != nil
+}
+
+// replaceFile gives a file a new content. After a power cut it has the old one or the new one.
+func replaceFile(dir *opendir.Dir, name string, content []byte) error {
+	file, err := dir.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	if _, err = file.Write(content); err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	return dir.Rename(name+".new", name)
+}
+
+// addServed adds that a shard has served, if a promise says so. It reports whether that is news.
+func addServed(d *directory.Directory, p *paxos.Promise) bool {
+	return p.Formation.Stage == paxos.Served && d.AddShard(directory.Shard{ID: p.Group, Epoch: p.Formation.Epoch, Served: true})
+}
+
+// tellingDisk is the disk of a replica. It tells the other nodes when the shard has served.
+type tellingDisk struct {
+	replica.Disk
+	d *discovery
+}
+
+func (t tellingDisk) Save(p paxos.Promise) error {
+	err := t.Disk.Save(p)
+	if err == nil && t.d.facts.update(func(known *directory.Directory) bool { return addServed(known, &p) }) {
+		t.d.askNow()
+	}
+	return err
+}
+
+// pastKeeper is an engine that is told what other nodes know about its shard.
+type pastKeeper interface{ SetPast(paxos.Past) }
+
+// told is what a replica knows of the other nodes.
+type told struct {
+	past    paxos.Past
+	shunned string // see [discovery.shunned]
+}
+
+// keepDirectory passes news on to the replicas and to the file, until the node stops.
+func (n *Node) keepDirectory(run context.Context, d *discovery) {
+	defer n.saveDirectory()
+	tick := time.NewTicker(comparedEvery)
+	defer tick.Stop()
+	last := make([]*told, len(n.hosted))
+	for {
+		select {
+		case <-run.Done():
+			return
+		case <-n.facts.changed:
+		case <-tick.C:
+		}
+		n.saveDirectory()
+		shunned := fmt.Sprint(d.shunned())
+		for i, s := range n.hosted {
+			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), shunned}
+			if last[i] == nil || *last[i] != now {
+				last[i] = nil
+				if n.tell(run, s, now.past) == nil {
+					last[i] = &now
+				}
+			}
+		}
+	}
+}
+
+// tell brings a replica up to date. One that hangs does not delay the others for long.
+func (n *Node) tell(run context.Context, s *hosted, past paxos.Past) error {
+	ctx, cancel := context.WithTimeout(run, comparedEvery)
+	defer cancel()
+	return s.do(ctx, func(r *replica.Replica) {
+		r.Locate(n.partners())
+		if e, ok := r.Engine().(pastKeeper); ok {
+			e.SetPast(past)
+		}
+	})
+}

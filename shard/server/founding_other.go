@@ -1,0 +1,139 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/admin"
+)
+
+// answerValidity is how long the last answer of a node counts.
+const answerValidity = (someMissed + 2) * comparedEvery
+
+// numberOf returns the founding number of another node, or 0 if it has none or is silent.
+func (d *discovery) numberOf(i int) uint64 {
+	if time.Since(d.peers[i].answeredAt) > answerValidity {
+		return 0
+	}
+	return d.founding.others[i].number
+}
+
+// foreign reports whether another node answers with another founding number than this one has.
+func (d *discovery) foreign(i int) bool {
+	own, theirs := d.founding.number, d.numberOf(i)
+	return own != 0 && theirs != 0 && theirs != own
+}
+
+// majority returns the founding number that more than half of all nodes have, or 0.
+func (d *discovery) majority() uint64 {
+	nodes := map[uint64]int{d.founding.number: 1}
+	for i := range d.nodes {
+		nodes[d.numberOf(i)]++
+	}
+	for number, count := range nodes {
+		if 2*count > len(d.nodes)+1 {
+			return number
+		}
+	}
+	return 0
+}
+
+// outvoted reports whether more than half of all nodes belong to one other founding.
+func (d *discovery) outvoted() bool {
+	most := d.majority()
+	return most != 0 && most != d.founding.number
+}
+
+// shunned returns the nodes of another founding that would accept the frames of this one: those of
+// an earlier version, in a cluster without keys.
+func (d *discovery) shunned() (names []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, other := range d.nodes {
+		if theirs := d.founding.others[i].number; d.keys.Open() && d.peers[i].disk == 0 && theirs != 0 && theirs != d.founding.number {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}
+
+// partners is like [Node.replicas], without the addresses of shunned nodes.
+func (n *Node) partners() [][]wire.Addr {
+	addrs, shunned := n.replicas(), n.discovery.Load().shunned()
+	for g := range addrs {
+		for r, name := range n.cfg.Topology.Groups[g].Members {
+			if slices.Contains(shunned, name) {
+				addrs[g][r] = wire.Addr{}
+			}
+		}
+	}
+	return addrs
+}
+
+// reportForeign reports the nodes of other foundings. The majority need not have the data that the
+// operator wants: it may have been started without its volumes.
+func (n *Node) reportForeign(d *discovery) {
+	most := d.majority()
+	for i, other := range d.nodes {
+		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name,
+			Resolved: "the node no longer reports another founding of the cluster"}
+		if !d.foreign(i) {
+			n.Solved(p)
+			continue
+		}
+		p.Text = fmt.Sprintf("the data directories of %s and of this node belong to different foundings of the cluster, and the two nodes "+
+			"reject each other", other.Name)
+		const advice = "; %s differs from the majority of the nodes. If its data directory%s is left over from an earlier cluster, stop %[1]s, empty " +
+			"that directory, and start it again. If that directory has the data that you want, give the other nodes their earlier directories instead"
+		switch most {
+		case 0:
+			p.Text += "; no founding has a majority: start all nodes, so that they can tell which one differs"
+		case d.founding.number:
+			p.Severity = admin.Warning
+			p.Text += fmt.Sprintf(advice, other.Name, "")
+		default:
+			p.Text += fmt.Sprintf(advice, n.cfg.Name, " "+n.dataPath())
+		}
+		n.Report(p)
+	}
+}
+
+// rivals describes the foundings that other nodes report, if there are several.
+func (d *discovery) rivals() string {
+	nodes := map[uint64][]string{}
+	for i, other := range d.nodes {
+		if number := d.numberOf(i); number != 0 {
+			nodes[number] = append(nodes[number], other.Name)
+		}
+	}
+	if len(nodes) < 2 {
+		return ""
+	}
+	var all []string
+	for _, names := range nodes {
+		all = append(all, strings.Join(names, ", "))
+	}
+	slices.Sort(all)
+	return strings.Join(all, " against ")
+}
+
+// withoutSymptoms removes the problems that only follow from another founding. Its frames look as
+// if they had another key, and its replicas as if they were silent.
+func (n *Node) withoutSymptoms(all []admin.Problem) []admin.Problem {
+	d := n.discovery.Load()
+	if d == nil {
+		return all
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, other := range d.nodes {
+		lately := time.Since(d.peers[i].foreignAt) < rejectionTime+answerValidity && !d.rejects(i)
+		all = slices.DeleteFunc(all, func(p admin.Problem) bool {
+			return p.Member == other.Name && (p.Cause == admin.CauseWrongKey && lately || p.Cause == admin.CauseSilent && d.foreign(i))
+		})
+	}
+	return all
+}
