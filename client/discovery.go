@@ -21,6 +21,8 @@ import (
 const (
 	// discoveryRetry is how long to wait for an answer before asking the servers again.
 	discoveryRetry = 100 * time.Millisecond
+	// resolveInterval is how often to retry host names that could not be resolved.
+	resolveInterval = time.Second
 	// recvBatch bounds the datagrams that are received at once.
 	recvBatch = 64
 )
@@ -245,4 +247,32 @@ func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, c
 		}
 	}
 	return nil, false, err
+}
+
+// completeAddrs resolves the host names that could not be resolved before, until it knows all or
+// the client is closed.
+func (l *loop) completeAddrs(d *discovery) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		defer cancel()
+		select {
+		case <-l.stopped:
+		case <-ctx.Done():
+		}
+	}()
+	for complete := false; !complete; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(resolveInterval):
+		}
+		var addrs [][]wire.Addr
+		var err error
+		if addrs, complete, err = d.resolveReplicas(ctx); err == nil {
+			l.mu.Lock()
+			l.addrs = addrs
+			l.mu.Unlock()
+		}
+	}
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,8 +11,6 @@ import (
 )
 
 const (
-	// resolveInterval is how often to retry host names that could not be resolved.
-	resolveInterval = time.Second
 	// idleSleep is how long the loop sleeps if nothing is due. New calls wake it.
 	idleSleep = time.Second
 	// activeSleep is how long it sleeps after it has received something. It is no longer than the
@@ -251,34 +248,6 @@ func (l *loop) tryDirect(k *call) bool {
 		l.conn.Wake()
 	}
 	return true
-}
-
-// completeAddrs resolves the host names that could not be resolved before, until it knows all or
-// the client is closed.
-func (l *loop) completeAddrs(d *discovery) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		defer cancel()
-		select {
-		case <-l.stopped:
-		case <-ctx.Done():
-		}
-	}()
-	for complete := false; !complete; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(resolveInterval):
-		}
-		var addrs [][]wire.Addr
-		var err error
-		if addrs, complete, err = d.resolveReplicas(ctx); err == nil {
-			l.mu.Lock()
-			l.addrs = addrs
-			l.mu.Unlock()
-		}
-	}
 }
 
 // finished reports whether a client that is being closed has nothing left to do. At the end it ends

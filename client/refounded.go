@@ -16,10 +16,10 @@ import (
 // for their founding number. If they have another one, it ends as a whole: nothing that it knows of
 // the layout, of sessions, versions and stamps holds there.
 
-// ErrRefounded means that the nodes now belong to another founding of the cluster: they were started
-// with empty data directories, or with those of another cluster. The client has closed itself, and
-// the error is an [ErrClosed] too, or an [ErrOutcomeUnknown]. That of a watch is also an
-// [ErrTooOld]. See [Client.Reopen].
+// ErrRefounded means that the nodes now belong to another founding of the cluster: they were
+// started with empty data directories, or with those of another cluster. The client has closed
+// itself, and the error is an [ErrClosed] too, or an [ErrOutcomeUnknown]. That of a watch is also
+// an [ErrTooOld]. See [Client.Reopen].
 var ErrRefounded = errors.New("the cluster was founded again since this client was opened, and has other data: open the client again")
 
 const (

@@ -101,7 +101,7 @@ func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Commit,
 // commit with Reset, and watches from there. So they must fit into memory.
 //
 // Follow fails with ErrTooOld only if the shards remove old values faster than it can read a
-// snapshot, several times in succession. It fails with [ErrRefounded] like every call of the client.
+// snapshot, several times in succession. Like every call, it can fail with [ErrRefounded].
 func (c *Client) Follow(ctx context.Context, opts WatchOptions) iter.Seq2[Commit, error] {
 	return func(yield func(Commit, error) bool) {
 		if err := c.follow(ctx, opts, yield); err != nil {

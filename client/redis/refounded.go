@@ -17,7 +17,7 @@ const pingEvery = 500 * time.Millisecond
 // context ends. It also notes whether the nodes answer.
 func (s *server) watchCluster(ctx context.Context) error {
 	for {
-		waiting, cancel := context.WithTimeout(ctx, max(s.Timeout, defaultTimeout))
+		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
 		err := s.db.Ping(waiting)
 		cancel()
 		if errors.Is(err, client.ErrRefounded) {

@@ -69,8 +69,9 @@ type server struct {
 	scripts  script.Cache
 
 	commands, transactions, rejected atomic.Int64
-	// cutOff is set while no node has answered for a long time.
-	cutOff atomic.Pointer[error]
+	// cutOff is set while no node has answered for cutOffAfter.
+	cutOff      atomic.Pointer[error]
+	cutOffAfter time.Duration
 
 	mu     sync.Mutex
 	conns  map[int64]*conn
@@ -146,6 +147,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	cfg.MaxClients = cmp.Or(cfg.MaxClients, defaultMaxClients)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	s := &server{Config: cfg, db: db, store: command.New(db), addr: addr, began: time.Now(), ctx: ctx, conns: map[int64]*conn{}}
+	s.cutOffAfter = max(cfg.Timeout, defaultTimeout)
 	s.batches.init()
 	s.blocked.init()
 	s.pubsub.init()

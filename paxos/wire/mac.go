@@ -17,8 +17,8 @@ const KeySize = 16
 type Key struct{ k0, k1 uint64 }
 
 // labelMark in k1 makes a Key a label. The kernel programs have the same number. A label is no
-// secret: k0 is a founding number, which stands in the frames in place of their MAC. A label accepts
-// frames with this number, and those with 0, which earlier versions send.
+// secret: k0 is a founding number, which stands in the frames in place of their MAC. A label
+// accepts frames with this number, and those with 0, which earlier versions send.
 const labelMark = 0x6c6562616c0df09d
 
 // NewKey returns the key with these bytes.

@@ -14,7 +14,8 @@ import (
 type news struct {
 	// Disk is the ID of the sender's data directory, and Digest that of its directory.
 	Disk, Digest uint64
-	// Directory has only the founding number and the layout if the receiver is known to have the same digest.
+	// Directory has only the founding number and the layout if the receiver is known to have the
+	// same digest.
 	Directory directory.Directory
 }
 
@@ -52,7 +53,7 @@ func (d *discovery) merge(got *news) {
 	d.facts.update(func(known *directory.Directory) bool { return known.Merge(&got.Directory) })
 }
 
-// differs reports whether a node of this founding and layout answers, and has other facts than this one.
+// differs reports whether a node of this founding and layout answers, and has other facts.
 func (d *discovery) differs(i int) (differs bool) {
 	if d.peers[i].digest == 0 || d.missed[i] > someMissed || d.founding.others[i].number != d.founding.number {
 		return false
