@@ -43,6 +43,7 @@ const (
 	// CauseOffload: the configuration demands offloads, and the node works without them.
 	CauseOffload Cause = "offload"
 	// CauseDisk: the disk fails to save a promise of a replica, which pauses until the disk works.
+	// Without a shard: files of the node were removed or moved.
 	CauseDisk Cause = "disk"
 	// CauseUnsynced: writes wait for the disk for longer than usual.
 	CauseUnsynced Cause = "unsynced"
