@@ -30,7 +30,8 @@ type Config struct {
 	// Pinned reads the entries that follow an op in a view and the proposals that only the kernel
 	// has stored, see [Journal.SetPinned]. It is an error if some may be missing.
 	Pinned func(number uint64, view wire.View, last wire.Op) (*paxos.JournalRecords, error)
-	// Wrote is called by other goroutines when Durable may have risen; nil with a shared ring.
+	// Wrote is called by other goroutines when OnDisk may have risen. With a shared ring it follows
+	// only the writes that [Journal.WriteNow] has asked for.
 	Wrote func()
 	// CheckpointOffset delays the first checkpoint, by a part of the growth between two of them.
 	// The replicas of a shard have different ones. So they do not write checkpoints at the same
@@ -72,11 +73,12 @@ type Journal struct {
 	// of SetPinned. The ring has both, too, but it can be truncated.
 	end, pinned uint64
 
-	// durable is what Durable returns, and marks has what follows when the disk has more.
-	durable mark
-	marks   []mark
-	view    wire.View // the last one that was entered
-	last    wire.Op   // of its log
+	// onDisk is what OnDisk returns, and marks has what follows when the disk has more. inRing is
+	// what Durable returns with a shared ring.
+	onDisk, inRing mark
+	marks          []mark
+	view           wire.View // the last one that was entered
+	last           wire.Op   // of its log
 	// entered: the state was complete at the start, or a view was entered since.
 	entered bool
 	partial partial
@@ -158,31 +160,42 @@ func (j *Journal) appended(r *paxos.JournalRecords) {
 		m.op = r.Entries[n-1].Op
 	}
 	j.last = m.op
-	if j.cfg.Ring != "" {
-		j.marks = j.marks[:0] // the last one is durable, too
-	}
+	j.OnDisk() // frees the marks that the disk has passed
 	j.marks = append(j.marks, m)
 }
 
 // Durable returns up to which op the log of a view is durable. After the state was replaced by a
 // snapshot, or files were lost, it does not rise before there is a checkpoint.
 func (j *Journal) Durable() (wire.View, wire.Op) {
-	synced := j.writer.synced.Load()
-	if j.cfg.Ring != "" {
-		synced = j.end
+	if j.cfg.Ring == "" {
+		return j.OnDisk()
 	}
+	if !j.needsCheckpoint() {
+		j.inRing = mark{view: j.view, op: j.last}
+	}
+	return j.inRing.view, j.inRing.op
+}
+
+// OnDisk is like Durable, but a shared ring does not count: a power cut leaves this much.
+func (j *Journal) OnDisk() (wire.View, wire.Op) {
+	synced, n := j.writer.synced.Load(), 0
 	if j.needsCheckpoint() {
-		return j.durable.view, j.durable.op
+		return j.onDisk.view, j.onDisk.op
 	}
-	n := 0
 	for n < len(j.marks) && j.marks[n].position <= synced {
 		n++
 	}
 	if n > 0 {
-		j.durable = j.marks[n-1]
+		j.onDisk = j.marks[n-1]
 		j.marks = j.marks[:copy(j.marks, j.marks[n:])]
 	}
-	return j.durable.view, j.durable.op
+	return j.onDisk.view, j.onDisk.op
+}
+
+// WriteNow makes the writer copy what was appended to the disk, without waiting for Config.Delay.
+func (j *Journal) WriteNow() {
+	j.writer.asked.Store(j.end)
+	j.writer.rouse()
 }
 
 // Lags reports whether a power cut would take more than the loss window: a record that is not on

@@ -72,7 +72,8 @@ func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
 	if saved != nil && saved.Complete {
 		j.view, j.entered = saved.View, true
 		j.last = r.last()
-		j.durable = mark{view: j.view, op: j.last}
+		j.onDisk = mark{view: j.view, op: j.last} // resume has written what the ring had
+		j.inRing = j.onDisk
 	}
 	return saved, nil
 }

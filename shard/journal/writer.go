@@ -36,6 +36,8 @@ type writer struct {
 
 	// synced is the position up to which the stream is on disk.
 	synced atomic.Uint64
+	// asked is the position up to which the stream is written without a delay.
+	asked atomic.Uint64
 	// wakeAt is the end of the stream at which the writer wants to be woken.
 	wakeAt atomic.Uint64
 	wake   chan struct{}
@@ -96,7 +98,7 @@ func (w *writer) copyStream() (err error) {
 	}(debug.SetPanicOnFault(true))
 	retry := retryFirst
 	for w.await() {
-		now, end := time.Now(), w.ring.end.Load()
+		now, end, from := time.Now(), w.ring.end.Load(), w.synced.Load()
 		if n := len(w.sights); n == 0 || w.sights[n-1].end < end {
 			w.sights = append(w.sights, sight{end, now})
 		}
@@ -115,7 +117,7 @@ func (w *writer) copyStream() (err error) {
 			w.oldest.Store(&w.sights[0].at)
 			w.sights = w.sights[1:]
 		}
-		if w.wrote != nil {
+		if w.wrote != nil && (!w.shared || w.asked.Load() > from) {
 			w.wrote()
 		}
 		w.busy.Unlock()
@@ -177,7 +179,7 @@ func (w *writer) await() bool {
 		}
 		half := synced + uint64(len(w.ring.data)/2)
 		wait := w.delay - time.Since(*oldest)
-		if wait <= 0 || end >= half {
+		if wait <= 0 || end >= half || w.asked.Load() > synced {
 			return true
 		}
 		w.sleep(half, wait)

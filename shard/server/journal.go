@@ -144,11 +144,10 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	}
 	if n.cfg.Durability == Async {
 		cfg.Ring = filepath.Join(RingDir, fmt.Sprintf("anode-%x-%s-%d", promise.Founding, n.cfg.Name, s.Group))
-	} else {
-		cfg.Wrote = func() {
-			if loop := s.loop.Load(); loop != nil {
-				loop.Wake()
-			}
+	}
+	cfg.Wrote = func() {
+		if loop := s.loop.Load(); loop != nil {
+			loop.Wake()
 		}
 	}
 	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (*paxos.JournalRecords, error) {
