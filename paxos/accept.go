@@ -154,6 +154,7 @@ type progress struct {
 
 	memoryLimit int64      // see [Echo]
 	level       wire.Level // see [Echo]
+	disk        followerDisk
 }
 
 // fromFollower returns the progress of the sender, for messages that only followers of this leader

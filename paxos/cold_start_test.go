@@ -120,8 +120,8 @@ func startColdTwice(seed int64) string {
 	return ""
 }
 
-// A transaction is decided early in a group of five, and the host of the leader is lost before a
-// follower has the entry. Later all hosts lose power, and one more does not come back. The cold
+// Most followers in a group of five record a transaction, and the host of the leader is lost before
+// a follower has the entry. Later all hosts lose power, and one more does not come back. The cold
 // start merges the transaction, and not another one that conflicts with it. It also does so if the
 // source restarts when another replica knows already that the group has formed.
 func TestColdStartsMergeProposals(t *testing.T) {
@@ -140,9 +140,6 @@ func startColdWithProposals(sourceRestarts bool) string {
 	g.offer(g.hosts[1], "other/a")
 	for _, r := range []int{2, 3, 4, 0} { // the leader's frames are lost
 		g.offer(g.hosts[r], killedProposal)
-	}
-	if g.auditor.early.decided != 1 {
-		return "it is not decided early"
 	}
 	g.syncJournals()
 	for _, h := range g.hosts {

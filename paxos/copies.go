@@ -229,22 +229,22 @@ func (c *Core) startNewEpoch(e Epoch, source Source) {
 }
 
 // carryCopy keeps the copy of this replica for the new epoch. It applies the rest of the log, as
-// far as the source's copy certainly has it.
+// far as the source's copy certainly has it. It keeps what follows, too: if the source fails before
+// the new epoch is on disk, this may be the only one of the f+1 disks that is left with an entry.
 func (c *Core) carryCopy(e Epoch, source Source) {
-	carried, rest := c.carried, []Entry(nil)
+	carried, rest, end := c.carried, c.unapplied, c.carried.Chosen
 	if c.status == Changing || c.salvaged {
-		end := c.log.chosen
+		end, rest = c.log.chosen, nil
 		switch {
 		case source.Replica == c.cfg.Self && !source.Overtaken:
 			end = c.log.last()
 		case source.View == c.lastNormal: // the source has the same entries, as far as its log reaches
 			end = max(end, min(source.Op, c.log.last()))
 		}
-		for c.delivered < end {
-			c.delivered++
-			rest = append(rest, Entry{c.delivered, c.log.at(c.delivered)})
+		for op := c.delivered + 1; op <= c.log.last(); op++ {
+			rest = append(rest, Entry{op, c.log.at(op)})
 		}
-		carried = Copy{View: c.lastNormal, Op: end, Chosen: end, Damaged: c.salvaged && c.damaged}
+		carried = Copy{View: c.lastNormal, Op: c.log.last(), Damaged: c.salvaged && c.damaged}
 	}
 	next := &Core{
 		cfg: c.cfg, f: c.f, now: c.now, incarnation: c.incarnation + 1, vector: make([]Incarnation, c.cfg.Replicas),
@@ -255,11 +255,20 @@ func (c *Core) carryCopy(e Epoch, source Source) {
 	next.vector[c.cfg.Self] = next.incarnation
 	next.presence.since, next.presence.ledAt = c.now, c.presence.ledAt
 	next.proposals.record = c.proposals.record
-	next.out = Ready{Unstage: c.snapshot.op != 0, Chosen: rest}
+	next.out, next.unapplied = Ready{Unstage: c.snapshot.op != 0}, rest
 	*c = *next
+	c.applyCarried(end)
 	c.emptyLog()
 	c.startForming()
 	c.save()
+}
+
+// applyCarried hands the entries of the carried copy to the state machine, up to an op.
+func (c *Core) applyCarried(end Op) {
+	for len(c.unapplied) > 0 && c.unapplied[0].Op <= end {
+		c.out.Chosen, c.unapplied = append(c.out.Chosen, c.unapplied[0]), c.unapplied[1:]
+	}
+	c.carried.Chosen = max(c.carried.Chosen, end)
 }
 
 // enterEpoch begins to take part in a new epoch, with the log with which the epoch begins.
@@ -271,6 +280,9 @@ func (c *Core) enterEpoch() {
 		c.become(Normal)
 		c.enterView()
 	case c.formation.Source.Replica == c.cfg.Self && c.HoldsCopy():
+		if source := &c.formation.Source; source.View == c.carried.View {
+			c.applyCarried(min(source.Op, c.carried.Op))
+		}
 		c.delivered++
 		c.log.base, c.log.chosen = c.delivered, c.delivered
 		c.recordSnapshot(c.delivered)

@@ -33,6 +33,7 @@ type Core struct {
 	start   Op
 	log     oplog
 	journal journalState
+	disk    ownDisk
 	reorder reorderBuffer // entries that arrived before their predecessors
 	// proposals are those that this replica has recorded as a follower in the view lastNormal.
 	proposals proposals
@@ -78,7 +79,9 @@ type Core struct {
 	claims [wire.MaxReplicas]Claim
 	forgot bool // see [State]
 	// carried is the copy that this replica has kept from an earlier epoch, see copies.go.
-	carried Copy
+	// unapplied is the end of its log, which is applied only if the epoch begins with this copy.
+	carried   Copy
+	unapplied []Entry
 	// salvaged: while it recovers, the log is what an incomplete journal had. damaged is that of
 	// the saved state.
 	salvaged, damaged bool
@@ -181,7 +184,8 @@ func (c *Core) enterView() {
 	c.resetProposals()
 	c.lastNormal = c.promised
 	c.journal.enter = true
-	c.xfer, c.copied = nil, leftover{}
+	c.disk = ownDisk{view: c.disk.view, op: c.disk.op}
+	c.xfer, c.copied, c.unapplied = nil, leftover{}, nil
 	c.dropSnapshot()
 	c.change = change{}
 	c.poll, c.lossDetector = formPoll{}, lossDetector{}
@@ -341,6 +345,7 @@ func (c *Core) collectReady() {
 	c.proposeQueued()
 	c.settleProposals()
 	c.recordLog()
+	c.requestWrite()
 	c.out.Freed, c.proposals.freed = c.proposals.freed, nil
 	c.requestArm()
 	for c.delivered < c.log.chosen {

@@ -20,6 +20,9 @@ func (c *Core) NextDeadline() Time {
 func (c *Core) leaderDeadline() Time {
 	l := &c.lead
 	at := c.heartbeatDue()
+	if due, ok := c.writeDue(); ok {
+		at = min(at, due)
+	}
 	if len(l.readRounds) > 0 {
 		at = min(at, l.readRounds[0].allAt)
 	}

@@ -51,6 +51,7 @@ type host struct {
 	saved      *SavedState
 	savedState toy
 	awaitsSync bool // whatever the others do
+	writes     int  // that were asked of its journal
 	toy
 	gallery snapshots
 	inTerm  acceptedCommands
@@ -242,6 +243,9 @@ func (g *group) carryOut(h *host) {
 			h.journal.write(g.now, r.Journal)
 			g.reportLag(h)
 		}
+		if r.Write {
+			h.writes++
+		}
 		if r.Persist != nil {
 			g.auditor.persisted(h, r.Persist)
 			g.tellPromise(h, r.Persist)
@@ -266,6 +270,11 @@ func (g *group) carryOut(h *host) {
 
 func (g *group) carryOutRest(h *host, r *Ready) {
 	if r.Begin != 0 {
+		for _, e := range r.Chosen { // the end of its copy
+			h.apply(e.Body)
+			g.auditor.chose(h, e)
+		}
+		r.Chosen = nil
 		g.auditor.began(h, r)
 		g.say("%d begins generation %d with the state after op %d", h.id, h.core.State().Epoch.Generation(), opName(h.applied))
 		h.begin(r)

@@ -25,6 +25,7 @@ type leaderState struct {
 
 	queue    queue // commands that wait for the window or the throttle
 	throttle throttle
+	disks    diskWait
 	// logged counts the commands that have left the queue for the log.
 	logged uint64
 	batch  Batch // the batch that is being encoded; a field to avoid an allocation
@@ -94,6 +95,9 @@ func (c *Core) idle() bool {
 	if own, _ := c.durable(); !c.serving() || c.log.chosen < c.log.last() || own != l.claims[c.cfg.Self] {
 		return false
 	}
+	if c.unwritten() != 0 {
+		return false
+	}
 	for r := range c.cfg.Replicas {
 		p := &l.followers[r]
 		waits := p.echoed != l.nonce && c.now.Sub(p.heard) <= c.cfg.Timing.Election
@@ -131,7 +135,7 @@ func (c *Core) sendHeartbeat() {
 	l.nonce++
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
-	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall()}
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall(), Write: c.unwritten()}
 	c.learnClaims(claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -156,10 +160,19 @@ func (c *Core) stepHeartbeat(m *Message) {
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}
-	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{hb.Nonce, c.cfg.Timing.Lease, c.ownWall(), c.memoryLimit, c.offeredLevel()}))
+	c.disk.asked, c.disk.nonce = max(c.disk.asked, hb.Write), hb.Nonce
+	c.echo(hb.Nonce)
 	if m.Op > c.log.last() {
 		c.askForGap()
 	}
+}
+
+// echo answers the heartbeat with a nonce.
+func (c *Core) echo(nonce uint64) {
+	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
+		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.ownWall(), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
+		Async: c.cfg.async(), OnDisk: c.heldOnDisk(),
+	}))
 }
 
 func (c *Core) stepEcho(m *Message) {
@@ -180,6 +193,7 @@ func (c *Core) stepEcho(m *Message) {
 	c.clocks.learn(m.Sender, e.Wall, c.now)
 	c.presence.followed[m.Sender] = c.now
 	p.leaseLength, p.memoryLimit, p.level = e.Lease, e.MemoryLimit, e.Level
+	p.disk = followerDisk{op: max(p.disk.op, min(e.OnDisk, c.log.last())), asAcked: !e.Async}
 	c.extendLease(p, c.lead.heartbeatTimes.when(e.Nonce))
 	if !p.known || m.Op > p.acked {
 		c.acked(p, m.Op)

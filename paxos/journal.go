@@ -288,18 +288,20 @@ func (c *Core) keepCopy() {
 	if source.View == s.View {
 		end = max(end, min(source.Op, s.last()))
 	}
-	for op := s.Applied + 1; op <= end; op++ {
-		c.out.Chosen = append(c.out.Chosen, Entry{op, s.Bodies[op-s.Base-1]})
+	for op := s.Applied + 1; op <= s.last(); op++ {
+		c.unapplied = append(c.unapplied, Entry{op, s.Bodies[op-s.Base-1]})
 	}
-	c.carried = Copy{View: s.View, Op: end, Chosen: end, Damaged: s.Damaged}
+	c.carried = Copy{View: s.View, Op: s.last(), Damaged: s.Damaged}
+	c.applyCarried(end)
 	c.loadProposals(s)
 }
 
 // tickColdStart lets a group go on after more than f machines have lost power. Then no replica can
-// recover. If f+1 replicas have a saved copy, the group goes on from the best one. An entry that
-// f+1 journals have had is in it: one of them is among the copies, and the best log has all chosen
-// entries of the others. So the group need not wait for up to f missing replicas. It does for a
-// while, because one of them may still have its complete state.
+// recover. If f+1 replicas have an undamaged copy, the group goes on from the best copy. An entry
+// that f+1 disks have had is in it: one of them is among those copies, and the best log has all
+// chosen entries of the others. So the group need not wait for up to f missing replicas. It does
+// for a while, because one of them may still have its complete state. With fewer undamaged copies
+// an operator has to decide, even if all replicas answer.
 //
 // A replica that is missing cannot take part with its old state later. It learns of the new
 // generation, and recovers.
@@ -310,7 +312,7 @@ func (c *Core) tickColdStart() {
 	absent, ok := c.silent()
 	copies := 0
 	for r := range ReplicaID(c.cfg.Replicas) {
-		if held := c.copyOf(r); !held.empty() && (absent == 0 || !held.Damaged) {
+		if held := c.copyOf(r); !held.empty() && !held.Damaged {
 			copies++
 		}
 	}

@@ -48,6 +48,9 @@ func (g *group) reportLag(h *host) {
 		g.auditor.lags++
 	}
 	h.core.DiskLags(h.clock(g.now), lags)
+	if !h.awaitsSync && !j.disk.replaced {
+		h.core.OnDisk(h.clock(g.now), j.disk.view, j.disk.last())
+	}
 }
 
 // savedLog is what the records of a journal describe.

@@ -29,6 +29,9 @@ type Heartbeat struct {
 	Claims []Op
 	// Wall is the leader's own wall clock, or 0 from an older version.
 	Wall int64
+	// Write asks the followers to write their logs to disk up to this op, and then to repeat their
+	// echoes. 0 asks for nothing.
+	Write Op
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is
@@ -43,6 +46,10 @@ type Echo struct {
 	MemoryLimit int64
 	// Level is the newest feature level that the sender knows and allows.
 	Level wire.Level
+	// Async: the sender acknowledges entries before its disk has them. OnDisk is then the last op
+	// of this view that its disk has. Older versions report neither.
+	Async  bool
+	OnDisk Op
 }
 
 // Ask asks whether the receiver has a leader. It binds nobody, and has the purpose of Raft's

@@ -241,3 +241,11 @@ func TestMutantSnapshotsMixed(t *testing.T) {
 func TestMutantAdoptedFreedEarly(t *testing.T) {
 	mutant.Catch(t, "adopted-freed-early", "a follower in paxos", func() string { return adoptEntries(t) })
 }
+
+func TestMutantDisks(t *testing.T) {
+	for _, s := range diskScenarios {
+		for _, name := range s.mutants {
+			mutant.Catch(t, name, "a scenario of paxos", s.play)
+		}
+	}
+}

@@ -252,6 +252,9 @@ type Ready struct {
 	Fence bool
 	// Journal is written to the journal before any of the following.
 	Journal *JournalRecords
+	// Write: the journal begins to write what it has to the disk, without a pause. Nothing waits
+	// for that.
+	Write bool
 	// Persist is written and synced before any of the following.
 	Persist *Promise
 	// Freed are cells of proposals that the offload may use again.
@@ -292,7 +295,7 @@ type Ready struct {
 
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
-	return !r.Fence && r.Journal == nil && r.Persist == nil && len(r.Freed) == 0 && !r.Ended && len(r.Send) == 0 && r.Arm == nil &&
+	return !r.Fence && r.Journal == nil && !r.Write && r.Persist == nil && len(r.Freed) == 0 && !r.Ended && len(r.Send) == 0 && r.Arm == nil &&
 		r.Restore == 0 && len(r.Chosen) == 0 && r.Begin == 0 && !r.Unstage && len(r.Stage) == 0 && len(r.Snapshots) == 0 &&
 		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0
 }

@@ -23,9 +23,10 @@ func QuorumOp(acked []Op, leader ReplicaID, own Op) Op {
 	return held[len(held)-Majority(len(held))]
 }
 
-// FastFollowers returns ceil(3f/2): as many followers must have recorded a proposal before an early
-// reply of their leader decides it. Together they are a fast quorum.
-func FastFollowers(n int) int { return (3*MaxFailures(n) + 1) / 2 }
+// FastFollowers returns floor(3f/2)+1: as many followers must have recorded a proposal before an
+// early reply of their leader decides it. Together they are a fast quorum. A proposal that
+// conflicts then has fewer than f/2 records, so not even a cold start from f records merges it.
+func FastFollowers(n int) int { return 3*MaxFailures(n)/2 + 1 }
 
 // MergeQuorum returns how many of some votes must contain a proposal that may have been decided
 // early. At most floor(f/2) followers have not recorded it. If there are at least f+1 votes, two

@@ -15,7 +15,7 @@ type Instant struct {
 // Engine is the protocol of one replica. It has no clock, network or disk of its own. One goroutine
 // calls it. After every step the caller carries out Ready until it reports no more duties.
 //
-// An engine may also implement [Adopting], [Offloadable] and [Journaled].
+// An engine may also implement [Adopting], [Offloadable], [Journaled] and [DiskCounting].
 type Engine interface {
 	// Step handles a frame whose cluster, shard and MAC have been checked. It must not keep f.Body,
 	// unless it adopts the frame.
@@ -78,6 +78,8 @@ type Ready struct {
 	Fence bool
 	// Journal is written to the journal before the promise is saved and anything is sent.
 	Journal *paxos.JournalRecords
+	// Write: the journal begins to write to the disk now, see [AsyncJournal].
+	Write bool
 	// Persist is a promise that must be on disk before anything is sent.
 	Persist *paxos.Promise
 	// Freed are cells of proposals that the offload may use again.

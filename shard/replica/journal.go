@@ -23,6 +23,21 @@ type Journal interface {
 	SetPinned(number uint64)
 }
 
+// AsyncJournal is implemented by a journal whose entries are durable before they are on disk.
+type AsyncJournal interface {
+	// OnDisk returns the last view and op that survive a power cut.
+	OnDisk() (wire.View, wire.Op)
+	// WriteNow begins to write what was appended. The replica needs a turn when that is done.
+	WriteNow()
+}
+
+// DiskCounting is implemented by an engine that counts what the disks of its group hold.
+type DiskCounting interface {
+	// OnDisk reports that the log of a view survives a power cut up to an op. It is not called with
+	// Config.AwaitSync.
+	OnDisk(t Instant, view wire.View, op wire.Op)
+}
+
 // Journaled is implemented by an engine whose log is written to a journal.
 type Journaled interface {
 	// Synced reports that the log of a view is on disk up to an op.
@@ -83,5 +98,29 @@ func (r *Replica) reportSynced(t Instant) {
 			}
 		}
 		e.DiskLags(t, lags)
+		r.reportOnDisk(t)
+	}
+}
+
+// reportOnDisk tells the engine what a power cut would leave.
+func (r *Replica) reportOnDisk(t Instant) {
+	e, ok := r.engine.(DiskCounting)
+	if !ok {
+		return
+	}
+	var view wire.View
+	var op wire.Op
+	if j, async := r.cfg.Journal.(AsyncJournal); async {
+		view, op = j.OnDisk()
+	} else {
+		view, op = r.cfg.Journal.Durable()
+	}
+	e.OnDisk(t, view, op)
+}
+
+// writeNow begins the write that the engine has asked for.
+func (r *Replica) writeNow() {
+	if j, async := r.cfg.Journal.(AsyncJournal); async {
+		j.WriteNow()
 	}
 }

@@ -274,6 +274,9 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if !r.record(t, d) || !r.keep(t, d) {
 		return false, nil
 	}
+	if d.Write {
+		r.writeNow()
+	}
 	if d.Ended {
 		return true, r.replaceEngine(*d.Persist)
 	}

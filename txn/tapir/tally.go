@@ -36,9 +36,9 @@ func (t *Tally) Noted(by wire.ReplicaID, view wire.View, incarnation wire.Incarn
 	}
 }
 
-// Decided reports whether the group has decided: the leader has said yes, and ceil(3f/2) followers
-// have recorded the transaction in the same view, each in the incarnation that the leader names. In
-// an earlier incarnation a follower may have lost what it had recorded.
+// Decided reports whether the group has decided: the leader has said yes, and floor(3f/2)+1
+// followers have recorded the transaction in the same view, each in the incarnation that the leader
+// names. In an earlier incarnation a follower may have lost what it had recorded.
 func (t *Tally) Decided() bool {
 	n, held := len(t.incarnations), 0
 	for r := range n {

@@ -1,0 +1,132 @@
+package paxos
+
+import "github.com/anodekv/anode/paxos/wire"
+
+// The disk op is the highest op that f+1 disks hold in the leader's view. No power cut takes it: a
+// cold start needs f+1 undamaged copies, and one of them is from those disks. The owner of a leader
+// waits for the disk op before it promises something to another group.
+//
+// Journals write in their own time, so a leader that waits asks for a write with a heartbeat. A
+// follower repeats its echo when the write is done. A member without a journal, or with AwaitSync,
+// counts what it has acknowledged.
+
+// writeEvery is the interval of the writes that a leader asks for while nothing is urgent.
+const writeEvery = 5 * wire.Millisecond
+
+// ownDisk is what this replica's disk holds, and what its leader has asked of it.
+type ownDisk struct {
+	// view and op are the arguments of the last call of OnDisk.
+	view View
+	op   Op
+	// The leader of the view lastNormal has asked for a write up to asked, in the heartbeat with
+	// that nonce. The journal was told to write up to begun.
+	asked, begun Op
+	nonce        uint64
+}
+
+// diskWait is what a leader waits for, in one view.
+type diskWait struct {
+	wanted, urgent Op // see AwaitDisks
+	// asked is the end of the last write that the members were asked for, at the time askedAt.
+	asked   Op
+	askedAt Time
+}
+
+// followerDisk is what a follower has said about its disk. Before its first echo it counts with
+// nothing.
+type followerDisk struct {
+	op Op
+	// asAcked: its acknowledgements count, because it has no disk or has waited for it.
+	asAcked bool
+}
+
+// async reports whether this replica acknowledges entries before its disk has them.
+func (c *Config) async() bool { return c.Journal && !c.AwaitSync }
+
+// OnDisk reports that the disk has the log of a view up to an op. It is called only if
+// [Config.Journal] is set and [Config.AwaitSync] is not.
+func (c *Core) OnDisk(now Time, v View, op Op) {
+	d := &c.disk
+	if v == d.view && op == d.op {
+		return
+	}
+	c.now = now
+	before := c.heldOnDisk()
+	d.view, d.op = v, op
+	if !c.ended && c.follows() && before < d.asked && c.heldOnDisk() > before {
+		c.echo(d.nonce)
+	}
+}
+
+// heldOnDisk returns the last op of the present view that this replica counts towards the disk op.
+func (c *Core) heldOnDisk() Op {
+	switch {
+	case !c.cfg.async():
+		op, _ := c.durable()
+		return op
+	case c.disk.view != c.lastNormal:
+		return 0
+	}
+	return min(c.disk.op, c.log.last())
+}
+
+// DiskOp returns the highest op that f+1 disks hold in this leader's view. It returns 0 if this
+// replica does not lead.
+func (c *Core) DiskOp() Op {
+	if c.ended || !c.leads() {
+		return 0
+	}
+	var held [wire.MaxReplicas]Op
+	for r := range c.cfg.Replicas {
+		p := &c.lead.followers[r]
+		if held[r] = p.disk.op; p.disk.asAcked {
+			held[r] = p.acked
+		}
+	}
+	return wire.QuorumOp(held[:c.cfg.Replicas], c.cfg.Self, c.heldOnDisk())
+}
+
+// AwaitDisks sets the op that the owner of a leader wants the disk op to reach. Somebody waits for
+// the ops up to urgent, so these are written without a pause. Zero means none. The next call of
+// Ready asks for the write if it is due.
+func (c *Core) AwaitDisks(wanted, urgent Op) {
+	c.lead.disks.wanted, c.lead.disks.urgent = wanted, urgent
+}
+
+// writeDue returns when to ask for the next write, and false if there is no need. Writes follow
+// each other, because a disk does one at a time. Like heartbeats, those of all leaders of a node
+// fall on the same moments.
+func (c *Core) writeDue() (Time, bool) {
+	w := &c.lead.disks
+	if w.wanted <= w.asked || !c.serving() {
+		return 0, false
+	}
+	switch held := c.DiskOp(); {
+	case held >= w.wanted || held < w.asked:
+		return 0, false
+	case w.urgent > held:
+		return c.now, true
+	}
+	return w.askedAt - w.askedAt%Time(writeEvery) + Time(writeEvery), true
+}
+
+// unwritten returns the end of the write that this leader has asked for, or 0 if it is done.
+func (c *Core) unwritten() Op {
+	if asked := c.lead.disks.asked; asked > 0 && asked > c.DiskOp() {
+		return asked
+	}
+	return 0
+}
+
+// requestWrite lets a leader ask for a write if one is due, and tells the journal to write what was
+// asked for.
+func (c *Core) requestWrite() {
+	if at, ok := c.writeDue(); ok && at <= c.now {
+		c.lead.disks.asked, c.lead.disks.askedAt = c.log.last(), c.now
+		c.disk.asked = c.log.last()
+		c.sendHeartbeat()
+	}
+	if d := &c.disk; d.asked > d.begun && c.log.last() > d.begun && c.cfg.async() {
+		d.begun, c.out.Write = c.log.last(), true
+	}
+}
