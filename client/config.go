@@ -156,6 +156,8 @@ func newCoordinator(d *discovery) (*coordinator.Coordinator, error) {
 		Rand:     rand.New(rand.NewPCG(word(1), word(2))),
 		Secret:   [32]byte(b[24:]),
 		LogOnly:  func() bool { return tunneled(d.conn) },
+		// A script or a one-shot tool may exit without Close.
+		FinalFirst: 8,
 	}), nil
 }
 

@@ -23,6 +23,9 @@ const (
 	// parkAfter is the number of calls, one after the other, after which the loop leaves the
 	// receiving to the callers.
 	parkAfter = 4
+	// votesWait is for how long nobody may receive while a transaction waits for its final votes.
+	// Its keys stay locked until they are received.
+	votesWait = 2 * wire.Millisecond
 	// endWait is how long Close waits for the shards to acknowledge the end of the sessions. One or
 	// two datagrams may be lost in this time.
 	endWait = 100 * time.Millisecond
@@ -132,6 +135,9 @@ func (l *loop) parkTime() time.Duration {
 	}
 	now := l.now()
 	longest := l.sleepTime(now, false)
+	if l.coord.AwaitsVotes() {
+		longest = min(longest, time.Duration(votesWait))
+	}
 	l.sleepsUntil = now.Add(wire.Duration(longest))
 	return longest
 }
@@ -179,7 +185,7 @@ func (l *loop) dueEarly() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	due, ok := l.coord.NextDeadline()
-	return ok && due < l.sleepsUntil
+	return ok && due < l.sleepsUntil || l.coord.AwaitsVotes() && l.sleepsUntil.Sub(l.now()) > votesWait
 }
 
 // turn makes one turn. It returns for how long the loop may sleep, and whether this was the last

@@ -141,13 +141,14 @@ func DecodeWork(d *wire.Decoder, w *Work) {
 }
 
 func appendSubmit(dst []byte, s *Submit) []byte {
-	dst = wire.AppendStruct(dst, 6)
+	dst = wire.AppendStruct(dst, 7)
 	dst = AppendID(dst, &s.ID)
 	dst = wire.AppendUint(dst, uint64(s.Session))
 	dst = wire.AppendUint(dst, s.LowWater)
 	dst = AppendWork(dst, &s.Work)
 	dst = wire.AppendInt(dst, int64(s.After))
-	return wire.AppendBool(dst, s.Stamped)
+	dst = wire.AppendBool(dst, s.Stamped)
+	return wire.AppendBool(dst, s.FullQuorum)
 }
 
 func decodeSubmit(d *wire.Decoder, s *Submit) {
@@ -170,11 +171,14 @@ func decodeSubmit(d *wire.Decoder, s *Submit) {
 	if n > 5 {
 		s.Stamped = d.Bool()
 	}
-	d.End(n, 6)
+	if n > 6 {
+		s.FullQuorum = d.Bool()
+	}
+	d.End(n, 7)
 }
 
 func appendTxnReply(dst []byte, r *TxnReply) []byte {
-	dst = wire.AppendStruct(dst, 9)
+	dst = wire.AppendStruct(dst, 10)
 	dst = AppendID(dst, &r.ID)
 	dst = wire.AppendUint(dst, uint64(r.Status))
 	dst = wire.AppendInt(dst, int64(r.Time))
@@ -183,7 +187,8 @@ func appendTxnReply(dst []byte, r *TxnReply) []byte {
 	dst = wire.AppendUint(dst, uint64(r.Level))
 	dst = wire.AppendUint(dst, uint64(r.Failure))
 	dst = wire.AppendList(dst, r.Sums, func(dst []byte, n *int64) []byte { return wire.AppendInt(dst, *n) })
-	return wire.AppendBool(dst, r.Awaited)
+	dst = wire.AppendBool(dst, r.Awaited)
+	return wire.AppendBool(dst, r.Provisional)
 }
 
 func decodeTxnReply(d *wire.Decoder, r *TxnReply) {
@@ -215,7 +220,10 @@ func decodeTxnReply(d *wire.Decoder, r *TxnReply) {
 	if n > 8 {
 		r.Awaited = d.Bool()
 	}
-	d.End(n, 9)
+	if n > 9 {
+		r.Provisional = d.Bool()
+	}
+	d.End(n, 10)
 }
 
 func appendReadRequest(dst []byte, r *ReadRequest) []byte {

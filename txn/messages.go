@@ -117,6 +117,8 @@ type Submit struct {
 	// unless that is far ahead of the shard's clocks. With Stamped, the leader refuses it then.
 	After   Timestamp
 	Stamped bool
+	// FullQuorum: before an early decision the client waits for [wire.FastFollowers] followers.
+	FullQuorum bool
 }
 
 // Status is the state of a transaction at a shard.
@@ -180,6 +182,9 @@ type TxnReply struct {
 	Sums []int64
 	// Awaited: a request waits for the outcome of the transaction (StatusYes).
 	Awaited bool
+	// Provisional: a power cut can still take this vote (StatusYes and StatusNo). The caller may
+	// learn what follows from it, and other shards may not. The final vote follows.
+	Provisional bool
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the

@@ -128,7 +128,9 @@ func (e *Engine) Drained(t replica.Instant, acknowledged wire.Time) {
 func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.core.SetWall(t.Now, t.Wall)
 	e.stageDeferred(t)
+	e.core.AwaitDisks(e.leader.AwaitedOps())
 	r := e.core.Ready()
+	e.leader.SetDiskOp(e.core.DiskOp())
 	if !r.Ended && !e.core.HoldsCopy() {
 		e.state.RestoreEmpty(e.core.State().Epoch.Generation())
 	}
@@ -164,7 +166,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 		// If the core accepts no more reads, the leader refuses them after a timeout.
 		_ = e.core.Read(t.Now, p.Confirm.Number, p.Confirm.Reads)
 	}
-	out := replica.Ready{Fence: r.Fence, Journal: r.Journal, Persist: r.Persist, Freed: r.Freed, Ended: r.Ended, Lost: r.Role != nil && e.turnsOutLost(*r.Role),
+	out := replica.Ready{Fence: r.Fence, Journal: r.Journal, Write: r.Write, Persist: r.Persist, Freed: r.Freed, Ended: r.Ended, Lost: r.Role != nil && e.turnsOutLost(*r.Role),
 		OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
 	clear(e.replies)
 	e.replies = e.replies[:0]

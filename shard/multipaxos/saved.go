@@ -104,6 +104,11 @@ func (e *Engine) Synced(t replica.Instant, view wire.View, op wire.Op) {
 	e.core.Synced(t.Now, view, op)
 }
 
+// OnDisk reports that the log of a view survives a power cut up to an op.
+func (e *Engine) OnDisk(t replica.Instant, view wire.View, op wire.Op) {
+	e.core.OnDisk(t.Now, view, op)
+}
+
 // DiskLags reports whether the disk is behind the journal by more than the loss window.
 func (e *Engine) DiskLags(t replica.Instant, lags bool) { e.core.DiskLags(t.Now, lags) }
 

@@ -61,6 +61,10 @@ func (g *Group) tryNext() {
 // at all has arrived from it since the request was sent. Otherwise one lost datagram would send all
 // requests elsewhere.
 func (g *Group) timedOut(r *Request) {
+	if r.Held && !r.excused {
+		r.excused = true
+		return
+	}
 	if r.sentTo == g.leader && g.heardAt <= r.sentAt {
 		g.avoid(r.sentTo)
 	}

@@ -13,6 +13,9 @@ type Request struct {
 	Body  []byte
 	// Wait is how long the leader may keep the request on purpose.
 	Wait wire.Duration
+	// Held means that the answer may wait for the leader's disks. Then the first copy without an
+	// answer is no reason to turn to another replica. The leader explains the delay to the next one.
+	Held bool
 	// Cause is the last obstacle that the request met.
 	Cause Cause
 
@@ -37,6 +40,8 @@ type Request struct {
 	toAll bool
 	// postponed means that the sender delays the next copy on purpose. The last one was refused.
 	postponed bool
+	// excused means that a copy of a held request has timed out.
+	excused bool
 }
 
 // SentTo returns the replica that received the last copy.

@@ -144,7 +144,12 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader
 		wait = 0
 	}
-	s.schedule(r, now.Add(wait+s.backoff(tries)+wire.Duration(len(r.Body)/bytesPerMillisecond)*wire.Millisecond))
+	s.schedule(r, now.Add(wait+s.backoff(tries)+r.carryTime()))
+}
+
+// carryTime returns the additional time that a large request gets.
+func (r *Request) carryTime() wire.Duration {
+	return wire.Duration(len(r.Body)/bytesPerMillisecond) * wire.Millisecond
 }
 
 // proofFor returns the latest proof from a replica, or from any other one. Servers mostly accept
@@ -172,6 +177,18 @@ func (s *Sender) Postpone(now wire.Time, r *Request, d wire.Duration) {
 func (s *Sender) BackOff(now wire.Time, r *Request) {
 	s.delay(now, r, s.backoff(r.tries))
 	r.tries++
+}
+
+// AwaitDisks delays the next copy of a request whose answer waits for the leader's disks, longer
+// each time.
+func (s *Sender) AwaitDisks(now wire.Time, r *Request) {
+	r.tries++
+	s.delay(now, r, s.backoff(r.tries)+r.carryTime())
+}
+
+// Tell sends a message once, to the replica that has received the last copy of a request.
+func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body})
 }
 
 func (s *Sender) delay(now wire.Time, r *Request, d wire.Duration) {
@@ -241,7 +258,11 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 		r.Group.refuses = true
 	case txn.ReasonWaited:
 		r.Group.heard(now, by)
-		s.delay(now, r, s.backoff(0))
+		if r.Held {
+			s.AwaitDisks(now, r)
+		} else {
+			s.delay(now, r, s.backoff(0))
+		}
 	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory:
 		r.Group.heard(now, by)
 		return false

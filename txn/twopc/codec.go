@@ -48,14 +48,15 @@ func decodeHashes(d *wire.Decoder, h *SecretHashes) {
 }
 
 func appendPrepare(dst []byte, p *Prepare) []byte {
-	dst = wire.AppendStruct(dst, 7)
+	dst = wire.AppendStruct(dst, 8)
 	dst = txn.AppendID(dst, &p.ID)
 	dst = wire.AppendUint(dst, p.LowWater)
 	dst = wire.AppendList(dst, p.Members, appendMember)
 	dst = txn.AppendWork(dst, &p.Work)
 	dst = appendHashes(dst, &p.Secrets)
 	dst = wire.AppendInt(dst, int64(p.After))
-	return wire.AppendBool(dst, p.Stamped)
+	dst = wire.AppendBool(dst, p.Stamped)
+	return wire.AppendBool(dst, p.Provisional)
 }
 
 func decodePrepare(d *wire.Decoder, p *Prepare) {
@@ -81,7 +82,10 @@ func decodePrepare(d *wire.Decoder, p *Prepare) {
 	if n > 6 {
 		p.Stamped = d.Bool()
 	}
-	d.End(n, 7)
+	if n > 7 {
+		p.Provisional = d.Bool()
+	}
+	d.End(n, 8)
 }
 
 func appendCommit(dst []byte, c *Commit) []byte {

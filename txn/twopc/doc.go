@@ -14,6 +14,16 @@
 // There is no decision log. A yes-vote is never withdrawn, so whoever knows all votes knows the
 // outcome.
 //
+// # Power cuts
+//
+// A group can lose the end of its log while others keep running. So a leader gives a vote, an
+// outcome or the answer to an [Inquiry] only when the disks of its group have the state that the
+// answer describes. Nobody commits before all votes are on disk, and nobody forgets before all
+// commits are. A vote that is lost aborts the transaction everywhere.
+//
+// The coordinator gets each vote earlier, too, marked as provisional. It reports the outcome to its
+// caller from these. Like any write of the last moment, such a transaction can be lost as a whole.
+//
 // # Secrets
 //
 // Only the coordinator of a transaction may end it. It draws two secrets for each transaction. The

@@ -28,6 +28,9 @@ type Prepare struct {
 	// After and Stamped are those of [txn.Submit].
 	After   txn.Timestamp
 	Stamped bool
+	// Provisional asks for the vote before it is on disk, see [txn.TxnReply]. It implies
+	// [txn.Submit.FullQuorum].
+	Provisional bool
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.

@@ -201,6 +201,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p.session, p.additions = p.group.session, p.work.Additions()
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
+		c.pool.submit.FullQuorum = true
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -212,12 +213,13 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		members[i] = twopc.Member{Group: p.group.id, Generation: p.group.generation, Session: p.session}
 	}
 	t.secrets = c.newSecrets()
-	hashes := t.secrets.hashes()
+	hashes, provisional := t.secrets.hashes(), c.takesProvisional()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes}
 		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
+		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}
 	}

@@ -31,6 +31,11 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without early decisions.
 	LogOnly func() bool
 
+	// FinalFirst is how many transactions over several shards, from the first one on, are reported
+	// only from final votes. Their Commits have left by then. So a short program that ends without
+	// waiting for the coordinator leaves no locks behind.
+	FinalFirst int
+
 	// Retry and RetryMax are those of [route.Config].
 	Retry, RetryMax wire.Duration
 	// SessionIdle is how long a session may be idle before the coordinator opens a new one instead.
@@ -93,7 +98,8 @@ type Coordinator struct {
 	// watching counts the operations that are rounds of watches.
 	watching int
 	// seen is the latest commit time that this client knows. Its next commits get later ones.
-	seen txn.Timestamp
+	seen   txn.Timestamp
+	across acrossShards
 	// delaying are the groups with delayed Commits, in the order of their deadlines.
 	delaying []*group
 	// Whether transactions at one group are decided early, and those at several.
@@ -251,6 +257,8 @@ func (c *Coordinator) check() {
 		panic("coordinator: a finished transaction holds the low-water mark back")
 	case len(c.delaying) > 0 && c.callers() == 0:
 		panic("coordinator: a Commit is delayed although no caller is left")
+	case c.across.reported < 0 || c.across.reported > len(c.unfinished):
+		panic("coordinator: the count of transactions that wait for final votes is wrong")
 	case len(c.unfinished) > c.launched.len():
 		panic("coordinator: an unfinished transaction is not in the launch order")
 	case len(c.unfinished)+c.awaitingSession > c.cfg.MaxOpen+reserve:

@@ -68,6 +68,7 @@ func (c *Coordinator) sendDue(now wire.Time) {
 // onAwaited handles the report that a request waits for the locks of a participant.
 func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 	p.awaited = true
+	c.hurry(p.transaction)
 	if p.transaction.stage == stageCommitting && p.request == nil {
 		c.sendDelayed(now, p.group)
 	}

@@ -102,24 +102,34 @@ func (c *Coordinator) countTime(now wire.Time, t *transaction) {
 // decideEarly reports a transaction as committed if each participant has decided early or has voted
 // yes in its log.
 func (c *Coordinator) decideEarly(now wire.Time, t *transaction) {
+	voted := true
 	for i := range t.participants {
-		if p := &t.participants[i]; p.vote != voteYes && (p.tally == nil || !p.tally.Decided()) {
-			return
+		p := &t.participants[i]
+		if p.vote != voteYes && !p.provisional {
+			if voted = false; p.tally == nil || !p.tally.Decided() {
+				return
+			}
 		}
 	}
-	c.reportEarly(now, t, Completion{Result: ResultCommitted})
+	if voted {
+		c.reportVoted(now, t)
+	} else if c.reportEarly(now, t, Completion{Result: ResultCommitted}) {
+		c.stats.Early++
+	}
 }
 
-// reportEarly completes the operation of a transaction whose outcome cannot change any more.
-func (c *Coordinator) reportEarly(now wire.Time, t *transaction, done Completion) {
+// reportEarly completes the operation of a transaction whose outcome cannot change any more. It
+// returns false if the operation is complete already.
+func (c *Coordinator) reportEarly(now wire.Time, t *transaction, done Completion) bool {
 	if t.stage != stageVoting || c.operations[t.token].transaction != t {
-		return
+		return false
 	}
 	t.reported = done.Result
-	if done.Result == ResultCommitted {
-		c.stats.Early++
+	if len(t.participants) > 1 {
+		c.across.reported++
 	}
 	c.countTime(now, t)
 	done.Token, done.ID = t.token, c.id(t)
 	c.complete(done)
+	return true
 }

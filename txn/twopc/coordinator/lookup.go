@@ -37,6 +37,7 @@ func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
 	for g := range wire.GroupID(c.cfg.Map.Shards) {
 		req := c.pool.getRequest()
 		req.Kind, req.Group, req.lookup = wire.KindResolve, c.group(g).route, l
+		req.Held = true
 		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id})
 		l.requests = append(l.requests, req)
 		c.sender.Send(now, &req.Request)

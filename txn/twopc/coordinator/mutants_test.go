@@ -70,3 +70,8 @@ type auditor struct{}
 
 func (auditor) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (auditor) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+
+func TestProvisionalMutants(t *testing.T) {
+	mutant.Catch(t, "provisional-yes-is-final", "a scenario of txn/twopc/coordinator", func() string { return commitsProvisionally(t) })
+	mutant.Catch(t, "provisional-no-is-final", "a scenario of txn/twopc/coordinator", func() string { return abortsProvisionally(t) })
+}

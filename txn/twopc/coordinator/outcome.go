@@ -10,6 +10,7 @@ import (
 // commit handles the last yes-vote, or the news that the transaction is committed. The caller gets
 // its answer before the participants learn the outcome, because no vote can be withdrawn.
 func (c *Coordinator) commit(now wire.Time, t *transaction) {
+	c.across.votingEnds(t)
 	t.enter(stageCommitting)
 	c.seen = max(c.seen, t.time)
 	if t.reported == 0 {
@@ -31,17 +32,24 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	p.vote = voteAborted
 	c.dropRequest(p)
 	t.abortedBy = p.group.id
+	c.across.votingEnds(t)
 	t.enter(stageAborting)
-	done := Completion{Result: ResultConflict, Key: r.Key, Group: t.abortedBy, Failure: r.Failure}
-	if r.Failure != 0 {
-		done.Result = ResultFailed
-	}
+	done := conflict(p, r)
 	if t.rejected != (Cause{}) {
 		done.Result, done.Group = ResultRejected, t.rejected.Group
 		t.cause = t.rejected
 	}
 	c.setOutcome(t, done)
 	c.askAll(now, t, wire.KindAbort)
+}
+
+// conflict returns what the caller learns from a participant that does not vote yes.
+func conflict(p *participant, r *txn.TxnReply) Completion {
+	done := Completion{Result: ResultConflict, Key: r.Key, Group: p.group.id, Failure: r.Failure}
+	if r.Failure != 0 {
+		done.Result = ResultFailed
+	}
+	return done
 }
 
 // becomeUncertain handles a participant without a record of the transaction. The others are asked
@@ -52,6 +60,7 @@ func (c *Coordinator) becomeUncertain(now wire.Time, p *participant, status txn.
 	c.dropRequest(p)
 	t.abortedBy = p.group.id
 	t.cause = Cause{Group: p.group.id, Status: status}
+	c.across.votingEnds(t)
 	t.enter(stageUncertain)
 	c.askAll(now, t, wire.KindResolve)
 }
@@ -92,6 +101,7 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 
 // retire finishes a transaction and raises the low-water mark.
 func (c *Coordinator) retire(t *transaction) {
+	c.across.votingEnds(t)
 	t.enter(stageFinished)
 	delete(c.unfinished, t.seq)
 	for i := range t.participants {

@@ -86,6 +86,10 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	if r.Awaited {
 		c.onAwaited(now, p)
 	}
+	if r.Provisional {
+		c.onProvisional(now, p, r)
+		return
+	}
 	c.onStatus(now, p, r)
 }
 

@@ -71,6 +71,9 @@ type participant struct {
 	additions   int      // in the work
 	sums        []int64  // their results, see [txn.TxnReply]
 	request     *request // the unanswered one, if any
+	// provisional means that it has voted yes at voteTime, and that a power cut may take the vote.
+	provisional bool
+	voteTime    txn.Timestamp
 	// written has the keys that it writes, and awaited means that a request waits for them.
 	written keyFilter
 	awaited bool
@@ -103,6 +106,8 @@ type transaction struct {
 	deletesOnly bool // it may use the reserve for deletes
 	// stamped means that the caller wants the stamp. Wrong clocks never fail one without work.
 	stamped bool
+	// hurried means that a request waits for its locks at some participant.
+	hurried bool
 	// resubmitted means that its first session had expired, and that it runs again in a new one.
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.
@@ -190,7 +195,7 @@ func (c *Coordinator) dropRequest(p *participant) {
 func (c *Coordinator) askOutcome(now wire.Time, p *participant, kind wire.Kind) {
 	t, id := p.transaction, c.id(p.transaction)
 	req := c.pool.getRequest()
-	req.Kind = kind
+	req.Kind, req.Held = kind, true
 	switch kind {
 	case wire.KindCommit:
 		req.Body = twopc.CommitBody.Append(req.Body, &twopc.Commit{ID: id, Time: t.time, Secret: t.secrets.commit})

@@ -77,7 +77,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 			l.recovery.coordinatorSeen(r.id(), now)
 		}
 		l.traffic.Repeated++
-		l.answer(from, r.kind, command.ID(), &result)
+		l.answer(from, r, &result)
+		if r.acrossShards() && !r.takesProvisional() {
+			l.explainDelay(from, r)
+		}
 		return false
 	}
 	if c, ok := command.(*participant.Commit); ok && l.refuseCommitTime(now, from, r, c) {

@@ -7,13 +7,16 @@ import (
 
 // A coordinator may delay a Commit for a moment, to send it with a later request. It should not
 // while a request waits for the transaction. So the leader then repeats the vote, once, with
-// [txn.TxnReply.Awaited]. If that is lost, the Commit comes at the end of the delay.
+// [txn.TxnReply.Awaited]. If that is lost, the Commit comes at the end of the delay. The final vote
+// may wait for a write to the disks, which then begins without a pause, too.
 
 // reportAwaited tells the coordinator of the prepared transaction that writes a key that a request
 // waits for it.
 func (l *Leader) reportAwaited(key []byte) {
 	if id, ok := l.state.Writer(key); ok {
 		l.repeatVote(id)
+	} else {
+		l.hurry(l.state.Applied()) // any of the held votes may be that of a reader of the key
 	}
 }
 
@@ -27,10 +30,13 @@ func (l *Leader) reportIfAwaited(r *request) {
 func (l *Leader) repeatVote(id txn.ID) {
 	h := l.debts.holders[id]
 	vote, _ := l.state.Find(id)
-	if !h.coordinator.IsValid() || vote.Status != txn.StatusYes {
+	l.hurry(h.op)
+	final := l.disk.covers(h.op)
+	if !h.coordinator.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {
 		return
 	}
 	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: l.state.Level(), Awaited: true}
+	m.Provisional = !final
 	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
 	h.coordinator = wire.Addr{}
 	l.debts.holders[id] = h

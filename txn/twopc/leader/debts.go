@@ -46,6 +46,9 @@ type lockHolder struct {
 	since wire.Time
 	// coordinator is its address, until it is told that a request waits. See reportAwaited.
 	coordinator wire.Addr
+	// op has the vote. provisional means that the coordinator takes provisional votes.
+	op          wire.Op
+	provisional bool
 }
 
 // debt is what one host owes.
@@ -61,7 +64,7 @@ func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(
 // to be settled.
 func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].addr), l.now, r.senders[0].addr}
+		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].addr), l.now, r.senders[0].addr, l.state.Applied(), r.takesProvisional()}
 	}
 	if result.Released == nil {
 		return

@@ -127,7 +127,7 @@ func (l *Leader) Logged(n uint64, terms Terms) {
 
 // replyEarly says what the log will say about a transaction, if that is certain.
 func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
-	if why := l.obstacle(r, number); why != nil {
+	if why := l.obstacle(r, number, terms); why != nil {
 		*why++
 		return
 	}
@@ -150,10 +150,10 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 // reason. The commands before it that are not applied may change its result: those with the same
 // keys, a Sweep if one of its keys is due, and all that are about sessions, refusals or the removal
 // of old versions.
-func (l *Leader) obstacle(r *request, number uint64) *uint64 {
+func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 	u, count := &l.unapplied, &l.traffic
 	switch {
-	case !l.early:
+	case !l.early, !r.countsRight(len(terms.Incarnations)):
 		return &count.EarlyOff
 	case number-u.applied > maxAhead:
 		return &count.EarlyBusy
@@ -183,6 +183,13 @@ func (l *Leader) obstacle(r *request, number uint64) *uint64 {
 		}
 	}
 	return nil
+}
+
+// countsRight reports whether the client waits for [wire.FastFollowers] in a group of n replicas.
+// Older clients wait for one less if f is even.
+func (r *request) countsRight(n int) bool {
+	s, ok := r.command.(*participant.Submit)
+	return wire.MaxFailures(n)%2 == 1 || r.takesProvisional() || ok && s.Message.FullQuorum
 }
 
 // readAfter returns the number of commands that must be applied before a read is answered. Clients

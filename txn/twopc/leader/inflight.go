@@ -46,6 +46,17 @@ func (r *request) work() *txn.Work {
 	return nil
 }
 
+// acrossShards reports whether the command may be about a transaction over several shards.
+func (r *request) acrossShards() bool {
+	return r.kind == wire.KindPrepare || r.kind == wire.KindCommit || r.kind == wire.KindAbort || r.kind == wire.KindResolve
+}
+
+// takesProvisional reports whether the command is a Prepare that asks for a provisional vote.
+func (r *request) takesProvisional() bool {
+	p, ok := r.command.(*participant.Prepare)
+	return ok && p.Message.Provisional
+}
+
 // sender is who gets the answer: a client, or a replica of another group.
 type sender struct {
 	addr    wire.Addr

@@ -95,6 +95,8 @@ type Leader struct {
 	expiry   expiry
 	recovery recovery
 	rollback rollback
+	disk     diskOp
+	held     heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
 	// reservations let transactions take turns at contended keys.
@@ -136,6 +138,7 @@ func (l *Leader) reset() {
 	l.watches = watches{byID: map[watchID]*watch{}}
 	l.resetRecovery()
 	l.rollback = rollback{}
+	l.held = heldAnswers{}
 	l.ready.Propose, l.ready.Ask = nil, nil
 }
 
@@ -171,6 +174,7 @@ type output struct {
 // Ready returns what is to be done. The next call reuses the lists Propose and Replies.
 func (l *Leader) Ready() Ready {
 	l.watchesTick() // once for all entries that were applied
+	l.sendHeld()
 	l.ready.Confirm = l.confirm.issueTicket()
 	r, old := l.ready, l.last
 	clear(old.Propose)
@@ -188,6 +192,7 @@ type Stats struct {
 	Waiting      int   `json:"waiting" metric:"requests_waiting" help:"Requests that wait for locks of other transactions, at the leader."`
 	InFlight     int   `json:"in_flight" metric:"requests_in_flight" help:"Requests that have been received and not answered, at the leader."`
 	Watches      int   `json:"watches" metric:"watches_waiting" help:"Watches that wait for changes, at the leader."`
+	Held         int   `json:"answers_held" metric:"answers_held" help:"Answers about transactions over several shards that wait for the disks, at the leader."`
 	HistoryBytes int64 `json:"watch_history_bytes" metric:"watch_history_bytes" help:"Bytes of the latest changes, which are kept for watches."`
 	// Recovering counts the prepared transactions that other participants are asked about.
 	// Undecidable counts those among them in which a group that lost its data takes part. They are
@@ -210,7 +215,7 @@ func (l *Leader) Stats() Stats {
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + len(l.reservations.queue), InFlight: l.inFlight.len(),
 		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
-		Watches: len(l.watches.list), HistoryBytes: l.state.History().Bytes(),
+		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,
 	}
 }

@@ -80,3 +80,9 @@ func TestPowerCutMutants(t *testing.T) {
 		}))
 	}
 }
+
+func TestHoldMutants(t *testing.T) {
+	for _, s := range holdScenarios {
+		mutant.Catch(t, s.mutant, "a scenario of txn/twopc/leader", func() string { return s.play(t) })
+	}
+}

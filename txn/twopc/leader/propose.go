@@ -158,7 +158,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	l.countResult(r, result)
 	l.reservationsApplied(r.work(), result)
 	for _, to := range r.senders {
-		l.answer(to, r.kind, result.ID, result)
+		l.answer(to, r, result)
 	}
 	if result.Voted {
 		l.reportIfAwaited(r)

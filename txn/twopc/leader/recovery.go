@@ -208,7 +208,7 @@ func (l *Leader) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 			continue
 		}
 		question := twopc.Inquiry{Of: m.Group, Generation: m.Generation, Session: m.Session, ID: q.id, Freeze: q.frozen}
-		request := &route.Request{Kind: wire.KindInquiry, Group: r.sender.Group(m.Group), Body: twopc.InquiryBody.Append(nil, &question)}
+		request := &route.Request{Kind: wire.KindInquiry, Group: r.sender.Group(m.Group), Body: twopc.InquiryBody.Append(nil, &question), Held: true}
 		q.asked = append(q.asked, asked{Member: m, request: request})
 		r.sender.Send(now, request)
 	}

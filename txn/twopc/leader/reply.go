@@ -12,7 +12,8 @@ func (l *Leader) reply(to wire.Addr, kind wire.Kind, body []byte) {
 }
 
 // answer answers a command with its result.
-func (l *Leader) answer(to sender, kind wire.Kind, id txn.ID, result *participant.Result) {
+func (l *Leader) answer(to sender, r *request, result *participant.Result) {
+	id := r.id()
 	switch {
 	case !to.addr.IsValid():
 	case to.replica:
@@ -21,20 +22,48 @@ func (l *Leader) answer(to sender, kind wire.Kind, id txn.ID, result *participan
 		m := txn.SessionReply{Client: id.Client, First: id.Seq, Session: result.Session, Generation: l.state.Generation(), Reserved: result.DeletesOnly, Level: l.state.Level()}
 		l.reply(to.addr, wire.KindSessionReply, txn.SessionReplyBody.Append(nil, &m))
 	case result.Status == 0:
-		l.replyRefusal(to.addr, txn.Refusal{Kind: kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
+		l.replyRefusal(to.addr, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums,
 		}
-		l.reply(to.addr, wire.KindTxnReply, l.replies.append(func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }))
+		l.replyStatus(to.addr, r, m)
 	}
 }
 
-// replyToInquiry answers a replica of another group.
+// replyStatus tells a client the status of a transaction.
+func (l *Leader) replyStatus(to wire.Addr, r *request, m *txn.TxnReply) {
+	write := func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }
+	if !r.acrossShards() {
+		l.reply(to, wire.KindTxnReply, l.replies.append(write))
+		return
+	}
+	l.replyFromDisk(to, wire.KindTxnReply, write)
+	if l.onDisk() {
+		return
+	}
+	if r.takesProvisional() && (m.Status == txn.StatusYes || m.Status == txn.StatusNo) {
+		m.Provisional = true
+		l.reply(to, wire.KindTxnReply, l.replies.append(write))
+	}
+	// After a no, other participants hold locks in vain. Nobody waits for the answer to an outcome.
+	if r.kind == wire.KindResolve || r.kind == wire.KindPrepare && (!m.Provisional || m.Status == txn.StatusNo) {
+		l.hurry(l.state.Applied())
+	}
+}
+
+// replyToInquiry answers a replica of another group. A refusal promises nothing, and leaves at
+// once.
 func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
-	l.reply(to.addr, wire.KindInquiryReply, twopc.InquiryReplyBody.Append(nil, f))
+	write := func(to []byte) []byte { return twopc.InquiryReplyBody.Append(to, f) }
+	if f.Reason != 0 {
+		l.reply(to.addr, wire.KindInquiryReply, write(nil))
+		return
+	}
+	l.replyFromDisk(to.addr, wire.KindInquiryReply, write)
+	l.hurry(l.state.Applied())
 }
 
 // refuse refuses a command that was not proposed. It completes why, but does not change it.

@@ -21,10 +21,17 @@ func hashAt(t failer, level wire.Level) uint64 {
 	o := newOne(t)
 	o.do(wire.KindLevel, enc(&twopc.Level{To: level}))
 	for i, n := range []int{900, 1023, 1024, 30000} {
-		o.do(wire.KindSubmit, submit(uint64(i+1), sized("a", n)))
+		o.do(wire.KindSubmit, withoutLastField(submit(uint64(i+1), sized("a", n))))
 	}
-	o.do(wire.KindPrepare, prepare(5, sized("b", 5000)))
+	o.do(wire.KindPrepare, withoutLastField(prepare(5, sized("b", 5000))))
 	return o.Hash()
+}
+
+// withoutLastField returns a command as clients sent it before its last flag was added. The state
+// has the hashes of commands, so the same state needs the same bytes.
+func withoutLastField(body []byte) []byte {
+	body[0]-- // the length of the array
+	return body[:len(body)-1]
 }
 
 // Snapshots contain the hash, and other versions of the program verify it. So the hash of a feature

@@ -1,0 +1,102 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Shards promise each other only what is on disk. A power cut can take the end of this shard's log
+// while other shards keep running. If they had acted on a vote or an outcome from that end, a
+// transaction would be split. So the leader holds back every answer about a transaction over
+// several shards until the disk op has reached the op that was applied when the answer was made.
+//
+// The caller of the transaction does not wait for that. A coordinator that asks for it gets the
+// vote at once, marked as provisional, and tells nobody but its caller.
+
+const (
+	// maxHeld and maxHeldBytes bound the answers that wait for the disks. Further ones are dropped,
+	// and their requests are repeated.
+	maxHeld      = 1 << 16
+	maxHeldBytes = 16 << 20
+	// slowDisks is the age of a held answer from which on requests are repeated because of it.
+	slowDisks = 10 * wire.Millisecond
+)
+
+// diskOp is the highest op that the disks of a majority hold. If nobody has set it, every applied
+// op counts.
+type diskOp struct {
+	set bool
+	op  wire.Op
+}
+
+func (d diskOp) covers(op wire.Op) bool { return !d.set || op <= d.op }
+
+// heldAnswers are the answers that wait for the disks, in one term.
+type heldAnswers struct {
+	list   []heldAnswer // in the order of their ops
+	bodies []byte       // those of the list, one after the other
+	// urgent is the last op for which a request waits, and not only an answer.
+	urgent wire.Op
+}
+
+type heldAnswer struct {
+	op    wire.Op
+	since wire.Time
+	to    wire.Addr
+	kind  wire.Kind
+	size  int
+}
+
+// SetDiskOp sets the highest op that f+1 disks hold. It must be called before entries are applied.
+func (l *Leader) SetDiskOp(op wire.Op) { l.disk = diskOp{true, op} }
+
+// AwaitedOps returns the op that the disks must reach for all answers to leave, and the one for
+// which requests wait. Zero means none.
+func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
+	if n := len(l.held.list); n > 0 {
+		return l.held.list[n-1].op, l.held.urgent
+	}
+	return 0, 0
+}
+
+// onDisk reports whether no power cut can take a part of the applied state.
+func (l *Leader) onDisk() bool { return l.disk.covers(l.state.Applied()) }
+
+// hurry asks for the disks to reach an op without a pause.
+func (l *Leader) hurry(op wire.Op) { l.held.urgent = max(l.held.urgent, op) }
+
+// replyFromDisk sends an answer about the applied state when that state is on disk.
+func (l *Leader) replyFromDisk(to wire.Addr, kind wire.Kind, write func([]byte) []byte) {
+	h := &l.held
+	switch {
+	case l.onDisk():
+		l.reply(to, kind, l.replies.append(write))
+	case len(h.list) < maxHeld && len(h.bodies) < maxHeldBytes:
+		before := len(h.bodies)
+		h.bodies = write(h.bodies)
+		h.list = append(h.list, heldAnswer{l.state.Applied(), l.now, to, kind, len(h.bodies) - before})
+	}
+}
+
+// sendHeld sends the answers whose ops the disks have reached.
+func (l *Leader) sendHeld() {
+	h := &l.held
+	n, rest := 0, h.bodies
+	for ; n < len(h.list) && l.disk.covers(h.list[n].op); n++ {
+		a := &h.list[n]
+		l.reply(a.to, a.kind, l.replies.append(func(to []byte) []byte { return append(to, rest[:a.size]...) }))
+		rest = rest[a.size:]
+	}
+	if n > 0 {
+		h.list = h.list[:copy(h.list, h.list[n:])]
+		h.bodies = h.bodies[:copy(h.bodies, rest)]
+	}
+}
+
+// explainDelay tells the sender of a repeated request that its answer waits for slow disks.
+// Otherwise the sender would take this leader for dead.
+func (l *Leader) explainDelay(to sender, r *request) {
+	if h := &l.held; len(h.list) > 0 && l.now.Sub(h.list[0].since) >= slowDisks {
+		l.refuse(to, r, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"})
+	}
+}
