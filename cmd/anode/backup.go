@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/pitr"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -80,14 +81,12 @@ Exit codes:
 			if follow && shellOf(cmd) == nil {
 				ctx, stop, _ := asDaemon(cmd, output)
 				defer stop()
-				r.follow(ctx)
-				return nil
+				return r.follow(ctx)
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			if follow {
-				r.follow(ctx)
-				return nil
+				return r.follow(ctx)
 			}
 			return explainBackup(r.once(ctx))
 		},
@@ -220,8 +219,9 @@ func (r *backupRun) print(begin, end time.Time) error {
 	return err
 }
 
-// follow continues the backup until the context ends. Failures are reported and tried again.
-func (r *backupRun) follow(ctx context.Context) {
+// follow continues the backup until the context ends. Failures are reported and tried again,
+// but a backup belongs to one founding of the cluster, and ends with it.
+func (r *backupRun) follow(ctx context.Context) error {
 	last, complete := "", false
 	var nextMoment, nextDrop time.Time
 	for ctx.Err() == nil {
@@ -233,9 +233,12 @@ func (r *backupRun) follow(ctx context.Context) {
 			err = r.round(ctx, &nextMoment, &nextDrop)
 		}
 		if ctx.Err() != nil {
-			return
+			break
 		}
 		switch {
+		case errors.Is(err, journal.ErrForeign), errors.Is(err, client.ErrRefounded):
+			return fmt.Errorf("the backup ends, because the cluster was founded again; what is saved stays usable: %w\n"+
+				"Hint: back up the new cluster into another directory", err)
 		case err != nil && err.Error() != last:
 			last = err.Error()
 			fmt.Fprintln(r.cmd.ErrOrStderr(), message(explainBackup(err)))
@@ -248,6 +251,7 @@ func (r *backupRun) follow(ctx context.Context) {
 		case <-time.After(followEvery):
 		}
 	}
+	return nil
 }
 
 // round adds what is new, and does what is due.
