@@ -337,7 +337,7 @@ func (s *survey) metrics(query string) {
 	}
 }
 
-// loss takes the disks of two nodes, and recovers one shard by the command and one by the route.
+// loss takes the disks of two nodes, and recovers one shard by the route and one by the command.
 func (s *survey) loss() {
 	s.stopAll(syscall.SIGKILL)
 	s.loseMemory()
@@ -360,6 +360,7 @@ func (s *survey) loss() {
 	}
 	s.invoke("health --admin " + adminAddr(0))
 	s.invoke("recover")
-	s.invoke("recover --SHARD 0 --accept-data-loss --wait " + patience.String())
 	s.request(http.MethodPost, "/recover", `{"SHARD":1,"accept_data_loss":true}`, http.StatusOK)
+	// A shard serves again only when the other one does, so the command that waits comes last.
+	s.invoke("recover --SHARD 0 --accept-data-loss --wait " + patience.String())
 }
