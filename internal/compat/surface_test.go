@@ -208,11 +208,15 @@ func (s *survey) invoke(line string) {
 	if args[0] == "status" || args[0] == "health" {
 		s.await("anode "+line, func() error { return s.readyFor(args) })
 	}
-	out, errs, exit := s.try(s.client, append(args, "-o", "json")...)
+	by := s.client
+	if args[0] == "restore" && slices.Contains(args, "backup") {
+		by = s.node // a backup has the feature level of the nodes, whichever client has taken it
+	}
+	out, errs, exit := s.try(by, append(args, "-o", "json")...)
 	name := strings.ReplaceAll(fmt.Sprintf("%+q", line), ".", "_")
 	s.note("run %s: exit code %d", name, exit)
 	if exit == 1 {
-		s.t.Logf("%s %s: %.200s", s.client.anode, name, errs)
+		s.t.Logf("%s %s: %.200s", by.anode, name, errs)
 	}
 	s.document(name, out)
 }
