@@ -8,12 +8,23 @@ type Batch struct {
 	// Proposed is the time at which the leader made the batch, see [Core.Wall].
 	Proposed int64
 	Commands [][]byte
+	// Stepped means that the wall clocks were set. Shift is the argument of [Core.LogStep].
+	Stepped bool
+	Shift   int64
 }
 
 func appendBatch(dst []byte, b *Batch) []byte {
-	dst = wire.AppendStruct(dst, 2)
+	fields := 2
+	if b.Stepped {
+		fields = 4
+	}
+	dst = wire.AppendStruct(dst, fields)
 	dst = wire.AppendInt(dst, b.Proposed)
-	return wire.AppendList(dst, b.Commands, wire.AppendElem)
+	dst = wire.AppendList(dst, b.Commands, wire.AppendElem)
+	if b.Stepped {
+		dst = wire.AppendInt(wire.AppendBool(dst, true), b.Shift)
+	}
+	return dst
 }
 
 func decodeBatch(d *wire.Decoder, b *Batch) {
@@ -24,7 +35,13 @@ func decodeBatch(d *wire.Decoder, b *Batch) {
 	if n > 1 {
 		b.Commands = wire.DecodeList(d, b.Commands, wire.DecodeElem)
 	}
-	d.End(n, 2)
+	if n > 2 {
+		b.Stepped = d.Bool()
+	}
+	if n > 3 {
+		b.Shift = d.Int()
+	}
+	d.End(n, 4)
 }
 
 // DecodeBatch decodes the body of an entry into b, and reuses b.Commands. The commands point into

@@ -58,3 +58,31 @@ func (c *Core) Wall(now Time) int64 {
 }
 
 func (c *Core) ownWall() int64 { return int64(c.now) + c.clocks.ahead[c.cfg.Self] }
+
+// Shows reports whether a known wall clock of the group shows a time, give or take within.
+func (c *Core) Shows(now Time, wall int64, within wire.Duration) bool {
+	for r, ahead := range c.clocks.ahead {
+		if d := wire.Duration(int64(now) + ahead - wall); c.clocks.known[r] && max(d, -d) <= within {
+			return true
+		}
+	}
+	return false
+}
+
+// LogStep reports that [Core.Wall] has jumped. A leader that serves makes its next entry one
+// without commands that has shift. So the log has the step before any command with the new time.
+func (c *Core) LogStep(shift int64) {
+	if c.serving() {
+		c.lead.step = Batch{Stepped: true, Shift: shift}
+	}
+}
+
+// proposeStep logs the step that waits, unless the window is closed for all entries.
+func (c *Core) proposeStep() {
+	if step := &c.lead.step; step.Stepped && c.windowOpen() {
+		step.Proposed = c.Wall(c.now)
+		body := batchBody.Append(c.log.cut(2*batchOverhead), step)
+		*step = Batch{}
+		c.appendEntry(body)
+	}
+}

@@ -28,6 +28,7 @@ type leaderState struct {
 	disks    diskWait
 	// logged counts the commands that have left the queue for the log.
 	logged uint64
+	step   Batch // that waits for the window if Stepped is set, see [Core.LogStep]
 	batch  Batch // the batch that is being encoded; a field to avoid an allocation
 
 	// tickets are those of the reads in readRounds, oldest first, followed by those of

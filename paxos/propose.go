@@ -54,6 +54,7 @@ func (c *Core) proposeQueued() {
 	}
 	l := &c.lead
 	c.adjustThrottle()
+	c.proposeStep()
 	for l.queue.len() > 0 && c.windowOpen() && !l.throttle.holds(c.now) {
 		n, size := c.cut(l.queue.front(l.queue.len()))
 		l.batch = Batch{Proposed: c.Wall(c.now), Commands: l.queue.front(n)}

@@ -10,7 +10,7 @@ import (
 // a time to live, see [TTL]. Zero is never.
 type Expiry int64
 
-// TTL returns the expiry at a positive duration after the commit time.
+// TTL returns the expiry at a positive duration after the commit.
 func TTL(d wire.Duration) Expiry { return Expiry(-d) }
 
 // Time returns when a value with this commit time expires, or 0 if it never does.

@@ -28,6 +28,7 @@ type Engine struct {
 	noted     []replica.Reply
 	logged    uint64
 	transfers transfers
+	steady    steadyClock
 	lost      int // one more than the last lost generation that was reported, or 0
 	// share divides the node's memory among its replicas. nodes are the names of the group's
 	// members. See SetMemory.
@@ -127,6 +128,7 @@ func (e *Engine) Drained(t replica.Instant, acknowledged wire.Time) {
 // returns the replies to clients with them. The next call overwrites the list of replies.
 func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.core.SetWall(t.Now, t.Wall)
+	e.watchSteps(t.Now)
 	e.stageDeferred(t)
 	e.core.AwaitDisks(e.leader.AwaitedOps())
 	r := e.core.Ready()
@@ -144,6 +146,9 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 			e.core.Leave()
 			return replica.Ready{More: true}
 		}
+	}
+	if len(r.Chosen) > 0 {
+		e.followSteady(t.Now)
 	}
 	if r.Begin != 0 {
 		e.state.RestoreCopy(r.Begin, r.Merged)
@@ -187,8 +192,7 @@ func (e *Engine) apply(entry paxos.Entry) {
 	if paxos.DecodeBatch(entry.Body, &e.batch) != nil {
 		e.badBatches++
 	}
-	commands := e.batch.Commands
-	e.leader.Applied(e.state.Apply(entry.Op, txn.Timestamp(e.batch.Proposed), commands, e.leader.Decoded(commands)))
+	e.leader.Applied(applyBatch(e.state, entry.Op, &e.batch, e.leader.Decoded(e.batch.Commands)))
 }
 
 // turnsOutLost reports whether a role is the first one of its generation that says that the group
@@ -204,6 +208,7 @@ func (e *Engine) turnsOutLost(role paxos.Role) bool {
 
 // takeRole passes a change of role to the leader.
 func (e *Engine) takeRole(t replica.Instant, role paxos.Role) {
+	e.steady.leads = false
 	e.leader.SetLost(role.Lost)
 	e.leader.SetHasCopy(role.HasState)
 	switch {

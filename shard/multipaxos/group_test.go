@@ -51,6 +51,9 @@ type group struct {
 	answers []transport.Datagram  // to addresses that are no member's
 	early   bool                  // leaders reply early
 	tap     func(to *member, d transport.Datagram)
+	// skew is how wrong the wall clocks of the members are, and proofSkew that of the client's proofs.
+	skew      [members]wire.Duration
+	proofSkew wire.Duration
 }
 
 type member struct {
@@ -132,10 +135,14 @@ func (g *group) instant() replica.Instant {
 	return replica.Instant{Now: g.now, Wall: 1_700_000_000_000_000_000 + int64(g.now)}
 }
 
+func (g *group) indexOf(m *member) int { return int(m.addr.Addr().As4()[3]) - 1 }
+
 // step gives one member a turn with some datagrams.
 func (g *group) step(m *member, in ...transport.Datagram) {
 	g.tb.Helper()
-	if err := m.replica.Step(g.instant(), in, m); err != nil {
+	t := g.instant()
+	t.Wall += int64(g.skew[g.indexOf(m)])
+	if err := m.replica.Step(t, in, m); err != nil {
 		g.tb.Fatal(err)
 	}
 }
@@ -192,7 +199,7 @@ func (g *group) client(kind wire.Kind, body []byte) wire.Frame {
 func (g *group) datagram(from wire.Addr, f wire.Frame, key wire.Key) transport.Datagram {
 	if f.Kind.FromClient() {
 		proofs := wire.NewAddressProofs(proofKey)
-		f.Chosen = proofs.For(from, g.instant().Wall)
+		f.Chosen = proofs.For(from, g.instant().Wall+int64(g.proofSkew))
 	}
 	b, err := f.Append(nil)
 	if err != nil {

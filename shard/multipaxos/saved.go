@@ -9,7 +9,6 @@ import (
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
-	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -74,7 +73,7 @@ func (s *Saved) Apply(_ wire.Op, body []byte) {
 		return
 	}
 	_ = paxos.DecodeBatch(body, &s.batch) // what cannot be decoded is applied as empty, as in Engine.apply
-	s.results = s.state.Apply(s.state.Applied()+1, txn.Timestamp(s.batch.Proposed), s.batch.Commands, nil)
+	s.results = applyBatch(s.state, s.state.Applied()+1, &s.batch, nil)
 }
 
 // State returns the state.

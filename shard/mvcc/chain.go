@@ -96,20 +96,20 @@ func (c *chain) version(i int) *stored {
 
 // find returns the newest version for which visible returns true. If visible holds for a version,
 // it must hold for all older ones.
-func (c *chain) find(visible func(*stored) bool) (Version, bool) {
+func (c *chain) find(shift txn.Timestamp, visible func(*stored) bool) (Version, bool) {
 	if visible(&c.newest) {
-		return c.newest.unpack(), true
+		return c.newest.unpack(shift), true
 	}
 	for i := len(c.before()) - 1; i >= 0; i-- {
 		if v := c.version(i); visible(v) {
-			return v.unpack(), true
+			return v.unpack(shift), true
 		}
 	}
 	return Version{}, false
 }
 
-func (c *chain) at(pos txn.Position) (Version, bool) {
-	return c.find(func(v *stored) bool { return v.at().Compare(pos) <= 0 })
+func (c *chain) at(pos txn.Position, shift txn.Timestamp) (Version, bool) {
+	return c.find(shift, func(v *stored) bool { return v.at().Compare(pos) <= 0 })
 }
 
 // sparseVersions is the capacity above which a mostly empty list is replaced by a smaller one.

@@ -59,9 +59,9 @@ func (r *Reader) digest(key []byte, v *Version) uint64 {
 	if v.Deleted {
 		b[36] = 1
 	}
-	if v.Expires == 0 {
+	if v.StoredExpiry() == 0 {
 		return xxhash.Sum64(b[:37]) // as at older feature levels
 	}
-	binary.LittleEndian.PutUint64(b[37:], uint64(v.Expires))
+	binary.LittleEndian.PutUint64(b[37:], uint64(v.StoredExpiry()))
 	return xxhash.Sum64(b[:])
 }

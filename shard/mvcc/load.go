@@ -21,7 +21,7 @@ func (r *Reader) ChainsFrom(start []byte) iter.Seq2[[]byte, []Version] {
 			for _, c := range chains {
 				list = list[:0]
 				for i := range c.len() {
-					list = append(list, c.version(i).unpack())
+					list = append(list, c.version(i).unpack(r.shift))
 				}
 				if !yield(c.key(), list) {
 					return false

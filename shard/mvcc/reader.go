@@ -20,7 +20,10 @@ type Version struct {
 	Time    txn.Timestamp
 	Deleted bool
 	Value   []byte
-	Expires txn.Timestamp // 0 is never
+	Expires txn.Timestamp // a time of day; 0 is never
+	// Steady is the expiry by the shard's steady clock, if it comes from a time to live. Then only
+	// Steady is stored, and Expires follows the steps of the wall clocks, see [Store.SetShift].
+	Steady txn.Timestamp
 }
 
 // Stats are the statistics of a store.
@@ -46,6 +49,7 @@ type Reader struct {
 	floor txn.Position
 	// horizon is the highest time below which versions were collected.
 	horizon txn.Timestamp
+	shift   txn.Timestamp // see [Store.SetShift]
 	stats   Stats
 	sum     uint64 // sum of the digests of all versions, see Hash
 	// xxh3From is the first op whose large values are hashed with XXH3, or 0 if there is none.
@@ -59,7 +63,7 @@ func (r *Reader) Latest(key []byte) (Version, bool) {
 	if c == nil {
 		return Version{}, false
 	}
-	return c.newest.unpack(), true
+	return c.newest.unpack(r.shift), true
 }
 
 // At returns the version of key that was the newest at a position.
@@ -68,7 +72,7 @@ func (r *Reader) At(key []byte, pos txn.Position) (Version, bool) {
 	if c == nil {
 		return Version{}, false
 	}
-	return c.at(pos)
+	return c.at(pos, r.shift)
 }
 
 // AtTime returns the version of key that was the newest at a time. The answer is final only if
@@ -78,7 +82,7 @@ func (r *Reader) AtTime(key []byte, t txn.Timestamp) (Version, bool) {
 	if c == nil {
 		return Version{}, false
 	}
-	return c.find(func(v *stored) bool { return v.time <= t })
+	return c.find(r.shift, func(v *stored) bool { return v.time <= t })
 }
 
 // Changed reports whether key was written after a position.
@@ -104,7 +108,7 @@ func (r *Reader) ChangedIn(start, end []byte, since txn.Position) (key []byte, c
 func (r *Reader) Ascend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
 		r.ascend(start, end, func(c *chain) bool {
-			v, ok := c.at(pos)
+			v, ok := c.at(pos, r.shift)
 			return !ok || v.Deleted || yield(c.key(), v)
 		})
 	}
@@ -114,7 +118,7 @@ func (r *Reader) Ascend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, V
 func (r *Reader) Descend(start, end []byte, pos txn.Position) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
 		r.descend(start, end, func(c *chain) bool {
-			v, ok := c.at(pos)
+			v, ok := c.at(pos, r.shift)
 			return !ok || v.Deleted || yield(c.key(), v)
 		})
 	}

@@ -15,8 +15,9 @@ type Store struct {
 	// garbage has the keys with something to collect, by time. So the cost of a collection depends
 	// on what it removes, and not on the size of the store.
 	garbage queue
-	// expiries has the current chain of each key whose newest version expires, and no others.
-	expiries *btree.BTreeG[expiry]
+	// expiries and steady have the current chain of each key whose newest version expires, and no
+	// others: at a time of day, and by the steady clock.
+	expiries, steady *btree.BTreeG[expiry]
 	// last is the highest position of any version. A loaded snapshot is in the order of its keys,
 	// so its positions do not ascend.
 	last txn.Position
@@ -46,6 +47,7 @@ func New() *Store {
 		Reader:   Reader{keys: newTree(), index: newIndex()},
 		garbage:  newQueue(),
 		expiries: newExpiries(),
+		steady:   newExpiries(),
 	}
 }
 
@@ -72,6 +74,9 @@ func (s *Store) Apply(writes []txn.Write, at txn.Position, time txn.Timestamp) {
 		}
 	}
 }
+
+// PutVersion is [Store.Put] for a version with all of its fields.
+func (s *Store) PutVersion(key []byte, v *Version) { s.write(key, v) }
 
 // write adds a copy of a version.
 func (s *Store) write(key []byte, v *Version) {

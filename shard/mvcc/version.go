@@ -57,22 +57,22 @@ const roundBytes = 2048
 
 // pack returns a copy of a version of a key.
 func (s *Store) pack(key []byte, v *Version) stored {
-	n, sum := len(v.Value), s.digest(key, v)
+	n, sum, expires := len(v.Value), s.digest(key, v), v.StoredExpiry()
 	p := stored{op: v.At.Op, time: v.Time, index: v.At.Index, size: uint32(n) << flagBits}
 	if v.Deleted {
 		p.size |= flagDeleted
 	}
-	if v.Expires != 0 {
+	if expires != 0 {
 		p.size |= flagExpires
 	}
 	if n > 0 && n%roundBytes == 0 {
 		p.size |= flagApart
 		value := s.pool.getValue(n)[:n]
 		nontemporal.Copy(value, v.Value)
-		if v.Expires == 0 {
+		if expires == 0 {
 			p.block = unsafe.Pointer(&apart{sum, value})
 		} else {
-			p.block = unsafe.Pointer(&apartExpiring{apart{sum, value}, v.Expires})
+			p.block = unsafe.Pointer(&apartExpiring{apart{sum, value}, expires})
 		}
 		return p
 	}
@@ -80,8 +80,8 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	b := s.pool.getValue(header + n)[:header+n]
 	binary.LittleEndian.PutUint64(b[blockDigest:], sum)
 	binary.LittleEndian.PutUint32(b[blockCapacity:], uint32(cap(b)))
-	if v.Expires != 0 {
-		binary.LittleEndian.PutUint64(b[blockHeader:], uint64(v.Expires))
+	if expires != 0 {
+		binary.LittleEndian.PutUint64(b[blockHeader:], uint64(expires))
 	}
 	nontemporal.Copy(b[header:], v.Value)
 	p.block = unsafe.Pointer(&b[0])
@@ -89,11 +89,12 @@ func (s *Store) pack(key []byte, v *Version) stored {
 }
 
 // unpack returns the version for a reader.
-func (v *stored) unpack() Version {
+func (v *stored) unpack(shift txn.Timestamp) Version {
 	if v.deleted() {
 		return Version{At: v.at(), Time: v.time, Deleted: true}
 	}
-	return Version{At: v.at(), Time: v.time, Value: v.value(), Expires: v.expires()}
+	expires := v.expires()
+	return Version{At: v.at(), Time: v.time, Value: v.value(), Expires: timeOfDay(expires, shift), Steady: max(-expires, 0)}
 }
 
 func (v *stored) at() txn.Position { return txn.Position{Op: v.op, Index: v.index} }
@@ -118,7 +119,7 @@ func (v *stored) headerLen() int {
 	return blockHeader
 }
 
-// expires returns the expiry, or 0. Without one it does not read the block.
+// expires returns [Version.StoredExpiry]. Without an expiry it does not read the block.
 func (v *stored) expires() txn.Timestamp {
 	switch {
 	case v.size&flagExpires == 0:

@@ -17,7 +17,7 @@ const Now = txn.Timestamp(math.MaxInt64)
 func (r *Reader) Walk(start, end []byte, time txn.Timestamp, reverse bool) iter.Seq2[[]byte, Version] {
 	return func(yield func([]byte, Version) bool) {
 		visit := func(c *chain) bool {
-			v, ok := c.find(func(v *stored) bool { return v.time <= time })
+			v, ok := c.find(r.shift, func(v *stored) bool { return v.time <= time })
 			if !ok {
 				v.Deleted = true
 			}

@@ -116,7 +116,11 @@ type Collect struct{ Below txn.Timestamp }
 
 // Sweep is a command of leaders. It deletes keys that expire at or before Until, the earliest
 // first, and at most a fixed number of them.
-type Sweep struct{ Until txn.Timestamp }
+type Sweep struct {
+	Until txn.Timestamp
+	// Shift is the sum of the steps of the wall clocks that the leader had applied.
+	Shift txn.Timestamp
+}
 
 // Advance is a command of leaders. It advances the clock of the log.
 type Advance struct {

@@ -190,7 +190,7 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 			value := check.Value{Present: v.Found, Data: strings.TrimPrefix(string(v.Value), " ")}
 			a.value[keys[i]] = value
 			if v.Found && isExpiring(raw[i]) {
-				a.c.s.c.expiries.expect(v.Value, v.Expires)
+				a.c.s.c.expectExpiry(raw[i], v.Value, v.Expires, 0)
 			}
 			if recorded(keys[i]) {
 				a.txn.Ops = append(a.txn.Ops, check.Read(keys[i], value))

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -42,23 +41,27 @@ type expiries struct {
 	byValue map[string]txn.Timestamp
 	// swept is the time of a key's tombstone, and needed that of the last commit that found it.
 	swept, needed map[string]txn.Timestamp
-	// wrong is the first expiry that contradicts another one. A loss of data can explain that.
-	wrong error
+	// sightings must not contradict each other, unless data was lost. lives has the values with a
+	// time to live.
+	sightings []sighting
+	lives     map[string]bool
+	steps     map[wire.GroupID]*steps
 	// leaps is the sum of the leaps of all boot-time clocks.
 	leaps wire.Duration
 }
 
 func newExpiries() expiries {
 	type times = map[string]txn.Timestamp
-	return expiries{byValue: times{}, swept: times{}, needed: times{}}
+	return expiries{byValue: times{}, swept: times{}, needed: times{}, lives: map[string]bool{}, steps: map[wire.GroupID]*steps{}}
 }
 
-func (e *expiries) expect(value []byte, at txn.Timestamp) {
-	if before, ok := e.byValue[string(value)]; !ok {
+// expectExpiry records the expiry of a value. commit is 0, unless it was computed from that time.
+func (c *cluster) expectExpiry(key, value []byte, at, commit txn.Timestamp) {
+	e := &c.expiries
+	if _, ok := e.byValue[string(value)]; !ok {
 		e.byValue[string(value)] = at
-	} else if before != at {
-		e.wrong = cmp.Or(e.wrong, fmt.Errorf("the value %q expires at %d and at %d", value, before, at))
 	}
+	e.sightings = append(e.sightings, sighting{wire.GroupID(c.topology.Map.Of(key)), string(value), at, commit})
 }
 
 // useExpiring creates expiring keys, or reads one together with a register. If the key exists, it
@@ -138,6 +141,7 @@ func (a *attempt) putExpiring(key string) {
 	}
 	a.put(key, a.c.unique())
 	a.write[len(a.write)-1].Expiry = expiry
+	c.expiries.lives[string(a.write[len(a.write)-1].Value)] = expiry < 0
 }
 
 func isExpiring(key []byte) bool { return bytes.HasPrefix(key, []byte(expiringPrefix)) }
@@ -162,8 +166,10 @@ func (c *cluster) recordExpiring(a *attempt, time txn.Timestamp) {
 		default:
 			c.situations[keyRenewed]++
 		}
-		if time != 0 || w.Expiry > 0 {
-			e.expect(w.Value, w.Expiry.Time(time))
+		if w.Expiry > 0 {
+			c.expectExpiry(w.Key, w.Value, txn.Timestamp(w.Expiry), 0)
+		} else if time != 0 {
+			c.expectExpiry(w.Key, w.Value, w.Expiry.Time(time), time)
 		}
 	}
 }
@@ -171,6 +177,7 @@ func (c *cluster) recordExpiring(a *attempt, time txn.Timestamp) {
 // checkSweeps checks that a replica has deleted no key before its time.
 func (c *cluster) checkSweeps(s *hosted) {
 	e, state := &c.expiries, s.engine.Participant()
+	c.readSteps(s)
 	n := state.Stats().ExpiredKeys
 	if n == s.expired {
 		return
@@ -185,14 +192,14 @@ func (c *cluster) checkSweeps(s *hosted) {
 			continue
 		}
 		v, at := &versions[last-1], versions[last].Time
-		if wall := c.latestWall(s.group); v.Expires > min(at, wall) {
-			c.w.fail("%v: %q expires at %d, and is deleted at %d; the wall clocks show at most %d", s, key, v.Expires, at, wall)
+		if wall, expires := c.latestWall(s.group), c.expiryAt(s.group, v, versions[last].At.Op); expires > min(at, wall) {
+			c.w.fail("%v: %q expires at %d, and is deleted at %d; the wall clocks show at most %d", s, key, expires, at, wall)
 		}
 		// A transaction that finds the key absent writes nothing, and is never prepared.
 		if _, locked := state.Blocker(txn.ID{}, &txn.Work{Writes: []txn.Write{{Key: key}}}); locked {
 			c.w.fail("%v: %q has expired, and a prepared transaction has read it", s, key)
 		}
-		e.expect(v.Value, v.Expires)
+		c.expectExpiry(key, v.Value, v.Expires, 0)
 		e.swept[string(key)] = at
 		c.situations[keyExpired]++
 	}
@@ -228,5 +235,5 @@ func (s *simulation) judgeExpiry() error {
 			return fmt.Errorf("%q was deleted at %d, and a transaction that has read it committed at %d", key, at, e.needed[key])
 		}
 	}
-	return e.wrong
+	return s.c.judgeSightings()
 }

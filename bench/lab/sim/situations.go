@@ -45,7 +45,7 @@ func Situations(loss bool) (all []Situation) {
 		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
-		keyExpired, keyRenewed, keySeenGone, keyUsedLate,
+		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		readOnlyOneRound, readOnlyValidated,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,

@@ -170,7 +170,8 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 		if state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at {
 			continue
 		}
-		if v, _ := state.Store().AtTime(c.Key, at); v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) || v.Expires != c.Expires {
+		v, _ := state.Store().AtTime(c.Key, at)
+		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) || !w.s.c.hadExpiry(of.Group, &v, c.Expires) {
 			w.s.w.fail("%v: the watch shows %+v, and the store has %+v", s, c, v)
 		}
 		before, found := state.Store().AtTime(c.Key, at-1)
@@ -179,7 +180,7 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 		}
 		if c.Expired {
 			w.s.c.situations[watchExpired]++
-			if before.Expires == 0 || before.Expires > at {
+			if before.Expires == 0 || w.s.c.expiryAt(of.Group, &before, v.At.Op) > at {
 				w.s.w.fail("%v: the watch shows %q as expired at %d, and the store has %+v", s, c.Key, at, before)
 			}
 		}

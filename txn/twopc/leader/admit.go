@@ -151,7 +151,7 @@ func (l *Leader) checkGroups(members []twopc.Member) *txn.Refusal {
 // It compares the commit time with the wall clocks and not with the shard's clock. Otherwise many
 // small steps would lead as far as a large one.
 func (l *Leader) refuseCommitTime(now wire.Time, from sender, r *request, c *participant.Commit) bool {
-	if c.Message.Time <= max(l.state.Clock(), l.wall()+participant.MaxAhead) || !l.state.Proven(c) {
+	if c.Message.Time <= max(l.state.Clock(), l.state.Reach(l.wall())) || !l.state.Proven(c) {
 		return false
 	}
 	l.recoverNow(now, c.ID())

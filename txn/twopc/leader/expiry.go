@@ -62,7 +62,7 @@ func (l *Leader) sweep(now wire.Time) {
 	for _, locked := range l.state.Due(l.wall()) {
 		if !locked {
 			e.sweeping = true
-			l.proposeOwn(wire.KindSweep, twopc.SweepBody.Append(nil, &twopc.Sweep{Until: l.wall()}))
+			l.proposeOwn(wire.KindSweep, twopc.SweepBody.Append(nil, &twopc.Sweep{Until: l.wall(), Shift: l.state.Store().Shift()}))
 			return
 		}
 	}

@@ -1,9 +1,12 @@
 package leader
 
 import (
+	"sort"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 const (
@@ -32,10 +35,43 @@ type garbageCollection struct {
 	// next is when to look for old versions again.
 	collecting bool
 	next       wire.Time
+	// past has readings of the shard's clock, the oldest first, while it is ahead.
+	past []clockReading
+}
+
+// clockReading is what the shard's clock showed at a time of the boot-time clock.
+type clockReading struct {
+	at    wire.Time
+	clock txn.Timestamp
 }
 
 // collected is called when a Collect was applied. The next one may follow at once.
-func (g *garbageCollection) collected() { *g = garbageCollection{} }
+func (g *garbageCollection) collected() { g.collecting, g.next = false, 0 }
+
+// readClock records the shard's clock while it is ahead of the wall clocks. It then nearly stands
+// still, and does not tell the age of a version.
+func (l *Leader) readClock(now wire.Time) {
+	g, clock := &l.garbage, l.state.Clock()
+	if clock <= l.wall()+participant.MaxAhead {
+		g.past = nil
+		return
+	}
+	if n := len(g.past); n == 0 || now.Sub(g.past[n-1].at) >= collectInterval {
+		g.past = append(g.past, clockReading{now, clock})
+	}
+	for len(g.past) > 1 && now.Sub(g.past[1].at) >= max(l.cfg.Retention, l.cfg.History) {
+		g.past = g.past[1:]
+	}
+}
+
+// clockBefore returns a time such that all versions up to it have at least a certain age.
+func (l *Leader) clockBefore(age wire.Duration) txn.Timestamp {
+	clock, past := l.state.Clock()-txn.Timestamp(age), l.garbage.past
+	if n := sort.Search(len(past), func(i int) bool { return l.now.Sub(past[i].at) < age }); n > 0 {
+		clock = max(clock, past[n-1].clock)
+	}
+	return clock
+}
 
 // collectGarbage proposes to remove old versions: those that are older than the retention and, if
 // old versions take too much memory, the oldest of them whatever their age. One Collect follows
@@ -46,10 +82,13 @@ func (l *Leader) collectGarbage(now wire.Time) {
 	if g.collecting && !due {
 		return
 	}
+	if due {
+		l.readClock(now)
+	}
 	below, some := l.excessGarbage()
 	if !some && due {
 		g.next = now.Add(collectInterval)
-		below = l.state.Clock() - txn.Timestamp(max(l.cfg.Retention, l.cfg.History))
+		below = l.clockBefore(max(l.cfg.Retention, l.cfg.History))
 		n, _ := l.state.Garbage(below, 1)
 		some = n > 0
 	}
@@ -72,7 +111,7 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	}
 	upTo := l.state.Clock()
 	if garbage <= limit+historyBytes {
-		upTo -= txn.Timestamp(l.cfg.History)
+		upTo = l.clockBefore(l.cfg.History)
 	}
 	excess := garbage - limit
 	if excess > historyBytes && l.cfg.History > 0 {

@@ -102,7 +102,7 @@ func (l *Leader) checkWatch(w *watch, err error) *txn.Refusal {
 
 // checkStamp refuses a time from a client to which the shard's clock must not move.
 func (l *Leader) checkStamp(time txn.Timestamp) *txn.Refusal {
-	if time <= l.state.Clock() || time < l.wall()+participant.MaxAhead {
+	if time <= l.state.Clock() || time < l.state.Reach(l.wall()) {
 		return nil
 	}
 	return &txn.Refusal{Reason: txn.ReasonClock, Detail: fmt.Sprintf(

@@ -6,15 +6,20 @@ import (
 	"github.com/anodekv/anode/txn/history"
 )
 
-// write applies the writes of a commit to the store, and adds them to the history. expired means
-// that they delete keys whose time has come.
-func (s *State) write(writes []txn.Write, at txn.Position, stamp txn.Stamp, expired bool) {
-	s.store.Apply(writes, at, stamp.Time)
+// write applies the writes of a commit to the store, and adds them to the history. vote is the time
+// of this shard's vote. expired means that they delete keys whose time has come.
+func (s *State) write(writes []txn.Write, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
 	for i := range writes {
 		w := &writes[i]
 		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
-		if !w.Delete {
-			c.Value, c.Expires = w.Value, w.Expiry.Time(stamp.Time)
+		switch {
+		case w.Delete:
+			s.store.Delete(w.Key, at, stamp.Time)
+		case w.Expiry == 0:
+			s.store.Put(w.Key, w.Value, at, stamp.Time)
+			c.Value = w.Value
+		default:
+			c.Value, c.Expires = w.Value, s.putExpiring(w, at, vote, stamp.Time)
 		}
 		if len(c.Value) >= mvcc.RetainedBytes { // the history shares the store's copy
 			stored, _ := s.store.Latest(w.Key)
@@ -26,9 +31,9 @@ func (s *State) write(writes []txn.Write, at txn.Position, stamp txn.Stamp, expi
 }
 
 // follow moves the clock past a time that a client has seen, and returns the clock. It ignores a
-// time that is too far ahead, see [MaxAhead].
+// time that is too far ahead, see [Reader.Reach].
 func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
-	if seen >= s.clock && s.level >= watchLevel && seen < s.proposed+MaxAhead {
+	if seen >= s.clock && s.level >= watchLevel && seen < s.Reach(s.proposed) {
 		s.clock = seen + 1
 	}
 	return s.clock

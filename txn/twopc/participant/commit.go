@@ -64,7 +64,7 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return Result{Status: txn.StatusLost} // transaction recovery has aborted it, whatever the votes were
 	case r.status != txn.StatusYes:
 		return s.alarm(r, "a commit of a transaction that this shard voted down")
-	case m.Time > max(s.clock, s.proposed+MaxAhead):
+	case m.Time > max(s.clock, s.Reach(s.proposed)):
 		return r.result() // the leader could not check the time before the prepare was applied; transaction recovery settles it
 	}
 	return s.commit(r, max(m.Time, r.time), at)
@@ -73,7 +73,7 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 // commit applies the writes of a prepared transaction.
 func (s *State) commit(r *record, time txn.Timestamp, at txn.Position) Result {
 	s.clock = max(s.clock, time)
-	s.write(r.prepare.Work.Writes, at, txn.StampOf(r.id, time), false)
+	s.write(r.prepare.Work.Writes, at, r.time, txn.StampOf(r.id, time), false)
 	s.rememberCommit(r, time)
 	return s.finish(r, txn.StatusCommitted, time)
 }

@@ -40,7 +40,7 @@ func (r *Reader) Idle(e *twopc.Expire) bool {
 // IdleSessions returns an Expire for each session that has not been used for a time, in no order.
 func (r *Reader) IdleSessions(idle txn.Timestamp, to []twopc.Expire) []twopc.Expire {
 	for _, s := range r.sessions {
-		if s.open() && r.clock-s.lastUsed >= idle {
+		if s.open() && r.unusedFor(s) >= idle {
 			to = append(to, twopc.Expire{Client: s.client, Session: s.op, Used: s.lastUsed})
 		}
 	}

@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"cmp"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -60,7 +62,7 @@ func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
 		r := s.find(id)
 		known[id] = r != nil && r.status == txn.StatusNo
 	}
-	for _, r := range s.Apply(op, s.clock, merged, nil) {
+	for _, r := range s.Apply(op, cmp.Or(s.steps.Wall, s.clock), merged, nil) {
 		if r.Status == txn.StatusNo && !known[r.ID] {
 			s.removeRecord(r.ID)
 		}
@@ -84,7 +86,7 @@ func (s *State) inherit(old *session, op wire.Op) {
 	case !old.open():
 	default:
 		s.digest -= old.digest()
-		old.op, old.lastUsed = op, s.clock
+		old.op, old.lastUsed = op, s.sessionTime()
 		s.digest += old.digest()
 	}
 }

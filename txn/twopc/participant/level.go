@@ -52,6 +52,7 @@ func (c *Level) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		s.store.UseXXH3From(at.Op + 1)
 	}
 	s.level = max(s.level, c.Message.To)
+	s.passTime(s.proposed)
 	return Result{Status: txn.StatusNone}
 }
 

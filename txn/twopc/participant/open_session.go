@@ -50,7 +50,7 @@ func (c *OpenSession) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		s.uncount(open)
 	}
 	s.count(open, quota)
-	open.first, open.op, open.lastUsed = m.First, at.Op, s.clock
+	open.first, open.op, open.lastUsed = m.First, at.Op, s.sessionTime()
 	open.lowWater = max(open.lowWater, m.First)
 	s.digest += open.digest()
 	s.prune(open)

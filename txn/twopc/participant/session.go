@@ -95,11 +95,11 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 }
 
 func (s *State) updateLastUsed(open *session) {
-	if s.clock-open.lastUsed < usedPrecision {
+	if s.unusedFor(open) < usedPrecision {
 		return
 	}
 	s.digest -= open.digest()
-	open.lastUsed = s.clock
+	open.lastUsed = s.sessionTime()
 	s.digest += open.digest()
 }
 

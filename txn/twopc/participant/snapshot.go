@@ -148,7 +148,7 @@ func (n *Snapshot) writeVersions(w *snapshotWriter, from snapshotCursor) bool {
 	for key, versions := range n.store.ChainsFrom(from.Key) {
 		for i := first; i < len(versions); i++ {
 			v := &versions[i]
-			w.version = snapshotVersion{key, v.At.Op, v.At.Index, v.Time, v.Deleted, v.Value, v.Expires}
+			w.version = snapshotVersion{key, v.At.Op, v.At.Index, v.Time, v.Deleted, v.Value, v.StoredExpiry()}
 			if w.wholeVersion() {
 				continue
 			}

@@ -72,6 +72,7 @@ type snapshotHead struct {
 	Endings    endings
 	History    *history.Head // nil below watchLevel
 	XXH3From   wire.Op       // 0 below xxh3Level
+	Steps      steps
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -80,7 +81,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Op: r.applied, Clock: r.clock, Undated: r.undated, FloorOp: floor.Op, FloorIndex: floor.Index, Horizon: r.store.Horizon(),
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
-		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(),
+		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(), Steps: r.steps,
 	}
 }
 
@@ -94,7 +95,7 @@ type snapshotVersion struct {
 	Time    txn.Timestamp
 	Deleted bool
 	Value   []byte
-	Expires txn.Timestamp
+	Expires txn.Timestamp // see [mvcc.Version.StoredExpiry]
 }
 
 func appendVersion(dst []byte, v *snapshotVersion) []byte {

@@ -85,6 +85,8 @@ func (g *Staging) addHead(body []byte) error {
 	s.applied, s.level, s.clock, s.undated = h.Op, h.Level, h.Clock, h.Undated
 	s.unreadable, s.alarms, s.counts = h.Unreadable, h.Alarms, h.Counts
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
+	s.steps = h.Steps
+	s.store.SetShift(h.Steps.Shift)
 	s.store.Reserve(h.Versions)
 	if h.Level >= xxh3Level {
 		s.store.UseXXH3From(h.XXH3From)
@@ -177,6 +179,18 @@ func (g *Staging) Level() wire.Level { return g.head.Level }
 
 // Clock returns the shard's clock in the snapshot. It is known when the head has arrived.
 func (g *Staging) Clock() txn.Timestamp { return g.head.Clock }
+
+// Undated bounds the commit times that may not be the times of day of their commits, because the
+// shard's clock was ahead or the wall clocks have stepped. It is known when the head has arrived.
+func (g *Staging) Undated() txn.Timestamp {
+	if g.head.Steps.Clock != 0 {
+		return g.head.Clock
+	}
+	return g.head.Undated
+}
+
+// Shift is that of [Reader.Steady]. It is known when the head has arrived.
+func (g *Staging) Shift() txn.Timestamp { return g.head.Steps.Shift }
 
 // Endings are those of the state, see [Reader.Endings].
 func (g *Staging) Endings() []Ending { return g.head.Endings }

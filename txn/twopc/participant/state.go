@@ -55,6 +55,7 @@ type Reader struct {
 	// undated is the end of the time in which commits got timestamps later than the time of day.
 	// See checkClock.
 	undated txn.Timestamp
+	steps   steps
 	// orphans are the commits below their client's low-water mark that other participants may still
 	// ask for. The participants agree when to forget them.
 	orphans *btree.BTreeG[txn.ID]
@@ -152,6 +153,9 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 		s.store.LoadHorizon(max(proposed, s.clock+1)) // the past may have been different
 		s.history.Reset(s.store.Horizon())
 	}
+	if len(commands) > 0 {
+		s.passTime(proposed)
+	}
 	s.pool.nextEntry()
 	clear(s.results)
 	s.results = s.results[:0]
@@ -171,6 +175,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 		s.decoder.Release(c)
 	}
 	s.checkClock(proposed)
+	s.checkReach()
 	return s.results
 }
 
@@ -216,5 +221,5 @@ func (r *Reader) Hash() uint64 {
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.applied))
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.undated))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.level))
-	return xxhash.Sum64(b[:])
+	return xxhash.Sum64(b[:]) + r.steps.digest()
 }

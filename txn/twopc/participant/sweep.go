@@ -28,14 +28,19 @@ func (c *Sweep) check(*Decoder) *txn.Refusal { return nil }
 
 // The shard's clock alone must not decide, because a commit time from another shard can move it far
 // ahead. But it bounds Until, so that no read of the past misses a key before its expiry.
+//
+// If the wall clocks have stepped since the leader chose Until, it is no time of day any more.
 func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
+	if s.level >= SteadyLevel && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
+		return Result{Status: txn.StatusNone}
+	}
 	var deletes []txn.Write
 	for key, locked := range s.Due(min(c.Message.Until, time)) {
 		if !locked {
 			deletes = append(deletes, txn.Write{Key: key, Delete: true})
 		}
 	}
-	s.write(deletes, at, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
+	s.write(deletes, at, time, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
 }
@@ -63,7 +68,7 @@ func (r *Reader) Affects(c *Sweep, work *txn.Work) bool {
 		v, _ := r.store.Latest(key)
 		return v.Expires != 0 && v.Expires <= c.Message.Until
 	}
-	return len(work.Ranges) > 0 ||
+	return len(work.Ranges) > 0 || c.Message.Shift != r.steps.Shift ||
 		slices.ContainsFunc(work.Reads, func(x txn.Read) bool { return due(x.Key) }) ||
 		slices.ContainsFunc(work.Writes, func(x txn.Write) bool { return due(x.Key) })
 }

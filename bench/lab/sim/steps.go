@@ -1,0 +1,127 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Steps of the wall clocks. The time of day at which a time to live ends moves with each step that
+// the log of its shard has, and with nothing else.
+
+const stepLogged = "step of the wall clocks in a log"
+
+// steps is what a run knows about the steps of one group.
+type steps struct {
+	// list has the shift from each op on, in the order of the ops.
+	list []step
+	// read is the last op whose entry was looked at.
+	read wire.Op
+	// undated bounds the commit times from which a time to live may not have counted.
+	undated txn.Timestamp
+}
+
+type step struct {
+	op    wire.Op
+	shift txn.Timestamp
+}
+
+// sighting is an expiry that a value had, or should have by its commit time if that is not 0.
+type sighting struct {
+	group           wire.GroupID
+	value           string
+	expires, commit txn.Timestamp
+}
+
+// shiftAt returns the shift after an op.
+func (s *steps) shiftAt(op wire.Op) (shift txn.Timestamp) {
+	for _, x := range s.list {
+		if x.op <= op {
+			shift = x.shift
+		}
+	}
+	return shift
+}
+
+// shifts returns all shifts that the group has had.
+func (s *steps) shifts() []txn.Timestamp {
+	all := []txn.Timestamp{0}
+	for _, x := range s.list {
+		all = append(all, x.shift)
+	}
+	return all
+}
+
+func (c *cluster) stepsOf(g wire.GroupID) *steps {
+	if c.expiries.steps[g] == nil {
+		c.expiries.steps[g] = &steps{}
+	}
+	return c.expiries.steps[g]
+}
+
+// readSteps records the steps in the entries that a replica has applied first, and those that its
+// state has made.
+func (c *cluster) readSteps(h *hosted) {
+	s, state := c.stepsOf(h.group), h.engine.Participant()
+	if state.Applied() <= s.read {
+		return
+	}
+	record := func(op wire.Op, shift txn.Timestamp) {
+		if shift != s.shiftAt(op) {
+			s.list, s.undated = append(s.list, step{op, shift}), max(s.undated, state.Clock()+participant.MaxAhead)
+			c.situations[stepLogged]++
+		}
+	}
+	var b paxos.Batch
+	for op := max(s.read, state.Generation().Base()) + 1; op <= state.Applied(); op++ {
+		if body := h.engine.Core().Body(op); body != nil && paxos.DecodeBatch(body, &b) == nil && b.Stepped {
+			record(op, txn.Timestamp(b.Shift))
+		}
+	}
+	record(state.Applied(), state.Store().Shift())
+	s.read, s.undated = state.Applied(), max(s.undated, state.Undated())
+}
+
+// expiryAt returns the time of day at which a version was to expire after an op.
+func (c *cluster) expiryAt(g wire.GroupID, v *mvcc.Version, op wire.Op) txn.Timestamp {
+	if v.Steady == 0 {
+		return v.Expires
+	}
+	return v.Steady + c.stepsOf(g).shiftAt(op)
+}
+
+// hadExpiry reports whether a version had an expiry at some time.
+func (c *cluster) hadExpiry(g wire.GroupID, v *mvcc.Version, expires txn.Timestamp) bool {
+	return v.Expires == expires || v.Steady != 0 && slices.Contains(c.stepsOf(g).shifts(), expires-v.Steady)
+}
+
+// judgeSightings checks that all expiries of a value are one time: of day, or by the steady clock if
+// it was written with a time to live.
+func (c *cluster) judgeSightings() (wrong error) {
+	possible := map[string][]txn.Timestamp{}
+	for _, x := range c.expiries.sightings {
+		s, times := c.stepsOf(x.group), []txn.Timestamp{x.expires}
+		if x.commit != 0 && x.commit <= s.undated {
+			continue
+		}
+		if c.expiries.lives[x.value] {
+			times = s.shifts()
+			for i := range times {
+				times[i] = x.expires - times[i]
+			}
+		}
+		if before, ok := possible[x.value]; ok {
+			if times = slices.DeleteFunc(times, func(t txn.Timestamp) bool { return !slices.Contains(before, t) }); len(times) == 0 {
+				wrong = cmp.Or(wrong, fmt.Errorf("the value %q expires at %d and at %d", x.value, c.expiries.byValue[x.value], x.expires))
+			}
+		}
+		possible[x.value] = times
+	}
+	return wrong
+}

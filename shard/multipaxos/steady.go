@@ -1,0 +1,93 @@
+package multipaxos
+
+import (
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+const (
+	// leastStep is the smallest jump of the group's wall clocks that counts as a step. Delayed
+	// messages cause smaller ones.
+	leastStep = participant.MaxAhead
+	// driftDivisor is the divisor of the passed time by which the wall clocks and the boot-time
+	// clock may drift apart. The steady clock follows the wall clocks at that rate.
+	driftDivisor = 16
+	// freshWithin is how old an entry may be to tell a follower the present time.
+	freshWithin = wire.Duration(leastStep / 2)
+)
+
+// steadyClock continues the shard's steady clock (see package participant) with the boot-time
+// clock. So a leader notices the steps of the wall clocks, also those during its election.
+type steadyClock struct {
+	// The steady clock showed time when the boot-time clock showed at. If time is 0, this replica
+	// has seen no fresh entry since it started, and trusts the wall clocks.
+	time txn.Timestamp
+	at   wire.Time
+	// leads means that shift is that of the last step in this leader's log or queue.
+	leads bool
+	shift txn.Timestamp
+}
+
+// compare compares the wall clocks with the steady clock. It returns true if they have stepped.
+func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) {
+	passed := txn.Timestamp(max(now.Sub(c.at), 0))
+	c.time, c.at = c.time+passed, now
+	off, drift := wall-c.shift-c.time, passed/driftDivisor
+	if max(off, -off) <= leastStep+drift {
+		c.time += min(max(off, -drift), drift)
+		return false
+	}
+	if c.shift += off; max(c.shift, -c.shift) <= leastStep {
+		c.shift = 0 // the step undoes the earlier ones, and the rest is an error of measurement
+	}
+	c.time = wall - c.shift
+	return true
+}
+
+// watchSteps makes a leader log the steps of the wall clocks. It runs before the core makes entries.
+func (e *Engine) watchSteps(now wire.Time) {
+	c := &e.steady
+	if e.leader.Wall() == 0 || e.state.Level() < participant.SteadyLevel {
+		return
+	}
+	wall := txn.Timestamp(e.core.Wall(now))
+	if !c.leads {
+		var last txn.Timestamp
+		last, c.shift = e.state.Steady()
+		if c.leads = true; c.time == 0 {
+			c.time, c.at = max(wall-c.shift, last), now
+		}
+	}
+	if c.compare(now, wall) {
+		e.core.LogStep(int64(c.shift))
+	}
+}
+
+// followSteady reads the steady clock from the last entry, unless that is old.
+func (e *Engine) followSteady(now wire.Time) {
+	if c := &e.steady; !c.leads {
+		if last, shift := e.state.Steady(); e.core.Shows(now, int64(last+shift), freshWithin) {
+			c.time, c.at = last, now
+		}
+	}
+}
+
+// applyBatch applies an entry to a state.
+func applyBatch(s *participant.State, op wire.Op, b *paxos.Batch, decoded []participant.Command) []participant.Result {
+	if b.Stepped {
+		s.Step(txn.Timestamp(b.Proposed), txn.Timestamp(b.Shift))
+	}
+	return s.Apply(op, txn.Timestamp(b.Proposed), b.Commands, decoded)
+}
+
+// ClockAhead returns the shard's clock, and by how much it is ahead of the group's wall clocks. A
+// follower knows too few of them. It returns 0 for the latter unless the last entry agrees.
+func (e *Engine) ClockAhead(now wire.Time) (clock txn.Timestamp, by wire.Duration) {
+	clock, wall := e.state.Clock(), txn.Timestamp(e.core.Wall(now))
+	if wall == 0 || e.leader.Wall() == 0 && e.state.Undated() < clock {
+		return clock, 0
+	}
+	return clock, wire.Duration(max(clock-wall, 0))
+}

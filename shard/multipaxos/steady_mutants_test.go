@@ -1,0 +1,16 @@
+//go:build mutants
+
+package multipaxos_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantsOfTheSteadyClock(t *testing.T) {
+	all := []int{0, 1, 2}
+	mutant.Catch(t, "step-not-logged", "a group whose clocks step", func() string { return aroundAStep(t, 10*minute, all, nothing) })
+	mutant.Catch(t, "step-in-election", "a group whose clocks step", func() string { return aroundAStep(t, 10*minute, all, restartLeader) })
+	mutant.Catch(t, "kept-ttl-is-time-of-day", "a group whose clocks step", func() string { return keptByWrites(t) })
+}

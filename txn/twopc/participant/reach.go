@@ -1,0 +1,33 @@
+package participant
+
+import "github.com/anodekv/anode/txn"
+
+// How far clients can move the shard's clock. Usually that is [MaxAhead] beyond the wall clocks. But
+// if the clocks of several shards are far ahead, they still differ by the number of their commands.
+// They must follow each other, or stamps would lose their order, and each commit over several
+// shards would need transaction recovery. So a clock that is ahead may be moved further, but much
+// more slowly than time passes. Whatever clients do, the wall clocks reach it.
+
+// reachDivisor is the divisor of the passed time by which clients can move a clock that is ahead.
+const reachDivisor = 16
+
+// Reach returns the time up to which clients can move the shard's clock at a time of day.
+func (r *Reader) Reach(wall txn.Timestamp) txn.Timestamp {
+	if r.steps.Ahead == 0 {
+		return wall + MaxAhead
+	}
+	slow := r.steps.Ahead + (wall-r.steps.Shift-r.steps.AheadSince)/reachDivisor
+	return max(wall+MaxAhead, min(slow, r.clock+MaxAhead))
+}
+
+// checkReach records that something else than a client has taken the clock far ahead, and forgets
+// that when the wall clocks have reached it.
+func (s *State) checkReach() {
+	switch t := &s.steps; {
+	case s.level < SteadyLevel:
+	case s.clock <= t.Wall:
+		t.Ahead, t.AheadSince = 0, 0
+	case s.clock > s.Reach(t.Wall):
+		t.Ahead, t.AheadSince = s.clock, t.Wall-t.Shift
+	}
+}
