@@ -49,6 +49,9 @@ const (
 	CauseUnsynced Cause = "unsynced"
 	// CauseMemory: the data of the node nearly fills the room that the memory limit leaves for it.
 	CauseMemory Cause = "memory"
+	// CauseClockAhead: the clock of a shard is ahead of the wall clocks of its nodes, and nearly
+	// stands still until they reach it.
+	CauseClockAhead Cause = "clock_ahead"
 	// CauseUnresolved: the name of a host in the configuration cannot be resolved.
 	CauseUnresolved Cause = "unresolved_name"
 	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know.

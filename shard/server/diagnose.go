@@ -39,6 +39,7 @@ type report struct {
 	journal  admin.JournalStatus
 	rollback leader.RollbackState
 	store    mvcc.Stats
+	clock    shardClock
 	traffic  status.Traffic
 	waits    bool  // the replica pauses, because its disk fails or is too slow
 	err      error // why the replica did not answer
@@ -85,6 +86,7 @@ func (s *hosted) ask(ctx context.Context) report {
 	seen := &report{ReplicaRef: s.ReplicaRef} // not shared, because a late answer may still write to it
 	err := s.do(ctx, func(r *replica.Replica) {
 		seen.now, seen.state, seen.rejected = replica.SystemClock{}.Now().Now, r.Engine().State(), r.Rejected()
+		seen.clock = readShardClock(r.Engine(), seen.now)
 		if e, ok := r.Engine().(observer); ok {
 			seen.presence, seen.rollback = e.Presence(), e.Rollback()
 		}
@@ -120,7 +122,7 @@ func (n *Node) diagnose(s *report) []admin.Problem {
 	if s.err != nil {
 		return []admin.Problem{s.problem(admin.CauseStuck, admin.Failure, "the replica of this node does not answer: %v", s.err)}
 	}
-	var out []admin.Problem
+	out := s.diagnoseClock()
 	if p := n.diagnoseShard(s); p.Cause != "" {
 		out = append(out, p)
 	}
