@@ -17,6 +17,8 @@ const (
 	// clockValidity is how long a recorded time is valid. It is short, because the machine may have
 	// been suspended since.
 	clockValidity = wire.Second
+	// clockStep is a difference to the recorded time that is recorded at once: clocks were set.
+	clockStep = int64(wire.Second)
 )
 
 // shardClock knows the time by the clocks of the shards. Their leaders send it with every answer.
@@ -27,7 +29,8 @@ type shardClock struct {
 
 // record records the time that came with an answer; 0 is none.
 func (c *shardClock) record(now wire.Time, wall int64) {
-	if last := wire.Time(c.recordedAt.Load()); wall != 0 && (last == 0 || now.Sub(last) >= clockInterval) {
+	last, off := wire.Time(c.recordedAt.Load()), wall-int64(now)-c.ahead.Load()
+	if wall != 0 && (last == 0 || now.Sub(last) >= clockInterval || max(off, -off) > clockStep) {
 		c.ahead.Store(wall - int64(now))
 		c.recordedAt.Store(int64(now))
 	}
@@ -43,13 +46,25 @@ func (c *shardClock) at(now wire.Time, validity wire.Duration) (t txn.Timestamp,
 // Now returns the time by the clocks of the shards' nodes, to which [Client.SnapshotAt] refers. It
 // asks a shard if no shard has answered this client within the last second.
 func (c *Client) Now(ctx context.Context) (time.Time, error) {
-	t, err := c.timeOfDay(ctx, "now", "")
+	t, err := c.timeOfDay(ctx, &c.loop.clock, "now", "")
 	return time.Unix(0, int64(t)), err
 }
 
-// timeOfDay is [Client.Now]. If it has to ask a shard, it asks the shard of key.
-func (c *Client) timeOfDay(ctx context.Context, op, key string) (txn.Timestamp, error) {
-	if t, ok := c.loop.clock.at(c.loop.now(), clockValidity); ok {
+// NowFor is [Client.Now] by the clocks of the shard that has a key. The key expires by those. They
+// differ from the clocks of other shards if several nodes have wrong clocks.
+func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
+	if err := c.checkKey("now", key); err != nil {
+		return time.Time{}, err
+	}
+	t, err := c.timeOfDay(ctx, c.clockOf(key), "now", key)
+	return time.Unix(0, int64(t)), err
+}
+
+func (c *Client) clockOf(key string) *shardClock { return &c.loop.clocks[c.ShardOf(key)] }
+
+// timeOfDay reads a clock. If it has to ask a shard, it asks the shard of key.
+func (c *Client) timeOfDay(ctx context.Context, clock *shardClock, op, key string) (txn.Timestamp, error) {
+	if t, ok := clock.at(c.loop.now(), clockValidity); ok {
 		return t, nil
 	}
 	if key == "" {
@@ -61,7 +76,7 @@ func (c *Client) timeOfDay(ctx context.Context, op, key string) (txn.Timestamp, 
 	}
 	c.pool.putCall(k)
 	// On a busy machine, this goroutine may run long after the answer has arrived.
-	if t, ok := c.loop.clock.at(c.loop.now(), math.MaxInt64); ok {
+	if t, ok := clock.at(c.loop.now(), math.MaxInt64); ok {
 		return t, nil
 	}
 	return 0, newError(op, "", ErrInternal, errors.New("the servers did not report their time"))
@@ -72,7 +87,7 @@ func (t *Txn) setReadTime(ctx context.Context, op, key string) error {
 	if t.staleness == 0 || t.at != 0 {
 		return nil
 	}
-	now, err := t.c.timeOfDay(ctx, op, key)
+	now, err := t.c.timeOfDay(ctx, &t.c.loop.clock, op, key)
 	if err != nil {
 		t.failed = err
 		return err

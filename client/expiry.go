@@ -23,12 +23,13 @@ type PutOption struct {
 	invalid bool
 }
 
-// WithTTL lets the value expire d after the commit. d must be positive.
+// WithTTL lets the value expire d after the commit. d must be positive. It is real time: if the
+// clocks of the nodes are set, the time of day that [Txn.Expires] returns moves with them.
 func WithTTL(d time.Duration) PutOption { return PutOption{txn.TTL(wire.Duration(d)), d <= 0} }
 
-// ExpiresAt lets the value expire at a time, by the clocks of the shards ([Client.Now]). The zero
-// time means never. If the time has passed, the value is written and expires right afterwards. No
-// value expires later than in April 2262.
+// ExpiresAt lets the value expire at a time, by the clocks of the shards ([Client.NowFor]). The
+// zero time means never. If the time has passed, the value is written and expires right afterwards.
+// No value expires later than in April 2262.
 func ExpiresAt(t time.Time) PutOption {
 	if t.IsZero() {
 		return PutOption{}
@@ -55,7 +56,11 @@ func (t *Txn) Expires(ctx context.Context, key string) (time.Time, error) {
 	if _, err := t.Get(ctx, key); err != nil {
 		return time.Time{}, err
 	}
-	return t.c.timeOf(t.find(key).expiry()), nil
+	e := t.find(key).expiry()
+	if now, ok := t.c.clockOf(key).at(t.c.loop.now(), math.MaxInt64); ok {
+		e = txn.Expiry(e.Time(now))
+	}
+	return t.c.timeOf(e), nil
 }
 
 // expiry returns the expiry of a known key from the transaction's point of view.

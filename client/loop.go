@@ -42,7 +42,8 @@ type loop struct {
 	cluster wire.ClusterID
 	epoch   time.Time // where the loop's clock begins
 
-	clock   shardClock
+	clock   shardClock   // of the shard that has answered last
+	clocks  []shardClock // of each shard
 	queue   queue
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
@@ -308,6 +309,7 @@ func (l *loop) receive(now wire.Time, f *wire.Frame) {
 	}
 	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 	l.clock.record(now, int64(f.Op))
+	l.clocks[f.Group].record(now, int64(f.Op))
 	l.coord.Proved(now, from, f.Kind, f.Chosen)
 	l.coord.Step(now, from, f.Kind, f.Body)
 }

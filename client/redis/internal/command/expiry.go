@@ -40,9 +40,10 @@ var (
 	timeUnits = map[string]timeUnit{"ex": inSeconds, "px": inMilliseconds, "exat": atSecond, "pxat": atMillisecond}
 )
 
-// now returns the time of the shards. The clock of this machine may be wrong.
+// now returns the time of the shard that has the command's key. The clock of this machine may be
+// wrong, and so may those of other shards.
 func (c *call) now() time.Time {
-	now, err := c.store.db.Now(c.ctx)
+	now, err := c.store.db.NowFor(c.ctx, c.key(1))
 	check(err)
 	return now
 }

@@ -287,7 +287,7 @@ func (w *writer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, er
 		if err != nil {
 			return n, err
 		}
-		now, err := w.DB.Now(ctx)
+		now, err := w.DB.NowFor(ctx, keys[0])
 		if err != nil {
 			return n, err
 		}
