@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"syscall"
 	"time"
 
@@ -73,7 +74,7 @@ Exit codes:
 			if into == "-" {
 				return errors.New("a backup is a directory, and cannot go to standard output: name one, or use 'anode dump'")
 			}
-			r := backupRun{cmd: cmd, into: into, keep: keep, output: output}
+			r := backupRun{cmd: cmd, into: into, keep: keep, output: output, began: time.Now()}
 			defer r.close()
 			if err := r.begin(cmd); err != nil {
 				return explainBackup(err)
@@ -110,6 +111,7 @@ type backupRun struct {
 	into   string
 	keep   time.Duration
 	output string
+	began  time.Time
 }
 
 // begin reads the configuration, and opens the backup.
@@ -168,22 +170,29 @@ func (r *backupRun) once(ctx context.Context) error {
 		return r.unconfirmed(err)
 	}
 	deadline := time.Now().Add(settleTime + r.reach.Timeout)
+	// The backup must reach the time by which the transactions under way have ended. A shard's
+	// clock that is ahead stands still, so the next moment may be earlier than this.
+	settled := begun.Add(settleTime)
 	for {
 		select {
 		case <-ctx.Done():
 			return errors.New("interrupted; the backup may lack the last writes")
 		case <-time.After(settleTime + 100*time.Millisecond):
 		}
-		if _, err := r.moment(ctx); err != nil {
+		now, err := r.moment(ctx)
+		if err != nil {
 			return r.unconfirmed(err)
+		}
+		if now.Before(settled) {
+			settled = now
 		}
 		if err := r.Update(); err != nil {
 			return err
 		}
 		begin, end, err := r.Range()
-		if err == nil && end.Sub(begun) >= settleTime {
+		if err == nil && !end.Before(settled) {
 			if r.keep > 0 {
-				if err := r.Drop(time.Now().Add(-r.keep)); err != nil {
+				if err := r.dropOld(ctx); err != nil {
 					return err
 				}
 			}
@@ -198,6 +207,19 @@ func (r *backupRun) once(ctx context.Context) error {
 	}
 }
 
+// dropOld removes what is older than --keep. A clock that is ahead must not make everything look
+// old, so the earliest of three counts: that of this host, that of the shards, and the time that
+// has passed since the command began.
+func (r *backupRun) dropOld(ctx context.Context) error {
+	times := []time.Time{time.Now().Round(0), r.began.Round(0).Add(time.Since(r.began))}
+	ctx, cancel := context.WithTimeout(ctx, r.reach.Timeout)
+	defer cancel()
+	if now, err := r.db.Now(ctx); err == nil { // the next moment reports a cluster that does not answer
+		times = append(times, now)
+	}
+	return r.Drop(slices.MinFunc(times, time.Time.Compare).Add(-r.keep))
+}
+
 // unconfirmed is the error if the cluster does not answer. The files are saved.
 func (r *backupRun) unconfirmed(err error) error {
 	until := "what it contains cannot be read yet"
@@ -209,6 +231,9 @@ func (r *backupRun) unconfirmed(err error) error {
 
 // print says what the backup contains.
 func (r *backupRun) print(begin, end time.Time) error {
+	if time.Until(end) > silence {
+		fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup is complete, but its end is no time of day: the clocks of the shards are ahead; see `anode status`")
+	}
 	if r.output == "json" {
 		return json.NewEncoder(r.cmd.OutOrStdout()).Encode(map[string]any{
 			"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": r.node.Topology.Map.Shards, "from": begin, "to": end,
@@ -262,7 +287,7 @@ func (r *backupRun) round(ctx context.Context, nextMoment, nextDrop *time.Time) 
 	now := time.Now()
 	if now.After(*nextDrop) && r.keep > 0 {
 		*nextDrop = now.Add(dropEvery)
-		if err := r.Drop(now.Add(-r.keep)); err != nil {
+		if err := r.dropOld(ctx); err != nil {
 			return err
 		}
 	}

@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
@@ -80,8 +78,10 @@ type replica struct {
 	// first is the time of the first entry, if the log is there from its beginning.
 	first txn.Timestamp
 	// end is the time up to which the journal is known to contain everything.
-	end    txn.Timestamp
-	losses losses
+	end txn.Timestamp
+	// wall is the time of day of the last entry. Times after undated are times of day.
+	wall, undated txn.Timestamp
+	losses        losses
 }
 
 // start is where a replay can begin: a checkpoint, or 0 for the beginning of the log.
@@ -91,6 +91,8 @@ type start struct {
 	// cluster, because a shard is empty before its first entry.
 	clock      txn.Timestamp
 	generation wire.Generation
+	// clocks are those of the checkpoint.
+	clocks clocks
 }
 
 // Open finds the backups in a directory, or in its direct sub-directories.
@@ -182,7 +184,7 @@ func (a *Archive) openReplica(dir string) (*replica, error) {
 			a.Damaged = append(a.Damaged, err)
 			continue
 		}
-		s := start{n, head.Clock(), head.Op().Generation()}
+		s := start{n, head.Clock(), head.Op().Generation(), clocks{head.Clock(), head.Shift(), head.Undated()}}
 		usable, err := r.addLosses(&s, head.Endings())
 		if err != nil {
 			return nil, err
@@ -195,11 +197,11 @@ func (a *Archive) openReplica(dir string) (*replica, error) {
 		return nil, fmt.Errorf("%s has no usable checkpoint yet, and no beginning of the log", dir)
 	}
 	last := r.starts[len(r.starts)-1]
-	rest := span{end: last.clock}
+	rest := span{end: last.clock, clocks: last.clocks}
 	if err := h.Skim(last.checkpoint, &rest, func() bool { return false }); err != nil {
 		return nil, err
 	}
-	r.end = rest.end
+	r.end, r.wall, r.undated = rest.end, rest.wall, rest.undated
 	return r, nil
 }
 
@@ -248,36 +250,3 @@ func (a *Archive) Range() (begin, end time.Time) {
 }
 
 func timeOf(t txn.Timestamp) time.Time { return time.Unix(0, int64(t)).UTC() }
-
-// span is a [journal.Loader] that reads only the times of entries. The shard's clock after an entry
-// is the time of its proposal or later, and that after the next entry is later still.
-type span struct {
-	begin, end txn.Timestamp
-	generation wire.Generation // of the first entry
-	batch      paxos.Batch
-}
-
-// Empty begins a generation.
-func (s *span) Empty(e wire.Epoch) {
-	if s.begin == 0 {
-		s.generation = e.Generation()
-	}
-}
-
-// Load is not called.
-func (s *span) Load(wire.Op, io.Reader) error { return errors.ErrUnsupported }
-
-// Newer returns false: all versions know the time.
-func (s *span) Newer() bool { return false }
-
-// Apply reads the time of an entry.
-func (s *span) Apply(_ wire.Op, body []byte) {
-	if paxos.DecodeBatch(body, &s.batch) != nil {
-		return
-	}
-	t := txn.Timestamp(s.batch.Proposed)
-	if s.begin == 0 {
-		s.begin = t
-	}
-	s.end = max(s.end, t)
-}

@@ -194,21 +194,29 @@ func (b *Backup) Drop(before time.Time) error {
 }
 
 // drop removes the old parts of a journal. One that has ended before the time is removed as a
-// whole.
+// whole. Commit times that are still in the future say nothing about the age, so the times of day of
+// the entries decide there.
 func (a *Archive) drop(dir string, before txn.Timestamp, present bool) error {
+	now := txn.Timestamp(time.Now().UnixNano())
 	h, err := journal.OpenHistory(dir)
 	if err != nil {
 		return err
 	}
 	if !present {
-		if r, err := a.openReplica(dir); err == nil && r.end < before {
+		if r, err := a.openReplica(dir); err == nil && (r.end < before || r.end > now && 0 < r.wall && r.wall < before) {
 			return os.RemoveAll(dir)
 		}
 	}
 	needed := uint64(0)
 	for _, n := range h.Checkpoints {
-		if head, err := a.headOf(h, n); err == nil && head.Clock() <= before {
+		switch head, err := a.headOf(h, n); {
+		case err != nil:
+		case head.Clock() <= before:
 			needed = n
+		case head.Clock() > now:
+			if wall, ok := wallAfter(h, n); ok && wall <= before {
+				needed = n
+			}
 		}
 	}
 	return h.Drop(needed)

@@ -8,6 +8,14 @@
 // commit time of a transaction over several shards is that of its latest vote, and the same in all
 // of them. So all shards agree about every transaction, although their clocks differ.
 //
+// # Times of day
+//
+// A commit time is the time of day, unless clocks were wrong. After they were ahead, a shard's clock
+// nearly stands still. So the end of a backup is a commit time, which may be in the future. For a
+// time of day, each log shows where the wall clocks passed it. T is a commit time that is after the
+// writes before these places, and before the writes after them. If there is none, or if the clocks
+// were wrong at that very time, the time of day is refused.
+//
 // # Prepared transactions
 //
 // At T, one shard may have applied a commit that another one has not seen yet. There the

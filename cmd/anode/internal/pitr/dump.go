@@ -24,11 +24,14 @@ import (
 func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Summary, err error) {
 	begin, end := a.Range()
 	t := txn.Timestamp(end.UnixNano())
-	if !at.IsZero() {
-		t = txn.Timestamp(at.UnixNano())
-	}
 	if begin.After(end) {
 		return s, fmt.Errorf("the backup is not complete yet: one shard begins at %s, and another one ends at %s", begin.Format(timeFormat), end.Format(timeFormat))
+	}
+	asked := txn.Timestamp(at.UnixNano())
+	if !at.IsZero() {
+		if t, err = a.commitTime(asked, t); err != nil {
+			return s, err
+		}
 	}
 	if t < txn.Timestamp(begin.UnixNano()) || t > txn.Timestamp(end.UnixNano()) {
 		return s, outside(t, begin, end)
@@ -43,6 +46,8 @@ func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Su
 		switch {
 		case err != nil:
 			return s, err
+		case undecided == 0 && !at.IsZero():
+			return a.merge(parts, late, asked, path)
 		case undecided == 0:
 			return a.merge(parts, late, t, path)
 		case !at.IsZero():

@@ -28,3 +28,10 @@ func TestMutantsOfRollbacks(t *testing.T) {
 		})
 	}
 }
+
+func TestMutantsOfWrongClocks(t *testing.T) {
+	for _, name := range []string{"end-by-time-of-day", "time-of-day-is-commit-time", "step-is-a-pause"} {
+		mutant.Catch(t, name, "dumps across a step", func() string { return acrossAStep(t, false, hour, 0, 1) })
+	}
+	mutant.Catch(t, "earlier-write-left-out", "dumps across a step", func() string { return outOfOrder(t) })
+}

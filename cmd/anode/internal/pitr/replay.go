@@ -81,7 +81,8 @@ func (r *replay) reach() {
 // settle reads the outcomes of transactions that were prepared at the time.
 func (r *replay) settle() {
 	for _, result := range r.Results() {
-		if _, ok := r.waiting[result.ID]; !ok || result.Released == nil {
+		vote, ok := r.waiting[result.ID]
+		if !ok || result.Released == nil {
 			continue
 		}
 		delete(r.waiting, result.ID)
@@ -93,7 +94,7 @@ func (r *replay) settle() {
 				continue
 			}
 			r.late = append(r.late, txn.Write{Key: bytes.Clone(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete,
-				Expiry: txn.Expiry(w.Expiry.Time(result.Time))})
+				Expiry: txn.Expiry(w.Expiry.Time(r.State().TTLStart(vote, result.Time)))})
 		}
 	}
 }
@@ -122,9 +123,11 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, keep func(*particip
 			}
 			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, participant.NewestLevel),
 				at: at, keep: keep, begun: s.checkpoint > 0}
-			if err := from.Replay(s.checkpoint, r, r.done); errors.Is(err, journal.ErrNewer) {
+			err := from.Replay(s.checkpoint, r, r.done)
+			if errors.Is(err, journal.ErrNewer) {
 				return nil, 0, isNewer(from.dir)
-			} else if err != nil {
+			}
+			if err != nil {
 				bad = append(bad, err)
 			}
 			if !r.done() && !r.reached && r.State().Clock() >= at {
@@ -139,6 +142,8 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, keep func(*particip
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state
 				continue
+			case err == nil && !r.done() && at <= from.end && from.end-r.State().Clock() <= participant.MaxAhead:
+				undecided = max(undecided, r.State().Clock()+1) // the end was a moment too late, see span
 			}
 			break
 		}

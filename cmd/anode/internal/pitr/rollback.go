@@ -1,10 +1,6 @@
 package pitr
 
 import (
-	"errors"
-	"io"
-
-	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -75,14 +71,14 @@ func (r *replica) addLosses(s *start, endings []participant.Ending) (bool, error
 	for _, e := range endings {
 		resumed := s.clock
 		if len(e.Cuts) == 0 {
-			var found rollbackFinder
+			found := rollbackFinder{span: span{clocks: s.clocks, least: s.clocks.clock}}
 			if err := r.Skim(s.checkpoint, &found, func() bool { return found.Cuts != nil }); err != nil {
 				return false, err
 			}
 			if e.Cuts = found.Cuts; e.Cuts == nil {
 				return false, nil
 			}
-			s.clock, resumed = min(s.clock, e.FirstLost()), txn.Timestamp(found.batch.Proposed)
+			s.clock, resumed = min(s.clock, e.FirstLost()), found.least
 		}
 		r.losses.add(e.Generation, loss{from: e.FirstLost(), end: e.Time, resumed: resumed})
 	}
@@ -92,23 +88,15 @@ func (r *replica) addLosses(s *start, endings []participant.Ending) (bool, error
 // rollbackFinder is a [journal.Loader] that looks for the next rollback.
 type rollbackFinder struct {
 	twopc.Rollback
-	batch paxos.Batch
+	span
 }
 
-// Empty is of no interest.
-func (f *rollbackFinder) Empty(wire.Epoch) {}
-
-// Load is not called.
-func (f *rollbackFinder) Load(wire.Op, io.Reader) error { return errors.ErrUnsupported }
-
-// Newer returns false: the rollback comes before all that could be.
-func (f *rollbackFinder) Newer() bool { return false }
-
 // Apply looks into an entry.
-func (f *rollbackFinder) Apply(_ wire.Op, body []byte) {
-	if f.Cuts != nil || paxos.DecodeBatch(body, &f.batch) != nil {
+func (f *rollbackFinder) Apply(op wire.Op, body []byte) {
+	if f.Cuts != nil {
 		return
 	}
+	f.span.Apply(op, body)
 	for _, c := range f.batch.Commands {
 		if len(c) > 0 && wire.Kind(c[0]) == wire.KindRollback {
 			_ = twopc.RollbackBody.Decode(c[1:], &f.Rollback) // replicas ignore an invalid one, too

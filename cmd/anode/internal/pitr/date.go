@@ -1,0 +1,159 @@
+package pitr
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// setBack is how much earlier than its predecessor an entry must be to show that clocks were set.
+const setBack = 2 * participant.MaxAhead
+
+// crossing is a place in a log where the wall clocks pass the time of day that is asked for.
+type crossing struct {
+	// from and to are the times of day on both sides. stepped: the log says that the clocks were set.
+	from, to txn.Timestamp
+	stepped  bool
+	// clock is the shard's clock there. written is the time of the last write that a dump must
+	// have, and next that of the first one that it must not have.
+	clock, written, next txn.Timestamp
+}
+
+// dating finds the crossings of a time of day in a log.
+type dating struct {
+	span
+	at        txn.Timestamp
+	crossings []crossing
+	written   txn.Timestamp
+	// crossed: the clocks were not set back since the last crossing. hole: entries are missing
+	// since the last one that was read.
+	crossed, hole bool
+	// back is the shortest step that took the wall clocks back before a crossing, or 0.
+	back txn.Timestamp
+}
+
+func (d *dating) reachWall(wall txn.Timestamp, stepped bool) {
+	if by := d.wall - wall; by > setBack && d.wall != twopc.Never {
+		if slices.ContainsFunc(d.crossings, func(c crossing) bool { return c.to > wall+setBack }) {
+			d.back = min(cmp.Or(d.back, by), by)
+		}
+		d.crossed = false
+	}
+	if !d.crossed && d.wall <= d.at && d.at < wall {
+		c := crossing{from: d.wall, to: wall, stepped: stepped, clock: d.clock, written: d.written, next: twopc.Never}
+		if d.hole { // only commit times can tell whether the checkpoint after it is early enough
+			c.clock, c.written, c.stepped = 0, twopc.Never, d.undated >= d.at
+		}
+		d.crossed, d.crossings = true, append(d.crossings, c)
+	}
+	d.hole = false
+}
+
+func (d *dating) countWrite() {
+	for i := range d.crossings {
+		d.crossings[i].next = min(d.crossings[i].next, d.least)
+	}
+	// The clocks of shards may differ by MaxAhead, so no dump needs the writes of the last moment.
+	if d.wall > d.at || d.wall <= d.at-participant.MaxAhead {
+		d.written = d.clock
+	}
+}
+
+// date reads the log from before a time of day to its end.
+func (r *replica) date(at txn.Timestamp) *dating {
+	d := &dating{at: at}
+	d.reach, d.write = d.reachWall, d.countWrite
+	first := 0
+	for i, s := range r.starts {
+		if s.clocks.clock <= at {
+			first = i
+		}
+	}
+	if d.wall = r.starts[first].clocks.clock; d.wall > at {
+		d.wall = twopc.Never // the time of day of the checkpoint is not known
+	}
+	for _, s := range r.starts[first:] {
+		if s.clocks.clock < d.clock {
+			continue // it is before the hole
+		}
+		d.clocks, d.least, d.written = s.clocks, s.clocks.clock, s.clocks.clock
+		if r.Skim(s.checkpoint, d, func() bool { return false }) == nil {
+			break
+		}
+		d.hole = true
+	}
+	return d
+}
+
+// crossing returns where the time of day really was. If clocks were set back, the log may pass it
+// twice. Then one of the crossings is the wrong step, or lies in the time with wrong clocks.
+func (d *dating) crossing() (crossing, error) {
+	if len(d.crossings) == 0 {
+		if d.clock <= d.at || d.undated < d.at {
+			return crossing{}, nil // the time is outside of the backup, and no clock is to blame
+		}
+		return crossing{}, fmt.Errorf("its clock was ahead, and its backup has no entries around that time of day; the last one is of %s", formatTime(d.wall))
+	}
+	usable := slices.DeleteFunc(slices.Clone(d.crossings), func(c crossing) bool {
+		return c.stepped || d.back > 0 && c.to-c.from >= d.back
+	})
+	first := d.crossings[0]
+	switch {
+	case len(usable) == 1:
+		return usable[0], nil
+	case len(usable) > 1:
+		return first, errors.New("the clocks of its nodes were set back, and showed that time twice")
+	case d.wall <= d.at:
+		return first, fmt.Errorf("the clocks of its nodes were ahead, and after their correction the backup ends at %s", formatTime(d.wall))
+	}
+	return first, fmt.Errorf("the clocks of its nodes were wrong, and went from %s to %s", formatTime(first.from), formatTime(first.to))
+}
+
+// commitTime returns the commit time up to which transactions belong to a time of day. Both are the
+// same, unless clocks were wrong. end is the end of the backup.
+func (a *Archive) commitTime(at, end txn.Timestamp) (txn.Timestamp, error) {
+	if !slices.ContainsFunc(slices.Concat(a.replicas...), func(r *replica) bool { return r.undated >= at }) {
+		return at, nil
+	}
+	const hint = "\nHint: choose another time, or leave --at out for the end of the backup"
+	var clock, written txn.Timestamp
+	last := end
+	for id, replicas := range a.replicas {
+		// The best replica begins before the time, and ends last.
+		r := slices.MaxFunc(replicas, func(x, y *replica) int {
+			return cmp.Or(cmp.Compare(max(y.starts[0].clock, at), max(x.starts[0].clock, at)), cmp.Compare(x.end, y.end))
+		})
+		d := r.date(at)
+		c, err := d.crossing()
+		if err != nil {
+			return 0, fmt.Errorf("nobody can tell what %v held at %s: %w%s", shard.ID(id), formatTime(at), err, hint)
+		}
+		if len(d.crossings) == 0 {
+			return at, nil
+		}
+		clock, written, last = max(clock, c.clock), max(written, c.written), min(last, c.next-1)
+	}
+	switch {
+	case clock <= at+participant.MaxAhead:
+		return at, nil
+	case written > last:
+		return 0, fmt.Errorf("the clocks of the shards were ahead at %s, and the order of their commits is not that of the time of day; "+
+			"with `backup --follow`, one of the three seconds before usually works%s", formatTime(at), hint)
+	}
+	return min(clock, last), nil
+}
+
+// wallAfter returns the time of day of the first entry after a checkpoint, and false if there is
+// none.
+func wallAfter(h *journal.History, checkpoint uint64) (txn.Timestamp, bool) {
+	var first span
+	err := h.Skim(checkpoint, &first, func() bool { return first.begin > 0 })
+	return first.begin, err == nil && first.begin > 0
+}
