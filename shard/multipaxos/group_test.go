@@ -51,7 +51,8 @@ type group struct {
 	answers []transport.Datagram  // to addresses that are no member's
 	early   bool                  // leaders reply early
 	tap     func(to *member, d transport.Datagram)
-	// skew is how wrong the wall clocks of the members are, and proofSkew that of the client's proofs.
+	// skew is how wrong the wall clocks of the members are, and proofSkew that of the client's
+	// proofs.
 	skew      [members]wire.Duration
 	proofSkew wire.Duration
 }
@@ -135,7 +136,7 @@ func (g *group) instant() replica.Instant {
 	return replica.Instant{Now: g.now, Wall: 1_700_000_000_000_000_000 + int64(g.now)}
 }
 
-func (g *group) indexOf(m *member) int { return int(m.addr.Addr().As4()[3]) - 1 }
+func (g *group) indexOf(m *member) int { return max(slices.Index(g.members[:], m), 0) }
 
 // step gives one member a turn with some datagrams.
 func (g *group) step(m *member, in ...transport.Datagram) {

@@ -46,7 +46,8 @@ func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) 
 	return true
 }
 
-// watchSteps makes a leader log the steps of the wall clocks. It runs before the core makes entries.
+// watchSteps makes a leader log the steps of the wall clocks. It runs before the core makes
+// entries.
 func (e *Engine) watchSteps(now wire.Time) {
 	c := &e.steady
 	if e.leader.Wall() == 0 || e.state.Level() < participant.SteadyLevel {

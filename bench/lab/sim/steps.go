@@ -101,8 +101,8 @@ func (c *cluster) hadExpiry(g wire.GroupID, v *mvcc.Version, expires txn.Timesta
 	return v.Expires == expires || v.Steady != 0 && slices.Contains(c.stepsOf(g).shifts(), expires-v.Steady)
 }
 
-// judgeSightings checks that all expiries of a value are one time: of day, or by the steady clock if
-// it was written with a time to live.
+// judgeSightings checks that all expiries of a value are one time: of day, or by the steady clock
+// if it was written with a time to live.
 func (c *cluster) judgeSightings() (wrong error) {
 	possible := map[string][]txn.Timestamp{}
 	for _, x := range c.expiries.sightings {

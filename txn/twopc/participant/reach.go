@@ -2,11 +2,11 @@ package participant
 
 import "github.com/anodekv/anode/txn"
 
-// How far clients can move the shard's clock. Usually that is [MaxAhead] beyond the wall clocks. But
-// if the clocks of several shards are far ahead, they still differ by the number of their commands.
-// They must follow each other, or stamps would lose their order, and each commit over several
-// shards would need transaction recovery. So a clock that is ahead may be moved further, but much
-// more slowly than time passes. Whatever clients do, the wall clocks reach it.
+// How far clients can move the shard's clock. Usually that is [MaxAhead] beyond the wall clocks.
+// But if the clocks of several shards are far ahead, they still differ by the number of their
+// commands. They must follow each other, or stamps would lose their order, and each commit over
+// several shards would need transaction recovery. So a clock that is ahead may be moved further,
+// but much more slowly than time passes. Whatever clients do, the wall clocks reach it.
 
 // reachDivisor is the divisor of the passed time by which clients can move a clock that is ahead.
 const reachDivisor = 16

@@ -194,8 +194,8 @@ func (b *Backup) Drop(before time.Time) error {
 }
 
 // drop removes the old parts of a journal. One that has ended before the time is removed as a
-// whole. Commit times that are still in the future say nothing about the age, so the times of day of
-// the entries decide there.
+// whole. Commit times that are still in the future say nothing about the age, so the times of day
+// of the entries decide there.
 func (a *Archive) drop(dir string, before txn.Timestamp, present bool) error {
 	now := txn.Timestamp(time.Now().UnixNano())
 	h, err := journal.OpenHistory(dir)

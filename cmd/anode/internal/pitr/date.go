@@ -18,7 +18,8 @@ const setBack = 2 * participant.MaxAhead
 
 // crossing is a place in a log where the wall clocks pass the time of day that is asked for.
 type crossing struct {
-	// from and to are the times of day on both sides. stepped: the log says that the clocks were set.
+	// from and to are the times of day on both sides. stepped: the log says that the clocks were
+	// set.
 	from, to txn.Timestamp
 	stepped  bool
 	// clock is the shard's clock there. written is the time of the last write that a dump must

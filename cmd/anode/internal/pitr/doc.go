@@ -10,11 +10,11 @@
 //
 // # Times of day
 //
-// A commit time is the time of day, unless clocks were wrong. After they were ahead, a shard's clock
-// nearly stands still. So the end of a backup is a commit time, which may be in the future. For a
-// time of day, each log shows where the wall clocks passed it. T is a commit time that is after the
-// writes before these places, and before the writes after them. If there is none, or if the clocks
-// were wrong at that very time, the time of day is refused.
+// A commit time is the time of day, unless clocks were wrong. After they were ahead, a shard's
+// clock nearly stands still. So the end of a backup is a commit time, which may be in the future.
+// For a time of day, each log shows where the wall clocks passed it. T is a commit time that is
+// after the writes before these places, and before the writes after them. If there is none, or if
+// the clocks were wrong at that very time, the time of day is refused.
 //
 // # Prepared transactions
 //
