@@ -71,3 +71,20 @@ groups:
         annotations:
           summary: "Replicas of shard {{ $labels.shard }} contradict each other"
           description: "This is a bug, or somebody forges messages. Take a dump, and report it."
+
+      - alert: AnodeDataLoss
+        # The nodes have just restarted, so no counter would show an increase.
+        expr: time() - max by (job, shard) (max_over_time(anode_data_loss_timestamp_seconds[1h]) > 0) < 3600
+        labels: {severity: page}
+        annotations:
+          summary: "Shard {{ $labels.shard }} has lost data, and serves again"
+          description: "After a power cut, the writes of the last moment may be missing. The logs of its nodes say more: look for \"data loss\"."
+
+      - alert: AnodeTransactionsSplit
+        expr: |
+          time() - max by (job, shard) (max_over_time(anode_accepted_loss_may_split_timestamp_seconds[1h]) > 0) < 3600
+            or max by (job, shard) (increase(anode_transactions_split_total[1h])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "Shard {{ $labels.shard }} can lack its part of transactions that other shards have"
+          description: "Check what your data must add up to, or restore all shards from a backup."

@@ -88,3 +88,37 @@ tests:
             exp_annotations:
               summary: "n1 refuses requests: out_of_memory"
               description: "A limit is reached. Clients get the error \"overloaded\", or wait."
+
+  # Shard 0 starts cold at second 600, and its node restarts later. An operator accepts the loss of
+  # shard 1. Shard 2 counts a split. Shard 3 loses nothing.
+  - name: losses of data
+    interval: 1m
+    input_series:
+      - {series: 'anode_data_loss_timestamp_seconds{job="anode", instance="n1", shard="0"}', values: '0x4 _x5 600x5 0x100'}
+      - {series: 'anode_accepted_loss_may_split_timestamp_seconds{job="anode", instance="n1", shard="0"}', values: '0x115'}
+      - {series: 'anode_accepted_loss_may_split_timestamp_seconds{job="anode", instance="n1", shard="1"}', values: '0x9 600x105'}
+      - {series: 'anode_transactions_split_total{job="anode", instance="n1", shard="2"}', values: '0x9 1x105'}
+      - {series: 'anode_data_loss_timestamp_seconds{job="anode", instance="n1", shard="3"}', values: '0x115'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: AnodeDataLoss}
+      - {eval_time: 9m, alertname: AnodeTransactionsSplit}
+      - eval_time: 30m
+        alertname: AnodeDataLoss
+        exp_alerts:
+          - exp_labels: {severity: page, job: anode, shard: "0"}
+            exp_annotations:
+              summary: "Shard 0 has lost data, and serves again"
+              description: "After a power cut, the writes of the last moment may be missing. The logs of its nodes say more: look for \"data loss\"."
+      - eval_time: 30m
+        alertname: AnodeTransactionsSplit
+        exp_alerts:
+          - exp_labels: {severity: page, job: anode, shard: "1"}
+            exp_annotations:
+              summary: "Shard 1 can lack its part of transactions that other shards have"
+              description: "Check what your data must add up to, or restore all shards from a backup."
+          - exp_labels: {severity: page, job: anode, shard: "2"}
+            exp_annotations:
+              summary: "Shard 2 can lack its part of transactions that other shards have"
+              description: "Check what your data must add up to, or restore all shards from a backup."
+      - {eval_time: 80m, alertname: AnodeDataLoss}
+      - {eval_time: 80m, alertname: AnodeTransactionsSplit}

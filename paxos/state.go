@@ -11,6 +11,8 @@ type State struct {
 	Role                 Role
 	Epoch                Epoch
 	Stage                Stage
+	// LossEpoch is the epoch that began after the last loss of data, or 0.
+	LossEpoch Epoch
 	// Reads counts the reads that this replica has confirmed as leader.
 	Reads ReadCounts
 	// Merged counts the recorded proposals that this replica has appended as a new leader, or
@@ -40,7 +42,7 @@ func (c *Core) State() State {
 	return State{
 		Status: c.status, Promised: c.promised, LastNormal: c.lastNormal,
 		Base: c.log.base, Chosen: c.log.chosen, Last: c.log.last(),
-		Incarnation: c.incarnation, Role: c.Role(), Epoch: c.formation.Epoch, Stage: c.formation.Stage,
+		Incarnation: c.incarnation, Role: c.Role(), Epoch: c.formation.Epoch, Stage: c.formation.Stage, LossEpoch: c.formation.LossEpoch,
 		Reads: c.reads, Merged: c.merged, Lost: c.lossDetector.lost, OtherLayout: c.otherLayout, Forgot: c.forgot,
 		Level: c.level.applied, UnknownLevel: c.level.unknown,
 	}

@@ -35,7 +35,11 @@ also happens when they restart before they could copy the data from the others.
 The shard can go on from the best copy that a node still holds. Later writes are
 lost for good. If no node holds a copy, the shard goes on empty: restore a dump
 then. After a power cut with durability: async, the shard goes on by itself as
-soon as all of its nodes run, or more than half of them for 10 seconds.
+soon as all of its nodes run, or more than half of them for 10 seconds. For that,
+more than half of them need an undamaged copy on disk.
+
+In a cluster with several shards, an accepted loss can split transactions: the
+other shards keep their parts of what the lost shard no longer has.
 
 Start all nodes first, because one of them may hold a better copy. Run the
 command without --accept-data-loss to see what would be lost: it changes
@@ -76,6 +80,7 @@ Exit codes:
 					lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: id}}}
 				}
 			}
+			warnOfSplit(lost)
 			switch {
 			case len(lost) == 0:
 				if output == "text" {
@@ -102,6 +107,14 @@ Exit codes:
 	f.DurationVar(&wait, "wait", 10*time.Second, "how long to wait until the shards serve; 0 does not wait")
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+// warnOfSplit says what an accepted loss does to transactions, before it is accepted.
+func warnOfSplit(lost []adminclient.LostShard) {
+	if slices.ContainsFunc(lost, func(l adminclient.LostShard) bool { return l.MaySplit }) {
+		fmt.Fprintln(os.Stderr, "Warning: accepting a loss can split transactions: the other shards keep their parts of what is lost here. "+
+			"Check your data afterwards, or restore all shards from a backup")
+	}
 }
 
 // printLosses prints what would be lost.

@@ -47,6 +47,9 @@ type Loss struct {
 	Keys  int64      `json:"keys"`
 	Bytes int64      `json:"bytes"`
 	Until *time.Time `json:"until,omitempty"`
+	// MaySplit is true if the cluster has other shards. They keep their parts of the transactions
+	// that this shard has lost.
+	MaySplit bool `json:"may_split,omitempty"`
 	// Blocked says why the loss cannot be accepted yet.
 	Blocked string `json:"blocked,omitempty"`
 }

@@ -77,7 +77,7 @@ type ReplicaStatus struct {
 	Protocol paxos.Status `json:"-"`
 	// Leader is the node that leads the shard, as far as the replica knows.
 	Leader       string `json:"leader,omitempty"`
-	Generation   uint32 `json:"generation" metric:"generation" help:"Generation of the shard; it rises when a data loss is accepted."`
+	Generation   uint32 `json:"generation" metric:"generation" help:"Generation of the shard; it rises when the shard goes on after a data loss."`
 	View         uint64 `json:"view" metric:"view" help:"View promised, from the start of the generation; it rises with every change of leader."`
 	FeatureLevel uint32 `json:"feature_level" metric:"feature_level" help:"Feature level of the shard; it rises when all of its members know a new one."`
 	Incarnation  uint32 `json:"incarnation" metric:"incarnation" help:"Starts of the replica on its disk."`
@@ -98,6 +98,7 @@ type ReplicaStatus struct {
 	// TCPBlocked are the nodes that answer by UDP and accept no TCP connections. Large frames are
 	// sent to them in datagrams.
 	TCPBlocked []string  `json:"tcp_blocked,omitempty"`
+	Losses     LossTimes `json:"losses,omitzero"`
 	Log        LogStatus `json:"log"`
 	// Hash is the digest of the state at log.applied. Two replicas of a shard that have applied the
 	// same op have the same hash.
@@ -113,6 +114,14 @@ type ReplicaStatus struct {
 	Offload      offload.ReplicaState   `json:"offload"`
 	// Ignored counts messages of the shard that changed nothing, by reason.
 	Ignored map[string]uint64 `json:"ignored,omitempty" metric:"messages_ignored_total" label:"reason" help:"Messages of the shard that changed nothing."`
+}
+
+// LossTimes says when a shard has lost data since the node started. A zero time is never.
+type LossTimes struct {
+	// Last is when the shard last went on after a loss, by itself or by an operator's decision.
+	Last time.Time `json:"last,omitzero" metric:"data_loss_timestamp_seconds" help:"When the shard last went on after a data loss, since the node started; 0 is never."`
+	// MaySplit is when an operator last accepted a loss at this node, if there are several shards.
+	MaySplit time.Time `json:"may_split,omitzero" metric:"accepted_loss_may_split_timestamp_seconds" help:"When an operator last accepted a loss at this node, in a cluster with several shards; 0 is never. That can split transactions."`
 }
 
 // LogStatus describes the log of a replica.

@@ -48,6 +48,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	for i := range replicas {
 		s := &replicas[i]
 		one := n.describe(s)
+		one.Losses = n.hosted[i].losses.describe()
 		for i := range out.Problems {
 			if p := &out.Problems[i]; (p.Cause == admin.CauseNoQuorum || p.Cause == admin.CauseNoLeader || p.Cause == admin.CauseRollingBack) && *p.Shard == s.Group {
 				one.Status = string(p.Cause)

@@ -35,7 +35,7 @@ func (n *Node) lossText(s *replica.State) string {
 	switch n.cfg.Durability {
 	case Async:
 		return "data loss: more than half of the members have lost their newest writes, as after a power cut, and the shard is closed. Start every " +
-			"node that is down. The shard goes on by itself from the best copy when all members run, or when more than half of them have run for 10 s and have a copy on disk"
+			"node that is down. The shard goes on by itself from the best copy if more than half of the members have an undamaged copy on disk: when all members run, or after 10 s"
 	case Sync:
 		return "data loss: more than half of the members have lost data that was on disk, and the shard is closed. Start every node that is down"
 	default:
@@ -94,6 +94,10 @@ func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin
 	}
 	n.cfg.Log.Warn("the data loss of a shard was accepted; the shard serves again when all of its nodes know it",
 		"shard", uint32(id), "from", copyOf(loss.From), "keys", loss.Keys)
+	if loss.MaySplit {
+		n.hosted[i].losses.maySplit(time.Now())
+		n.cfg.Log.Error("data loss: transactions over several shards can be split: the other shards keep their parts of what this one has lost", "shard", uint32(id))
+	}
 	return loss, nil
 }
 
@@ -132,7 +136,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(lossAcceptor,
 	}
 	answers := make(chan answer, 1) // the replica may answer when nobody waits any more
 	err = s.do(ctx, func(r *replica.Replica) {
-		a := answer{loss: admin.Loss{Shard: s.Group}, lost: r.Engine().State().Lost}
+		a := answer{loss: admin.Loss{Shard: s.Group, MaySplit: len(n.cfg.Topology.Groups) > 1}, lost: r.Engine().State().Lost}
 		e, ok := r.Engine().(lossAcceptor)
 		if !ok {
 			a.err = paxos.ErrNotLost

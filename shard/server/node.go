@@ -75,6 +75,7 @@ type hosted struct {
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error
+	losses    lossRecord
 	done      chan struct{}
 	err       error // set before done is closed
 }
@@ -283,6 +284,7 @@ func (n *Node) newReplica(s *hosted) (*replica.Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.losses.begin(&promise.Formation)
 	saved, state, err := n.openJournal(s, &promise)
 	if err != nil {
 		return nil, err

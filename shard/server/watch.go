@@ -74,6 +74,7 @@ func (n *Node) watch(run context.Context) {
 		if run.Err() != nil {
 			return // the replicas end because the node stops
 		}
+		n.logLosses(reports)
 		w.logLeaders(reports, n.members)
 		w.logProblems(time.Now(), problems, reports)
 	}
@@ -186,7 +187,7 @@ func (l *lines) rollback(of *shard.ID, before, now *leader.RollbackState) {
 			slog.Uint64("writes", n), slog.Time("since", time.Unix(0, int64(now.Since)).UTC()))
 	}
 	if n := now.Split - before.Split; now.Split > before.Split {
-		l.add(slog.LevelError, of, "data loss: transactions over several shards are incomplete: a part was lost in the power cut, and the rest cannot be removed", slog.Uint64("transactions", n))
+		l.add(slog.LevelError, of, "data loss: transactions over several shards are incomplete: a part was lost, and the rest cannot be removed", slog.Uint64("transactions", n))
 	}
 }
 
