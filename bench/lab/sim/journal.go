@@ -284,6 +284,9 @@ func (j *journal) checkpoint() {
 	if !j.disk.replaced {
 		j.usableAt = j.s.c.w.now
 	}
+	if j.hangs {
+		return
+	}
 	overdue := j.s.c.w.now.Sub(j.usableAt) > 2*wire.Second
 	if share := 0.001; !overdue && !j.s.c.w.chance(share) && !(j.disk.replaced && j.s.c.w.chance(30*share)) {
 		return

@@ -63,6 +63,17 @@ func TestMutants(t *testing.T) {
 		}
 		return ""
 	}))
+	for name, script := range map[string]string{
+		"yes-not-held": "vote", "provisional-yes-is-final": "vote", "awaited-vote-is-final": "vote", "ring-is-disk": "vote",
+		"commit-not-held": "commit", "inquiry-not-held": "inquiry", "no-not-held": "answers", "window-ignored": "window",
+	} {
+		mutant.Catch(t, name, "a power cut in the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
+			if err := runScript(script, seed); err != nil {
+				return err.Error()
+			}
+			return ""
+		}))
+	}
 	for _, name := range mistakes {
 		mutant.Catch(t, name, "the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
 			if _, err := Run(seed); err != nil {

@@ -46,6 +46,8 @@ type powerLoss struct {
 	*simulation
 	// all has the clients and the writer of the ledger.
 	all []*client
+	// first has the epochs in which the groups began to serve.
+	first []wire.Epoch
 }
 
 // RunPowerLoss runs one seed in which hosts lose power.
@@ -105,6 +107,7 @@ func (p *powerLoss) begin() error {
 	if !p.await(healing, p.founded) {
 		return p.failed("the groups do not begin to serve: " + p.unrest())
 	}
+	p.first = slices.Clone(p.c.epochs)
 	return nil
 }
 
@@ -317,14 +320,14 @@ func (p *powerLoss) stayDown() {
 	}
 }
 
-// idle lets a long time pass with little load.
+// idle lets a long time pass with little load. In the end the groups that run get enough work to
+// forget what is old.
 func (p *powerLoss) idle(d wire.Duration) {
 	p.wait(wire.Second)
 	p.lull = 8 * lull
 	p.tickEvery(50 * wire.Millisecond)
 	p.wait(d - wire.Second)
-	p.lull = lull
-	p.tickEvery(10 * wire.Millisecond)
+	p.work(busyFor)
 }
 
 // restore starts the hosts. Sometimes the last one comes when groups have gone on without it, and
@@ -407,7 +410,7 @@ func (p *powerLoss) judgeGroups() error {
 		if st := group[0].engine.Participant().Stats(); st.RolledBack+st.Split > 0 {
 			return fmt.Errorf("group %d has rolled back %d writes, and counts %d split transactions", g, st.RolledBack, st.Split)
 		}
-		if p.c.epochs[g].Generation() > 0 {
+		if p.c.epochs[g] > p.first[g] {
 			cold++
 			for _, s := range group {
 				p.c.situations[coldMerged] += int(s.engine.State().Merged)
