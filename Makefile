@@ -109,14 +109,16 @@ fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), and a third as many with data loss
+sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SEEDS with power cuts, and a third as many with data loss
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS)
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --swarm
+	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --power
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --loss
 
 .PHONY: torture
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4
 	$(GO) run ./cmd/anode-lab torture --for 96s --seeds 4 --seed $(SEED) --offload on -o json
+	$(GO) run ./cmd/anode-lab torture --for 35s --seed $(SEED) --power -o json
 
 .PHONY: lint
 lint: $(GOLANGCI_DIR)/golangci-lint ## run the linters of .golangci.yml (built on first use), and shellcheck

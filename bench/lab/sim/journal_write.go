@@ -8,11 +8,16 @@ import (
 )
 
 // OnDisk implements [replica.AsyncJournal].
-func (j *journal) OnDisk() (wire.View, wire.Op) { return j.Durable() }
+func (j *journal) OnDisk() (wire.View, wire.Op) {
+	if j.s.c.plan.OnlyLevel != 0 {
+		return j.last()
+	}
+	return j.Durable()
+}
 
 // WriteNow implements [replica.AsyncJournal]. The write overtakes the one that waits for its time.
 func (j *journal) WriteNow() {
-	if len(j.waiting) == 0 {
+	if len(j.waiting) == 0 || j.s.c.plan.OnlyLevel != 0 {
 		return
 	}
 	last, life := j.waiting[len(j.waiting)-1].JournalRecords, j.s.starts

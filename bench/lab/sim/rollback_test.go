@@ -41,7 +41,7 @@ type blackout struct {
 	missing *host
 }
 
-// Below the level at which votes wait for disks, all hosts lose power at once, and each shard
+// All hosts of a release whose votes do not wait for disks lose power at once, and each shard
 // another part of its last moment. The shards roll back, and no transaction is lost in part.
 func TestRollback(t *testing.T) {
 	met := map[string]int{}

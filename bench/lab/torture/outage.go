@@ -89,7 +89,7 @@ func (p *Plan) drawOutage(r *rand.Rand) Outage {
 	}
 	apart := []time.Duration{0, 0, 20 * time.Millisecond, 300 * time.Millisecond, 3 * time.Second}[r.IntN(5)]
 	last := time.Duration(0)
-	for i, node := range r.Perm(p.nodes())[:max(1+r.IntN(p.nodes()), 1+r.IntN(p.nodes()))] {
+	for i, node := range r.Perm(p.nodes())[:1+(r.IntN(p.nodes())+r.IntN(p.nodes())+1)/2] {
 		if i > 0 && r.IntN(3) > 0 {
 			last += upTo(apart)
 		}

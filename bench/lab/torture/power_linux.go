@@ -56,9 +56,25 @@ func cutPower(disk string) error {
 }
 
 // restorePower mounts a disk again whose power was cut. No process may use it.
+//
+// Any other program of the machine may have kept the mount in a private namespace. Then the image
+// would bring back the file system that was shut down, so a copy takes its place.
 func restorePower(disk string) error {
 	if err := unix.Unmount(disk, 0); err != nil {
 		return fmt.Errorf("unmount %s: %w", disk, err)
+	}
+	image := imageOf(disk)
+	loops, err := exec.Command("losetup", "--associated", image).Output()
+	if err != nil {
+		return fmt.Errorf("losetup: %w", err)
+	}
+	if len(loops) > 0 {
+		if out, err := exec.Command("cp", "--sparse=always", image, image+".new").CombinedOutput(); err != nil {
+			return fmt.Errorf("copy an image: %w: %s", err, out)
+		}
+		if err := os.Rename(image+".new", image); err != nil {
+			return err
+		}
 	}
 	return mountImage(disk)
 }

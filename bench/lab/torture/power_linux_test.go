@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/anodekv/anode/internal/fsync"
@@ -61,5 +63,20 @@ func TestPowerCutLosesWhatIsNotSynced(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(disk, "unsynced")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("an unsynced file is still there: %v", err)
+	}
+}
+
+// A disk works again after a power cut, although another program has kept its mount.
+func TestPowerReturnsBesideAPrivateNamespace(t *testing.T) {
+	disk := newDisk(t)
+	other := exec.Command("cat")
+	other.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	in, err := other.StdinPipe()
+	if err := errors.Join(err, other.Start()); err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(cutPower(disk), restorePower(disk), os.WriteFile(filepath.Join(disk, "file"), nil, 0o600))
+	if err := errors.Join(err, in.Close(), other.Wait()); err != nil {
+		t.Error(err)
 	}
 }
