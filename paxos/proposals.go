@@ -226,8 +226,8 @@ func (c *Core) mergeVotes(best View) [][]byte {
 // had recorded it, at most floor(f/2) of the other copies lack it.
 //
 // If f is even, f replicas are missing, and that leader is not among them, then two proposals that
-// conflict can both have enough votes. Nobody can tell which one was decided. Both are executed,
-// one after the other.
+// conflict can both have enough votes. Neither was decided then, see [wire.FastFollowers]. Both are
+// executed, one after the other.
 //
 // Nothing is merged if more than f replicas have no copy. The best one may then lack any number of
 // chosen entries, among them one in which a proposal has failed. Its client may know that.

@@ -3,7 +3,7 @@
 // their records into its log.
 //
 // A client sends a transaction to all replicas of a group. The leader appends it to the log, as
-// usual. Each follower records it, unless it conflicts with a recorded one. If ceil(3f/2) followers
+// usual. Each follower records it, unless it conflicts with a recorded one. If enough followers
 // have recorded it, and the leader has said what its log will say, the client knows the result
 // before the entry is chosen.
 //
