@@ -223,7 +223,7 @@ func (f *fake) reply(g *fakeGroup, self wire.ReplicaID, out *transport.Outbox, r
 	if g.mute != nil && g.mute(r.Kind) {
 		return
 	}
-	frame := wire.Frame{Header: wire.Header{Kind: r.Kind, Cluster: wire.ClusterID(f.topology.Cluster), Group: g.id, Sender: self, Op: wire.Op(clock())}, Body: r.Body}
+	frame := wire.Frame{Header: wire.Header{Kind: r.Kind, Cluster: wire.ClusterID(f.topology.Cluster), Group: g.id, Sender: self, Op: wire.Op(g.wall())}, Body: r.Body}
 	if err := out.Put(r.To, &frame, wire.NewKey(testKey).Derive("frames", theFounding)); err != nil {
 		f.t.Error(err)
 	}
