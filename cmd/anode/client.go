@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -25,7 +24,7 @@ import (
 func clientFlags(cmd *cobra.Command, timeout string) {
 	f := cmd.Flags()
 	f.Var(new(serverList), "servers", "`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
-	f.Lookup("servers").DefValue = strconv.Quote(access.DefaultServer) // for the help
+	f.Lookup("servers").DefValue = access.DefaultServer // for the help
 	fileFlag(cmd, "key-file", "", "`file` with the cluster's client key [$ANODE_KEY_FILE]")
 	f.Duration("timeout", config.DefaultTimeout, timeout+" [$ANODE_TIMEOUT]")
 	f.String("transport", string(client.TransportAuto), "`protocol`: udp, tcp, or auto for TCP where UDP gets no answer [$ANODE_TRANSPORT]")

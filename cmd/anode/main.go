@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func main() {
@@ -88,6 +89,7 @@ Exit codes:
 		commitCommand(), recoverCommand())
 	root.AddCommand(benchCommand(), versionCommand())
 	addDeprecatedFlags(root)
+	flagvalue.Wrap(root)
 	return root
 }
 

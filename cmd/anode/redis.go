@@ -81,7 +81,8 @@ func adaptToRedis() {
 
 // listenRedis opens the socket of a Redis server. name is that of the flag or setting.
 func listenRedis(name, addr string, c *config.Client) (net.Listener, error) {
-	if err := config.CheckRedis(name, addr, c.RedisPassword); err != nil {
+	addr, err := config.RedisAddress(name, addr, c.RedisPassword)
+	if err != nil {
 		return nil, err
 	}
 	l, err := net.Listen("tcp", addr)

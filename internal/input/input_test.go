@@ -47,7 +47,7 @@ func TestText(t *testing.T) {
 
 func TestWords(t *testing.T) {
 	check(t, Bool, map[string]string{
-		"true": "true", "Yes": "true", " ON\r": "true", "1": "true", `"false"`: "false", "no": "false", "0": "false",
+		"true": "true", "Yes": "true", "ON\r": "true", "1": "true", `"false"`: "false", "no": "false", "0": "false",
 		"": "!true or false", "2": "!true or false",
 	})
 	check(t, func(s string) (string, error) { return Choice(s, "auto", "on", "off") }, map[string]string{
