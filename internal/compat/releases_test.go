@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	if scratch, err = os.MkdirTemp("", "anode-compat-"); err != nil {
 		panic(err)
 	}
-	defer os.RemoveAll(scratch)
+	defer func() { _ = os.RemoveAll(scratch) }()
 	m.Run()
 }
 
@@ -71,7 +71,7 @@ func once(t *testing.T, path string, create func(path string) error) string {
 			return nil
 		}
 		part := fmt.Sprintf("%s.part-%d", path, os.Getpid())
-		defer os.RemoveAll(part)
+		defer func() { _ = os.RemoveAll(part) }()
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), create(part)); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -53,13 +54,14 @@ type survey struct {
 	*vocabulary
 	client, node build
 	found        set
+	lost         bool // the shards have lost their data
 }
 
 func (s *survey) note(format string, args ...any) { s.found[fmt.Sprintf(format, args...)] = true }
 
 // examine takes a new cluster through the same steps for each build.
 func examine(t *testing.T, v *vocabulary, client, node build, metricsQuery string) set {
-	s := &survey{newCluster(t, 2), v, client, node, set{}}
+	s := &survey{cluster: newCluster(t, 2), vocabulary: v, client: client, node: node, found: set{}}
 	defer s.erase()
 	s.startAll(node)
 	if client == node {
@@ -205,28 +207,26 @@ func (s *survey) invoke(line string) {
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "\t", " ")
 	}
-	if args[0] == "status" || args[0] == "health" {
-		s.await("anode "+line, func() error { return s.readyFor(args) })
-	}
 	by := s.client
 	if args[0] == "restore" && slices.Contains(args, "backup") {
 		by = s.node // a backup has the feature level of the nodes, whichever client has taken it
 	}
-	out, errs, exit := s.try(by, append(args, "-o", "json")...)
+	var out, errs string
+	var exit int
+	s.await("anode "+line, func() error {
+		out, errs, exit = s.try(by, append(args, "-o", "json")...)
+		// These two fail during an election, which a busy machine can cause at any time.
+		if exit != 0 && !s.lost && (args[0] == "status" || args[0] == "health") {
+			return errors.New(errs)
+		}
+		return nil
+	})
 	name := strings.ReplaceAll(fmt.Sprintf("%+q", line), ".", "_")
 	s.note("run %s: exit code %d", name, exit)
 	if exit == 1 {
 		s.t.Logf("%s %s: %.200s", by.anode, name, errs)
 	}
 	s.document(name, out)
-}
-
-// readyFor waits out an election, which a busy machine can cause at any time.
-func (s *survey) readyFor(args []string) error {
-	if _, errs, exit := s.try(s.client, args...); exit != 0 && allReplicas(func(r replica, _ bool) bool { return r.Lost }) != nil {
-		return fmt.Errorf("exit code %d: %s", exit, errs)
-	}
-	return nil
 }
 
 // document notes the fields in lines of JSON, with their types. It leaves out the keys of maps.
@@ -352,6 +352,7 @@ func (s *survey) loss() {
 		s.start(i, s.node)
 	}
 	s.awaitReplicas("the shards are lost", func(r replica, _ bool) bool { return r.Lost })
+	s.lost = true
 	s.request(http.MethodGet, "/readyz", "", http.StatusServiceUnavailable)
 	s.request(http.MethodGet, "/status", "", http.StatusOK)
 	if s.found["route GET /losses"] {
