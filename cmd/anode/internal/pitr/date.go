@@ -13,8 +13,9 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// setBack is how much earlier than its predecessor an entry must be to show that clocks were set.
-const setBack = 2 * participant.MaxAhead
+// leastStep is the smallest step of the wall clocks that makes a time of day doubtful. Delayed
+// messages cause smaller ones.
+const leastStep = 5 * participant.MaxAhead
 
 // crossing is a place in a log where the wall clocks pass the time of day that is asked for.
 type crossing struct {
@@ -41,14 +42,14 @@ type dating struct {
 }
 
 func (d *dating) reachWall(wall txn.Timestamp, stepped bool) {
-	if by := d.wall - wall; by > setBack && d.wall != twopc.Never {
-		if slices.ContainsFunc(d.crossings, func(c crossing) bool { return c.to > wall+setBack }) {
+	if by := d.wall - wall; by > leastStep && d.wall != twopc.Never {
+		if slices.ContainsFunc(d.crossings, func(c crossing) bool { return c.to > wall+leastStep }) {
 			d.back = min(cmp.Or(d.back, by), by)
 		}
 		d.crossed = false
 	}
 	if !d.crossed && d.wall <= d.at && d.at < wall {
-		c := crossing{from: d.wall, to: wall, stepped: stepped, clock: d.clock, written: d.written, next: twopc.Never}
+		c := crossing{from: d.wall, to: wall, stepped: stepped && wall-d.wall > leastStep, clock: d.clock, written: d.written, next: twopc.Never}
 		if d.hole { // only commit times can tell whether the checkpoint after it is early enough
 			c.clock, c.written, c.stepped = 0, twopc.Never, d.undated >= d.at
 		}
