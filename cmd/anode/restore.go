@@ -147,6 +147,11 @@ func (r *restoreRun) backup(dir string) error {
 		}
 		return err
 	}
+	if at.IsZero() {
+		if lacks := from.Lacks(time.Unix(0, s.Time)); lacks != nil {
+			fmt.Fprintln(os.Stderr, "warning:", lacks)
+		}
+	}
 	if !r.check {
 		fmt.Fprintf(os.Stderr, "restoring %d keys as of %s\n", s.Pairs, time.Unix(0, s.Time).UTC().Format(time.RFC3339Nano))
 	}

@@ -31,6 +31,7 @@ var plainMistakes = []struct {
 	{"outdated-settle-ends", func(t *testing.T) bool { return afterOutdatedSettle(t) != txn.StatusCommitted }},
 	{"one-sheet", func(t *testing.T) bool { return !repliesStay(t) }},
 	{"joins-late", joinsLate},
+	{"age-by-clock-ahead", func(t *testing.T) bool { return keptWhileAhead(t) != "" }},
 	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},
 	{"claim-reused-early", waitsForFailedClaim},
 	{"delete-is-no-change", func(t *testing.T) bool { return missedChange(t) != "" }},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
@@ -72,12 +73,7 @@ func (d *dating) countWrite() {
 func (r *replica) date(at txn.Timestamp) *dating {
 	d := &dating{at: at}
 	d.reach, d.write = d.reachWall, d.countWrite
-	first := 0
-	for i, s := range r.starts {
-		if s.clocks.clock <= at {
-			first = i
-		}
-	}
+	first := r.startBefore(at)
 	if d.wall = r.starts[first].clocks.clock; d.wall > at {
 		d.wall = twopc.Never // the time of day of the checkpoint is not known
 	}
@@ -150,6 +146,42 @@ func (a *Archive) commitTime(at, end txn.Timestamp) (txn.Timestamp, error) {
 			"with `backup --follow`, one of the three seconds before usually works%s", formatTime(at), hint)
 	}
 	return min(clock, last), nil
+}
+
+// Lacks returns an error if a dump of the backup's end lacks writes that are more than a moment
+// older than its time suggests, because a shard's clock was ahead of the others. end is the time of
+// that dump.
+func (a *Archive) Lacks(end time.Time) (err error) {
+	t := txn.Timestamp(end.UnixNano())
+	for id, replicas := range a.replicas {
+		r := slices.MaxFunc(replicas, func(x, y *replica) int { return cmp.Compare(x.end, y.end) })
+		if r.undated <= t {
+			continue
+		}
+		from := r.starts[r.startBefore(t)]
+		s, first := span{clocks: from.clocks, least: from.clocks.clock}, txn.Timestamp(0)
+		s.write = func() {
+			if first == 0 && s.least > t {
+				first = s.wall
+			}
+		}
+		bad := r.Skim(from.checkpoint, &s, func() bool { return first != 0 })
+		if off := first - min(t, r.wall); bad != nil || first != 0 && max(off, -off) > 2*leastStep {
+			err = errors.Join(err, fmt.Errorf("the backup is not complete: it lacks writes of %v, whose clock was ahead of those of other shards; "+
+				"run `anode backup` again while the cluster runs", shard.ID(id)))
+		}
+	}
+	return err
+}
+
+// startBefore returns the index of the last start whose clock is not after a time, or else 0.
+func (r *replica) startBefore(t txn.Timestamp) (last int) {
+	for i, s := range r.starts {
+		if s.clocks.clock <= t {
+			last = i
+		}
+	}
+	return last
 }
 
 // wallAfter returns the time of day of the first entry after a checkpoint, and false if there is

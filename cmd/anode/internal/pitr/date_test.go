@@ -244,3 +244,35 @@ func TestOldPartsGoWhileTheClockIsAhead(t *testing.T) {
 		t.Error(why, err)
 	}
 }
+
+// The nodes are down, so no moment takes the clock of the second shard to that of the first.
+func TestABackupSaysThatItLacksWritesOfAShardAhead(t *testing.T) {
+	w := newStepping(t, true)
+	w.set(hour, 0)
+	w.put(0)
+	w.set(0, 0)
+	for range 3 {
+		w.now += 60 * second
+		w.put(0)
+		w.put(1)
+	}
+	w.settle()
+	w.backUp(w.into)
+	a, err := Open(w.into)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, end := a.Range(); a.Lacks(end) == nil {
+		t.Error("the writes of the first shard are missing without a word")
+	}
+	w.moment()
+	w.put(0) // of the last moment, which any backup may lack
+	w.settle()
+	w.backUp(w.into)
+	if a, err = Open(w.into); err != nil {
+		t.Fatal(err)
+	}
+	if _, end := a.Range(); a.Lacks(end) != nil {
+		t.Error(a.Lacks(end))
+	}
+}
