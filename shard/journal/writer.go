@@ -121,7 +121,7 @@ func (w *writer) copyStream() (err error) {
 			w.wrote()
 		}
 		w.busy.Unlock()
-		w.busy.Lock() //nolint:staticcheck // a repair gets its turn
+		w.busy.Lock() // a repair gets its turn
 	}
 	if !w.ring.usable() {
 		return errRingBroken
