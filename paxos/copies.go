@@ -271,6 +271,12 @@ func (c *Core) applyCarried(end Op) {
 	c.carried.Chosen = max(c.carried.Chosen, end)
 }
 
+// holdsSource reports whether the carried copy is the one that the decision names. After a restart
+// the source can have less. Others may then have more, so there must be another decision.
+func (c *Core) holdsSource() bool {
+	return c.carried.View == c.formation.Source.View && c.carried.Op >= c.formation.Source.Op
+}
+
 // enterEpoch begins to take part in a new epoch, with the log with which the epoch begins.
 func (c *Core) enterEpoch() {
 	c.save()
@@ -279,10 +285,8 @@ func (c *Core) enterEpoch() {
 	case c.formation.Source == (Source{}):
 		c.become(Normal)
 		c.enterView()
-	case c.formation.Source.Replica == c.cfg.Self && c.HoldsCopy():
-		if source := &c.formation.Source; source.View == c.carried.View {
-			c.applyCarried(min(source.Op, c.carried.Op))
-		}
+	case c.formation.Source.Replica == c.cfg.Self && c.HoldsCopy() && c.holdsSource():
+		c.applyCarried(c.formation.Source.Op)
 		c.delivered++
 		c.log.base, c.log.chosen = c.delivered, c.delivered
 		c.recordSnapshot(c.delivered)

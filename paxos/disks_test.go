@@ -21,6 +21,7 @@ var diskScenarios = []struct {
 	{"a lost request for a write is repeated", repeatWrite, nil},
 	{"damaged copies do not start cold", startColdDamaged, []string{"damaged-copies-count"}},
 	{"a copy keeps its end until the new generation is on disk", startColdWithoutSource, []string{"carried-end-dropped"}},
+	{"a source that has lost its copy does not begin with an older one", restartSourceWithLess, []string{"source-has-less"}},
 	{"five replicas decide early only with all followers", startColdWithOldLeader, []string{"three-of-four-decide"}},
 }
 
@@ -227,6 +228,31 @@ func startColdWithoutSource() string {
 	g.restart(func() {}, 0, 2)
 	if g.auditor.err == nil && g.auditor.begun != 2 {
 		return fmt.Sprintf("%d cold starts", g.auditor.begun)
+	}
+	return g.beginsWith()
+}
+
+// All disks have an entry that none of them knows to be chosen. A second cold start names the copy
+// of the first one, which is only in the memory of replica 2. That replica restarts while the group
+// forms.
+func restartSourceWithLess() string {
+	g := onDisks(3)
+	op, source := g.await(g.hosts[0], "vote", true), g.hosts[2]
+	for _, h := range g.hosts {
+		g.write(h)
+	}
+	g.restart(func() {}, 0, 1, 2)
+	for _, h := range g.hosts[:2] {
+		g.cutPower(h)
+		g.start(h)
+	}
+	g.auditor.outages++
+	g.auditor.copied = op
+	g.auditor.decided = wire.LastGeneration.Epoch() // it may take several attempts
+	g.restartSource(source)
+	g.passAll(4 * wire.Second)
+	if g.auditor.err == nil && g.auditor.begun < 2 {
+		return "there is no second cold start"
 	}
 	return g.beginsWith()
 }

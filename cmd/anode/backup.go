@@ -174,10 +174,8 @@ func (r *backupRun) once(ctx context.Context) error {
 	// clock that is ahead stands still, so the next moment may be earlier than this.
 	settled := begun.Add(settleTime)
 	for {
-		select {
-		case <-ctx.Done():
-			return errors.New("interrupted; the backup may lack the last writes")
-		case <-time.After(settleTime + 100*time.Millisecond):
+		if err := pauseBackup(ctx, settleTime+writeTime); err != nil {
+			return err
 		}
 		now, err := r.moment(ctx)
 		if err != nil {
@@ -185,6 +183,10 @@ func (r *backupRun) once(ctx context.Context) error {
 		}
 		if now.Before(settled) {
 			settled = now
+		}
+		// The moment is a transaction. No restore can reach its time without its outcome.
+		if err := pauseBackup(ctx, writeTime); err != nil {
+			return err
 		}
 		if err := r.Update(); err != nil {
 			return err
@@ -204,6 +206,18 @@ func (r *backupRun) once(ctx context.Context) error {
 			}
 			return fmt.Errorf("the backup lacks the last writes: %w\nHint: is the node running, and is this its data-dir? See `anode status --admin`", err)
 		}
+	}
+}
+
+// writeTime is how long a node usually needs at most to write an entry to its disk.
+const writeTime = 100 * time.Millisecond
+
+func pauseBackup(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return errors.New("interrupted; the backup may lack the last writes")
+	case <-time.After(d):
+		return nil
 	}
 }
 

@@ -309,7 +309,8 @@ func (p *processes) recovers(node int) {
 	p.t.Helper()
 	out, errs, exit := run(p.t, "recover", "--admin", p.admin(node), "--shard", "0",
 		"--accept-data-loss", "--wait", patience.String(), "-o", "json")
-	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" || errs != "" {
+	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" ||
+		!strings.HasPrefix(errs, "Warning: accepting a loss can split transactions") {
 		p.t.Fatalf("exit code %d, %q, %q", exit, out, errs)
 	}
 	p.eventually("shard 0 is there again, shard 1 is not", func(r *admin.ReplicaStatus) bool {

@@ -179,14 +179,15 @@ func (j *Journal) Durable() (wire.View, wire.Op) {
 // OnDisk is like Durable, but a shared ring does not count: a power cut leaves this much.
 func (j *Journal) OnDisk() (wire.View, wire.Op) {
 	synced, n := j.writer.synced.Load(), 0
-	if j.needsCheckpoint() {
-		return j.onDisk.view, j.onDisk.op
-	}
 	for n < len(j.marks) && j.marks[n].position <= synced {
 		n++
 	}
-	if n > 0 {
+	if n > 0 && j.needsCheckpoint() {
+		n-- // the last one counts when there is the checkpoint
+	} else if n > 0 {
 		j.onDisk = j.marks[n-1]
+	}
+	if n > 0 {
 		j.marks = j.marks[:copy(j.marks, j.marks[n:])]
 	}
 	return j.onDisk.view, j.onDisk.op

@@ -80,7 +80,7 @@ func damageSnapshot(t *testing.T) (wrong string) {
 			t.Fatal(err)
 		}
 		h.Abandon()
-		if saved == nil || saved.Complete || saved.Chosen != 6 {
+		if saved == nil || saved.Complete || !saved.Damaged || saved.Chosen != 6 {
 			return fmt.Sprintf("start %d: %+v", start, saved)
 		}
 	}

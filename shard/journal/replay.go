@@ -146,6 +146,8 @@ func (r *replay) enter(e paxos.Enter, entries []paxos.Entry, chosen wire.Op) err
 		return nil
 	case e.Begins == paxos.Replaced || e.Begins == paxos.Pending:
 		r.incomplete, r.detached, r.pending = errReplaced, true, false
+		// If a checkpoint followed and could not be loaded, the disk has had more than this.
+		r.damaged = r.damaged || r.newest > r.whole
 		return nil
 	case e.Begins == paxos.Empty && e.From != e.View.Epoch().Base():
 		return fmt.Errorf("%w: the log of view %d begins after op %d", errBadRecord, e.View, e.From)

@@ -108,6 +108,9 @@ type InquiryReply struct {
 	View   wire.View
 	// Frozen says that the transaction is prepared and frozen, see [Resolve].
 	Frozen bool
+	// Late says that the vote was not on disk when the question came. So the coordinator may have
+	// been waiting for it.
+	Late bool
 }
 
 // Collect is a command of leaders. It removes versions of keys that were replaced before Below, the

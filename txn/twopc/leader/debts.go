@@ -73,7 +73,7 @@ func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	delete(l.debts.holders, result.ID)
 	inquiry := l.recovery.byID[result.ID]
 	silent := result.Kind == wire.KindSettle && l.now.Sub(h.since) >= l.cfg.RecoverAfter
-	if !h.host.IsValid() || !silent || inquiry == nil || l.now.Sub(inquiry.begun) > promptRecovery {
+	if !h.host.IsValid() || !silent || inquiry == nil || inquiry.late || l.now.Sub(inquiry.begun) > promptRecovery {
 		return
 	}
 	l.debts.add(l.now, h)

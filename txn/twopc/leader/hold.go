@@ -62,6 +62,9 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 // onDisk reports whether no power cut can take a part of the applied state.
 func (l *Leader) onDisk() bool { return l.disk.covers(l.state.Applied()) }
 
+// voteHeld reports whether the yes-vote for a transaction waits for the disks.
+func (l *Leader) voteHeld(id txn.ID) bool { return !l.disk.covers(l.debts.holders[id].op) }
+
 // hurry asks for the disks to reach an op without a pause.
 func (l *Leader) hurry(op wire.Op) { l.held.urgent = max(l.held.urgent, op) }
 
@@ -99,4 +102,11 @@ func (l *Leader) explainDelay(to sender, r *request) {
 	if h := &l.held; len(h.list) > 0 && l.now.Sub(h.list[0].since) >= slowDisks {
 		l.refuse(to, r, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"})
 	}
+}
+
+// followsOwn reports whether a Prepare that has waited for a lock should wait longer, because an
+// earlier transaction of its client holds it. The caller may have been told that this one is
+// committed, while its Commit waits for disks. Such waits form no cycle.
+func (l *Leader) followsOwn(now wire.Time, r *request) bool {
+	return r.takesProvisional() && now.Sub(r.since) < l.cfg.RecoverAfter && l.state.BlockedByOwn(r.id(), r.work())
 }

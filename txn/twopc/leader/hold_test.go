@@ -218,3 +218,45 @@ func TestDisksThatHangAreExplainedAndBoundTheAnswers(t *testing.T) {
 		t.Errorf("%d answers are held", n)
 	}
 }
+
+// A client that was told "committed" does not conflict with that transaction while it waits for
+// disks. Another client's Prepare waits no longer than before.
+func TestAPrepareWaitsForTheEarlierOneOfItsClient(t *testing.T) {
+	o := behindDisks(t)
+	o.send(wire.KindPrepare, provisionally(2, join(o.saw("read"), writes("written"))))
+	o.flush()
+	o.send(wire.KindPrepare, provisionally(3, writes("written")))
+	o.send(wire.KindPrepare, provisionally(4, writes("read")))
+	o.send(wire.KindPrepare, provisionally(1, writes("written")))
+	for range 10 {
+		o.pass(defaultLockTimeout)
+	}
+	o.wantPending(1)
+	o.flush()
+	o.send(wire.KindCommit, commit(2))
+	o.flush()
+	o.wantPrepared(3, 4)
+}
+
+func TestSlowDisksAreNoDebtOfTheClient(t *testing.T) {
+	for _, c := range []struct{ ownLate, otherLate bool }{{false, false}, {true, false}, {false, true}} {
+		o := behindDisks(t)
+		o.send(wire.KindPrepare, among(1, writes("k"), 5))
+		o.flush()
+		if !c.ownLate {
+			o.said(o.s.Applied())
+		}
+		o.askedBy(twopc.Inquiry{Generation: 2, Session: opened, ID: tid(1)})
+		o.pass(defaultRecoverAfter)
+		o.SetDiskOp(o.s.Applied())
+		o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes, Late: c.otherLate})
+		var answer twopc.InquiryReply
+		if err := twopc.InquiryReplyBody.Decode(o.replies[len(o.replies)-1].Body, &answer); err != nil || answer.Late != c.ownLate {
+			t.Errorf("%+v: the other shard gets %+v, %v", c, answer, err)
+		}
+		o.flush()
+		if owes := len(o.debts.byHost) > 0; o.record(1).Status != txn.StatusCommitted || owes == (c.ownLate || c.otherLate) {
+			t.Errorf("%+v: %v, in debt: %v", c, o.record(1).Status, owes)
+		}
+	}
+}

@@ -65,6 +65,7 @@ type inquiry struct {
 	prepared bool
 	decided  bool // the command that ends the inquiry is proposed
 	frozen   bool // the transaction is frozen here, and the others must freeze it, too
+	late     bool // a vote has waited for disks, so the coordinator is not to blame
 	asked    []asked
 }
 
@@ -199,7 +200,7 @@ func (l *Leader) makeRoomForInquiry(now wire.Time) bool {
 func (l *Leader) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 	r := &l.recovery
 	r.started++
-	q.begun = now
+	q.begun, q.late = now, l.voteHeld(q.id)
 	r.inquiries = append(r.inquiries, q)
 	r.byID[q.id] = q
 	q.asked = make([]asked, 0, len(members))
@@ -245,6 +246,7 @@ func (l *Leader) InquiryReply(now wire.Time, from route.Target, body []byte) {
 	a.request.Answered(now, from.Replica)
 	l.recovery.sender.Stop(a.request)
 	a.request, a.status, a.time = nil, f.Status, f.Time
+	q.late = q.late || f.Late
 	l.decide(now, q)
 }
 

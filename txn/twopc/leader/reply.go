@@ -62,6 +62,7 @@ func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
 		l.reply(to.addr, wire.KindInquiryReply, write(nil))
 		return
 	}
+	f.Late = l.voteHeld(f.ID)
 	l.replyFromDisk(to.addr, wire.KindInquiryReply, write)
 	l.hurry(l.state.Applied())
 }

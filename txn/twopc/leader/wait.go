@@ -186,6 +186,11 @@ func (l *Leader) endWaits(now wire.Time) {
 			return
 		}
 		l.waiting.remove(w)
+		if w.request != nil && l.followsOwn(now, w.request) {
+			w.until = now.Add(l.cfg.LockTimeout)
+			l.waiting.add(w)
+			continue
+		}
 		if w.request != nil {
 			l.propose(w.request)
 			continue

@@ -2,6 +2,7 @@ package participant
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
@@ -134,6 +135,20 @@ func (r *Reader) ReadsHold(work *txn.Work) bool {
 // Blocker returns a key of the work that another prepared transaction has locked.
 func (r *Reader) Blocker(id txn.ID, work *txn.Work) (key []byte, blocked bool) {
 	return r.locks.Blocker(id, work)
+}
+
+// BlockedByOwn reports whether work conflicts with a prepared transaction that its client has sent
+// shortly before id.
+func (r *Reader) BlockedByOwn(id txn.ID, work *txn.Work) bool {
+	const shortly = 256 // records; bounds the time of the search
+	s := r.sessions[id.Client]
+	if s == nil {
+		return false
+	}
+	n, _ := s.search(id.Seq)
+	return slices.ContainsFunc(s.records[max(0, n-shortly):n], func(before *record) bool {
+		return before.status == txn.StatusYes && occ.Conflict(&before.prepare.Work, work)
+	})
 }
 
 // Writer returns the prepared transaction that writes a key.
