@@ -52,7 +52,7 @@ type PromiseFile struct {
 
 	// mu keeps Rewrite, which another goroutine calls, apart from Save.
 	mu   sync.Mutex
-	last []byte   // the block of the last saved promise
+	last string   // the block of the last saved promise; a string keeps the type comparable
 	file *os.File // open since Load has found it or Save has made it
 	// newest is the block that certainly holds the last saved promise, and number is that promise's
 	// number. A save begins with the other block, because a failed write may leave anything there.
@@ -153,7 +153,7 @@ func (p *PromiseFile) Save(promise paxos.Promise) error {
 	if err := p.write(other, b); err != nil {
 		return fmt.Errorf("write promise: %w", err)
 	}
-	p.newest, p.number, p.last = other, p.number+1, b
+	p.newest, p.number, p.last = other, p.number+1, string(b)
 	// One block now holds the promise. If the second write fails, the next save begins with that
 	// block.
 	_ = p.write(1-other, b)
@@ -236,7 +236,7 @@ func (p *PromiseFile) create(block []byte) error {
 		return fmt.Errorf("write promise: %w", err)
 	}
 	p.Close()
-	p.file, p.newest, p.number, p.last = f, 0, p.number+1, block
+	p.file, p.newest, p.number, p.last = f, 0, p.number+1, string(block)
 	return nil
 }
 
@@ -245,10 +245,10 @@ func (p *PromiseFile) create(block []byte) error {
 func (p *PromiseFile) Rewrite() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last == nil {
+	if p.last == "" {
 		return fmt.Errorf("%s: no promise was saved", p.Path)
 	}
-	return p.create(p.last)
+	return p.create([]byte(p.last))
 }
 
 // Close closes the file. The next Load opens it again.
