@@ -65,7 +65,7 @@ func TestTheTableRefuses(t *testing.T) {
 		{"./shard/server", "./client"},
 		{"./shard/admin", "./shard/server"},
 		{"./shard/offload", "./txn"},
-		{"./shard/server", "go.yaml.in/yaml/v3"},
+		{"./shard/server", "github.com/spf13/viper"},
 		{"./client", "./shard/server"},
 		{"./client", "./bpf"},
 		{"./client", "./cmd/anode"},
@@ -81,7 +81,7 @@ func TestTheTableRefuses(t *testing.T) {
 		{"./txn/twopc/leader", "./txn/twopc/coordinator"},
 		{"./bench/ycsb", "github.com/spf13/cobra"},
 		{"./bench/lab/sim", "github.com/cilium/ebpf/link"},
-		{"./cmd/anode", "go.yaml.in/yaml/v3"},
+		{"./cmd/anode", "github.com/spf13/viper"},
 		{"./cmd/anode", "github.com/hashicorp/go-msgpack/v2/codec"},
 		{"./client", "github.com/prometheus/client_golang/prometheus"},
 		{"./attic", "./shard"},
@@ -108,8 +108,8 @@ func TestTheTableAllows(t *testing.T) {
 		{"./bench/lab/netns", "github.com/cilium/ebpf"},
 		{"./shard/admin", "github.com/prometheus/client_golang/prometheus"},
 		{"./cmd/anode", "./cmd/anode/internal/config"},
-		{"./cmd/anode/internal/config", "go.yaml.in/yaml/v3"},
-		{"./cmd/anode-lab", "go.yaml.in/yaml/v3"},
+		{"./cmd/anode/internal/config", "github.com/spf13/viper"},
+		{"./cmd/anode-lab", "github.com/spf13/viper"},
 	} {
 		if err := check(c.from, c.to); err != nil {
 			t.Error(err)

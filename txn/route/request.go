@@ -14,7 +14,7 @@ type Request struct {
 	// Wait is how long the leader may keep the request on purpose.
 	Wait wire.Duration
 	// Held means that the answer may wait for the leader's disks. Then the first copy without an
-	// answer is no reason to turn to another replica. The leader explains the delay to the next one.
+	// answer is no reason to turn to another replica. The second one learns the cause.
 	Held bool
 	// Cause is the last obstacle that the request met.
 	Cause Cause

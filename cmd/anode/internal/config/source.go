@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
@@ -21,14 +22,19 @@ import (
 // source has the settings of a file, of the environment and of flags, as they are written. Flags
 // override variables, and variables override the file.
 type source struct {
-	file  map[string]*yaml.Node
-	flags map[string]string
+	file map[string]*yaml.Node
+	// layers decides which value counts. It converts none: its own reading of the file would turn
+	// 010 into 8 before anybody could object.
+	layers *viper.Viper
 	findings
 }
 
 // newSource reads a file, unless path is empty. known are the keys that it may have.
 func newSource(path string, flags map[string]string, known []string) (*source, error) {
-	s := &source{flags: flags}
+	s := &source{layers: viper.New()}
+	for key, value := range flags {
+		s.layers.Set(key, value)
+	}
 	if path == "" {
 		return s, nil
 	}
@@ -179,19 +185,30 @@ func variable(name string) *yaml.Node {
 
 // lookUp returns the value of a setting, or nil. same compares two values of it.
 func (s *source) lookUp(key string, same func(a, b *yaml.Node) bool) *yaml.Node {
-	if value, ok := s.flags[key]; ok {
-		return scalar(value)
+	if !s.layers.IsSet(key) { // by a flag
+		inFile := func(key string) *yaml.Node { return s.file[key] }
+		if name := s.eitherName(deprecated.ConfigKey, key, inFile, same); name != "" {
+			_ = s.layers.MergeConfigMap(map[string]any{key: s.file[name]}) // it never fails
+		}
+		if name := s.eitherName(deprecated.Variable, variableOf(key), variable, same); name != "" {
+			s.layers.MustBindEnv(key, name)
+		}
 	}
-	inFile := s.eitherName(deprecated.ConfigKey, key, func(key string) *yaml.Node { return s.file[key] }, same)
-	if value := s.eitherName(deprecated.Variable, variableOf(key), variable, same); value != nil {
+	switch value := s.layers.Get(key).(type) {
+	case string:
+		return scalar(value)
+	case *yaml.Node:
 		return value
 	}
-	return inFile
+	return nil
 }
 
-// eitherName returns the value under a name, or under the deprecated name that it replaces.
-func (s *source) eitherName(kind deprecated.Kind, name string, get func(string) *yaml.Node, same func(a, b *yaml.Node) bool) *yaml.Node {
+// eitherName returns a name or the deprecated one that it replaces, whichever has a value, or "".
+func (s *source) eitherName(kind deprecated.Kind, name string, get func(string) *yaml.Node, same func(a, b *yaml.Node) bool) (used string) {
 	value := get(name)
+	if value != nil {
+		used = name
+	}
 	for _, n := range deprecated.Of(kind) {
 		if n.New != name || get(n.Old) == nil {
 			continue
@@ -199,7 +216,7 @@ func (s *source) eitherName(kind deprecated.Kind, name string, get func(string) 
 		const differ = "%s and %s are two names of one setting, and have different values: remove %[1]s, which is deprecated"
 		switch old := get(n.Old); {
 		case value == nil || same(old, value):
-			value = old
+			value, used = old, n.Old
 			s.warn("%s is deprecated: write %s", n.Old, n.New)
 		case kind == deprecated.Variable:
 			s.doubt("takes "+n.New, differ, n.Old, n.New)
@@ -207,7 +224,7 @@ func (s *source) eitherName(kind deprecated.Kind, name string, get func(string) 
 			s.add(differ, n.Old, n.New)
 		}
 	}
-	return value
+	return used
 }
 
 // otherVariables matches variables that are no settings. Kubernetes sets some for each service.
