@@ -18,15 +18,7 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
-func recoverCommand() *cobra.Command {
-	var shardID uint32
-	var accept bool
-	var wait time.Duration
-	var output string
-	cmd := &cobra.Command{
-		Use:   "recover [--accept-data-loss]",
-		Short: "Recover shards after data loss",
-		Long: `Show which shards have lost data and what is left of them. With
+const recoverHelp = `Show which shards have lost data and what is left of them. With
 --accept-data-loss, let them serve again.
 
 If more than half of the replicas of a shard have lost data, the shard stops
@@ -52,7 +44,17 @@ names.
 Exit codes:
   0  no shard has lost data, or all losses were accepted
   1  failure, or a loss could not be accepted
-  2  there are losses, and nothing was changed`,
+  2  there are losses, and nothing was changed`
+
+func recoverCommand() *cobra.Command {
+	var shardID uint32
+	var accept bool
+	var wait time.Duration
+	var output string
+	cmd := &cobra.Command{
+		Use:   "recover [--accept-data-loss]",
+		Short: "Recover shards after data loss",
+		Long:  recoverHelp,
 		Example: `  anode recover
   anode recover --accept-data-loss
   anode recover --shard 3 --accept-data-loss --wait 1m`,
