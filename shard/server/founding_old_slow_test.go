@@ -110,5 +110,11 @@ func TestSlowAnEarlierVersionOfAnotherFoundingIsShunned(t *testing.T) {
 	base.number.Store(c.nodes["n0"].Founding() ^ 2)
 	c.eventually("n0 rejects n2", rejected)
 	base.number.Store(c.nodes["n0"].Founding())
-	c.eventually("n0 accepts n2", func() bool { return !rejected() && !rejected() })
+	accepted := 0
+	c.eventually("n0 accepts n2 several times in a row", func() bool {
+		if accepted++; rejected() {
+			accepted = 0
+		}
+		return accepted == 3
+	})
 }
