@@ -95,7 +95,7 @@ func TestTheLastOfThreeNodesSaysThatThereIsNoQuorum(t *testing.T) {
 	if code := last.read("/readyz", &h); code != http.StatusServiceUnavailable || h.OK || len(h.Problems) != 1 {
 		t.Errorf("ready: %d %+v", code, h)
 	}
-	if code := last.read("/livez", &h); code != http.StatusOK {
+	if code := last.read("/livez", new(admin.Health)); code != http.StatusOK {
 		t.Errorf("a node must not be restarted because others are dead: live %d", code)
 	}
 	var s admin.NodeStatus
