@@ -10,6 +10,6 @@
 // the check of the history. After every turn of a replica its invariants are checked. The same seed
 // gives exactly the same run: the report has a hash of all deliveries.
 //
-// [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have left
-// of each transaction.
+// [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have
+// left of each transaction.
 package sim

@@ -76,7 +76,7 @@ func (l *ledger) judge() (wrong []string, lost int) {
 	return wrong, lost
 }
 
-// judgeStored checks that each transaction is whole and has its inputs, and the sum of the accounts.
+// judgeStored checks that each transaction is whole and has its inputs, and the accounts' sum.
 func (l *ledger) judgeStored() (wrong []string) {
 	sum := 0
 	for _, key := range slices.Sorted(maps.Keys(l.Stored)) {

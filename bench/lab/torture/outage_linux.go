@@ -24,8 +24,8 @@ import (
 // outages plays the rounds of a plan with [Plan.Power].
 type outages struct {
 	*run
-	// before is the status of the nodes at the beginning of the round, and logged the sizes of their
-	// logs.
+	// before is the status of the nodes at the beginning of the round, and logged the sizes of
+	// their logs.
 	before []*admin.NodeStatus
 	logged []int
 	// kept has the keys of all rounds.

@@ -1,0 +1,207 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// outages is the script of [RunPowerLoss].
+func (p *powerLoss) outages() {
+	p.work(busyFor)
+	p.await(healing, p.ledger.hasCommit)
+	p.outage()
+	for range []int{0, 0, 1, 1, 1, 2}[p.w.rand.Intn(6)] {
+		switch p.w.rand.Intn(4) {
+		case 0:
+			p.await(2*wire.Second, func() bool { return p.some(paxos.Forming) })
+			p.wait(p.w.between(0, 10*wire.Millisecond))
+		case 1:
+			p.work(p.w.between(0, wire.Second))
+		default:
+			p.await(3*wire.Second, p.serves)
+			p.work(p.w.between(0, 2*busyFor))
+		}
+		p.outage()
+	}
+}
+
+// outage cuts the power of some hosts. It returns when all but one of them at most run again.
+func (p *powerLoss) outage() {
+	var victims []*host
+	all := p.w.chance(0.15)
+	for _, i := range p.w.rand.Perm(len(p.c.hosts)) {
+		if all || len(victims) == 0 || p.w.chance(0.5) {
+			victims = append(victims, p.c.hosts[i])
+		}
+	}
+	repair := p.disturb()
+	// Time passes between two of the cuts, or between all.
+	apart := []wire.Duration{0, 0, 0, 5 * wire.Millisecond, 40 * wire.Millisecond, 200 * wire.Millisecond}[p.w.rand.Intn(6)]
+	gapAt, returns := -1, p.w.chance(0.3)
+	if p.w.chance(0.15) {
+		gapAt = 1 + p.w.rand.Intn(len(victims))
+	}
+	if len(victims) == len(p.c.hosts) && apart == 0 && gapAt < 0 {
+		p.c.situations[powerAll]++
+	}
+	for i, h := range victims {
+		if i == gapAt {
+			gap := p.w.between(300*wire.Millisecond, 3*wire.Second)
+			p.c.situations[powerApart] += int(min(1, gap/wire.Second))
+			p.work(gap)
+		} else if i > 0 && apart > 0 {
+			p.work(p.w.between(0, apart))
+		}
+		if p.cutPower(h); returns && apart > 0 {
+			p.w.after(p.w.between(0, 2*apart), func() { p.c.start(h) })
+		}
+	}
+	repair()
+	p.stayDown()
+	p.restore(victims)
+}
+
+// disturb sometimes begins another fault shortly before an outage. The result repairs it.
+func (p *powerLoss) disturb() (repair func()) {
+	n := p.nemesis
+	all := []fault{
+		{"disks hang", (*nemesis).hangDisks}, {"mute", (*nemesis).mute}, {"loss burst", (*nemesis).lossBurst}, {"pause", (*nemesis).pause},
+		{"isolate", func(n *nemesis) func() { return n.partition(true, true) }}, {"separate", (*nemesis).separate},
+	}
+	if p.w.chance(0.5) {
+		return func() {}
+	}
+	f := all[max(0, p.w.rand.Intn(len(all)+1)-1)]
+	if repair = f.inject(n); repair == nil {
+		return func() {}
+	}
+	n.count[f.name]++
+	p.work(p.w.between(0, 4*lossWindow))
+	return repair
+}
+
+// separate cuts all hosts off from each other, but not from the clients. At first leaders still
+// reply early, and only the records of followers have these transactions.
+func (n *nemesis) separate() func() {
+	for h := range n.c.hosts {
+		n.c.net.isolate(map[int]bool{h: true}, len(n.c.hosts), false, true)
+	}
+	return n.c.net.heal
+}
+
+// cutPower kills a host. What was not on disk is gone, except for a part of a write in progress.
+func (p *powerLoss) cutPower(h *host) {
+	if h.down {
+		return
+	}
+	p.nemesis.count["power cut"]++
+	for _, s := range h.hosted {
+		p.countCut(s)
+	}
+	if p.plan().AwaitSync {
+		p.c.situations[powerSync]++
+		p.c.kill(h) // costs as much
+		return
+	}
+	for _, s := range h.hosted {
+		p.ledger.noteCut(s)
+		if j := &s.journal; !j.hangs && p.w.chance(0.1) {
+			j.write(p.w.rand.Intn(len(j.waiting) + 1))
+		}
+		s.journal.waiting, s.journal.size, s.lost = nil, 0, true
+	}
+	p.c.kill(h)
+	for _, s := range h.hosted {
+		if g := s.group; p.majority(g, func(s *hosted) bool { return s.lost }) {
+			p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
+			p.memory.void = true
+		}
+	}
+}
+
+func (p *powerLoss) majority(g wire.GroupID, is func(*hosted) bool) bool {
+	n := 0
+	for _, s := range p.c.groups[g] {
+		if is(s) {
+			n++
+		}
+	}
+	return n > wire.MaxFailures(p.plan().Replicas)
+}
+
+// countCut counts the situation in which a replica loses power.
+func (p *powerLoss) countCut(s *hosted) {
+	switch s.engine.State().Status {
+	case paxos.Recovering:
+		p.c.situations[powerRecovering]++
+	case paxos.Forming:
+		p.c.situations[powerForming]++
+	case paxos.Changing:
+		p.c.situations[powerElecting]++
+	case paxos.Normal:
+		if s.journal.lags && s.journal.hangs {
+			p.c.situations[powerHung]++
+		}
+	}
+}
+
+// stayDown sometimes leaves the power off for longer than the other groups remember a commit, and
+// rarely for longer than they wait for anything.
+func (p *powerLoss) stayDown() {
+	down := false
+	for g := range p.c.groups {
+		down = down || p.majority(wire.GroupID(g), func(s *hosted) bool { return s.host.down })
+	}
+	switch share := p.w.rand.Float64(); {
+	case !down:
+	case share < 0.006:
+		p.c.situations[outageMinutes]++
+		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
+	case share < 0.08:
+		p.c.situations[outageSeconds]++
+		p.idle(p.w.between(5500*wire.Millisecond, 7*wire.Second))
+	}
+}
+
+// idle lets a long time pass with little load. In the end the groups that run get enough work to
+// forget what is old.
+func (p *powerLoss) idle(d wire.Duration) {
+	p.wait(wire.Second)
+	p.lull = 8 * lull
+	p.tickEvery(50 * wire.Millisecond)
+	p.wait(d - wire.Second)
+	p.work(busyFor)
+}
+
+// restore starts the hosts. Sometimes the last one comes when groups have gone on without it, and
+// rarely some come minutes after the others.
+func (p *powerLoss) restore(hosts []*host) {
+	early := len(hosts)
+	switch share := p.w.rand.Float64(); {
+	case share < 0.003:
+		early = p.w.rand.Intn(early)
+	case share < 0.15:
+		early--
+	}
+	for _, h := range hosts[:early] {
+		p.w.after(p.w.between(0, 100*wire.Millisecond), func() { p.c.start(h) })
+	}
+	p.wait(100 * wire.Millisecond)
+	if early == len(hosts) {
+		return
+	}
+	before := slices.Clone(p.c.epochs)
+	if early < len(hosts)-1 {
+		p.c.situations[outageMinutes]++
+		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
+	}
+	p.await(2*coldStartAfter+wire.Second, p.serves)
+	for _, h := range hosts[early:] {
+		if h.down && slices.ContainsFunc(h.hosted, func(s *hosted) bool { return p.c.epochs[s.group] > before[s.group] }) {
+			p.c.situations[coldWithout]++
+		}
+		p.c.start(h)
+	}
+}
