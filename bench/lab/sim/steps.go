@@ -21,8 +21,9 @@ const stepLogged = "step of the wall clocks in a log"
 type steps struct {
 	// list has the shift from each op on, in the order of the ops.
 	list []step
-	// read is the last op whose entry was looked at.
-	read wire.Op
+	// read is the last op of each generation whose entry was looked at. A replica can enter a
+	// generation that the group never begins.
+	read map[wire.Generation]wire.Op
 	// undated bounds the commit times from which a time to live may not have counted.
 	undated txn.Timestamp
 }
@@ -60,7 +61,7 @@ func (s *steps) shifts() []txn.Timestamp {
 
 func (c *cluster) stepsOf(g wire.GroupID) *steps {
 	if c.expiries.steps[g] == nil {
-		c.expiries.steps[g] = &steps{}
+		c.expiries.steps[g] = &steps{read: map[wire.Generation]wire.Op{}}
 	}
 	return c.expiries.steps[g]
 }
@@ -69,23 +70,25 @@ func (c *cluster) stepsOf(g wire.GroupID) *steps {
 // state has made.
 func (c *cluster) readSteps(h *hosted) {
 	s, state := c.stepsOf(h.group), h.engine.Participant()
-	if state.Applied() <= s.read {
+	read := max(s.read[state.Generation()], state.Generation().Base())
+	if state.Applied() <= read {
 		return
 	}
 	record := func(op wire.Op, shift txn.Timestamp) {
 		if shift != s.shiftAt(op) {
 			s.list, s.undated = append(s.list, step{op, shift}), max(s.undated, state.Clock()+participant.MaxAhead)
+			slices.SortStableFunc(s.list, func(a, b step) int { return cmp.Compare(a.op, b.op) })
 			c.situations[stepLogged]++
 		}
 	}
 	var b paxos.Batch
-	for op := max(s.read, state.Generation().Base()) + 1; op <= state.Applied(); op++ {
+	for op := read + 1; op <= state.Applied(); op++ {
 		if body := h.engine.Core().Body(op); body != nil && paxos.DecodeBatch(body, &b) == nil && b.Stepped {
 			record(op, txn.Timestamp(b.Shift))
 		}
 	}
 	record(state.Applied(), state.Store().Shift())
-	s.read, s.undated = state.Applied(), max(s.undated, state.Undated())
+	s.read[state.Generation()], s.undated = state.Applied(), max(s.undated, state.Undated())
 }
 
 // expiryAt returns the time of day at which a version was to expire after an op.
