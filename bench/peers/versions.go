@@ -43,8 +43,11 @@ type versions struct {
 	rounds        int
 	length, warm  time.Duration
 	keys          int
-	output        string
-	cluster       anodeOptions
+	distribution  string
+	// baseDurability replaces the durability of the base binary.
+	baseDurability string
+	output         string
+	cluster        anodeOptions
 
 	// measure starts a cluster of the binary and measures all cells. Tests replace it.
 	measure func(ctx context.Context, program string) ([]runner.Report, error)
@@ -79,6 +82,9 @@ func versionsCommand() *cobra.Command {
 	f.DurationVar(&v.length, "for", time.Second, "duration of each measurement")
 	f.DurationVar(&v.warm, "warmup", 300*time.Millisecond, "duration of the load before each measurement")
 	f.IntVar(&v.keys, "keys", 10_000, "number of keys")
+	f.StringVar(&v.distribution, "distribution", "uniform", "distribution of the keys: uniform or zipfian")
+	f.StringVar(&v.cluster.parent, "dir", "", "existing directory for the data of the nodes; by default in memory, where a write to disk costs almost nothing")
+	f.StringVar(&v.baseDurability, "base-durability", "", "durability of the base binary, if it is not to be the default")
 	f.StringVarP(&v.output, "output", "o", "text", "output format: text or json (one line per workload and number of clients)")
 	f.IntVar(&v.cluster.shards, "shards", 1, "number of shards")
 	f.StringArrayVar(&v.cluster.extra, "config", nil, "additional line of the nodes' configuration files; may be repeated")
@@ -137,7 +143,9 @@ func (v *versions) try(ctx context.Context, program string, progress io.Writer) 
 // the cluster.
 func (v *versions) measureCluster(ctx context.Context, program string) (all []runner.Report, err error) {
 	c := anodeCluster{anodeOptions: v.cluster}
-	c.program = program
+	if c.program = program; program == v.base {
+		c.durability = v.baseDurability
+	}
 	defer c.stop()
 	if err := c.start(ctx); err != nil {
 		return nil, err
@@ -160,7 +168,7 @@ func (v *versions) measureCluster(ctx context.Context, program string) (all []ru
 // bench runs "anode bench" of the cluster's binary.
 func (v *versions) bench(ctx context.Context, c *anodeCluster, workload string, clients int, length time.Duration, loaded bool) (r runner.Report, err error) {
 	cmd := exec.CommandContext(ctx, c.program, "bench", "--servers", strings.Join(c.servers(), ","), "--timeout", opTimeout.String(),
-		"--workload", workload, "--clients", strconv.Itoa(clients), "--keys", strconv.Itoa(v.keys),
+		"--workload", workload, "--clients", strconv.Itoa(clients), "--keys", strconv.Itoa(v.keys), "--distribution", v.distribution,
 		"--for", length.String(), "--warmup", v.warm.String(), "--no-load="+strconv.FormatBool(loaded), "-o", "json")
 	out, err := cmd.Output()
 	if exit := new(exec.ExitError); errors.As(err, &exit) {
@@ -203,6 +211,9 @@ type versionRow struct {
 	// ControlOps and ControlCPU are the same of control / base; nil without a control.
 	ControlOps *spread `json:"control_ops_ratio,omitempty"`
 	ControlCPU *spread `json:"control_cpu_ratio,omitempty"`
+	// P50 and ControlP50 are the ratios of the median latency.
+	P50        *spread `json:"p50_ratio"`
+	ControlP50 *spread `json:"control_p50_ratio,omitempty"`
 	// BaseOps and BaseCPU are medians of the base.
 	BaseOps float64 `json:"base_ops_per_s"`
 	BaseCPU float64 `json:"base_cpu_us_per_op"`
@@ -215,6 +226,7 @@ type versionRow struct {
 func versionRows(rounds []round) (rows []versionRow) {
 	ops := func(r runner.Report) float64 { return r.OpsPerSecond }
 	cpu := func(r runner.Report) float64 { return r.CPUMicrosPerOp }
+	p50 := func(r runner.Report) float64 { return max(r.P50Micros, 1) }
 	for cell, first := range rounds[0][roleBase] {
 		ratio := func(role string, of func(runner.Report) float64) *spread {
 			var all []float64
@@ -228,7 +240,8 @@ func versionRows(rounds []round) (rows []versionRow) {
 		}
 		row := versionRow{Workload: first.Workload, Clients: first.Clients, Rounds: len(rounds),
 			Ops: ratio(roleProgram, ops), CPU: ratio(roleProgram, cpu),
-			ControlOps: ratio(roleControl, ops), ControlCPU: ratio(roleControl, cpu)}
+			ControlOps: ratio(roleControl, ops), ControlCPU: ratio(roleControl, cpu),
+			P50: ratio(roleProgram, p50), ControlP50: ratio(roleControl, p50)}
 		var baseOps, baseCPU []float64
 		for _, r := range rounds {
 			baseOps, baseCPU = append(baseOps, ops(r[roleBase][cell])), append(baseCPU, cpu(r[roleBase][cell]))

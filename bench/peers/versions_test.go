@@ -18,8 +18,9 @@ func TestVersions(t *testing.T) {
 	speed, runs := 100.0, 0
 	v := versions{base: "old", program: "new", control: true, rounds: 5, length: time.Second, output: "text"}
 	v.measure = func(_ context.Context, program string) ([]runner.Report, error) {
-		r := runner.Report{Workload: "put", Clients: 7, OpsPerSecond: speed, CPUMicrosPerOp: 1000 / speed, StealPercent: float64(runs)}
+		r := runner.Report{Workload: "put", Clients: 7, OpsPerSecond: speed, CPUMicrosPerOp: 1000 / speed, StealPercent: float64(runs), P50Micros: 100}
 		if program == "new" {
+			r.P50Micros = 125
 			r.OpsPerSecond, r.CPUMicrosPerOp = 1.5*r.OpsPerSecond, r.CPUMicrosPerOp/2
 		}
 		if runs++; runs%3 == 0 {
@@ -48,7 +49,8 @@ func TestVersions(t *testing.T) {
 	}
 	out.Reset()
 	err := v.run(t.Context(), &out, io.Discard)
-	if err == nil || !strings.Contains(err.Error(), "round 3") || !strings.Contains(out.String(), `"rounds":2,"ops_ratio":{"median":1.5,`) {
+	if err == nil || !strings.Contains(err.Error(), "round 3") || !strings.Contains(out.String(), `"rounds":2,"ops_ratio":{"median":1.5,`) ||
+		!strings.Contains(out.String(), `"p50_ratio":{"median":1.25,`) {
 		t.Errorf("after a failure in round 3: %v, %s", err, out.String())
 	}
 }
