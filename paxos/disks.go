@@ -1,25 +1,36 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // The disk op is the highest op that f+1 disks hold in the leader's view. No power cut takes it: a
 // cold start needs f+1 undamaged copies, and one of them is from those disks. The owner of a leader
 // waits for the disk op before it promises something to another group.
 //
-// Journals write in their own time, so a leader that waits asks for a write with a heartbeat. A
-// follower repeats its echo when the write is done. A member without a journal, or with AwaitSync,
-// counts what it has acknowledged.
+// Journals write in their own time, so a leader that waits asks for a write. It repeats its last
+// heartbeat to f followers, which repeat their echoes when the write is done. If that takes long,
+// the next heartbeat asks all followers. A member without a journal, or with AwaitSync, counts what
+// it has acknowledged.
 
-// writeEvery is the interval of the writes that a leader asks for while nothing is urgent.
-const writeEvery = 5 * wire.Millisecond
+const (
+	// writeEvery is the interval of the writes that a leader asks for while nothing is urgent. It
+	// is that of heartbeats, for which the members wake up anyway.
+	writeEvery = 10 * wire.Millisecond
+	// writeOverdue is the time after which a leader asks the other followers, too.
+	writeOverdue = 5 * wire.Millisecond
+)
 
 // ownDisk is what this replica's disk holds, and what its leader has asked of it.
 type ownDisk struct {
 	// view and op are the arguments of the last call of OnDisk.
 	view View
 	op   Op
-	// The leader of the view lastNormal has asked for a write up to asked, in the heartbeat with
-	// that nonce. The journal was told to write up to begun.
+	// The leader of the view lastNormal has asked for a write up to asked, and nonce is that of its
+	// last heartbeat. The journal was told to write up to begun.
 	asked, begun Op
 	nonce        uint64
 }
@@ -70,6 +81,14 @@ func (c *Core) heldOnDisk() Op {
 	return min(c.disk.op, c.log.last())
 }
 
+// held returns the last op that a follower counts towards the disk op.
+func (p *progress) held() Op {
+	if p.disk.asAcked {
+		return p.acked
+	}
+	return p.disk.op
+}
+
 // DiskOp returns the highest op that f+1 disks hold in this leader's view. It returns 0 if this
 // replica does not lead.
 func (c *Core) DiskOp() Op {
@@ -78,10 +97,7 @@ func (c *Core) DiskOp() Op {
 	}
 	var held [wire.MaxReplicas]Op
 	for r := range c.cfg.Replicas {
-		p := &c.lead.followers[r]
-		if held[r] = p.disk.op; p.disk.asAcked {
-			held[r] = p.acked
-		}
+		held[r] = c.lead.followers[r].held()
 	}
 	return wire.QuorumOp(held[:c.cfg.Replicas], c.cfg.Self, c.heldOnDisk())
 }
@@ -118,13 +134,47 @@ func (c *Core) unwritten() Op {
 	return 0
 }
 
+// overdueWrite returns the end of the write that all followers are to be asked for, or 0.
+func (c *Core) overdueWrite() Op {
+	if c.now.Sub(c.lead.disks.askedAt) < writeOverdue {
+		return 0
+	}
+	return c.unwritten()
+}
+
+// askWriters asks the f followers for a write whose disks are furthest.
+func (c *Core) askWriters() {
+	var all [wire.MaxReplicas]ReplicaID
+	followers := all[:0]
+	for r := range ReplicaID(c.cfg.Replicas) {
+		if r != c.cfg.Self {
+			followers = append(followers, r)
+		}
+	}
+	l := &c.lead
+	slices.SortStableFunc(followers, func(a, b ReplicaID) int { return cmp.Compare(l.followers[b].held(), l.followers[a].held()) })
+	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked})
+	for _, r := range followers[:c.f] {
+		c.send(r, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, body))
+	}
+}
+
+// noteWrite takes a leader's request for a write. It reports whether the echo can wait until the
+// write is done, because the heartbeat was answered before.
+func (c *Core) noteWrite(hb *Heartbeat) bool {
+	d := &c.disk
+	repeated := hb.Nonce == d.nonce
+	d.asked, d.nonce = max(d.asked, hb.Write), hb.Nonce
+	return repeated && c.cfg.async() && hb.Write > c.heldOnDisk()
+}
+
 // requestWrite lets a leader ask for a write if one is due, and tells the journal to write what was
 // asked for.
 func (c *Core) requestWrite() {
 	if at, ok := c.writeDue(); ok && at <= c.now {
 		c.lead.disks.asked, c.lead.disks.askedAt = c.log.last(), c.now
 		c.disk.asked = c.log.last()
-		c.sendHeartbeat()
+		c.askWriters()
 	}
 	if d := &c.disk; d.asked > d.begun && c.log.last() > d.begun && c.cfg.async() {
 		d.begun, c.out.Write = c.log.last(), true

@@ -18,7 +18,7 @@ var diskScenarios = []struct {
 	{"a disk counts only in its view", countDisksInNewView, []string{"old-view-on-disk"}},
 	{"members that do not lag behind their acknowledgements", countWithoutJournals, nil},
 	{"writes are asked for with pauses, unless they are urgent", paceWrites, []string{"writes-unpaced", "urgent-paced"}},
-	{"a lost request for a write is repeated", repeatWrite, nil},
+	{"a write that takes long is asked of all followers", repeatWrite, nil},
 	{"damaged copies do not start cold", startColdDamaged, []string{"damaged-copies-count"}},
 	{"a copy keeps its end until the new generation is on disk", startColdWithoutSource, []string{"carried-end-dropped"}},
 	{"a source that has lost its copy does not begin with an older one", restartSourceWithLess, []string{"source-has-less"}},
@@ -83,10 +83,10 @@ func countDisks() string {
 	g := onDisks(5)
 	leader := g.hosts[0]
 	op := g.await(leader, "vote", true)
-	if n := g.writesAsked(); !slices.Equal(n, []int{1, 1, 1, 1, 1}) {
+	if n := g.writesAsked(); !slices.Equal(n, []int{1, 1, 1, 0, 0}) {
 		return fmt.Sprintf("writes were asked for: %v", n)
 	}
-	for _, r := range []int{0, 3, 4} {
+	for _, r := range []int{0, 1, 2} {
 		if leader.core.DiskOp() >= op {
 			return fmt.Sprintf("the entry counts as on disk before replica %d has written it", r)
 		}
@@ -148,10 +148,9 @@ func paceWrites() string {
 		if leader.writes != step.writes {
 			return fmt.Sprintf("%d writes after entry %d, want %d", leader.writes, i, step.writes)
 		}
-		for _, h := range g.hosts[1:] {
-			if h.writes > i {
-				g.write(h)
-			}
+		if leader.writes > i {
+			g.write(leader)
+			g.write(g.hosts[1])
 		}
 	}
 	if due := leader.core.NextDeadline(); due > g.now.Add(writeEvery) {

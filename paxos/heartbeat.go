@@ -136,7 +136,7 @@ func (c *Core) sendHeartbeat() {
 	l.nonce++
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
-	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall(), Write: c.unwritten()}
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall(), Write: c.overdueWrite()}
 	c.learnClaims(claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -161,8 +161,9 @@ func (c *Core) stepHeartbeat(m *Message) {
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}
-	c.disk.asked, c.disk.nonce = max(c.disk.asked, hb.Write), hb.Nonce
-	c.echo(hb.Nonce)
+	if !c.noteWrite(&hb) {
+		c.echo(hb.Nonce)
+	}
 	if m.Op > c.log.last() {
 		c.askForGap()
 	}
