@@ -26,7 +26,7 @@ func moved(format string, args ...any) error { return MovedError(fmt.Sprintf(for
 // [MovedError].
 func (d *Dir) Check() error {
 	h := d.now.Load()
-	there, err := os.Stat(d.path)
+	there, err := os.Stat(d.reachable())
 	if err == nil && os.SameFile(there, h.info) {
 		return nil
 	}
@@ -76,13 +76,14 @@ func (h *handle) removed(place string) bool {
 // leaves one with files alone, because they can be the only copy of something. It creates
 // missing parents only if asked to.
 func (d *Dir) Recreate(parents bool) error {
-	if _, err := os.Stat(filepath.Dir(d.path)); err != nil && !parents {
+	path := d.reachable()
+	if _, err := os.Stat(filepath.Dir(path)); err != nil && !parents {
 		return err
 	}
-	if _, err := os.Stat(d.path); err != nil && !d.sameDevice() {
+	if _, err := os.Stat(path); err != nil && !d.sameDevice(path) {
 		return fmt.Errorf("the file system of %s is gone: mount it again, or create the directory", d.path)
 	}
-	h, err := d.openHandle()
+	h, err := d.openHandle(path)
 	if err != nil {
 		return err
 	}
@@ -102,9 +103,9 @@ func (d *Dir) Recreate(parents bool) error {
 }
 
 // sameDevice reports whether a new directory would be on the file system of the old one.
-func (d *Dir) sameDevice() bool {
+func (d *Dir) sameDevice(path string) bool {
 	device := d.now.Load().info.Sys().(*syscall.Stat_t).Dev
-	for at := d.path; at != filepath.Dir(at); {
+	for at := path; at != filepath.Dir(at); {
 		at = filepath.Dir(at)
 		if info, err := os.Stat(at); err == nil {
 			return info.Sys().(*syscall.Stat_t).Dev == device

@@ -25,6 +25,7 @@ var ErrLocked = errors.New("another process uses the directory")
 // Dir is an open directory. Any goroutine may use it. Names of files are relative to it.
 type Dir struct {
 	path   string // absolute
+	given  string // to Open
 	locked bool
 	now    atomic.Pointer[handle]
 
@@ -47,26 +48,38 @@ func Open(path string) (*Dir, error) { return open(path, false) }
 // OpenLocked is Open for a directory that only one process may use. It fails with [ErrLocked].
 func OpenLocked(path string) (*Dir, error) { return open(path, true) }
 
-func open(path string, locked bool) (*Dir, error) {
-	path, err := filepath.Abs(path)
+func open(given string, locked bool) (*Dir, error) {
+	path, err := filepath.Abs(given)
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{path: path, locked: locked, known: map[string]fs.FileInfo{}}
-	h, err := d.openHandle()
+	d := &Dir{path: path, given: given, locked: locked, known: map[string]fs.FileInfo{}}
+	h, err := d.openHandle(given)
 	if err != nil {
 		return nil, err
+	}
+	if !h.isAt(path) && h.isAt(h.place) { // Abs misreads ".." behind a symbolic link
+		d.path = h.place
 	}
 	d.now.Store(h)
 	return d, nil
 }
 
-func (d *Dir) openHandle() (h *handle, err error) {
-	if err := fsync.MkdirAll(d.path); err != nil {
+// reachable returns the path for system calls. The absolute one outlasts the working directory, but
+// it is of no use if the process may not search a directory above that.
+func (d *Dir) reachable() string {
+	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrPermission) {
+		return d.given
+	}
+	return d.path
+}
+
+func (d *Dir) openHandle(path string) (h *handle, err error) {
+	if err := fsync.MkdirAll(path); err != nil {
 		return nil, err
 	}
 	h = &handle{}
-	if h.root, err = os.OpenRoot(d.path); err != nil {
+	if h.root, err = os.OpenRoot(path); err != nil {
 		return nil, err
 	}
 	if h.file, err = h.root.Open("."); err == nil {

@@ -26,6 +26,10 @@ type Backup struct {
 	to string
 	// copied says how far the segments are copied that cannot be linked.
 	copied map[uint64]place
+	// newest is the newest checkpoint at the last update, or 0. updated says that there was an
+	// update.
+	newest  uint64
+	updated bool
 }
 
 var (
@@ -56,7 +60,8 @@ func (b *Backup) Written() (last time.Time) {
 	return last
 }
 
-// Update adds what the journal has gained.
+// Update adds what the journal has gained. If the journal has lost or dropped records since the
+// last update, the backup goes on behind them, and the error says so once.
 func (b *Backup) Update() error { return retry(b.from, b.update) }
 
 // retry repeats what has failed because files in a directory were removed or reused.
@@ -83,7 +88,7 @@ func (b *Backup) update() error {
 		if err := fsync.MkdirAll(to); err != nil {
 			return err
 		}
-		b.to, b.copied = to, map[uint64]place{}
+		b.to, b.copied, b.updated = to, map[uint64]place{}, false
 	}
 	needed, newest, err := b.addCheckpoints()
 	if err != nil {
@@ -93,12 +98,19 @@ func (b *Backup) update() error {
 	if d, err = survey(b.from); err != nil {
 		return err
 	}
+	if d.segments[0].first > needed { // the stream behind the older checkpoint may have been lost
+		needed = newest
+	}
 	if d.segments[0].first > needed {
 		return errMoved
 	}
+	from := needed
+	if b.updated {
+		from = min(from, b.newest)
+	}
 	var damaged error
 	for i, s := range d.segments {
-		if s.end <= needed {
+		if s.end <= from {
 			continue
 		}
 		err := b.addSegment(s, i == len(d.segments)-1)
@@ -113,7 +125,40 @@ func (b *Backup) update() error {
 	if now, _ := list(b.from, checkpointPrefix); len(now) > 0 && (now[0] > newest || damaged != nil && now[0] > needed) {
 		return errMoved
 	}
+	if damaged == nil && from < needed {
+		damaged = b.findGap(from, needed)
+	}
+	b.newest, b.updated = newest, true
 	return errors.Join(damaged, fsync.Dir(b.to))
+}
+
+// findGap returns an error unless the backup has the stream between two positions.
+func (b *Backup) findGap(from, to uint64) error {
+	d, err := survey(b.to)
+	if d == nil {
+		return err
+	}
+	for _, s := range d.segments {
+		if s.end <= from || s.first > from || from >= to {
+			continue
+		}
+		f, err := os.Open(numbered(b.to, segmentPrefix, s.Segment))
+		if err != nil {
+			return err
+		}
+		at := place{position: s.first}
+		b.scanner.reset(f)
+		for at.position < to && at.next(b.scanner, s.segmentID) != nil {
+		}
+		_ = f.Close()
+		from = min(at.position, s.end)
+	}
+	if from >= to {
+		return nil
+	}
+	return fmt.Errorf("the backup has a gap before %s, because the node has lost files or the backup "+
+		"was too slow: times in the gap cannot be restored, but later ones can",
+		numbered(b.to, checkpointPrefix, to))
 }
 
 // survey reads the first batch of each segment of any replica's journal. If a segment is removed

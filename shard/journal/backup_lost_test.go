@@ -2,6 +2,7 @@ package journal
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -34,6 +35,9 @@ func TestABackupContinuesAfterARepair(t *testing.T) {
 	_, err := h.repair()
 	succeed(t, err)
 	h.needsRepair()
+	if err := b.Update(); err == nil || !strings.Contains(err.Error(), "has a gap") {
+		t.Errorf("the gap is not reported: %v", err)
+	}
 	succeed(t, b.Update())
 	if why := h.replayBackup(b.Dir(), h.chosen); why != "" {
 		t.Error(why)

@@ -210,14 +210,17 @@ func (c *Checkpoint) commit() error {
 	return nil
 }
 
-// keep makes c the newest checkpoint, and removes those before the last two.
+// keep makes c the newest checkpoint, and removes those before the last two. If c closes a gap, it
+// removes all others, because no stream continues them.
 func (j *Journal) keep(c *Checkpoint) {
 	j.kept = append(j.kept, c.position)
-	for len(j.kept) > 2 {
+	gap := j.gap.position.Load()
+	closes := j.covered.Load() < gap && gap <= c.position
+	for len(j.kept) > 2 || closes && len(j.kept) > 1 {
 		_ = j.files.remove(numbered(j.cfg.Dir, checkpointPrefix, j.kept[0]))
 		j.kept = j.kept[1:]
 	}
-	if len(j.kept) == 2 {
+	if len(j.kept) == 2 || closes {
 		j.writer.segments.needed.Store(j.kept[0])
 	}
 	j.covered.Store(c.position)

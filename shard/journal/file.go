@@ -46,7 +46,7 @@ type systemFile struct {
 }
 
 func (s *system) open(path string) (file, int64, error) {
-	f, err := openDirect(s.dir, filepath.Base(path))
+	f, err := openDirect(s.dir, filepath.Base(path), os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/anodekv/anode/internal/opendir"
 )
 
-// openDirect opens a file for writes that bypass the page cache, or a usual one where the file
-// system has no such writes.
-func openDirect(dir *opendir.Dir, name string) (*os.File, error) {
-	f, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|unix.O_DIRECT)
+// openDirect opens a file that bypasses the page cache, or a usual one where the file system has no
+// such files.
+func openDirect(dir *opendir.Dir, name string, flag int) (*os.File, error) {
+	f, err := dir.OpenFile(name, flag|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) {
-		return dir.OpenFile(name, os.O_RDWR|os.O_CREATE)
+		return dir.OpenFile(name, flag)
 	}
 	return f, err
 }

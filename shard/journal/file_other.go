@@ -10,8 +10,8 @@ import (
 	"github.com/anodekv/anode/internal/opendir"
 )
 
-func openDirect(dir *opendir.Dir, name string) (*os.File, error) {
-	return dir.OpenFile(name, os.O_RDWR|os.O_CREATE)
+func openDirect(dir *opendir.Dir, name string, flag int) (*os.File, error) {
+	return dir.OpenFile(name, flag)
 }
 
 func (f *systemFile) write(offset int64, parts ...[]byte) error {

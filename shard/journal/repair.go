@@ -2,10 +2,12 @@ package journal
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"math"
+	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
 
 	"github.com/anodekv/anode/internal/opendir"
@@ -80,27 +82,54 @@ func (j *Journal) RepairFiles(create bool) (lost, err error) {
 			return lost, err
 		}
 	}
+	if j.Repaired() && w.segments.used[0].number < j.gap.segment {
+		w.segments.release()
+	}
 	return lost, moved
 }
 
 // lostFile checks the newest checkpoint and the segments that continue it.
 func (j *Journal) lostFile() error {
-	check := func(prefix string, number uint64) error {
-		return j.dir.CheckFile(numbered("", prefix, number))
-	}
 	covered, used := j.covered.Load(), j.writer.segments.used
 	if covered != 0 && covered >= j.gap.position.Load() {
-		if err := check(checkpointPrefix, covered); err != nil && j.covered.Load() == covered {
+		err := j.dir.CheckFile(numbered("", checkpointPrefix, covered))
+		if err != nil && j.covered.Load() == covered {
 			return err
 		}
 	}
 	for i, s := range used {
 		if s.number >= j.gap.segment && (i == len(used)-1 || used[i+1].first > covered) {
-			if err := check(segmentPrefix, s.number); err != nil {
+			if err := j.checkSegment(&used[i]); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
+}
+
+// checkSegment returns what has happened to a segment, or nil. The size of the file does not tell
+// all: a write makes a truncated file long again, with zeros in place of the batches.
+func (j *Journal) checkSegment(u *usedSegment) error {
+	name := numbered("", segmentPrefix, u.number)
+	if err := j.dir.CheckFile(name); err != nil || !u.written {
+		return err
+	}
+	f, err := openDirect(j.dir, name, os.O_RDONLY)
+	if err != nil {
+		return nil //nolint:nilerr // the next check tries again
+	}
+	defer f.Close()
+	b := aligned(block)
+	for _, offset := range []int64{u.checked, u.newest} {
+		n, err := f.ReadAt(b, offset)
+		if n == 0 && !errors.Is(err, io.EOF) {
+			return nil // writes report a disk that fails
+		}
+		if h, err := parseHeader(b[:n]); err != nil || h.Journal != j.id.Journal || h.Segment != u.number {
+			return fmt.Errorf("%s was truncated or overwritten", filepath.Join(j.dir.Path(), name))
+		}
+	}
+	u.written, u.checked = false, u.newest
 	return nil
 }
 
@@ -115,15 +144,11 @@ func (j *Journal) continueAfterGap() (err error) {
 		return err
 	}
 	j.gap.segment = s.id.Segment
-	// Files that are gone are neither reused nor checked.
-	s.used = slices.DeleteFunc(s.used, func(u usedSegment) bool {
-		name := numbered("", segmentPrefix, u.number)
-		if u.number == j.gap.segment || j.dir.CheckFile(name) == nil {
-			return false
-		}
-		_ = j.dir.Remove(name) // a truncated one is of no use
-		return true
-	})
+	// A damaged segment stays until there is a checkpoint: a start before that needs what is left.
+	for i := range len(s.used) - 1 {
+		u := &s.used[i]
+		u.failed = u.failed || j.checkSegment(u) != nil
+	}
 	j.gap.position.Store(s.position)
 	return nil
 }

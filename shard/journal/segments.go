@@ -43,6 +43,10 @@ type usedSegment struct {
 	number uint64
 	first  uint64
 	failed bool // never written again, not even when it is free
+	// written says that there was a write since the last check. newest is the offset of the last
+	// write, and checked is what newest was at that check.
+	written         bool
+	newest, checked int64
 }
 
 func newSegments(dir string, f files, limit int, id segmentID) *segments {
@@ -111,6 +115,8 @@ func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
 	if begins {
 		s.used = append(s.used, usedSegment{number: s.id.Segment, first: s.position})
 	}
+	u := &s.used[len(s.used)-1]
+	u.written, u.newest = true, s.offset
 	s.offset, s.position, s.previous = s.offset+size, position, sum
 	s.size = max(s.size, s.offset) // grow must not overwrite the batches
 	return size, nil

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"sync"
+	"syscall"
 	"time"
 
 	"github.com/anodekv/anode/internal/opendir"
@@ -29,7 +31,7 @@ const (
 
 // fileWatch is the state of [Node.watchFiles]. Other goroutines use only the channels.
 type fileWatch struct {
-	// asked takes requests for a check. The answer is whether a repair is under way.
+	// asked takes requests for a check. The answer is whether a repair can go on.
 	asked chan chan bool
 	ended <-chan struct{} // closed when the node stops
 	// lost is what has begun the last repair, and repairedAt is when that ended, or zero.
@@ -43,7 +45,8 @@ type findings struct {
 	lost error
 	// stuck says why a repair fails. moved says where a directory is that the node still uses.
 	stuck, moved error
-	repairing    bool
+	// repairing says that a journal lacks only its checkpoint, whatever is stuck elsewhere.
+	repairing bool
 }
 
 // add adds the results of a step.
@@ -90,7 +93,7 @@ func (n *Node) watchFiles(run context.Context) {
 		}
 		n.reportFiles(time.Now(), &found)
 		if answer != nil {
-			answer <- found.repairing && found.stuck == nil
+			answer <- found.repairing
 		}
 	}
 }
@@ -123,10 +126,33 @@ func (n *Node) repairFiles() (f findings) {
 			s.journal.Suspend()
 			continue
 		}
-		f.add(s.journal.RepairFiles(away == nil))
-		f.repairing = f.repairing || !s.journal.Repaired()
+		lost, err := s.journal.RepairFiles(away == nil)
+		f.add(lost, err)
+		if s.needsRepair() && (err == nil || errors.As(err, new(opendir.MovedError))) {
+			f.repairing = true
+			f.add(nil, n.checkpointFailure(s))
+		}
 	}
 	return f
+}
+
+// needsRepair reports whether the disk lacks what the journal has lost. Any goroutine may call it.
+func (s *hosted) needsRepair() bool {
+	return s.loop.Load() != nil && s.journal != nil && !s.journal.Repaired()
+}
+
+// checkpointFailure says why the last checkpoint of a replica has failed, or returns nil.
+func (n *Node) checkpointFailure(s *hosted) error {
+	failed := s.noCheckpoint.Load()
+	if failed == nil {
+		return nil
+	}
+	err := *failed
+	// Each try has another file, and a problem is logged whenever its text changes.
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		err = errno
+	}
+	return fmt.Errorf("a checkpoint in %s fails: %w", JournalDir(n.cfg.DataDir, s.Group), err)
 }
 
 // repairPromise writes the promise file of a replica again if it is lost.
@@ -203,17 +229,24 @@ func (w *fileWatch) diagnose(f *findings) admin.Problem {
 // awaitFiles checks the files before a stop, and waits for a repair. It logs an error if the next
 // start will not find the data.
 func (n *Node) awaitFiles(ctx context.Context, report func(string)) {
-	repairing := n.askFiles(ctx)
-	if repairing {
-		const why = "writes its data to the disk again, because files were lost"
-		n.cfg.Log.Warn("the node waits before it stops: it "+why, "at_most", n.cfg.StopWait)
-		if report != nil {
-			report("waits before it stops: " + why)
-		}
+	end := time.Now().Add(n.cfg.StopWait)
+	ctx, cancel := context.WithTimeout(ctx, max(n.cfg.StopWait, diskPatience))
+	defer cancel()
+	var once sync.Once
+	waits := func(why string) {
+		once.Do(func() {
+			n.cfg.Log.Warn("the node waits before it stops: it "+why, "at_most", n.cfg.StopWait)
+			if report != nil {
+				report("waits before it stops: " + why)
+			}
+		})
 	}
-	for end := time.Now().Add(n.cfg.StopWait); repairing && time.Now().Before(end); {
+	for n.askFiles(ctx, func() { waits("checks its files, and the disk is slow") }) {
+		waits("writes its data to the disk again, because files were lost")
+		if time.Now().After(end) {
+			break
+		}
 		time.Sleep(stopPoll)
-		repairing = n.askFiles(ctx)
 	}
 	for _, p := range n.problems.open() {
 		if p.Cause == admin.CauseDisk && p.Shard == nil && p.Severity == admin.Failure {
@@ -223,14 +256,17 @@ func (n *Node) awaitFiles(ctx context.Context, report func(string)) {
 	}
 }
 
-// askFiles has the files checked now, and reports whether a repair is under way.
-func (n *Node) askFiles(ctx context.Context) (repairing bool) {
-	ctx, cancel := context.WithTimeout(ctx, diskPatience)
-	defer cancel()
+// askFiles has the files checked now, and reports whether a repair can go on. It calls slow if the
+// check takes long, and waits on: a repair writes to the disk, too.
+func (n *Node) askFiles(ctx context.Context, slow func()) (repairing bool) {
+	late := time.After(filesEvery)
 	answer := make(chan bool, 1)
-	for asked := n.files.asked; ; asked = nil {
+	for asked := n.files.asked; ; {
 		select {
 		case asked <- answer:
+			asked = nil
+		case <-late:
+			slow()
 		case repairing = <-answer:
 			return repairing
 		case <-n.files.ended:

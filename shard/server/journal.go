@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -249,7 +250,8 @@ func (n *Node) shardConfig(place shard.ReplicaRef) participant.Config {
 	return participant.Config{Group: wire.GroupID(place.Group), Map: n.cfg.Topology.Map, HistoryBytes: n.cfg.WatchHistory}
 }
 
-// writeCheckpoints writes checkpoints, one at a time, until the context ends.
+// writeCheckpoints writes checkpoints, one at a time, until the context ends. Those that repair a
+// journal come first.
 func (n *Node) writeCheckpoints(run context.Context) {
 	tick := time.NewTicker(checkpointEvery)
 	defer tick.Stop()
@@ -259,8 +261,12 @@ func (n *Node) writeCheckpoints(run context.Context) {
 			return
 		case <-tick.C:
 		}
-		for _, s := range n.hosted {
+		for rest := slices.Clone(n.hosted); len(rest) > 0; {
+			i := max(0, slices.IndexFunc(rest, (*hosted).needsRepair))
+			s := rest[i]
+			rest = slices.Delete(rest, i, i+1)
 			if err := n.checkpoint(run, s); err != nil && run.Err() == nil {
+				s.noCheckpoint.Store(&err)
 				n.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
 			}
 		}
@@ -302,15 +308,17 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 		}
 		return failed
 	}
-	err = s.writeSnapshot(run, file, state, rest)
+	if err = n.writeSnapshot(run, s, file, state, rest); err == nil {
+		s.noCheckpoint.Store(nil)
+	}
 	// A replica that has ended makes no copies.
 	_ = s.do(run, func(*replica.Replica) { state.Release() })
 	return err
 }
 
 // writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
-// keeps pace with the journal.
-func (s *hosted) writeSnapshot(run context.Context, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
+// keeps pace with the journal, and hurries while any journal waits for its repair.
+func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
 	var cursor []byte
 	for last := false; !last; {
 		began := time.Now()
@@ -326,7 +334,7 @@ func (s *hosted) writeSnapshot(run context.Context, file *journal.Checkpoint, st
 			return err
 		}
 		cursor, last = next, end
-		if file.Behind() {
+		if file.Behind() || slices.ContainsFunc(n.hosted, (*hosted).needsRepair) {
 			continue
 		}
 		select {

@@ -72,6 +72,8 @@ type hosted struct {
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
 	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
+	// noCheckpoint says why the last checkpoint has failed. It is nil if it has not.
+	noCheckpoint atomic.Pointer[error]
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error

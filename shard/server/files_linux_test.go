@@ -1,0 +1,165 @@
+//go:build slow
+
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// loneNode is a cluster of one node with its data on disk.
+type loneNode struct {
+	*Node
+	t   *testing.T
+	ctx context.Context
+}
+
+// startLoneNode starts a node, and writes ten values of a size.
+func startLoneNode(t *testing.T, dir string, shards, size int) loneNode {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
+	top := shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(shards)), Nodes: []shard.Node{{Name: "n", Host: host, Port: 12000}}}
+	top.Groups = shard.Place(top.Nodes, shards, 1)
+	node, err := Start(context.Background(), Config{Topology: top, Name: "n", DataDir: dir, Durability: Sync, StopWait: time.Minute})
+	n := loneNode{node, t, ctx}
+	n.must(err)
+	t.Cleanup(node.Stop)
+	db, err := client.Open(ctx, client.Config{Servers: []string{host + ":12000"}})
+	n.must(err)
+	defer db.Close()
+	for i := range 10 {
+		n.must(db.Put(ctx, fmt.Sprint(i), make([]byte, size)))
+	}
+	return n
+}
+
+func (n loneNode) must(errs ...error) {
+	n.t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// reports waits for a problem with a text.
+func (n loneNode) reports(text string) {
+	n.t.Helper()
+	for !strings.Contains(fmt.Sprint(n.problems.open()), text) {
+		if n.ctx.Err() != nil {
+			n.t.Fatalf("no problem says %q: %v", text, n.problems.open())
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// block puts another directory in the place of a journal, which then cannot be repaired.
+func (n loneNode) block(id shard.ID) {
+	dir, other := JournalDir(n.cfg.DataDir, id), filepath.Join(n.cfg.DataDir, "other")
+	n.must(os.MkdirAll(filepath.Join(other, "file"), 0o700))
+	n.must(os.Rename(dir, dir+"-away"), os.Rename(other, dir), os.RemoveAll(dir+"-away"))
+	n.reports("another directory is in its place")
+}
+
+// loseSegments moves the segments of a journal out of it, which frees no room.
+func (n loneNode) loseSegments(id shard.ID) {
+	paths, err := filepath.Glob(filepath.Join(JournalDir(n.cfg.DataDir, id), "log-*"))
+	n.must(err)
+	for _, path := range paths {
+		n.must(os.Rename(path, filepath.Join(n.cfg.DataDir, filepath.Base(path))))
+	}
+}
+
+func TestSlowAStopAwaitsARepairWhileAnotherIsStuck(t *testing.T) {
+	t.Parallel()
+	n := startLoneNode(t, t.TempDir(), 2, 1)
+	n.block(0)
+	n.loseSegments(1)
+	n.AwaitStop(n.ctx, nil)
+	if !n.hosted[1].journal.Repaired() {
+		t.Error("the node stops before its repair has ended")
+	}
+	if n.ctx.Err() != nil {
+		t.Error("the node waits for a repair that is stuck")
+	}
+}
+
+func TestSlowAStopAwaitsASlowCheck(t *testing.T) {
+	t.Parallel()
+	n := &Node{cfg: Config{StopWait: time.Minute, Log: slog.New(slog.DiscardHandler)}}
+	n.files.asked = make(chan chan bool)
+	stops := make(chan string, 1)
+	go func() {
+		said := ""
+		n.awaitFiles(t.Context(), func(text string) { said = text })
+		stops <- said
+	}()
+	answer := <-n.files.asked
+	select {
+	case <-stops:
+		t.Fatal("the node stops before the check has ended")
+	case <-time.After(diskPatience + time.Second):
+	}
+	answer <- true
+	(<-n.files.asked) <- false
+	if said := <-stops; !strings.Contains(said, "the disk is slow") {
+		t.Errorf("the node says %q", said)
+	}
+}
+
+// A repair has to wait for the checkpoint that is being written.
+func TestSlowACheckpointHurriesForARepair(t *testing.T) {
+	t.Parallel()
+	n := startLoneNode(t, t.TempDir(), 2, 1)
+	n.block(1)
+	s := n.hosted[0]
+	var file *journal.Checkpoint
+	var state *participant.Snapshot
+	for file == nil {
+		n.must(s.do(n.ctx, func(r *replica.Replica) {
+			if snapshot, records, ok := r.Engine().(*multipaxos.Engine).Checkpoint(); ok {
+				state = snapshot
+				file, _ = s.journal.BeginCheckpoint(snapshot.Op(), records)
+			}
+		}))
+	}
+	const forHours = 1e8
+	n.must(n.writeSnapshot(n.ctx, s, file, state, forHours))
+}
+
+func TestSlowARepairNamesAFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=32m")
+	if err != nil && os.Getenv("ANODE_BPF_REQUIRED") != "1" {
+		t.Skip("only root can make a file system:", err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	n := startLoneNode(t, dir, 1, 300_000)
+	var disk syscall.Statfs_t
+	n.must(syscall.Statfs(dir, &disk))
+	filler := filepath.Join(dir, "filler")
+	const room = 3 << 19 // for a segment, but not for the checkpoint
+	n.must(os.WriteFile(filler, make([]byte, int64(disk.Bavail)*disk.Bsize-room), 0o600))
+	n.loseSegments(0)
+	n.reports("fails: no space left on device")
+	n.must(os.Remove(filler))
+	n.reports("nothing is lost")
+}
