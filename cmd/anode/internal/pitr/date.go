@@ -21,9 +21,11 @@ const leastStep = 5 * participant.MaxAhead
 // crossing is a place in a log where the wall clocks pass the time of day that is asked for.
 type crossing struct {
 	// from and to are the times of day on both sides. stepped: the log says that the clocks were
-	// set.
-	from, to txn.Timestamp
-	stepped  bool
+	// set. hole: the entries in between are missing.
+	from, to      txn.Timestamp
+	stepped, hole bool
+	// shift is how far the wall clocks were ahead of the steady clock there.
+	shift txn.Timestamp
 	// clock is the shard's clock there. written is the time of the last write that a dump must
 	// have, and next that of the first one that it must not have.
 	clock, written, next txn.Timestamp
@@ -51,7 +53,7 @@ func (d *dating) reachWall(wall txn.Timestamp, stepped bool) {
 	}
 	if !d.crossed && d.wall <= d.at && d.at < wall {
 		c := crossing{from: d.wall, to: wall, stepped: stepped && wall-d.wall > leastStep, clock: d.clock, written: d.written, next: twopc.Never}
-		if d.hole { // only commit times can tell whether the checkpoint after it is early enough
+		if c.shift, c.hole = d.shift, d.hole; d.hole { // only commit times can tell whether the checkpoint after it is early enough
 			c.clock, c.written, c.stepped = 0, twopc.Never, d.undated >= d.at
 		}
 		d.crossed, d.crossings = true, append(d.crossings, c)
@@ -90,6 +92,28 @@ func (r *replica) date(at txn.Timestamp) *dating {
 	return d
 }
 
+func (d *dating) crossesInHole() bool {
+	return slices.ContainsFunc(d.crossings, func(c crossing) bool { return c.hole })
+}
+
+// dateBest dates a time of day by the replica that begins before it, and ends last. If that has a
+// hole there, another one may have the entries.
+func dateBest(replicas []*replica, at txn.Timestamp) *dating {
+	replicas = slices.Clone(replicas)
+	slices.SortStableFunc(replicas, func(x, y *replica) int {
+		return cmp.Or(cmp.Compare(max(x.starts[0].clock, at), max(y.starts[0].clock, at)), cmp.Compare(y.end, x.end))
+	})
+	best := replicas[0].date(at)
+	if best.crossesInHole() {
+		for _, r := range replicas[1:] {
+			if d := r.date(at); r.starts[0].clock <= at && len(d.crossings) >= len(best.crossings) && !d.crossesInHole() {
+				return d
+			}
+		}
+	}
+	return best
+}
+
 // crossing returns where the time of day really was. If clocks were set back, the log may pass it
 // twice. Then one of the crossings is the wrong step, or lies in the time with wrong clocks.
 func (d *dating) crossing() (crossing, error) {
@@ -108,15 +132,30 @@ func (d *dating) crossing() (crossing, error) {
 		return usable[0], nil
 	case len(usable) > 1:
 		return first, errors.New("the clocks of its nodes were set back, and showed that time twice")
+	case first.hole:
+		return first, fmt.Errorf("its backup has a gap from %s to %s, and its clocks have been wrong", formatTime(first.from), formatTime(first.to))
 	case d.wall <= d.at:
 		return first, fmt.Errorf("the clocks of its nodes were ahead, and after their correction the backup ends at %s", formatTime(d.wall))
 	}
 	return first, fmt.Errorf("the clocks of its nodes were wrong, and went from %s to %s", formatTime(first.from), formatTime(first.to))
 }
 
+// shifts has the shift of the steady clock at the time of day that is restored, for the shards
+// whose clocks may have stepped since. No commit time tells it, because a step does not move the
+// shard's clock.
+type shifts map[shard.ID]txn.Timestamp
+
+// of returns the shift of a shard, whose state is of that time or a little later.
+func (s shifts) of(id shard.ID, state *participant.Reader) txn.Timestamp {
+	if shift, ok := s[id]; ok {
+		return shift
+	}
+	return state.Store().Shift()
+}
+
 // commitTime returns the commit time up to which transactions belong to a time of day. Both are the
-// same, unless clocks were wrong. end is the end of the backup.
-func (a *Archive) commitTime(at, end txn.Timestamp) (txn.Timestamp, error) {
+// same, unless clocks were wrong. end is the end of the backup. It fills in then.
+func (a *Archive) commitTime(at, end txn.Timestamp, then shifts) (txn.Timestamp, error) {
 	if !slices.ContainsFunc(slices.Concat(a.replicas...), func(r *replica) bool { return r.undated >= at }) {
 		return at, nil
 	}
@@ -124,17 +163,16 @@ func (a *Archive) commitTime(at, end txn.Timestamp) (txn.Timestamp, error) {
 	var clock, written txn.Timestamp
 	last := end
 	for id, replicas := range a.replicas {
-		// The best replica begins before the time, and ends last.
-		r := slices.MaxFunc(replicas, func(x, y *replica) int {
-			return cmp.Or(cmp.Compare(max(y.starts[0].clock, at), max(x.starts[0].clock, at)), cmp.Compare(x.end, y.end))
-		})
-		d := r.date(at)
+		d := dateBest(replicas, at)
 		c, err := d.crossing()
 		if err != nil {
 			return 0, fmt.Errorf("nobody can tell what %v held at %s: %w%s", shard.ID(id), formatTime(at), err, hint)
 		}
 		if len(d.crossings) == 0 {
 			return at, nil
+		}
+		if !c.hole {
+			then[shard.ID(id)] = c.shift
 		}
 		clock, written, last = max(clock, c.clock), max(written, c.written), min(last, c.next-1)
 	}

@@ -27,9 +27,9 @@ func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Su
 	if begin.After(end) {
 		return s, fmt.Errorf("the backup is not complete yet: one shard begins at %s, and another one ends at %s", begin.Format(timeFormat), end.Format(timeFormat))
 	}
-	asked := txn.Timestamp(at.UnixNano())
+	asked, then := txn.Timestamp(at.UnixNano()), shifts{}
 	if !at.IsZero() {
-		if t, err = a.commitTime(asked, t); err != nil {
+		if t, err = a.commitTime(asked, t, then); err != nil {
 			return s, err
 		}
 	}
@@ -42,7 +42,7 @@ func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Su
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(parts)) }()
 	for {
-		late, undecided, err := a.writeParts(parts, t, progress)
+		late, undecided, err := a.writeParts(parts, t, then, progress)
 		switch {
 		case err != nil:
 			return s, err
@@ -76,12 +76,12 @@ func also(reasons []error) error {
 
 // writeParts writes the keys of each shard to a file of its own. It returns what has to be written
 // over them, or the time of the first vote whose outcome is not in the backup.
-func (a *Archive) writeParts(dir string, at txn.Timestamp, progress io.Writer) (late []txn.Write, undecided txn.Timestamp, err error) {
+func (a *Archive) writeParts(dir string, at txn.Timestamp, then shifts, progress io.Writer) (late []txn.Write, undecided txn.Timestamp, err error) {
 	for i := range a.replicas {
 		id := shard.ID(i)
 		fmt.Fprintf(progress, "reading %v of %d at %s\n", id, len(a.replicas), formatTime(at))
-		writes, first, err := a.replayShard(id, at, func(state *participant.Reader) error {
-			return a.writePart(partPath(dir, id), state, at)
+		writes, first, err := a.replayShard(id, at, then, func(state *participant.Reader) error {
+			return a.writePart(partPath(dir, id), state, at, then.of(id, state))
 		})
 		if err != nil {
 			return nil, 0, err
@@ -96,11 +96,14 @@ func (a *Archive) writeParts(dir string, at txn.Timestamp, progress io.Writer) (
 
 func partPath(dir string, id shard.ID) string { return filepath.Join(dir, fmt.Sprint(uint32(id))) }
 
-func (a *Archive) writePart(path string, state *participant.Reader, at txn.Timestamp) error {
+func (a *Archive) writePart(path string, state *participant.Reader, at, shift txn.Timestamp) error {
 	_, err := a.create(path, at, func(w *dump.Writer) error {
 		for key, v := range state.Store().Walk(nil, nil, at, false) {
 			if v.Deleted || dump.Omits(key) {
 				continue
+			}
+			if v.Steady != 0 {
+				v.Expires = max(txn.Expiry(-v.Steady).Time(shift), 1)
 			}
 			if err := w.AddExpiring(key, v.Value, v.Expires); err != nil {
 				return err

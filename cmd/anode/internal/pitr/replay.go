@@ -20,7 +20,9 @@ import (
 // replay builds the state of a shard at a time. It is a [journal.Loader].
 type replay struct {
 	*multipaxos.Saved
-	at txn.Timestamp
+	id   shard.ID
+	at   txn.Timestamp
+	then shifts
 	// keep is called with the state when the log has reached the time.
 	keep func(*participant.Reader) error
 	err  error // of keep
@@ -89,12 +91,13 @@ func (r *replay) settle() {
 		if result.Status != txn.StatusCommitted || result.Time > r.at {
 			continue
 		}
+		start := r.State().TTLStart(vote, result.Time) - r.State().Store().Shift() + r.then.of(r.id, r.State())
 		for _, w := range result.Released.Writes {
 			if dump.Omits(w.Key) {
 				continue
 			}
 			r.late = append(r.late, txn.Write{Key: bytes.Clone(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete,
-				Expiry: txn.Expiry(w.Expiry.Time(r.State().TTLStart(vote, result.Time)))})
+				Expiry: txn.Expiry(w.Expiry.Time(start))})
 		}
 	}
 }
@@ -112,7 +115,7 @@ func (r *replay) undecided() (first txn.Timestamp) {
 // replayShard calls keep with the state of a shard at a time, perhaps several times: the last call
 // counts. It returns the writes that belong to the time and are not in that state. If the log ends
 // too early to know them, it returns the time of the first vote that is undecided.
-func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, keep func(*participant.Reader) error) (late []txn.Write, undecided txn.Timestamp, err error) {
+func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep func(*participant.Reader) error) (late []txn.Write, undecided txn.Timestamp, err error) {
 	replicas := slices.Clone(a.replicas[id])
 	slices.SortStableFunc(replicas, func(x, y *replica) int { return cmp.Compare(y.end, x.end) })
 	bad, lost := slices.Clone(a.Damaged), lossesOf(replicas)
@@ -122,7 +125,7 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, keep func(*particip
 				continue
 			}
 			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, participant.NewestLevel),
-				at: at, keep: keep, begun: s.checkpoint > 0}
+				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {
 				return nil, 0, isNewer(from.dir)
