@@ -1,7 +1,9 @@
 package command
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
@@ -63,6 +65,17 @@ func del(c *call) {
 
 func exists(c *call) { c.w.Int(existing(c.getAll(c.keys(1, len(c.args))...))) }
 
+// moved returns the expiry of the command's key as another key must get it. Shards report a time to
+// live as a time of day, and as that it would not follow a step of the clocks. Redis clients name
+// times of day in whole milliseconds. A time to live ends at any nanosecond, so only one in a
+// million is taken for a time of day.
+func (c *call) moved(e expiry) expiry {
+	if e.at.Nanosecond()%int(time.Millisecond) == 0 || e.at.UnixNano() == math.MaxInt64 {
+		return e
+	}
+	return expiry{ttl: max(e.at.Sub(c.now()), 1)}
+}
+
 // rename moves only the root of a collection. The elements keep their keys and their shard.
 func rename(c *call, replace bool) (renamed bool) {
 	from, to := c.key(1), c.key(2)
@@ -73,7 +86,7 @@ func rename(c *call, replace bool) (renamed bool) {
 	case from == to, values[1] != nil && !replace:
 		return false
 	}
-	c.put(to, values[0], c.expiryOf(from))
+	c.put(to, values[0], c.moved(c.expiryOf(from)))
 	c.delete(from)
 	if root, ok := encoding.DecodeRoot(values[0]); ok {
 		c.put(root.Owner(), []byte(to), expiry{})
@@ -98,10 +111,10 @@ func copyKey(c *call) {
 	switch t := encoding.TypeOf(values[0]); {
 	case !ok:
 	case t == encoding.String:
-		c.put(to, values[0], c.expiryOf(from))
+		c.put(to, values[0], c.moved(c.expiryOf(from)))
 	default:
 		source, target := c.open(from, t), c.replace(to, t)
-		target.Count, target.First, target.expiry = source.Count, source.First, source.expiry
+		target.Count, target.First, target.expiry = source.Count, source.First, c.moved(source.expiry)
 		for suffix, value := range source.scan("", "\xff", false, 0) {
 			c.load(len(value))
 			target.put(suffix, value)
