@@ -106,6 +106,14 @@ func (c *cluster) hadExpiry(g wire.GroupID, v *mvcc.Version, expires txn.Timesta
 
 // judgeSightings checks that all expiries of a value are one time: of day, or by the steady clock
 // if it was written with a time to live.
+//
+// "Commit time plus time to live" is one of them only after undated. A time to live counts from the
+// time of its entry if the shard's clock is ahead, or if a step lies between vote and commit. The
+// client learns neither that time nor whether this was so. The bound also leaves out the commits
+// before the first such event. But a replica cannot foresee one, so it computes their expiries as
+// in the runs without any, which check all commits. What replicas and watches show of a value is
+// still compared, and checkSweeps holds each deletion against it. That a time to live is real time
+// across a step is left to the tests of package multipaxos, which know when each key was written.
 func (c *cluster) judgeSightings() (wrong error) {
 	possible := map[string][]txn.Timestamp{}
 	for _, x := range c.expiries.sightings {
