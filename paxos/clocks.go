@@ -40,7 +40,14 @@ func (c *Core) SetWall(now Time, wall int64) { c.clocks.learn(c.cfg.Self, wall, 
 
 // Wall returns the median of the known wall clocks of the group. If their number is even, it
 // returns the lower one of the two in the middle.
-func (c *Core) Wall(now Time) int64 {
+func (c *Core) Wall(now Time) int64 { return c.rankedWall(now, (c.clocks.count()-1)/2) }
+
+// LatestWall returns the latest that [Core.Wall] can be once all clocks of the group are known.
+// Only a leader that serves knows enough of them for that.
+func (c *Core) LatestWall(now Time) int64 { return c.rankedWall(now, c.f) }
+
+// rankedWall returns the known wall clock that has rank others below it, or else the highest.
+func (c *Core) rankedWall(now Time, rank int) int64 {
 	k := &c.clocks
 	var sorted [wire.MaxReplicas]int64
 	n := 0
@@ -54,7 +61,7 @@ func (c *Core) Wall(now Time) int64 {
 		return 0
 	}
 	slices.Sort(sorted[:n])
-	return int64(now) + sorted[(n-1)/2]
+	return int64(now) + sorted[min(rank, n-1)]
 }
 
 func (c *Core) ownWall() int64 { return int64(c.now) + c.clocks.ahead[c.cfg.Self] }

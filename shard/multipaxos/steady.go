@@ -58,7 +58,13 @@ func (e *Engine) watchSteps(now wire.Time) {
 		var last txn.Timestamp
 		last, c.shift = e.state.Steady()
 		if c.leads = true; c.time == 0 {
-			c.time, c.at = max(wall-c.shift, last), now
+			// A clock that is behind the log says nothing about the time that has passed since. If
+			// fewer than a majority are, another one counts.
+			trusted := wall
+			if wall-c.shift < last-leastStep {
+				trusted = txn.Timestamp(e.core.LatestWall(now))
+			}
+			c.time, c.at = max(trusted-c.shift, last), now
 		}
 	}
 	if c.compare(now, wall) {
