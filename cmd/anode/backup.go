@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"syscall"
 	"time"
 
@@ -112,6 +111,7 @@ type backupRun struct {
 	keep   time.Duration
 	output string
 	began  time.Time
+	clock  keepClock
 }
 
 // begin reads the configuration, and opens the backup.
@@ -221,17 +221,15 @@ func pauseBackup(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// dropOld removes what is older than --keep. A clock that is ahead must not make everything look
-// old, so the earliest of three counts: that of this host, that of the shards, and the time that
-// has passed since the command began.
+// dropOld removes what is older than --keep.
 func (r *backupRun) dropOld(ctx context.Context) error {
-	times := []time.Time{time.Now().Round(0), r.began.Round(0).Add(time.Since(r.began))}
 	ctx, cancel := context.WithTimeout(ctx, r.reach.Timeout)
 	defer cancel()
-	if now, err := r.db.Now(ctx); err == nil { // the next moment reports a cluster that does not answer
-		times = append(times, now)
+	shards, err := r.db.Now(ctx)
+	if err != nil { // the next moment reports a cluster that does not answer
+		shards = time.Time{}
 	}
-	return r.Drop(slices.MinFunc(times, time.Time.Compare).Add(-r.keep))
+	return r.Drop(r.clock.now(time.Now().Round(0), shards, time.Since(r.began), r.cmd.ErrOrStderr()).Add(-r.keep))
 }
 
 // unconfirmed is the error if the cluster does not answer. The files are saved.

@@ -27,13 +27,7 @@ func startWithClocks(t *testing.T) (p *processes, db *client.Client, set func(ah
 		t.Fatalf("%v: %s", err, out)
 	}
 	for i := range p.nodes {
-		cmd := exec.CommandContext(t.Context(), node, "serve", "--config", filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
-		cmd.Env = append(os.Environ(), "ANODE_CLOCKS="+p.dir)
-		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-		cmd.WaitDelay = patience
-		succeeds(t, cmd.Start())
-		t.Cleanup(func() { _ = cmd.Wait() }) // the context has ended, that is its error
-		p.nodes[i] = cmd
+		p.startWithClock(i, 0)
 	}
 	for i := range p.nodes {
 		p.healthy(i)
@@ -51,6 +45,29 @@ func startWithClocks(t *testing.T) (p *processes, db *client.Client, set func(ah
 				return err == nil && (time.Until(now)-ahead).Abs() < 10*time.Minute
 			})
 		}
+	}
+}
+
+// startWithClock starts a node of [startWithClocks] whose clock is wrong from the beginning.
+func (p *processes) startWithClock(i int, ahead time.Duration) {
+	cmd := exec.CommandContext(p.t.Context(), "sh", "-c", `echo "$1" >"$ANODE_CLOCKS/$$" && exec "$ANODE_CLOCKS/anode" serve --config "$2"`,
+		"sh", fmt.Sprintf(`{"Wall":%d}`, ahead), filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
+	cmd.Env = append(os.Environ(), "ANODE_CLOCKS="+p.dir)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = patience
+	succeeds(p.t, cmd.Start())
+	p.t.Cleanup(func() { _ = cmd.Wait() }) // the context has ended, that is its error
+	p.nodes[i] = cmd
+}
+
+// stopWithClocks stops all nodes of [startWithClocks] in order.
+func (p *processes) stopWithClocks() {
+	p.level()
+	for _, n := range p.nodes {
+		succeeds(p.t, n.Process.Signal(os.Interrupt))
+	}
+	for _, n := range p.nodes {
+		succeeds(p.t, n.Wait())
 	}
 }
 
@@ -118,5 +135,71 @@ func TestSlowClocksWereAhead(t *testing.T) {
 	put(10)
 	if n, errs := restorable(t, "--at", at, once); n != want && !strings.Contains(errs, "clocks") {
 		t.Errorf("%d keys at %s, want %d: %s", n, at, want, errs)
+	}
+}
+
+// The cluster is down for eight hours. Its first leader knows two clocks, and one is far behind.
+func TestSlowOneWrongClockAtARestart(t *testing.T) {
+	t.Parallel()
+	const down = 8 * time.Hour
+	p, db, _ := startWithClocks(t)
+	ctx := within(t, 5*patience)
+	succeeds(t, db.Put(ctx, "k", nil, client.WithTTL(down+time.Hour)))
+	p.stopWithClocks()
+	p.startWithClock(0, down)
+	p.startWithClock(1, -10_000*time.Hour)
+	db = p.open()
+	succeeds(t, db.Put(ctx, keyOf(0), nil), db.Put(ctx, keyOf(1), nil))
+	p.startWithClock(2, down)
+	var now, expires time.Time
+	await(t, "the shard has the time", func() bool {
+		var err error
+		now, err = db.NowFor(ctx, "k")
+		return err == nil && time.Until(now) > down/2
+	})
+	succeeds(t, db.Put(ctx, keyOf(0), nil), db.Put(ctx, keyOf(1), nil)) // after the step in the log
+	succeeds(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+		expires, err = tx.Expires(ctx, "k")
+		return err
+	}))
+	if left := expires.Sub(now); left > time.Hour+time.Minute || left < time.Hour/2 {
+		t.Errorf("%v are left of the last hour", left)
+	}
+}
+
+// Only one shard is written while the clocks are ahead, and the backup cannot reach the cluster.
+func TestSlowABackupThatLacksWrites(t *testing.T) {
+	t.Parallel()
+	p, db, set := startWithClocks(t)
+	ctx, dir, config := within(t, 5*patience), filepath.Join(p.dir, "backup"), filepath.Join(p.dir, "2.yaml")
+	first := p.open() // its sessions end while the clocks are right
+	succeeds(t, first.Put(ctx, keyOf(0), nil))
+	_, err := first.Snapshot(ctx)
+	succeeds(t, err, first.Close())
+	set(8 * time.Hour)
+	for range 3 { // a journal does not say that its last entry is chosen
+		succeeds(t, db.Put(ctx, keyOf(0), []byte("later")))
+	}
+	p.stopWithClocks()
+	if _, errs, _ := run(t, "backup", "--config", config, "--timeout", "100ms", dir); !strings.Contains(errs, "the files are saved") {
+		t.Fatal(errs)
+	}
+	out, errs, exit := run(t, "restore", "--check", "-o", "json", dir)
+	if exit != 1 || !strings.Contains(out, `"result":"incomplete"`) || !strings.Contains(errs, "lacks writes") {
+		t.Errorf("--check: exit code %d, %s%s", exit, out, errs)
+	}
+	empty := withSettings(t, "")
+	succeeds(t, os.Symlink(filepath.Join(p.dir, "anode"), filepath.Join(empty.dir, "anode")))
+	for i := range empty.nodes {
+		empty.startWithClock(i, 0)
+	}
+	empty.healthy(0)
+	config = filepath.Join(empty.dir, "0.yaml")
+	if out, errs, exit = run(t, "restore", "--config", config, dir); exit != 1 || !strings.Contains(errs, "--incomplete") {
+		t.Errorf("exit code %d, %s%s", exit, out, errs)
+	}
+	out, errs, exit = run(t, "restore", "--config", config, "--incomplete", dir)
+	if exit != 0 || !strings.Contains(out, "1 of 1 keys") || !strings.Contains(errs, "lacks writes") {
+		t.Errorf("--incomplete: exit code %d, %s%s", exit, out, errs)
 	}
 }

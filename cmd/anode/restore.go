@@ -14,6 +14,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
+	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/pitr"
 	"github.com/anodekv/anode/internal/input"
 )
@@ -30,7 +31,8 @@ the first write.
 With the DIR of 'anode backup', restore all keys as they were at the time that
 --at names, or at the end of the backup: everything that was committed by then,
 and nothing else. The times are those of the shards' clocks. The command first
-makes a dump in $TMPDIR, which needs room for twice the data.
+makes a dump in $TMPDIR, which needs room for twice the data. A backup that is
+known to lack writes fails --check, and is restored only with --incomplete.
 
 A restore consists of many transactions. Let clients in when it is done.
 Keys keep the time at which they expire. If it has passed, they are left out.
@@ -73,7 +75,9 @@ Exit codes:
 	cmd.Flags().BoolVar(&r.check, "check", false, "only check the dump or the backup")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted restore")
 	cmd.Flags().Uint32Var(&r.shard, "shard", 0, "`number` of the only shard to restore; writes only missing keys")
+	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "restore a backup although it is known to lack writes")
 	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard")
+	cmd.MarkFlagsMutuallyExclusive("check", "incomplete")
 	outputFlag(cmd, &r.output)
 	return cmd
 }
@@ -83,6 +87,7 @@ type restoreRun struct {
 	cmd           *cobra.Command
 	at, output    string
 	resume, check bool
+	incomplete    bool
 	shard         uint32
 }
 
@@ -149,7 +154,9 @@ func (r *restoreRun) backup(dir string) error {
 	}
 	if at.IsZero() {
 		if lacks := from.Lacks(time.Unix(0, s.Time)); lacks != nil {
-			fmt.Fprintln(os.Stderr, "warning:", lacks)
+			if err := r.lacking(&s, lacks); err != nil {
+				return errors.Join(err, os.Remove(path))
+			}
 		}
 	}
 	if !r.check {
@@ -161,6 +168,19 @@ func (r *restoreRun) backup(dir string) error {
 		return errors.Join(err, os.Remove(path))
 	}
 	return os.Remove(path)
+}
+
+// lacking reports that a backup lacks writes. It returns nil if the restore is to go on.
+func (r *restoreRun) lacking(s *dump.Summary, lacks error) error {
+	if r.incomplete {
+		fmt.Fprintln(os.Stderr, "warning:", lacks)
+		return nil
+	}
+	err := fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, s.Pairs)
+	if r.check {
+		return errors.Join(err, printSummary(os.Stdout, r.output, "incomplete", s))
+	}
+	return err
 }
 
 // parseTime reads the time of --at. Without a time zone, it is that of this machine.
