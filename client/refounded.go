@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -24,11 +25,11 @@ var ErrRefounded = errors.New("the cluster was founded again since this client w
 
 const (
 	// slowAfter is how long a call may be under way before the client asks the nodes. askEvery is
-	// the least time between two rounds of questions.
+	// the least time that a round of questions takes.
 	slowAfter = 250 * wire.Millisecond
 	askEvery  = wire.Second
-	// aloneRounds is for how many rounds only a smaller cluster must answer before it counts as the
-	// successor.
+	// aloneRounds is for how many rounds only a cluster with other nodes must answer before it
+	// counts as the successor.
 	aloneRounds = 3
 )
 
@@ -42,7 +43,7 @@ func (c *Client) Ping(ctx context.Context) error {
 		l.probe.answered = make(chan struct{})
 	}
 	answered := l.probe.answered
-	l.probe.lookAt, l.probe.askAt = 0, 0
+	l.probe.lookAt, l.probe.pinged = 0, true
 	l.mu.Unlock()
 	l.wake()
 	select {
@@ -70,36 +71,41 @@ func (c *Client) Reopen(ctx context.Context) (*Client, error) {
 type probe struct {
 	keys     wire.Keys // from the configuration
 	founding uint64
-	nodes    []probed  // those that have a replica
-	nonce    wire.View // of the present round
+	members  []shard.Node // of the client's topology
+	servers  []string     // from the configuration
+	nodes    []*probed    // those that have a replica, then the leads
+	nonce    wire.View    // of the present round
 
 	lookAt, askAt wire.Time
 	// token is that of the last call before the last look. cancelled: a call was cancelled since
-	// the last round.
-	token     uint64
-	cancelled bool
-	// alone counts the last rounds in which only a smaller cluster has answered.
-	alone int
+	// the last round. pinged: Ping was called since the last look.
+	token             uint64
+	cancelled, pinged bool
+	// silent counts the last rounds in which no node with a replica has answered for this founding,
+	// and alone those in which only another cluster has.
+	silent, alone int
 	// answered is closed at the next answer of this founding. It is nil if nobody waits.
 	answered chan struct{}
 }
 
-// probed is a node, and its answer in the present round.
+// probed is a base port, and its answer in the present round.
 type probed struct {
-	group, replica int    // one of its replicas, for the address
-	port           uint16 // the base port
+	host           string
+	port           uint16
+	group, replica int   // one of its replicas, for the address
+	lead           *lead // in place of a replica
 	proof          wire.Op
 
-	founding uint64 // 0 if there is no answer
-	size     int    // how many nodes its cluster has, if that is of another founding
+	founding uint64       // 0 if there is no answer
+	members  []shard.Node // of its cluster, if that is of another founding
 }
 
 func newProbe(d *discovery) probe {
-	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce}
+	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce, members: d.topology.Nodes, servers: slices.Clone(d.cfg.Servers)}
 	for _, node := range d.topology.Nodes {
 		for g := range d.topology.Groups {
 			if r := slices.Index(d.topology.Groups[g].Members, node.Name); r >= 0 {
-				p.nodes = append(p.nodes, probed{group: g, replica: r, port: node.Port, proof: d.proof})
+				p.nodes = append(p.nodes, &probed{host: node.Host, port: node.Port, group: g, replica: r, proof: d.proof})
 				break
 			}
 		}
@@ -107,35 +113,48 @@ func newProbe(d *discovery) probe {
 	return p
 }
 
-// votes returns how many nodes have answered with a founding number in this round.
-func (p *probe) votes(founding uint64) (n int) {
-	for i := range p.nodes {
-		if p.nodes[i].founding == founding {
-			n++
+// most reports whether more than half of some nodes have answered with a founding number in this
+// round.
+func (p *probe) most(members []shard.Node, founding uint64) bool {
+	votes := 0
+	for _, m := range members {
+		if slices.ContainsFunc(p.nodes, func(n *probed) bool { return n.founding == founding && n.port == m.Port && n.host == m.Host }) {
+			votes++
 		}
 	}
-	return n
+	return 2*votes > len(members)
 }
 
-// endRound forgets the answers. It reports whether a cluster with fewer nodes has taken the place
+// endRound forgets the answers. It reports whether a cluster with other nodes has taken the place
 // of the client's.
 func (p *probe) endRound() bool {
-	smaller := slices.ContainsFunc(p.nodes, func(n probed) bool { return n.size > 0 && 2*p.votes(n.founding) > n.size })
-	if p.alone++; !smaller || p.votes(p.founding) > 0 {
+	own := func(n *probed) bool { return n.founding == p.founding }
+	other := slices.ContainsFunc(p.nodes, func(n *probed) bool { return p.most(n.members, n.founding) })
+	if p.alone++; !other || slices.ContainsFunc(p.nodes, own) {
 		p.alone = 0
 	}
-	for i := range p.nodes {
-		p.nodes[i].founding, p.nodes[i].size = 0, 0
+	if p.askAt == 0 || slices.ContainsFunc(p.nodes, func(n *probed) bool { return own(n) && n.lead == nil }) {
+		p.silent, p.nodes = 0, slices.DeleteFunc(p.nodes, func(n *probed) bool { return n.lead != nil })
+	} else {
+		p.silent++
+		p.addLeads()
+	}
+	for _, n := range p.nodes {
+		n.founding, n.members = 0, nil
 	}
 	p.nonce++
 	return p.alone >= aloneRounds
 }
 
 func (l *loop) baseAddr(n *probed) wire.Addr {
+	if n.lead != nil {
+		return n.lead.addr
+	}
 	return netip.AddrPortFrom(l.addrs[n.group][n.replica].Addr(), n.port)
 }
 
-// tickProbe begins a round if there is a reason. The next flush sends its questions.
+// tickProbe begins a round if there is a reason. A Ping only repeats the questions of a young
+// round, whose answers may be on their way. The next flush sends the questions.
 func (l *loop) tickProbe(now wire.Time) {
 	p := &l.probe
 	slow := p.cancelled || p.answered != nil || p.alone > 0
@@ -144,17 +163,25 @@ func (l *loop) tickProbe(now wire.Time) {
 			break
 		}
 	}
-	p.token, p.lookAt = l.token, now.Add(slowAfter)
-	if !slow || now < p.askAt || l.closing.Load() {
+	pinged := p.pinged
+	p.token, p.lookAt, p.pinged = l.token, now.Add(slowAfter), false
+	if !slow || now < p.askAt && !pinged || l.closing.Load() {
 		return
 	}
-	p.cancelled, p.askAt = false, now.Add(askEvery)
-	if p.endRound() {
-		l.refound()
-		return
+	if now >= p.askAt {
+		if p.endRound() {
+			l.refound()
+			return
+		}
+		p.cancelled, p.askAt = false, now.Add(askEvery)
+		l.lookUpLeads()
 	}
-	for i := range p.nodes {
-		l.askNode(&p.nodes[i])
+	asked := map[wire.Addr]bool{}
+	for _, n := range p.nodes {
+		if to := l.baseAddr(n); !asked[to] {
+			asked[to] = true
+			l.askNode(n)
+		}
 	}
 }
 
@@ -168,33 +195,36 @@ func (l *loop) askNode(n *probed) {
 	}
 }
 
-// receiveProbe handles a datagram if it comes from a base port, and reports whether it does.
-func (l *loop) receiveProbe(in *transport.Datagram) bool {
+// receiveProbe handles a datagram if it comes from a base port, and reports whether it does. One
+// port may be known under several names.
+func (l *loop) receiveProbe(in *transport.Datagram) (known bool) {
 	p := &l.probe
-	i := slices.IndexFunc(p.nodes, func(n probed) bool { return l.baseAddr(&n) == in.Addr })
-	if i < 0 {
-		return false
-	}
-	n := &p.nodes[i]
-	transport.Each(in.Data, p.keys, func(f wire.Frame) {
-		switch {
-		case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
-			n.proof = f.Chosen
-			l.askNode(n)
-		case f.Kind == wire.KindTopologyReply && f.View == p.nonce && f.Op != 0:
-			n.proof = f.Chosen
-			l.countAnswer(n, uint64(f.Op), f.Body)
+	for _, n := range p.nodes {
+		if l.baseAddr(n) != in.Addr {
+			continue
 		}
-	})
-	return true
+		transport.Each(in.Data, p.keys, func(f wire.Frame) {
+			switch {
+			case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
+				if n.proof = f.Chosen; !known {
+					l.askNode(n)
+				}
+			case f.Kind == wire.KindTopologyReply && f.View == p.nonce && f.Op != 0:
+				n.proof = f.Chosen
+				l.countAnswer(n, uint64(f.Op), f.Body)
+			}
+		})
+		known = true
+	}
+	return known
 }
 
 // countAnswer takes the answer of a node. A single node with the data directory of another cluster
 // does not end the client.
 func (l *loop) countAnswer(n *probed, founding uint64, topology []byte) {
 	p := &l.probe
-	if n.founding = founding; founding == p.founding {
-		if p.answered != nil {
+	if n.founding, n.members = founding, nil; founding == p.founding {
+		if p.answered != nil && n.lead == nil {
 			close(p.answered)
 			p.answered = nil
 		}
@@ -202,9 +232,9 @@ func (l *loop) countAnswer(n *probed, founding uint64, topology []byte) {
 	}
 	var r txn.TopologyReply
 	if txn.TopologyReplyBody.Decode(topology, &r) == nil {
-		n.size = len(r.Topology.Nodes)
+		n.members = r.Topology.Nodes
 	}
-	if 2*p.votes(founding) > len(p.nodes) {
+	if p.most(p.members, founding) {
 		l.refound()
 	}
 }

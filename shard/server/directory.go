@@ -26,6 +26,8 @@ type facts struct {
 	disk uint64
 	// recalled: the founding number was in the data directory at the start.
 	recalled bool
+	// unnumbered: a promise was there without a founding number, so the cluster is not new.
+	unnumbered bool
 	// changed gets a signal when the file or the replicas may be out of date.
 	changed chan struct{}
 
@@ -68,11 +70,15 @@ func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
 // there is none.
 func (n *Node) recall() (number uint64, err error) {
 	promised := directory.Directory{Layout: n.cfg.Topology.Digest()}
+	f, witness := &n.facts, true
 	for _, s := range n.hosted {
 		p, written, err := s.disk.Load()
 		if err != nil {
 			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
 		}
+		// No replica writes incarnation 0. With it, the owner of the disks founds the cluster itself.
+		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
+		f.unnumbered = f.unnumbered || written && p.Founding == 0
 		if written && p.Founding != 0 {
 			promised.Founding = p.Founding
 			if p.Formation.Layout == promised.Layout || p.Formation.Layout == 0 {
@@ -80,7 +86,6 @@ func (n *Node) recall() (number uint64, err error) {
 			}
 		}
 	}
-	f := &n.facts
 	f.changed = make(chan struct{}, 1)
 	file, found := n.readDirectory()
 	if file.Directory.Layout != promised.Layout {
@@ -90,8 +95,12 @@ func (n *Node) recall() (number uint64, err error) {
 		f.saved = file.Directory.Digest()
 	}
 	if promised.Founding != 0 && promised.Founding != file.Directory.Founding {
-		// An earlier version has written the promises, and they say all that this node knows.
-		file.Directory = directory.Directory{Founding: promised.Founding, Layout: promised.Layout, Founders: []uint64{file.Disk}}
+		// The file is lost, or an earlier version has written the promises. They stand in for those
+		// of a founder only if each knows the past of its shard. A blank one may be on a new disk.
+		file.Directory = directory.Directory{Founding: promised.Founding, Layout: promised.Layout}
+		if witness {
+			file.Directory.AddFounder(file.Disk)
+		}
 	}
 	file.Directory.Merge(&promised)
 	f.disk, f.known, f.digest = file.Disk, file.Directory, file.Directory.Digest()

@@ -17,6 +17,8 @@ type news struct {
 	// Directory has only the founding number and the layout if the receiver is known to have the
 	// same digest.
 	Directory directory.Directory
+	// Unnumbered is [facts.unnumbered] of the sender.
+	Unnumbered bool
 }
 
 // readNews returns the news in a frame. They are zero if it has none.
@@ -40,6 +42,7 @@ type peer struct {
 func (d *discovery) newsFor(theirs uint64) (body []byte) {
 	d.facts.read(func(known *directory.Directory, digest uint64) {
 		out := news{Disk: d.facts.disk, Digest: digest, Directory: directory.Directory{Founding: known.Founding, Layout: known.Layout}}
+		out.Unnumbered = d.facts.unnumbered
 		if theirs != 0 && theirs != digest {
 			out.Directory = *known
 		}
@@ -50,6 +53,7 @@ func (d *discovery) newsFor(theirs uint64) (body []byte) {
 
 // merge adds the facts of another node.
 func (d *discovery) merge(got *news) {
+	d.unnumbered = d.unnumbered || got.Unnumbered
 	d.facts.update(func(known *directory.Directory) bool { return known.Merge(&got.Directory) })
 }
 

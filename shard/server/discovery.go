@@ -50,10 +50,13 @@ type discovery struct {
 	founder string                     // name of the node that draws the number
 	facts   *facts
 
+	openedAt time.Time
+
 	mu         sync.Mutex
 	founding   *founding
 	peers      []peer // by node
 	oldFounder oldFounder
+	unnumbered bool        // another node has reported [facts.unnumbered]
 	askedAt    time.Time   // when others were asked last
 	published  bool        // the number was sent to founded
 	askAt      time.Time   // when others are to be asked again
@@ -84,7 +87,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	}
 	d.missed, d.rejected = make([]int, len(d.nodes)), make([]rejected, len(d.nodes))
 	d.heard = slices.Repeat([]time.Time{time.Now()}, len(d.nodes))
-	d.peers = make([]peer, len(d.nodes))
+	d.peers, d.openedAt = make([]peer, len(d.nodes)), time.Now()
 	d.founding = newFounding(number, d.founder == self.Name, len(d.nodes), drawNumber)
 	if d.founding.number != number { // there is no other node
 		d.beginDirectory(true)
@@ -183,7 +186,8 @@ func (d *discovery) answer(in *transport.Datagram) {
 }
 
 // answerTopology returns the answer to a client's question for the layout, see [wire.KindTopology].
-// A node that differs from the majority keeps its number to itself, so that no client takes it.
+// A node that differs from the majority, or cannot tell yet, keeps its number to itself, so that no
+// client takes it.
 func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 	reply := d.reply
 	reply.View, reply.Op = question.View, wire.Op(d.founding.number)
@@ -192,6 +196,8 @@ func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 		reply.Op, reply.Incarnation = 0, 1
 	case question.Op != 0 && question.Op == reply.Op:
 		reply.Body = nil
+	case d.unconfirmed():
+		reply.Op = 0
 	}
 	return reply
 }

@@ -51,24 +51,34 @@ func (f *founding) ask() {
 	}
 }
 
+// askAgain makes a new question for each node that has answered. It is not for the founder.
+func (f *founding) askAgain() {
+	for i := range f.others {
+		if f.others[i].nonce == 0 {
+			f.others[i].nonce = f.draw()
+		}
+	}
+}
+
 // silent notes that a node does not answer. It has no say in which number this node takes.
 func (f *founding) silent(i int) { f.others[i].asked, f.others[i].number = true, 0 }
 
-// prevails reports whether more nodes know a number than any other one.
+// prevails reports whether more nodes know a number than any other one, whatever those say whose
+// answers are still awaited.
 func (f *founding) prevails(number uint64) bool {
-	nodes := map[uint64]int{}
+	nodes, awaited, rival := map[uint64]int{}, 0, 0
 	for i := range f.others {
 		if !f.others[i].asked {
-			return false
+			awaited++
 		}
 		nodes[f.others[i].number]++
 	}
 	for other, count := range nodes {
-		if other != 0 && other != number && count >= nodes[number] {
-			return false
+		if other != 0 && other != number {
+			rival = max(rival, count)
 		}
 	}
-	return true
+	return nodes[number] > rival+awaited
 }
 
 // asked answers another node: with the number, or with 0 and the run of this process.

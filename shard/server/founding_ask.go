@@ -20,8 +20,14 @@ import (
 const foundingPatience = 3 * time.Second
 
 // someMissed is how many answers of a running node may be missing because they were lost or late.
-// After manyMissed, a node that has no founding number no longer waits for that node's answer.
-const someMissed, manyMissed = 3, 10
+const someMissed = 3
+
+// silentAfter is how long a node without a founding number waits for an answer that could change
+// which number it takes. That choice is for good. manyMissed is the same in questions.
+const (
+	silentAfter = 10 * time.Second
+	manyMissed  = int(silentAfter / foundingEvery)
+)
 
 // drawNumber returns a random number other than 0.
 func drawNumber() uint64 {
@@ -81,20 +87,23 @@ func (d *discovery) askSoon() {
 	}
 }
 
-// answerNode returns the answer to a question for the founding number. Only the base ports of
-// nodes get news, which can be larger than the question.
+// answerNode returns the answer to a question for the founding number, or the zero frame. Only the
+// base ports of nodes get news, which can be larger than the question.
 func (d *discovery) answerNode(from wire.Addr, question *wire.Frame) wire.Frame {
+	i := slices.IndexFunc(d.nodes, func(other shard.Node) bool { return d.addr(other) == from })
+	got := readNews(question)
+	if i >= 0 && d.founding.number == 0 && got.Disk == 0 && d.nodes[i].Name == d.founder {
+		if d.founding.askAgain(); !d.allBlank() {
+			return wire.Frame{} // it asks again, and could not draw a number yet
+		}
+		d.oldFounder.asks(question.Op)
+	}
 	number, process := d.founding.asked()
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: question.Cluster, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
-	i := slices.IndexFunc(d.nodes, func(other shard.Node) bool { return d.addr(other) == from })
 	if i < 0 {
 		return reply
 	}
-	got := readNews(question)
 	d.merge(&got)
-	if number == 0 && got.Disk == 0 && d.nodes[i].Name == d.founder {
-		d.oldFounder.asks(question.Op)
-	}
 	if got.Digest != 0 {
 		reply.Body = d.newsFor(got.Digest)
 	}
@@ -116,6 +125,9 @@ func (d *discovery) learn(reply *wire.Frame) {
 	got, p := readNews(reply), &d.peers[who]
 	d.missed[who] = 0
 	p.disk, p.digest, p.layout, p.answeredAt = got.Disk, got.Digest, got.Directory.Layout, time.Now()
+	if d.nodes[who].Name == d.founder && d.oldFounder.run != reply.View {
+		d.oldFounder = oldFounder{run: reply.View}
+	}
 	if had == 0 && f.number != 0 {
 		d.beginDirectory(theirs == 0)
 	}
@@ -130,11 +142,22 @@ func (d *discovery) learn(reply *wire.Frame) {
 	}
 }
 
+// allBlank reports whether all other nodes answer, and know no number.
+func (d *discovery) allBlank() bool {
+	for i := range d.peers {
+		if d.peers[i].answeredAt.IsZero() || d.missed[i] > someMissed || d.founding.others[i].number != 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // oldFounder counts the rounds in which a founder of an earlier version has been told that this
 // node knows no number. Such a founder does not say who has taken part in the founding. But it
-// needs two rounds, and a node that joins a cluster has the number before it is asked twice.
+// needs two rounds in one run, and gets its answers only while no node knows a number.
 type oldFounder struct {
-	nonce  wire.Op // of the last question
+	run    wire.View // of its process
+	nonce  wire.Op   // of the last question
 	rounds int
 }
 
@@ -169,9 +192,16 @@ func (n *Node) noteFounding() {
 	var founder bool
 	n.facts.read(func(known *directory.Directory, _ uint64) { founder = known.Founder(n.facts.disk) })
 	about := []any{"founding", fmt.Sprintf("%016x", n.Founding()), "data_dir", n.dataPath()}
-	if founder {
+	d := n.discovery.Load()
+	d.mu.Lock()
+	unnumbered := n.facts.unnumbered || founder && d.unnumbered
+	d.mu.Unlock()
+	switch {
+	case unnumbered:
+		n.cfg.Log.Info("the cluster goes on with the data directories of an earlier version, and now has a founding number", about...)
+	case founder:
 		n.cfg.Log.Info("a new cluster was founded, because the data directories of all nodes were empty", about...)
-	} else {
+	default:
 		n.cfg.Log.Info("the data directory is empty, and the node joins the cluster that other nodes remember", about...)
 	}
 }
@@ -203,6 +233,10 @@ func (n *Node) reportFounding(d *discovery) {
 	}
 	p := unfounded
 	p.Text = "a new cluster begins when all of its nodes run"
+	if slices.ContainsFunc(d.founding.others, func(o counterpart) bool { return o.number != 0 }) {
+		p.Text = fmt.Sprintf("the data directory is empty, and too few nodes have said which founding of the cluster is the right one: "+
+			"the node waits %v for the others", silentAfter)
+	}
 	if rivals := d.rivals(); rivals != "" {
 		p.Text = "the data directory is empty, and those of the other nodes belong to different foundings of the cluster (" + rivals +
 			"): stop the nodes whose directories are left over from an earlier cluster, and empty these"

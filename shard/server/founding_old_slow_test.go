@@ -19,8 +19,11 @@ import (
 type oldNode struct {
 	c    *cluster
 	conn transport.Conn
-	// number is its founding number. It is silent while that is 0.
+	// number is its founding number. It is silent while that is 0, unless blank is set.
 	number atomic.Uint64
+	blank  atomic.Bool
+	// restarts counts the runs of its process.
+	restarts atomic.Uint64
 	// answered is the nonce of its last question that was answered.
 	answered atomic.Uint64
 }
@@ -54,8 +57,8 @@ func (o *oldNode) receive(from wire.Addr, f *wire.Frame) {
 	switch number := o.number.Load(); {
 	case f.Kind == wire.KindFoundingReply:
 		o.answered.Store(uint64(f.Op))
-	case f.Kind == wire.KindFounding && number != 0:
-		o.send(from, wire.Header{Kind: wire.KindFoundingReply, View: 1, Op: f.Op, Chosen: wire.Op(number)})
+	case f.Kind == wire.KindFounding && (number != 0 || o.blank.Load()):
+		o.send(from, wire.Header{Kind: wire.KindFoundingReply, View: wire.View(1 + o.restarts.Load()), Op: f.Op, Chosen: wire.Op(number)})
 	}
 }
 
@@ -79,6 +82,7 @@ func TestSlowAFounderOfAnEarlierVersion(t *testing.T) {
 			c.awaitDataLoss()
 			continue
 		}
+		old.blank.Store(true)
 		for _, nonce := range []uint64{1, 2} {
 			c.eventually("n1 answers", func() bool {
 				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindFounding, Op: wire.Op(nonce)})

@@ -47,6 +47,16 @@ func (d *discovery) outvoted() bool {
 	return most != 0 && most != d.founding.number
 }
 
+// doubtTime is for how long after its start a node waits for the others to confirm its number.
+const doubtTime = 2 * time.Second
+
+// unconfirmed reports whether the node has just started with a stored number, and may yet turn out
+// to differ from the majority.
+func (d *discovery) unconfirmed() bool {
+	return d.facts.recalled && time.Since(d.openedAt) < doubtTime && d.majority() == 0 &&
+		slices.ContainsFunc(d.peers, func(p peer) bool { return p.answeredAt.IsZero() })
+}
+
 // shunned returns the nodes of another founding that would accept the frames of this one: those of
 // an earlier version, in a cluster without keys.
 func (d *discovery) shunned() (names []string) {

@@ -130,9 +130,8 @@ func (n *Node) awaitNames(run context.Context) {
 		case <-tick.C:
 		}
 		all = n.resolve(run)
-		addrs := n.replicas()
 		for _, s := range n.hosted {
-			err := s.do(run, func(r *replica.Replica) { r.Locate(addrs) })
+			err := s.do(run, func(r *replica.Replica) { r.Locate(n.partners()) })
 			all = all && err == nil // a replica that has not started gets the addresses later
 		}
 	}
