@@ -76,7 +76,7 @@ func (n *Node) recall() (number uint64, err error) {
 		if err != nil {
 			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
 		}
-		// No replica writes incarnation 0. With it, the owner of the disks founds the cluster itself.
+		// No replica writes incarnation 0: with it, the owner of the disks founds the cluster.
 		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
 		f.unnumbered = f.unnumbered || written && p.Founding == 0
 		if written && p.Founding != 0 {
