@@ -25,6 +25,7 @@ shards: 4                   # cannot be changed later
 # commit: tapir
 
 # A node uses UDP and TCP, at its port and at one more port for each shard above it.
+# A host is an IPv4 address, or a name that has one.
 nodes:
   - {name: n1, host: 127.0.0.1, port: 7000}
   - {name: n2, host: 127.0.0.1, port: 7100}
@@ -60,7 +61,7 @@ nodes:
 # window: 64                  # log entries in flight, for each shard
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
-# Sizes in bytes; 0 is what the network interface sends in one packet.
+# Sizes, such as 1400 or 16KiB; 0 is what the network interface sends in one packet.
 # batch-bytes: 0
 # datagram-bytes: 0
 

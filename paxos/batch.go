@@ -14,17 +14,11 @@ type Batch struct {
 }
 
 func appendBatch(dst []byte, b *Batch) []byte {
-	fields := 2
-	if b.Stepped {
-		fields = 4
-	}
-	dst = wire.AppendStruct(dst, fields)
+	dst = wire.AppendStruct(dst, 4)
 	dst = wire.AppendInt(dst, b.Proposed)
 	dst = wire.AppendList(dst, b.Commands, wire.AppendElem)
-	if b.Stepped {
-		dst = wire.AppendInt(wire.AppendBool(dst, true), b.Shift)
-	}
-	return dst
+	dst = wire.AppendBool(dst, b.Stepped)
+	return wire.AppendInt(dst, b.Shift)
 }
 
 func decodeBatch(d *wire.Decoder, b *Batch) {

@@ -113,7 +113,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"is wrong":               bad("changed", changed),
 		"it does not begin with": bad("text", []byte("hello\nthis is no dump\nat all, and long enough for a head")),
 		"data after its end":     bad("more", append(append([]byte{}, good...), 'x')),
-		"ends at byte 0":         bad("empty", nil),
+		"this file is empty":     bad("empty", nil),
 		"no such file":           filepath.Join(dir, "nothing"),
 		"there is no backup":     dir,
 	} {

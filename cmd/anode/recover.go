@@ -27,8 +27,8 @@ also happens when they restart before they could copy the data from the others.
 The shard can go on from the best copy that a node still holds. Later writes are
 lost for good. If no node holds a copy, the shard goes on empty: restore a dump
 then. After a power cut with durability: async, the shard goes on by itself as
-soon as all of its nodes run, or more than half of them for 10 seconds. For that,
-more than half of them need an undamaged copy on disk.
+soon as all of its nodes run, or more than half of them for 10 seconds. For
+that, more than half of them need an undamaged copy on disk.
 
 In a cluster with several shards, an accepted loss can split transactions: the
 other shards keep their parts of what the lost shard no longer has.

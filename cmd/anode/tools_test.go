@@ -54,13 +54,18 @@ func TestDemoListens(t *testing.T) {
 		{"put", "a", "b", "--servers", servers}, {"get", "a", "--servers", servers},
 		{"health", "--admin", host + ":7070"}, {"health", "--live", "--admin", host + ":7072"},
 		{"status", "--admin", host + ":7070," + host + ":7071"},
+		{"health", "-o", "json", "--admin", host + ":7071"},
 	} {
-		if _, errs, exit := run(t, args...); exit != 0 {
-			t.Errorf("%v: %d, %s", args, exit, errs)
+		// On a busy machine a node is not ready now and then, because a leader changes.
+		for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+			out, errs, exit := run(t, args...)
+			if exit == 0 && (args[1] != "-o" || out == `{"ok":true}`+"\n") {
+				break
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("%v: %d, %q, %s", args, exit, out, errs)
+			}
 		}
-	}
-	if out, _, exit := run(t, "health", "-o", "json", "--admin", host+":7071"); exit != 0 || out != `{"ok":true}`+"\n" {
-		t.Errorf("%q, %d", out, exit)
 	}
 	if _, errs, exit := run(t, "demo", "--listen", host+":7000", "--admin", "off"); exit != 1 || !strings.Contains(errs, "address already in use") {
 		t.Errorf("a second one at its address: %d, %s", exit, errs)

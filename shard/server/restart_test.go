@@ -116,7 +116,11 @@ func TestAPowerCutOfAllHosts(t *testing.T) {
 	db := c.open()
 	for round := range 4 {
 		for _, key := range keys {
-			if err := db.Put(within(t, patience), key, []byte(fmt.Sprint(round))); err != nil {
+			err := db.Put(within(t, patience), key, []byte(fmt.Sprint(round)))
+			if errors.Is(err, client.ErrOutcomeUnknown) { // it was repeated, and its session has ended
+				err = db.Put(within(t, patience), key, []byte(fmt.Sprint(round)))
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

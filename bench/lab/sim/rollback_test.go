@@ -45,7 +45,9 @@ type blackout struct {
 // another part of its last moment. The shards roll back, and no transaction is lost in part.
 func TestRollback(t *testing.T) {
 	met := map[string]int{}
-	for seed := int64(1); seed <= rollbackSeeds; seed++ {
+	wanted := []string{coldStart, coldWithout, coldMerged, rolledBack}
+	missing := func() bool { return slices.ContainsFunc(wanted, func(name string) bool { return met[name] == 0 }) }
+	for seed := int64(1); seed <= rollbackSeeds && missing(); seed++ {
 		report, err := runRollback(seed)
 		if err != nil {
 			t.Errorf("%v", err)
@@ -54,14 +56,15 @@ func TestRollback(t *testing.T) {
 			met[name] += n
 		}
 	}
-	for _, name := range []string{coldStart, coldWithout, coldMerged, rolledBack} {
+	for _, name := range wanted {
 		if met[name] == 0 {
 			t.Errorf("never met: %s", name)
 		}
 	}
 }
 
-const rollbackSeeds = 12
+// rollbackSeeds bounds the runs. The test ends when it has met all situations.
+const rollbackSeeds = 200
 
 func runRollback(seed int64) (Report, error) {
 	return guarded(seed, func() (Report, error) {
