@@ -39,10 +39,14 @@ PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n :
 # Those that wait longest start first, so that they wait while the others are compiled.
 SLOWEST = ./cmd/anode ./shard/server
 
+# These tests compute for many seconds each. `make slow` runs them.
+LONG_TESTS := ^Test(Explore|StrangeMessages|TheThrottleEndsAlthoughAFollowerIsLate|AFutileThrottleEnds|TwoColdStartsAtOnce|Swarm|Rollback|CutRuns|AGroupIsLost|AllDownAtOnce|ContentionCostsLessThanOneRetryPerCommit)$$
+LONG_PACKAGES := ./paxos ./bench/lab/sim
+
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
-test: ## test everything; takes a few minutes
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m $(SLOWEST) ./...
+test: ## run all tests but the slow ones; takes a few minutes
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip '$(LONG_TESTS)' $(SLOWEST) ./...
 
 .PHONY: vet
 vet: ## run go vet
@@ -54,6 +58,7 @@ SLOW_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^//go:buil
 .PHONY: slow
 slow: ## run the tests that are too slow for make test; needs root, and a skipped test fails
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -tags slow -run '^TestSlow' $(SLOW_PACKAGES)
+	$(GO) test -vet=off -run '$(LONG_TESTS)' $(LONG_PACKAGES)
 
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
