@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -28,6 +29,7 @@ type cutFlags struct {
 
 func (c *cutFlags) register(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&c.without, "without", nil, "kinds of faults to leave out: "+strings.Join(sim.FaultKinds(), ", "))
+	flagvalue.Phrases(flags, "without")
 	flags.IntVar(&c.maxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
 	flags.IntVar(&c.clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
 	flags.DurationVar(&c.faults, "faults-for", 0, "maximum time with faults; 0 lets the seed choose")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -90,6 +91,7 @@ The command needs root, ip, nft and mkfs.ext4.`,
 	f.StringSliceVar(&t.cfg.Env, "env", nil, "additional environment variables of the nodes, NAME=VALUE")
 	f.StringVar(&t.report, "report", "", "write a Markdown page about all seeds to this file")
 	f.StringVarP(&t.output, "output", "o", "text", "output format: text or json")
+	flagvalue.Phrases(f, "only", "env")
 	cmd.MarkFlagsMutuallyExclusive("power", "only")
 	cmd.MarkFlagsMutuallyExclusive("power", "durability")
 	return cmd

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/deprecated"
 )
 
@@ -33,6 +34,7 @@ func addDeprecatedFlags(root *cobra.Command) {
 // addNodeFilter adds --node, which limits a command to those of its nodes that have some names.
 func addNodeFilter(cmd *cobra.Command) {
 	names := cmd.Flags().StringSlice("node", nil, "only the nodes with these `names`; deprecated, use --admin")
+	flagvalue.Phrases(cmd.Flags(), "node")
 	cmd.Flags().Lookup("node").Hidden = true
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

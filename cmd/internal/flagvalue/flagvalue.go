@@ -28,6 +28,16 @@ var (
 	ErrEmpty = errors.New("it is empty: write a value, or leave the flag out")
 )
 
+// phrases is the annotation of a list whose items may contain spaces.
+const phrases = "phrases"
+
+// Phrases marks lists whose items may contain spaces. Only commas separate them.
+func Phrases(flags *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		flags.Lookup(name).Annotations = map[string][]string{phrases: nil}
+	}
+}
+
 // Wrap replaces the readers of all flags of a command and of the commands below it. Values of
 // other types than those of pflag keep their own.
 func Wrap(cmd *cobra.Command) {
@@ -36,7 +46,8 @@ func Wrap(cmd *cobra.Command) {
 			return
 		}
 		if slice, ok := f.Value.(pflag.SliceValue); ok {
-			f.Value = &list{f.Value, slice, f.Name}
+			_, spaces := f.Annotations[phrases]
+			f.Value = &list{f.Value, slice, f.Name, spaces}
 		} else {
 			f.Value = &single{Value: f.Value, name: f.Name, warnings: cmd.ErrOrStderr}
 		}
@@ -85,11 +96,12 @@ func (s *single) Set(text string) error {
 type list struct {
 	pflag.Value
 	pflag.SliceValue
-	name string
+	name    string
+	phrases bool
 }
 
 func (l *list) Set(text string) error {
-	if l.name == "env" { // its values are free text
+	if l.phrases {
 		return l.Value.Set(text)
 	}
 	items := input.List(text)

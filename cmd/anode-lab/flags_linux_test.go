@@ -1,0 +1,37 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/cmd/internal/flagvalue"
+)
+
+func TestItemsOfListsKeepTheirSpaces(t *testing.T) {
+	root := &cobra.Command{}
+	root.AddCommand(append(labCommands(), simCommand())...)
+	flagvalue.Wrap(root)
+	for _, c := range []struct {
+		command, flag string
+		want          []string
+	}{
+		{"torture", "only", strings.Split(kindNames(), ", ")},
+		{"torture", "env", []string{"A=b c", "D=e;f"}},
+		{"sim", "without", sim.FaultKinds()},
+	} {
+		cmd, _, err := root.Find([]string{c.command})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.ParseFlags([]string{"--" + c.flag, strings.Join(c.want, ",")}); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := cmd.Flags().GetStringSlice(c.flag); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s --%s is %q, %v; want %q", c.command, c.flag, got, err, c.want)
+		}
+	}
+}
