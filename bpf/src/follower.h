@@ -34,13 +34,16 @@ __noinline int copy_frame(struct record *to, const struct words *from, __u32 len
 /* Reads the body of the frame. The headers have been read before. */
 static __always_inline enum reason read_body(void *ctx, enum hook hook, struct scratch *s, __u32 limit)
 {
-	__u32 length = s->in.frame.length;
+	__u64 length = s->in.frame.length, last = length - 1;
 
 	if (length == 0)
 		return REASON_NONE;
-	if (length > limit)
+	/* The helper takes no length 0, and before Linux 6.8 the verifier learns no bound from "!= 0".
+	 * So the bound is checked on the index of the last byte, which the compiler must not fold. */
+	asm volatile("" : "+r"(last));
+	if (last >= limit)
 		return REASON_TOO_LARGE;
-	if (load(ctx, hook, HEADERS, s->body, length))
+	if (load(ctx, hook, HEADERS, s->body, last + 1))
 		return REASON_UNREADABLE;
 	return REASON_NONE;
 }

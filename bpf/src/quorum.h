@@ -55,6 +55,7 @@ __noinline __u64 quorum_op(struct control *control, const struct config *config,
 	if (!control || !config)
 		return 0;
 	read_cells(control, config, generation, acked);
+#pragma unroll /* Linux 6.1 refuses the loop that the compiler would make, see verifier_test.go */
 	for (int i = 0; i < MAX_MEMBERS; i++) {
 		__u64 holders = MAX_MEMBERS, op;
 
