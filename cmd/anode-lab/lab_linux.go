@@ -30,6 +30,21 @@ func nameFlag(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "name", "lab", "name of the cluster")
 }
 
+// networkHelp describes the values of --network.
+const networkHelp = `The networks of --network:
+
+  plain          one switch, IPv4, an MTU of 1,500
+  routed         a router between all hosts
+  address-on-lo  routed, and each node has its address on lo
+  small-mtu      the switch drops packets above 1,280 bytes, without ICMP
+  no-fragments   the switch drops IP fragments
+  mixed-mtu      the first node has an MTU of 9,000
+  small-switch   all hosts have an MTU of 9,000, and the switch has 1,500
+  jumbo          an MTU of 9,000 everywhere
+  reordering     datagrams overtake each other
+  other-tc       another tc program on each node's device ends the chain
+  ipv6           IPv6 only`
+
 func upCommand() *cobra.Command {
 	var cfg netns.Config
 	var mode, durability string
@@ -39,11 +54,13 @@ func upCommand() *cobra.Command {
 		Short: "Start a cluster of network namespaces",
 		Long: `Start a cluster on this machine. Each node and the clients have a network namespace, and a bridge
 connects them. The machine's own network does not change. The cluster runs until "anode-lab down".
-The command needs root and the program ip.
+The command needs root and the program ip, and for some networks tc and nft.
 
 With --delay, each packet between two namespaces takes that much longer, as if the hosts were far
 from each other. So does each packet on the loopback of the clients' namespace, where "run" can
-measure other systems.`,
+measure other systems.
+
+` + networkHelp,
 		Example: "  anode-lab up --replicas 5 --shards 4\n  anode-lab up --delay 250us\n" +
 			"  anode-lab run -- anode bench --workload put\n  anode-lab down",
 		Args: cobra.NoArgs,
@@ -66,6 +83,7 @@ measure other systems.`,
 	f.StringVar(&mode, "offload", "auto", "offloads: auto, on or off")
 	f.StringVar(&durability, "durability", "memory", "what acknowledged writes survive: memory, async or sync")
 	f.IntVar(&cfg.BatchCommands, "batch-commands", 0, "maximum number of commands per log entry; 0 is no limit")
+	f.Var(&cfg.Network, "network", "network between the hosts")
 	f.DurationVar(&delay, "delay", 0, "time that is added to each packet, in each direction; for example 250us")
 	f.StringVar(&cfg.Program, "program", "", "path of the anode binary; the default is to build it from this tree")
 	return cmd

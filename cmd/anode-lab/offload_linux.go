@@ -50,7 +50,9 @@ programs counted.
 
 --loopback runs all nodes and clients in one namespace, as "anode demo" does. --batch off puts one
 command in each log entry. --ablate also measures each offload alone. Run it on an idle machine, and
-check steal_percent. The command needs root.`,
+check steal_percent. The command needs root.
+
+` + networkHelp,
 		Example: "  anode-lab offload --replicas 3,5,7 --clients 1,32,256 --batch both --pairs 5 --for 5s -o json\n" +
 			"  anode-lab offload --workload retwis --shards 4 -o csv\n  anode-lab offload --ablate",
 		Args: cobra.NoArgs,
@@ -76,6 +78,7 @@ check steal_percent. The command needs root.`,
 	f.IntVar(&o.cfg.Shards, "shards", 1, "number of shards")
 	f.StringVar(&o.cfg.Name, "name", "offload", "name of the clusters")
 	f.BoolVar(&o.cfg.Loopback, "loopback", false, "run all nodes on one loopback; the default is then 3 replicas and 32 clients")
+	f.Var(&o.cfg.Network, "network", "network between the hosts")
 	f.BoolVar(&o.ablate, "ablate", false, "also measure each offload alone; the default is then 5 replicas and 32 clients")
 	f.StringVarP(&o.output, "output", "o", "json", "output format: json or csv")
 	f.StringVar(&o.cfg.Program, "program", "", "path of the anode binary; the default is to build it from this tree")

@@ -32,6 +32,7 @@ type tortureFlags struct {
 	power            bool
 	offload, commit  string
 	durability       string
+	network          netns.Network
 	kinds            []string
 	output           string
 	report           string
@@ -56,7 +57,9 @@ The exit code is 0 only if all checks passed. Of a failed run, a folder with the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
 written after each seed. It says what was tested and what was not covered.
 
-The command needs root, ip, nft and mkfs.ext4.`,
+The command needs root, ip, tc, nft and mkfs.ext4.
+
+` + networkHelp,
 		Example: "  anode-lab torture --for 10m --seed 1 -o json\n  anode-lab torture --for 3m --seeds 6 --offload on\n  anode-lab torture --for 1h --seeds 25 --report torture.md",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -84,6 +87,7 @@ The command needs root, ip, nft and mkfs.ext4.`,
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
+	f.Var(&t.network, "network", "network between the hosts")
 	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames())
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")
 	f.StringVar(&t.cfg.Folder, "folder", "torture-failed", "directory for the folders of failed runs")
@@ -108,7 +112,7 @@ func kindNames() string {
 // given are the flags that were, but for those that [tortureFlags.repeat] sets.
 func given(cmd *cobra.Command) string {
 	var b strings.Builder
-	for _, name := range []string{"replicas", "nodes", "shards", "offload", "commit", "durability", "only", "env"} {
+	for _, name := range []string{"replicas", "nodes", "shards", "offload", "commit", "durability", "network", "only", "env"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
@@ -232,6 +236,9 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	}
 	if t.commit != "" {
 		p.Commit = t.commit
+	}
+	if t.network != "" {
+		p.Network = t.network
 	}
 	for _, k := range t.kinds {
 		p.Only = append(p.Only, torture.Kind(k))

@@ -18,6 +18,9 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
+// admin returns the address of the node's admin endpoint.
+func (n *Node) admin() string { return net.JoinHostPort(n.IP, fmt.Sprint(adminPort)) }
+
 // inside runs f in a network namespace. Its thread is discarded, because it may not have returned
 // to the old namespace.
 func inside(space string, f func() error) error {
@@ -90,7 +93,7 @@ func (l *Lab) ask(ctx context.Context, i int, method, path string, question, ans
 		return err
 	}
 	n := l.Nodes()[i]
-	request, err := http.NewRequestWithContext(ctx, method, fmt.Sprintf("http://%s:%d%s", n.IP, adminPort, path), bytes.NewReader(b))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.admin()+path, bytes.NewReader(b))
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,8 @@
 // So the lab uses nothing of the machine's own network, and is independent of its addresses and its
 // firewall. The namespaces have names, for use with ip netns.
 //
+// That is the network [Plain]. Others have a router, other MTUs or IPv6, see [Network].
+//
 // A lab records what it consists of before it creates anything, so [Down] can remove it even if its
 // owner was killed.
 //

@@ -59,6 +59,8 @@ type Config struct {
 	Loopback bool
 	// Owned labs belong to this process. If it ends without removing them, the next lab does.
 	Owned bool
+	// Network connects the nodes and the clients.
+	Network Network
 }
 
 // Lab is a running cluster. It is safe for concurrent use.
@@ -91,10 +93,7 @@ func Up(ctx context.Context, cfg Config) (*Lab, error) {
 	if err := Sweep(ctx); err != nil {
 		return nil, err
 	}
-	l := &Lab{state: &state{Config: cfg}}
-	for i := range cfg.Nodes {
-		l.state.Nodes = append(l.state.Nodes, Node{Name: fmt.Sprintf("n%d", i), IP: cfg.ip(i)})
-	}
+	l := newLab(cfg)
 	if cfg.Owned {
 		var err error
 		if l.state.Owner, err = observe(os.Getpid()); err != nil {
@@ -108,6 +107,15 @@ func Up(ctx context.Context, cfg Config) (*Lab, error) {
 		return nil, errors.Join(err, Down(context.WithoutCancel(ctx), cfg.Name))
 	}
 	return l, nil
+}
+
+// newLab returns a lab of which nothing exists yet.
+func newLab(cfg Config) *Lab {
+	l := &Lab{state: &state{Config: cfg}}
+	for i := range cfg.Nodes {
+		l.state.Nodes = append(l.state.Nodes, Node{Name: fmt.Sprintf("n%d", i), IP: cfg.ip(i)})
+	}
+	return l
 }
 
 // check validates the configuration and sets defaults.
@@ -126,6 +134,11 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: the clients of a loopback live where its nodes do", ErrConfig)
 	case c.Here && alone() != nil:
 		return fmt.Errorf("%w: %w", ErrConfig, alone())
+	case c.Loopback && c.Network.String() != Plain.String():
+		return fmt.Errorf("%w: a loopback has no network %s", ErrConfig, c.Network)
+	}
+	if err := c.Network.Set(c.Network.String()); err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	return nil
 }
@@ -187,6 +200,9 @@ func (l *Lab) Replicas() int { return l.state.Config.Replicas }
 func (l *Lab) network() string {
 	if l.state.Config.Loopback {
 		return "loopback"
+	}
+	if n := l.state.Config.Network; n.String() != Plain.String() {
+		return n.String()
 	}
 	return "namespaces"
 }

@@ -59,7 +59,7 @@ type Row struct {
 	// Errors counts failed and aborted operations. StealPercent is the maximum of all runs.
 	Errors       int64   `json:"errors"`
 	StealPercent float64 `json:"steal_percent"`
-	// Network is "namespaces" or "loopback".
+	// Network is "loopback", "namespaces" for [Plain], or the name of another [Network].
 	Network string `json:"network"`
 }
 

@@ -17,7 +17,6 @@ const (
 	netnsDir        = "/run/netns"
 	hubNamespace    = "hub"
 	clientNamespace = "clients"
-	clientIP        = "10.77.0.100"
 )
 
 // ip returns a node's address.
@@ -25,7 +24,7 @@ func (c *Config) ip(node int) string {
 	if c.Loopback {
 		return fmt.Sprintf("127.0.0.%d", 10+node)
 	}
-	return fmt.Sprintf("10.77.0.%d", 10+node)
+	return c.Network.host("", firstNodeHost+node).addr.String()
 }
 
 // space returns the name of a member's namespace.
@@ -38,20 +37,23 @@ func (c *Config) space(member string) string {
 
 // ip runs commands of the program ip, one per line, in a namespace. An empty name is the machine's
 // own namespace.
-func ip(ctx context.Context, in, commands string) error {
+func ip(ctx context.Context, in, commands string) error { return batch(ctx, "ip", in, commands) }
+
+// batch runs commands of ip or tc.
+func batch(ctx context.Context, program, in, commands string) error {
 	args := []string{"-batch", "-"}
 	if in != "" {
 		args = append([]string{"-n", in}, args...)
 	}
-	cmd := exec.CommandContext(ctx, "ip", args...)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stdin = strings.NewReader(commands)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ip in %q: %w: %s", in, err, bytes.TrimSpace(out))
+		return fmt.Errorf("%s in %q: %w: %s", program, in, err, bytes.TrimSpace(out))
 	}
 	return nil
 }
 
-// wire creates the namespaces, the bridge and the links. Both ends of each link are created in
+// wire creates the namespaces, the hub and the links. Both ends of each link are created in
 // their final namespace.
 func (s *state) wire(ctx context.Context) error {
 	cfg := &s.Config
@@ -59,37 +61,28 @@ func (s *state) wire(ctx context.Context) error {
 		only := cfg.space(Clients)
 		return errors.Join(ip(ctx, "", "netns add "+only+"\n"), ip(ctx, only, "link set lo up\n"))
 	}
-	hub := cfg.space(hubNamespace)
-	members := map[string]string{clientNamespace: clientIP}
-	for _, n := range s.Nodes {
-		members[n.Name] = n.IP
-	}
-	var all, wires strings.Builder
+	hub, hosts := cfg.space(hubNamespace), s.hosts()
+	var all strings.Builder
 	fmt.Fprintln(&all, "netns add", hub)
-	// The bridge needs no spanning tree, so ports forward at once.
-	fmt.Fprintln(&wires, "link set lo up\nlink add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0\nlink set br0 up")
-	for member := range members {
-		if member == clientNamespace && cfg.Here {
-			fmt.Fprintln(&all, "netns attach", cfg.space(member), os.Getpid())
+	for _, h := range hosts {
+		if h.member == clientNamespace && cfg.Here {
+			fmt.Fprintln(&all, "netns attach", cfg.space(h.member), os.Getpid())
 		} else {
-			fmt.Fprintln(&all, "netns add", cfg.space(member))
+			fmt.Fprintln(&all, "netns add", cfg.space(h.member))
 		}
-		fmt.Fprintf(&wires, "link add %s type veth peer name eth0 netns %s\nlink set %s master br0 up\n",
-			member, cfg.space(member), member)
 	}
 	if err := ip(ctx, "", all.String()); err != nil {
 		return err
 	}
-	if err := ip(ctx, hub, wires.String()); err != nil {
+	if err := ip(ctx, hub, cfg.Network.hubCommands(cfg, hosts)); err != nil {
 		return err
 	}
-	for member, addr := range members {
-		err := ip(ctx, cfg.space(member), fmt.Sprintf("link set lo up\naddr add %s/24 dev eth0\nlink set eth0 up\n", addr))
-		if err != nil {
+	for _, h := range hosts {
+		if err := ip(ctx, cfg.space(h.member), cfg.Network.hostCommands(h)); err != nil {
 			return err
 		}
 	}
-	return noFirewall(ctx, hub)
+	return errors.Join(noFirewall(ctx, hub), cfg.Network.shape(ctx, cfg, hosts))
 }
 
 // own reports whether this process is in the namespace.

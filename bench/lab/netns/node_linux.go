@@ -50,8 +50,8 @@ func (l *Lab) copyProgram() (err error) {
 func (l *Lab) writeConfig(i int) error {
 	n, cfg := &l.state.Nodes[i], &l.state.Config
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster: 1\nnode: %s\nadmin: %s:%d\ndata-dir: %s\nkey-file: %s\nshards: %d\nreplicas: %d\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
-		n.Name, n.IP, adminPort, l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Shards, cfg.Replicas, cfg.Durability, cfg.Offload, cfg.BatchCommands)
+	fmt.Fprintf(&b, "cluster: 1\nnode: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\nshards: %d\nreplicas: %d\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
+		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Shards, cfg.Replicas, cfg.Durability, cfg.Offload, cfg.BatchCommands)
 	if cfg.keepsEntries() {
 		fmt.Fprintf(&b, "bpf-dir: %s\n", bpfDir(cfg.Name))
 	}
@@ -60,7 +60,7 @@ func (l *Lab) writeConfig(i int) error {
 	}
 	fmt.Fprintln(&b, "nodes:")
 	for _, other := range l.state.Nodes {
-		fmt.Fprintf(&b, "  - {name: %s, host: %s, port: %d}\n", other.Name, other.IP, port)
+		fmt.Fprintf(&b, "  - {name: %s, host: %q, port: %d}\n", other.Name, other.IP, port)
 	}
 	return os.WriteFile(l.configFile(n.Name), []byte(b.String()), 0o600)
 }

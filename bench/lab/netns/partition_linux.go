@@ -73,8 +73,12 @@ func (l *Lab) BlockUDP(ctx context.Context, node string, kinds ...wire.Kind) err
 // BlockTCP drops TCP packets from other nodes in a node's own firewall, like a firewall that allows
 // only UDP. Unblock ends it.
 func (l *Lab) BlockTCP(ctx context.Context, node string) error {
+	clients, family := l.state.Config.Network.clients().addr, "ip"
+	if clients.Is6() {
+		family = "ip6"
+	}
 	return l.firewall(ctx, node, "table inet TABLE { chain in { type filter hook input priority 0; "+
-		"iifname eth0 ip saddr != "+clientIP+" meta l4proto tcp drop; }; }\n")
+		"iifname eth0 "+family+" saddr != "+clients.String()+" meta l4proto tcp drop; }; }\n")
 }
 
 // kindBit is the offset in bits of the first frame's kind, from the start of the UDP header.
@@ -118,7 +122,11 @@ func (l *Lab) recut(ctx context.Context, change func(map[cable]bool), members ..
 	}
 	change(cuts)
 	var b strings.Builder
-	b.WriteString("table bridge TABLE\ndelete table bridge TABLE\ntable bridge TABLE { chain forward { type filter hook forward priority 0;\n")
+	family := "bridge"
+	if l.state.Config.Network.routed() {
+		family = "inet"
+	}
+	fmt.Fprintf(&b, "table %s TABLE\ndelete table %[1]s TABLE\ntable %[1]s TABLE { chain forward { type filter hook forward priority 0;\n", family)
 	for w := range cuts {
 		fmt.Fprintf(&b, "iifname %q oifname %q drop\n", w.from, w.to)
 	}

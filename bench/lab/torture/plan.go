@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -156,6 +157,8 @@ type Plan struct {
 	Lease time.Duration `json:"lease"`
 	// Batch is the maximum number of commands per log entry; 0 is no limit.
 	Batch int `json:"batch"`
+	// Network connects the hosts.
+	Network netns.Network `json:"network,omitempty"`
 	// Only limits the kinds of faults; empty is all kinds.
 	Only []Kind `json:"only,omitempty"`
 }

@@ -123,6 +123,7 @@ func (r *run) down(ctx context.Context) (err error) {
 
 func (r *run) labConfig(clocks string) netns.Config {
 	c := netns.Config{Name: r.Name, Nodes: r.Plan.nodes(), Replicas: r.Plan.Replicas, Shards: r.Plan.Shards, Program: r.Program, Owned: true,
+		Network:       r.Plan.Network,
 		BatchCommands: r.Plan.Batch, DataDir: r.disks, Env: append([]string{clocksVariable + "=" + clocks}, r.Env...),
 		Durability: r.Plan.Durability, Offload: offload.On, Settings: map[string]string{"lease": r.Plan.Lease.String(), "commit": r.Plan.Commit}}
 	if r.Plan.Way == KernelOff {
@@ -156,8 +157,8 @@ func (r *run) failed() bool {
 
 // play plays one or more rounds, until the time is over or a round fails.
 func (r *run) play(ctx context.Context) error {
-	r.say("%d replicas of %d shards on %d nodes, durability %v, commit by %s, offload %s, leases of %v", r.Plan.Replicas, r.Plan.Shards, r.Plan.nodes(),
-		r.Plan.Durability, r.Plan.Commit, r.Plan.Way, r.Plan.Lease)
+	r.say("%d replicas of %d shards on %d nodes, durability %v, commit by %s, offload %s, leases of %v, network %v", r.Plan.Replicas, r.Plan.Shards, r.Plan.nodes(),
+		r.Plan.Durability, r.Plan.Commit, r.Plan.Way, r.Plan.Lease, r.Plan.Network)
 	watch, stop := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { r.nemesis.watch(watch) })

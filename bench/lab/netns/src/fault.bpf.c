@@ -5,6 +5,7 @@
 #include <linux/if_ether.h>
 #include <linux/in.h>
 #include <linux/ip.h>
+#include <linux/ipv6.h>
 #include <linux/pkt_cls.h>
 #include <linux/udp.h>
 #include <bpf/bpf_endian.h>
@@ -92,14 +93,23 @@ volatile const struct vocabulary {
 static __always_inline __u32 kind_of(struct __sk_buff *skb, __u32 *payload)
 {
 	struct ethhdr eth;
+	struct ipv6hdr ip6;
 	struct iphdr ip;
 	struct frame f;
 
-	if (bpf_skb_load_bytes(skb, 0, &eth, sizeof(eth)) || eth.h_proto != bpf_htons(ETH_P_IP))
+	if (bpf_skb_load_bytes(skb, 0, &eth, sizeof(eth)))
 		return 0;
-	if (bpf_skb_load_bytes(skb, ETH_HLEN, &ip, sizeof(ip)) || ip.version != 4 || ip.protocol != IPPROTO_UDP)
+	if (eth.h_proto == bpf_htons(ETH_P_IP)) {
+		if (bpf_skb_load_bytes(skb, ETH_HLEN, &ip, sizeof(ip)) || ip.version != 4 || ip.protocol != IPPROTO_UDP)
+			return 0;
+		*payload = ETH_HLEN + 4 * ip.ihl + sizeof(struct udphdr);
+	} else if (eth.h_proto == bpf_htons(ETH_P_IPV6)) {
+		if (bpf_skb_load_bytes(skb, ETH_HLEN, &ip6, sizeof(ip6)) || ip6.nexthdr != IPPROTO_UDP)
+			return 0;
+		*payload = ETH_HLEN + sizeof(ip6) + sizeof(struct udphdr);
+	} else {
 		return 0;
-	*payload = ETH_HLEN + 4 * ip.ihl + sizeof(struct udphdr);
+	}
 	if (bpf_skb_load_bytes(skb, *payload, &f, sizeof(f)) || f.magic != FRAME_MAGIC)
 		return 0;
 	return f.kind;
