@@ -44,50 +44,61 @@ type Config struct {
 	Taken     []wire.Cell
 }
 
-// ErrConfig reports that the programs do not support the group, for instance one with IPv6
-// addresses. It can be served in user space.
+// ErrConfig reports that the programs do not support the group, for instance one with addresses
+// of both families. It can be served in user space.
 var ErrConfig = errors.New("bpf: the programs do not support this group")
 
-// record converts the configuration to the layout of the programs.
-func (s *Slot) record(c *Config) (kernelConfig, error) {
+// record is a configuration in the layout of the programs.
+type record struct {
+	kernelConfig
+	hosts kernelHosts
+}
+
+// record converts a configuration.
+func (s *Slot) record(c *Config) (record, error) {
 	n := len(c.Members)
 	switch {
 	case n < 1 || n > int(kernelLimitLIMIT_MEMBERS) || n%2 == 0:
-		return kernelConfig{}, fmt.Errorf("%w: it has %d members", ErrConfig, n)
+		return record{}, fmt.Errorf("%w: it has %d members", ErrConfig, n)
 	case int(c.Self) >= n || int(c.Leader) >= n:
-		return kernelConfig{}, fmt.Errorf("%w: replica %v and leader %v in a group of %d", ErrConfig, c.Self, c.Leader, n)
+		return record{}, fmt.Errorf("%w: replica %v and leader %v in a group of %d", ErrConfig, c.Self, c.Leader, n)
 	case c.Members[c.Self].Addr != s.key.Addr:
-		return kernelConfig{}, fmt.Errorf("%w: %v at %v in the slot of %v", ErrConfig, c.Self, c.Members[c.Self].Addr, s.key.Addr)
+		return record{}, fmt.Errorf("%w: %v at %v in the slot of %v", ErrConfig, c.Self, c.Members[c.Self].Addr, s.key.Addr)
 	}
-	r := kernelConfig{
+	r := record{kernelConfig: kernelConfig{
 		Cluster: uint64(c.Cluster), View: uint64(c.View), Base: uint64(c.View.Epoch().Base()),
 		Key:   keyWords(c.Key),
 		Group: uint32(s.key.Group), Incarnation: uint32(c.Members[c.Self].Incarnation),
 		Self: uint16(c.Self), Leader: uint16(c.Leader), Members: uint16(n), Quorum: uint16(wire.MaxFailures(n)),
 		Hardware: s.hardware,
+	}}
+	ipv6 := s.key.Addr.Addr().Unmap().Is6()
+	if ipv6 {
+		r.Ipv6 = 1
 	}
 	for i, m := range c.Members {
-		addr, port, err := endpoint(m.Addr)
+		e, err := endpointOf(m.Addr)
 		if err != nil {
-			return kernelConfig{}, err
+			return record{}, err
 		}
-		r.Member[i] = kernelMember{Addr: addr, Port: port, Incarnation: uint32(m.Incarnation)}
+		if e.ipv6 != ipv6 {
+			return record{}, fmt.Errorf("%w: %v and %v are of different address families", ErrConfig, s.key.Addr, m.Addr)
+		}
+		r.Member[i] = kernelMember{Addr: e.addr, Port: e.port, Incarnation: uint32(m.Incarnation)}
+		r.hosts.Addr[i].Half = e.addr6
 	}
 	return r, nil
 }
 
-func keyWords(key [wire.KeySize]byte) [2]uint64 {
-	return [2]uint64{binary.LittleEndian.Uint64(key[:8]), binary.LittleEndian.Uint64(key[8:])}
+// configure writes the configuration of a generation that has not begun.
+func (s *Slot) configure(half int, g armGeneration, r *record) {
+	i := s.configIndex(half, g)
+	r.Index = uint32(i)
+	s.kernel.configs.of[i], s.kernel.hosts.of[i] = r.kernelConfig, r.hosts
 }
 
-// endpoint returns address and port in network byte order.
-func endpoint(a wire.Addr) (addr uint32, port uint16, err error) {
-	ip := a.Addr().Unmap()
-	if !ip.Is4() || a.Port() == 0 {
-		return 0, 0, fmt.Errorf("%w: %v is not an IPv4 address with a port", ErrConfig, a)
-	}
-	b := ip.As4()
-	return binary.NativeEndian.Uint32(b[:]), binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, a.Port())), nil
+func keyWords(key [wire.KeySize]byte) [2]uint64 {
+	return [2]uint64{binary.LittleEndian.Uint64(key[:8]), binary.LittleEndian.Uint64(key[8:])}
 }
 
 // InterfaceOf returns the interface that has an address. A loopback has all addresses of its

@@ -21,11 +21,16 @@ const (
 // TestModelAndProgramsAgree gives random packets and calls of user space to the programs and to the
 // model. After every step verdicts, replies and state must be equal.
 func TestModelAndProgramsAgree(t *testing.T) {
+	t.Run(ipv4.name, func(t *testing.T) { compareWithModel(t, ipv4, differentialSeeds) })
+	t.Run(ipv6.name, func(t *testing.T) { compareWithModel(t, ipv6, differentialSeeds/3) })
+}
+
+func compareWithModel(t *testing.T, f *family, seeds uint64) {
 	namespace(t)
 	seen := Counters{}
 	k := loadKernelFor(t, Options{LogSlots: 8})
-	for seed := uint64(1); seed <= differentialSeeds; seed++ {
-		w := newTwins(t, k, seed)
+	for seed := uint64(1); seed <= seeds; seed++ {
+		w := newTwins(t, k, f, seed)
 		for step := range differentialSteps {
 			what := w.step()
 			if err := w.compare(); err != nil {
@@ -50,10 +55,12 @@ func TestModelAndProgramsAgree(t *testing.T) {
 }
 
 // twins has the programs and the model in the same state: a follower and the leader of one group,
-// and a follower of another group at the address of the first.
+// and a follower of another group at the address of the first. Keys, configurations and packets are
+// drawn for IPv4, and translated when they are used.
 type twins struct {
 	t       *testing.T
 	rng     *rand.Rand
+	family  *family
 	kernel  *Kernel
 	machine *model.Machine
 	pairs   []*pair
@@ -73,8 +80,8 @@ type pair struct {
 
 // newTwins opens slots. Their generations continue those of earlier owners, so the model begins
 // with them.
-func newTwins(t *testing.T, k *Kernel, seed uint64) *twins {
-	w := &twins{t: t, rng: rand.New(rand.NewPCG(seed, 1)), kernel: k, machine: model.NewMachine(8)}
+func newTwins(t *testing.T, k *Kernel, f *family, seed uint64) *twins {
+	w := &twins{t: t, rng: rand.New(rand.NewPCG(seed, 1)), family: f, kernel: k, machine: model.NewMachine(8)}
 	elsewhere, err := k.Elsewhere()
 	if err != nil {
 		t.Fatal(err)
@@ -85,11 +92,12 @@ func newTwins(t *testing.T, k *Kernel, seed uint64) *twins {
 		{key: Key{replicaAddr(0), testGroup}, self: 0},
 		{key: Key{replicaAddr(1), testGroup + 1}, self: 1},
 	} {
-		s, err := w.kernel.Open(p.key)
+		key := Key{f.addr(p.key.Addr), p.key.Group}
+		s, err := openOnLoopback(k, key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.real, p.model = s, w.machine.Open(model.Key(p.key))
+		p.real, p.model = s, w.machine.Open(model.Key(key))
 		p.model.State, p.model.LeadState = model.StateWord(s.control.State), model.StateWord(s.control.Lead)
 		p.model.Proposals = model.StateWord(s.control.Proposals)
 		w.pairs = append(w.pairs, p)
@@ -160,10 +168,10 @@ func (w *twins) arm(p *pair) {
 	w.drain(p)
 	p.follow = w.config(p.self)
 	last := opNear(p.follow.View, w.rng.IntN(30))
-	if err := p.real.Arm(p.follow, last); err != nil {
+	if err := p.real.Arm(w.family.config(p.follow), last); err != nil {
 		w.t.Fatal(err)
 	}
-	p.model.Arm(toModel(p.follow), last)
+	p.model.Arm(toModel(w.family.config(p.follow)), last)
 }
 
 func (w *twins) lead(p *pair) {
@@ -176,10 +184,10 @@ func (w *twins) lead(p *pair) {
 			acked[i] = opNear(p.lead.View, n)
 		}
 	}
-	if err := p.real.Lead(p.lead, acked, last); err != nil {
+	if err := p.real.Lead(w.family.config(p.lead), acked, last); err != nil {
 		w.t.Fatal(err)
 	}
-	p.model.Lead(toModel(p.lead), acked, last)
+	p.model.Lead(toModel(w.family.config(p.lead)), acked, last)
 	for i := range wire.ReplicaID(wire.MaxReplicas) {
 		p.real.SetNeighbour(i, nil)
 		p.model.Neighbours[i] = nil
@@ -294,7 +302,7 @@ func (w *twins) claim(p *pair) string {
 // arrive runs one packet through one of the two ingress programs and through the model.
 func (w *twins) arrive(p *pair) string {
 	w.machine.Now++
-	in := w.packet(p)
+	in := w.translate(w.packet(p))
 	h := hooks[w.rng.IntN(len(hooks))]
 	v, out := h.run(w.t, w.kernel, in)
 	counted := w.counted()
@@ -335,8 +343,9 @@ func (w *twins) leave(p *pair) string {
 	if w.rng.IntN(2) == 0 {
 		in = w.damage(in)
 	}
-	if w.rng.IntN(8) == 0 && len(in) > 41 {
-		in[40], in[41] = 0, 0 // no checksum
+	in = w.translate(in)
+	if at := w.family.udpAt + 6; w.rng.IntN(8) == 0 && len(in) > at+1 {
+		in[at], in[at+1] = 0, 0 // no checksum
 	}
 	_, out := runProgram(w.t, w.kernel.objects.AnodeEgress, in)
 	all := w.machine.Egress(in)
@@ -488,6 +497,19 @@ func (w *twins) damage(in []byte) []byte {
 		p[20] |= 0x20 // more fragments
 	case 6:
 		p[98+w.rng.IntN(8)] ^= 1 // the code
+	}
+	return p
+}
+
+// translate returns the packet in the family of the slots. With IPv6 it sometimes changes a bit of
+// the IP header, or keeps the other family.
+func (w *twins) translate(in []byte) []byte {
+	if w.family == ipv4 || w.rng.IntN(40) == 0 {
+		return in
+	}
+	p := w.family.packet(in)
+	if w.rng.IntN(12) == 0 {
+		p[14+w.rng.IntN(40)] ^= 1 << w.rng.IntN(8)
 	}
 	return p
 }

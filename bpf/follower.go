@@ -37,7 +37,7 @@ func (s *Slot) Arm(c Config, last wire.Op) error {
 	if err != nil {
 		return err
 	}
-	*s.config(configFollow, g) = r
+	s.configure(configFollow, g, &r)
 	s.base, s.cursor = base, end
 	storeWord(&s.control.Released, pack(g, end))
 	proposals := s.armProposals(&c, g)

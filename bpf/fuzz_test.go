@@ -29,17 +29,20 @@ const fuzzBytes = 3000
 // that have handled packets before. Verdict, reply and state must be equal.
 func FuzzPrograms(f *testing.F) {
 	w := newFuzzed(f)
-	for _, p := range append(hostile.Genuine(), hostile.Caught()...) {
-		f.Add(byte(0), p)
-		f.Add(byte(fuzzTCX), p)
-		f.Add(byte(fuzzHeaders|fuzzLength|fuzzCode), p)
-	}
-	a := hostile.New(1)
-	for range 3 * len(hostile.Kinds()) {
-		f.Add(byte(fuzzTCX), a.Next().Bytes)
+	for _, family := range families {
+		for _, p := range append(hostile.Genuine(), hostile.Caught()...) {
+			p = family.packet(p)
+			f.Add(byte(0), p)
+			f.Add(byte(fuzzTCX), p)
+			f.Add(byte(fuzzHeaders|fuzzLength|fuzzCode), p)
+		}
+		a := family.attacker(1)
+		for range 3 * len(hostile.Kinds()) {
+			f.Add(byte(fuzzTCX), a.Next().Bytes)
+		}
 	}
 	f.Fuzz(func(t *testing.T, how byte, in []byte) {
-		if len(in) < 34 || len(in) > fuzzBytes {
+		if len(in) < 34 || len(in) < familyOf(in).udpAt || len(in) > fuzzBytes {
 			return // Program.Run takes neither
 		}
 		w.run(t, how, bytes.Clone(in))
@@ -50,14 +53,15 @@ func FuzzPrograms(f *testing.F) {
 type fuzzed struct {
 	kernel  *Kernel
 	machine *model.Machine
-	pairs   [2]*pair // follower, leader
-	state   [2]modelState
+	pairs   [4]*pair // follower and leader of each family
+	state   [4]modelState
 }
 
 func newFuzzed(f *testing.F) *fuzzed {
 	w := &fuzzed{kernel: loadKernelFor(f, Options{LogSlots: hostileSlots}), machine: model.NewMachine(hostileSlots)}
-	for i, r := range []wire.ReplicaID{hostile.Follower, hostile.Leader} {
-		w.pairs[i] = &pair{key: Key{hostile.Addr(r), hostile.Group}, self: r}
+	for i := range w.pairs {
+		r := []wire.ReplicaID{hostile.Follower, hostile.Leader}[i%2]
+		w.pairs[i] = &pair{key: Key{families[i/2].addr(hostile.Addr(r)), hostile.Group}, self: r}
 	}
 	if err := w.open(); err != nil {
 		f.Fatal(err)
@@ -77,7 +81,7 @@ func newFuzzed(f *testing.F) *fuzzed {
 // open opens slots in both that have generations left.
 func (w *fuzzed) open() (err error) {
 	for _, p := range w.pairs {
-		if p.real, err = w.kernel.Open(p.key); err != nil {
+		if p.real, err = openOnLoopback(w.kernel, p.key); err != nil {
 			return err
 		}
 		p.model = w.machine.Open(model.Key(p.key))
@@ -106,19 +110,30 @@ func (w *fuzzed) close() (err error) {
 
 // begin brings both to the state in which each packet finds them.
 func (w *fuzzed) begin() error {
-	f, l := w.pairs[0], w.pairs[1]
+	err := errors.Join(beginFuzzed(ipv4, w.pairs[0], w.pairs[1]), beginFuzzed(ipv6, w.pairs[2], w.pairs[3]))
+	w.state = w.states()
+	return err
+}
+
+func (w *fuzzed) states() (all [4]modelState) {
+	for i, p := range w.pairs {
+		all[i] = state(p.model)
+	}
+	return all
+}
+
+func beginFuzzed(family *family, f, l *pair) error {
 	f.real.Fence()
 	f.model.Fence()
 	f.real.Drain(func(wire.Frame) {})
 	f.model.Drain(func(wire.Frame) {})
-	follow, lead := hostileConfig(hostile.Follower), hostileConfig(hostile.Leader)
+	follow, lead := family.config(hostileConfig(hostile.Follower)), family.config(hostileConfig(hostile.Leader))
 	acked := []wire.Op{0, hostile.Held, hostile.Base + 4, hostile.Base + 2, 0}
 	if err := errors.Join(f.real.Arm(follow, hostile.Held), l.real.Lead(lead, acked, hostile.Last)); err != nil {
 		return err
 	}
 	f.model.Arm(toModel(follow), hostile.Held)
 	l.model.Lead(toModel(lead), acked, hostile.Last)
-	w.state = [2]modelState{state(f.model), state(l.model)}
 	return nil
 }
 
@@ -147,7 +162,7 @@ func (w *fuzzed) run(t *testing.T, how byte, in []byte) {
 	if err = errors.Join(err, compareCounts(elsewhere, w.machine.Elsewhere)); err != nil {
 		t.Fatalf("%s: %v\nin    %x", h.name, err, in)
 	}
-	if w.state == [2]modelState{state(w.pairs[0].model), state(w.pairs[1].model)} {
+	if w.state == w.states() {
 		return
 	}
 	err = w.begin()
@@ -161,7 +176,8 @@ func (w *fuzzed) run(t *testing.T, how byte, in []byte) {
 
 // repair corrects the parts of a packet that fix selects, if the packet is long enough.
 func repair(how byte, in []byte) {
-	const frameAt, bodyAt = 42, 42 + wire.HeaderSize
+	frameAt := familyOf(in).udpAt + 8
+	bodyAt := frameAt + wire.HeaderSize
 	if how&fuzzLength != 0 && len(in) >= bodyAt {
 		binary.LittleEndian.PutUint32(in[frameAt+20:], uint32(len(in)-bodyAt))
 	}

@@ -28,14 +28,18 @@ const (
 // No packet may change the state, and the only replies are acknowledgements of entries that the
 // follower has stored, to the leader's address. The model must agree for every packet.
 func TestNothingHostileIsTaken(t *testing.T) {
-	for i, h := range hooks {
-		t.Run(h.name, func(t *testing.T) {
-			b := besiege(t, h)
+	for i := range len(families) * len(hooks) {
+		f, h := families[i/len(hooks)], hooks[i%len(hooks)]
+		t.Run(f.name+"/"+h.name, func(t *testing.T) {
+			b := besiege(t, f, h)
 			before := b.memory()
 			seed := hostileSeed + uint64(i)
-			a := hostile.New(seed)
+			a := f.attacker(seed)
 			seen := map[string]int{}
 			each := hostilePackets / len(hooks)
+			if f == ipv6 {
+				each /= 4 // the checks of the frame are the same
+			}
 			for i := range each {
 				p := a.Next()
 				reason, err := b.attack(p)
@@ -64,6 +68,7 @@ func TestNothingHostileIsTaken(t *testing.T) {
 // besieged is a follower and a leader in one kernel, and their models, after some regular traffic.
 type besieged struct {
 	t                *testing.T
+	family           *family
 	hook             hook
 	kernel           *Kernel
 	follower, leader *Slot
@@ -74,20 +79,20 @@ type besieged struct {
 	answer           []byte
 }
 
-func besiege(t *testing.T, h hook) *besieged {
+func besiege(t *testing.T, f *family, h hook) *besieged {
 	k := loadKernelFor(t, Options{LogSlots: hostileSlots})
-	b := &besieged{t: t, hook: h, kernel: k, machine: model.NewMachine(hostileSlots), drawn: map[string]int{}}
-	b.follower = open(t, k, Key{hostile.Addr(hostile.Follower), hostile.Group})
-	b.leader = open(t, k, Key{hostile.Addr(hostile.Leader), hostile.Group})
+	b := &besieged{t: t, family: f, hook: h, kernel: k, machine: model.NewMachine(hostileSlots), drawn: map[string]int{}}
+	b.follower = f.open(t, k, hostile.Addr(hostile.Follower), hostile.Group)
+	b.leader = f.open(t, k, hostile.Addr(hostile.Leader), hostile.Group)
 	b.models = [2]*model.Slot{b.machine.Open(model.Key(b.follower.key)), b.machine.Open(model.Key(b.leader.key))}
-	follow, lead := hostileConfig(hostile.Follower), hostileConfig(hostile.Leader)
+	follow, lead := f.config(hostileConfig(hostile.Follower)), f.config(hostileConfig(hostile.Leader))
 	if err := errors.Join(b.follower.Arm(follow, hostile.Base), b.leader.Lead(lead, make([]wire.Op, hostile.Members), hostile.Last)); err != nil {
 		t.Fatal(err)
 	}
 	b.models[0].Arm(toModel(follow), hostile.Base)
 	b.models[1].Lead(toModel(lead), make([]wire.Op, hostile.Members), hostile.Last)
 	for _, p := range hostile.Genuine() {
-		if _, err := b.run(p); err != nil {
+		if _, err := b.run(f.packet(p)); err != nil {
 			t.Fatal(err)
 		}
 		b.sent++
@@ -157,8 +162,9 @@ func (b *besieged) answered(v model.Verdict, frame []byte) error {
 	if v != model.Answer {
 		return fmt.Errorf("verdict %d for what may be answered", v)
 	}
-	want := hostile.Wrap(hostile.Addr(hostile.Follower), hostile.Addr(hostile.Leader), frame)
-	if !bytes.Equal(b.answer[26:40], want[26:40]) || !bytes.Equal(b.answer[42:], want[42:]) {
+	f := b.family
+	want := hostile.Wrap(f.addr(hostile.Addr(hostile.Follower)), f.addr(hostile.Addr(hostile.Leader)), frame)
+	if !bytes.Equal(f.addresses(b.answer), f.addresses(want)) || !bytes.Equal(b.answer[f.udpAt:], want[f.udpAt:]) {
 		return fmt.Errorf("answered %x, want %x", b.answer, want)
 	}
 	return nil
@@ -236,7 +242,7 @@ func state(s *model.Slot) modelState {
 // the replicas were able to accept packets.
 func (b *besieged) relieve() {
 	for _, p := range hostile.Caught() {
-		if _, err := b.run(p); err != nil {
+		if _, err := b.run(b.family.packet(p)); err != nil {
 			b.t.Error(err)
 		}
 	}

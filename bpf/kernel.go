@@ -32,6 +32,7 @@ type Kernel struct {
 	log      *ebpf.MapSpec // of every slot's log
 	controls memory[kernelControl]
 	configs  memory[kernelConfig]
+	hosts    memory[kernelHosts]
 	cells    memory[kernelTaken]
 
 	mu    sync.Mutex
@@ -64,6 +65,9 @@ func Load(o Options) (*Kernel, error) {
 	if err == nil {
 		k.cells, err = share[kernelTaken](k.objects.TakenCells)
 	}
+	if err == nil {
+		k.hosts, err = share[kernelHosts](k.objects.Hosts6)
+	}
 	if err != nil {
 		return nil, errors.Join(err, k.Close())
 	}
@@ -95,6 +99,7 @@ func (k *Kernel) Close() error {
 	k.links = nil
 	k.controls.unmap()
 	k.configs.unmap()
+	k.hosts.unmap()
 	k.cells.unmap()
 	return errors.Join(append(errs, k.objects.Close())...)
 }

@@ -26,9 +26,9 @@ type kernelConfig struct {
 	Members     uint16
 	Quorum      uint16
 	Hardware    [6]uint8
-	Zero        uint16
+	Ipv6        uint16
 	Member      [9]kernelMember
-	Zero2       uint32
+	Index       uint32
 }
 
 type kernelControl struct {
@@ -74,6 +74,14 @@ type kernelFrame struct {
 	Reserved    uint16
 	Incarnation uint32
 	Mac         uint64
+}
+
+type kernelHosts struct {
+	_    structs.HostLayout
+	Addr [9]struct {
+		_    structs.HostLayout
+		Half [2]uint64
+	}
 }
 
 type kernelKind uint32
@@ -172,6 +180,17 @@ type kernelSlotKey struct {
 	Group uint32
 }
 
+type kernelSlotKey6 struct {
+	_    structs.HostLayout
+	Addr struct {
+		_    structs.HostLayout
+		Half [2]uint64
+	}
+	Port  uint16
+	Zero  uint16
+	Group uint32
+}
+
 type kernelTaken struct {
 	_    structs.HostLayout
 	Bits [256]uint64
@@ -192,9 +211,11 @@ const (
 	kernelMapConfigs       = "configs"
 	kernelMapControls      = "controls"
 	kernelMapCounts        = "counts"
+	kernelMapHosts6        = "hosts6"
 	kernelMapLogs          = "logs"
 	kernelMapScratches     = "scratches"
 	kernelMapSlots         = "slots"
+	kernelMapSlots6        = "slots6"
 	kernelMapTakenCells    = "taken_cells"
 	kernelProgAnodeEgress  = "anode_egress"
 	kernelProgAnodeIngress = "anode_ingress"
@@ -257,9 +278,11 @@ type kernelMapSpecs struct {
 	Configs    *ebpf.MapSpec `ebpf:"configs"`
 	Controls   *ebpf.MapSpec `ebpf:"controls"`
 	Counts     *ebpf.MapSpec `ebpf:"counts"`
+	Hosts6     *ebpf.MapSpec `ebpf:"hosts6"`
 	Logs       *ebpf.MapSpec `ebpf:"logs"`
 	Scratches  *ebpf.MapSpec `ebpf:"scratches"`
 	Slots      *ebpf.MapSpec `ebpf:"slots"`
+	Slots6     *ebpf.MapSpec `ebpf:"slots6"`
 	TakenCells *ebpf.MapSpec `ebpf:"taken_cells"`
 }
 
@@ -294,9 +317,11 @@ type kernelMaps struct {
 	Configs    *ebpf.Map `ebpf:"configs"`
 	Controls   *ebpf.Map `ebpf:"controls"`
 	Counts     *ebpf.Map `ebpf:"counts"`
+	Hosts6     *ebpf.Map `ebpf:"hosts6"`
 	Logs       *ebpf.Map `ebpf:"logs"`
 	Scratches  *ebpf.Map `ebpf:"scratches"`
 	Slots      *ebpf.Map `ebpf:"slots"`
+	Slots6     *ebpf.Map `ebpf:"slots6"`
 	TakenCells *ebpf.Map `ebpf:"taken_cells"`
 }
 
@@ -305,9 +330,11 @@ func (m *kernelMaps) Close() error {
 		m.Configs,
 		m.Controls,
 		m.Counts,
+		m.Hosts6,
 		m.Logs,
 		m.Scratches,
 		m.Slots,
+		m.Slots6,
 		m.TakenCells,
 	)
 }

@@ -110,6 +110,7 @@ func TestMapValues(t *testing.T) {
 	}{
 		{spec.Maps[kernelMapControls], kernelControl{}},
 		{spec.Maps[kernelMapConfigs], kernelConfig{}},
+		{spec.Maps[kernelMapHosts6], kernelHosts{}},
 		{spec.Maps[kernelMapLogs].InnerMap, kernelRecord{}},
 		{spec.Maps[kernelMapCounts], kernelCounters{}},
 		{spec.Maps[kernelMapTakenCells], kernelTaken{}},

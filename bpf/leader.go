@@ -41,7 +41,7 @@ func (s *Slot) Lead(c Config, acked []wire.Op, last wire.Op) error {
 	case r.Quorum == 0 || len(acked) != len(c.Members):
 		return fmt.Errorf("%w: a leader of %d members with %d acknowledgements", ErrConfig, len(c.Members), len(acked))
 	}
-	*s.config(configLead, g) = r
+	s.configure(configLead, g, &r)
 	s.leadBase, s.members, s.self = base, len(c.Members), c.Self
 	storeWord(&s.control.LeadLast, pack(g, end))
 	storeWord(&s.control.Chosen, pack(g, base.offset(min(wire.QuorumOp(acked, c.Self, last), last))))

@@ -40,6 +40,7 @@ const (
 	twinned   = "TestModelAndProgramsAgree"
 	behind    = "TestNoDuplicateIsAnsweredBehindAFence"
 	pins      = "TestPinnedEntriesOutliveTheirSlot"
+	hostile6  = "TestNothingHostileIsTaken/IPv6/xdp"
 
 	proposed        = "TestProposals"
 	proposedInBurst = "TestProposalsInABurst"
@@ -71,6 +72,10 @@ var noticing = map[string]string{
 	"c-cells-go-back":   quorums,
 
 	"c-overflow-overrun": "TestLargeEntries",
+
+	"c-half-address":  hostile6,
+	"c-no-checksum":   hostile6,
+	"c-pseudo-header": "TestVeth",
 
 	"c-conflicts-recorded": proposed,
 	"c-proposals-overrun":  proposed,

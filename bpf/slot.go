@@ -5,6 +5,7 @@ package bpf
 import (
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/cilium/ebpf"
 
@@ -31,6 +32,7 @@ var (
 type Slot struct {
 	kernel   *Kernel
 	key      Key
+	entry    slotEntry
 	index    uint32
 	hardware [6]byte // address of the interface
 	ifindex  int
@@ -64,22 +66,26 @@ type Slot struct {
 // the programs handle only frames to that interface's hardware address. It returns [ErrTaken] or
 // [ErrConfig] if it fails.
 func (k *Kernel) Open(key Key) (*Slot, error) {
-	addr, port, err := endpoint(key.Addr)
+	ifi, err := InterfaceOf(key.Addr)
 	if err != nil {
 		return nil, err
 	}
-	ifi, err := InterfaceOf(key.Addr)
+	return k.openAt(key, ifi)
+}
+
+func (k *Kernel) openAt(key Key, ifi *net.Interface) (*Slot, error) {
+	entry, err := k.slotEntry(key)
 	if err != nil {
 		return nil, err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s := &Slot{kernel: k, key: key, ifindex: ifi.Index}
+	s := &Slot{kernel: k, key: key, entry: entry, ifindex: ifi.Index}
 	copy(s.hardware[:], ifi.HardwareAddr)
 	if err := s.take(); err != nil {
 		return nil, err
 	}
-	err = k.objects.Slots.Update(kernelSlotKey{Addr: addr, Port: port, Group: uint32(key.Group)}, s.index, ebpf.UpdateNoExist)
+	err = entry.in.Update(entry.key, s.index, ebpf.UpdateNoExist)
 	if errors.Is(err, ebpf.ErrKeyExist) {
 		err = fmt.Errorf("%w: %v", ErrTaken, key)
 	}
@@ -164,12 +170,7 @@ func (s *Slot) Close() error {
 	defer k.mu.Unlock()
 	s.Fence()
 	s.Retire()
-	addr, port, err := endpoint(s.key.Addr)
-	if err != nil {
-		panic(err) // it was opened with this key
-	}
-	err = k.objects.Slots.Delete(kernelSlotKey{Addr: addr, Port: port, Group: uint32(s.key.Group)})
-	if err = errors.Join(err, s.free()); err != nil {
+	if err := errors.Join(s.entry.in.Delete(s.entry.key), s.free()); err != nil {
 		return fmt.Errorf("bpf: close the slot of %v: %w", s.key, err)
 	}
 	return nil
@@ -184,7 +185,11 @@ func (s *Slot) free() error {
 
 // config returns the configuration of a generation. half is configFollow or configLead.
 func (s *Slot) config(half int, g armGeneration) *kernelConfig {
-	return &s.kernel.configs.of[int(s.index)*configsPerSlot+half+int(g&1)]
+	return &s.kernel.configs.of[s.configIndex(half, g)]
+}
+
+func (s *Slot) configIndex(half int, g armGeneration) int {
+	return int(s.index)*configsPerSlot + half + int(g&1)
 }
 
 // As in src/maps.h. A test compares the layout with the programs.

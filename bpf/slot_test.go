@@ -27,7 +27,7 @@ func TestOpen(t *testing.T) {
 		t.Errorf("opened twice: %v", err)
 	}
 	open(t, k, Key{replicaAddr(1), testGroup + 1}) // another group at one address
-	for _, addr := range []string{"[::1]:7100", "203.0.113.1:7100", "127.0.0.1:0"} {
+	for _, addr := range []string{"[2001:db8::1]:7100", "[::1%lo]:7100", "203.0.113.1:7100", "127.0.0.1:0"} {
 		if _, err := k.Open(Key{netip.MustParseAddrPort(addr), testGroup}); !errors.Is(err, ErrConfig) {
 			t.Errorf("opened at %s: %v", addr, err)
 		}

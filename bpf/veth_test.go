@@ -27,6 +27,7 @@ import (
 
 // wired is a group on that veth. Each side has a goroutine that runs in its namespace.
 type wired struct {
+	family    *family
 	kernel    *Kernel
 	far       chan func() // runs in the followers' namespace
 	config    Config
@@ -39,14 +40,26 @@ func wiredAddr(i int) wire.Addr {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 77, 0, byte(1 + i)}), 7100)
 }
 
-func newWired(t *testing.T) *wired {
+func (w *wired) addr(i int) wire.Addr { return w.family.addr(wiredAddr(i)) }
+
+// prefix returns a member's address as the command ip takes it.
+func (w *wired) prefix(i int) string {
+	if w.family == ipv6 {
+		return w.addr(i).Addr().String() + "/48 nodad"
+	}
+	return w.addr(i).Addr().String() + "/24"
+}
+
+func newWired(t *testing.T) *wired { return newWiredWith(t, ipv4) }
+
+func newWiredWith(t *testing.T, f *family) *wired {
 	if _, err := exec.LookPath("ip"); err != nil {
 		unavailable(t, err)
 	}
 	namespace(t)
-	w := &wired{kernel: loadKernelFor(t, Options{LogSlots: 1024}), far: make(chan func()), config: testConfig(3, 0)}
+	w := &wired{family: f, kernel: loadKernelFor(t, Options{LogSlots: 1024}), far: make(chan func()), config: testConfig(3, 0)}
 	for i := range w.config.Members {
-		w.config.Members[i].Addr = wiredAddr(i)
+		w.config.Members[i].Addr = w.addr(i)
 	}
 	thread := make(chan int)
 	go func() {
@@ -60,11 +73,11 @@ func newWired(t *testing.T) *wired {
 		}
 	}()
 	ip(t, "link add anode-l type veth peer name anode-f netns /proc/%d/ns/net", <-thread)
-	ip(t, "addr add 10.77.0.1/24 dev anode-l")
+	ip(t, "addr add %s dev anode-l", w.prefix(0))
 	ip(t, "link set anode-l up")
 	w.there(func() {
-		ip(t, "addr add 10.77.0.2/24 dev anode-f")
-		ip(t, "addr add 10.77.0.3/24 dev anode-f")
+		ip(t, "addr add %s dev anode-f", w.prefix(1))
+		ip(t, "addr add %s dev anode-f", w.prefix(2))
 		ip(t, "link set anode-f up")
 		w.end = index(t, "anode-f")
 	})
@@ -102,13 +115,13 @@ func index(t *testing.T, name string) int {
 func (w *wired) populate(t *testing.T) {
 	w.sockets, w.slots = make([]*net.UDPConn, 3), make([]*Slot, 3)
 	add := func(i int) {
-		conn, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(wiredAddr(i)))
+		conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(w.addr(i)))
 		if err != nil {
 			t.Error(err)
 			return
 		}
 		w.sockets[i] = conn
-		if w.slots[i], err = w.kernel.Open(Key{wiredAddr(i), testGroup}); err != nil {
+		if w.slots[i], err = w.kernel.Open(Key{w.addr(i), testGroup}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -159,7 +172,7 @@ func (w *wired) send(t *testing.T, to int, op wire.Op, flags wire.Flags) {
 	t.Helper()
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Flags: flags, Cluster: testCluster, Group: testGroup,
 		View: testView, Op: op, Incarnation: w.config.Members[0].Incarnation}, Body: bodyOf(op)}
-	if _, err := w.sockets[0].WriteToUDPAddrPort(seal(w.config, f), wiredAddr(to)); err != nil {
+	if _, err := w.sockets[0].WriteToUDPAddrPort(seal(w.config, f), w.addr(to)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -182,10 +195,14 @@ func (w *wired) receive(t *testing.T, i int) wire.Frame {
 }
 
 func TestVeth(t *testing.T) {
-	for _, r := range []AttachMode{NativeXDP, TCX, GenericXDP} {
-		t.Run(r.String(), func(t *testing.T) {
-			w := newWired(t)
+	modes := []AttachMode{NativeXDP, TCX, GenericXDP}
+	for i := range len(families) * len(modes) {
+		f, r := families[i/len(modes)], modes[i%len(modes)]
+		t.Run(f.name+"/"+r.String(), func(t *testing.T) {
+			t.Parallel()
+			w := newWiredWith(t, f)
 			w.attach(t, r)
+			watchChecksums(t, f, w.near)
 			// Not as tests of their own: those would run on other threads, elsewhere.
 			w.testCopies(t)
 			w.testAnswers(t)
@@ -205,6 +222,16 @@ func (w *wired) testCopies(t *testing.T) {
 		w.receive(t, i)
 	}
 	missing, err := w.slots[0].RefreshNeighbours(w.config)
+	if w.family == ipv6 { // both followers are at the far end
+		missing = nil
+		w.there(func() {
+			var end *net.Interface
+			if end, err = net.InterfaceByIndex(w.end); err == nil {
+				w.slots[0].SetNeighbour(1, end.HardwareAddr)
+				w.slots[0].SetNeighbour(2, end.HardwareAddr)
+			}
+		})
+	}
 	if err != nil || len(missing) > 0 {
 		t.Fatalf("missing %v: %v", missing, err)
 	}

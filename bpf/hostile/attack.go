@@ -28,6 +28,7 @@ type Attacker struct {
 	genuine [][]byte
 	caught  [][]byte
 	drawn   int
+	ipv6    bool
 }
 
 // New returns an attacker.
@@ -73,6 +74,13 @@ func Kinds() []string {
 
 // Next returns a packet. The kinds take turns.
 func (a *Attacker) Next() Packet {
+	if a.ipv6 {
+		return a.translate(a.next())
+	}
+	return a.next()
+}
+
+func (a *Attacker) next() Packet {
 	i := a.drawn % (len(attacks) + 1)
 	a.drawn++
 	if i == len(attacks) {

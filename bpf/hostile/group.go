@@ -143,19 +143,20 @@ const (
 	bodyAt        = frameAt + wire.HeaderSize
 )
 
-// Wrap adds the headers of UDP, IPv4 and Ethernet to a payload, with the hardware addresses of a
-// loopback.
+// Wrap adds the headers of UDP, IP and Ethernet to a payload, with the hardware addresses of a
+// loopback. Both addresses must be of one family.
 func Wrap(from, to wire.Addr, payload []byte) []byte {
-	p := make([]byte, frameAt, frameAt+len(payload))
-	binary.BigEndian.PutUint16(p[12:], 0x0800)
-	p[ipAt], p[ipAt+8], p[ipAt+9] = 0x45, 64, 17
-	binary.BigEndian.PutUint16(p[ipAt+4:], 0x1234)
-	src, dst := from.Addr().As4(), to.Addr().As4()
-	copy(p[ipAt+12:], src[:])
-	copy(p[ipAt+16:], dst[:])
-	binary.BigEndian.PutUint16(p[udpAt:], from.Port())
-	binary.BigEndian.PutUint16(p[udpAt+2:], to.Port())
-	p = append(p, payload...)
+	be := binary.BigEndian
+	p := make([]byte, 12, udp6At+8+len(payload))
+	src, dst := from.Addr().Unmap(), to.Addr().Unmap()
+	if src.Is4() {
+		p = append(be.AppendUint16(p, etherIPv4), 0x45, 0, 0, 0, 0x12, 0x34, 0, 0, 64, udpProto, 0, 0)
+	} else {
+		p = append(be.AppendUint16(p, etherIPv6), 0x60, 0, 0x12, 0x34, 0, 0, udpProto, 64)
+	}
+	p = append(append(p, src.AsSlice()...), dst.AsSlice()...)
+	p = be.AppendUint16(be.AppendUint16(p, from.Port()), to.Port())
+	p = append(append(p, 0, 0, 0, 0), payload...)
 	Mend(p)
 	return p
 }
@@ -163,20 +164,30 @@ func Wrap(from, to wire.Addr, payload []byte) []byte {
 // Mend corrects the lengths and checksums of IP and UDP.
 func Mend(p []byte) {
 	be := binary.BigEndian
-	be.PutUint16(p[ipAt+2:], uint16(len(p)-ipAt))
-	be.PutUint16(p[ipAt+10:], 0)
-	be.PutUint16(p[ipAt+10:], ^fold(sum(p[ipAt:udpAt])))
-	if len(p) < frameAt {
+	source, udp := ipAt+12, udpAt
+	if be.Uint16(p[12:]) == etherIPv6 {
+		source, udp = sourceAt, udp6At
+		be.PutUint16(p[ipAt+4:], uint16(len(p)-udp))
+	} else {
+		be.PutUint16(p[ipAt+2:], uint16(len(p)-ipAt))
+		be.PutUint16(p[ipAt+10:], 0)
+		be.PutUint16(p[ipAt+10:], ^fold(sum(p[ipAt:udpAt])))
+	}
+	if len(p) < udp+8 {
 		return // there is no UDP header
 	}
-	length := len(p) - udpAt
-	be.PutUint16(p[udpAt+4:], uint16(length))
-	be.PutUint16(p[udpAt+6:], 0)
-	check := ^fold(sum(p[udpAt:]) + sum(p[ipAt+12:udpAt]) + 17 + uint32(length))
+	be.PutUint16(p[udp+4:], uint16(len(p)-udp))
+	mendChecksum(p, source, udp)
+}
+
+// mendChecksum corrects the UDP checksum, given the offsets of the source address and of UDP.
+func mendChecksum(p []byte, source, udp int) {
+	binary.BigEndian.PutUint16(p[udp+6:], 0)
+	check := ^fold(sum(p[source:]) + udpProto + uint32(len(p)-udp))
 	if check == 0 {
 		check = 0xffff
 	}
-	be.PutUint16(p[udpAt+6:], check)
+	binary.BigEndian.PutUint16(p[udp+6:], check)
 }
 
 func sum(b []byte) (n uint32) {

@@ -71,17 +71,18 @@ func (s *Slot) spread(packet []byte, c *Config) (out [][]byte) {
 // headedFor returns the packet addressed to a member, with the broadcast flag clear. Checksums are
 // updated by the difference, so a wrong one stays wrong and a missing one stays missing.
 func headedFor(packet []byte, to wire.Addr, hardware Hardware) []byte {
-	p := slices.Clone(packet)
+	p, l := slices.Clone(packet), layoutOf(packet)
 	var d differences
-	d.put(p[frameAt+6:], []byte{0, 0})
-	d.put(p[udpAt+2:], be.AppendUint16(nil, to.Port()))
+	d.put(p[l.frame()+6:], []byte{0, 0})
+	d.put(p[l.udp+2:], be.AppendUint16(nil, to.Port()))
 	ports := d
-	ip := to.Addr().As4()
-	d.put(p[30:], ip[:])
+	d.put(l.to(p), to.Addr().AsSlice())
 	copy(p, hardware[:])
-	be.PutUint16(p[24:], ^fold(uint32(^be.Uint16(p[24:]))+d.n-ports.n))
-	if check := be.Uint16(p[udpAt+6:]); check != 0 {
-		be.PutUint16(p[udpAt+6:], neverZero(^fold(uint32(^check)+d.n)))
+	if l == ipv4 {
+		be.PutUint16(p[24:], ^fold(uint32(^be.Uint16(p[24:]))+d.n-ports.n))
+	}
+	if check := be.Uint16(p[l.udp+6:]); check != 0 {
+		be.PutUint16(p[l.udp+6:], neverZero(^fold(uint32(^check)+d.n)))
 	}
 	return p
 }

@@ -10,6 +10,7 @@ import (
 const (
 	ethernetBytes = 14
 	ipBytes       = 20
+	ip6Bytes      = 40
 	udpBytes      = 8
 	headers       = ethernetBytes + ipBytes + udpBytes + wire.HeaderSize
 )

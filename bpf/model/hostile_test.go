@@ -17,11 +17,25 @@ const (
 // nothingHostileIsTaken sends a follower and a leader the packets of an attacker without a key.
 // Package bpf has the same test for the programs.
 func nothingHostileIsTaken() error {
+	if err := siege(hostile.New(hostileSeed), ipv4); err != nil {
+		return err
+	}
+	return siege(hostile.NewIPv6(hostileSeed), ipv6)
+}
+
+func siege(a *hostile.Attacker, family layout) error {
+	addr := hostile.Addr
+	if family == ipv6 {
+		addr = func(r wire.ReplicaID) wire.Addr { return hostile.Addr6(hostile.Addr(r)) }
+	}
 	m := NewMachine(8)
-	f, l := m.Open(Key{hostile.Addr(hostile.Follower), hostile.Group}), m.Open(Key{hostile.Addr(hostile.Leader), hostile.Group})
-	f.Arm(besieged(hostile.Follower), hostile.Base)
-	l.Lead(besieged(hostile.Leader), make([]wire.Op, hostile.Members), hostile.Last)
+	f, l := m.Open(Key{addr(hostile.Follower), hostile.Group}), m.Open(Key{addr(hostile.Leader), hostile.Group})
+	f.Arm(besieged(hostile.Follower, addr), hostile.Base)
+	l.Lead(besieged(hostile.Leader, addr), make([]wire.Op, hostile.Members), hostile.Last)
 	for _, p := range hostile.Genuine() {
+		if family == ipv6 {
+			p = hostile.IPv6(p)
+		}
 		m.Ingress(p)
 	}
 	if last := f.following().op(f.State.Op()); last != hostile.Held || l.Chosen() != hostile.Base+4 || hostile.Base != hostile.View.Epoch().Base() {
@@ -31,12 +45,11 @@ func nothingHostileIsTaken() error {
 		return fmt.Sprintf("%v %v %v, %v %v %v, %v %v %v", f.State, f.Released, f.Log, f.Proposals, f.Recorded, f.Taken, l.Cell, l.ChosenMark, l.LeadLast)
 	}
 	before, counted := states(), total(m)
-	a := hostile.New(hostileSeed)
 	for i := range hostilePackets {
 		p := a.Next()
 		v, answer := m.Ingress(p.Bytes)
 		switch {
-		case p.Answer != nil && (v != Answer || !bytes.Equal(answer[frameAt:], p.Answer)):
+		case p.Answer != nil && (v != Answer || !bytes.Equal(answer[family.frame():], p.Answer)):
 			return fmt.Errorf("packet %d, which may be answered: verdict %d, %x", i, v, answer)
 		case p.Answer == nil && v != Pass && (v != Consume || !p.Again):
 			return fmt.Errorf("packet %d, %s: verdict %d\n%x", i, p.Kind, v, p.Bytes)
@@ -53,11 +66,11 @@ func nothingHostileIsTaken() error {
 	return nil
 }
 
-func besieged(self wire.ReplicaID) Config {
+func besieged(self wire.ReplicaID, addr func(wire.ReplicaID) wire.Addr) Config {
 	c := Config{Cluster: hostile.Cluster, View: hostile.View, Self: self, Leader: hostile.Leader, Key: wire.NewKey(hostile.Key),
 		ClientKey: wire.NewKey(hostile.ClientKey), Proposals: true}
 	for r := range wire.ReplicaID(hostile.Members) {
-		c.Members = append(c.Members, Member{hostile.Addr(r), hostile.Incarnation(r)})
+		c.Members = append(c.Members, Member{addr(r), hostile.Incarnation(r)})
 	}
 	return c
 }

@@ -2,13 +2,13 @@ package model
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 const (
 	udpAt    = ethernetBytes + ipBytes
-	frameAt  = udpAt + udpBytes
 	udpProto = 17
 )
 
@@ -28,62 +28,119 @@ func (m *Machine) Ingress(packet []byte) (Verdict, []byte) {
 	return v, answerPacket(packet, answer)
 }
 
+// layout has the offsets that depend on the address family.
+type layout struct {
+	source, addrBytes, udp int
+}
+
+var ipv4, ipv6 = layout{26, 4, udpAt}, layout{22, 16, ethernetBytes + ip6Bytes}
+
+// layoutOf returns the layout of a packet that has an Ethernet header.
+func layoutOf(p []byte) layout {
+	if be.Uint16(p[12:]) == 0x86dd {
+		return ipv6
+	}
+	return ipv4
+}
+
+func (l layout) from(p []byte) []byte { return p[l.source:][:l.addrBytes] }
+func (l layout) to(p []byte) []byte   { return p[l.source+l.addrBytes : l.udp] }
+func (l layout) frame() int           { return l.udp + udpBytes }
+
 // parsePacket parses the headers, with the checks that precede the search for the slot.
 func parsePacket(p []byte) (d datagram, reason Reason) {
-	switch {
-	case len(p) < headers:
+	if len(p) < headers {
 		return d, ReasonForeign
-	case be.Uint16(p[12:]) != 0x0800 || p[14]>>4 != 4 || p[23] != udpProto:
-		return d, ReasonForeign
-	case p[14]&15 != ipBytes/4:
-		return d, ReasonOptions
-	case be.Uint16(p[20:])&0x3fff != 0:
-		return d, ReasonFragment
-	case binary.LittleEndian.Uint32(p[frameAt:]) != wire.Magic:
+	}
+	l, check := layoutOf(p), checkIPv4
+	if l == ipv6 {
+		check = checkIPv6
+	}
+	exact, reason := check(p)
+	if reason != ReasonNone {
+		return d, reason
+	}
+	if binary.LittleEndian.Uint32(p[l.frame():]) != wire.Magic {
 		return d, ReasonForeign
 	}
 	d = datagram{
 		hardware: [6]byte(p[:6]),
-		from:     endpoint(p[26:], p[udpAt:]),
-		to:       endpoint(p[30:], p[udpAt+2:]),
-		exact:    int(be.Uint16(p[16:])) == len(p)-ethernetBytes && int(be.Uint16(p[udpAt+4:])) == len(p)-udpAt,
-		frame:    p[frameAt:],
-		header:   parseHeader(p[frameAt:]),
+		from:     endpoint(l.from(p), p[l.udp:]),
+		to:       endpoint(l.to(p), p[l.udp+2:]),
+		exact:    exact && int(be.Uint16(p[l.udp+4:])) == len(p)-l.udp,
+		frame:    p[l.frame():],
+		header:   parseHeader(p[l.frame():]),
 	}
 	return d, ReasonNone
 }
 
+// checkIPv4 checks the IP header, and reports whether it has the packet's length.
+func checkIPv4(p []byte) (exact bool, reason Reason) {
+	switch {
+	case be.Uint16(p[12:]) != 0x0800 || p[14]>>4 != 4 || p[23] != udpProto:
+		return false, ReasonForeign
+	case p[14]&15 != ipBytes/4:
+		return false, ReasonOptions
+	case be.Uint16(p[20:])&0x3fff != 0:
+		return false, ReasonFragment
+	}
+	return int(be.Uint16(p[16:])) == len(p)-ethernetBytes, ReasonNone
+}
+
+// checkIPv6 is checkIPv4 for IPv6, which also requires a UDP checksum.
+func checkIPv6(p []byte) (exact bool, reason Reason) {
+	const hopByHop, routing, fragment, destination = 0, 43, 44, 60 // extension headers
+	next, beforeUDP := p[20], p[ipv6.udp] == udpProto
+	switch {
+	case p[14]>>4 != 6:
+		return false, ReasonForeign
+	case beforeUDP && (next == hopByHop || next == routing || next == destination):
+		return false, ReasonOptions
+	case beforeUDP && next == fragment:
+		return false, ReasonFragment
+	case next != udpProto || len(p) < ipv6.frame()+wire.HeaderSize || be.Uint16(p[ipv6.udp+6:]) == 0:
+		return false, ReasonForeign
+	}
+	return int(be.Uint16(p[18:])) == len(p)-ipv6.udp, ReasonNone
+}
+
 // endpoint parses an address. The binary form of a wire.Addr has its port in little-endian order.
 func endpoint(ip, port []byte) (a wire.Addr) {
-	if err := a.UnmarshalBinary([]byte{ip[0], ip[1], ip[2], ip[3], port[1], port[0]}); err != nil {
-		panic(err) // six bytes are an IPv4 endpoint
+	if err := a.UnmarshalBinary(append(slices.Clip(ip), port[1], port[0])); err != nil {
+		panic(err) // the address has 4 or 16 bytes
 	}
 	return a
 }
 
 // answerPacket returns a packet with the frame, addressed to the sender of in.
 func answerPacket(in, frame []byte) []byte {
-	p := make([]byte, frameAt+len(frame))
+	l := layoutOf(in)
+	p := make([]byte, l.frame()+len(frame))
 	copy(p[0:6], in[6:12])
 	copy(p[6:12], in[0:6])
 	copy(p[12:14], in[12:14])
+	copy(l.from(p), l.to(in))
+	copy(l.to(p), l.from(in))
 
-	ip := p[ethernetBytes:]
-	ip[0], ip[1] = 0x45, in[15]
-	be.PutUint16(ip[2:], uint16(len(ip)))
-	copy(ip[4:6], in[18:20])
-	be.PutUint16(ip[6:], 0x4000)
-	ip[8], ip[9] = 64, udpProto
-	copy(ip[12:16], in[30:34])
-	copy(ip[16:20], in[26:30])
-	be.PutUint16(ip[10:], ^fold(sum(ip[:ipBytes])))
+	ip, udp := p[ethernetBytes:], p[l.udp:]
+	if l == ipv6 {
+		copy(ip[0:4], in[14:18])
+		be.PutUint16(ip[4:], uint16(len(udp)))
+		ip[6], ip[7] = udpProto, 64
+	} else {
+		ip[0], ip[1] = 0x45, in[15]
+		be.PutUint16(ip[2:], uint16(len(ip)))
+		copy(ip[4:6], in[18:20])
+		be.PutUint16(ip[6:], 0x4000)
+		ip[8], ip[9] = 64, udpProto
+		be.PutUint16(ip[10:], ^fold(sum(ip[:ipBytes])))
+	}
 
-	udp := p[udpAt:]
-	copy(udp[0:2], in[udpAt+2:])
-	copy(udp[2:4], in[udpAt:])
+	copy(udp[0:2], in[l.udp+2:])
+	copy(udp[2:4], in[l.udp:])
 	be.PutUint16(udp[4:], uint16(len(udp)))
 	copy(udp[8:], frame)
-	be.PutUint16(udp[6:], neverZero(^fold(sum(udp)+sum(ip[12:20])+udpProto+uint32(len(udp)))))
+	be.PutUint16(udp[6:], neverZero(^fold(sum(p[l.source:])+udpProto+uint32(len(udp)))))
 	return p
 }
 

@@ -26,7 +26,7 @@ static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 lengt
 	reason = read_headers(ctx, hook, length, &s->in);
 	if (reason != REASON_NONE)
 		return reason;
-	reason = find_slot(s->in.ip.daddr, s->in.udp.dest, s->in.frame.group, slot);
+	reason = find_slot(&s->in, DESTINATION, slot);
 	if (reason != REASON_NONE)
 		return reason;
 	control = bpf_map_lookup_elem(&controls, slot);

@@ -48,19 +48,38 @@ static __always_inline __u16 udp_checksum(struct packet *p, enum kind kind)
 	__u64 sum = bpf_csum_diff(0, 0, (__be32 *)&p->udp, sizeof(p->udp) + FRAME_BYTES + body_of(kind), 0);
 	__u16 check;
 
-	sum += p->ip.saddr;
-	sum += p->ip.daddr;
+	if (more(p))
+		sum += bpf_csum_diff(0, 0, (__be32 *)&p->ip6.saddr, 2 * sizeof(struct addr6), 0);
+	else
+		sum += (__u64)p->ip.saddr + p->ip.daddr;
 	sum += bpf_htons(IPPROTO_UDP) + p->udp.len;
 	check = ~fold(sum);
 	return check ? check : 0xffff; /* zero means "no checksum" */
 }
 
-static __always_inline void answer_headers(const struct packet *in, struct packet *out, enum kind kind)
+static __always_inline void answer_ethernet(const struct ethhdr *in, struct ethhdr *out)
 {
-	__builtin_memcpy(out->eth.h_dest, in->eth.h_source, ETH_ALEN);
-	__builtin_memcpy(out->eth.h_source, in->eth.h_dest, ETH_ALEN);
-	out->eth.h_proto = in->eth.h_proto;
+	__builtin_memcpy(out->h_dest, in->h_source, ETH_ALEN);
+	__builtin_memcpy(out->h_source, in->h_dest, ETH_ALEN);
+	out->h_proto = in->h_proto;
+}
 
+static __always_inline void answer_ip6(const struct packet *in, struct packet *out, enum kind kind)
+{
+	out->more = IPV6_MORE;
+	answer_ethernet(&in->eth6, &out->eth6);
+	out->ip6.flow = in->ip6.flow;
+	out->ip6.payload_len = bpf_htons(HEADERS - UDP_OFFSET + body_of(kind));
+	out->ip6.next = IPPROTO_UDP;
+	out->ip6.hop_limit = 64;
+	out->ip6.saddr = in->ip6.daddr;
+	out->ip6.daddr = in->ip6.saddr;
+}
+
+static __always_inline void answer_ip(const struct packet *in, struct packet *out, enum kind kind)
+{
+	out->more = 0;
+	answer_ethernet(&in->eth, &out->eth);
 	out->ip.version = 4;
 	out->ip.ihl = 5;
 	out->ip.tos = in->ip.tos;
@@ -73,23 +92,45 @@ static __always_inline void answer_headers(const struct packet *in, struct packe
 	out->ip.saddr = in->ip.daddr;
 	out->ip.daddr = in->ip.saddr;
 	out->ip.check = ~fold((__u64)bpf_csum_diff(0, 0, (__be32 *)&out->ip, sizeof(out->ip), 0));
+}
 
+static __always_inline void answer_headers(const struct packet *in, struct packet *out, enum kind kind)
+{
+	if (more(in))
+		answer_ip6(in, out, kind);
+	else
+		answer_ip(in, out, kind);
 	out->udp.source = in->udp.dest;
 	out->udp.dest = in->udp.source;
 	out->udp.len = bpf_htons(HEADERS - UDP_OFFSET + body_of(kind));
 	out->udp.check = 0;
 }
 
+static __always_inline long store_packet(void *ctx, enum hook hook, void *from, __u32 size)
+{
+	if (hook == HOOK_XDP)
+		return bpf_xdp_store_bytes(ctx, 0, from, size);
+	return bpf_skb_store_bytes(ctx, 0, from, size, BPF_F_INVALIDATE_HASH);
+}
+
+/* Writes the reply over the beginning of the packet. */
+static __always_inline long store_answer(void *ctx, enum hook hook, struct packet *out, enum kind kind)
+{
+	if (more(out))
+		return store_packet(ctx, hook, &out->eth6, HEADERS + IPV6_MORE + body_of(kind));
+	return store_packet(ctx, hook, &out->eth, HEADERS + body_of(kind));
+}
+
 static __always_inline long replace_xdp(void *ctx, struct packet *out, __u32 length, enum kind kind)
 {
-	__u32 size = HEADERS + body_of(kind);
+	__u32 size = HEADERS + more(out) + body_of(kind);
 
 	/* The driver sends these bytes as they are, so the checksum must be complete, even if that
 	 * of the request was not. */
 	out->udp.check = udp_checksum(out, kind);
 	if (length > size && bpf_xdp_adjust_tail(ctx, (int)size - (int)length))
 		return -1;
-	return bpf_xdp_store_bytes(ctx, 0, &out->eth, size);
+	return store_answer(ctx, HOOK_XDP, out, kind);
 }
 
 /* If the device completes the checksum (CHECKSUM_PARTIAL), the field holds the sum of the pseudo
@@ -100,17 +141,17 @@ static __always_inline long replace_xdp(void *ctx, struct packet *out, __u32 len
 static __always_inline long replace_tc(void *ctx, const struct packet *in, struct packet *out, __u32 length,
 				       enum kind kind)
 {
-	__u32 size = HEADERS + body_of(kind);
+	__u32 size = HEADERS + more(out) + body_of(kind);
 	__u16 old = in->udp.check, fresh = udp_checksum(out, kind);
 	__u16 from = in->udp.len, to = out->udp.len;
-	__u32 at = UDP_OFFSET + offsetof(struct udphdr, check);
+	__u32 at = UDP_OFFSET + more(out) + offsetof(struct udphdr, check);
 	__u64 never_zero = BPF_F_MARK_MANGLED_0 | BPF_F_MARK_ENFORCE;
 	__u32 rest = (__u32)(__u16)~fresh + old + from + (__u16)~to;
 
 	out->udp.check = old;
 	if (length > size && bpf_skb_change_tail(ctx, size, 0))
 		return -1;
-	if (bpf_skb_store_bytes(ctx, 0, &out->eth, size, BPF_F_INVALIDATE_HASH))
+	if (store_answer(ctx, HOOK_TC, out, kind))
 		return -1;
 	if (bpf_l4_csum_replace(ctx, at, from, to, never_zero | BPF_F_PSEUDO_HDR | sizeof(to)))
 		return -1;

@@ -20,40 +20,66 @@
 #define UDP_DEST  (UDP_OFFSET + offsetof(struct udphdr, dest))
 #define UDP_CHECK (UDP_OFFSET + offsetof(struct udphdr, check))
 #define FLAGS     (FRAME_OFFSET + offsetof(struct frame, flags))
+#define IP6_DADDR (ETH_HLEN + offsetof(struct ip6, daddr))
 
 /* The packet's current destination. Checksums are updated by the difference between two
  * destinations. */
 struct heading {
+	struct addr6 addr6;
 	__be32 addr;
 	__be16 port;
+	__u16 more; /* as in struct packet */
 };
 
-static __always_inline long clear_flag(struct __sk_buff *skb, __u16 flags)
+static __always_inline long clear_flag(struct __sk_buff *skb, const struct heading *h, __u16 flags)
 {
 	__u16 none = 0;
 
 	skb->tc_index = COPY;
-	if (bpf_skb_store_bytes(skb, FLAGS, &none, sizeof(none), 0))
+	if (bpf_skb_store_bytes(skb, FLAGS + h->more, &none, sizeof(none), 0))
 		return -1;
-	return bpf_l4_csum_replace(skb, UDP_CHECK, flags, none, BPF_F_MARK_MANGLED_0 | sizeof(none));
+	return bpf_l4_csum_replace(skb, UDP_CHECK + h->more, flags, none, BPF_F_MARK_MANGLED_0 | sizeof(none));
 }
 
-/* Addresses the packet to a member. */
-static __always_inline long head_for(struct __sk_buff *skb, struct heading *h, const struct member *m, __u64 hardware)
+static __always_inline long set_addr(struct __sk_buff *skb, struct heading *h, __be32 addr)
 {
-	__be32 addr = m->addr;
-	__be16 port = m->port;
-
 	if (bpf_l3_csum_replace(skb, IP_CHECK, h->addr, addr, sizeof(addr)) ||
-	    bpf_l4_csum_replace(skb, UDP_CHECK, h->addr, addr, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0 | sizeof(addr)) ||
-	    bpf_l4_csum_replace(skb, UDP_CHECK, h->port, port, BPF_F_MARK_MANGLED_0 | sizeof(port)))
+	    bpf_l4_csum_replace(skb, UDP_CHECK, h->addr, addr, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0 | sizeof(addr)))
 		return -1;
 	h->addr = addr;
-	h->port = port;
-	if (bpf_skb_store_bytes(skb, 0, &hardware, ETH_ALEN, 0) ||
-	    bpf_skb_store_bytes(skb, IP_DADDR, &addr, sizeof(addr), 0))
+	return bpf_skb_store_bytes(skb, IP_DADDR, &addr, sizeof(addr), 0);
+}
+
+static __always_inline long set_addr6(struct __sk_buff *skb, struct heading *h, struct addr6 addr)
+{
+	__u32 difference = bpf_csum_diff((__be32 *)&h->addr6, sizeof(addr), (__be32 *)&addr, sizeof(addr), 0);
+
+	if (bpf_l4_csum_replace(skb, UDP_CHECK + IPV6_MORE, 0, difference, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0))
 		return -1;
-	return bpf_skb_store_bytes(skb, UDP_DEST, &port, sizeof(port), 0);
+	h->addr6 = addr;
+	return bpf_skb_store_bytes(skb, IP6_DADDR, &addr, sizeof(addr), 0);
+}
+
+/* Addresses the packet to a member. i must be below MAX_MEMBERS. */
+static __always_inline long head_for(struct __sk_buff *skb, struct heading *h, const struct config *c, __u64 i,
+				     __u64 hardware)
+{
+	__be16 port = c->member[i].port;
+
+	if (h->more) {
+		struct hosts *hosts = hosts_of(c);
+
+		if (!hosts || set_addr6(skb, h, hosts->addr[i]))
+			return -1;
+	} else if (set_addr(skb, h, c->member[i].addr)) {
+		return -1;
+	}
+	if (bpf_l4_csum_replace(skb, UDP_CHECK + h->more, h->port, port, BPF_F_MARK_MANGLED_0 | sizeof(port)))
+		return -1;
+	h->port = port;
+	if (bpf_skb_store_bytes(skb, 0, &hardware, ETH_ALEN, 0))
+		return -1;
+	return bpf_skb_store_bytes(skb, UDP_DEST + h->more, &port, sizeof(port), 0);
 }
 
 /* Checks that this replica sent the frame, in the view that it leads. */
@@ -64,7 +90,7 @@ static __always_inline enum reason check_own(const struct packet *p, const struc
 
 	if (self >= MAX_MEMBERS || f->sender != self)
 		return REASON_WRONG_SENDER;
-	if (p->ip.saddr != c->member[self].addr || p->udp.source != c->member[self].port)
+	if (!is_member(p, SOURCE, c, self))
 		return REASON_WRONG_SOURCE;
 	if (f->cluster != c->cluster)
 		return REASON_WRONG_CLUSTER;
@@ -84,7 +110,7 @@ static __always_inline void copy_to_members(struct __sk_buff *skb, struct headin
 			continue;
 		if (!(hardware >> 48))
 			count(slot, REASON_NO_NEIGHBOUR);
-		else if (head_for(skb, h, &c->member[i], hardware) || bpf_clone_redirect(skb, skb->ifindex, 0))
+		else if (head_for(skb, h, c, i, hardware) || bpf_clone_redirect(skb, skb->ifindex, 0))
 			count(slot, REASON_CLONE_FAILED);
 		else
 			count(slot, REASON_CLONED);
@@ -106,17 +132,17 @@ static __always_inline __u32 last_known(struct control *control, const struct co
 static __always_inline enum reason spread(struct __sk_buff *skb, struct packet *p, __u32 slot, struct control *control,
 					  const struct config *c)
 {
-	struct heading h = { .addr = p->ip.daddr, .port = p->udp.dest };
+	struct heading h = { .addr6 = p->ip6.daddr, .addr = p->ip.daddr, .port = p->udp.dest, .more = more(p) };
 	__u32 last = last_known(control, c);
 	__u64 hardware;
 
 	if (last >= MAX_MEMBERS)
 		return REASON_NO_NEIGHBOUR;
-	if (clear_flag(skb, p->frame.flags))
+	if (clear_flag(skb, &h, p->frame.flags))
 		return REASON_CLONE_FAILED;
 	copy_to_members(skb, &h, control, c, slot, last);
 	hardware = READ_ONCE(control->neighbours[last]);
-	if (head_for(skb, &h, &c->member[last], hardware))
+	if (head_for(skb, &h, c, last, hardware))
 		return REASON_CLONE_FAILED;
 	return REASON_BROADCAST;
 }
@@ -140,7 +166,7 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	p = &s->in;
 	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE || p->frame.flags != FLAG_BROADCAST)
 		return REASON_NONE;
-	reason = find_slot(p->ip.saddr, p->udp.source, p->frame.group, slot);
+	reason = find_slot(p, SOURCE, slot);
 	if (reason != REASON_NONE)
 		return reason;
 	if (skb->gso_segs > 1)

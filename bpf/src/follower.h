@@ -43,7 +43,7 @@ static __always_inline enum reason read_body(void *ctx, enum hook hook, struct s
 	asm volatile("" : "+r"(last));
 	if (last >= limit)
 		return REASON_TOO_LARGE;
-	if (load(ctx, hook, HEADERS, s->body, last + 1))
+	if (load(ctx, hook, HEADERS + more(&s->in), s->body, last + 1))
 		return REASON_UNREADABLE;
 	return REASON_NONE;
 }

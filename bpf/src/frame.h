@@ -10,8 +10,8 @@
 #define FRAME_VERSION 2
 #define FRAME_BYTES   64
 
-/* The largest body that one record holds. With the IP, UDP and frame headers such a packet fits
- * an MTU of 1500, with 8 bytes to spare. */
+/* The largest body that one record holds. An MTU of 1500 leaves room for 1408 bytes with IPv4, and
+ * for 1388 with IPv6. */
 #define MAX_BODY 1400
 
 /* The largest body of an entry that the programs store. It fills the largest datagram that nodes

@@ -6,19 +6,34 @@
 #include "packet.h"
 #include "siphash.h"
 
+/* Reports whether one end of the packet has the address and the port of a member. i must be below
+ * MAX_MEMBERS. */
+static __always_inline int is_member(const struct packet *p, enum end end, const struct config *c, __u64 i)
+{
+	const struct addr6 *a = addr6_at(p, end);
+	struct hosts *hosts;
+
+	if (port_at(p, end) != c->member[i].port)
+		return 0;
+	if (!more(p))
+		return !c->ipv6 && addr_at(p, end) == c->member[i].addr;
+	hosts = hosts_of(c);
+	return c->ipv6 && hosts && a->half[0] == hosts->addr[i].half[0] && a->half[1] == hosts->addr[i].half[1];
+}
+
 /* Checks the destination, with the hardware address: a reply to a packet that a switch flooded to
  * this host would teach the switch a wrong port for its true destination. */
 static __always_inline int is_ours(const struct packet *p, const struct config *c)
 {
+	const struct ethhdr *eth = more(p) ? &p->eth6 : &p->eth;
 	__u32 self = c->self;
 
 	if (self >= MAX_MEMBERS)
 		return 0;
 	for (int i = 0; i < ETH_ALEN; i++)
-		if (p->eth.h_dest[i] != c->hardware[i])
+		if (eth->h_dest[i] != c->hardware[i])
 			return 0;
-	return p->ip.daddr == c->member[self].addr && p->udp.dest == c->member[self].port &&
-	       p->frame.group == c->group;
+	return is_member(p, DESTINATION, c, self) && p->frame.group == c->group;
 }
 
 static __always_inline enum reason check_identity(const struct packet *p, const struct config *c)
@@ -34,7 +49,7 @@ static __always_inline enum reason check_identity(const struct packet *p, const 
 		return REASON_WRONG_VIEW;
 	if (sender >= MAX_MEMBERS || sender >= c->members || sender == c->self)
 		return REASON_WRONG_SENDER;
-	if (p->ip.saddr != c->member[sender].addr || p->udp.source != c->member[sender].port)
+	if (!is_member(p, SOURCE, c, sender))
 		return REASON_WRONG_SOURCE;
 	if (f->incarnation != c->member[sender].incarnation)
 		return REASON_WRONG_INCARNATION;

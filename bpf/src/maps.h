@@ -33,13 +33,33 @@ struct {
 	__type(value, __u32);
 } slots SEC(".maps");
 
+/* An IPv6 address, as in the packet. */
+struct addr6 {
+	__u64 half[2];
+};
+
+/* Replicas with IPv6 addresses have a map of their own, so that IPv4 hashes no longer key. */
+struct slot_key6 {
+	struct addr6 addr;
+	__u16 port;
+	__u16 zero;
+	__u32 group;
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(max_entries, MAX_SLOTS);
+	__type(key, struct slot_key6);
+	__type(value, __u32);
+} slots6 SEC(".maps");
+
 /* The mutable state of a slot. Fields with different writers are on different cache lines. */
 struct control {
 	/* The follower's state word, see state.h. Its op is the last one claimed. The programs
 	 * raise it by one; user space fences and arms the slot, and claims ops of its own. */
 	__u64 state;
-	/* The time of the last acknowledgement, on the boot-time clock. Written before the
-	 * claim. */
+	/* The time of the last acknowledgement, on the boot-time clock of the host, which no time
+	 * namespace shifts. Written before the claim. */
 	__u64 acked_at;
 	/* The state word of the follower's proposals, which are numbered from 1 in each generation. */
 	__u64 proposals;
@@ -49,7 +69,7 @@ struct control {
 	__u64 released;
 	/* The same for proposals. */
 	__u64 proposals_released;
-	/* Until when the follower may acknowledge entries and record proposals, on the boot-time clock;
+	/* Until when the follower may acknowledge entries and record proposals, on the same clock;
 	 * 0 is no limit. User space extends it as long as it runs. */
 	__u64 until;
 	__u64 line1[5];
@@ -95,7 +115,7 @@ struct {
 } controls SEC(".maps");
 
 struct member {
-	__u32 addr; /* as in the packet */
+	__u32 addr; /* IPv4, as in the packet */
 	__u16 port; /* as in the packet */
 	__u16 zero;
 	__u32 incarnation;
@@ -116,9 +136,9 @@ struct config {
 	__u16 members; /* n = 2f+1 */
 	__u16 quorum;  /* f */
 	__u8 hardware[6]; /* our own address */
-	__u16 zero;
+	__u16 ipv6;       /* 1 if the members have IPv6 addresses, which are in the map hosts6 */
 	struct member member[MAX_MEMBERS];
-	__u32 zero2;
+	__u32 index; /* of this configuration, in configs and in hosts6 */
 };
 
 /* A slot has four configurations: two for the follower, which alternate with its generations, and
@@ -133,6 +153,21 @@ struct {
 	__type(key, __u32);
 	__type(value, struct config);
 } configs SEC(".maps");
+
+/* The IPv6 addresses of a configuration's members. User space writes them with the configuration.
+ * They have a map of their own because configs is pinned: other versions read it after a crash, so
+ * its layout is fixed. */
+struct hosts {
+	struct addr6 addr[MAX_MEMBERS];
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, MAX_SLOTS * CONFIGS_PER_SLOT);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct hosts);
+} hosts6 SEC(".maps");
 
 /* The record of a claimed op, or of a proposal. The tag, generation and op, is published last and by
  * an atomic exchange, so a reader that finds it reads a complete record. */
@@ -221,4 +256,11 @@ static __always_inline struct config *config_of(__u32 slot, __u32 half, __u64 ge
 	__u32 index = slot * CONFIGS_PER_SLOT + half + (generation & 1);
 
 	return bpf_map_lookup_elem(&configs, &index);
+}
+
+static __always_inline struct hosts *hosts_of(const struct config *c)
+{
+	__u32 index = c->index;
+
+	return bpf_map_lookup_elem(&hosts6, &index);
 }

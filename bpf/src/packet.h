@@ -6,6 +6,7 @@
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/in.h>
+#include <linux/in6.h>
 #include <linux/ip.h>
 #include <linux/udp.h>
 #include <bpf/bpf_endian.h>
@@ -20,23 +21,50 @@ enum hook {
 	HOOK_TC,
 };
 
-/* The headers of a packet. The gap aligns the frame and its fields. */
+/* The header of IPv6, with addresses that are compared in two steps. */
+struct ip6 {
+	__be32 flow; /* version, traffic class and flow label */
+	__be16 payload_len;
+	__u8 next;
+	__u8 hop_limit;
+	struct addr6 saddr;
+	struct addr6 daddr;
+};
+
+/* The headers of a packet. Those of both families end at the same place, so that UDP and the frame
+ * have one place, which is aligned. */
 struct packet {
-	__u8 gap[6];
-	struct ethhdr eth;
-	struct iphdr ip;
+	__u16 more; /* by how many bytes the headers are longer than those of IPv4: 0 or IPV6_MORE */
+	struct ethhdr eth6;
+	union {
+		struct ip6 ip6;
+		struct {
+			__u8 gap[6];
+			struct ethhdr eth;
+			struct iphdr ip;
+		};
+	};
 	struct udphdr udp;
 	struct frame frame;
 };
 
-#define HEADERS    (sizeof(struct packet) - 6)
-#define UDP_OFFSET (ETH_HLEN + sizeof(struct iphdr))
+/* Offsets in a packet with IPv4. */
+#define UDP_OFFSET   (ETH_HLEN + sizeof(struct iphdr))
 #define FRAME_OFFSET (UDP_OFFSET + sizeof(struct udphdr))
+#define HEADERS      (FRAME_OFFSET + FRAME_BYTES)
 
-_Static_assert(offsetof(struct packet, ip) == 20, "no hole behind Ethernet");
-_Static_assert(offsetof(struct packet, udp) == 40, "no hole behind IP");
-_Static_assert(offsetof(struct packet, frame) == 48, "no hole behind UDP");
-_Static_assert(HEADERS == 106, "no hole in front of the body");
+#define IPV6_MORE (sizeof(struct ip6) - sizeof(struct iphdr))
+
+_Static_assert(IPV6_MORE == 20, "the header of IPv6 has 40 bytes");
+_Static_assert(sizeof(struct packet) - offsetof(struct packet, eth) == HEADERS, "no hole with IPv4");
+_Static_assert(sizeof(struct packet) - offsetof(struct packet, eth6) == HEADERS + IPV6_MORE, "no hole with IPv6");
+
+/* Returns what is to be added to an offset for this packet; it is not 0 with IPv6. The verifier does
+ * not know a value that is read from a map, so it checks what both families share only once. */
+static __always_inline __u32 more(const struct packet *p)
+{
+	return READ_ONCE(p->more);
+}
 
 /* The incoming packet and the reply, of which only a Noted has a body. The reply comes first, because
  * siphash() takes a pointer to a struct parts, and so many bytes must follow the frame of the
@@ -88,14 +116,43 @@ static __always_inline long load(void *ctx, enum hook hook, __u32 offset, void *
 	return bpf_skb_load_bytes(ctx, offset, to, length);
 }
 
-/* Reads the headers. A packet that passes has an IP header of 20 bytes, a UDP header and a frame
- * header. Its length fields are not checked yet. */
+/* Reads the headers of a packet with IPv6, whose beginning has been read as if it had IPv4. */
+static __always_inline enum reason read_headers6(void *ctx, enum hook hook, __u32 length, struct packet *p)
+{
+	const __u8 *ip = (const __u8 *)p + offsetof(struct packet, ip);
+	__u8 next = ip[offsetof(struct ip6, next)];
+
+	if (ip[0] >> 4 != 6)
+		return REASON_FOREIGN;
+	if (next != IPPROTO_UDP) {
+		/* An extension header begins with the number of the header that follows it. */
+		if (ip[sizeof(struct ip6)] != IPPROTO_UDP)
+			return REASON_FOREIGN;
+		if (next == IPPROTO_HOPOPTS || next == IPPROTO_ROUTING || next == IPPROTO_DSTOPTS)
+			return REASON_OPTIONS;
+		return next == IPPROTO_FRAGMENT ? REASON_FRAGMENT : REASON_FOREIGN;
+	}
+	if (length < HEADERS + IPV6_MORE)
+		return REASON_FOREIGN;
+	if (load(ctx, hook, 0, &p->eth6, HEADERS + IPV6_MORE))
+		return REASON_UNREADABLE;
+	p->more = IPV6_MORE;
+	/* IPv6 allows no datagram without a checksum, and the network stack drops it. */
+	if (p->ip6.next != IPPROTO_UDP || !p->udp.check || p->frame.magic != FRAME_MAGIC)
+		return REASON_FOREIGN;
+	return REASON_NONE;
+}
+
+/* Reads the headers. A packet that passes has an IP header without options or extensions, a UDP
+ * header and a frame header. Its length fields are not checked yet. */
 static __always_inline enum reason read_headers(void *ctx, enum hook hook, __u32 length, struct packet *p)
 {
 	if (length < HEADERS)
 		return REASON_FOREIGN;
 	if (load(ctx, hook, 0, &p->eth, HEADERS))
 		return REASON_UNREADABLE;
+	if (p->eth.h_proto == bpf_htons(ETH_P_IPV6))
+		return read_headers6(ctx, hook, length, p);
 	if (p->eth.h_proto != bpf_htons(ETH_P_IP) || p->ip.version != 4 || p->ip.protocol != IPPROTO_UDP)
 		return REASON_FOREIGN;
 	if (p->ip.ihl != 5)
@@ -104,15 +161,45 @@ static __always_inline enum reason read_headers(void *ctx, enum hook hook, __u32
 		return REASON_FRAGMENT;
 	if (p->frame.magic != FRAME_MAGIC)
 		return REASON_FOREIGN;
+	p->more = 0;
 	return REASON_NONE;
 }
 
-/* Finds the slot for an address, a port and a group. */
-static __always_inline enum reason find_slot(__be32 addr, __be16 port, __u32 group, __u32 *slot)
-{
-	struct slot_key key = { .addr = addr, .port = port, .group = group };
-	__u32 *found = bpf_map_lookup_elem(&slots, &key);
+/* The two ends of a packet. */
+enum end {
+	SOURCE,
+	DESTINATION,
+};
 
+static __always_inline __be32 addr_at(const struct packet *p, enum end end)
+{
+	return end == SOURCE ? p->ip.saddr : p->ip.daddr;
+}
+
+static __always_inline const struct addr6 *addr6_at(const struct packet *p, enum end end)
+{
+	return end == SOURCE ? &p->ip6.saddr : &p->ip6.daddr;
+}
+
+static __always_inline __be16 port_at(const struct packet *p, enum end end)
+{
+	return end == SOURCE ? p->udp.source : p->udp.dest;
+}
+
+/* Finds the slot for the packet's group, and the address and port at one of its ends. */
+static __always_inline enum reason find_slot(const struct packet *p, enum end end, __u32 *slot)
+{
+	__u32 *found;
+
+	if (more(p)) {
+		struct slot_key6 key = { .addr = *addr6_at(p, end), .port = port_at(p, end), .group = p->frame.group };
+
+		found = bpf_map_lookup_elem(&slots6, &key);
+	} else {
+		struct slot_key key = { .addr = addr_at(p, end), .port = port_at(p, end), .group = p->frame.group };
+
+		found = bpf_map_lookup_elem(&slots, &key);
+	}
 	if (!found || *found >= MAX_SLOTS)
 		return REASON_NO_SLOT;
 	*slot = *found;
@@ -122,11 +209,11 @@ static __always_inline enum reason find_slot(__be32 addr, __be16 port, __u32 gro
 /* Checks that the lengths in the IP, UDP and frame headers match the length of the packet. */
 static __always_inline enum reason check_lengths(const struct packet *p, __u32 length)
 {
-	__u32 datagram = length - UDP_OFFSET;
+	__u32 datagram = length - UDP_OFFSET - more(p);
 
-	if (bpf_ntohs(p->ip.tot_len) != length - ETH_HLEN || bpf_ntohs(p->udp.len) != datagram)
+	if (more(p) ? bpf_ntohs(p->ip6.payload_len) != datagram : bpf_ntohs(p->ip.tot_len) != length - ETH_HLEN)
 		return REASON_LENGTH;
-	if (p->frame.length != length - HEADERS)
+	if (bpf_ntohs(p->udp.len) != datagram || p->frame.length != datagram - sizeof(p->udp) - FRAME_BYTES)
 		return REASON_LENGTH;
 	return REASON_NONE;
 }

@@ -8,8 +8,8 @@ enum reason {
 	REASON_NONE, /* no decision yet; never counted */
 
 	/* Passed up: not a packet that the programs handle. */
-	REASON_FOREIGN,    /* not a UDP datagram over IPv4 with an anode frame */
-	REASON_OPTIONS,    /* IP options */
+	REASON_FOREIGN,    /* not a UDP datagram with an anode frame */
+	REASON_OPTIONS,    /* IP options, or an extension header of IPv6 */
 	REASON_FRAGMENT,   /* a fragment of a larger datagram */
 	REASON_NO_SLOT,    /* no slot for this address, port and group */
 	REASON_LENGTH,     /* the payload is not exactly one frame */
