@@ -161,9 +161,13 @@ func awaitRecord(r *kernelRecord, tag stateWord) bool {
 }
 
 // AckUntil lets the programs acknowledge entries and record proposals until a time, on the
-// boot-time clock; 0 is no limit.
-func (s *Slot) AckUntil(t wire.Time) { storeWord(&s.control.Until, stateWord(t)) }
+// boot-time clock of this process; 0 is no limit.
+func (s *Slot) AckUntil(t wire.Time) {
+	storeWord(&s.control.Until, stateWord(s.kernel.clock.toHost(t)))
+}
 
-// AckedAt returns the time of the last acknowledgement, on the boot-time clock. After a fence it
-// does not change any more.
-func (s *Slot) AckedAt() wire.Time { return wire.Time(loadWord(&s.control.AckedAt)) }
+// AckedAt returns the time of the last acknowledgement, on the boot-time clock of this process,
+// or 0. After a fence it does not change any more.
+func (s *Slot) AckedAt() wire.Time {
+	return s.kernel.clock.fromHost(wire.Time(loadWord(&s.control.AckedAt)))
+}

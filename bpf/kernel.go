@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"sync"
 
@@ -34,6 +35,7 @@ type Kernel struct {
 	configs  memory[kernelConfig]
 	hosts    memory[kernelHosts]
 	cells    memory[kernelTaken]
+	clock    clockOffset
 
 	mu    sync.Mutex
 	taken [kernelLimitLIMIT_SLOTS]bool
@@ -54,6 +56,9 @@ func Load(o Options) (*Kernel, error) {
 		return nil, fmt.Errorf("bpf: read the compiled programs: %w", err)
 	}
 	k := &Kernel{log: spec.Maps[kernelMapLogs].InnerMap}
+	if k.clock, err = readClockOffset(os.DirFS("/proc/self")); err != nil {
+		return nil, err
+	}
 	k.log.MaxEntries = uint32(recordsFor(o.LogSlots))
 	if err := spec.Variables[kernelVarLogMask].Set(uint32(o.LogSlots - 1)); err != nil {
 		return nil, fmt.Errorf("bpf: set the size of the logs: %w", err)
