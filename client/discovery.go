@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -45,6 +43,8 @@ type discovery struct {
 	unfounded bool
 	// loopback means that conn is a socket, and all replicas are on this machine.
 	loopback bool
+	// heard: a server has sent something. answeredByIPv6: the topology came by UDP over IPv6.
+	heard, answeredByIPv6 bool
 }
 
 func (d *discovery) run(ctx context.Context) (err error) {
@@ -64,14 +64,18 @@ func (d *discovery) run(ctx context.Context) (err error) {
 
 // findTopology opens the connection, unless there is one, and asks the servers for the topology.
 func (d *discovery) findTopology(ctx context.Context) error {
-	servers, err := resolveAll(ctx, d.cfg.Servers)
+	servers, other, err := resolveAll(ctx, d.cfg.Servers)
 	if err != nil {
 		return err
 	}
-	if d.conn == nil {
-		if d.conn, err = d.open(servers[0]); err != nil {
-			return err
-		}
+	if d.conn != nil {
+		return d.ask(ctx, append(servers, other...))
+	}
+	if d.conn, err = d.open(servers[0]); err != nil {
+		return err
+	}
+	if len(other) > 0 {
+		return d.askEither(ctx, servers, other)
 	}
 	return d.ask(ctx, servers)
 }
@@ -83,47 +87,6 @@ func (d *discovery) frameKeys() wire.Keys {
 		return *k
 	}
 	return d.keys
-}
-
-// resolveAll resolves the addresses of the servers. It fails only if it can resolve none.
-func resolveAll(ctx context.Context, servers []string) ([]wire.Addr, error) {
-	var addrs []wire.Addr
-	var failed []error
-	for _, server := range servers {
-		host, port, err := access.SplitServer(server)
-		if err != nil {
-			failed = append(failed, err)
-			continue
-		}
-		addr, err := resolve(ctx, host, port)
-		if err != nil {
-			failed = append(failed, err)
-			continue
-		}
-		addrs = append(addrs, addr)
-	}
-	if len(addrs) == 0 {
-		return nil, errors.Join(failed...)
-	}
-	return addrs, nil
-}
-
-func resolve(ctx context.Context, host string, port uint16) (wire.Addr, error) {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return netip.AddrPortFrom(ip.Unmap(), port), nil
-	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return wire.Addr{}, fmt.Errorf("server %q: %w", host, err)
-	}
-	best := ips[0]
-	for _, ip := range ips {
-		if ip.Unmap().Is4() { // nodes listen on one family, which is mostly IPv4
-			best = ip
-			break
-		}
-	}
-	return netip.AddrPortFrom(best.Unmap(), port), nil
 }
 
 // ask requests the topology from all servers until one sends a valid one.
@@ -174,6 +137,7 @@ func (d *discovery) send(servers []wire.Addr) error {
 // read looks for a valid topology in a datagram. If a server demands a proof of the client's
 // address, read sends the request again, with the proof.
 func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
+	d.heard = true
 	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
 		switch {
 		case found:
@@ -182,6 +146,7 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
 			err = d.accept(uint64(f.Op), f.Body)
 			found = err == nil
+			d.answeredByIPv6 = in.Addr.Addr().Unmap().Is6() && !tunneled(d.conn)
 		case f.Kind == wire.KindChallenge:
 			d.proof = f.Chosen
 			err = d.send([]wire.Addr{in.Addr})
@@ -225,13 +190,14 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 // it can resolve no name.
 func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, complete bool, err error) {
 	known, complete := map[string]netip.Addr{}, true
+	family := d.family()
 	addrs = make([][]wire.Addr, len(d.topology.Groups))
 	for g := range d.topology.Groups {
 		for r, node := range d.topology.Groups[g].Members {
 			host, port, _ := d.topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
 			ip, tried := known[host]
 			if !tried {
-				addr, failed := resolve(ctx, host, port)
+				addr, failed := resolve(ctx, host, port, family)
 				if ip = addr.Addr(); failed != nil {
 					complete, err = false, failed
 				}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -73,6 +74,7 @@ type probe struct {
 	founding uint64
 	members  []shard.Node // of the client's topology
 	servers  []string     // from the configuration
+	family   hosts.Family // of the nodes
 	nodes    []*probed    // those that have a replica, then the leads
 	nonce    wire.View    // of the present round
 
@@ -101,7 +103,8 @@ type probed struct {
 }
 
 func newProbe(d *discovery) probe {
-	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce, members: d.topology.Nodes, servers: slices.Clone(d.cfg.Servers)}
+	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce, members: d.topology.Nodes, servers: slices.Clone(d.cfg.Servers),
+		family: d.family()}
 	for _, node := range d.topology.Nodes {
 		for g := range d.topology.Groups {
 			if r := slices.Index(d.topology.Groups[g].Members, node.Name); r >= 0 {

@@ -47,6 +47,7 @@ func (p *probe) addLeads() {
 
 // lookUpLeads resolves names in the background, and asks at each new address.
 func (l *loop) lookUpLeads() {
+	family := l.probe.family
 	for _, n := range l.probe.nodes {
 		if n.lead == nil || n.lead.looking || n.lead.addr.IsValid() && l.probe.silent%lookUpRounds != 0 {
 			continue
@@ -55,7 +56,7 @@ func (l *loop) lookUpLeads() {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), lookUpTime)
 			defer cancel()
-			addr, err := resolve(ctx, n.host, n.port)
+			addr, err := resolve(ctx, n.host, n.port, family)
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if n.lead.looking = false; err == nil && addr != n.lead.addr && !l.over {

@@ -25,7 +25,7 @@ shards: 4                   # cannot be changed later
 # commit: tapir
 
 # A node uses UDP and TCP, at its port and at one more port for each shard above it.
-# A host is an IPv4 address, or a name that has one.
+# A host is a name or an address. All nodes use IPv4, or all use IPv6.
 nodes:
   - {name: n1, host: 127.0.0.1, port: 7000}
   - {name: n2, host: 127.0.0.1, port: 7100}

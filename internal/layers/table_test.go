@@ -101,10 +101,10 @@ var table = []row{
 		may:   []string{"./internal/deprecated", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/server"},
-		may:   []string{"./internal/directory", "./internal/fsync", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
+		may:   []string{"./internal/directory", "./internal/fsync", "./internal/hosts", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./internal/input", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 

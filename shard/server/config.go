@@ -103,9 +103,6 @@ func (c *Config) setDefaults() error {
 	if err := checkKeys(c.Keys); err != nil {
 		return fmt.Errorf("node %q: %w", c.Name, err)
 	}
-	if c.LookUp == nil {
-		c.LookUp = lookUpIP4
-	}
 	if c.Clock == nil {
 		c.Clock = replica.SystemClock{}
 	}

@@ -2,15 +2,16 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -27,19 +28,22 @@ const (
 // names has the addresses of the hosts of a cluster, by their names in the configuration. A host
 // whose name cannot be resolved has no valid address.
 type names struct {
-	lookUp func(context.Context, string) (netip.Addr, error)
+	resolver hosts.Resolver
 
 	mu  sync.Mutex
 	ips map[string]netip.Addr
 }
 
-// lookUpIP4 asks the system's resolver.
-func lookUpIP4(ctx context.Context, host string) (netip.Addr, error) {
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", host)
-	if err != nil {
-		return netip.Addr{}, err
+// resolver returns the resolver of a node, which uses [Config.LookUp] if that is set.
+func (c *Config) resolver() hosts.Resolver {
+	lookUp := c.LookUp
+	if lookUp == nil {
+		return hosts.Resolver{}
 	}
-	return ips[0].Unmap(), nil
+	return hosts.Resolver{LookUp: func(ctx context.Context, _, host string) ([]netip.Addr, error) {
+		ip, err := lookUp(ctx, host)
+		return []netip.Addr{ip}, err
+	}}
 }
 
 // ip returns the address of a host. It is invalid if the address is not known.
@@ -80,25 +84,16 @@ func (n *Node) resolve(ctx context.Context) bool {
 			nodes[node.Host] = append(nodes[node.Host], node.Name)
 		}
 	}
-	var wg sync.WaitGroup
-	for host, names := range nodes {
-		wg.Go(func() {
-			ip, err := n.names.lookUp(ctx, host)
-			if err == nil {
-				n.names.mu.Lock()
-				n.names.ips[host] = ip
-				n.names.mu.Unlock()
-			}
-			n.reportName(host, names, err)
-		})
+	unknown, all := slices.Sorted(maps.Keys(nodes)), true
+	for i, found := range n.names.resolver.Resolve(ctx, unknown) {
+		host := unknown[i]
+		n.names.mu.Lock()
+		n.names.ips[host] = found.Addr
+		n.names.mu.Unlock()
+		n.reportName(host, nodes[host], found.Err)
+		all = all && found.Err == nil
 	}
-	wg.Wait()
-	for _, host := range slices.Collect(maps.Keys(nodes)) {
-		if !n.names.ip(host).IsValid() {
-			return false
-		}
-	}
-	return true
+	return all
 }
 
 // reportName reports that a name cannot be resolved, or that it now can.
@@ -114,6 +109,10 @@ func (n *Node) reportName(host string, nodes []string, err error) {
 		p.Severity = admin.Failure
 		p.Text = fmt.Sprintf("the name %s of this node cannot be resolved (%v): it cannot open its ports, and tries again; repair the name service, or "+
 			"write an address in the configuration", host, err)
+	}
+	if errors.Is(err, hosts.ErrFamily) || errors.Is(err, hosts.ErrLinkLocal) {
+		p.Text = fmt.Sprintf("the host %s of %s cannot be used: %v; correct the name service, or write addresses in the configuration",
+			host, strings.Join(nodes, ", "), err)
 	}
 	n.Report(p)
 }

@@ -105,7 +105,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, data: data, stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.earlyCommits.Store(cfg.EarlyCommits)
-	n.names = names{lookUp: cfg.LookUp, ips: map[string]netip.Addr{}}
+	n.names = names{resolver: cfg.resolver(), ips: map[string]netip.Addr{}}
 	n.memory.divide(plan, len(cfg.Topology.ReplicasOn(cfg.Name)))
 	if m := &n.memory; m.limit > 0 {
 		cfg.Log.Info("memory", "limit_mb", m.limit/1e6, "for_data_mb", m.data/1e6)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,9 +36,10 @@ func Example(hosts []string, shards int) (string, error) {
 	for i, host := range hosts {
 		var err error
 		if hosts[i], err = nodeHost(host); err != nil {
-			m.add("host %q: must be a name or an IPv4 address, without a port: %w", host, err)
+			m.add("host %q: must be a name or an IP address, without a port: %w", host, err)
 		}
 	}
+	m.join(oneFamily(hosts))
 	if last := exampleBase + len(hosts)*step(shards); last > maxPort {
 		m.add("%d nodes with %d shards would use ports up to %d: choose fewer", len(hosts), shards, last)
 	}
@@ -57,6 +59,9 @@ func Example(hosts []string, shards int) (string, error) {
 		seen[sameHost(host)]++
 		if sameHost(host) == loopback && port == exampleBase && port+shards >= defaultAdminPort {
 			adminLine = fmt.Sprintf("admin: %s:%d", loopback, exampleBase-1)
+		}
+		if strings.Contains(host, ":") {
+			host = strconv.Quote(host)
 		}
 		fmt.Fprintf(&nodes, "  - {name: n%d, host: %s, port: %d}\n", i+1, host, port)
 	}
@@ -103,7 +108,7 @@ shards: %d                   # cannot be changed later
 # commit: tapir
 
 # A node uses UDP and TCP, at its port and at one more port for each shard above it.
-# A host is an IPv4 address, or a name that has one.
+# A host is a name or an address. All nodes use IPv4, or all use IPv6.
 nodes:
 %s
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
@@ -18,8 +19,8 @@ const loopback = "127.0.0.1"
 func nodeHost(text string) (string, error) {
 	host, err := input.Host(text)
 	switch ip, _ := netip.ParseAddr(host); {
-	case ip.Unmap().Is6():
-		return "", errors.New("nodes need IPv4, and IPv6 is not supported: write an IPv4 address, or a name that has one")
+	case hosts.Check(ip) != nil:
+		return "", hosts.ErrLinkLocal
 	case ip.IsMulticast(), host == "255.255.255.255":
 		return "", errors.New("this is the address of many hosts: write that of one")
 	}
@@ -37,8 +38,40 @@ func sameHost(host string) string {
 	return host
 }
 
+// oneFamily returns an error if some hosts are IPv4 addresses and others IPv6 addresses.
+func oneFamily(all []string) error {
+	example := map[hosts.Family]string{}
+	for _, host := range slices.Backward(all) {
+		if ip, err := netip.ParseAddr(host); err == nil {
+			example[hosts.FamilyOf(ip)] = host
+		}
+	}
+	if len(example) < 2 {
+		return nil
+	}
+	return fmt.Errorf("host %s is IPv4 and host %s is IPv6: %w", example[hosts.IPv4], example[hosts.IPv6], hosts.ErrFamily)
+}
+
+// checkFamily checks that the nodes can reach each other. With both families, those with IPv4 can
+// run without the others.
+func (f *File) checkFamily(found *findings) {
+	var all []string
+	var own netip.Addr
+	for _, n := range f.Nodes {
+		if all = append(all, n.Host); n.Name == f.Node {
+			own, _ = netip.ParseAddr(n.Host)
+		}
+	}
+	if err := oneFamily(all); err != nil && own.Unmap().Is6() {
+		found.add("%w", err)
+	} else if err != nil {
+		found.doubt("does without the nodes that have IPv6", "%v", err)
+	}
+}
+
 // checkHosts checks the hosts of the nodes. A node can run without some of the others.
 func (f *File) checkHosts(found *findings) {
+	f.checkFamily(found)
 	var local, remote []string
 	for _, n := range f.Nodes {
 		_, err := nodeHost(n.Host)

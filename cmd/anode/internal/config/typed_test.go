@@ -109,7 +109,8 @@ func TestWhatNoNodeRunsWith(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ran(t, "data", 0)
 	for file, want := range map[string]string{
-		with("10.0.0.1", `"::1"`):                    "nodes need IPv4",
+		with("10.0.0.1", `"::1"`):                    "addresses of one family",
+		with("10.0.0.1", "fe80::1%eth0"):             "link-local",
 		with("10.0.0.1", "http://10.0.0.1"):          "this is a URL",
 		with("10.0.0.1", "10.0.0.1:7000"):            "a host has no port",
 		with("", "admin: 10.0.0.1:7001"):             `shard 0 of node "a" listens at that port`,
@@ -125,6 +126,7 @@ func TestWhatNoNodeRunsWith(t *testing.T) {
 		with("shards: 4", "shards:4"):                "line 4 lacks a space after the colon",
 		with("shards: 4", "shards = 4"):              "line 4 has =",
 		with("", "admin: [::1]:7070"):                "put the value in quotes",
+		with("10.0.0.1", "::1"):                      "put the value in quotes",
 		with("", "# M\xfcller"):                      "line 9 is not UTF-8",
 		with("host: 10.0.0.2", "host:10.0.0.2"):      "write a space after the colon",
 		with("shards: 4", "shards: 4096") + longName: "use fewer shards or shorter names",
@@ -154,6 +156,7 @@ func TestMisreadValues(t *testing.T) {
 		{with(": data", ": !env data"), with("", ""), "the YAML tag !env"},
 		{with("10.0.0.2", "http://b"), "", "this is a URL"},
 		{with("10.0.0.2", "010.0.0.2"), "", "leading zeros"},
+		{with("10.0.0.2", "fd00::2"), "", "host 10.0.0.1 is IPv4 and host fd00::2 is IPv6"},
 		{with("10.0.0.2", "0.0.0.0"), "", "at which the other nodes reach it"},
 		{strings.NewReplacer("10.0.0.1", "h", "10.0.0.2", "H.").Replace(with("", "")), "", "both listen at h:7000"},
 	} {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strconv"
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
@@ -99,8 +101,8 @@ func (l *Listener) config() (cfg local.Config, err error) {
 func splitHostPort(flag, addr string, ports int) (host string, port int, err error) {
 	a, err := input.HostPort(addr, "")
 	host, port = a.Host, int(a.Port)
-	if ip := net.ParseIP(host); flag == "listen" && ip != nil && ip.To4() == nil {
-		return "", 0, fmt.Errorf("--listen is %q: nodes need IPv4", addr)
+	if ip, _ := netip.ParseAddr(host); flag == "listen" && hosts.Check(ip) != nil {
+		return "", 0, fmt.Errorf("--listen is %q: %w", addr, hosts.ErrLinkLocal)
 	}
 	if err != nil || host == "" || port < 1 || port+ports-1 > 65535 {
 		return "", 0, fmt.Errorf("--%s is %q: must be host:port, such as 127.0.0.1:7000, with a port from 1 to %d", flag, addr, 65536-ports)

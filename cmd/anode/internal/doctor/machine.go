@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/hosts"
 )
 
 // Machine gives the checks access to a machine. [This] is the real one.
@@ -43,7 +44,7 @@ type Device struct {
 	Up, Loopback bool
 	Ethernet     bool // packets have an Ethernet header, unlike those of most tunnels
 	MTU          int
-	Networks     []netip.Prefix // the IPv4 addresses with their networks
+	Networks     []netip.Prefix // the addresses that a node can have, with their networks
 	Driver       string         // empty if unknown
 	// Offloads of the card, by their names in ethtool -k. Unknown ones are missing.
 	Offloads map[string]bool
@@ -96,7 +97,7 @@ func device(name string) (Device, error) {
 		Ethernet: len(i.HardwareAddr) == 6 || i.Flags&net.FlagLoopback != 0, MTU: i.MTU,
 		Driver: driver(name), Offloads: offloads(name)}
 	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && hosts.Check(p.Addr()) == nil {
 			d.Networks = append(d.Networks, p)
 		}
 	}

@@ -1,16 +1,14 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -26,8 +24,13 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 	if c.Offload != offload.Off {
 		t.Node.BPFDir = c.BPFDir
 	}
+	var names []string
 	for _, n := range c.Topology.Nodes {
-		addr, err := resolve(ctx, n)
+		names = append(names, n.Host)
+	}
+	found := new(hosts.Resolver).Resolve(ctx, names)
+	for i, n := range c.Topology.Nodes {
+		addr, err := found[i].Addr, found[i].Err
 		if err != nil {
 			return t, fmt.Errorf("resolve the host of node %s: %w", n.Name, err)
 		}
@@ -52,15 +55,4 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 		t.Running = err == nil
 	}
 	return t, nil
-}
-
-func resolve(ctx context.Context, n shard.Node) (netip.Addr, error) {
-	if addr, err := netip.ParseAddr(n.Host); err == nil {
-		return addr.Unmap(), nil
-	}
-	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", n.Host)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return netip.Addr{}, err
-	}
-	return all[0].Unmap(), nil
 }

@@ -1,0 +1,145 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+)
+
+// otherFamilyAfter is the head start of the first address family, as in RFC 8305.
+const otherFamilyAfter = 250 * time.Millisecond
+
+// resolveAll resolves the addresses of the servers, and divides them by family. The first list has
+// the first server, at its IPv4 address if it has one. It fails only if it can resolve none.
+func resolveAll(ctx context.Context, servers []string) (first, other []wire.Addr, err error) {
+	var failed []error
+	for _, server := range servers {
+		host, port, err := access.SplitServer(server)
+		var ips []netip.Addr
+		if err == nil {
+			ips, err = lookUp(ctx, host, hosts.IPv4)
+		}
+		failed = append(failed, err)
+		for _, ip := range ips {
+			if addr := netip.AddrPortFrom(ip, port); len(first) == 0 || first[0].Addr().Is4() == ip.Is4() {
+				first = append(first, addr)
+			} else {
+				other = append(other, addr)
+			}
+		}
+	}
+	if len(first) == 0 {
+		return nil, nil, errors.Join(failed...)
+	}
+	return first, other, nil
+}
+
+// resolve returns the address of a host, of the preferred family if it has one.
+func resolve(ctx context.Context, host string, port uint16, prefer hosts.Family) (wire.Addr, error) {
+	ips, err := lookUp(ctx, host, prefer)
+	if err != nil {
+		return wire.Addr{}, err
+	}
+	return netip.AddrPortFrom(ips[0], port), nil
+}
+
+// lookUp returns a host's address of each family that it has, that of the preferred one first.
+func lookUp(ctx context.Context, host string, prefer hosts.Family) (ips []netip.Addr, err error) {
+	ip, err := netip.ParseAddr(host)
+	all := []netip.Addr{ip}
+	if err != nil {
+		if all, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
+			return nil, fmt.Errorf("server %q: %w", host, err)
+		}
+	}
+	for _, f := range []hosts.Family{prefer, prefer.Other()} {
+		if ip := hosts.First(all, f); ip.IsValid() {
+			ips = append(ips, ip)
+		}
+	}
+	if len(ips) == 0 {
+		return nil, fmt.Errorf("server %q: %w; %w", host, access.ErrBadServer, hosts.ErrLinkLocal)
+	}
+	return ips, nil
+}
+
+// writtenFamily returns the family of the nodes whose hosts are addresses, or 0.
+func writtenFamily(nodes []shard.Node) hosts.Family {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.Host)
+	}
+	f, _ := hosts.Written(all)
+	return f
+}
+
+// family returns the family at which the nodes listen, once one has answered. The address of a
+// tunnel proves nothing, because it may be that of a proxy.
+func (d *discovery) family() hosts.Family {
+	if f := writtenFamily(d.topology.Nodes); f != 0 {
+		return f
+	}
+	if d.answeredByIPv6 {
+		return hosts.IPv6
+	}
+	return hosts.IPv4
+}
+
+// askEither asks for the topology at addresses of both families, because a name can have both and
+// nodes listen at one. The connection is open for the first. If the other one answers first,
+// askEither replaces the connection.
+func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) error {
+	race, end := context.WithCancel(ctx)
+	defer end()
+	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, unfounded: d.unfounded}
+	scouted := make(chan error, 1)
+	go func() {
+		err := scout.askLater(race, other)
+		if err == nil {
+			end()
+		}
+		scouted <- err
+	}()
+	err := d.ask(race, first)
+	end()
+	switch otherErr := <-scouted; {
+	case err == nil:
+		return nil
+	case otherErr != nil && scout.heard && !d.heard:
+		return otherErr
+	case otherErr != nil:
+		return err
+	}
+	if writtenFamily(scout.topology.Nodes) == hosts.FamilyOf(first[0].Addr()) {
+		return d.ask(ctx, first) // a proxy has answered
+	}
+	conn, err := d.open(other[0])
+	if err != nil {
+		return err
+	}
+	_ = d.conn.Close() // it has carried nothing but questions
+	d.conn, d.proof = conn, 0
+	return d.ask(ctx, other)
+}
+
+// askLater asks for the topology after the head start, on a connection that it closes again.
+func (d *discovery) askLater(ctx context.Context, servers []wire.Addr) (err error) {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(otherFamilyAfter):
+	}
+	if d.conn, err = d.open(servers[0]); err != nil {
+		return err
+	}
+	defer d.conn.Close()
+	return d.ask(ctx, servers)
+}
