@@ -40,6 +40,8 @@ func (r *kernelRecord) bytes() []byte {
 
 // entryOf parses the published record of an op. The frame is valid until the next call. It returns
 // false if a later op has taken the overflow records, which can happen once this one is released.
+// The programs change the tag of the first one before its content, so the tag is read after the
+// copy.
 func (s *Slot) entryOf(r *kernelRecord, tag stateWord) (wire.Frame, bool) {
 	length := int(binary.LittleEndian.Uint32(r.bytes()[lengthOffset:]))
 	if length <= MaxBody {
@@ -50,7 +52,7 @@ func (s *Slot) entryOf(r *kernelRecord, tag stateWord) (wire.Frame, bool) {
 	for i := 0; len(s.joined) < wire.HeaderSize+length; i++ {
 		s.joined = append(s.joined, rest[i].bytes()...)
 	}
-	return parseStored(s.joined), loadWord(&rest[0].Tag) == tag
+	return parseStored(s.joined), loadWordAfter(&rest[0].Tag) == tag
 }
 
 // frameOf parses a published record that holds a whole frame. The frame aliases the log.

@@ -46,5 +46,9 @@ func swapWord(at *uint64, old, next stateWord) bool {
 	return atomic.CompareAndSwapUint64(at, uint64(old), uint64(next))
 }
 
+// loadWordAfter is a load that earlier loads cannot pass. On arm64 they can pass loadWord, which
+// orders only what follows it. A read-modify-write orders both.
+func loadWordAfter(at *uint64) stateWord { return stateWord(atomic.AddUint64(at, 0)) }
+
 // fenceWord sets the fence flag and returns the previous state.
 func fenceWord(at *uint64) stateWord { return stateWord(atomic.OrUint64(at, uint64(fencedFlag))) }

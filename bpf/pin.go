@@ -115,6 +115,10 @@ func ReadPinned(dir string, number uint64, view wire.View, last wire.Op, take fu
 	}
 	s.base = baseOf(view)
 	for op := s.base.offset(last) + 1; op <= w.op(); op++ {
+		// A program that claimed the later op of this record may be writing it, under the old tag.
+		if w.op()-op >= offset(len(s.entries)) {
+			return fmt.Errorf("%w: op %d of view %d is overwritten", ErrNotPinned, s.base.op(op), view)
+		}
 		r := &s.entries[int(op)&(len(s.entries)-1)]
 		if !awaitRecord(r, pack(w.generation(), op)) {
 			return fmt.Errorf("%w: op %d of view %d is missing", ErrNotPinned, s.base.op(op), view)

@@ -101,3 +101,27 @@ func TestCheckPins(t *testing.T) {
 		t.Error("entries could be stored in an ordinary file system")
 	}
 }
+
+// A record keeps its old tag while a program writes the next entry into it. A reader that asks for
+// the old one must not get a mixture.
+func TestPinnedRecordThatIsBeingOverwritten(t *testing.T) {
+	dir := filepath.Join(bpfDir(t), "slot")
+	k := loadKernelFor(t, Options{LogSlots: 2})
+	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	number, err := s.Pin(dir)
+	if err = errors.Join(err, s.Arm(c, 0)); err != nil {
+		t.Fatal(err)
+	}
+	for op := wire.Op(1); op <= 3; op++ {
+		hooks[0].run(t, k, toFollower(accept(c, testGroup, op, []byte("entry"))))
+		ops(s)
+		s.Release()
+	}
+	if got, err := readPinned(dir, number, testView, 1); err != nil || !slices.Equal(got, []wire.Op{2, 3}) {
+		t.Errorf("a full log has %d: %v", got, err)
+	}
+	s.entries[1].Tag -= 2 // op 3 is claimed and written, and its tag is not published
+	if got, err := readPinned(dir, number, testView, 0); !errors.Is(err, ErrNotPinned) || len(got) > 0 {
+		t.Errorf("read %d: %v", got, err)
+	}
+}
