@@ -3,6 +3,7 @@
 package bpf
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -10,23 +11,30 @@ import (
 	"sync"
 
 	"github.com/cilium/ebpf"
+	"github.com/cilium/ebpf/asm"
 	"github.com/cilium/ebpf/link"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
-// AttachMode is a hook at which the programs receive packets, before the network stack does. The
-// fastest comes first.
+// AttachMode is a hook at which the programs receive packets, before the network stack does.
 type AttachMode uint8
 
 const (
 	// NativeXDP runs in the driver. It does not attach to loopback. On a veth its replies are lost
-	// unless the other end has an XDP program, too.
+	// unless the other end has an XDP program, too. Most drivers reset the link when it is
+	// attached or detached.
 	NativeXDP AttachMode = iota
 	// TCX runs after the driver, on any interface and beside other programs. It needs Linux 6.6.
 	TCX
 	// GenericXDP runs at the same point as tcx, with one program per interface. It does not see
 	// packets that another program of the same machine has redirected: on a veth, the copies of a
-	// broadcast and the replies of tcx.
+	// broadcast and the replies of tcx. To attach it turns off LRO and hardware GRO, for which some
+	// drivers reset the link.
 	GenericXDP
+	// Clsact runs at the same point as tcx, as a filter of traffic control. It is for kernels
+	// without tcx.
+	Clsact
 )
 
 func (r AttachMode) String() string {
@@ -37,23 +45,29 @@ func (r AttachMode) String() string {
 		return "tcx"
 	case GenericXDP:
 		return "generic XDP"
+	case Clsact:
+		return "clsact"
 	}
 	return fmt.Sprintf("AttachMode(%d)", uint8(r))
 }
 
 // Attach attaches acknowledgement and quorum to an interface. They are detached when the result or
-// the Kernel is closed, or when the process ends. A Kernel must not be attached to an interface
-// twice.
+// the Kernel is closed, or when the process ends. With tcx and clsact they run before the other
+// programs of the interface, and leave those the packets that they do not handle. A Kernel must not
+// be attached to an interface twice.
 func (k *Kernel) Attach(ifindex int, r AttachMode) (io.Closer, error) {
-	var l link.Link
+	var l io.Closer
 	var err error
 	switch r {
 	case NativeXDP:
 		l, err = link.AttachXDP(link.XDPOptions{Program: k.objects.AnodeXdp, Interface: ifindex, Flags: link.XDPDriverMode})
+		err = askDriver(ifindex, err)
 	case GenericXDP:
 		l, err = link.AttachXDP(link.XDPOptions{Program: k.objects.AnodeXdp, Interface: ifindex, Flags: link.XDPGenericMode})
 	case TCX:
-		l, err = link.AttachTCX(link.TCXOptions{Program: k.objects.AnodeIngress, Interface: ifindex, Attach: ebpf.AttachTCXIngress})
+		l, err = attachTCX(ifindex, k.objects.AnodeIngress, ebpf.AttachTCXIngress)
+	case Clsact:
+		l, err = attachClsact(ifindex, k.objects.AnodeIngress, ebpf.AttachTCXIngress)
 	default:
 		panic(fmt.Sprintf("bpf: no way to attach as %v", r))
 	}
@@ -63,10 +77,46 @@ func (k *Kernel) Attach(ifindex int, r AttachMode) (io.Closer, error) {
 	return k.keep(l), nil
 }
 
-// AttachBroadcast attaches the broadcast to the egress of an interface, by tcx. It changes only
-// frames that have the broadcast flag and come from the address of a leader's slot.
+// attachTCX attaches a program before all others, because any of them may end the chain.
+func attachTCX(ifindex int, p *ebpf.Program, direction ebpf.AttachType) (io.Closer, error) {
+	return link.AttachTCX(link.TCXOptions{Program: p, Interface: ifindex, Attach: direction, Anchor: link.Head()})
+}
+
+// askDriver returns the reason why a driver has refused native XDP. The system call bpf returns a
+// bare number, and only netlink has the text. So askDriver repeats the request there, with a
+// program that does nothing. It does so only for errors of the checks that come before a driver
+// touches the card.
+func askDriver(ifindex int, refusal error) error {
+	var number unix.Errno
+	if !errors.As(refusal, &number) || number != unix.EINVAL && number != unix.EOPNOTSUPP && number != unix.ERANGE {
+		return refusal
+	}
+	const pass = 2 // XDP_PASS
+	p, err := ebpf.NewProgram(&ebpf.ProgramSpec{Name: "anode_ask", Type: ebpf.XDP, License: "Dual BSD/GPL",
+		Instructions: asm.Instructions{asm.Mov.Imm(asm.R0, pass), asm.Return()}})
+	if err != nil {
+		return refusal
+	}
+	defer p.Close()
+	device := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: ifindex}}
+	err = netlink.LinkSetXdpFdWithFlags(device, p.FD(), unix.XDP_FLAGS_DRV_MODE|unix.XDP_FLAGS_UPDATE_IF_NOEXIST)
+	switch {
+	case err == nil:
+		return errors.Join(refusal, netlink.LinkSetXdpFdWithFlags(device, -1, unix.XDP_FLAGS_DRV_MODE))
+	case errors.Is(err, number):
+		return fmt.Errorf("the driver refuses it: %w", err)
+	}
+	return refusal
+}
+
+// AttachBroadcast attaches the broadcast to the egress of an interface, before other programs: by
+// tcx, or by clsact if the kernel has no tcx. It changes only frames that have the broadcast flag
+// and come from the address of a leader's slot.
 func (k *Kernel) AttachBroadcast(ifindex int) (io.Closer, error) {
-	l, err := link.AttachTCX(link.TCXOptions{Program: k.objects.AnodeEgress, Interface: ifindex, Attach: ebpf.AttachTCXEgress})
+	l, err := attachTCX(ifindex, k.objects.AnodeEgress, ebpf.AttachTCXEgress)
+	if errors.Is(err, ebpf.ErrNotSupported) {
+		l, err = attachClsact(ifindex, k.objects.AnodeEgress, ebpf.AttachTCXEgress)
+	}
 	if err != nil {
 		return nil, explain(fmt.Errorf("attach the broadcast to %s: %w", name(ifindex), err))
 	}

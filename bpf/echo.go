@@ -7,16 +7,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"time"
 
+	"github.com/anodekv/anode/internal/hostnet"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 const (
-	// echoPatience bounds a test. Some network cards are down for a second after a program was
-	// attached.
+	// echoPatience bounds a test.
 	echoPatience = 3 * time.Second
 	// echoEvery is the time between two attempts. A few packets may be lost while a program is
 	// attached.
@@ -94,35 +92,28 @@ func unfit(ifi *net.Interface, r AttachMode) error {
 	switch {
 	case ifi.Flags&net.FlagUp == 0:
 		return fmt.Errorf("%v on %s: %w: the interface is down", r, ifi.Name, ErrUnproven)
+	case len(ifi.HardwareAddr) != 6 && ifi.Flags&net.FlagLoopback == 0:
+		return fmt.Errorf("%v on %s: %w: its packets have no Ethernet header", r, ifi.Name, ErrUnsupported)
 	case r == NativeXDP && ifi.Flags&net.FlagLoopback != 0:
 		return fmt.Errorf("%v on %s: %w: a loopback has no driver", r, ifi.Name, ErrUnsupported)
-	case r == NativeXDP && driver(ifi.Name) == "veth":
+	case r == NativeXDP && hostnet.Driver(ifi.Name) == "veth":
 		return fmt.Errorf("%v on %s: %w: a veth loses the replies of native XDP unless its other end has an XDP program, too; "+
 			"use tcx", r, ifi.Name, ErrUnproven)
 	}
 	return nil
 }
 
-// driver returns the name of an interface's driver, or nothing. A veth has none in /sys.
-func driver(device string) string {
-	at, err := os.Readlink(filepath.Join("/sys/class/net", device, "device", "driver"))
-	if err == nil {
-		return filepath.Base(at)
-	}
-	if name, err := driverByIoctl(device); err == nil {
-		return name
-	}
-	return ""
-}
-
 // proveIngress makes other machines send packets and waits until the programs count one.
 func (k *Kernel) proveIngress(ifi *net.Interface, peers []netip.Addr) error {
 	if len(peers) == 0 {
-		table, err := neighbours(ifi.Name)
+		table, err := hostnet.Neighbours(ifi.Index)
 		if err != nil {
-			return fmt.Errorf("bpf: the neighbours of %s: %w", ifi.Name, err)
+			return fmt.Errorf("bpf: %w", err)
 		}
 		for addr := range table {
+			if addr.Is6() && addr.IsLinkLocalUnicast() {
+				addr = addr.WithZone(ifi.Name)
+			}
 			peers = append(peers, addr)
 		}
 	}
@@ -146,8 +137,8 @@ func (k *Kernel) proveIngress(ifi *net.Interface, peers []netip.Addr) error {
 		ErrUnproven, echoPatience, peers)
 }
 
-// poke makes a machine send an ARP reply or an ICMP error. Callers repeat it, so errors do not
-// matter.
+// poke makes a machine answer by ARP, neighbour discovery or an ICMP error. Callers repeat it, so
+// errors do not matter.
 func poke(peer netip.Addr) {
 	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(peer, discardPort)))
 	if err != nil {
@@ -183,14 +174,19 @@ func (k *Kernel) seen() (n uint64, err error) {
 
 // proveLoopback sends an entry to a follower's slot and waits for the acknowledgement.
 func (k *Kernel) proveLoopback() error {
-	leader, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	at := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}
+	leader, err := net.ListenUDP("udp", at)
+	if err != nil { // a host without IPv4
+		at.IP = net.IPv6loopback
+		leader, err = net.ListenUDP("udp", at)
+	}
 	if err != nil {
 		return fmt.Errorf("bpf: open a socket for the test: %w", err)
 	}
 	defer leader.Close()
 	// The follower's socket is never read. It reserves the port, so that the system sends no ICMP
 	// errors.
-	follower, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	follower, err := net.ListenUDP("udp", at)
 	if err != nil {
 		return fmt.Errorf("bpf: open a socket for the test: %w", err)
 	}

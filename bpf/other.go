@@ -26,9 +26,12 @@ const (
 	NativeXDP AttachMode = iota
 	TCX
 	GenericXDP
+	Clsact
 )
 
-func (r AttachMode) String() string { return [...]string{"native XDP", "tcx", "generic XDP"}[r] }
+func (r AttachMode) String() string {
+	return [...]string{"native XDP", "tcx", "generic XDP", "clsact"}[r]
+}
 
 var (
 	// ErrPermission reports that this process lacks privileges.

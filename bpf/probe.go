@@ -31,8 +31,15 @@ func Probe() error {
 	return k.Close()
 }
 
+// verifierLines is how many of the verifier's last lines an error shows.
+const verifierLines = 4
+
 // explain adds to an error of the kernel what the user can do about it.
 func explain(err error) error {
+	if refusal := (*ebpf.VerifierError)(nil); errors.As(err, &refusal) && len(refusal.Log) > 1 {
+		last := refusal.Log[max(len(refusal.Log)-verifierLines, 0):]
+		err = fmt.Errorf("%w; the verifier's last lines: %s", err, strings.Join(last, " | "))
+	}
 	switch {
 	case errors.Is(err, unix.EPERM):
 		if lacking := lackingCapabilities(); lacking != "" {
@@ -40,7 +47,7 @@ func explain(err error) error {
 		}
 		return fmt.Errorf("%w, though no capability is missing; seccomp, lockdown or the container runtime forbids it: %w", ErrPermission, err)
 	case errors.Is(err, ebpf.ErrNotSupported), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL):
-		return fmt.Errorf("%w: Linux %s%s; needed are 6.1, and 6.6 for tcx: %w", ErrUnsupported, release(), typeInformation(), err)
+		return fmt.Errorf("%w: Linux %s%s%s: %w", ErrUnsupported, release(), typeInformation(), tooOld(release()), err)
 	case errors.Is(err, unix.EBUSY), errors.Is(err, unix.EEXIST):
 		return fmt.Errorf("bpf: another program is attached already: %w", err)
 	}
@@ -90,6 +97,15 @@ func release() string {
 		return "of an unknown release"
 	}
 	return unix.ByteSliceToString(u.Release[:])
+}
+
+// tooOld returns a remark if a release is older than the programs need.
+func tooOld(release string) string {
+	var major, minor int
+	if n, _ := fmt.Sscanf(release, "%d.%d", &major, &minor); n == 2 && (major < 6 || major == 6 && minor < 1) {
+		return ", and the programs need 6.1"
+	}
+	return ""
 }
 
 // typeInformation returns a remark if the kernel was built without BTF.

@@ -5,7 +5,6 @@ package bpf
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"runtime"
@@ -183,23 +182,6 @@ func TestLoadOptions(t *testing.T) {
 			k.Close()
 			t.Errorf("loaded with %d slots", n)
 		}
-	}
-}
-
-func TestParseNeighbours(t *testing.T) {
-	const table = `IP address       HW type     Flags       HW address            Mask     Device
-10.0.0.2         0x1         0x2         02:00:00:00:00:02     *        eth0
-10.0.0.3         0x1         0x0         00:00:00:00:00:00     *        eth0
-10.0.0.4         0x1         0x6         02:00:00:00:00:04     *        eth0
-10.0.0.5         0x1         0x2         02:00:00:00:00:05     *        eth1
-`
-	got, err := parseNeighbours(strings.NewReader(table), "eth0")
-	want := map[netip.Addr]net.HardwareAddr{
-		netip.MustParseAddr("10.0.0.2"): {2, 0, 0, 0, 0, 2},
-		netip.MustParseAddr("10.0.0.4"): {2, 0, 0, 0, 0, 4},
-	}
-	if err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("got %v, %v", got, err)
 	}
 }
 

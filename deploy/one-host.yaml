@@ -83,6 +83,10 @@ nodes:
 # not use them. "anode doctor" checks whether a machine supports them.
 # offload: auto
 
+# Run the offloads in the driver of the network card, which saves CPU time. Most drivers
+# reset the link for some seconds then, when the node starts and when it stops.
+# native-xdp: false
+
 # With durability: async, the kernel stores writes here until the node has them. The
 # directory must be in a BPF file system.
 # bpf-dir: /sys/fs/bpf/anode

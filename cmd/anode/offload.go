@@ -113,5 +113,8 @@ func offloadLine(o *offload.State) string {
 	if o.NoAck != "" {
 		parts = append(parts, "no acknowledgement: "+o.NoAck)
 	}
+	if o.Fault != o.Why && o.Fault != o.NoBroadcast && o.Fault != o.NoAck {
+		parts = append(parts, o.Fault)
+	}
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
 }

@@ -66,7 +66,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			settings, err := config.LoadNode(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload"))
+			settings, err := config.LoadNode(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp"))
 			if err != nil {
 				return err
 			}
@@ -89,6 +89,7 @@ Exit codes:
 	nodeFlags(cmd)
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
 	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
+	cmd.Flags().Bool("native-xdp", false, "try native XDP, even if that resets the link [$ANODE_NATIVE_XDP]")
 	outputFlag(cmd, &output)
 	return cmd
 }

@@ -81,7 +81,7 @@ var table = []row{
 		may:   []string{"./paxos/transport/...", "./paxos/wire"},
 		never: []string{"./paxos", "./shard/...", "./txn/..."}},
 	{packages: []string{"./bpf"},
-		may:   []string{"./paxos/wire"},
+		may:   []string{"./internal/hostnet", "./paxos/wire"},
 		never: []string{"./paxos", "./txn/...", "./client/..."}},
 
 	// The replica loop knows the offload only through an interface that it declares itself.
@@ -95,7 +95,7 @@ var table = []row{
 		may:   []string{"./internal/crc32c", "./internal/fsync", "./internal/nontemporal", "./internal/opendir", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
-		may:   []string{"./bpf", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
+		may:   []string{"./bpf", "./internal/hostnet", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/admin"},
 		may:   []string{"./internal/deprecated", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
@@ -118,6 +118,7 @@ var table = []row{
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
 	{packages: []string{"./internal/directory"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
+	{packages: []string{"./internal/hostnet"}},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }

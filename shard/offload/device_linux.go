@@ -1,11 +1,10 @@
 package offload
 
 import (
-	"errors"
-	"fmt"
-	"io"
+	"cmp"
+	"net"
 	"net/netip"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,28 +14,26 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// attachModes are the ways to attach the programs, the best first.
-var attachModes = []bpf.AttachMode{bpf.NativeXDP, bpf.TCX, bpf.GenericXDP}
-
-const (
-	// retryEvery is the first pause before the attach modes are tried again, if no other host was
-	// there to send a test packet. The pause doubles up to retryMax.
-	retryEvery = time.Second
-	retryMax   = time.Minute
-	// leavePatience bounds how long the end of a node waits for programs that are being tried.
-	leavePatience = time.Second
-)
+// leavePatience bounds how long the end of a node waits for programs that are being tried.
+const leavePatience = time.Second
 
 // shared is the kernel state of this process. All nodes in the process share it: the programs are
-// loaded once, and attached once to each interface.
-var shared = kernelState{devices: map[int]*Device{}, ends: map[int]chan struct{}{}}
+// loaded once, and attached once for all addresses of an interface.
+var shared = kernelState{devices: map[home]*Device{}, ends: map[home]chan struct{}{}}
+
+// home identifies the addresses that share a Device. It has the name of their interface, because
+// the index changes when an interface is created again.
+type home struct {
+	name     string
+	loopback bool // other addresses on a loopback are reached from outside
+}
 
 type kernelState struct {
 	mu      sync.Mutex
-	devices map[int]*Device // by interface index
+	devices map[home]*Device
 	// ends has the end of the last Device of each interface. The next one waits for it, so that the
 	// programs are never attached twice.
-	ends map[int]chan struct{}
+	ends map[home]chan struct{}
 
 	loading sync.Mutex // held while the programs are loaded, which takes a second
 	kernel  *bpf.Kernel
@@ -70,12 +67,10 @@ func (m *kernelState) unload() error {
 	return k.Close()
 }
 
-// Device is a network interface with attached programs. All replicas with an address of the
-// interface share it.
+// Device is the network interface that leads to the other nodes, with attached programs. All
+// replicas with an address of one interface share it.
 type Device struct {
-	name  string
-	index int
-	mtu   int
+	home home
 
 	users int // guarded by kernelState.mu
 	// gone is closed when the last user has left, and over when nothing of the device is left in
@@ -83,43 +78,114 @@ type Device struct {
 	gone, over chan struct{}
 	// tried is closed when all attach modes were tried once, and attached when one works.
 	tried, attached chan struct{}
+	// wake makes the keeper look at once.
+	wake chan struct{}
 
 	offered atomic.Uint32 // replica.Offloads
+	network atomic.Pointer[network]
 
-	mu     sync.Mutex
-	kernel *bpf.Kernel // nil unless attached
-	links  []io.Closer
-	state  State
+	mu      sync.Mutex
+	kernel  *bpf.Kernel // nil until the programs were attached
+	paths   []path
+	works   replica.Offloads // those whose programs are attached
+	ipsec   restriction
+	faults  faults
+	state   State // without ipsec and faults
+	changed chan struct{}
 }
 
-// Use returns the interface that has an address. The first call for an interface attaches the
-// programs, in the background. The caller must call [Device.Leave] in the end.
-func Use(addr wire.Addr, peers []netip.Addr) (*Device, error) {
+// path is a pair of addresses: one of this node, and one of another node, if there is any.
+type path struct{ self, peer netip.Addr }
+
+// network is what replicas need to know about the interface. It is replaced, never changed.
+type network struct {
+	// epoch rises when the slots must be armed again.
+	epoch uint32
+	// in is the interface at which packets arrive, and mtu that of the one with the broadcast.
+	in  net.Interface
+	mtu int
+	// hops has the hardware address for the copies to each member, if it is known.
+	hops map[netip.Addr]net.HardwareAddr
+	// elsewhere has the members that are reached through another interface.
+	elsewhere map[netip.Addr]bool
+}
+
+// Use returns the interface that leads from an address to peers. The first call for an interface
+// attaches the programs, in the background. It does nothing that can reset a link. The caller must
+// call [Device.Leave] in the end.
+func Use(addr wire.Addr, peers []netip.Addr) (*Device, error) { return use(addr, peers, false) }
+
+// UseNative is like [Use], but the first call tries native XDP once, whatever the driver. The link
+// can be down until [Device.Tried] is closed.
+func UseNative(addr wire.Addr, peers []netip.Addr) (*Device, error) { return use(addr, peers, true) }
+
+func use(addr wire.Addr, peers []netip.Addr, native bool) (*Device, error) {
 	ifi, err := bpf.InterfaceOf(addr)
 	if err != nil {
 		return nil, err
 	}
+	at := home{ifi.Name, addr.Addr().IsLoopback()}
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
-	d := shared.devices[ifi.Index]
-	if d == nil {
+	d, known := shared.devices[at]
+	if !known {
 		d = &Device{
-			name: ifi.Name, index: ifi.Index, mtu: ifi.MTU,
-			gone: make(chan struct{}), over: make(chan struct{}), tried: make(chan struct{}), attached: make(chan struct{}),
-			state: State{Device: ifi.Name},
+			home: at, gone: make(chan struct{}), over: make(chan struct{}), tried: make(chan struct{}), attached: make(chan struct{}),
+			wake: make(chan struct{}, 1), changed: make(chan struct{}), state: State{Device: ifi.Name},
 		}
-		go d.run(peers, shared.ends[ifi.Index])
-		shared.devices[ifi.Index], shared.ends[ifi.Index] = d, d.over
+		d.network.Store(&network{})
+	}
+	d.addPaths(addr.Addr(), peers)
+	if !known {
+		go newKeeper(d, native).run(shared.ends[at])
+		shared.devices[at], shared.ends[at] = d, d.over
 	}
 	d.users++
 	return d, nil
 }
 
+func (d *Device) addPaths(self netip.Addr, peers []netip.Addr) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	known := make(map[path]bool, len(d.paths))
+	for _, p := range d.paths {
+		known[p] = true
+	}
+	for _, peer := range append([]netip.Addr{{}}, peers...) {
+		if p := (path{self.Unmap(), peer.Unmap()}); !known[p] {
+			d.paths, known[p] = append(d.paths, p), true
+			d.wakeKeeper()
+		}
+	}
+	d.ipsec.apply(d.paths)
+	d.publish()
+}
+
+func (d *Device) allPaths() []path {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clip(d.paths)
+}
+
+func (d *Device) wakeKeeper() {
+	select {
+	case d.wake <- struct{}{}:
+	default:
+	}
+}
+
 // Tried is closed when all attach modes were tried once.
 func (d *Device) Tried() <-chan struct{} { return d.tried }
 
-// Attached is closed when the programs are attached.
+// Attached is closed when the programs are attached for the first time.
 func (d *Device) Attached() <-chan struct{} { return d.attached }
+
+// Changed is closed when the state may have changed.
+func (d *Device) Changed() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.changed
+}
 
 // Leave ends one use. The last one detaches the programs before it returns, unless an attach mode
 // is being tried: then they are detached after that.
@@ -128,7 +194,7 @@ func (d *Device) Leave() {
 	d.users--
 	last := d.users == 0
 	if last {
-		delete(shared.devices, d.index) // the next Use begins anew
+		delete(shared.devices, d.home) // the next Use begins anew
 		close(d.gone)
 	}
 	shared.mu.Unlock()
@@ -138,81 +204,6 @@ func (d *Device) Leave() {
 		case <-time.After(leavePatience):
 		}
 	}
-}
-
-// run attaches the programs, keeps them attached while the device is used, and detaches them.
-func (d *Device) run(peers []netip.Addr, before chan struct{}) {
-	defer close(d.over)
-	if before != nil {
-		<-before
-	}
-	ok := d.attach(peers)
-	close(d.tried)
-	for wait := retryEvery; !ok; wait = min(2*wait, retryMax) {
-		var again <-chan time.Time
-		if !d.State().Settled {
-			again = time.After(wait)
-		}
-		select {
-		case <-d.gone:
-			return
-		case <-again:
-			ok = d.attach(peers)
-		}
-	}
-	close(d.attached)
-	<-d.gone
-	d.detach()
-}
-
-// detach takes the programs from the interface.
-func (d *Device) detach() {
-	d.offered.Store(uint32(replica.NoOffloads))
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, l := range d.links {
-		_ = l.Close() // if that fails, the link ends with the process
-	}
-	d.kernel, d.links = nil, nil
-	if err := shared.unload(); err != nil {
-		panic(fmt.Sprintf("offload: the slots were closed before: %v", err))
-	}
-}
-
-// attach tries the attach modes, the best first, and keeps the first one with which a packet
-// reaches the programs.
-func (d *Device) attach(peers []netip.Addr) bool {
-	state := State{Device: d.name, Settled: true}
-	kernel, err := shared.load()
-	if err != nil {
-		state.Why = err.Error()
-		d.set(state)
-		return false
-	}
-	var errs []error
-	for _, r := range attachModes {
-		if d.left() {
-			break
-		}
-		link, err := d.try(kernel, r, peers)
-		if err != nil {
-			errs = append(errs, err)
-			// The state names the attach mode and the interface already.
-			why := strings.TrimPrefix(err.Error(), fmt.Sprintf("%v on %s: ", r, d.name))
-			state.Failed = append(state.Failed, Attempt{r.String(), why})
-			continue
-		}
-		state.AttachMode = r.String()
-		d.hold(kernel, link, state)
-		return true
-	}
-	state.Why = "no attach mode works on " + d.name
-	// If the programs could be attached, and only a test packet was missing, another host may come
-	// later and send one.
-	state.Settled = !errors.Is(errors.Join(errs...), bpf.ErrUnproven)
-	d.set(state)
-	_ = shared.unload() // no slot was opened
-	return false
 }
 
 // left reports whether nobody uses the device any more.
@@ -225,43 +216,35 @@ func (d *Device) left() bool {
 	}
 }
 
-// try attaches the programs in one mode, and checks that a packet reaches them.
-func (d *Device) try(k *bpf.Kernel, r bpf.AttachMode, peers []netip.Addr) (io.Closer, error) {
-	if err := bpf.Unfit(d.index, r); err != nil {
-		return nil, err
-	}
-	link, err := k.Attach(d.index, r)
-	if err != nil {
-		return nil, err
-	}
-	if err := k.Prove(d.index, r, peers...); err != nil {
-		return nil, errors.Join(err, link.Close())
-	}
-	return link, nil
-}
-
-// hold keeps an attach mode that works, and attaches the program for broadcasts.
-func (d *Device) hold(k *bpf.Kernel, link io.Closer, state State) {
-	offered := replica.OffloadAck | replica.OffloadQuorum
-	links := []io.Closer{link}
-	out, err := k.AttachBroadcast(d.index)
-	if err == nil {
-		offered |= replica.OffloadBroadcast
-		links = append(links, out)
-	} else {
-		state.NoBroadcast = err.Error()
-	}
-	d.mu.Lock()
-	d.kernel, d.links, d.state = k, links, state
-	d.mu.Unlock()
-	d.offered.Store(uint32(offered))
-}
-
-func (d *Device) set(s State) {
+// set records what is attached.
+func (d *Device) set(k *bpf.Kernel, works replica.Offloads, s State) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.state = s
+	before := d.state
+	s.LastFault = cmp.Or(s.Fault, before.LastFault)
+	d.kernel, d.works, d.state = k, works, s
+	if s.String() != before.String() || s.Fault != before.Fault || s.NoBroadcast != before.NoBroadcast {
+		d.publish()
+	}
+	d.offer()
 }
+
+// repaired records a fault that has ended before anybody has noticed it.
+func (d *Device) repaired(why string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.state.LastFault = why
+	d.publish()
+}
+
+// publish tells replicas and observers of a change. The caller holds mu.
+func (d *Device) publish() {
+	d.offer()
+	close(d.changed)
+	d.changed = make(chan struct{})
+}
+
+func (d *Device) offer() { d.offered.Store(uint32(d.works &^ d.ipsec.forbids)) }
 
 // room returns how many entries each replica's log in the kernel holds.
 func (d *Device) room() int {
@@ -291,6 +274,10 @@ func (d *Device) State() State {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	state := d.state
+	if state.AttachMode != "" {
+		d.faults.describe(&state)
+		d.ipsec.describe(&state)
+	}
 	if d.kernel != nil {
 		if counts, err := d.kernel.Elsewhere(); err == nil {
 			state.Elsewhere = packetsByReason(counts)

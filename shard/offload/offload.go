@@ -1,9 +1,10 @@
 // Package offload lets the kernel do a part of the protocol for the replicas of a node. It attaches
-// the programs of package bpf to the network interface that has the node's address, and gives each
-// replica an implementation of replica.Offload.
+// the programs of package bpf to the network interface that leads to the other nodes, and gives
+// each replica an implementation of replica.Offload.
 //
-// There are several attach modes. [Use] tries them, the best first, and keeps the first one with
-// which a packet reaches the programs. All nodes of a process share the programs.
+// [Use] attaches the programs in a way that cannot reset the link, and keeps them attached when
+// routes, interfaces or IPsec policies change. The replicas test the offloads with each other and
+// report here, and a [Device] repairs what it can. All nodes of a process share the programs.
 package offload
 
 import (
@@ -82,7 +83,7 @@ type Attempt struct {
 type State struct {
 	// Mode is what the node was started with.
 	Mode Mode `json:"mode"`
-	// Device is the network interface of the node's address.
+	// Device is the network interface that leads to the other nodes.
 	Device string `json:"device,omitempty"`
 	// AttachMode is how the programs are attached. It is empty if they are not. Then Why says why
 	// the node works without offloads.
@@ -94,6 +95,10 @@ type State struct {
 	NoBroadcast string `json:"no_broadcast,omitempty"`
 	// NoAck is why followers acknowledge entries themselves, if they do.
 	NoAck string `json:"no_ack,omitempty"`
+	// Fault is why an offload that was on does not work at present. LastFault is the latest such
+	// reason, and stays after a repair.
+	Fault     string `json:"fault,omitempty"`
+	LastFault string `json:"last_fault,omitempty"`
 	// Settled is false while something is still being tried.
 	Settled bool `json:"settled"`
 	// Elsewhere counts packets that belong to no replica of this node, by what the programs did

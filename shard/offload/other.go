@@ -19,6 +19,9 @@ type (
 // Use fails.
 func Use(wire.Addr, []netip.Addr) (*Device, error) { return nil, bpf.Probe() }
 
+// UseNative fails.
+func UseNative(wire.Addr, []netip.Addr) (*Device, error) { return nil, bpf.Probe() }
+
 // Open fails.
 func Open(*Device, replica.Config) (*Replica, error) { return nil, bpf.Probe() }
 
@@ -27,6 +30,9 @@ func (*Device) Tried() <-chan struct{} { return nil }
 
 // Attached returns nil.
 func (*Device) Attached() <-chan struct{} { return nil }
+
+// Changed returns nil.
+func (*Device) Changed() <-chan struct{} { return nil }
 
 // State is empty.
 func (*Device) State() State { return State{} }

@@ -2,9 +2,7 @@ package offload
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"time"
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/paxos"
@@ -12,14 +10,8 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-const (
-	// neighboursEvery is how often a leader looks up its followers' hardware addresses, which takes
-	// about ten microseconds. A follower that has moved to another network card is found after that
-	// time.
-	neighboursEvery = time.Second
-	// headersBytes is the size of the IP and UDP headers.
-	headersBytes = 20 + 8
-)
+// The size of the IP and UDP headers.
+const headersIPv4, headersIPv6 = 20 + 8, 40 + 8
 
 // Replica is the offload of one replica. Only the replica's own goroutine calls it, except for Open
 // and Close.
@@ -45,11 +37,14 @@ type Replica struct {
 	until wire.Time // see AckUntil
 	// led is the configuration with which the slot counts, while this replica leads.
 	led *bpf.Config
-	// Invariant: reachable only while led; every other member's hardware address was known at
-	// looked.
+	// Invariant: reachable only while led; looked has every other member's hardware address.
 	reachable bool
-	looked    time.Time
+	looked    *network
 	via       wire.Addr
+	headers   int
+	// leader is the one that the slot was armed for. paused: see PauseAcks.
+	leader wire.ReplicaID
+	paused bool
 }
 
 var _ replica.Offload = (*Replica)(nil)
@@ -61,12 +56,12 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 		return nil, err
 	}
 	l := &Replica{device: d, peers: c.Peers, key: bpf.Key{Addr: self, Group: c.Group}, wake: bpf.WakeOnChosen,
-		journal: c.Journal, pinDir: c.PinDir}
+		journal: c.Journal, pinDir: c.PinDir, headers: headersIPv4}
+	if self.Addr().Unmap().Is6() {
+		l.headers = headersIPv6
+	}
 	l.fixed = bpf.Config{Cluster: c.Cluster, Self: c.Self, Key: c.Keys.Replica.Bytes(), ClientKey: c.Keys.Client.Bytes()}
 	for i, a := range c.Peers {
-		if !a.Addr().Unmap().Is4() {
-			return nil, fmt.Errorf("%w: %v is an IPv6 address, and offloads need IPv4", bpf.ErrConfig, a)
-		}
 		if wire.ReplicaID(i) != c.Self && !l.via.IsValid() {
 			l.via = a
 		}
@@ -95,14 +90,16 @@ func (l *Replica) config(a *paxos.Arm) bpf.Config {
 
 // begin starts an arm generation of the slot. A slot without unused generations is replaced.
 func (l *Replica) begin(start func() error) error {
-	err := l.open()
-	if err == nil {
-		err = start()
+	if err := l.open(); err != nil {
+		return err
 	}
+	l.slot.SetInterface(&l.device.network.Load().in)
+	err := start()
 	if errors.Is(err, bpf.ErrExhausted) {
 		if err := errors.Join(l.shut(), l.open()); err != nil {
 			return err
 		}
+		l.slot.SetInterface(&l.device.network.Load().in)
 		err = start() // it fails again if it is the ops that are used up
 	}
 	if errors.Is(err, bpf.ErrConfig) {
@@ -125,7 +122,7 @@ func (l *Replica) open() error {
 	}
 	l.slot = slot
 	l.slot.Wake(l.wake)
-	l.slot.AckUntil(l.until)
+	l.AckUntil(l.until)
 	return nil
 }
 
@@ -174,6 +171,7 @@ func (l *Replica) shut() error {
 func (l *Replica) Close(keep bool) error {
 	l.closed, l.pinned = true, l.pinned && !keep
 	err := l.shut()
+	l.device.forget(l)
 	l.device.Leave()
 	return err
 }
@@ -181,6 +179,7 @@ func (l *Replica) Close(keep bool) error {
 // Arm lets the programs acknowledge for a follower.
 func (l *Replica) Arm(a paxos.Arm) error {
 	c := l.config(&a)
+	l.leader = a.Leader
 	return l.begin(func() error {
 		if err := l.pin(); err != nil {
 			return err
@@ -219,6 +218,9 @@ func (l *Replica) Release() {
 // AckUntil limits for how long the programs acknowledge.
 func (l *Replica) AckUntil(t wire.Time) {
 	l.until = t
+	if l.paused {
+		t = 1 // long ago
+	}
 	if l.slot != nil {
 		l.slot.AckUntil(t)
 	}
@@ -244,7 +246,7 @@ func (l *Replica) Lead(a paxos.Arm, acked []wire.Op) error {
 		return err
 	}
 	l.led = &c
-	l.look(time.Now())
+	l.look(l.device.network.Load())
 	return nil
 }
 
@@ -292,21 +294,25 @@ func (l *Replica) Wake(m replica.WakeMode) {
 
 // Broadcast reports whether one datagram reaches all followers.
 func (l *Replica) Broadcast(size int) (wire.Addr, bool) {
-	if l.led == nil || size+headersBytes > l.device.mtu || !l.device.offers().Has(replica.OffloadBroadcast) {
+	n := l.device.network.Load()
+	if l.led == nil || size+l.headers > n.mtu || !l.device.offers().Has(replica.OffloadBroadcast) {
 		return wire.Addr{}, false
 	}
-	if now := time.Now(); now.Sub(l.looked) >= neighboursEvery {
-		l.look(now)
+	if n != l.looked {
+		l.look(n)
 	}
 	return l.via, l.reachable
 }
 
-// look reads the followers' hardware addresses from the system's neighbour table. While one is
-// missing, user space sends to each follower itself, which makes the system look up the address.
-func (l *Replica) look(now time.Time) {
-	l.looked = now
-	missing, err := l.slot.RefreshNeighbours(*l.led)
-	l.reachable = err == nil && len(missing) == 0
+// look gives the programs the hardware addresses for the followers. While one is missing, user
+// space sends to each follower itself, which makes the system look up the address.
+func (l *Replica) look(n *network) {
+	l.looked, l.reachable = n, true
+	for i, a := range l.peers {
+		hardware := n.hops[a.Addr().Unmap()]
+		l.slot.SetNeighbour(wire.ReplicaID(i), hardware)
+		l.reachable = l.reachable && (hardware != nil || wire.ReplicaID(i) == l.fixed.Self)
+	}
 }
 
 // Describe fills in the state of the offload.

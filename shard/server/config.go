@@ -72,8 +72,11 @@ type Config struct {
 	// trip. See package tapir.
 	EarlyCommits bool
 	// Offload says whether kernel programs do a part of the protocol. They are attached to the
-	// interface that has the node's address, until the node stops. That needs privileges.
+	// interface that leads to the other nodes, until the node stops. That needs privileges.
 	Offload offload.Mode
+	// NativeXDP lets the node try native XDP once, before it is ready, even if the driver resets
+	// the link for that.
+	NativeXDP bool
 	// BPFDir is a directory in a BPF file system. With durability [Async], kernel programs can
 	// acknowledge entries if it can be used. Empty means that they do not.
 	BPFDir string

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -22,15 +23,21 @@ func (n *Node) setNoDevice(why string) {
 	n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Settled: true, Why: why})
 }
 
-// openOffload attaches the kernel programs to the interface of the node's address. With
-// offload.Auto it does so in the background, so that clients do not wait for it.
+// openOffload attaches the kernel programs to the interface that leads to the other nodes, before
+// the node is ready.
 func (n *Node) openOffload(ctx, run context.Context) error {
+	return n.openDevice(ctx, run, n.cfg.NativeXDP)
+}
+
+// openDevice attaches the programs. With offload.Auto it does so in the background, so that clients
+// do not wait for it. With native it waits, because the link may be down meanwhile.
+func (n *Node) openDevice(ctx, run context.Context, native bool) error {
 	n.setNoDevice("offload is off")
 	replicas := n.cfg.Topology.ReplicasOn(n.cfg.Name)
 	if n.cfg.Offload == offload.Off || len(replicas) == 0 {
 		return nil
 	}
-	d, err := n.useDevice(n.replicas()[replicas[0].Group][replicas[0].Replica])
+	d, err := n.useDevice(n.replicas()[replicas[0].Group][replicas[0].Replica], native)
 	if err != nil {
 		n.setNoDevice(err.Error())
 		if n.cfg.Offload == offload.On {
@@ -45,7 +52,9 @@ func (n *Node) openOffload(ctx, run context.Context) error {
 		<-run.Done()
 		d.Leave()
 	})
-	if n.cfg.Offload != offload.On {
+	if native {
+		n.cfg.Log.Info("the node tries native XDP, and waits until the link carries packets again")
+	} else if n.cfg.Offload != offload.On {
 		return nil
 	}
 	select {
@@ -53,7 +62,7 @@ func (n *Node) openOffload(ctx, run context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if s := n.Offload(); s.AttachMode == "" {
+	if s := n.Offload(); s.AttachMode == "" && n.cfg.Offload == offload.On {
 		return fmt.Errorf("%w: %v", offload.ErrUnavailable, &s)
 	}
 	return nil
@@ -63,7 +72,10 @@ func (n *Node) openOffload(ctx, run context.Context) error {
 // node goes on without them even if the configuration demands them, because a stop would cost the
 // node its data.
 func (n *Node) openOffloadLate(run context.Context) {
-	if err := n.openOffload(run, run); err != nil && run.Err() == nil {
+	if n.cfg.NativeXDP && n.cfg.Offload != offload.Off {
+		n.cfg.Log.Warn("the node does not try native XDP, because it serves already and that can reset the link: restart it now that all names are resolved")
+	}
+	if err := n.openDevice(run, run, false); err != nil && run.Err() == nil {
 		n.cfg.Log.Error("the node works without offloads, although its configuration says offload: on", "error", err)
 	}
 	n.attachOffload(run)
@@ -88,49 +100,23 @@ func (n *Node) attachOffload(run context.Context) {
 	}
 }
 
-// useDevice finds the interface of an address. The other nodes may send the test packet for it.
-func (n *Node) useDevice(self wire.Addr) (*offload.Device, error) {
+// useDevice finds the interface that leads from an address to the other nodes.
+func (n *Node) useDevice(self wire.Addr, native bool) (*offload.Device, error) {
 	if err := offload.CheckKeys(n.cfg.Keys, self); err != nil {
 		return nil, err
 	}
 	var peers []netip.Addr
-	for _, group := range n.replicas() {
-		for _, a := range group {
-			if a.Addr() != self.Addr() && !slices.Contains(peers, a.Addr()) {
+	for g, group := range n.replicas() {
+		for r, a := range group {
+			if n.members(shard.ID(g))[r] != n.cfg.Name && !slices.Contains(peers, a.Addr()) {
 				peers = append(peers, a.Addr())
 			}
 		}
 	}
+	if native {
+		return offload.UseNative(self, peers)
+	}
 	return offload.Use(self, peers)
-}
-
-// logOffload logs how the kernel programs were attached, or why they were not.
-func (n *Node) logOffload(run context.Context) {
-	select {
-	case <-n.device.Load().Tried():
-	case <-run.Done():
-		return
-	}
-	s := n.Offload()
-	if s.AttachMode == "" {
-		for _, f := range s.Failed {
-			n.cfg.Log.Warn("an attach mode has failed", "device", s.Device, "attach_mode", f.AttachMode, "why", f.Why)
-		}
-		n.cfg.Log.Warn("the node works without offloads", "device", s.Device, "why", s.Why, "tried_again", !s.Settled)
-		select {
-		case <-n.device.Load().Attached():
-			s = n.Offload()
-		case <-run.Done():
-			return
-		}
-	}
-	for _, f := range s.Failed {
-		n.cfg.Log.Info("a better attach mode has failed", "device", s.Device, "attach_mode", f.AttachMode, "why", f.Why)
-	}
-	n.cfg.Log.Info("offloads are on", "device", s.Device, "attach_mode", s.AttachMode, "no_broadcast", s.NoBroadcast)
-	if s.NoAck != "" {
-		n.cfg.Log.Warn("followers acknowledge writes without the kernel, which is slower: run `anode doctor --config FILE`", "why", s.NoAck)
-	}
 }
 
 // offloadReplica returns the offload of a replica. It does nothing if the node has none.
@@ -138,7 +124,7 @@ func (n *Node) offloadReplica(s *hosted, cfg replica.Config) (replica.Offload, e
 	if n.device.Load() == nil {
 		return replica.UserSpace{}, nil
 	}
-	d, err := n.useDevice(cfg.Peers[cfg.Self])
+	d, err := n.useDevice(cfg.Peers[cfg.Self], false)
 	if err == nil {
 		if s.offload, err = offload.Open(d, cfg); err == nil {
 			return s.offload, nil
@@ -194,7 +180,7 @@ func (n *Node) Offload() offload.State {
 	s := n.device.Load().State()
 	s.Mode = n.cfg.Offload
 	if s.AttachMode != "" {
-		s.NoAck = n.noAck
+		s.NoAck = cmp.Or(n.noAck, s.NoAck)
 	}
 	return s
 }

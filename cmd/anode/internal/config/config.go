@@ -64,6 +64,8 @@ type File struct {
 	FeatureLevel int `key:"feature-level"`
 	// Offload is auto, on or off.
 	Offload onOff `key:"offload"`
+	// NativeXDP tries native XDP, even if that resets the link.
+	NativeXDP bool `key:"native-xdp"`
 	// BPFDir is a directory in a BPF file system.
 	BPFDir filePath `key:"bpf-dir"`
 	// Admin is the address of the admin endpoint, or "off". AdminPprof adds profiles.
@@ -90,7 +92,7 @@ func defaults() map[string]any {
 		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
-		"bpf-dir": "/sys/fs/bpf/anode", "redis": RedisOff, "watch-history": size(16 << 20),
+		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "watch-history": size(16 << 20),
 	}
 }
 
@@ -173,7 +175,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), RecoverAfter: f.RecoverAfter, SessionTimeout: f.Session,
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
-		BPFDir: string(f.BPFDir), EarlyCommits: f.Commit == admin.CommitTapir,
+		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
 	}
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)
 	c.Timing.Lease, c.Timing.DriftPPM = wire.Duration(f.Lease), int(f.Drift)

@@ -1,0 +1,136 @@
+package offload
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// restriction is what IPsec forbids. The programs run outside of it: their copies and replies would
+// leave in clear text, and they would take packets that a policy rejects.
+type restriction struct {
+	policies []hostnet.Policy
+	err      error // why the policies are not known
+
+	forbids replica.Offloads
+	why     string
+}
+
+// apply decides what the policies forbid. One that covers a member forbids all offloads. One that
+// covers the node and any other address forbids acknowledgements, because followers reply to
+// clients, too. The system applies no policies on a loopback.
+func (r *restriction) apply(paths []path) {
+	r.forbids, r.why = replica.NoOffloads, ""
+	for _, at := range paths {
+		if at.self.IsLoopback() {
+			continue
+		}
+		if r.err != nil {
+			r.forbids, r.why = replica.AllOffloads, r.err.Error()
+			return
+		}
+		for _, p := range r.policies {
+			switch {
+			case !p.Local.Contains(at.self.WithZone("")):
+			case p.Remote.Contains(at.peer.WithZone("")):
+				r.forbids, r.why = replica.AllOffloads, fmt.Sprintf("%v covers the member %v, and the programs would bypass it", p, at.peer)
+				return
+			default:
+				r.forbids, r.why = replica.OffloadAck, fmt.Sprintf("%v may cover clients, and replies of the programs would bypass it", p)
+			}
+		}
+	}
+}
+
+func (r *restriction) describe(s *State) {
+	if r.forbids.Has(replica.OffloadAck) {
+		s.NoAck = cmp.Or(r.why, s.NoAck)
+	}
+}
+
+// guard watches the policies of a device. It has a goroutine of its own, so that an offload ends at
+// once, whatever the keeper is waiting for.
+type guard struct {
+	device *Device
+	watch  *hostnet.PolicyWatch
+	done   chan struct{}
+	// absent: the kernel had no IPsec. To ask again would make it search for the module again.
+	absent bool
+}
+
+// ensure begins to watch, unless the guard does so already.
+func (g *guard) ensure() {
+	select {
+	case <-g.done: // after an error
+		g.stop()
+	default:
+	}
+	if g.watch != nil || g.absent && !hostnet.IPsecLoaded() {
+		return
+	}
+	watch, err := hostnet.WatchPolicies()
+	if g.absent = errors.Is(err, hostnet.ErrNoIPsec); g.absent {
+		return
+	}
+	if err == nil {
+		err = g.read()
+	}
+	if err != nil {
+		g.device.restrict(nil, err)
+		if watch != nil {
+			watch.Close()
+		}
+		return
+	}
+	done := make(chan struct{})
+	g.watch, g.done = watch, done
+	go func() {
+		defer close(done)
+		for watch.Wait() == nil {
+			err := g.read()
+			if err != nil {
+				g.device.restrict(nil, err)
+				return
+			}
+			g.device.wakeKeeper()
+		}
+	}()
+}
+
+func (g *guard) read() error {
+	policies, err := hostnet.Policies()
+	if err == nil {
+		g.device.restrict(policies, nil)
+	}
+	return err
+}
+
+func (g *guard) stop() {
+	if g.watch != nil {
+		g.watch.Close()
+		<-g.done
+		g.watch, g.done = nil, nil
+	}
+}
+
+// restrict withdraws the offloads that policies forbid.
+func (d *Device) restrict(policies []hostnet.Policy, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ipsec.policies, d.ipsec.err = policies, err
+	d.ipsec.apply(d.paths)
+	d.publish()
+}
+
+// forbidden returns why IPsec allows no offload, or nothing.
+func (d *Device) forbidden() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.ipsec.forbids != replica.AllOffloads {
+		return ""
+	}
+	return d.ipsec.why
+}

@@ -1,0 +1,257 @@
+package offload
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+const (
+	// lookEvery is how often the keeper reads routes, interfaces and neighbours. It does not follow
+	// their events, of which a host with a routing daemon has thousands a second.
+	lookEvery = 400 * time.Millisecond
+	// retryEvery is the first pause before the programs are attached again. It doubles up to
+	// retryMax.
+	retryEvery = time.Second
+	retryMax   = time.Minute
+	// repairAfter is for how long no replica has seen an offload working before the keeper acts.
+	repairAfter = time.Second
+)
+
+// backoff spaces attempts. The zero value allows one at once.
+type backoff struct {
+	next  time.Time
+	pause time.Duration
+}
+
+func (b *backoff) due() bool { return !time.Now().Before(b.next) }
+
+func (b *backoff) tried() {
+	b.pause = min(max(2*b.pause, retryEvery), retryMax)
+	b.next = time.Now().Add(b.pause)
+}
+
+// keeper attaches the programs of a Device, and keeps them attached. It is one goroutine.
+type keeper struct {
+	device *Device
+	guard  guard
+	kernel *bpf.Kernel
+	modes  chooser
+	// in has acknowledgement and quorum, and out the broadcast.
+	in, out hook
+	// turn chooses among the interfaces at which packets may arrive.
+	turn  int
+	epoch uint32 // of network; 0 until the programs were attached
+	state State
+	// attaching is reset when the interfaces are no longer those of seen.
+	attaching, repairing backoff
+	seen                 string
+}
+
+func newKeeper(d *Device, native bool) *keeper {
+	return &keeper{device: d, guard: guard{device: d}, modes: chooser{asked: native, left: d.left}, state: d.state}
+}
+
+// run keeps the programs attached while the device is used. It begins when before is closed.
+func (k *keeper) run(before chan struct{}) {
+	d := k.device
+	defer close(d.over)
+	if before != nil {
+		<-before
+	}
+	var err error
+	if k.kernel, err = shared.load(); err != nil {
+		k.fail(err.Error(), true)
+		close(d.tried)
+		return
+	}
+	defer k.end()
+	k.look()
+	k.modes.asked = false // from now on the node may be ready
+	close(d.tried)
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-d.gone:
+			return
+		case <-d.wake:
+		case <-tick.C:
+		}
+		k.look()
+	}
+}
+
+// end takes the programs from the kernel.
+func (k *keeper) end() {
+	k.guard.stop()
+	k.device.set(nil, replica.NoOffloads, k.state)
+	k.in.close()
+	k.out.close()
+	if err := shared.unload(); err != nil {
+		panic(fmt.Sprintf("offload: the slots were closed before: %v", err))
+	}
+}
+
+// look compares the attachments with the network, and corrects them.
+func (k *keeper) look() {
+	k.guard.ensure()
+	if why := k.device.forbidden(); why != "" {
+		k.fail(why, true)
+		k.out.close()
+		if !k.in.resets { // otherwise it stays, and the replicas fence their slots
+			k.in.close()
+		}
+		k.attaching = backoff{}
+		return
+	}
+	s := newSurvey(k.device.home, k.device.allPaths(), k.out.link, k.in.link)
+	k.follow(s)
+	k.repair()
+	if len(s.links) == 0 {
+		k.fail(s.err.Error(), errors.Is(s.err, errTunnel))
+		return
+	}
+	if k.in.link != nil || k.attach(s) {
+		k.offer(s)
+	}
+}
+
+// fail withdraws all offloads. settled is false if the cause is likely to pass.
+func (k *keeper) fail(why string, settled bool) {
+	k.state.AttachMode, k.state.NoBroadcast, k.state.Why, k.state.Settled = "", "", why, settled
+	var kernel *bpf.Kernel
+	if k.epoch > 0 {
+		k.state.Fault, kernel = why, k.kernel
+	}
+	k.device.set(kernel, replica.NoOffloads, k.state)
+}
+
+// drop withdraws all offloads and detaches their programs.
+func (k *keeper) drop(why string) {
+	k.fail(why, false)
+	k.in.close()
+	k.out.close()
+	k.attaching = backoff{}
+}
+
+// follow notices that the interface with the programs has changed.
+func (k *keeper) follow(s *survey) {
+	was := k.in.link
+	if was == nil {
+		return
+	}
+	switch now := s.find(was.Index); {
+	case now == nil:
+		k.drop(fmt.Sprintf("%s was removed, or no longer leads to the members", was.Name))
+	case !bytes.Equal(now.HardwareAddr, was.HardwareAddr):
+		k.epoch++
+		k.device.repaired(fmt.Sprintf("the hardware address of %s has changed to %v", now.Name, now.HardwareAddr))
+		fallthrough
+	default:
+		k.in.link = now
+	}
+}
+
+// repair detaches programs that work for no replica. They are attached again before all others, or
+// in another way.
+func (k *keeper) repair() {
+	broken, faulty := k.device.broken(time.Now().Add(-repairAfter))
+	if !faulty && time.Since(k.repairing.next) > k.repairing.pause {
+		k.repairing = backoff{}
+	}
+	if k.in.link == nil || len(broken) == 0 || !k.repairing.due() {
+		return
+	}
+	k.repairing.tried()
+	native := k.in.mode == bpf.NativeXDP
+	for _, f := range broken {
+		switch {
+		case f.offload == replica.OffloadBroadcast && f.unseen:
+			k.device.set(k.kernel, replica.OffloadAck|replica.OffloadQuorum, k.state)
+			k.out.close()
+		case f.offload != replica.OffloadBroadcast && (f.unseen || native):
+			if native {
+				k.modes.giveUp(k.in.link, f.why)
+			}
+			if f.unseen {
+				k.turn++
+			}
+			k.drop(f.why)
+			return
+		}
+	}
+}
+
+// attach attaches acknowledgement and quorum, unless it is too early for another attempt.
+func (k *keeper) attach(s *survey) bool {
+	hops, _ := hostnet.NextHops(s.links[0], s.routes) // a member that answers is a reason to try
+	seen := fmt.Sprint(len(hops))
+	for _, l := range s.links {
+		seen += fmt.Sprint(l.Index, l.Flags, l.Carrier)
+	}
+	if seen != k.seen {
+		k.seen, k.attaching = seen, backoff{}
+	}
+	if !k.attaching.due() {
+		return false
+	}
+	unproven, peers := false, slices.Collect(maps.Keys(s.routes))
+	for i := range s.links {
+		l := s.links[(k.turn+i)%len(s.links)]
+		in, failed, err := k.modes.attach(k.kernel, l, peers)
+		if err == nil || i == 0 {
+			k.state.Device, k.state.Failed = l.Name, failed
+		}
+		if err == nil {
+			k.in, k.turn = in, k.turn+i
+			k.epoch++
+			return true
+		}
+		unproven = unproven || errors.Is(err, bpf.ErrUnproven)
+	}
+	k.attaching.tried()
+	// If only a test packet was missing, another host may come later and send one.
+	k.fail("no attach mode works on "+k.state.Device, !unproven)
+	return false
+}
+
+// offer attaches the broadcast where most members are reached, and lets the replicas use what is
+// attached.
+func (k *keeper) offer(s *survey) {
+	d, out := k.device, s.links[0]
+	works := replica.OffloadAck | replica.OffloadQuorum
+	if k.out.link == nil || k.out.link.Index != out.Index {
+		k.out.close()
+		k.out.link = out
+		k.out.attachment, k.out.err = k.kernel.AttachBroadcast(out.Index)
+	}
+	old := d.network.Load()
+	n := &network{epoch: k.epoch, in: k.in.link.Interface, mtu: out.MTU}
+	n.elsewhere, k.state.NoBroadcast = s.elsewhere(out)
+	var err error
+	if n.hops, err = hostnet.NextHops(out, s.routes); cmp.Or(k.out.err, err) != nil {
+		k.state.NoBroadcast = cmp.Or(k.out.err, err).Error()
+	} else {
+		works |= replica.OffloadBroadcast
+	}
+	if n.epoch != old.epoch || n.mtu != old.mtu || !maps.Equal(n.elsewhere, old.elsewhere) ||
+		!maps.EqualFunc(n.hops, old.hops, slices.Equal[net.HardwareAddr]) {
+		d.network.Store(n)
+	}
+	k.state.Device, k.state.AttachMode = k.in.link.Name, k.in.mode.String()
+	k.state.Why, k.state.Fault, k.state.Settled = "", "", true
+	d.set(k.kernel, works, k.state)
+	if old.epoch == 0 {
+		close(d.attached)
+	}
+}
