@@ -64,8 +64,10 @@ static __always_inline long set_addr6(struct __sk_buff *skb, struct heading *h, 
 static __always_inline long head_for(struct __sk_buff *skb, struct heading *h, const struct config *c, __u64 i,
 				     __u64 hardware)
 {
-	__be16 port = c->member[i].port;
+	__be16 port;
 
+	i = bounded(i);
+	port = c->member[i].port;
 	if (h->more) {
 		struct hosts *hosts = hosts_of(c);
 

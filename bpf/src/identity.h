@@ -6,6 +6,15 @@
 #include "packet.h"
 #include "siphash.h"
 
+/* Returns the index of a member, which the caller has checked, with a bound that the verifier knows.
+ * The compiler may put a number on the stack before it checks it, and Linux 6.1 then does not learn
+ * the bound of that copy. It cannot do so within an asm statement. */
+static __always_inline __u64 bounded(__u64 i)
+{
+	asm volatile("if %0 < %1 goto +1; %0 = 0" : "+r"(i) : "i"(MAX_MEMBERS));
+	return i;
+}
+
 /* Reports whether one end of the packet has the address and the port of a member. i must be below
  * MAX_MEMBERS. */
 static __always_inline int is_member(const struct packet *p, enum end end, const struct config *c, __u64 i)
@@ -13,6 +22,7 @@ static __always_inline int is_member(const struct packet *p, enum end end, const
 	const struct addr6 *a = addr6_at(p, end);
 	struct hosts *hosts;
 
+	i = bounded(i);
 	if (port_at(p, end) != c->member[i].port)
 		return 0;
 	if (!more(p))
@@ -51,7 +61,7 @@ static __always_inline enum reason check_identity(const struct packet *p, const 
 		return REASON_WRONG_SENDER;
 	if (!is_member(p, SOURCE, c, sender))
 		return REASON_WRONG_SOURCE;
-	if (f->incarnation != c->member[sender].incarnation)
+	if (f->incarnation != c->member[bounded(sender)].incarnation)
 		return REASON_WRONG_INCARNATION;
 	return REASON_NONE;
 }

@@ -82,7 +82,7 @@ static __always_inline enum reason check_above(__u64 op, __u64 generation, struc
 static __always_inline enum reason enter(struct control *control, const struct config *config, __u64 generation,
 					 __u32 sender, __u64 op)
 {
-	enum reason reason = raise(&control->cells[sender], generation, op);
+	enum reason reason = raise(&control->cells[bounded(sender)], generation, op);
 
 	if (reason != REASON_NONE)
 		return reason;
