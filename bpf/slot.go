@@ -102,7 +102,7 @@ func (s *Slot) take() error {
 		s.index++
 	}
 	if int(s.index) == len(k.taken) {
-		return fmt.Errorf("%w: all %d slots are in use, or have no generation left", ErrTaken, len(k.taken))
+		return fmt.Errorf("%w: the kernel programs have room for %d replicas, and all slots are in use or have no generation left", ErrTaken, len(k.taken))
 	}
 	s.control, s.cells = &k.controls.of[s.index], &k.cells.of[s.index]
 	s.clear()

@@ -222,16 +222,6 @@ func (w *wired) testCopies(t *testing.T) {
 		w.receive(t, i)
 	}
 	missing, err := w.slots[0].RefreshNeighbours(w.config)
-	if w.family == ipv6 { // both followers are at the far end
-		missing = nil
-		w.there(func() {
-			var end *net.Interface
-			if end, err = net.InterfaceByIndex(w.end); err == nil {
-				w.slots[0].SetNeighbour(1, end.HardwareAddr)
-				w.slots[0].SetNeighbour(2, end.HardwareAddr)
-			}
-		})
-	}
 	if err != nil || len(missing) > 0 {
 		t.Fatalf("missing %v: %v", missing, err)
 	}

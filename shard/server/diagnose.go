@@ -42,6 +42,7 @@ type report struct {
 	clock    shardClock
 	traffic  status.Traffic
 	waits    bool  // the replica pauses, because its disk fails or is too slow
+	refused  error // why the kernel does not serve the replica
 	err      error // why the replica did not answer
 }
 
@@ -57,7 +58,7 @@ func (n *Node) diagnoseAll(reports []report) []admin.Problem {
 	for i := range reports {
 		all = append(all, n.diagnose(&reports[i])...)
 	}
-	all = n.withoutSymptoms(all)
+	all = n.withoutSymptoms(withRefusals(all, reports))
 	all = append(all, n.misconfigured(all)...)
 	sortProblems(all)
 	return all
@@ -86,6 +87,7 @@ func (s *hosted) ask(ctx context.Context) report {
 	seen := &report{ReplicaRef: s.ReplicaRef} // not shared, because a late answer may still write to it
 	err := s.do(ctx, func(r *replica.Replica) {
 		seen.now, seen.state, seen.rejected = replica.SystemClock{}.Now().Now, r.Engine().State(), r.Rejected()
+		seen.refused = refusal(r)
 		seen.clock = readShardClock(r.Engine(), seen.now)
 		if e, ok := r.Engine().(observer); ok {
 			seen.presence, seen.rollback = e.Presence(), e.Rollback()
