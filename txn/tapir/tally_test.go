@@ -33,7 +33,7 @@ func countsWrong() (wrong string) {
 		"one follower twice":        {[]func(*Tally){noted(1, 3, 1), yes(3, three), noted(1, 3, 1)}, false},
 		"the leader does not count": {[]func(*Tally){noted(1, 3, 1), yes(3, three), noted(0, 3, 1)}, false},
 		"another view":              {[]func(*Tally){noted(1, 3, 1), yes(3, three), noted(2, 4, 1)}, false},
-		"an earlier incarnation":    {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 1), noted(3, 0, 1), yes(0, five)}, false},
+		"an earlier incarnation":    {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 1), noted(3, 0, 1), noted(4, 0, 1), yes(0, five)}, false},
 		"three of four followers":   {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 7), noted(3, 0, 1), yes(0, five)}, false},
 		"four followers":            {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 7), noted(3, 0, 1), noted(4, 0, 1), yes(0, five)}, true},
 		"two are not enough for a group that has grown to five": {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 7), yes(0, five)}, false},

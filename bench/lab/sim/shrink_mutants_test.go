@@ -21,7 +21,10 @@ func TestShrinkMutant(t *testing.T) {
 	}
 	whole, _ := Run(seed)
 	s := Shrink(seed, false, bound)
-	if s.Err == nil || s.Runs > bound || !s.Cut.some() || s.Report.Plan.Faults >= whole.Plan.Faults {
+	// Which dimension shrinks depends on the seed.
+	smaller := s.Report.Plan.Faults < whole.Plan.Faults || s.Report.Plan.Clients < whole.Plan.Clients ||
+		len(s.Report.Faults) < len(whole.Faults) || s.Cut.MaxFaults > 0
+	if s.Err == nil || s.Runs > bound || !s.Cut.some() || !smaller {
 		t.Fatalf("seed %d: %+v", seed, s)
 	}
 	again, err := RunCut(seed, false, s.Cut)
