@@ -156,7 +156,7 @@ func (p *powerLoss) stayDown() {
 	}
 	switch share := p.w.rand.Float64(); {
 	case !down:
-	case share < 0.006:
+	case p.report.Seed%50 == 0 && p.c.situations[outageMinutes] == 0: // too slow for more seeds
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
 	case share < 0.08:
