@@ -61,7 +61,7 @@ nodes:
 # window: 64                  # log entries in flight, for each shard
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
-# Sizes, such as 1400 or 16KiB; 0 is what the network interface sends in one packet.
+# Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
 # batch-bytes: 0
 # datagram-bytes: 0
 

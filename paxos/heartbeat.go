@@ -25,7 +25,10 @@ type leaderState struct {
 
 	queue    queue // commands that wait for the window or the throttle
 	throttle throttle
+	stall    stall
 	disks    diskWait
+	// pathBytes is set by [Core.SetPathBytes].
+	pathBytes int
 	// logged counts the commands that have left the queue for the log.
 	logged uint64
 	step   Batch // that waits for the window if Stepped is set, see [Core.LogStep]
@@ -71,6 +74,7 @@ func (c *Core) tickLeading() {
 	if c.now >= c.heartbeatDue() {
 		c.sendHeartbeat()
 	}
+	c.lead.stall.observe(c.now, c.log.chosen, c.log.last())
 	c.resendProbe()
 	c.resendDue()
 }

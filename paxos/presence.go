@@ -24,6 +24,9 @@ type Presence struct {
 	// LedAt is when this replica last knew a leader. Before it has known one, it is when the
 	// replica started.
 	LedAt Time
+	// Stalled is since when this replica leads, hears a majority, and cannot choose its next entry.
+	// It is 0 unless that has lasted for seconds.
+	Stalled Time
 	// Members are the other replicas, by their number.
 	Members [wire.MaxReplicas]Member
 	// Superseded is an incarnation of this replica that others know and that is higher than its
@@ -117,7 +120,7 @@ func (c *Core) led() bool {
 // Presence returns what is known now.
 func (c *Core) Presence() Presence {
 	p := &c.presence
-	out := Presence{Since: p.since, Led: c.led(), LedAt: p.ledAt, Recovered: p.recovered, Copied: p.copied}
+	out := Presence{Since: p.since, Led: c.led(), LedAt: p.ledAt, Stalled: c.stalledSince(), Recovered: p.recovered, Copied: p.copied}
 	if p.superseded > c.incarnation { // a replica with a new disk learns its incarnation from the others
 		out.Superseded = p.superseded
 	}

@@ -78,7 +78,7 @@ func (c *Core) windowOpen() bool {
 // bytes. A batch that begins with a command too large for a datagram travels by TCP in any case,
 // so it takes more commands.
 func (c *Core) cut(commands [][]byte) (n, size int) {
-	limit := c.cfg.Limits.BatchBytes
+	limit := c.batchBytes()
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
 	}

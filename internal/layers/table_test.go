@@ -78,7 +78,7 @@ var table = []row{
 	{packages: []string{"./bpf/hostile"}, may: []string{"./paxos/wire"}},
 
 	{packages: []string{"./paxos/transport/..."},
-		may:   []string{"./paxos/transport/...", "./paxos/wire"},
+		may:   []string{"./internal/pathmtu", "./paxos/transport/...", "./paxos/wire"},
 		never: []string{"./paxos", "./shard/...", "./txn/..."}},
 	{packages: []string{"./bpf"},
 		may:   []string{"./internal/hostnet", "./paxos/wire"},
@@ -86,7 +86,7 @@ var table = []row{
 
 	// The replica loop knows the offload only through an interface that it declares itself.
 	{packages: []string{"./shard/replica"},
-		may:   []string{"./internal/fsync", "./paxos", "./paxos/transport", "./paxos/wire"},
+		may:   []string{"./internal/fsync", "./internal/pathmtu", "./paxos", "./paxos/transport", "./paxos/wire"},
 		never: []string{"./txn/...", "./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/multipaxos"},
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
@@ -117,8 +117,8 @@ var table = []row{
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
-	{packages: []string{"./internal/directory"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/hostnet"}},
+	{packages: []string{"./internal/directory", "./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }

@@ -349,9 +349,9 @@ func testDataStays(t *testing.T, w world) {
 
 func testFullQueue(t *testing.T, w world) {
 	alice, bob := w.listen(), w.listen()
-	const sent = 6000
-	for range sent {
-		send(t, alice, Datagram{Addr: bob.Local(), Data: make([]byte, 4000)})
+	const sent = 30_000
+	for range sent { // larger ones would add probes to the counts
+		send(t, alice, Datagram{Addr: bob.Local(), Data: make([]byte, 500)})
 	}
 	got := 0
 	for into := make([]Datagram, 64); ; {

@@ -13,6 +13,8 @@ type socket interface {
 	Conn
 	// sendConcurrent sends a datagram, which may get lost.
 	sendConcurrent(to wire.Addr, data []byte)
+	// sendWhole is like sendConcurrent, and forbids IP fragments.
+	sendWhole(to wire.Addr, data []byte) (fits bool)
 }
 
 // question is a request by UDP that waits for its answer.

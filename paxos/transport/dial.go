@@ -137,6 +137,9 @@ func (s *streams) dial(to wire.Addr) (*stream, error) {
 		kind = wire.KindClientHello
 	}
 	d := net.Dialer{Timeout: s.timeouts.dial}
+	if path := s.paths.PathTo(to, MaxDatagram); path.Narrow {
+		limitSegments(&d, path.Bytes)
+	}
 	if !s.local.Addr().IsUnspecified() { // the other end must see the address that our datagrams come from
 		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(s.local.Addr(), 0))
 	}
@@ -156,6 +159,16 @@ func (s *streams) dial(to wire.Addr) (*stream, error) {
 	}
 	c.self, c.seenAt = getAddr(who[:]), time.Now()
 	return c, nil
+}
+
+// pathChanged closes the connection to a peer whose path has turned out to be narrow. Without ICMP,
+// TCP would repeat its large packets for ever. The next connection sends smaller ones.
+func (s *streams) pathChanged(to wire.Addr, now Path) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.peers[to]; now.Narrow && p != nil && p.conn != nil && !p.client {
+		s.unregister(p.conn)
+	}
 }
 
 // ask asks a node for an invitation.

@@ -16,7 +16,7 @@ const (
 	// MaxStreamed is the largest datagram of a Conn with streams: the largest frame.
 	MaxStreamed = wire.HeaderSize + wire.MaxStreamBody
 	// streamAboveBytes is the size up to which data is sent as datagrams unless the options say
-	// more. A larger datagram is in many fragments, which are lost together, and a few of them fill
+	// more. A larger datagram is in many pieces, which are lost together, and a few of them fill
 	// a socket's buffer.
 	streamAboveBytes = 16 << 10
 	// portTries bounds the search for a port that is free for datagrams and for streams.
@@ -68,7 +68,15 @@ func open(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
 }
 
 func newDual(udp Conn, l *net.TCPListener, o Options, p streamTimeouts) *dualConn {
-	return &dualConn{Conn: udp, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(udp.(socket), l, &o, p)}
+	sized := newSized(udp.(socket), &o, l == nil)
+	c := &dualConn{Conn: sized, PathFinder: sized, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(sized, sized, l, &o, p)}
+	sized.changed = func(to wire.Addr, now Path) {
+		c.streams.pathChanged(to, now)
+		if o.PathChanged != nil {
+			o.PathChanged(to, now)
+		}
+	}
+	return c
 }
 
 // StreamedAbove returns the size above which [Listen] and [Open] send data by TCP, for a value of
@@ -81,6 +89,7 @@ func StreamedAbove(datagramBytes int) int {
 // waits at the socket.
 type dualConn struct {
 	Conn
+	PathFinder
 	limit   int // larger datagrams use a stream
 	streams *streams
 	// large and batch are in use during one Send.

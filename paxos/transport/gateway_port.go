@@ -69,6 +69,14 @@ func (p *gatewayPort) HasRoom(to wire.Addr, bytes int) bool {
 	return own <= maxPeerAnswers && host+bytes <= maxAnswers/2 && all+bytes <= maxClientBytes
 }
 
+// PathTo implements [PathFinder].
+func (p *gatewayPort) PathTo(node wire.Addr, bytes int) Path {
+	if paths, ok := p.Conn.(PathFinder); ok {
+		return paths.PathTo(node, bytes)
+	}
+	return Path{Bytes: MaxDatagram}
+}
+
 // Adopt implements [Adopter].
 func (p *gatewayPort) Adopt(body []byte) []byte {
 	if p.dual == nil {

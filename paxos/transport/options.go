@@ -25,6 +25,9 @@ type Options struct {
 	// error as the reason, and with nil when it accepts connections again. It runs in a goroutine
 	// that may block for a while.
 	Blocked func(node wire.Addr, why error)
+	// PathChanged, if set, is called when the path to a peer turns out to be narrow, has another
+	// size while it is, or no longer is. It must not block.
+	PathChanged func(peer wire.Addr, now Path)
 	// RecvBufferBytes and SendBufferBytes are the sizes of the socket's buffers. 0 means 4 MiB, and
 	// 256 MiB is the maximum. Without CAP_NET_ADMIN the system grants at most net.core.rmem_max and
 	// wmem_max; [Stats] reports the granted size.

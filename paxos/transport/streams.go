@@ -77,7 +77,8 @@ var defaultTimeouts = streamTimeouts{
 //	                                 is something to write)
 type streams struct {
 	local    wire.Addr
-	socket   socket           // for requests and answers by UDP
+	socket   socket // for requests and answers by UDP
+	paths    PathFinder
 	listener *net.TCPListener // nil at a client
 	keys     func() wire.Keys
 	blocked  func(node wire.Addr, why error)
@@ -104,10 +105,10 @@ type streams struct {
 
 func (s *streams) isClient() bool { return s.listener == nil }
 
-func newStreams(socket socket, listener *net.TCPListener, o *Options, p streamTimeouts) *streams {
+func newStreams(socket socket, paths PathFinder, listener *net.TCPListener, o *Options, p streamTimeouts) *streams {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &streams{
-		local: socket.Local(), socket: socket, listener: listener, keys: o.Keys, blocked: o.Blocked,
+		local: socket.Local(), socket: socket, paths: paths, listener: listener, keys: o.Keys, blocked: o.Blocked,
 		timeouts: p, inbox: newInbox(socket.Wake), ctx: ctx, cancel: cancel,
 		secret: [2]uint64{drawNumber(), drawNumber()}, began: time.Now(),
 		fragments: fragments{size: o.fragmentBytes(), arriving: map[wire.Addr]*assembly{}},

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -38,6 +39,7 @@ type udpConn struct {
 	counters counters
 	recv     receiveState
 	send     sendState
+	silent   silentHosts
 }
 
 // ListenUDP opens a socket at addr, IPv4 or IPv6; port 0 selects a free port. The port is not
@@ -50,6 +52,7 @@ func ListenUDP(addr wire.Addr, o Options) (Conn, error) {
 	}
 	c.recv.init(c)
 	c.send.init()
+	c.silent.limit = 2 * grantedBuffer(c.fd, unix.SO_SNDBUF)
 	return c, nil
 }
 
@@ -162,12 +165,23 @@ func (c *udpConn) Stats() Stats {
 func (c *udpConn) sendConcurrent(to wire.Addr, data []byte) {
 	c.open.RLock()
 	defer c.open.RUnlock()
+	_ = c.sendOne(to, data) // it is counted
+}
+
+// sendOne sends and counts a datagram. It is called with open held.
+func (c *udpConn) sendOne(to wire.Addr, data []byte) error {
 	sa, _, err := bindAddr(to)
-	if err != nil || c.closed.Load() || unix.Sendto(c.fd, data, unix.MSG_DONTWAIT, sa) != nil {
-		c.counters.sendDrops.Add(1)
-		return
+	if c.closed.Load() {
+		err = net.ErrClosed
+	} else if err == nil {
+		err = unix.Sendto(c.fd, data, unix.MSG_DONTWAIT, sa)
 	}
-	c.counters.countSent([]Datagram{{Addr: to, Data: data}})
+	if err == nil {
+		c.counters.countSent([]Datagram{{Addr: to, Data: data}})
+	} else if !errors.Is(err, unix.EMSGSIZE) { // a probe that is too large is no loss
+		c.counters.sendDrops.Add(1)
+	}
+	return err
 }
 
 // grantedBuffer returns the size of a socket buffer. The system reserves twice the requested size

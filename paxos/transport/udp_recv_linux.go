@@ -175,6 +175,7 @@ func (c *udpConn) receive(into []Datagram) (int, error) {
 		r.grow(len(r.buffers))
 	}
 	c.counters.countReceived(into[:got])
+	c.silent.note(into[:got])
 	return int(got), nil
 }
 

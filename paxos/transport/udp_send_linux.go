@@ -33,6 +33,10 @@ func (c *udpConn) Send(batch []Datagram) error {
 	if c.closed.Load() {
 		return c.errClosed("send")
 	}
+	if admitted := c.silent.admit(c.fd, batch); len(admitted) < len(batch) {
+		c.counters.sendDrops.Add(uint64(len(batch) - len(admitted)))
+		batch = admitted
+	}
 	var first error
 	for len(batch) > 0 {
 		n, err := c.sendSome(batch)

@@ -286,6 +286,7 @@ func TestSameContent(t *testing.T) {
 func TestKindsOfTransport(t *testing.T) {
 	own := []Kind{
 		KindFragment, KindFragmentAck, KindHello, KindWelcome, KindConnect, KindInvitation, KindClientHello, KindClientWelcome,
+		KindPiece, KindPathProbe, KindPathReply,
 	}
 	for k := range kindNames {
 		if kind := Kind(k); kind.Known() && kind.OfTransport() != slices.Contains(own, kind) {

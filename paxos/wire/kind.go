@@ -136,6 +136,12 @@ const (
 	// KindHello and KindWelcome authenticate a TCP connection from one replica to another.
 	KindHello   Kind = 26
 	KindWelcome Kind = 27
+	// KindPiece carries a part of a datagram that is too large for its path. KindPathProbe asks
+	// whether a path carries its size, and KindPathReply answers. Nodes and clients send all three,
+	// without a MAC.
+	KindPiece     Kind = 28
+	KindPathProbe Kind = 29
+	KindPathReply Kind = 30
 	// KindConnect is a client's request for an invitation to open a TCP connection, and
 	// KindInvitation is the answer. An invitation without a body asks the client to open a
 	// connection.
@@ -166,6 +172,7 @@ var kindNames = [256]string{
 	KindRefusal: "Refusal", KindEndSession: "EndSession", KindChallenge: "Challenge",
 	KindStatus: "Status", KindStatusReply: "StatusReply", KindWatch: "Watch", KindWatchReply: "WatchReply",
 	KindFragment: "Fragment", KindFragmentAck: "FragmentAck", KindHello: "Hello", KindWelcome: "Welcome",
+	KindPiece: "Piece", KindPathProbe: "PathProbe", KindPathReply: "PathReply",
 	KindConnect: "Connect", KindInvitation: "Invitation", KindClientHello: "ClientHello", KindClientWelcome: "ClientWelcome",
 }
 

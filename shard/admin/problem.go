@@ -32,6 +32,8 @@ const (
 	CauseNoQuorum Cause = "no_quorum"
 	// CauseNoLeader: enough members answer, but the shard has no leader.
 	CauseNoLeader Cause = "no_leader"
+	// CauseNoCommit: the leader of the shard hears enough members, but they store no entry.
+	CauseNoCommit Cause = "no_commit"
 	// CauseElecting: the members of the shard elect a leader.
 	CauseElecting Cause = "electing"
 	// CauseForming: the shard has never served, and waits until all of its members run.

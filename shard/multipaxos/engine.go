@@ -246,6 +246,9 @@ func (e *Engine) RecordClaimed(write func(*paxos.JournalRecords) error) error {
 // SetRoom sets the function that reports whether the network has room for a large answer.
 func (e *Engine) SetRoom(room func(to wire.Addr, bytes int) bool) { e.leader.SetCanSend(room) }
 
+// SetPathBytes is that of [paxos.Core].
+func (e *Engine) SetPathBytes(bytes int) { e.core.SetPathBytes(bytes) }
+
 // SetAdopt sets the function that takes over the memory of a large frame. See [replica.Adopting].
 func (e *Engine) SetAdopt(adopt func(body []byte) []byte) {
 	e.core.SetAdopt(adopt)

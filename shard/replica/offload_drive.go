@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -323,14 +322,13 @@ func (r *Replica) updateOffload() {
 }
 
 // broadcast reports whether one datagram can carry a frame to all followers, and where to send it.
-// The kernel copies no frame that travels by TCP, even if it fits the MTU, as on a loopback.
+// The kernel copies no frame that travels by TCP or in pieces, even if it fits the MTU.
 func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 	o := &r.offload
 	if f.Kind != wire.KindAccept {
 		return via, false // unicasts keep the entries of the neighbour table valid
 	}
-	byUDP := f.Size() <= transport.StreamedAbove(r.cfg.DatagramBytes)
-	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && byUDP {
+	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && r.arrivesWhole(f.Size()) {
 		via, ok = o.kernel.Broadcast(f.Size())
 	}
 	if ok {

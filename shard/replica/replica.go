@@ -109,7 +109,7 @@ type Replica struct {
 	others  []wire.Addr
 	proofs  wire.AddressProofs
 
-	tickAt wire.Time
+	tickAt, pathsAt wire.Time
 	// withheld is set while the disk fails to save the promise. The engine is not called then.
 	withheld *withheld
 	lags     bool // the disk is behind by more than the loss window
@@ -154,6 +154,7 @@ func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender
 	if t.Now >= r.tickAt && !paused {
 		r.tickAt = t.Now.Add(tickEvery)
 		r.watchClock(t)
+		r.watchPaths(t.Now)
 		r.engine.Tick(t)
 	}
 	if err := r.work(t); err != nil {

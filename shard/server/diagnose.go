@@ -193,6 +193,11 @@ func (n *Node) diagnoseShard(s *report) admin.Problem {
 			p.Severity = admin.Passing
 		}
 		return p
+	case s.presence.Stalled != 0:
+		p = s.problem(admin.CauseNoCommit, admin.Failure, "cannot commit: the leader hears its followers, but too few of them acknowledge its entries; look at "+
+			"the problems of their nodes, and probe the network to them with `anode doctor`")
+		p.Since, p.Resolved = s.at(s.presence.Stalled), "the shard commits again"
+		return p
 	case s.presence.Led:
 		return admin.Problem{}
 	case s.ledLately():

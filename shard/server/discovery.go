@@ -98,7 +98,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 		return fmt.Errorf("the topology takes %d bytes, more than the %d of one frame: use fewer shards or shorter names", len(d.reply.Body), wire.MaxBody)
 	}
 	var err error
-	if d.conn, err = transport.ListenUDP(addr, transport.Options{}); err != nil {
+	if d.conn, err = transport.ListenDatagrams(addr, transport.Options{}); err != nil {
 		return err
 	}
 	if d.gateway, err = transport.ListenGateway(addr, n.cfg.Keys); err != nil {

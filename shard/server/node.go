@@ -58,6 +58,7 @@ type Node struct {
 	problems    problems
 	summary     atomic.Pointer[summary] // the latest status for clients
 	blocked     blockedPorts
+	paths       sync.Map // the last logged transport.Path, by the name of a node
 	files       fileWatch
 
 	stopping, stopped sync.Once

@@ -134,6 +134,7 @@ func TestProblemsInWords(t *testing.T) {
 		"one recovers":              {0, []func(*report){leads, func(s *report) { s.presence.Members[1].State = paxos.MemberRecovering }}, []string{"recovering warning b: b is recovering; degraded"}},
 		"two of three are away":     {0, []func(*report){silent(1), silent(2)}, []string{"no_quorum failure : no quorum: 1 of 3 members take part, and the shard does not serve; no answer from b, c"}},
 		"no leader, and all answer": {0, nil, []string{"no_leader failure : no leader: "}},
+		"it cannot commit":          {0, []func(*report){leads, func(s *report) { s.presence.Stalled = 5 }}, []string{"no_commit failure : cannot commit"}},
 		"an election":               {0, []func(*report){func(s *report) { s.presence.LedAt = now - wire.Time(300*wire.Millisecond) }}, []string{"electing passing : electing"}},
 		"it recovers":               {0, []func(*report){status(paxos.Recovering)}, []string{"recovering passing : recovering"}},
 		"it cannot recover":         {0, []func(*report){status(paxos.Recovering), silent(1), silent(2)}, []string{"no_quorum failure : no quorum"}},

@@ -155,7 +155,10 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 		s.Keys, s.Bytes = max(s.Keys, r.Keys), max(s.Bytes, r.Bytes)
 		s.State = Down
 	}
-	switch {
+	switch worst := c.worst(g, members); {
+	case worst != nil && worst.Cause == string(admin.CauseNoCommit):
+		s.State = Down
+		s.explain(worst)
 	case s.leading != nil:
 		s.serves(c)
 	case s.State == Unknown &&
@@ -167,9 +170,9 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 		s.Cause = "its leader " + led + " does not answer"
 	case led != "": // the reports of the nodes are from different moments
 		s.Cause = causes[admin.CauseElecting]
-		s.explain(c.worst(g, members))
+		s.explain(worst)
 	default:
-		s.explain(c.worst(g, members))
+		s.explain(worst)
 	}
 	return s
 }
@@ -258,6 +261,7 @@ func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
 var causes = map[admin.Cause]string{
 	admin.CauseDataLoss: "DATA LOSS", admin.CauseNoQuorum: "NO QUORUM",
 	admin.CauseNoLeader: "NO LEADER", admin.CauseElecting: "elects a leader",
+	admin.CauseNoCommit:    "CANNOT COMMIT",
 	admin.CauseForming:     "forms when all of its nodes run",
 	admin.CauseFounding:    "waits for the first start of all nodes",
 	admin.CauseRecovering:  "recovers",

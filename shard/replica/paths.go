@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"github.com/anodekv/anode/internal/pathmtu"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+const (
+	// pathsEvery is how often a replica looks at the paths to the other members.
+	pathsEvery = 20 * wire.Millisecond
+	// ethernetMTU is the usual MTU. Below it, batches have their usual size at most, which one
+	// record of the offload holds.
+	ethernetMTU = 1500
+)
+
+// batching is implemented by an engine that fits its batches to the network.
+type batching interface {
+	// SetPathBytes is like that of paxos.Core.
+	SetPathBytes(bytes int)
+}
+
+// watchPaths keeps the paths to the other members probed, and tells the engine what they carry.
+func (r *Replica) watchPaths(now wire.Time) {
+	engine, ok := r.engine.(batching)
+	if !ok || now < r.pathsAt {
+		return
+	}
+	r.pathsAt = now.Add(pathsEvery)
+	switch bytes := r.pathBytes(0); {
+	case bytes >= r.cfg.DatagramBytes:
+		engine.SetPathBytes(0)
+	case bytes < ethernetMTU:
+		engine.SetPathBytes(min(bytes, transport.LimitBytes))
+	default:
+		engine.SetPathBytes(bytes)
+	}
+}
+
+// arrivesWhole reports whether a datagram of this size reaches all other members in one packet.
+func (r *Replica) arrivesWhole(bytes int) bool {
+	return bytes <= pathmtu.Floor || bytes <= r.pathBytes(bytes)
+}
+
+// pathBytes returns the size of the largest datagram that reaches all other members whole. sending
+// is as in [transport.PathFinder].
+func (r *Replica) pathBytes(sending int) int {
+	least := transport.StreamedAbove(r.cfg.DatagramBytes)
+	if paths, ok := r.conn.(transport.PathFinder); ok {
+		for _, member := range r.others {
+			least = min(least, paths.PathTo(member, sending).Bytes)
+		}
+	}
+	return least
+}
