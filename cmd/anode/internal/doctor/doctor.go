@@ -54,6 +54,8 @@ type Target struct {
 	Device string
 	// Members are the addresses of the other nodes.
 	Members []netip.Addr
+	// Bases are their base ports.
+	Bases []netip.AddrPort
 	// Ports are those of the node. Without them the check uses any free port.
 	Ports []netip.AddrPort
 	// Node has settings of the configuration file, or is nil.
@@ -84,7 +86,7 @@ func Examine(m *Machine, t Target) (Report, error) {
 	r := Report{Interface: t.Device}
 	r.Findings = m.system()
 	r.Findings = append(append(r.Findings, m.service(t)...), m.disk(t)...)
-	r.Findings = append(r.Findings, m.ports(t))
+	r.Findings = append(append(r.Findings, m.ports(t)), m.paths(t)...)
 	if t.Device != "" {
 		d, err := m.Device(t.Device)
 		if err != nil {

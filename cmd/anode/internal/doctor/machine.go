@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/paxos/transport"
 )
 
 // Machine gives the checks access to a machine. [This] is the real one.
@@ -24,6 +25,8 @@ type Machine struct {
 	Prove func(device string, r bpf.AttachMode, peers []netip.Addr) error
 	// Bind opens a UDP port and closes it.
 	Bind func(netip.AddrPort) error
+	// ProbePath finds out which datagrams reach a node.
+	ProbePath func(from netip.Addr, to netip.AddrPort) (transport.Path, error)
 	// BootTime reads CLOCK_BOOTTIME, which offloads use. SinceStart reads CLOCK_MONOTONIC, which is
 	// never ahead of it.
 	BootTime, SinceStart func() (time.Duration, error)
@@ -53,7 +56,7 @@ type Device struct {
 // This returns the machine that the process runs on.
 func This() *Machine {
 	return &Machine{
-		Root: os.DirFS("/"), Release: release(), Load: bpf.Probe, Bind: bind,
+		Root: os.DirFS("/"), Release: release(), Load: bpf.Probe, Bind: bind, ProbePath: probePath,
 		Prove:    func(device string, r bpf.AttachMode, peers []netip.Addr) error { return bpf.Prove(device, r, peers...) },
 		BootTime: bootTime, SinceStart: sinceStart,
 		Devices: devices, Device: device, Sleep: time.Sleep, Sync: timeSyncs, Free: free, Pin: bpf.CheckPins,

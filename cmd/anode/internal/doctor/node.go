@@ -35,7 +35,7 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 			return t, fmt.Errorf("resolve the host of node %s: %w", n.Name, err)
 		}
 		if n.Name != c.Name {
-			t.Members = append(t.Members, addr)
+			t.Members, t.Bases = append(t.Members, addr), append(t.Bases, netip.AddrPortFrom(addr, n.Port))
 			continue
 		}
 		t.Ports = append(t.Ports, netip.AddrPortFrom(addr, n.Port))
