@@ -45,6 +45,9 @@ func newClient(s *simulation, id int) *client {
 	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(id + 1)}), 9000)
 	c.port = &port{addr: addr, host: len(s.c.hosts) + id, receive: c.receive}
 	s.c.net.ports[addr] = c.port
+	if links := s.c.net.narrow; links != nil {
+		links.equip(c.port, true, func() bool { return true })
+	}
 	c.newCoordinator()
 	c.tick()
 	return c

@@ -15,6 +15,7 @@ type network struct {
 	late            float64 // share of datagrams with a long delay
 	cut             map[[2]int]bool
 	sent, lost, dup uint64
+	narrow          *narrowLinks // or nil
 }
 
 // port is a socket of a host.
@@ -25,6 +26,7 @@ type port struct {
 	// egress, if set, returns the frame that is sent instead of a datagram and its receivers, or no
 	// receivers.
 	egress func(data []byte) (to []wire.Addr, frame []byte)
+	prober *prober // nil unless the links are narrow
 }
 
 func newNetwork(w *world) *network {
@@ -44,6 +46,9 @@ type sender struct {
 // Send copies each datagram, and may drop, delay or duplicate it.
 func (s sender) Send(batch []transport.Datagram) error {
 	for i := range batch {
+		if s.from.prober != nil && s.from.prober.cut(&batch[i]) {
+			continue
+		}
 		if s.from.egress != nil {
 			if to, frame := s.from.egress(batch[i].Data); len(to) > 0 {
 				for _, addr := range to {
@@ -60,7 +65,7 @@ func (s sender) Send(batch []transport.Datagram) error {
 func (n *network) send(from *port, to wire.Addr, data []byte) {
 	n.sent++
 	p := n.ports[to]
-	if p == nil || n.cut[[2]int{from.host, p.host}] || n.w.chance(n.loss) {
+	if p == nil || n.cut[[2]int{from.host, p.host}] || n.narrow != nil && n.narrow.drops(from, p, len(data)) || n.w.chance(n.loss) {
 		n.lost++
 		return
 	}

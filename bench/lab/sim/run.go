@@ -114,7 +114,10 @@ func (s *simulation) finish(err error) (Report, error) {
 func newSimulation(seed int64) *simulation { return newCutSimulation(seed, false, Cut{}) }
 
 func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
-	return newPlanned(seed, swarm, cut, cut.plan)
+	return newPlanned(seed, swarm, cut, func(p *Plan) {
+		p.drawNarrow(seed)
+		cut.plan(p)
+	})
 }
 
 // newPlanned draws the plan of a seed, lets change adapt it, and builds the cluster.
@@ -133,6 +136,9 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	change(&plan)
 	s := &simulation{w: w, c: newCluster(w, plan), cut: cut, mortality: deathShare, report: Report{Seed: seed, Plan: plan}}
 	s.c.giveKernels(seed)
+	if plan.Narrow {
+		s.narrow(seed)
+	}
 	s.memory.seen = map[txn.Timestamp]string{}
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)
