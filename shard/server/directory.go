@@ -70,11 +70,14 @@ func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
 // there is none.
 func (n *Node) recall() (number uint64, err error) {
 	promised := directory.Directory{Layout: n.cfg.Topology.Digest()}
-	f, witness := &n.facts, true
+	f, witness, kept := &n.facts, true, keptLayout{top: &n.cfg.Topology}
 	for _, s := range n.hosted {
 		p, written, err := s.disk.Load()
 		if err != nil {
 			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
+		}
+		if written {
+			kept.add(s.ReplicaRef, &p, promised.Layout)
 		}
 		// No replica writes incarnation 0: with it, the owner of the disks founds the cluster.
 		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
@@ -88,6 +91,9 @@ func (n *Node) recall() (number uint64, err error) {
 	}
 	f.changed = make(chan struct{}, 1)
 	file, found := n.readDirectory()
+	if err := kept.check(&file.Directory, n.dataPath()); err != nil {
+		return 0, err
+	}
 	if file.Directory.Layout != promised.Layout {
 		file.Directory.Layout, file.Directory.Shards = promised.Layout, nil
 	}
