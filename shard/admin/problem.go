@@ -56,6 +56,9 @@ const (
 	CauseClockAhead Cause = "clock_ahead"
 	// CauseUnresolved: the name of a host in the configuration cannot be resolved.
 	CauseUnresolved Cause = "unresolved_name"
+	// CauseLoopback: the host of a node is a loopback address, and other nodes are on other
+	// machines.
+	CauseLoopback Cause = "loopback"
 	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know.
 	CauseFeatureLevel Cause = "feature_level"
 	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been

@@ -107,6 +107,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	}
 	d.conn = d.gateway.Attach(d.conn)
 	n.discovery.Store(d)
+	n.cfg.Log.Info("the node listens", "address", addr.String())
 	n.reportFounding(d)
 	n.goWithDisk(run, func(run context.Context) { n.keepDirectory(run, d) })
 	n.wg.Go(func() {

@@ -93,6 +93,7 @@ func (n *Node) resolve(ctx context.Context) bool {
 		n.reportName(host, nodes[host], found.Err)
 		all = all && found.Err == nil
 	}
+	n.reportLoopback()
 	return all
 }
 
