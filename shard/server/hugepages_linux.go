@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"runtime"
 	"slices"
@@ -28,9 +29,17 @@ const (
 	// leastGrowth is how much growHeap adds at least. For less it is not worth a garbage
 	// collection.
 	leastGrowth = 64 << 20
-	// hugeChoice is the system's setting for transparent huge pages.
-	hugeChoice = "/sys/kernel/mm/transparent_hugepage/enabled"
+	// hugeSettings has the system's settings for transparent huge pages.
+	hugeSettings = "/sys/kernel/mm/transparent_hugepage"
 )
+
+// asksForHugePages reports whether the system leaves huge pages to programs, and has pages of the
+// sizes above. Some arm64 kernels have pages of 16 or 64 KiB. These miss the TLB less often, and
+// their huge pages of 32 or 512 MiB would waste memory.
+func asksForHugePages(settings fs.FS, page int) bool {
+	choice, err := fs.ReadFile(settings, "enabled")
+	return err == nil && bytes.Contains(choice, []byte("[madvise]")) && page == smallPage
+}
 
 // useHugePages moves the memory of the process to huge pages, if the system leaves that choice to
 // programs. Accesses to a store are spread over all of its memory. With small pages, nearly each of
@@ -40,8 +49,8 @@ const (
 // use more memory. Go's runtime does not know which pages are present, and does not ask for huge
 // pages.
 func useHugePages(ctx context.Context, loading func() bool) {
-	if choice, err := os.ReadFile(hugeChoice); err != nil || !bytes.Contains(choice, []byte("[madvise]")) {
-		return // always, or never
+	if !asksForHugePages(os.DirFS(hugeSettings), os.Getpagesize()) {
+		return
 	}
 	runtime.LockOSThread() // for threadTime; the thread ends with the goroutine
 	sleep := func(d time.Duration) bool {
@@ -103,8 +112,7 @@ func pageFaults() int64 {
 // With small pages, page faults would take a third of the time. It touches no memory, so the
 // process uses only what it needs.
 func growHeap(size int) {
-	if choice, err := os.ReadFile(hugeChoice); size < leastGrowth || err != nil ||
-		!bytes.Contains(choice, []byte("[madvise]")) {
+	if size < leastGrowth || !asksForHugePages(os.DirFS(hugeSettings), os.Getpagesize()) {
 		return
 	}
 	room := make([]byte, size)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/fstest"
 	"time"
 	"unsafe"
 
@@ -57,6 +58,23 @@ func TestOnlyWholeHugePagesAreMoved(t *testing.T) {
 	}
 }
 
+func TestHugePagesAreAskedForOnlyWithSmallPages(t *testing.T) {
+	for _, c := range []struct {
+		choice string
+		page   int
+		want   bool
+	}{
+		{"always [madvise] never\n", 4 << 10, true},
+		{"always [madvise] never\n", 16 << 10, false},
+		{"always [madvise] never\n", 64 << 10, false},
+		{"[always] madvise never\n", 4 << 10, false},
+	} {
+		if got := asksForHugePages(fstest.MapFS{"enabled": {Data: []byte(c.choice)}}, c.page); got != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
 // However long a step takes, the upkeep of huge pages has about one per cent of the time.
 func TestTheUpkeepOfHugePagesIsPaced(t *testing.T) {
 	for _, step := range []time.Duration{10 * time.Microsecond, 8 * time.Millisecond} {
@@ -77,6 +95,9 @@ func TestTheUpkeepOfHugePagesIsPaced(t *testing.T) {
 
 // Present pages move to huge pages with their content. Absent pages use no memory.
 func TestMemoryMovesToHugePages(t *testing.T) {
+	if os.Getpagesize() != smallPage {
+		t.Skip("a node asks for no huge pages on this system")
+	}
 	const size = 8 << 20
 	mapped, err := unix.Mmap(-1, 0, 2*size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
