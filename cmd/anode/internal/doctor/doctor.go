@@ -87,6 +87,7 @@ func Examine(m *Machine, t Target) (Report, error) {
 	r.Findings = m.system()
 	r.Findings = append(append(r.Findings, m.service(t)...), m.disk(t)...)
 	r.Findings = append(append(r.Findings, m.ports(t)), m.paths(t)...)
+	r.Findings = append(r.Findings, m.loopback(t)...)
 	if t.Device != "" {
 		d, err := m.Device(t.Device)
 		if err != nil {
