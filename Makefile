@@ -1,5 +1,5 @@
-# `make` lists the targets. Only ci, slow, compat, bpf-test, bpf-fuzz and torture need root.
-# Only `make redis-suite` and `make redis-clients` download more than Go modules.
+# `make` lists the targets. Only ci, slow, compat, bpf-test, bpf-fuzz, kernels and torture need root.
+# Only `make kernels`, `make redis-suite` and `make redis-clients` download more than Go modules.
 
 GO       ?= go
 FUZZTIME ?= 10s
@@ -22,7 +22,7 @@ SHELL       := bash
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo "  FUZZTIME=$(FUZZTIME) per fuzz target, SEEDS=$(SEEDS) for the simulator, SEED=$(SEED) for the first torture run"
 
@@ -50,7 +50,7 @@ test: ## run all tests but the slow ones; takes a few minutes
 
 .PHONY: vet
 vet: ## run go vet
-	$(GO) vet -tags slow,compat ./...
+	$(GO) vet -tags slow,compat,kernels ./...
 
 # The tests with the build tag slow take more than a second each, or start processes.
 SLOW_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^//go:build.*\<slow\>' .)))
@@ -92,6 +92,14 @@ bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, 
 .PHONY: bpf-fuzz
 bpf-fuzz: ## fuzz the kernel programs against their model for FUZZTIME; needs root
 	@GO=$(GO) ANODE_BPF_REQUIRED=1 bash .ci/fuzz $(FUZZTIME) ./bpf
+
+.PHONY: kernels
+kernels: ## test the offloads on Debian's Linux 6.1 and 6.12, in virtual machines; needs root and qemu
+	GO=$(GO) bash .ci/kernels
+
+.PHONY: arm64
+arm64: ## run the tests of journal, transport and bpf for arm64; needs qemu-user
+	GO=$(GO) bash .ci/arm64
 
 .PHONY: peers
 peers: ## vet and test the benchmarks of other systems, a separate module

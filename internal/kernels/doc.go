@@ -1,0 +1,17 @@
+// Package kernels has only tests, with the build tag kernels. They boot the kernels of Debian under
+// qemu, without KVM, and check the offloads of a node in each guest. `make kernels` runs them.
+//
+// Each guest has network, mount and process namespaces of its own around it, with two more nodes
+// and the client:
+//
+//	 guest: n3    eth0     eth1    eth2.100    bond0: eth3, eth4
+//	               │        │        │           │  │
+//	             control    │      trunk         │  │
+//	               │        │        │           │  │
+//	the test ──────┴───── bridge ────┴───────────┴──┘
+//	                      │    │
+//	                     n1    n2
+//
+// The cluster has two shards. The guest follows in one and leads the other. No test waits for an
+// election, so the election timeout is long, and a slow guest changes no leader.
+package kernels

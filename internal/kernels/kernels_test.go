@@ -1,0 +1,238 @@
+//go:build kernels && linux
+
+package kernels
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	nativeXDP  = "native XDP"
+	vlanDevice = trunkCard + ".100"
+	// attempt limits an operation that a test repeats if it fails.
+	attempt = 15 * time.Second
+)
+
+// scene is a guest on its network. Its tests run one after the other, each with a new cluster.
+type scene struct {
+	*guest
+	program string
+}
+
+func TestKernels(t *testing.T) {
+	eachKernel(t, func(t *testing.T, k kernel, program string) {
+		wire(t)
+		s := scene{boot(t, k, program), program}
+		for _, test := range []struct {
+			name string
+			run  func(*testing.T)
+		}{{"card", s.card}, {"vlan", s.vlan}, {"bond", s.bond}, {"ipv6-tc", s.ipv6OnVLAN}, {"ipv6-xdp", s.ipv6OnBond}} {
+			if !t.Run(test.name, test.run) {
+				return // the guest is in an unknown state
+			}
+		}
+		if log := s.sh(t, "dmesg"); strings.Contains(log, "Call Trace:") {
+			t.Errorf("the kernel has complained:\n%s", log)
+		}
+	})
+}
+
+// The node has its address on a virtio card, where it uses native XDP by default.
+func (s scene) card(t *testing.T) {
+	s.sh(t, "ip link set eth1 up", "ip address add "+ipv4(3)+"/24 dev eth1")
+	t.Cleanup(func() { s.sh(t, "ip address flush dev eth1", "ip link set eth1 down") })
+	c := &cluster{t: t, guest: s.guest, device: "eth1", mode: nativeXDP}
+	c.start(s.program, ipv4, 3)
+	c.usesAllOffloads()
+}
+
+// The node has its address on a VLAN. The switch drops frames without its tag.
+func (s scene) vlan(t *testing.T) {
+	create := s.addVLAN(t, ipv4(4)+"/24")
+	c := &cluster{t: t, guest: s.guest, device: vlanDevice, mode: s.tcMode()}
+	c.start(s.program, ipv4, 4)
+	c.usesAllOffloads()
+
+	t.Log("the VLAN is deleted, and created again")
+	s.sh(t, "ip link delete "+vlanDevice)
+	c.awaitDetached("no route", "removed")
+	create()
+	c.awaitAttached()
+	c.usesAllOffloads()
+
+	c.respectsIPsec(ipv4(4))
+	c.leavesNothingThatAcknowledges()
+}
+
+// The node has its address on a bond of two cards, and the bond changes to its second card.
+func (s scene) bond(t *testing.T) {
+	s.addBond(t, ipv4(5)+"/24")
+	c := &cluster{t: t, guest: s.guest, device: "bond0", mode: s.tcMode()}
+	c.start(s.program, ipv4, 5)
+	c.usesAllOffloads()
+
+	t.Log("the active card fails")
+	s.sh(t, "ip link set $(cat /sys/class/net/bond0/bonding/active_slave) down")
+	c.usesAllOffloads()
+}
+
+func (s scene) ipv6OnVLAN(t *testing.T) {
+	s.addVLAN(t, ipv6(6)+"/64 nodad")
+	c := &cluster{t: t, guest: s.guest, device: vlanDevice, mode: s.tcMode()}
+	c.start(s.program, ipv6, 6)
+	c.usesAllOffloads()
+}
+
+// On a bond, native XDP must be asked for.
+func (s scene) ipv6OnBond(t *testing.T) {
+	s.addBond(t, ipv6(7)+"/64 nodad")
+	c := &cluster{t: t, guest: s.guest, settings: "ANODE_NATIVE_XDP=true", device: "bond0", mode: nativeXDP}
+	c.start(s.program, ipv6, 7)
+	c.usesAllOffloads()
+}
+
+// addVLAN creates the VLAN until the end of the test. The result creates it again.
+func (s scene) addVLAN(t *testing.T, address string) (create func()) {
+	create = func() {
+		s.sh(t, "ip link set "+trunkCard+" up", "ip link add link "+trunkCard+" name "+vlanDevice+" type vlan id 100",
+			"ip link set "+vlanDevice+" up", "ip address add "+address+" dev "+vlanDevice)
+	}
+	create()
+	t.Cleanup(func() { s.sh(t, "ip link delete "+vlanDevice, "ip link set "+trunkCard+" down") })
+	return create
+}
+
+// addBond creates the bond until the end of the test.
+func (s scene) addBond(t *testing.T, address string) {
+	s.sh(t, "modprobe bonding max_bonds=0", "ip link add bond0 type bond mode active-backup miimon 100",
+		"ip link set eth3 master bond0", "ip link set eth4 master bond0", "ip link set bond0 up", "ip address add "+address+" dev bond0")
+	t.Cleanup(func() { s.sh(t, "ip link delete bond0") })
+	await(t, "the bond has a carrier", func() error {
+		_, err := s.try("grep -q up /sys/class/net/bond0/operstate")
+		return err
+	})
+}
+
+func (c *cluster) usesAllOffloads() {
+	c.t.Helper()
+	c.acknowledges()
+	c.leads()
+}
+
+// respectsIPsec gives the running leader a policy towards n2 alone, which is the state while IPsec
+// is rolled out. Copies of a broadcast would reach n2 in clear text.
+func (c *cluster) respectsIPsec(self string) {
+	t, port, ends := c.t, c.guest.trunk, "src "+self+" dst "+ipv4(n2)
+	if port.clear.Load() < burst {
+		t.Fatalf("without IPsec, the switch has seen only %d entries for n2", port.clear.Load())
+	}
+	t.Log("IPsec protects the path to n2")
+	c.guest.sh(t, fmt.Sprintf("ip xfrm state add %s proto esp spi 256 mode transport aead 'rfc4106(gcm(aes))' 0x%x 128", ends, espKey),
+		"ip xfrm policy add "+ends+" dir out tmpl proto esp mode transport")
+	c.awaitDetached("IPsec")
+	// When n2 has a new entry, the earlier frames have passed the switch.
+	replicate := func() {
+		must(t, c.commit(led, patience))
+		last := c.replica(n3, led).Log.Last
+		await(t, "n2 has the entries", func() error {
+			if log := c.replica(n2, led).Log; log.Last < last {
+				return fmt.Errorf("%+v, and not op %d", log, last)
+			}
+			return nil
+		})
+	}
+	replicate()
+	clearBefore, cipheredBefore := port.clear.Load(), port.ciphered.Load()
+	replicate()
+	if plain, ciphered := port.clear.Load()-clearBefore, port.ciphered.Load()-cipheredBefore; plain > 0 || ciphered == 0 {
+		t.Fatalf("%d frames with entries went to n2 in clear text, and %d in ESP", plain, ciphered)
+	}
+	c.guest.sh(t, "ip xfrm policy flush", "ip xfrm state flush")
+	c.awaitAttached()
+	c.usesAllOffloads()
+}
+
+// leavesNothingThatAcknowledges kills n3. Filters of clsact outlive it, unlike links of tcx. Then
+// nothing may acknowledge in its name, and its next process must replace the filters.
+func (c *cluster) leavesNothingThatAcknowledges() {
+	t, want := c.t, 0
+	if c.mode == "clsact" {
+		want = 2
+	}
+	filters := func() []string {
+		list := c.guest.sh(t, "tc filter show dev "+c.device+" ingress", "tc filter show dev "+c.device+" egress")
+		names := regexp.MustCompile(`anode-[0-9a-f]+`).FindAllString(list, -1)
+		if len(names) != want {
+			t.Fatalf("want %d filters of anode:\n%s", want, list)
+		}
+		return names
+	}
+	t.Log("n3 is killed")
+	c.endGuestNode("KILL")
+	left := filters()
+	plug := c.unplug()
+	if _, err := c.put(followed, 3*time.Second); err == nil {
+		t.Fatal("n1 has committed with the acknowledgement of a dead node")
+	}
+	c.startGuestNode()
+	await(t, "n1 commits with the new process of n3", func() error { return c.commit(followed, attempt) })
+	plug()
+	c.awaitAttached()
+	for _, name := range filters() {
+		if slices.Contains(left, name) {
+			t.Errorf("the filter %s of the dead process is still there", name)
+		}
+	}
+	c.acknowledges()
+}
+
+// acknowledges checks that the guest's kernel is a follower by itself: n1 commits and reads while
+// n2 is unplugged and the process of n3 is stopped.
+func (c *cluster) acknowledges() {
+	c.t.Helper()
+	await(c.t, "the guest's kernel acknowledges alone", func() error {
+		if err := c.commit(followed, attempt); err != nil {
+			return err
+		}
+		if own, leader := c.replica(n3, followed), c.replica(n1, followed); !own.Offload.Armed || own.Log.Last != leader.Log.Last {
+			return fmt.Errorf("n3 has %+v, %+v, and n1 %+v", own.Log, own.Offload, leader.Log)
+		}
+		own, leader := c.counts(n3, followed), c.counts(n1, followed)
+		plug, resume := c.unplug(), c.pause()
+		err := c.commit(followed, attempt)
+		plug()
+		resume()
+		own, leader = c.counts(n3, followed).since(own), c.counts(n1, followed).since(leader)
+		if own.damaged() || leader.damaged() {
+			c.t.Fatalf("damaged packets: n3 has counted %v, and n1 %v", own, leader)
+		}
+		if err != nil || own["acked"] < burst || leader["chosen"]+leader["quiet"]+leader["always"] < burst {
+			return fmt.Errorf("%v; n3 has counted %v, and n1 %v", err, own, leader)
+		}
+		return nil
+	})
+}
+
+// leads checks that the guest's kernel copies the entries of a leader, and counts the replies.
+func (c *cluster) leads() {
+	c.t.Helper()
+	await(c.t, "the guest leads with the broadcast and the quorum", func() error {
+		own, first, second := c.counts(n3, led), c.counts(n1, led), c.counts(n2, led)
+		err := c.commit(led, attempt)
+		own, first, second = c.counts(n3, led).since(own), c.counts(n1, led).since(first), c.counts(n2, led).since(second)
+		counted := fmt.Sprintf("n3 has counted %v, n1 %v, and n2 %v", own, first, second)
+		if own.damaged() || first.damaged() || second.damaged() {
+			c.t.Fatal("damaged packets: " + counted)
+		}
+		if err != nil || min(own["broadcast"], own["cloned"], own["chosen"]+own["quiet"]+own["always"], first["acked"], second["acked"]) < burst {
+			return fmt.Errorf("%v; %s", err, counted)
+		}
+		c.t.Log(counted)
+		return nil
+	})
+}
