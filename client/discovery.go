@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -43,8 +44,9 @@ type discovery struct {
 	unfounded bool
 	// loopback means that conn is a socket, and all replicas are on this machine.
 	loopback bool
-	// heard: a server has sent something. answeredByIPv6: the topology came by UDP over IPv6.
+	// heard: a server has sent something. answeredByIPv6: the topology came over IPv6.
 	heard, answeredByIPv6 bool
+	family                hosts.Family // of the nodes, when the topology is known
 }
 
 func (d *discovery) run(ctx context.Context) (err error) {
@@ -62,8 +64,17 @@ func (d *discovery) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// findTopology opens the connection, unless there is one, and asks the servers for the topology.
+// findTopology learns the topology, and the address family of the nodes.
 func (d *discovery) findTopology(ctx context.Context) error {
+	if err := d.askServers(ctx); err != nil {
+		return err
+	}
+	d.family = d.findFamily(ctx)
+	return nil
+}
+
+// askServers opens the connection, unless there is one, and asks the servers for the topology.
+func (d *discovery) askServers(ctx context.Context) error {
 	servers, other, err := resolveAll(ctx, d.cfg.Servers)
 	if err != nil {
 		return err
@@ -146,7 +157,7 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
 			err = d.accept(uint64(f.Op), f.Body)
 			found = err == nil
-			d.answeredByIPv6 = in.Addr.Addr().Unmap().Is6() && !tunneled(d.conn)
+			d.answeredByIPv6 = in.Addr.Addr().Unmap().Is6()
 		case f.Kind == wire.KindChallenge:
 			d.proof = f.Chosen
 			err = d.send([]wire.Addr{in.Addr})
@@ -190,14 +201,13 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 // it can resolve no name.
 func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, complete bool, err error) {
 	known, complete := map[string]netip.Addr{}, true
-	family := d.family()
 	addrs = make([][]wire.Addr, len(d.topology.Groups))
 	for g := range d.topology.Groups {
 		for r, node := range d.topology.Groups[g].Members {
 			host, port, _ := d.topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
 			ip, tried := known[host]
 			if !tried {
-				addr, failed := resolve(ctx, host, port, family)
+				addr, failed := resolve(ctx, host, port, d.family)
 				if ip = addr.Addr(); failed != nil {
 					complete, err = false, failed
 				}

@@ -11,7 +11,6 @@ import (
 	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 )
 
 // otherFamilyAfter is the head start of the first address family, as in RFC 8305.
@@ -71,26 +70,33 @@ func lookUp(ctx context.Context, host string, prefer hosts.Family) (ips []netip.
 	return ips, nil
 }
 
-// writtenFamily returns the family of the nodes whose hosts are addresses, or 0.
-func writtenFamily(nodes []shard.Node) hosts.Family {
-	var all []string
-	for _, n := range nodes {
+// hostNames returns the hosts of the nodes, as they are written.
+func (d *discovery) hostNames() (all []string) {
+	for _, n := range d.topology.Nodes {
 		all = append(all, n.Host)
 	}
-	f, _ := hosts.Written(all)
-	return f
+	return all
 }
 
-// family returns the family at which the nodes listen, once one has answered. The address of a
-// tunnel proves nothing, because it may be that of a proxy.
-func (d *discovery) family() hosts.Family {
-	if f := writtenFamily(d.topology.Nodes); f != 0 {
-		return f
-	}
-	if d.answeredByIPv6 {
+// findFamily returns the family at which the nodes listen, once one has answered. The other end of
+// a tunnel may be a proxy, so there the client chooses as the nodes do.
+func (d *discovery) findFamily(ctx context.Context) hosts.Family {
+	switch written, _ := hosts.Written(d.hostNames()); {
+	case written != 0:
+		return written
+	case !d.answeredByIPv6:
+		return hosts.IPv4
+	case !tunneled(d.conn):
 		return hosts.IPv6
 	}
-	return hosts.IPv4
+	ctx, cancel := context.WithTimeout(ctx, resolveInterval)
+	defer cancel()
+	for _, found := range new(hosts.Resolver).Resolve(ctx, d.hostNames()) {
+		if found.Err == nil {
+			return hosts.FamilyOf(found.Addr)
+		}
+	}
+	return hosts.IPv6
 }
 
 // askEither asks for the topology at addresses of both families, because a name can have both and
@@ -118,7 +124,7 @@ func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) err
 	case otherErr != nil:
 		return err
 	}
-	if writtenFamily(scout.topology.Nodes) == hosts.FamilyOf(first[0].Addr()) {
+	if written, _ := hosts.Written(scout.hostNames()); written == hosts.FamilyOf(first[0].Addr()) {
 		return d.ask(ctx, first) // a proxy has answered
 	}
 	conn, err := d.open(other[0])

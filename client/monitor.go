@@ -162,7 +162,7 @@ func (m *Monitor) resolve(ctx context.Context) {
 		if n := m.d.topology.Nodes[i]; !m.nodes[i].addr.IsValid() {
 			// The address stays invalid if that fails.
 			all.Go(func() {
-				m.nodes[i].addr, _ = resolve(ctx, n.Host, n.Port, m.d.family())
+				m.nodes[i].addr, _ = resolve(ctx, n.Host, n.Port, m.d.family)
 				m.d.addPort(n.Name, m.nodes[i].addr)
 			})
 		}

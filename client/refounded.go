@@ -104,7 +104,7 @@ type probed struct {
 
 func newProbe(d *discovery) probe {
 	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce, members: d.topology.Nodes, servers: slices.Clone(d.cfg.Servers),
-		family: d.family()}
+		family: d.family}
 	for _, node := range d.topology.Nodes {
 		for g := range d.topology.Groups {
 			if r := slices.Index(d.topology.Groups[g].Members, node.Name); r >= 0 {
