@@ -57,6 +57,7 @@ func (d *Device) note(result fault, passed bool) {
 		return
 	case i < 0:
 		f.open = append(f.open, result)
+		d.wakeKeeper() // a route or a hardware address may have changed
 	case result.why == "":
 		f.open = slices.Delete(f.open, i, i+1)
 	default:

@@ -20,8 +20,8 @@ type offloadState struct {
 	engine Offloadable
 	// offered are those of the wanted offloads that the kernel offers.
 	wanted, offered Offloads
-	// armed: the kernel acknowledges for a follower. leads: it counts for a leader, and term is
-	// the argument of Lead. At most one of the two is set.
+	// armed: the kernel acknowledges for a follower. leads: it counts for a leader. At most one of
+	// the two is set, and term is the argument of Arm or Lead.
 	armed, leads bool
 	term         paxos.Arm
 	// rearm: the offload is to be armed when the journal has what the last fence has found.
@@ -37,6 +37,7 @@ type offloadState struct {
 	scratch   []wire.Op
 	batch     paxos.Batch // memory of countCommands
 	stats     OffloadStats
+	proof     proof
 }
 
 // OffloadStats describes the offload of one replica. The counts only grow. See package admin for
@@ -96,7 +97,9 @@ func (r *Replica) SetOffloads(wanted Offloads) {
 
 // AttachOffload sets the offload of a replica that has started without one. It is called in the
 // replica's goroutine.
-func (r *Replica) AttachOffload(open func(Config) Offload) { r.offload.kernel = open(r.cfg) }
+func (r *Replica) AttachOffload(open func(Config) Offload) {
+	r.offload.kernel, r.offload.proof.due = open(r.cfg), 0
+}
 
 // Offload describes the offload.
 func (r *Replica) Offload() OffloadStats {
@@ -119,6 +122,9 @@ func (r *Replica) readOffload(t Instant, arrived int) {
 	}
 	r.drainOffload(t)
 	r.readAcks(t)
+	if t.Now >= o.proof.due {
+		r.prove(t)
+	}
 }
 
 // usable returns the offloads that are wanted and possible. While the disk lags, the replica must
@@ -126,6 +132,9 @@ func (r *Replica) readOffload(t Instant, arrived int) {
 func (r *Replica) usable() Offloads {
 	on := r.offload.wanted & r.offload.kernel.Offers()
 	if r.lags {
+		on &^= OffloadAck
+	}
+	if r.offload.proof.ack.off {
 		on &^= OffloadAck
 	}
 	return on
@@ -241,7 +250,8 @@ func (r *Replica) armOffload(t Instant) {
 	switch {
 	case !may:
 	case a.Leader != r.cfg.Self && o.offered.Has(OffloadAck):
-		o.armed = r.started(o.kernel.Arm(a))
+		o.term, o.armed = a, r.started(o.kernel.Arm(a))
+		o.proof.begin()
 	case a.Leader == r.cfg.Self && o.offered&(OffloadBroadcast|OffloadQuorum) != 0:
 		r.startCounting(a)
 	}
@@ -254,6 +264,7 @@ func (r *Replica) startCounting(a paxos.Arm) {
 	o.term, o.extended = a, a.Last
 	o.leads = r.started(o.kernel.Lead(a, o.entered))
 	r.setWakeMode(WakeNever)
+	o.proof.begin()
 }
 
 // started records the result of Arm or Lead, and reports whether it succeeded. After an error user
@@ -330,6 +341,7 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 	}
 	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && r.arrivesWhole(f.Size()) {
 		via, ok = o.kernel.Broadcast(f.Size())
+		via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
 	}
 	if ok {
 		o.stats.Broadcasts++
@@ -356,7 +368,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	}
 	until := r.tickAt
 	if !r.lags { // nobody reports that the disk has caught up
-		until = max(until, min(r.engine.NextDeadline(), r.drainDeadline(now)))
+		until = max(until, min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.due))
 	}
 	return until.Sub(now)
 }

@@ -182,6 +182,10 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			return
 		case f.Kind.FromReplica():
 			r.drainOffload(t) // the kernel stored its entries before it passed this frame up
+			if isProof(&f) {
+				r.stepProof(t, &f)
+				return
+			}
 		case !r.proofs.Valid(d.Addr, t.Wall, f.Chosen):
 			r.counters.Unproved++
 			unproved = true
