@@ -115,10 +115,10 @@ func (ps *Paths) add(now wire.Time, to wire.Addr, client bool) *path {
 	return p
 }
 
-// Fit returns the size of the largest datagram that a peer gets whole, given the datagram that is
-// about to be sent. If that is larger, the caller sends what [Paths.Cut] makes of it.
-func (ps *Paths) Fit(now wire.Time, to wire.Addr, datagram []byte) int {
-	return ps.use(now, to, len(datagram), ps.cfg.Client || wire.KindOf(datagram).ToClient()).Bytes
+// Fit returns the size of the largest datagram that a peer gets whole, given the kind and size of
+// one that is about to be sent. If that is larger, the caller sends what [Paths.Cut] makes of it.
+func (ps *Paths) Fit(now wire.Time, to wire.Addr, kind wire.Kind, bytes int) int {
+	return ps.use(now, to, bytes, ps.cfg.Client || kind.ToClient()).Bytes
 }
 
 // Ours reports whether a datagram is for [Paths.Receive].

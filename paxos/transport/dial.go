@@ -166,7 +166,7 @@ func (s *streams) dial(to wire.Addr) (*stream, error) {
 func (s *streams) pathChanged(to wire.Addr, now Path) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p := s.peers[to]; now.Narrow && p != nil && p.conn != nil && !p.client {
+	if p := s.peers[to]; now.Narrow && p != nil && p.conn != nil {
 		s.unregister(p.conn)
 	}
 }

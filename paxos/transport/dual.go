@@ -69,7 +69,7 @@ func open(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
 
 func newDual(udp Conn, l *net.TCPListener, o Options, p streamTimeouts) *dualConn {
 	sized := newSized(udp.(socket), &o, l == nil)
-	c := &dualConn{Conn: sized, PathFinder: sized, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(sized, sized, l, &o, p)}
+	c := &dualConn{sizedConn: sized, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(sized, sized, l, &o, p)}
 	sized.changed = func(to wire.Addr, now Path) {
 		c.streams.pathChanged(to, now)
 		if o.PathChanged != nil {
@@ -88,8 +88,7 @@ func StreamedAbove(datagramBytes int) int {
 // dualConn is a Conn that uses a UDP socket and streams. Data from a stream wakes the owner, which
 // waits at the socket.
 type dualConn struct {
-	Conn
-	PathFinder
+	*sizedConn
 	limit   int // larger datagrams use a stream
 	streams *streams
 	// large and batch are in use during one Send.
@@ -109,7 +108,7 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 	if n > 0 {
 		wait = 0
 	}
-	m, err := c.Conn.Recv(into[n:], wait)
+	m, err := c.sizedConn.Recv(into[n:], wait)
 	if err != nil {
 		return 0, err
 	}
@@ -142,12 +141,12 @@ func (c *dualConn) Send(batch []Datagram) error {
 			continue
 		}
 		if begin < i {
-			note(c.Conn.Send(batch[begin:i]))
+			note(c.sizedConn.Send(batch[begin:i]))
 		}
 		begin = i + 1
 		note(c.addLarge(&batch[i]))
 	}
-	note(c.Conn.Send(batch[begin:]))
+	note(c.sizedConn.Send(batch[begin:]))
 	note(c.sendLarge())
 	return first
 }
@@ -191,6 +190,7 @@ func (c *dualConn) addLarge(d *Datagram) error {
 		c.streams.counters.sendDrops.Add(1)
 		return fmt.Errorf("send on a stream of %v: %w", c.Local(), err)
 	}
+	c.streamed(d)
 	next := addressed{to: netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())}
 	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d) {
 		next.datagram = c.large[n-1].datagram
@@ -214,7 +214,7 @@ func sendable(d *Datagram, v4 bool, limit int) error {
 }
 
 func (c *dualConn) Stats() Stats {
-	s := c.Conn.Stats()
+	s := c.sizedConn.Stats()
 	s.Stream = c.streams.stats()
 	s.Sent += s.Stream.Sent
 	s.SentBytes += s.Stream.SentBytes
@@ -226,5 +226,5 @@ func (c *dualConn) Stats() Stats {
 
 func (c *dualConn) Close() error {
 	c.streams.close()
-	return c.Conn.Close()
+	return c.sizedConn.Close()
 }

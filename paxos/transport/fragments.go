@@ -49,7 +49,11 @@ func (s *streams) sendFragments(to wire.Addr, frame []byte) error {
 	fragment := func(from, end int) *wire.Frame {
 		return &wire.Frame{Header: wire.Header{Kind: wire.KindFragment}, Body: fragmentOf(number, len(frame), from, frame[from:end])}
 	}
-	size := min(s.fragments.size, s.paths.PathTo(to, s.fragments.size).Bytes) - wire.HeaderSize - fragmentHeader
+	path := s.paths.PathTo(to, s.fragments.size)
+	if !path.Settled && !s.answers(to) { // fragments for a dead host would fill the socket's buffer
+		return errNoAnswer
+	}
+	size := min(s.fragments.size, path.Bytes) - wire.HeaderSize - fragmentHeader
 	for at, window := 0, size; at < len(frame); {
 		end, next := min(at+window, len(frame)), at
 		for ; next+size < end; next += size {

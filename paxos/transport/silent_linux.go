@@ -13,7 +13,7 @@ const (
 	// packetOverhead is about what the system adds to the size of each waiting datagram.
 	packetOverhead = 768
 	// heardFor is how long a host counts as alive after a datagram from it, at least. A silent host
-	// gets one datagram in that time.
+	// gets one small datagram in that time.
 	heardFor = 250 * time.Millisecond
 	// watchFor is how long to note the senders of datagrams after the buffer was filling.
 	watchFor = 10 * time.Second
@@ -26,18 +26,19 @@ const (
 // two such hosts take all of it, and the living get nothing.
 //
 // It costs nothing while the buffer is nearly empty. When an eighth is in use, it notes from which
-// hosts datagrams arrive. Above a quarter, the other hosts get hardly anything.
+// hosts datagrams arrive. Above a quarter, the other hosts get hardly anything. In the first moments
+// of a burst even the living have not been heard, so the limit is two thirds then.
 type silentHosts struct {
 	limit int // of the buffer, as the system counts
-	// charged is what was sent since the buffer was looked at. pressed is set if it was more than a
-	// quarter full then. Only Send uses these fields.
+	// charged is what was sent since the buffer was looked at. pressed is set if it was above the
+	// limit then. Only Send uses these fields.
 	charged int
 	pressed bool
 	kept    []Datagram
 
-	watching   atomic.Bool
-	mu         sync.Mutex
-	watchUntil time.Time
+	watching                atomic.Bool
+	mu                      sync.Mutex
+	watchedFrom, watchUntil time.Time
 	// heard has the senders of the present period and of the one before. tried has the silent hosts
 	// that have got their datagram in this period.
 	heard    [2]map[netip.Addr]bool
@@ -54,21 +55,22 @@ func (s *silentHosts) admit(fd int, batch []Datagram) []Datagram {
 		return batch
 	}
 	queued, _ := unix.IoctlGetInt(fd, unix.SIOCOUTQ) // 0 after an error
-	s.charged, s.pressed = 0, queued > s.limit/4
+	s.charged, s.pressed = 0, false
 	if queued <= s.limit/8 && !s.watching.Load() {
 		return batch
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.watch(time.Now(), queued > s.limit/8)
-	if !s.pressed {
+	now := time.Now()
+	s.watch(now, queued > s.limit/8)
+	if s.pressed = queued > s.limit*2/3 || queued > s.limit/4 && now.Sub(s.watchedFrom) >= heardFor; !s.pressed {
 		return batch
 	}
 	s.kept = s.kept[:0]
 	for _, d := range batch {
 		if host := d.Addr.Addr().Unmap(); s.heard[0][host] || s.heard[1][host] {
 			s.kept = append(s.kept, d)
-		} else if !s.tried[host] {
+		} else if !s.tried[host] && !isLarge(d) {
 			s.tried[host], s.kept = true, append(s.kept, d)
 		}
 	}
@@ -77,6 +79,9 @@ func (s *silentHosts) admit(fd int, batch []Datagram) []Datagram {
 
 // watch begins and ends the watching, and its periods.
 func (s *silentHosts) watch(now time.Time, filling bool) {
+	if now.After(s.watchUntil) {
+		s.watchedFrom = now
+	}
 	if filling {
 		s.watchUntil = now.Add(watchFor)
 	}

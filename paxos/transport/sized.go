@@ -118,6 +118,13 @@ func (c *sizedConn) PathTo(node wire.Addr, bytes int) Path {
 	return Path(c.paths.To(now, unmapped(node), bytes))
 }
 
+// streamed keeps the path of a datagram probed that travels by TCP.
+func (c *sizedConn) streamed(d *Datagram) {
+	now := c.lock()
+	defer c.unlock(now)
+	c.paths.Fit(now, unmapped(d.Addr), wire.KindOf(d.Data), d.size())
+}
+
 func isLarge(d Datagram) bool { return len(d.Data) > pathmtu.Floor }
 
 func (c *sizedConn) Send(batch []Datagram) error {
@@ -128,7 +135,7 @@ func (c *sizedConn) Send(batch []Datagram) error {
 	for _, d := range batch {
 		limit := len(d.Data)
 		if isLarge(d) && sendable(&d, v4, MaxDatagram) == nil { // otherwise the socket reports it
-			limit = c.paths.Fit(now, unmapped(d.Addr), d.Data)
+			limit = c.paths.Fit(now, unmapped(d.Addr), wire.KindOf(d.Data), len(d.Data))
 		}
 		if len(d.Data) <= limit {
 			c.out = append(c.out, d)

@@ -194,8 +194,8 @@ func (n *Node) diagnoseShard(s *report) admin.Problem {
 		}
 		return p
 	case s.presence.Stalled != 0:
-		p = s.problem(admin.CauseNoCommit, admin.Failure, "cannot commit: the leader hears its followers, but too few of them acknowledge its entries; look at "+
-			"the problems of their nodes, and probe the network to them with `anode doctor`")
+		p = s.problem(admin.CauseNoCommit, admin.Failure, "cannot commit: the leader hears its followers, but too few members store its entries; look at "+
+			"the disks of the shard's nodes, and probe the network between them with `anode doctor`")
 		p.Since, p.Resolved = s.at(s.presence.Stalled), "the shard commits again"
 		return p
 	case s.presence.Led:

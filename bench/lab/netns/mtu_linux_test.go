@@ -2,6 +2,8 @@ package netns
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"net/netip"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
@@ -76,10 +79,16 @@ func TestTheMTUFalls(t *testing.T) {
 		}
 		return c.replica(follower).Offload.KernelCommands >= before+10
 	})
+	writer := c.open()
+	c.roundTrip(writer, "large", 200_000)
 	for _, h := range c.state.hosts() {
 		c.must(ip(c.within(), c.state.Config.space(h.member), "link set eth0 gso_max_segs 1\n"))
 	}
 	c.must(switchRules(c.within(), c.state.Config.space(hubNamespace), "meta length > 1500 drop\n"))
+	ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second) // before idle connections end
+	defer cancel()
+	_, err := db.Get(ctx, "large")
+	c.must(cmp.Or(err, writer.Put(ctx, "large", make([]byte, 200_000))))
 	c.allSizes(db)
 	c.fillBatches(db)
 	leader, _ := c.roles()

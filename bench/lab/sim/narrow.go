@@ -122,7 +122,7 @@ func (p *prober) cut(d *transport.Datagram) bool {
 		return false
 	}
 	defer p.setAlarm()
-	limit := p.paths.Fit(p.links.n.w.now, d.Addr, d.Data)
+	limit := p.paths.Fit(p.links.n.w.now, d.Addr, wire.KindOf(d.Data), len(d.Data))
 	if len(d.Data) <= limit {
 		return false
 	}

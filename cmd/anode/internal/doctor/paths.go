@@ -51,7 +51,7 @@ func (m *Machine) paths(t Target) []Finding {
 		f.Found += fmt.Sprintf("; datagrams of %d bytes reach them", slices.Min(sizes))
 	}
 	if len(silent) > 0 {
-		f.Found += "; run the doctor again when the nodes run at " + strings.Join(silent, ", ")
+		f.Found += "; run the doctor again when nodes of this version run at " + strings.Join(silent, ", ")
 	}
 	if len(narrow) > 0 {
 		f = f.warn("this host sends larger packets than the network carries to "+strings.Join(narrow, ", ")+

@@ -17,7 +17,7 @@ func TestPathsToMembers(t *testing.T) {
 	}{
 		{wide, OK, "2 of 2 members answer; datagrams of 8972 bytes reach them"},
 		{narrow, Warn, "than the network carries to 10.0.0.3:7000 (1472 bytes)"},
-		{silent, OK, "1 of 2 members answer; datagrams of 8972 bytes reach them; run the doctor again when the nodes run at 10.0.0.3:7000"},
+		{silent, OK, "1 of 2 members answer; datagrams of 8972 bytes reach them; run the doctor again when nodes of this version run at 10.0.0.3:7000"},
 	} {
 		p := healthy()
 		p.target.Bases = []netip.AddrPort{netip.MustParseAddrPort("10.0.0.2:7000"), netip.MustParseAddrPort("10.0.0.3:7000")}

@@ -3,6 +3,7 @@ package overview
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -236,6 +237,9 @@ func (n *Node) diskFails(g uint32) bool {
 // worst returns the worst problem of a shard that its members report.
 func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
 	rank := func(p *status.Problem) int {
+		if p.Cause == string(admin.CauseNoCommit) { // it alone says that a shard with a leader is down
+			return math.MaxInt
+		}
 		return slices.Index([]admin.Severity{admin.Warning, admin.Passing, admin.Failure},
 			admin.Severity(p.Severity))
 	}

@@ -297,3 +297,13 @@ func TestRanges(t *testing.T) {
 		}
 	}
 }
+
+func TestAShardThatCannotCommitIsDown(t *testing.T) {
+	s := world()
+	for _, cause := range []string{"disk", "no_commit"} {
+		s.Nodes[0].Problems = append(s.Nodes[0].Problems, status.Problem{Cause: cause, Severity: "failure", Shard: 1})
+	}
+	if got := New(s).Shards; got[0].State != OK || got[1].State != Down || got[1].Cause != "CANNOT COMMIT" {
+		t.Errorf("%+v", got)
+	}
+}
