@@ -35,8 +35,8 @@ With --unit, systemd runs the checks with the rights and the configuration of a
 service, which can differ from yours. This needs root.
 
 The command changes nothing, except with --prove: then it attaches the programs
-to the interface and waits for a packet. The interface can lose packets for a
-second, so do not use --prove while a node runs there.
+to the interface and waits for a packet. It does not try native XDP where that
+can reset the link.
 
 Exit codes:
   0  all checks passed, with or without warnings

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 // frameBytes is the size of the headers in a packet: IP, UDP and the frame. The MTU does not
@@ -22,7 +22,8 @@ const pageMTU = 3498
 
 // device checks the interface.
 func (m *Machine) device(d Device, t Target) []Finding {
-	return append([]Finding{m.state(d), m.mtu(d), m.queues(d)}, append(append(m.offloads(d), t.Node.findings(d)...), m.neighbours(d, t), m.attachMode(d, t))...)
+	return slices.Concat([]Finding{m.state(d, t), m.mtu(d, t), m.queues(d)}, m.offloads(d), t.Node.findings(d),
+		[]Finding{m.neighbours(d, t)}, m.ipsec(t), []Finding{m.attachMode(d, t)})
 }
 
 // findings checks the configuration file.
@@ -71,27 +72,27 @@ func (n *Node) batches(d Device) Finding {
 	return f
 }
 
-func (m *Machine) state(d Device) Finding {
+func (m *Machine) state(d Device, t Target) Finding {
 	f := ok("interface", "%s, driver %s, %v", d.Name, cmp.Or(d.Driver, "unknown"), d.Networks)
 	switch {
 	case !d.Up:
 		return f.fail("the interface is down", "ip link set "+d.Name+" up")
 	case !d.Ethernet:
 		return f.fail("offloads need an Ethernet interface, and this is a tunnel", "use an address of an Ethernet interface for the node")
-	case len(d.Networks) == 0:
-		return f.fail("offloads need an IPv4 address", "ip address add ADDRESS/LENGTH dev "+d.Name)
+	case len(d.Networks) == 0 && len(t.Members) == 0: // a node may have its address on another one
+		return f.fail("offloads need an IPv4 or IPv6 address", "ip address add ADDRESS/LENGTH dev "+d.Name)
 	}
 	return f
 }
 
 // mtu checks the MTU. Log entries that do not fit one packet are not offloaded.
-func (m *Machine) mtu(d Device) Finding {
+func (m *Machine) mtu(d Device, t Target) Finding {
 	f := ok("mtu", "%d", d.MTU)
 	switch room := d.MTU - frameBytes; {
 	case room < bpf.MaxBody:
 		return f.warn(fmt.Sprintf("log entries up to %d bytes could be offloaded, and here only %d fit one packet", bpf.MaxBody, max(room, 0)),
 			fmt.Sprintf("ip link set %s mtu 1500, on all nodes and on the network between them", d.Name))
-	case d.MTU > pageMTU && !d.Loopback && d.Driver != "veth":
+	case d.MTU > pageMTU && t.Node != nil && t.Node.NativeXDP && d.hasNativeXDP():
 		return f.warn(fmt.Sprintf("in most drivers, native XDP needs an MTU up to about %d", pageMTU),
 			fmt.Sprintf("ip link set %s mtu 1500; tcx works with any MTU", d.Name))
 	}
@@ -169,117 +170,65 @@ func off(offloads map[string]bool, name string) bool {
 	return known && !on
 }
 
-// attachModes are the attach modes, in the order in which nodes try them.
-var attachModes = []bpf.AttachMode{bpf.NativeXDP, bpf.TCX, bpf.GenericXDP}
-
-// attachMode checks how the programs can be attached to the interface.
+// attachMode checks how the programs can be attached to the interface. Like a node without
+// native-xdp, it does nothing that can reset the link.
 func (m *Machine) attachMode(d Device, t Target) Finding {
 	if !t.Prove {
-		return m.expect(d)
+		return m.expect(d, t)
+	}
+	modes := []bpf.AttachMode{bpf.TCX, bpf.Clsact}
+	if hostnet.XDPKeepsLink(d.Driver) {
+		modes = slices.Insert(modes, 0, bpf.NativeXDP)
 	}
 	var failed []string
-	for _, r := range attachModes {
-		err := m.Prove(d.Name, r, within(d, t.Members))
+	for _, r := range modes {
+		err := m.Prove(d.Name, r, t.Members)
 		if err == nil {
-			f := ok("attach mode", "%v, tested with a packet", r)
-			if len(failed) > 0 {
-				f.Found += "; " + strings.Join(failed, "; ")
-			}
-			if r == bpf.GenericXDP {
-				return f.warn("generic XDP copies every packet, and excludes other XDP programs", "install Linux 6.6 or newer for tcx")
-			}
-			return f
+			return d.adviseNative(t, strings.Join(append([]string{r.String() + ", tested with a packet"}, failed...), "; "))
 		}
 		failed = append(failed, err.Error())
-		if errors.Is(err, bpf.ErrPermission) {
+		if errors.Is(err, bpf.ErrPermission) || r == bpf.TCX && !errors.Is(err, bpf.ErrUnsupported) {
 			break // the other modes would fail as well
 		}
 	}
 	return Finding{Check: "attach mode", Found: "none"}.fail(strings.Join(failed, "; "), "fix the problems above; the test needs packets from another machine, so ping one")
 }
 
-// nativeDrivers support native XDP in Linux 6.12. The list is only for this report: nodes try it
-// with any driver.
+// nativeDrivers support native XDP in Linux 6.12. The list is only for this report: with native-xdp,
+// nodes try it with any driver.
 var nativeDrivers = strings.Fields(`atlantic be2net bnxt_en bonding cpsw dpaa2-eth ena enetc fsl_dpa fsl_enetc gve hv_netvsc
 	i40e ice igb igbvf igc ixgbe ixgbevf mana mlx4_en mlx5_core mtk_soc_eth mvneta mvpp2 nfp nicvf octeontx2-nicpf qede
 	rvu_nicpf sfc st_gmac stmmac thunder-nic tsnep tun veth virtio_net vmxnet3 xen_netfront`)
 
+// hasNativeXDP reports whether native XDP is likely to work. A veth loses its replies.
+func (d *Device) hasNativeXDP() bool {
+	return slices.Contains(nativeDrivers, d.Driver) && d.Driver != "veth"
+}
+
 // expect derives the attach mode from the driver.
-func (m *Machine) expect(d Device) Finding {
-	const check = "attach mode"
-	native := slices.Contains(nativeDrivers, d.Driver)
+func (m *Machine) expect(d Device, t Target) Finding {
+	mode := bpf.Clsact
 	switch {
-	case d.Loopback && m.atLeast(6, 6):
-		return ok(check, "tcx; loopback has no native XDP")
-	case native && d.Driver == "veth" && m.atLeast(6, 6):
-		return ok(check, "tcx; with native XDP, both ends of a veth would need a program")
-	case native && d.Driver != "veth":
-		return ok(check, "probably native XDP; --prove tests it")
+	case hostnet.XDPKeepsLink(d.Driver):
+		mode = bpf.NativeXDP
 	case m.atLeast(6, 6):
-		return ok(check, "probably tcx; --prove tests it")
+		mode = bpf.TCX
 	}
-	return ok(check, "generic XDP").warn("generic XDP copies every packet", "install Linux 6.6 or newer, or use a card with native XDP")
+	return d.adviseNative(t, fmt.Sprintf("probably %v; --prove tests it", mode))
 }
 
-// within returns the addresses in the networks of the interface.
-func within(d Device, all []netip.Addr) (near []netip.Addr) {
-	for _, a := range all {
-		if slices.ContainsFunc(d.Networks, func(p netip.Prefix) bool { return p.Contains(a) }) {
-			near = append(near, a)
-		}
-	}
-	return near
-}
-
-// neighbours checks whether the other nodes are in the same network. The broadcast offload needs
-// their hardware addresses.
-func (m *Machine) neighbours(d Device, t Target) Finding {
-	const check = "members"
+// adviseNative adds to the attach mode whether the setting native-xdp would pay.
+func (d *Device) adviseNative(t Target, found string) Finding {
+	f, asked := ok("attach mode", "%s", found), t.Node != nil && t.Node.NativeXDP
 	switch {
-	case len(t.Members) == 0:
-		return ok(check, "not checked without --config")
-	case d.Loopback:
-		return ok(check, "%d, all on this machine", len(t.Members))
-	}
-	near := within(d, t.Members)
-	var far, silent []string
-	for _, a := range t.Members {
-		switch {
-		case d.has(a): // another node of this machine
-		case !slices.Contains(near, a):
-			far = append(far, a.String())
-		case !m.knows(d.Name, a):
-			silent = append(silent, a.String())
-		}
-	}
-	f := ok(check, "%d of %d in the same network", len(t.Members)-len(far)-len(silent), len(t.Members))
-	switch {
-	case len(far) > 0:
-		return f.warn(strings.Join(far, ", ")+" behind a router: there is no broadcast offload",
-			"put all nodes into one network of "+fmt.Sprint(d.Networks))
-	case len(silent) > 0:
-		return f.warn(strings.Join(silent, ", ")+" does not answer, or has no entry in the ARP table",
-			fmt.Sprintf("for a in %s; do ping -c 1 $a; done", strings.Join(silent, " ")))
+	case hostnet.XDPKeepsLink(d.Driver):
+	case asked && !d.hasNativeXDP():
+		return f.warn("the file says native-xdp: true, and native XDP is not known to work with this driver", "remove native-xdp")
+	case asked:
+		f.Found += "; the node tries native XDP first, which can reset the link when it starts and when it stops"
+	case d.hasNativeXDP() && d.MTU <= pageMTU && !d.Offloads["lro"]:
+		f.Found += fmt.Sprintf("; %s has native XDP, which pays if interrupts keep a CPU busy, and if the link may be down for seconds "+
+			"when the node starts or stops: set native-xdp: true", d.Driver)
 	}
 	return f
-}
-
-func (d *Device) has(a netip.Addr) bool {
-	return slices.ContainsFunc(d.Networks, func(p netip.Prefix) bool { return p.Addr() == a })
-}
-
-// knows looks for a complete entry in the ARP table: address, type, flags (2 is complete), hardware
-// address, mask, device.
-func (m *Machine) knows(device string, a netip.Addr) bool {
-	for line := range strings.Lines(m.read("proc/thread-self/net/arp")) {
-		f := strings.Fields(line)
-		if len(f) != 6 || f[0] != a.String() || f[5] != device {
-			continue
-		}
-		var flags uint
-		if _, err := fmt.Sscanf(f[2], "0x%x", &flags); err == nil && flags&2 != 0 {
-			return true
-		}
-	}
-	return false
 }

@@ -64,8 +64,7 @@ type Target struct {
 	Running bool
 	// Service means that this process has the rights of the service.
 	Service bool
-	// Prove attaches the programs and waits for a packet. The interface can lose packets for a
-	// second.
+	// Prove attaches the programs and waits for a packet.
 	Prove bool
 }
 
@@ -75,6 +74,8 @@ type Node struct {
 	BPFDir     string // empty without offloads
 	Durability server.Durability
 	Replicas   int // on this node
+	// NativeXDP is the setting native-xdp.
+	NativeXDP bool
 	// Open means that there are no keys.
 	Open bool
 	// BatchBytes and DatagramBytes are as in the file. 0 depends on the interface.

@@ -26,9 +26,6 @@ func files() fstest.MapFS {
 		"proc/sys/kernel/bpf_stats_enabled":         "0\n",
 		"proc/sys/kernel/unprivileged_bpf_disabled": "2\n",
 		"proc/cpuinfo":                              "processor\t: 0\nmodel name\t: processor of two\nprocessor\t: 1\n",
-		"proc/thread-self/net/arp": "IP address HW type Flags HW address Mask Device\n" +
-			"10.0.0.2 0x1 0x2 02:00:00:00:00:02 * eth0\n10.0.0.3 0x1 0x2 02:00:00:00:00:03 * eth0\n" +
-			"10.0.0.4 0x1 0x0 00:00:00:00:00:00 * eth0\n10.0.0.5 0x1 0x2 02:00:00:00:00:05 * eth1\n",
 		"proc/thread-self/mountinfo": "24 23 0:22 / /dev rw - devtmpfs udev rw\n25 24 0:24 / /dev/shm rw,nosuid - tmpfs shm rw,size=65536k\n" +
 			"26 24 0:25 / /dev/shm rw - tmpfs tmpfs rw\n",
 		"sys/class/net/eth0/queues/rx-0/rps_cpus":                           "0",
@@ -63,8 +60,9 @@ func healthy() *patient {
 		Sync: func(string) ([]time.Duration, error) {
 			return []time.Duration{time.Second, time.Millisecond, time.Millisecond}, nil
 		},
-		Free:    func(string) (int64, error) { return 48 << 20, nil },
-		Pin:     func(string) error { return nil },
+		Free:  func(string) (int64, error) { return 48 << 20, nil },
+		Pin:   func(string) error { return nil },
+		Route: routeOfPatient, Policies: func(netip.Addr) ([]netip.Prefix, error) { return nil, nil },
 		Devices: func() []string { return []string{"lo", "eth0"} },
 		Device: func(name string) (Device, error) {
 			if name != "eth0" {
@@ -111,7 +109,6 @@ func TestProblems(t *testing.T) {
 	}{
 		{"an old kernel", func(p *patient) { p.Release = "6.0.19"; p.eth0.Driver = "ice" }, "kernel", Fail, "6.1", "reboot"},
 		{"a kernel without number", func(p *patient) { p.Release = "" }, "kernel", Fail, "6.1", "reboot"},
-		{"no tcx", func(p *patient) { p.Release = "6.1.0-28-amd64" }, "kernel", Warn, "6.6", "reboot"},
 		{"no types", func(p *patient) { delete(p.files, "sys/kernel/btf/vmlinux") }, "btf", Warn, "type information", "CONFIG_DEBUG_INFO_BTF"},
 		{"no capability", func(p *patient) { p.write("proc/thread-self/status", "CapEff:\t0\n") }, "capabilities", Fail, "lacks CAP_BPF, CAP_NET_ADMIN, CAP_PERFMON", "setcap"},
 		{"one lacks", func(p *patient) { p.write("proc/thread-self/status", "CapEff:\t0000008000001000\n") }, "capabilities", Fail, "CAP_PERFMON", "setcap"},
@@ -166,26 +163,20 @@ func TestProblems(t *testing.T) {
 		{"no keys", func(p *patient) { p.target.Node.Open = true }, "keys", Fail, "key file", "anode config keys"},
 		{"large batches", func(p *patient) { p.target.Node.BatchBytes = 16321 }, "batches", Warn, "16320", "batch-bytes: 16320"},
 		{"large datagrams", func(p *patient) { p.target.Node.DatagramBytes = 16385 }, "batches", Warn, "16320", "batch-bytes: 16320"},
-		{"a large MTU", func(p *patient) { p.eth0.MTU, p.target.Node.BatchBytes = 9000, 1336 }, "mtu", Warn, "native XDP", "mtu 1500"},
+		{"a large MTU", func(p *patient) { p.eth0.MTU, p.target.Node.NativeXDP = 9000, true }, "mtu", Warn, "native XDP", "mtu 1500"},
 		{"one queue", func(p *patient) { delete(p.files, "sys/class/net/eth0/queues/rx-1/rps_cpus") }, "receive queues", Warn, "one CPU", "ethtool -L eth0 combined 2"},
 		{"checksums by CPU", func(p *patient) { p.eth0.Offloads["rx"] = false }, "checksum offload", Warn, "checksums", "ethtool -K eth0 rx on"},
 		{"large receive", func(p *patient) { p.eth0.Offloads["lro"] = true }, "lro", Warn, "merged", "ethtool -K eth0 lro off"},
 		{"a silent member", func(p *patient) { p.target.Members = addrs("10.0.0.2", "10.0.0.4") }, "members", Warn, "10.0.0.4", "in 10.0.0.4;"},
-		{"a member on another interface", func(p *patient) { p.target.Members = addrs("10.0.0.2", "10.0.0.5") }, "members", Warn, "10.0.0.5", "in 10.0.0.5;"},
-		{"a member behind a router", func(p *patient) { p.target.Members = addrs("10.0.0.2", "10.0.1.3") }, "members", Warn, "10.0.1.3 behind a router", "one network"},
+		{"a member on another interface", func(p *patient) { p.target.Members = addrs("10.0.0.2", "10.0.0.5") }, "members", Warn, "10.0.0.5 is reached through eth1", "through eth0"},
+		{"a member without a route", func(p *patient) { p.target.Members = addrs("10.0.0.2", "192.0.2.1") }, "members", Warn, "no route to 192.0.2.1", "ip route get"},
+		{"IPsec to a member", func(p *patient) { p.Policies = covering("10.0.0.3/32") }, "ipsec", Fail, "member 10.0.0.3", "offload: off"},
+		{"IPsec to others", func(p *patient) { p.Policies = covering("10.5.0.0/16") }, "ipsec", Warn, "10.5.0.0/16", "address"},
 		{"nothing comes by", func(p *patient) {
 			p.target.Prove = true
 			p.Prove = func(string, bpf.AttachMode, []netip.Addr) error { return bpf.ErrUnproven }
 		}, "attach mode", Fail, "see no packets", "ping"},
-		{"only the generic way", func(p *patient) {
-			p.target.Prove = true
-			p.Prove = func(_ string, r bpf.AttachMode, _ []netip.Addr) error {
-				if r != bpf.GenericXDP {
-					return bpf.ErrUnsupported
-				}
-				return nil
-			}
-		}, "attach mode", Warn, "copies", "6.6"},
+		{"native XDP in vain", func(p *patient) { p.eth0.Driver, p.target.Node.NativeXDP = "e1000", true }, "attach mode", Warn, "driver", "remove native-xdp"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := healthy()
@@ -300,36 +291,6 @@ func TestUnknownInterface(t *testing.T) {
 		if _, err := Examine(&p.Machine, Target{Device: name}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-}
-
-// The test tries the attach modes in their order, with members of the same network.
-func TestProof(t *testing.T) {
-	p := healthy()
-	p.target.Prove = true
-	p.target.Members = addrs("10.0.0.2", "10.9.0.3")
-	var tried []bpf.AttachMode
-	p.Prove = func(device string, r bpf.AttachMode, peers []netip.Addr) error {
-		tried = append(tried, r)
-		if device != "eth0" || fmt.Sprint(peers) != "[10.0.0.2]" {
-			t.Errorf("proven on %s with %v", device, peers)
-		}
-		if r == bpf.NativeXDP {
-			return errors.New("the driver has none")
-		}
-		return nil
-	}
-	f := p.attachMode(p.eth0, p.target)
-	if f.State != OK || !strings.Contains(f.Found, "tcx, tested") || !strings.Contains(f.Found, "the driver has none") || len(tried) != 2 {
-		t.Errorf("%+v after %v", f, tried)
-	}
-	tried = nil
-	p.Prove = func(_ string, r bpf.AttachMode, _ []netip.Addr) error {
-		tried = append(tried, r)
-		return bpf.ErrPermission
-	}
-	if f := p.attachMode(p.eth0, p.target); f.State != Fail || len(tried) != 1 {
-		t.Errorf("%+v after %v", f, tried)
 	}
 }
 

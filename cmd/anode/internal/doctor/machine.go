@@ -27,6 +27,10 @@ type Machine struct {
 	Bind func(netip.AddrPort) error
 	// ProbePath finds out which datagrams reach a node.
 	ProbePath func(from netip.Addr, to netip.AddrPort) (transport.Path, error)
+	// Route returns the way to an address. Policies returns the networks that IPsec policies for
+	// an address of this host cover.
+	Route    func(from, to netip.Addr) (Route, error)
+	Policies func(self netip.Addr) ([]netip.Prefix, error)
 	// BootTime reads CLOCK_BOOTTIME, which offloads use. SinceStart reads CLOCK_MONOTONIC, which is
 	// never ahead of it.
 	BootTime, SinceStart func() (time.Duration, error)
@@ -60,6 +64,7 @@ func This() *Machine {
 		Prove:    func(device string, r bpf.AttachMode, peers []netip.Addr) error { return bpf.Prove(device, r, peers...) },
 		BootTime: bootTime, SinceStart: sinceStart,
 		Devices: devices, Device: device, Sleep: time.Sleep, Sync: timeSyncs, Free: free, Pin: bpf.CheckPins,
+		Route: route, Policies: policies,
 	}
 }
 

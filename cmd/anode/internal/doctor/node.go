@@ -22,7 +22,7 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 	defer cancel()
 	t.Node = &Node{DataDir: c.DataDir, Durability: c.Durability, Replicas: len(c.Topology.ReplicasOn(c.Name)), Open: c.Keys.Open(), BatchBytes: c.Limits.BatchBytes, DatagramBytes: c.DatagramBytes}
 	if c.Offload != offload.Off {
-		t.Node.BPFDir = c.BPFDir
+		t.Node.BPFDir, t.Node.NativeXDP = c.BPFDir, c.NativeXDP
 	}
 	var names []string
 	for _, n := range c.Topology.Nodes {
@@ -50,6 +50,7 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 		}
 		t.Device = i.Name
 	}
+	t.Device = routedDevice(&t, route)
 	if c.Admin.Addr != "" {
 		_, err := adminclient.New(c.Admin.Addr).Live(ctx)
 		t.Running = err == nil

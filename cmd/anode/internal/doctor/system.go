@@ -18,15 +18,11 @@ func (m *Machine) system() []Finding {
 		m.socketBuffers()}
 }
 
-// kernel checks the version. Before 6.1 the verifier refuses the programs. tcx needs 6.6.
+// kernel checks the version. Before 6.1 the verifier refuses the programs.
 func (m *Machine) kernel() Finding {
 	f := ok("kernel", "%s", m.Release)
-	switch {
-	case !m.atLeast(6, 1):
+	if !m.atLeast(6, 1) {
 		return f.fail("offloads need Linux 6.1 or newer", "install a newer kernel and reboot")
-	case !m.atLeast(6, 6):
-		return f.warn("before Linux 6.6 there is no tcx: leaders have no broadcast offload, and interfaces without native XDP have no offloads",
-			"install a newer kernel and reboot")
 	}
 	return f
 }
