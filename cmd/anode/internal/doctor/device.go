@@ -194,8 +194,8 @@ func (m *Machine) attachMode(d Device, t Target) Finding {
 	return Finding{Check: "attach mode", Found: "none"}.fail(strings.Join(failed, "; "), "fix the problems above; the test needs packets from another machine, so ping one")
 }
 
-// nativeDrivers support native XDP in Linux 6.12. The list is only for this report: with native-xdp,
-// nodes try it with any driver.
+// nativeDrivers support native XDP in Linux 6.12. The list is only for this report: with
+// native-xdp, nodes try it with any driver.
 var nativeDrivers = strings.Fields(`atlantic be2net bnxt_en bonding cpsw dpaa2-eth ena enetc fsl_dpa fsl_enetc gve hv_netvsc
 	i40e ice igb igbvf igc ixgbe ixgbevf mana mlx4_en mlx5_core mtk_soc_eth mvneta mvpp2 nfp nicvf octeontx2-nicpf qede
 	rvu_nicpf sfc st_gmac stmmac thunder-nic tsnep tun veth virtio_net vmxnet3 xen_netfront`)
