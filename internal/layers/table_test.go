@@ -34,11 +34,11 @@ var table = []row{
 		may:   []string{"./paxos/wire"},
 		never: with(world, "./txn/..."), pure: true},
 	{packages: []string{"./paxos"},
-		may:   []string{"./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/rtt", "./paxos/ir", "./paxos/wire"},
 		never: with(world, "./txn/..."), pure: true},
 
 	{packages: []string{"./txn/route"},
-		may:   []string{"./paxos/wire", "./shard", "./txn"},
+		may:   []string{"./internal/rtt", "./paxos/wire", "./shard", "./txn"},
 		never: with(world, "./paxos"), pure: true},
 
 	{packages: []string{"./txn/twopc"},
@@ -119,6 +119,7 @@ var table = []row{
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	{packages: []string{"./internal/directory", "./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
+	{packages: []string{"./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }
