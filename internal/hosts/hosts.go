@@ -59,7 +59,8 @@ var (
 	// ErrLinkLocal means that an address is valid on one link only.
 	ErrLinkLocal = errors.New("a link-local address or a zone means something else on each host: use a global or unique local address, such as fd00::1")
 
-	errNone = errors.New("no address")
+	errNone  = errors.New("no address")
+	errAlone = errors.New("it has only an IPv6 address, and no other name shows yet that the cluster uses IPv6")
 )
 
 // Check returns [ErrLinkLocal] for an address that a node cannot have.
@@ -113,6 +114,9 @@ func (r *Resolver) Resolve(ctx context.Context, hosts []string) []Result {
 		}
 	}
 	for i := range results {
+		if r.family == 0 && results[i].Addr.IsValid() {
+			results[i].Err = errAlone
+		}
 		if results[i].Err != nil {
 			results[i].Addr = netip.Addr{}
 		}
@@ -125,7 +129,10 @@ func choose(results []Result) Family {
 	has := func(is func(netip.Addr) bool) bool {
 		return slices.ContainsFunc(results, func(r Result) bool { return is(r.Addr) })
 	}
+	resolved := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return !r.Addr.IsValid() })
 	switch {
+	case has(netip.Addr.Is6) && len(resolved) == 1 && len(results) > 1:
+		return 0 // while machines start, dynamic DNS may have an AAAA record before the A record
 	case has(netip.Addr.Is6) && !has(func(ip netip.Addr) bool { return ip.Is4() && !ip.IsLoopback() }):
 		return IPv6
 	case has(netip.Addr.Is4):

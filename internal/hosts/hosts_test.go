@@ -64,8 +64,9 @@ func TestFamilyOfACluster(t *testing.T) {
 		"own six":               "fd00::4 fd00::3",
 		"six both":              "family 10.0.0.2",
 		"failing gone":          "unknown unknown",
-		"failing six":           "fd00::5 fd00::3",
-		"link six":              "link-local fd00::3",
+		"failing six six":       "fd00::5 fd00::3 fd00::3",
+		"six gone":              "unknown unknown",
+		"link six six":          "link-local fd00::3 fd00::3",
 		"link four":             "link-local 10.0.0.1",
 		"fd00::9 both four":     "fd00::9 fd00::2 family",
 		"::1 local":             "::1 ::1",
@@ -79,12 +80,13 @@ func TestFamilyOfACluster(t *testing.T) {
 	}
 }
 
-func TestTheFirstAddressFixesTheFamily(t *testing.T) {
+func TestTheFirstAddressesFixTheFamily(t *testing.T) {
 	names := service{}
 	r := &Resolver{LookUp: names.lookUp}
 	for _, step := range []struct{ name, records, hosts, want string }{
-		{"a", "", "a b", "unknown unknown"},
-		{"a", "fd00::1", "a b", "fd00::1 unknown"},
+		{"a", "", "a b c", "unknown unknown unknown"},
+		{"a", "fd00::1", "a b c", "unknown unknown unknown"},
+		{"c", "fd00::3", "a b c", "fd00::1 unknown fd00::3"},
 		{"b", "10.0.0.2", "b", "family"},
 		{"b", "10.0.0.2 fd00::2", "b", "fd00::2"},
 	} {

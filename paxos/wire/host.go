@@ -6,16 +6,9 @@ import "net/netip"
 type Host = netip.Addr
 
 // HostOf returns the host of a client, for limits that hold for each host. It is the client's
-// address. For IPv6 it is the network of 64 bits, because one host can use any number of addresses
-// in it. Clients behind one address translator (NAT) are one host.
-func HostOf(a Addr) Host {
-	ip := a.Addr().Unmap()
-	if ip.Is4() {
-		return ip
-	}
-	network, _ := ip.Prefix(64) // it fails only if there is no address
-	return network.Addr()
-}
+// whole address, for IPv6 too, where all machines of a LAN share their first 64 bits. Clients
+// behind one address translator (NAT) are one host.
+func HostOf(a Addr) Host { return a.Addr().Unmap().WithZone("") }
 
 // tunnelZone marks the addresses of tunnels. Addresses of datagrams have no zone.
 const tunnelZone = "tcp"

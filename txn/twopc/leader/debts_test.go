@@ -49,7 +49,7 @@ func TestAHostIsAnAddress(t *testing.T) {
 	if host("10.0.0.1:1") != host("[::ffff:10.0.0.1]:2") || host("10.0.0.1:1") == host("10.0.0.2:1") {
 		t.Error("IPv4")
 	}
-	if host("[fd00::1]:1") != host("[fd00::2]:1") || host("[fd00::1]:1") == host("[fd01::1]:1") {
+	if host("[fd00::1]:1") != host("[fd00::1]:2") || host("[fd00::1]:1") == host("[fd00::2]:1") {
 		t.Error("IPv6")
 	}
 }
