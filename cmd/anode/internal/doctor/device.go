@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -88,9 +89,13 @@ func (m *Machine) state(d Device, t Target) Finding {
 // mtu checks the MTU. Log entries that do not fit one packet are not offloaded.
 func (m *Machine) mtu(d Device, t Target) Finding {
 	f := ok("mtu", "%d", d.MTU)
-	switch room := d.MTU - frameBytes; {
-	case room < bpf.MaxBody:
-		return f.warn(fmt.Sprintf("log entries up to %d bytes could be offloaded, and here only %d fit one packet", bpf.MaxBody, max(room, 0)),
+	headers, most := frameBytes, bpf.MaxBody
+	if len(d.Networks) > 0 && !slices.ContainsFunc(d.Networks, func(p netip.Prefix) bool { return p.Addr().Is4() }) {
+		headers, most = frameBytes+20, 1500-frameBytes-20 // the header of IPv6 is longer
+	}
+	switch room := d.MTU - headers; {
+	case room < most:
+		return f.warn(fmt.Sprintf("log entries up to %d bytes could be offloaded, and here only %d fit one packet", most, max(room, 0)),
 			fmt.Sprintf("ip link set %s mtu 1500, on all nodes and on the network between them", d.Name))
 	case d.MTU > pageMTU && t.Node != nil && t.Node.NativeXDP && d.hasNativeXDP():
 		return f.warn(fmt.Sprintf("in most drivers, native XDP needs an MTU up to about %d", pageMTU),

@@ -203,7 +203,7 @@ func (m *Machine) bootClock() Finding {
 	switch after := second - first; {
 	case err != nil:
 		return f.fail(err.Error(), "use a kernel with CLOCK_BOOTTIME")
-	case start-first > clockPause:
+	case start-first > clockPause && !m.clocksShifted():
 		f.Found = fmt.Sprintf("%v behind CLOCK_MONOTONIC", start-first)
 	case after < clockPause/2:
 		f.Found = fmt.Sprintf("advanced by %v in %v", after, clockPause)
@@ -211,6 +211,11 @@ func (m *Machine) bootClock() Finding {
 		return f
 	}
 	return f.fail("the clock is wrong", "change the clock source; if that does not help, the hypervisor is at fault")
+}
+
+// clocksShifted reports whether a time namespace adds offsets to the clocks, each its own.
+func (m *Machine) clocksShifted() bool {
+	return strings.ContainsAny(m.read("proc/self/timens_offsets"), "123456789")
 }
 
 // addressInUse reports whether another socket has the port.
