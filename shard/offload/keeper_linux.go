@@ -48,17 +48,17 @@ type keeper struct {
 	modes  chooser
 	// in has acknowledgement and quorum, and out the broadcast.
 	in, out hook
-	// turn chooses among the interfaces at which packets may arrive.
-	turn  int
-	epoch uint32 // of network; 0 until the programs were attached
-	state State
+	// missed is the index of the last interface at which the members' packets did not arrive.
+	missed int
+	epoch  uint32 // of network; 0 until the programs were attached
+	state  State
 	// attaching is reset when the interfaces are no longer those of seen.
 	attaching, repairing backoff
 	seen                 string
 }
 
 func newKeeper(d *Device, native bool) *keeper {
-	return &keeper{device: d, guard: guard{device: d}, modes: chooser{asked: native, left: d.left}, state: d.state}
+	return &keeper{device: d, guard: guard{device: d}, modes: chooser{wanted: native, asked: native, left: d.left}, state: d.state}
 }
 
 // run keeps the programs attached while the device is used. It begins when before is closed.
@@ -184,7 +184,7 @@ func (k *keeper) repair() {
 				k.modes.giveUp(k.in.link, f.why)
 			}
 			if f.unseen {
-				k.turn++
+				k.missed = k.in.link.Index
 			}
 			k.drop(f.why)
 			return
@@ -206,14 +206,15 @@ func (k *keeper) attach(s *survey) bool {
 		return false
 	}
 	unproven, peers := false, slices.Collect(maps.Keys(s.routes))
+	first := 1 + slices.IndexFunc(s.links, func(l *hostnet.Link) bool { return l.Index == k.missed })
 	for i := range s.links {
-		l := s.links[(k.turn+i)%len(s.links)]
+		l := s.links[(first+i)%len(s.links)]
 		in, failed, err := k.modes.attach(k.kernel, l, peers)
 		if err == nil || i == 0 {
 			k.state.Device, k.state.Failed = l.Name, failed
 		}
 		if err == nil {
-			k.in, k.turn = in, k.turn+i
+			k.in, k.missed = in, 0
 			k.epoch++
 			return true
 		}

@@ -40,8 +40,9 @@ func (h *hook) close() {
 // chooser chooses the attach mode. It never takes generic XDP, because that can reset a link, too,
 // and every kernel that runs the programs has tc.
 type chooser struct {
-	// asked: native XDP may be tried once, whatever the driver.
-	asked bool
+	// wanted: the node was configured for native XDP. asked: it may still be tried, whatever the
+	// driver.
+	wanted, asked bool
 	// givenUp has, by interface, why native XDP is not tried again.
 	givenUp map[int]string
 	// left reports that nobody waits for the result any more.
@@ -73,6 +74,8 @@ func (m *chooser) attach(k *bpf.Kernel, l *hostnet.Link, peers []netip.Addr) (h 
 			return h, nil, nil
 		}
 		m.giveUp(l, reason(err, bpf.NativeXDP, l))
+	} else if m.wanted && !givenUp {
+		m.giveUp(l, "it is tried only when the node starts, because it can reset the link")
 	}
 	h, failed, err = m.attachTC(k, l, peers)
 	if why, ok := m.givenUp[l.Index]; ok {

@@ -218,6 +218,18 @@ func (s *site) endChain(node int, direction ebpf.AttachType) {
 	}))
 }
 
+// hardware returns the hardware address of a node.
+func (s *site) hardware(node int) (address string) {
+	s.must(inside(s.space(node), func() error {
+		device, err := netlink.LinkByName("eth0")
+		if err == nil {
+			address = device.Attrs().HardwareAddr.String()
+		}
+		return err
+	}))
+	return address
+}
+
 // refresh makes all nodes forget the hardware addresses of the others.
 func (s *site) refresh() {
 	for i := range s.Nodes() {
@@ -250,6 +262,21 @@ func TestSlowOffloadsFollowTheHost(t *testing.T) {
 		s.ip(s.space(b), "addr add %v/24 dev eth0\nlink set eth0 up", s.addr(b))
 		s.refresh()
 		s.logs(a, "the hardware address of eth0 has changed")
+		s.works(leader, a, b)
+
+		t.Log("the leader gets a second card in the same network; it sends there, and later receives")
+		const second = "02:00:00:00:00:98"
+		first := s.hardware(leader)
+		for _, f := range followers {
+			s.ip(s.space(f), "neigh replace %v lladdr %v dev eth0", s.addr(leader), first)
+		}
+		s.ip(s.hub(), "link add second type veth peer name eth1 address %s netns %s\nlink set second master br0 up", second, s.space(leader))
+		s.ip(s.space(leader), "link set eth1 up\nroute add %v dev eth1\nroute add %v dev eth1", s.addr(a), s.addr(b))
+		s.works(leader, a, b)
+		for _, f := range followers {
+			s.ip(s.space(f), "neigh replace %v lladdr %v dev eth0", s.addr(leader), second)
+		}
+		s.await(leader, "attached to eth1", func(n *admin.NodeStatus) bool { return n.Offload.Device == "eth1" })
 		s.works(leader, a, b)
 	})
 }
