@@ -153,6 +153,9 @@ func (k *keeper) follow(s *survey) {
 	switch now := s.find(was.Index); {
 	case now == nil:
 		k.drop(fmt.Sprintf("%s was removed, or no longer leads to the members", was.Name))
+	case k.out.link != nil && k.out.link.Index != s.links[0].Index && !k.in.resets:
+		// The programs of followers reply to the card that has sent an entry.
+		k.drop("the route to the members has moved to " + s.links[0].Name)
 	case !bytes.Equal(now.HardwareAddr, was.HardwareAddr):
 		k.epoch++
 		k.device.repaired(fmt.Sprintf("the hardware address of %s has changed to %v", now.Name, now.HardwareAddr))

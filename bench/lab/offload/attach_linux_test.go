@@ -218,18 +218,6 @@ func (s *site) endChain(node int, direction ebpf.AttachType) {
 	}))
 }
 
-// hardware returns the hardware address of a node.
-func (s *site) hardware(node int) (address string) {
-	s.must(inside(s.space(node), func() error {
-		device, err := netlink.LinkByName("eth0")
-		if err == nil {
-			address = device.Attrs().HardwareAddr.String()
-		}
-		return err
-	}))
-	return address
-}
-
 // refresh makes all nodes forget the hardware addresses of the others.
 func (s *site) refresh() {
 	for i := range s.Nodes() {
@@ -255,7 +243,8 @@ func TestSlowOffloadsFollowTheHost(t *testing.T) {
 		s.works(leader, a, b)
 
 		t.Log("a hardware address changes, and an interface is created again")
-		s.ip(s.space(a), "link set eth0 address 02:00:00:00:00:99")
+		const changed = "02:00:00:00:00:99"
+		s.ip(s.space(a), "link set eth0 address %s", changed)
 		s.ip(s.space(b), "link del eth0")
 		s.logs(b, "the node works without offloads")
 		s.ip(s.hub(), "link add %[1]s type veth peer name eth0 netns %s\nlink set %[1]s master br0 up", s.Nodes()[b].Name, s.space(b))
@@ -264,19 +253,16 @@ func TestSlowOffloadsFollowTheHost(t *testing.T) {
 		s.logs(a, "the hardware address of eth0 has changed")
 		s.works(leader, a, b)
 
-		t.Log("the leader gets a second card in the same network; it sends there, and later receives")
-		const second = "02:00:00:00:00:98"
-		first := s.hardware(leader)
-		for _, f := range followers {
-			s.ip(s.space(f), "neigh replace %v lladdr %v dev eth0", s.addr(leader), first)
+		t.Log("two hosts send by a second card in the same network; the follower receives at its first")
+		for _, node := range []int{leader, a} {
+			s.ip(s.hub(), "link add second%d type veth peer name eth1 netns %s\nlink set second%[1]d master br0 up", node, s.space(node))
+			s.ip(s.space(node), "link set eth1 up")
 		}
-		s.ip(s.hub(), "link add second type veth peer name eth1 address %s netns %s\nlink set second master br0 up", second, s.space(leader))
-		s.ip(s.space(leader), "link set eth1 up\nroute add %v dev eth1\nroute add %v dev eth1", s.addr(a), s.addr(b))
-		s.works(leader, a, b)
-		for _, f := range followers {
-			s.ip(s.space(f), "neigh replace %v lladdr %v dev eth0", s.addr(leader), second)
-		}
-		s.await(leader, "attached to eth1", func(n *admin.NodeStatus) bool { return n.Offload.Device == "eth1" })
+		s.ip(s.space(leader), "neigh replace %v lladdr %s dev eth1", s.addr(a), changed)
+		s.ip(s.space(leader), "route add %v dev eth1\nroute add %v dev eth1", s.addr(a), s.addr(b))
+		s.ip(s.space(a), "route add %v dev eth1\nroute add %v dev eth1", s.addr(leader), s.addr(b))
+		s.logs(leader, "has moved to eth1")
+		s.logs(a, "has moved to eth1")
 		s.works(leader, a, b)
 	})
 }
