@@ -30,7 +30,10 @@ type faultyFile struct {
 
 func (s *faults) open(path string) (file, int64, error) {
 	f, size, err := s.system.open(path)
-	return &faultyFile{file: f, faults: s}, size, err
+	if err != nil {
+		return nil, 0, err
+	}
+	return &faultyFile{file: f, faults: s}, size, nil
 }
 
 func (s *faults) set(write func(f *faultyFile, p []byte, offset int64) error) {
