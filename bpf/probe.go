@@ -46,6 +46,8 @@ func explain(err error) error {
 			return fmt.Errorf("%w: run as root, or with %s: %w", ErrPermission, lacking, err)
 		}
 		return fmt.Errorf("%w, though no capability is missing; seccomp, lockdown or the container runtime forbids it: %w", ErrPermission, err)
+	case errors.Is(err, unix.ENOSYS):
+		return fmt.Errorf("%w: the kernel, a sandbox or an emulator lacks the system call bpf: %w", ErrUnsupported, err)
 	case errors.Is(err, ebpf.ErrNotSupported), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL):
 		return fmt.Errorf("%w: Linux %s%s%s: %w", ErrUnsupported, release(), typeInformation(), tooOld(release()), err)
 	case errors.Is(err, unix.EBUSY), errors.Is(err, unix.EEXIST):
