@@ -26,8 +26,8 @@ const (
 // two such hosts take all of it, and the living get nothing.
 //
 // It costs nothing while the buffer is nearly empty. When an eighth is in use, it notes from which
-// hosts datagrams arrive. Above a quarter, the other hosts get hardly anything. In the first moments
-// of a burst even the living have not been heard, so the limit is two thirds then.
+// hosts datagrams arrive. Above a quarter, the other hosts get hardly anything. In the first
+// moments of a burst even the living have not been heard, so the limit is two thirds then.
 type silentHosts struct {
 	limit int // of the buffer, as the system counts
 	// charged is what was sent since the buffer was looked at. pressed is set if it was above the
