@@ -60,7 +60,7 @@ func TestProof(t *testing.T) {
 			return c.fail[r]
 		}
 		f := p.attachMode(p.eth0, p.target)
-		if fmt.Sprint(tried) != c.tried || !strings.Contains(f.Found, c.found) || (f.State == Fail) != (c.found == "none") {
+		if fmt.Sprintf("%v", tried) != c.tried || !strings.Contains(f.Found, c.found) || (f.State == Fail) != (c.found == "none") {
 			t.Errorf("%s, %v: %+v after %v", c.driver, c.fail, f, tried)
 		}
 	}
