@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"github.com/anodekv/anode/internal/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -131,10 +132,12 @@ type progress struct {
 	// acked is the op up to which the follower holds all entries. Invariant: acked <= last.
 	acked       Op
 	heard       Time
-	echoed      uint64 // the highest nonce of a heartbeat that it answered
-	probeReply  uint64 // the highest nonce of a read-index probe that it answered
-	resendAt    Time   // when to send unacknowledged entries again
-	resendDelay Duration
+	echoed      uint64   // the highest nonce of a heartbeat that it answered
+	probeReply  uint64   // the highest nonce of a read-index probe that it answered
+	resendAt    Time     // when to send unacknowledged entries again
+	resendDelay Duration // the margin of resendAt, see [Core.resendTime]
+	roundTrip   rtt.Estimate
+	repair      repair
 	// arriveBy is when the large entries on their way should have arrived. Nothing is sent again
 	// before. It is also used for a voter that sends its log to a new leader.
 	arriveBy Time
@@ -194,7 +197,7 @@ func (c *Core) acked(p *progress, op Op) {
 	p.acked = max(p.acked, op)
 	c.extendLease(p, c.lead.opTimes.when(uint64(op)))
 	p.resendDelay = c.cfg.Timing.Retransmit
-	p.resendAt = c.now.Add(p.resendDelay)
+	p.resendAt = c.resendTime(p)
 	c.arrived(p)
 	c.advanceChosen()
 }
@@ -240,17 +243,18 @@ func (c *Core) stepGap(m *Message) {
 		c.ignore(IgnoredSilent)
 		return
 	}
-	if p.arriving(c.now) {
+	if p.arriving(c.now) || p.repair.crosses(c.now, m.Op) {
 		c.ignore(IgnoredArriving)
 		return
 	}
 	if m.Op < c.log.base {
+		p.beginRepair(c.now, m.Op)
 		c.requestSnapshot(m.Sender, Extend, &Fetch{})
 		return
 	}
 	c.resend(m.Sender, m.Op)
-	p.repairingUntil = max(c.now, p.arriveBy).Add(c.throttleTime())
-	p.resendAt = c.now.Add(p.resendDelay)
+	p.repairingUntil = max(c.now, p.arriveBy, p.repair.until).Add(c.throttleTime())
+	p.resendAt = c.resendTime(p)
 }
 
 // resend sends a burst of the entries after op to one follower, as Accept messages in order. It
@@ -261,6 +265,7 @@ func (c *Core) resend(to ReplicaID, op Op) {
 		return
 	}
 	p := &c.lead.followers[to]
+	p.beginRepair(c.now, op)
 	var more extra
 	if op >= p.bursts.op {
 		more = c.takeExtra(p)
@@ -287,6 +292,6 @@ func (c *Core) resendDue() {
 		}
 		c.resend(ReplicaID(r), p.acked)
 		p.resendDelay = min(2*p.resendDelay, c.cfg.Timing.RetransmitMax)
-		p.resendAt = c.now.Add(p.resendDelay)
+		p.resendAt = c.resendTime(p)
 	}
 }

@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Leadership: heartbeats and their echoes. A heartbeat shows the followers that the leader is
 // alive, and reports the chosen op when no entries are sent. An echo shows the leader that the
@@ -42,17 +45,19 @@ type leaderState struct {
 	readRounds   []readRound // oldest first
 	probeNonce   uint64      // of the latest read-index probe
 
-	opTimes, heartbeatTimes sendTimes // when ops and heartbeats were first sent, for leases
+	opTimes, heartbeatTimes sendTimes    // when ops and heartbeats were first sent
+	quorumTrip              rtt.Estimate // see [Core.measureQuorum]
 }
 
 // forget removes what an earlier incarnation of a replica has acknowledged.
 func (l *leaderState) forget(r ReplicaID) {
 	before := &l.followers[r]
-	l.followers[r] = progress{heard: before.heard, memoryLimit: before.memoryLimit}
+	l.followers[r] = progress{heard: before.heard, memoryLimit: before.memoryLimit, roundTrip: before.roundTrip}
 }
 
 func (c *Core) startLeading() {
 	c.lead = leaderState{}
+	c.lead.heartbeatTimes = newSendTimes(nonceMemory)
 	for r := range c.cfg.Replicas {
 		c.lead.followers[r].heard = c.now
 	}
@@ -195,7 +200,9 @@ func (c *Core) stepEcho(m *Message) {
 		c.ignore(IgnoredStaleNonce)
 		return
 	}
+	c.sampleEcho(p, e.Nonce)
 	p.echoed = max(p.echoed, e.Nonce)
+	c.measureQuorum()
 	c.clocks.learn(m.Sender, e.Wall, c.now)
 	c.presence.followed[m.Sender] = c.now
 	p.leaseLength, p.memoryLimit, p.level = e.Lease, e.MemoryLimit, e.Level

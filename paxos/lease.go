@@ -64,7 +64,7 @@ func (t *Timing) usable(lease Duration) Duration {
 // sendTimes remembers when the latest of a sequence of numbers were first sent.
 type sendTimes struct {
 	first, last uint64
-	at          []Time // by number modulo its length; empty if leases are off
+	at          []Time // by number modulo its length; empty if no times are needed
 }
 
 func newSendTimes(n int) sendTimes { return sendTimes{at: make([]Time, n)} }
@@ -89,11 +89,10 @@ func (s *sendTimes) when(n uint64) Time {
 	return s.at[n%uint64(len(s.at))]
 }
 
-// startLeases lets a new leader remember the times that leases are counted from.
+// startLeases lets a new leader remember the times of ops, from which leases are counted.
 func (c *Core) startLeases() {
 	if c.cfg.Timing.Lease > 0 && c.f > 0 {
 		c.lead.opTimes = newSendTimes(c.cfg.Limits.Window)
-		c.lead.heartbeatTimes = newSendTimes(nonceMemory)
 	}
 }
 

@@ -34,7 +34,7 @@ func travelTime(bytes int) Duration {
 // sent records that entries of this size are on their way to the replica.
 func (p *progress) sent(now Time, bytes int) {
 	if d := travelTime(bytes); d > 0 {
-		p.arriveBy = max(p.arriveBy, now).Add(d)
+		p.arriveBy = max(p.arriveBy, now.Add(p.slowStart(bytes))).Add(d)
 	}
 }
 
@@ -62,6 +62,9 @@ func (c *Core) arrived(p *progress) {
 	}
 	for op := from + 1; op <= min(end, from+Op(c.cfg.Limits.Window)) && p.expected < expectedBytes; op++ {
 		p.expect(c.now, op, len(c.log.at(op)))
+	}
+	if p.expected > 0 { // TCP's window is open, so the next part needs at most one round trip
+		p.arriveBy = c.now.Add(p.roundTrip.Smoothed() + travelTime(p.expected))
 	}
 	if lacks {
 		p.expected = expectedBytes

@@ -17,9 +17,9 @@ import (
 // A recorded proposal is written to the journal, like an entry, before anybody learns of it. So a
 // replica that restarts has the proposals of the last view that it has entered, and no others.
 
-// forwardAfter is how long a proposal may be missing in the log before the follower sends it to the
-// leader. The client may have failed before the leader got it. Until it is in the log, it keeps the
-// follower from recording others that conflict.
+// forwardAfter is how much longer than usual a proposal may be missing in the log before the
+// follower sends it to the leader. The client may have failed before the leader got it. Until it is
+// in the log, it keeps the follower from recording others that conflict.
 const forwardAfter = 10 * wire.Millisecond
 
 // proposals are the recorded proposals, and what the journal does not have of them yet.
@@ -33,6 +33,7 @@ type proposals struct {
 	// offloaded: the offload may record proposals, too. freed are the cells that it can use again.
 	offloaded bool
 	freed     []wire.Cell
+	lag       proposalLag
 }
 
 // SetIdentify sets the function that returns the ID of the transaction which a command executes or
@@ -55,13 +56,14 @@ func (c *Core) Record(now Time, p ir.Proposal) bool {
 	}
 	c.settleProposals() // the log may just have got one that conflicts
 	n := c.proposals.record.Len()
-	if !c.proposals.record.Add(p, now.Add(forwardAfter)) {
+	if !c.proposals.record.Add(p, c.forwardTime()) {
 		return false
 	}
 	if c.proposals.record.Len() > n && !c.take(p.Cells) {
 		c.proposals.record.Settle(p.ID)
 		return false
 	}
+	c.proposals.lag.recorded(now, p.ID)
 	if c.cfg.Journal && c.proposals.record.Len() > n {
 		c.proposals.added = append(c.proposals.added, c.proposals.record.Last())
 	}
@@ -113,6 +115,7 @@ func (c *Core) settleProposals() {
 
 // Settle removes a proposal that the log or the applied state knows.
 func (c *Core) Settle(id ir.ID) {
+	c.proposals.lag.settled(c.now, id)
 	cells, ok := c.proposals.record.Settle(id)
 	if c.Free(cells); ok && c.cfg.Journal {
 		c.proposals.settled = append(c.proposals.settled, id)
@@ -129,10 +132,12 @@ func (c *Core) RecordAcked(now Time, p ir.Proposal) {
 		violated("the offload recorded a proposal without being armed, status %v", c.status)
 	case c.findCommand(p.ID) != nil:
 		c.Free(p.Cells)
-	case !c.proposals.record.AddAcked(p, now.Add(forwardAfter)):
+	case !c.proposals.record.AddAcked(p, c.forwardTime()):
 		violated("the offload recorded proposal %v, which conflicts with another one", p.ID)
-	case c.cfg.Journal:
-		c.proposals.added = append(c.proposals.added, c.proposals.record.Last())
+	default:
+		if c.proposals.lag.recorded(now, p.ID); c.cfg.Journal {
+			c.proposals.added = append(c.proposals.added, c.proposals.record.Last())
+		}
 	}
 }
 
@@ -172,7 +177,7 @@ func (c *Core) Overdue(now Time) []ir.Proposal {
 	if !c.follows() || c.xfer != nil {
 		return nil
 	}
-	return c.proposals.record.Overdue(now, now.Add(forwardAfter))
+	return c.proposals.record.Overdue(now, c.forwardTime())
 }
 
 // Forward sends a proposal to the leader, which handles it like a request of the client.

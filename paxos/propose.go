@@ -102,7 +102,7 @@ func (c *Core) appendEntry(body []byte) {
 	for r := range c.cfg.Replicas {
 		p := &c.lead.followers[r]
 		if p.acked == op-1 {
-			p.resendAt = c.now.Add(max(p.resendDelay, c.cfg.Timing.Retransmit))
+			p.resendAt = c.resendTime(p)
 		}
 		p.expect(c.now, op, len(body))
 	}

@@ -27,8 +27,8 @@ const (
 	// next round.
 	maxReadRounds = 4
 	// probeTimeout is how long a round waits for the f followers that it has asked before it asks
-	// all. It is far longer than an answer takes, and shorter than a client waits before it sends
-	// its request again.
+	// all, in addition to their round trip. It is shorter than a client waits before it sends its
+	// request again.
 	probeTimeout = 4 * wire.Millisecond
 )
 
@@ -62,7 +62,7 @@ func (c *Core) startReadRound() {
 		return
 	}
 	l.probeNonce++
-	l.readRounds = append(l.readRounds, readRound{l.probeNonce, c.now.Add(probeTimeout), l.waitingReads})
+	l.readRounds = append(l.readRounds, readRound{l.probeNonce, c.now.Add(l.quorumTrip.Timeout(probeTimeout)), l.waitingReads})
 	l.waitingReads = readCount{}
 	var order [wire.MaxReplicas]ReplicaID
 	for _, r := range c.probeTargets(order[:0]) {
@@ -72,7 +72,7 @@ func (c *Core) startReadRound() {
 }
 
 // probeTargets appends f followers to the empty list all: those that have answered the latest
-// probes. To ask more of them would only cause more work.
+// probes, and among equals the nearest. To ask more of them would only cause more work.
 func (c *Core) probeTargets(all []ReplicaID) []ReplicaID {
 	for i := range c.cfg.Replicas {
 		r := ReplicaID(i)
@@ -81,7 +81,7 @@ func (c *Core) probeTargets(all []ReplicaID) []ReplicaID {
 		}
 		at := len(all)
 		all = append(all, r)
-		for ; at > 0 && c.lead.followers[all[at-1]].probeReply < c.lead.followers[r].probeReply; at-- {
+		for ; at > 0 && c.lead.followers[r].answersBefore(&c.lead.followers[all[at-1]]); at-- {
 			all[at], all[at-1] = all[at-1], r
 		}
 	}
@@ -95,7 +95,7 @@ func (c *Core) readIndexProbe() wire.Frame {
 // resendProbe asks all followers if those that were asked do not answer.
 func (c *Core) resendProbe() {
 	if l := &c.lead; len(l.readRounds) > 0 && c.now >= l.readRounds[0].allAt {
-		l.readRounds[0].allAt = c.now.Add(probeTimeout)
+		l.readRounds[0].allAt = c.now.Add(l.quorumTrip.Timeout(probeTimeout))
 		c.send(Everyone, c.readIndexProbe())
 	}
 }

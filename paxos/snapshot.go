@@ -169,6 +169,7 @@ func (c *Core) stepSnapshot(m *Message) {
 		b.Data, b.From = b.Data[c.snapshot.offset-b.Offset:], c.snapshot.asked
 		c.appendChunk(m, &b)
 	case m.Op == c.snapshot.op && b.Offset < c.snapshot.offset && !c.snapshot.done:
+		x.trip.answeredTwice()
 		c.backOffFetch(x) // the part arrived twice, so the first one was only slow
 		c.ignore(IgnoredGap)
 	case m.Op != c.snapshot.op || b.Offset != c.snapshot.offset || c.snapshot.done:

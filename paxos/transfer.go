@@ -21,6 +21,8 @@ type transfer struct {
 	// retryDelay is how long to wait for an answer before the request is repeated. It grows if no
 	// answer arrives, and if one arrives twice, which shows that the first was only slow.
 	retryDelay Duration
+	// trip is added to retryDelay while no part of the answer has arrived.
+	trip fetchTrip
 }
 
 // fetchDoublings bounds how often retryDelay is doubled, so that lost data is requested again
@@ -29,9 +31,10 @@ const fetchDoublings = 3
 
 // backOffFetch increases retryDelay.
 func (c *Core) backOffFetch(x *transfer) {
-	t := &c.cfg.Timing
-	x.retryDelay = min(2*x.retryDelay, t.Retransmit<<fetchDoublings, t.RetransmitMax)
+	x.retryDelay = min(2*x.retryDelay, c.cfg.Timing.maxFetchDelay())
 }
+
+func (t *Timing) maxFetchDelay() Duration { return min(t.Retransmit<<fetchDoublings, t.RetransmitMax) }
 
 func (x *transfer) have() Op { return x.from + Op(len(x.bodies)) }
 
@@ -89,10 +92,11 @@ func (c *Core) dropTransfer() {
 
 func (c *Core) fetch() {
 	x := c.xfer
-	x.askAt = c.now.Add(x.retryDelay)
+	x.askAt = c.now.Add(min(x.trip.Timeout(x.retryDelay), c.cfg.Timing.maxFetchDelay()))
 	if c.snapshot.done && !c.snapshot.staged {
 		return // the owner is still verifying the snapshot
 	}
+	x.trip.asked(c.now)
 	f := Fetch{Purpose: x.purpose}
 	if i := &c.snapshot; i.op != 0 && !i.staged {
 		f.At, f.Offset, f.Cursor, f.Skip = i.op, i.offset, i.cursor, i.skip
@@ -204,6 +208,7 @@ func (c *Core) stepEntries(m *Message) {
 		c.ignore(IgnoredFencing)
 		return
 	case m.Op+Op(len(e.Bodies)) <= x.have():
+		x.trip.answeredTwice()
 		c.backOffFetch(x)
 		c.ignore(IgnoredGap)
 		return
@@ -224,6 +229,7 @@ func (c *Core) stepEntries(m *Message) {
 // source, and postpones the next request.
 func (c *Core) progressed(m *Message) {
 	x := c.xfer
+	x.trip.answered(c.now)
 	x.retryDelay = c.cfg.Timing.Retransmit
 	x.askAt = c.now.Add(x.retryDelay)
 	x.chosen = max(x.chosen, m.Chosen)

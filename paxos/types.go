@@ -58,7 +58,8 @@ type Timing struct {
 	// is random, between once and one and a half times this value. A leader that has heard from
 	// fewer than f followers for this time stops serving.
 	Election Duration
-	// Retransmit is the first delay before entries are sent again. It doubles up to RetransmitMax.
+	// Retransmit is the first delay before entries are sent again, in addition to the measured
+	// round trip. It doubles, and the sum is at most RetransmitMax.
 	Retransmit, RetransmitMax Duration
 	// Lease is how long a follower that has answered its leader votes for no other; 0 disables
 	// leases. A leader with leases from f followers confirms reads without asking them. It must be
@@ -71,7 +72,8 @@ type Timing struct {
 	DriftPPM int
 }
 
-// DefaultTiming suits one data centre. A failed leader is replaced within 100 to 200 ms.
+// DefaultTiming suits round trips of up to 30 ms. In one data centre, a failed leader is replaced
+// within 100 to 200 ms.
 func DefaultTiming() Timing {
 	return Timing{
 		Heartbeat:     10 * wire.Millisecond,

@@ -1,0 +1,55 @@
+package route
+
+import (
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// maxGrowth is by how much one late answer can lengthen the wait for the next one.
+const maxGrowth = 4
+
+// latency is how long a group takes to answer one class of requests. A read takes a round trip to
+// the leader, and a command another one to the followers.
+type latency struct {
+	estimate rtt.Estimate
+	// suspected is the time that the last answer took, if its request had been repeated; else 0.
+	// Nobody knows which copy was answered, so it is no sample (Karn's rule). But later requests
+	// wait that long, until one of them yields a sample.
+	suspected wire.Duration
+}
+
+// stopwatch says what the answer to a request shows about the latency.
+type stopwatch struct {
+	// running is cleared by the first answer, and by delays that have another cause than distance.
+	running bool
+	// overdue is how long the first copy that timed out was given, or 0.
+	overdue wire.Duration
+}
+
+// expected returns how much longer than Retry the answer to a request may take.
+func (s *Sender) expected(r *Request) wire.Duration {
+	l := &r.progress().latency
+	return min(max(l.estimate.Timeout(s.cfg.Retry)-s.cfg.Retry, l.suspected), s.cfg.RetryMax)
+}
+
+// timeOut records that no answer has come in time.
+func (r *Request) timeOut(now wire.Time) {
+	if r.stopwatch.overdue == 0 {
+		r.stopwatch.overdue = max(1, now.Sub(r.sentAt)-r.Wait)
+	}
+}
+
+// measure records the time that an answer took. A request that may wait at the leader counts only
+// if it has waited to the end.
+func (r *Request) measure(now wire.Time) {
+	w, l, took := r.stopwatch, &r.progress().latency, now.Sub(r.begun)-r.Wait
+	r.stopwatch.running = false
+	switch {
+	case !w.running || took < 0:
+	case w.overdue > 0:
+		l.suspected = min(took, maxGrowth*w.overdue)
+	case r.sentAt == r.begun && !r.postponed:
+		l.estimate.Add(took)
+		l.suspected = 0
+	}
+}
