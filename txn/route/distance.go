@@ -10,12 +10,24 @@ const maxGrowth = 4
 
 // latency is how long a group takes to answer one class of requests. A read takes a round trip to
 // the leader, and a command another one to the followers.
+//
+// Only the average counts. Latencies vary because of queues and locks, which [Sender.repeatAt]
+// allows for. A margin for that would repeat lost requests so late that the client's low-water mark
+// stands still.
 type latency struct {
-	estimate rtt.Estimate
-	// suspected is the time that the last answer took, if its request had been repeated; else 0.
-	// Nobody knows which copy was answered, so it is no sample (Karn's rule). But later requests
-	// wait that long, until one of them yields a sample.
+	estimate  rtt.Estimate
+	sampledAt wire.Time
+	// suspected is the time that an answer took whose request was repeated, if there was no sample
+	// meanwhile; else 0. Nobody knows which copy was answered, so it is no sample (Karn's rule).
+	// But later requests wait that long, until one of them yields a sample.
 	suspected wire.Duration
+}
+
+func (r *Request) latency() *latency {
+	if r.Held {
+		return &r.Group.held
+	}
+	return &r.progress().latency
 }
 
 // stopwatch says what the answer to a request shows about the latency.
@@ -28,8 +40,8 @@ type stopwatch struct {
 
 // expected returns how much longer than Retry the answer to a request may take.
 func (s *Sender) expected(r *Request) wire.Duration {
-	l := &r.progress().latency
-	return min(max(l.estimate.Timeout(s.cfg.Retry)-s.cfg.Retry, l.suspected), s.cfg.RetryMax)
+	l := r.latency()
+	return min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax)
 }
 
 // timeOut records that no answer has come in time.
@@ -42,14 +54,17 @@ func (r *Request) timeOut(now wire.Time) {
 // measure records the time that an answer took. A request that may wait at the leader counts only
 // if it has waited to the end.
 func (r *Request) measure(now wire.Time) {
-	w, l, took := r.stopwatch, &r.progress().latency, now.Sub(r.begun)-r.Wait
+	w, l, took := r.stopwatch, r.latency(), now.Sub(r.begun)-r.Wait
 	r.stopwatch.running = false
 	switch {
 	case !w.running || took < 0:
-	case w.overdue > 0:
+	case w.overdue > 0 && l.sampledAt <= r.begun:
 		l.suspected = min(took, maxGrowth*w.overdue)
 	case r.sentAt == r.begun && !r.postponed:
+		if l.suspected > 0 { // the average may be far off
+			l.estimate = rtt.Estimate{}
+		}
 		l.estimate.Add(took)
-		l.suspected = 0
+		l.sampledAt, l.suspected = now, 0
 	}
 }

@@ -145,3 +145,16 @@ func TestOneAnswerAfterAnOutageRestoresTheTimer(t *testing.T) {
 		t.Errorf("after the next answer it waits for %d ms", g.firstWait()/wire.Millisecond)
 	}
 }
+
+// While other answers show the usual latency, a request that was lost changes no timer.
+func TestLossesUnderLoadLeaveTheTimerAlone(t *testing.T) {
+	g, r := newFarGroup(1), farRequests["command"]
+	lost := &Request{Kind: wire.KindSubmit, Group: g.Group(0)}
+	g.Send(g.now, lost)
+	*g.sent = nil
+	g.repeated(20, r)
+	lost.Answered(g.now, 0)
+	if g.Stop(lost); g.Stats.Overdue == 0 || g.firstWait() > 3*DefaultRetry/2 {
+		t.Errorf("after %d timeouts the sender waits for %d ms", g.Stats.Overdue, g.firstWait()/wire.Millisecond)
+	}
+}

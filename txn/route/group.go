@@ -23,6 +23,8 @@ type Group struct {
 	denied wire.View
 	// How far the leader has come with its answers.
 	reads, commands, watches progress
+	// held is the latency of requests whose answers wait for disks.
+	held latency
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
 	// proofs are the latest address proofs from the replicas; 0 is none.

@@ -18,6 +18,7 @@ type progress struct {
 	answeredAt     wire.Time
 	// probeAt is when the next request may be repeated that is not one of the newest.
 	probeAt wire.Time
+	latency latency
 }
 
 func (r *Request) progress() *progress {

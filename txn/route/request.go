@@ -41,7 +41,8 @@ type Request struct {
 	// postponed means that the sender delays the next copy on purpose. The last one was refused.
 	postponed bool
 	// excused means that a copy of a held request has timed out.
-	excused bool
+	excused   bool
+	stopwatch stopwatch
 }
 
 // SentTo returns the replica that received the last copy.
@@ -64,6 +65,7 @@ func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {
 		p.answered, p.answeredAt = r.rank, now
 	}
+	r.measure(now)
 	r.Group.heard(now, by)
 	r.Group.lost, r.Group.refuses, r.Group.denied = false, false, 0
 }

@@ -9,7 +9,7 @@ import (
 
 // Defaults of a [Config].
 const (
-	// DefaultRetry is a hundred round trips in a data centre. An answer that takes longer was lost
+	// DefaultRetry is a hundred round trips in a data centre. An answer that is so late was lost
 	// or waits for another transaction, unless the leader is busy with earlier requests.
 	DefaultRetry = 20 * wire.Millisecond
 	// DefaultRetryMax keeps the load small that clients cause while their shard is unavailable, and
@@ -37,8 +37,8 @@ type Config struct {
 	Replicas func(wire.GroupID) int
 	// Rand spreads the back-off.
 	Rand *rand.Rand
-	// Retry is how long the sender waits for an answer before it sends a request again. It doubles
-	// with each copy up to RetryMax. Zero means the default.
+	// Retry is how much longer than usual the sender waits for an answer before it sends a request
+	// again. It doubles with each copy up to RetryMax. Zero means the default.
 	Retry, RetryMax wire.Duration
 	// Proof is a proof of the sender's address from any server; 0 is none.
 	Proof wire.Op
@@ -108,7 +108,7 @@ func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 	}
 	r.sentTo, r.sentAt, r.toAll = g.leader, now, true
 	r.outstanding += g.replicas
-	s.schedule(r, now.Add(s.backoff(0)))
+	s.schedule(r, now.Add(s.expected(r)+s.backoff(0)))
 }
 
 func (s *Sender) add(now wire.Time, r *Request) {
@@ -118,7 +118,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
 	r.inGroup = len(r.Group.requests)
 	r.Group.requests = append(r.Group.requests, r)
-	r.timer, r.begun = noTimer, now
+	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true}
 	s.Stats.Sent++
 }
 
@@ -144,7 +144,7 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader
 		wait = 0
 	}
-	s.schedule(r, now.Add(wait+s.backoff(tries)+r.carryTime()))
+	s.schedule(r, now.Add(wait+s.expected(r)+s.backoff(tries)+r.carryTime()))
 }
 
 // carryTime returns the additional time that a large request gets.
@@ -225,6 +225,7 @@ func (s *Sender) Tick(now wire.Time) {
 			s.Stats.Overdue++
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
 			r.tries++
+			r.timeOut(now)
 			r.Group.timedOut(r)
 		}
 		s.resend(now, r)
@@ -248,6 +249,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	r.setCause(Cause{Group: r.Group.ID, Reason: why.Reason, Detail: why.Detail})
 	if why.Reason != txn.ReasonNotLeader { // a follower may not know yet
 		r.Group.lost = why.Reason == txn.ReasonDataLoss
+		r.stopwatch.running = false
 	}
 	switch why.Reason {
 	case txn.ReasonNotLeader, txn.ReasonDataLoss: // another replica may have the data
@@ -281,7 +283,7 @@ func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
 	}
 	g.view, g.leader, g.suspect, g.heardAt = v, g.leaderOf(v), false, now
 	for _, r := range g.requests {
-		r.tries = 0
+		r.tries, r.stopwatch.running = 0, false
 		if r.sentTo != g.leader {
 			s.resend(now, r)
 		}
