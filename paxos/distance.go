@@ -48,6 +48,10 @@ func (c *Core) measureQuorum() {
 	}
 }
 
+// RoundTrip returns the average time in which f followers answered while this replica last led, or
+// 0 if that is not known.
+func (c *Core) RoundTrip() Duration { return c.lead.quorumTrip.Smoothed() }
+
 // answersBefore reports whether a follower is likely to answer a read-index probe before another
 // one: it has answered a later probe, or is nearer.
 func (p *progress) answersBefore(other *progress) bool {

@@ -244,6 +244,9 @@ func TestADistantFollowerIsProbedOnce(t *testing.T) {
 
 func TestReadsAskTheNearestFollower(t *testing.T) {
 	d := newDistant(t, 30, 2)
+	if got := d.hosts[0].core.RoundTrip(); got != 2*wire.Millisecond {
+		t.Errorf("the round trip of the quorum is %d ns", got)
+	}
 	for range 5 {
 		if ms := d.readTime(); ms > 2 {
 			t.Errorf("a read takes %d ms", ms)

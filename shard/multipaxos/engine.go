@@ -88,6 +88,7 @@ func (e *Engine) Tick(t replica.Instant) {
 	e.remind(t)
 	e.core.SetLevel(e.state.Level())
 	e.leader.SetLevel(e.core.CommonLevel())
+	e.leader.SetRoundTrip(e.core.RoundTrip())
 	e.leader.Tick(t.Now)
 	e.release(t)
 	e.measure()

@@ -39,7 +39,7 @@ func (l *Leader) lockTimeout(r *request) wire.Duration {
 	if r.kind == wire.KindSubmit && l.inFlight.bytes <= maxInFlightBytes/2 {
 		return l.cfg.ReadTimeout
 	}
-	return l.cfg.LockTimeout
+	return l.prepareWait()
 }
 
 func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {

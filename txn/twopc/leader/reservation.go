@@ -51,6 +51,7 @@ type reservations struct {
 	// recent has the nonces of the last reads that have reserved keys. granted counts all.
 	recent  [256]uint64
 	granted uint64
+	turn    wire.Duration // what a transaction needs at this distance, see [Leader.SetRoundTrip]
 }
 
 // reservation is the state of a contended key.
@@ -104,7 +105,7 @@ func (s *reservations) want(r *read) {
 func (s *reservations) grant(now wire.Time, r *read) {
 	for _, key := range r.keys {
 		if k := s.keys[string(key)]; k != nil {
-			k.until = now.Add(reservationTime)
+			k.until = now.Add(s.length())
 		}
 	}
 	s.recent[s.granted%uint64(len(s.recent))] = r.nonce
@@ -152,7 +153,7 @@ func (l *Leader) answerQueued() {
 	if len(s.queue) == 0 || now < s.due {
 		return
 	}
-	s.due = now.Add(reservationTime)
+	s.due = now.Add(s.length())
 	s.pass++
 	rest := s.queue[:0]
 	for _, q := range s.queue {
@@ -231,6 +232,6 @@ func (l *Leader) reservationsTick(now wire.Time) {
 	l.answerQueued()
 	if s := &l.reservations; now >= s.sweepAt {
 		s.sweepAt = now.Add(contendedTime)
-		maps.DeleteFunc(s.keys, func(_ string, k *reservation) bool { return now.Sub(k.contendedAt) >= contendedTime })
+		maps.DeleteFunc(s.keys, func(_ string, k *reservation) bool { return now.Sub(k.contendedAt) >= s.memory() })
 	}
 }

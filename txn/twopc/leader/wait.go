@@ -187,7 +187,7 @@ func (l *Leader) endWaits(now wire.Time) {
 		}
 		l.waiting.remove(w)
 		if w.request != nil && l.followsOwn(now, w.request) {
-			w.until = now.Add(l.cfg.LockTimeout)
+			w.until = now.Add(l.prepareWait())
 			l.waiting.add(w)
 			continue
 		}
