@@ -254,10 +254,5 @@ func (now counts) since(earlier counts) counts {
 
 // damaged reports whether the programs have seen a packet that no healthy node sends.
 func (now counts) damaged() bool {
-	for reason := range now {
-		if strings.Contains(" malformed wrong_mac wrong_source wrong_destination unreadable ", " "+reason+" ") {
-			return true
-		}
-	}
-	return false
+	return now["malformed"]+now["wrong_mac"]+now["wrong_source"]+now["wrong_destination"]+now["unreadable"] > 0
 }

@@ -22,10 +22,10 @@ func TestHostsOnLoopback(t *testing.T) {
 	cases := map[string]*want{
 		"127.0.1.1 203.0.113.2 203.0.113.3": {"", admin.Failure,
 			[]string{"this node listens at 127.0.1.1:7000, on loopback", "n1 (203.0.113.2), n2 (203.0.113.3)", "the name host0 means 127.0.1.1", "/etc/hosts"}},
-		"::1 2001:db8::2 2001:db8::3":   {"", admin.Failure, []string{"listens at [::1]:7000"}},
-		"127.0.1.1 unknown 203.0.113.3":   {"", admin.Failure, []string{"elsewhere: n2 (203.0.113.3);"}},
-		"203.0.113.1 127.0.1.1 203.0.113.3": {"n1", admin.Warning, []string{"looks for n1 at 127.0.1.1:7000", "the name host1"}},
-		"127.0.0.1 127.0.0.2 127.0.0.3": nil,
+		"::1 2001:db8::2 2001:db8::3":         {"", admin.Failure, []string{"listens at [::1]:7000"}},
+		"127.0.1.1 unknown 203.0.113.3":       {"", admin.Failure, []string{"elsewhere: n2 (203.0.113.3);"}},
+		"203.0.113.1 127.0.1.1 203.0.113.3":   {"n1", admin.Warning, []string{"looks for n1 at 127.0.1.1:7000", "the name host1"}},
+		"127.0.0.1 127.0.0.2 127.0.0.3":       nil,
 		"203.0.113.1 203.0.113.2 203.0.113.3": nil,
 	}
 	own, _ := net.InterfaceAddrs()
