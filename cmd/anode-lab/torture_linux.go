@@ -45,9 +45,9 @@ func tortureCommand() *cobra.Command {
 		Use:   "torture",
 		Short: "Inject faults into a cluster under load, and check what the clients have seen",
 		Long: `Inject faults into a cluster of network namespaces under load, and check what the clients have seen.
-The seed determines the number of replicas and shards, the offloads, how transactions commit, and
-for each round the workloads and the faults. After each round all faults are repaired, the cluster
-must converge, all keys are read, and the history is checked.
+The seed determines the number of replicas and shards, the network, the offloads, how transactions
+commit, and for each round the workloads and the faults. After each round all faults are repaired,
+the cluster must converge, all keys are read, and the history is checked.
 
 With --power, five nodes hold five shards, with durability: async and default settings. In each
 round any of the nodes lose power, at once or seconds apart. Each transaction must be there as a
@@ -87,7 +87,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
-	f.Var(&t.network, "network", "network between the hosts")
+	f.Var(&t.network, "network", "network between the hosts; by default the seed chooses")
 	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames())
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")
 	f.StringVar(&t.cfg.Folder, "folder", "torture-failed", "directory for the folders of failed runs")
@@ -169,7 +169,7 @@ func (t *tortureFlags) run(ctx context.Context, out, log io.Writer) (err error) 
 		}
 		if !report.OK {
 			failed++
-			report.Repeat = fmt.Sprintf("go run ./cmd/anode-lab torture --for %v --seed %d%s", each, seed, t.flags)
+			report.Repeat = t.repeat(&cfg)
 		}
 		summary.Runs = append(summary.Runs, report)
 		if err := errors.Join(t.tell(out, report), t.write(summary)); err != nil {
@@ -183,6 +183,15 @@ func (t *tortureFlags) run(ctx context.Context, out, log io.Writer) (err error) 
 		return fmt.Errorf("%d of %d seeds failed", failed, t.seeds)
 	}
 	return nil
+}
+
+// repeat returns the command that repeats a run. It names the network, even if the seed drew it.
+func (t *tortureFlags) repeat(cfg *torture.Config) string {
+	command := fmt.Sprintf("go run ./cmd/anode-lab torture --for %v --seed %d%s", cfg.For, cfg.Plan.Seed, t.flags)
+	if t.network == "" {
+		command += " --network " + cfg.Plan.Network.String()
+	}
+	return command
 }
 
 // summary begins the report.

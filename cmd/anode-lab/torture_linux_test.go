@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/lab/torture"
 )
 
@@ -70,16 +72,30 @@ func TestDownTakesTheDisksToo(t *testing.T) {
 	}
 }
 
+func TestTheNetworkFlagChangesNothingElse(t *testing.T) {
+	for seed := range uint64(20) {
+		drawn, chosen := new(tortureFlags), &tortureFlags{network: netns.IPv6}
+		want := drawn.plan(seed)
+		if line := drawn.repeat(&torture.Config{Plan: want}); !strings.HasSuffix(line, " --network "+string(want.Network)) {
+			t.Errorf("seed %d draws %v, and is repeated by %s", seed, want.Network, line)
+		}
+		if want.Network = netns.IPv6; !reflect.DeepEqual(chosen.plan(seed), want) {
+			t.Errorf("seed %d: %+v, want %+v", seed, chosen.plan(seed), want)
+		}
+	}
+}
+
 func TestTortureRefuses(t *testing.T) {
 	for want, args := range map[string][]string{
-		"text or json":       {"-o", "xml"},
-		"--seeds":            {"--seeds", "0"},
-		"--offload":          {"--offload", "maybe"},
-		"unknown fault":      {"--only", "tickle"},
-		"no such file":       {"--report", "/nowhere/torture.md", "--program", "/bin/true"},
-		"must not be negat":  {"--shards", "-1"},
-		"--nodes is 3":       {"--nodes", "3", "--replicas", "5"},
-		"none of the others": {"--power", "--durability", "sync"},
+		"text or json":        {"-o", "xml"},
+		"--seeds":             {"--seeds", "0"},
+		"--offload":           {"--offload", "maybe"},
+		"choose one of plain": {"--network", "token-ring"},
+		"unknown fault":       {"--only", "tickle"},
+		"no such file":        {"--report", "/nowhere/torture.md", "--program", "/bin/true"},
+		"must not be negat":   {"--shards", "-1"},
+		"--nodes is 3":        {"--nodes", "3", "--replicas", "5"},
+		"none of the others":  {"--power", "--durability", "sync"},
 	} {
 		cmd := tortureCommand()
 		cmd.SetArgs(args)

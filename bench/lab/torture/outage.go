@@ -35,7 +35,8 @@ func (c Cut) String() string {
 // node has three replicas, so a cut of two nodes or more takes the majority of some shards, and
 // leaves others running.
 func DrawPower(seed uint64) Plan {
-	p := Plan{Seed: seed, Power: true, Nodes: 5, Replicas: 3, Shards: 5, Way: KernelOn, Durability: server.Async, Commit: admin.CommitTapir}
+	p := Plan{Seed: seed, Power: true, Nodes: 5, Replicas: 3, Shards: 5, Way: KernelOn, Durability: server.Async, Commit: admin.CommitTapir,
+		Network: drawNetwork(seed)}
 	if rand.New(rand.NewPCG(seed, sourcePlan)).IntN(4) == 0 {
 		p.Way = KernelOff
 	}

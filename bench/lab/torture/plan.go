@@ -168,13 +168,14 @@ type Plan struct {
 const (
 	sourcePlan = iota
 	sourceRound
-	sourceLoad = 1 << 20
+	sourceLoad    = 1 << 20
+	sourceNetwork = sourceLoad - 1
 )
 
 // Draw draws a plan.
 func Draw(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, sourcePlan))
-	p := Plan{Seed: seed, Replicas: []int{3, 3, 5}[r.IntN(3)], Shards: 2 + r.IntN(3)}
+	p := Plan{Seed: seed, Replicas: []int{3, 3, 5}[r.IntN(3)], Shards: 2 + r.IntN(3), Network: drawNetwork(seed)}
 	p.Way = []Way{KernelOn, KernelOn, KernelToggled, KernelOff}[r.IntN(4)]
 	if r.IntN(3) == 0 {
 		p.Lease = 80 * time.Millisecond
@@ -188,6 +189,12 @@ func Draw(seed uint64) Plan {
 		p.Nodes, p.Shards = 5, 5
 	}
 	return p
+}
+
+// drawNetwork draws one of the laboratory's networks.
+func drawNetwork(seed uint64) netns.Network {
+	all := netns.Networks()
+	return all[rand.New(rand.NewPCG(seed, sourceNetwork)).IntN(len(all))]
 }
 
 // nodes returns the number of nodes.

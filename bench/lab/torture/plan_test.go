@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -35,6 +36,7 @@ func TestPlansDrawEverything(t *testing.T) {
 		shapes[p.Lease > 0]++
 		shapes[p.Durability]++
 		shapes[p.Commit]++
+		shapes[p.Network]++
 		for number := range 4 {
 			r := p.Round(number + 1)
 			if len(r.Faults) == 0 || len(r.Mix) < 2 || r.Workers < 1 {
@@ -71,6 +73,11 @@ func TestPlansDrawEverything(t *testing.T) {
 	for _, s := range []any{3, 5, KernelOn, KernelOff, KernelToggled, true, false, server.Memory, server.Async, server.Sync, admin.CommitTapir, admin.CommitLog} {
 		if shapes[s] == 0 {
 			t.Errorf("%v is never drawn", s)
+		}
+	}
+	for _, n := range netns.Networks() {
+		if shapes[n] == 0 {
+			t.Errorf("the network %v is never drawn", n)
 		}
 	}
 	if len(roles) != 3 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -68,8 +69,8 @@ func SumUp(runs []*Report) Sums {
 	return s
 }
 
-// Never lists what the runs did not cover: kinds of faults, crash points, workloads and kinds of
-// clusters.
+// Never lists what the runs did not cover: kinds of faults, crash points, workloads, kinds of
+// clusters and networks.
 func (a *Summary) Never() (never []string) {
 	s := SumUp(a.Runs)
 	for _, k := range Kinds() {
@@ -103,6 +104,11 @@ func (a *Summary) Never() (never []string) {
 	} {
 		if !slices.ContainsFunc(a.Runs, func(r *Report) bool { return c.is(&r.Plan) }) {
 			never = append(never, c.name)
+		}
+	}
+	for _, n := range netns.Networks() {
+		if !slices.ContainsFunc(a.Runs, func(r *Report) bool { return r.Plan.Network.String() == n.String() }) {
+			never = append(never, "network: "+n.String())
 		}
 	}
 	return never
@@ -141,7 +147,7 @@ func (a *Summary) Markdown() string {
 		{"CPU time is limited by", strings.Join(a.limits(), "; ")},
 	})
 	if never := a.Never(); len(never) > 0 {
-		fmt.Fprintf(&b, "**Not covered by this run: %s.**\n\n", strings.Join(never, "; "))
+		b.WriteString(wrapped("**Not covered by this run: "+strings.Join(never, "; ")+".**") + "\n\n")
 	}
 	b.WriteString("## Totals\n\n")
 	table(&b, []string{"", "total"}, s.rows())
@@ -156,7 +162,7 @@ acknowledged, and _early_ the commits that leaders replied to before they were c
 by the processes that ran at the end.
 
 `)
-	table(&b, []string{"seed", "replicas", "shards", "commit", "offload", "leases", "commands per entry", "seconds", "rounds", "faults", "committed", "checked",
+	table(&b, []string{"seed", "network", "replicas", "shards", "commit", "offload", "leases", "commands per entry", "seconds", "rounds", "faults", "committed", "checked",
 		"operations", "leader changes", "by kernels", "early", "verdict"}, a.seeds())
 	var bySeed [][]string
 	for _, r := range a.Runs {
@@ -165,6 +171,20 @@ by the processes that ran at the end.
 	table(&b, []string{"seed", "faults"}, bySeed)
 	a.failures(&b)
 	return b.String()
+}
+
+// wrapped breaks a paragraph into lines of the width of the documentation.
+func wrapped(paragraph string) string {
+	const columns = 100
+	var lines []string
+	for word := range strings.FieldsSeq(paragraph) {
+		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= columns {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func (s *Sums) rows() [][]string {
@@ -228,7 +248,7 @@ func (a *Summary) seeds() (rows [][]string) {
 		if !r.OK {
 			verdict = "**FAILED**"
 		}
-		row := []any{r.Plan.Seed, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, lease, batch, fmt.Sprintf("%.0f", r.Seconds), r.Rounds, r.injected(),
+		row := []any{r.Plan.Seed, r.Plan.Network, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, lease, batch, fmt.Sprintf("%.0f", r.Seconds), r.Rounds, r.injected(),
 			r.Committed, r.Checked, r.Operations, r.LeaderChanges, kernels, r.Early, verdict}
 		cells := make([]string, len(row))
 		for i, v := range row {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -49,6 +50,11 @@ func TestRunsAreSummedUp(t *testing.T) {
 func TestSummaryListsMissingCoverage(t *testing.T) {
 	a := whole()
 	a.Runs[0].Plan.Way, a.Runs[1].Plan.Way = KernelOn, KernelOff
+	for _, n := range netns.Networks() {
+		r := *a.Runs[0]
+		r.Plan.Network = n
+		a.Runs = append(a.Runs, &r)
+	}
 	if never := a.Never(); len(never) != 1 || never[0] != "offload toggling" {
 		t.Fatalf("%q", never)
 	}
@@ -62,6 +68,7 @@ func TestSummaryListsMissingCoverage(t *testing.T) {
 		"offload off":                func(r *Report) { r.Plan.Way = KernelOn },
 		"commit: tapir":              func(r *Report) { r.Plan.Commit = admin.CommitLog },
 		"commit: log":                func(r *Report) { r.Plan.Commit = admin.CommitTapir },
+		"network: plain":             func(r *Report) { r.Plan.Network = netns.Routed },
 		"no leases":                  func(r *Report) { r.Plan.Lease = 1 },
 		"; leases":                   func(r *Report) { r.Plan.Lease = 0 },
 	} {
@@ -69,7 +76,7 @@ func TestSummaryListsMissingCoverage(t *testing.T) {
 		for _, r := range a.Runs {
 			forget(r)
 		}
-		if never := strings.Join(a.Never(), "; "); !strings.Contains("; "+never, what) || !strings.Contains(a.Markdown(), "**Not covered by this run: "+never+".**") {
+		if never := strings.Join(a.Never(), "; "); !strings.Contains("; "+never, what) || !strings.Contains(strings.ReplaceAll(a.Markdown(), "\n", " "), "**Not covered by this run: "+never+".**") {
 			t.Errorf("%s: missing in %s", what, never)
 		}
 	}
@@ -79,7 +86,7 @@ func TestSummaryPage(t *testing.T) {
 	a := whole()
 	text := a.Markdown()
 	for _, want := range []string{"**All checks passed** with 2 of 2 seeds.", "| version | anode 1234, go1 |", "| machine | 2 cores |", "| command | `torture it` |", "| CPU time is limited by | control groups |",
-		"| hours | 1.00 |", "| cut off | 4 | 2 |", "| between prepares | 2 |", "| 11 | 5 | 2 | tapir | toggling | 80ms | many | 1800 | 3 |", "| 50 % | 40 | ok |",
+		"| hours | 1.00 |", "| cut off | 4 | 2 |", "| between prepares | 2 |", "| 11 | plain | 5 | 2 | tapir | toggling | 80ms | many | 1800 | 3 |", "| 50 % | 40 | ok |",
 		"| 10 | clients 2,", "operations of the committed ones | 200; 600 |", "| anomalies | 0 |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("missing: %q", want)
