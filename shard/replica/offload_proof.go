@@ -293,7 +293,7 @@ func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 func (r *Replica) stepAnswer(t Instant, f *wire.Frame) {
 	o, p := &r.offload, &r.offload.proof
 	c := &p.checks[f.Sender]
-	first := c.answered == 0
+	first := c.answered == 0 || c.answered+1 != p.round // after silence
 	c.answered = p.round
 	arrived := f.Op > c.passed && f.Op <= p.round && p.round-f.Op <= silentRounds
 	if arrived {
@@ -311,7 +311,7 @@ func (r *Replica) stepAnswer(t Instant, f *wire.Frame) {
 		r.judgeCopies()
 	case !o.armed || p.testing != OffloadAck || f.Sender != o.term.Leader || f.Incarnation != o.term.Vector[f.Sender]:
 		return
-	case first && !arrived: // the first test comes with this answer
+	case first && !arrived: // a test comes with each answer, and the next shows it
 		p.due = min(p.due, t.Now.Add(proofAgain))
 	default:
 		r.judgeReplies(t, c, arrived)

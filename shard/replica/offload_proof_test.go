@@ -48,6 +48,7 @@ type host struct {
 	armed, paused bool
 	in, out       uint64
 	faults        map[replica.Offloads]string
+	everPaused    bool
 	everFailed    bool
 	// broadcastAt is when an entry was last left to the kernel, and ackedAt when the kernel last
 	// acknowledged one.
@@ -149,7 +150,9 @@ func (hostKernel) Lead(paxos.Arm, []wire.Op) error { return nil }
 func (hostKernel) Broadcast(int) (wire.Addr, bool) { return at(0, 1), true }
 func (hostKernel) Epoch() uint32                   { return 1 }
 func (k hostKernel) Packets() (in, out uint64)     { return k.in, k.out }
-func (k hostKernel) PauseAcks(paused bool)         { k.paused = paused }
+func (k hostKernel) PauseAcks(paused bool) {
+	k.paused, k.everPaused = paused, k.everPaused || paused
+}
 
 func (k hostKernel) Passed(o replica.Offloads, _ bool) { delete(k.faults, o) }
 
@@ -268,5 +271,8 @@ func TestTheNetworkIsNoFaultOfAnOffload(t *testing.T) {
 		g.hosts[dead].dead = false
 		g.run(3 * wire.Second)
 		never(g)
+		if g.hosts[2].everPaused {
+			t.Error("silence has paused the acknowledgements")
+		}
 	}
 }
