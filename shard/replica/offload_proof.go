@@ -346,12 +346,13 @@ func (r *Replica) proofFrame(kind wire.Kind, chosen, op wire.Op) wire.Frame {
 func (r *Replica) sendProof(to wire.ReplicaID, kind wire.Kind, chosen, op wire.Op) {
 	if at := r.cfg.Peers[to]; to != r.cfg.Self && at.IsValid() {
 		f := r.proofFrame(kind, chosen, op)
-		r.queued(r.out.Put(at, &f, r.cfg.Keys.For(kind)))
+		r.sendAlone(at, &f)
 	}
 }
 
-// sendAlone sends a frame in a datagram of its own, because the kernel handles no others. A
-// connection that fails does so again at the end of the turn.
+// sendAlone sends a frame in a datagram of its own, because the kernel handles no others, and
+// so that no frame of the protocol shares its fate. A connection that fails does so again at the
+// end of the turn.
 func (r *Replica) sendAlone(to wire.Addr, f *wire.Frame) {
 	_ = r.flush()
 	r.queued(r.out.Put(to, f, r.cfg.Keys.For(f.Kind)))
