@@ -40,6 +40,12 @@ func LinkAt(index int) (*Link, error) {
 	return linkOf(l.Attrs()), nil
 }
 
+// Removed reports whether an interface is known to exist no longer.
+func Removed(index int) bool {
+	_, err := netlink.LinkByIndex(index)
+	return errors.As(err, new(netlink.LinkNotFoundError))
+}
+
 // LinkNamed returns the interface with a name.
 func LinkNamed(name string) (*Link, error) {
 	l, err := netlink.LinkByName(name)

@@ -259,14 +259,16 @@ func (d *Device) room() int {
 // offers returns what a replica may use now.
 func (d *Device) offers() replica.Offloads { return replica.Offloads(d.offered.Load()) }
 
-// open returns the kernel slot of a replica.
+// open returns the kernel slot of a replica. That takes milliseconds, for which other replicas must
+// not wait. The programs stay loaded while the replica uses the device.
 func (d *Device) open(key bpf.Key) (*bpf.Slot, error) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.kernel == nil {
+	kernel := d.kernel
+	d.mu.Unlock()
+	if kernel == nil {
 		return nil, replica.ErrNoOffload
 	}
-	return d.kernel.Open(key)
+	return kernel.Open(key)
 }
 
 // State describes the device.

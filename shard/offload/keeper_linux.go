@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -55,6 +56,9 @@ type keeper struct {
 	// attaching is reset when the interfaces are no longer those of seen.
 	attaching, repairing backoff
 	seen                 string
+	// retrying spaces the attempts to attach the broadcast. broadcasted is set once it was.
+	retrying    backoff
+	broadcasted bool
 }
 
 func newKeeper(d *Device, native bool) *keeper {
@@ -115,6 +119,9 @@ func (k *keeper) look() {
 		return
 	}
 	s := newSurvey(k.device.home, k.device.allPaths(), k.out.link, k.in.link)
+	if s.unsure && k.in.link != nil {
+		return
+	}
 	k.follow(s)
 	k.repair()
 	if len(s.links) == 0 {
@@ -151,6 +158,8 @@ func (k *keeper) follow(s *survey) {
 		return
 	}
 	switch now := s.find(was.Index); {
+	case now == nil && k.in.resets && !hostnet.Removed(was.Index):
+		// The reset has taken its routes, and to detach would reset it again.
 	case now == nil:
 		k.drop(fmt.Sprintf("%s was removed, or no longer leads to the members", was.Name))
 	case k.out.link != nil && k.out.link.Index != s.links[0].Index && !k.in.resets:
@@ -219,6 +228,7 @@ func (k *keeper) attach(s *survey) bool {
 		if err == nil {
 			k.in, k.missed = in, 0
 			k.epoch++
+			k.awaitNeighbour(s, peers)
 			return true
 		}
 		unproven = unproven || errors.Is(err, bpf.ErrUnproven)
@@ -229,12 +239,25 @@ func (k *keeper) attach(s *survey) bool {
 	return false
 }
 
+// awaitNeighbour waits until a link that may have been reset leads to a member again. A port that
+// spanning tree still blocks has a carrier, and sends frames of its own.
+func (k *keeper) awaitNeighbour(s *survey, peers []netip.Addr) {
+	for until := time.Now().Add(linkPatience); k.in.resets && len(peers) > 0 && time.Now().Before(until) && !k.device.left(); {
+		if hops, err := hostnet.NextHops(k.in.link, s.routes); err != nil || len(hops) > 0 {
+			return
+		}
+		_ = k.kernel.Prove(k.in.link.Index, k.in.mode, peers...) // makes the host ask for them
+		time.Sleep(carrierEvery)
+	}
+}
+
 // offer attaches the broadcast where most members are reached, and lets the replicas use what is
 // attached.
 func (k *keeper) offer(s *survey) {
 	d, out := k.device, s.links[0]
 	works := replica.OffloadAck | replica.OffloadQuorum
-	if k.out.link == nil || k.out.link.Index != out.Index {
+	if k.out.link == nil || k.out.link.Index != out.Index || k.out.err != nil && k.retrying.due() {
+		k.retrying.tried()
 		k.out.close()
 		k.out.link = out
 		k.out.attachment, k.out.err = k.kernel.AttachBroadcast(out.Index)
@@ -254,6 +277,11 @@ func (k *keeper) offer(s *survey) {
 	}
 	k.state.Device, k.state.AttachMode = k.in.link.Name, k.in.mode.String()
 	k.state.Why, k.state.Fault, k.state.Settled = "", "", true
+	if k.out.err == nil {
+		k.retrying, k.broadcasted = backoff{}, true
+	} else if k.broadcasted {
+		k.state.Fault = k.state.NoBroadcast
+	}
 	d.set(k.kernel, works, k.state)
 	if old.epoch == 0 {
 		close(d.attached)

@@ -156,14 +156,11 @@ func (l *Replica) shut() error {
 	if l.slot == nil {
 		return nil
 	}
-	if err := l.unpin(); err != nil {
-		return err
-	}
-	slot := l.slot
+	slot, unpinned := l.slot, l.unpin()
 	l.slot, l.led, l.reachable = nil, nil, false
 	slot.Fence()
 	l.acked = max(l.acked, slot.AckedAt())
-	return slot.Close()
+	return errors.Join(unpinned, slot.Close())
 }
 
 // Close fences and removes the slot, and leaves the interface. The replica must have ended. If keep

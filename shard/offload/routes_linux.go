@@ -26,6 +26,8 @@ type survey struct {
 	// through the first. If there is none, err says why.
 	links []*hostnet.Link
 	err   error
+	// unsure is set if the kernel could not be asked, for instance for lack of file descriptors.
+	unsure bool
 }
 
 // newSurvey looks up the routes. attached are the interfaces that have the programs now, the one
@@ -86,7 +88,9 @@ func (s *survey) ranked(kept []int) []int {
 func (s *survey) add(index int) {
 	l, err := hostnet.LinkAt(index)
 	switch {
-	case err != nil || s.find(index) != nil: // it has been removed, or is known
+	case err != nil:
+		s.unsure = s.unsure || !hostnet.Removed(index)
+	case s.find(index) != nil:
 	case !l.Ethernet:
 		s.err = fmt.Errorf("the members are reached through %s: %w", l.Name, errTunnel)
 	default:

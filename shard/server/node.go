@@ -157,8 +157,9 @@ func (n *Node) begin(ctx, run context.Context) error {
 	if err := n.openAdmin(ctx, run); err != nil {
 		return err
 	}
-	// To load the kernel programs takes a second of processor time. Saved data comes first.
-	dataFirst := all && number != 0 && n.cfg.Durability != Memory
+	// To load the kernel programs takes a second of processor time. Saved data comes first,
+	// unless the link may be reset: then the replicas must not take part yet.
+	dataFirst := all && number != 0 && n.cfg.Durability != Memory && !n.cfg.NativeXDP
 	switch {
 	case !all:
 		n.setNoDevice("not all names of the configuration are resolved yet")
