@@ -72,7 +72,7 @@ func boot(t *testing.T, k kernel, program string) *guest {
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait(); close(ended) }()
 	t.Cleanup(func() {
-		<-ended // the end of the test kills qemu
+		_ = <-ended // the end of the test kills qemu
 		if t.Failed() {
 			t.Log("the console ends with:\n" + run(t, "tail", "-n", "40", console))
 		}
