@@ -40,13 +40,25 @@ PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n :
 SLOWEST = ./cmd/anode ./shard/server
 
 # These tests compute for many seconds each. `make slow` runs them.
-LONG_TESTS := ^Test(Explore|StrangeMessages|TheThrottleEndsAlthoughAFollowerIsLate|AFutileThrottleEnds|TwoColdStartsAtOnce|Swarm|Rollback|CutRuns|AGroupIsLost|AllDownAtOnce|ContentionCostsLessThanOneRetryPerCommit)$$
-LONG_PACKAGES := ./paxos ./bench/lab/sim
+LONG := Explore StrangeMessages TheThrottleEndsAlthoughAFollowerIsLate AFutileThrottleEnds TwoColdStartsAtOnce \
+	EveryIgnoredMessageIsCounted AFollowerCatchesUpUnderHeavyLoad HandKnowsTheLibrarysBytes \
+	Swarm Rollback CutRuns AGroupIsLost AllDownAtOnce ContentionCostsLessThanOneRetryPerCommit PowerLoss \
+	SameSeedSameTrace ARunThatMeetsNothingFails TwoPowerCuts StateWordIsExhausted AThousandClientsVanish \
+	NoTransactionIsSplitByAPowerCut APowerCutLosesWholeTransactions APowerCutOfAllHosts ManyLargeReadsAreAllAnswered \
+	BackupsUnderLoad PrometheusWatchesACluster DisksThatTakeNoWrites KeysAreChanged BenchOfProcesses \
+	HistoryThroughRedis StaleReadsCaught RegistersPieces
+alternatives   = ^Test($(subst $() ,|,$(strip $(1))))$$
+LONG_TESTS    := $(call alternatives,$(LONG))
+LONG_PACKAGES := ./cmd/anode ./shard/server ./paxos ./paxos/wire ./txn/twopc/leader ./bench/lab/sim ./bench/history ./bench/check
+# `make bpf-test` runs these long tests, and these packages, which need root for nearly everything.
+ROOT_TESTS    := $(call alternatives,NothingHostileIsTaken ModelAndProgramsAgree)
+ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
 
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
 test: ## run all tests but the slow ones; takes a few minutes
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip '$(LONG_TESTS)' $(SLOWEST) ./...
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip '$(LONG_TESTS)|$(ROOT_TESTS)' $(SLOWEST) \
+	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$')
 
 .PHONY: vet
 vet: ## run go vet
@@ -58,7 +70,7 @@ SLOW_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^//go:buil
 .PHONY: slow
 slow: ## run the tests that are too slow for make test; needs root, and a skipped test fails
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -tags slow -run '^TestSlow' $(SLOW_PACKAGES)
-	$(GO) test -vet=off -run '$(LONG_TESTS)' $(LONG_PACKAGES)
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -run '$(LONG_TESTS)' $(LONG_PACKAGES)
 
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
