@@ -83,6 +83,7 @@ func TestOnlyConfirmedSizesAreUsed(t *testing.T) {
 		"Ethernet and IPv6":          {1452, 1452, Path{1452, true, false}},
 		"jumbo frames":               {8972, 8972, Path{8972, true, false}},
 		"jumbo frames on one host":   {8972, 1472, Path{1472, true, true}},
+		"no limit on this host":      {MaxCut, 1472, Path{1472, true, true}},
 		"a tunnel on the way":        {1472, 1392, Path{1320, true, true}},
 		"a tunnel on this host":      {1392, 1392, Path{1320, true, false}},
 		"the smallest MTU of IPv6":   {1452, 1232, Path{Safe, true, true}},
