@@ -69,18 +69,19 @@ func boot(t *testing.T, k kernel, program string) *guest {
 	}
 	cmd.Stderr = t.Output()
 	must(t, cmd.Start())
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait(); close(ended) }()
+	var exit error
+	ended := make(chan struct{})
+	go func() { exit = cmd.Wait(); close(ended) }()
 	t.Cleanup(func() {
-		_ = <-ended // the end of the test kills qemu
+		<-ended // the end of the test kills qemu
 		if t.Failed() {
 			t.Log("the console ends with:\n" + run(t, "tail", "-n", "40", console))
 		}
 	})
 	await(t, "the guest has booted", func() error {
 		select {
-		case err := <-ended:
-			t.Fatalf("qemu has ended: %v", err)
+		case <-ended:
+			t.Fatalf("qemu has ended: %v", exit)
 		default:
 		}
 		_, err := g.try("true")
