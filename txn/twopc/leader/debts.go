@@ -76,7 +76,10 @@ func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if !h.host.IsValid() || !silent || inquiry == nil || inquiry.late || l.now.Sub(inquiry.begun) > promptRecovery {
 		return
 	}
-	l.debts.add(l.now, h)
+	// No coordinator can delay the inquiry for longer. Beyond it, an outage is to blame.
+	if l.now.Sub(h.since) <= (patienceFactor+2)*l.cfg.RecoverAfter+promptRecovery {
+		l.debts.add(l.now, h)
+	}
 }
 
 // add adds the time for which a host has held locks. Locks that it held at the same time count

@@ -108,3 +108,21 @@ func TestLocksThatAreLeftBehindDoNotStopOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestLocksThatOutlastAnOutageAreNoDebt(t *testing.T) {
+	o := newPeer(t)
+	o.sendFrom(mallory, wire.KindPrepare, among(1000, writes("x"), 5))
+	o.flush()
+	asked := o.pass(7 * wire.Second)
+	if len(asked) == 0 {
+		t.Fatal("the leader asks nobody")
+	}
+	o.found(5, twopc.InquiryReply{ID: tid(1000), Status: txn.StatusRefused})
+	o.flush()
+	o.replies = nil
+	o.sendFrom(mallory, wire.KindPrepare, among(1001, writes("x"), 5))
+	o.flush()
+	if len(o.replies) == 0 || o.replies[0].Kind != wire.KindTxnReply {
+		t.Errorf("after the outage the host may not prepare: %+v", o.replies)
+	}
+}
