@@ -1,9 +1,11 @@
 package client_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -16,8 +18,11 @@ func silentAt(t *testing.T, host string) string {
 	var err error
 	for range 20 {
 		var tcp net.Listener
-		if tcp, err = net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
+		tcp, err = net.Listen("tcp", net.JoinHostPort(host, "0"))
+		if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
 			t.Skipf("this machine lacks %s: %v", host, err)
+		} else if err != nil {
+			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = tcp.Close() })
 		var udp net.PacketConn

@@ -8,7 +8,11 @@
 // see. Nodes open streams to nodes, and clients to nodes; nobody opens one to a client. Both ends
 // prove that they have the key of the cluster. Like datagrams, the content of a stream may be lost:
 // every queue is bounded, and what exceeds the bound is dropped. If a node accepts no connections
-// from another node, frames go there in fragments. [ListenUDP] opens a socket without streams.
+// from another node, frames go there in fragments. [ListenDatagrams] opens a socket without
+// streams.
+//
+// These sockets probe the path to each peer, and cut larger datagrams into pieces that it carries.
+// Only [ListenUDP] sends every datagram as it is.
 //
 // A client that cannot use UDP sends all its datagrams through tunnels: one TCP connection to the
 // [Gateway] of each node. See [OpenTCP] and [OpenAuto].

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"syscall"
 	"time"
@@ -155,7 +154,7 @@ func (c *dualConn) Send(batch []Datagram) error {
 // answer is too large for a datagram and the client has not taken most of the earlier ones, or if
 // too much waits for all clients together.
 func (c *dualConn) HasRoom(to wire.Addr, bytes int) bool {
-	return bytes <= c.limit || c.streams.wantsAnswer(netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), bytes)
+	return bytes <= c.limit || c.streams.wantsAnswer(unmapped(to), bytes)
 }
 
 // takesHashed reports whether a datagram goes to a connection whose ends have agreed on
@@ -163,7 +162,7 @@ func (c *dualConn) HasRoom(to wire.Addr, bytes int) bool {
 func (c *dualConn) takesHashed(d Datagram) bool {
 	c.streams.mu.Lock()
 	defer c.streams.mu.Unlock()
-	p := c.streams.peers[netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())]
+	p := c.streams.peers[unmapped(d.Addr)]
 	return d.size() > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
 }
 
@@ -191,7 +190,7 @@ func (c *dualConn) addLarge(d *Datagram) error {
 		return fmt.Errorf("send on a stream of %v: %w", c.Local(), err)
 	}
 	c.streamed(d)
-	next := addressed{to: netip.AddrPortFrom(d.Addr.Addr().Unmap(), d.Addr.Port())}
+	next := addressed{to: unmapped(d.Addr)}
 	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d) {
 		next.datagram = c.large[n-1].datagram
 	} else {

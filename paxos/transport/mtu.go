@@ -16,8 +16,7 @@ const (
 )
 
 // BytesAt returns the size of the largest datagram that the interface with this address sends
-// without fragmentation. If one fragment is lost the whole datagram is, and the offload rejects
-// fragments.
+// in one packet. The path to a peer may carry less, see [PathFinder].
 func BytesAt(local netip.Addr) int {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -49,7 +48,7 @@ func has(i *net.Interface, addr netip.Addr) bool {
 // BytesTo returns the size of the largest datagram to use for all of the addresses. If all of them
 // belong to this machine, it is what their interfaces carry, and otherwise [LimitBytes]: the path
 // to another machine may have a smaller MTU than the local interface, and every large datagram
-// would be lost without an error.
+// would then travel in pieces.
 func BytesTo(remote []wire.Addr) int {
 	if len(remote) == 0 {
 		return LimitBytes
