@@ -76,36 +76,7 @@ func TestMemoryPerKey(t *testing.T) {
 	runtime.KeepAlive(s)
 }
 
-func TestLongValuesAreReusedAfterTheirSnapshots(t *testing.T) {
-	if wrong := reuseAfterSnapshots(); wrong != "" {
-		t.Error(wrong)
-	}
-}
-
-// reuseAfterSnapshots removes a long value that two snapshots have. Its memory is reused when both
-// are released, and not before.
-func reuseAfterSnapshots() string {
-	s, op := New(), wire.Op(0)
-	write := func(key string) *byte {
-		op++
-		put(s, key, strings.Repeat(key, longBytes+1), op)
-		v, _ := s.Latest([]byte(key))
-		return &v.Value[0]
-	}
-	old := write("a")
-	first, second := s.Snapshot(), s.Snapshot()
-	write("a")
-	s.Collect(Now)
-	if s.Release(second); write("b") == old {
-		return "a value of a snapshot is overwritten"
-	}
-	if s.Release(first); write("c") != old {
-		return "the value is not reused"
-	}
-	return ""
-}
-
-// The values that only wait for reuse do not count as live memory.
+// A store that shrinks keeps no more of its long values than fit into the pool.
 func TestTheCollectorFreesSpareValues(t *testing.T) {
 	s, value := New(), strings.Repeat("x", 30_000)
 	before := heapBytes()
@@ -113,7 +84,8 @@ func TestTheCollectorFreesSpareValues(t *testing.T) {
 		put(s, "k", value, op+1)
 	}
 	s.Collect(Now)
-	if held := heapBytes() - before; held > keptValueBytes+1<<20 || s.pool.spare.pop() != nil {
+	if held := heapBytes() - before; held > keptValueBytes+1<<20 {
 		t.Errorf("%d bytes are held", held)
 	}
+	runtime.KeepAlive(s)
 }

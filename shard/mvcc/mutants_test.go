@@ -99,7 +99,3 @@ func TestMutantIndexLeavesGap(t *testing.T) {
 		return ""
 	})
 }
-
-func TestMutantUnsharedEarly(t *testing.T) {
-	mutant.Catch(t, "unshared-early", "two snapshots in shard/mvcc", reuseAfterSnapshots)
-}

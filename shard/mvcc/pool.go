@@ -1,10 +1,5 @@
 package mvcc
 
-import (
-	"unsafe"
-	"weak"
-)
-
 // The number of free values and histories that a pool keeps. Versions are removed some time after
 // they were replaced, so the pool must even out a rate of writes that varies. keptValueBytes bounds
 // the values together.
@@ -18,18 +13,12 @@ const (
 // an eighth of a large one.
 const wastedBytes = 2048
 
-// longBytes is the size from which a value is worth a weak pointer.
-const longBytes = 8 << 10
-
 // pool keeps the memory of removed versions for new ones. A store whose keys are overwritten at a
 // steady rate allocates nothing.
 type pool struct {
 	values    [][]byte
 	bytes     int // the capacity of values
 	histories []*history
-	// spare has the long values for which values had no room. shared has those that a snapshot may
-	// still read.
-	spare, shared weakValues
 }
 
 // getValue returns an empty slice with room for n bytes.
@@ -41,11 +30,6 @@ func (p *pool) getValue(n int) []byte {
 		p.bytes -= cap(value)
 		// A slice of another size is dropped, because the sizes of the values have changed.
 		if fits(value, n) {
-			return value
-		}
-	}
-	if n >= longBytes {
-		if value := p.spare.pop(); fits(value, n) {
 			return value
 		}
 	}
@@ -61,47 +45,7 @@ func (p *pool) putValue(value []byte) {
 	if n := cap(value); n > 0 && p.bytes+n <= keptValueBytes && len(p.values) < keptValues {
 		p.values = append(p.values, value[:0])
 		p.bytes += n
-	} else {
-		p.spare.push(value)
 	}
-}
-
-// putShared returns a value that no version uses any more, but perhaps a snapshot.
-func (p *pool) putShared(value []byte) { p.shared.push(value) }
-
-// unshare frees the values of putShared. No snapshot may be held.
-func (p *pool) unshare() {
-	p.spare = append(p.spare, p.shared...)
-	p.spare = p.spare[max(0, len(p.spare)-keptValues):]
-	p.shared = nil
-}
-
-// weakValues is a stack of long values. The garbage collector frees them as if it did not exist, so
-// they need no limit in bytes.
-type weakValues []weakValue
-
-type weakValue struct {
-	first    weak.Pointer[byte]
-	capacity int
-}
-
-// push adds a value, unless it is short or the stack is full.
-func (w *weakValues) push(value []byte) {
-	if cap(value) >= longBytes && len(*w) < keptValues {
-		*w = append(*w, weakValue{weak.Make(unsafe.SliceData(value)), cap(value)})
-	}
-}
-
-// pop returns an empty slice with the memory of the last value that still exists, or nil.
-func (w *weakValues) pop() []byte {
-	for n := len(*w); n > 0; n-- {
-		last := (*w)[n-1]
-		*w = (*w)[:n-1]
-		if first := last.first.Value(); first != nil {
-			return unsafe.Slice(first, last.capacity)[:0]
-		}
-	}
-	return nil
 }
 
 // getHistory returns an empty history.

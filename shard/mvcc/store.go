@@ -144,8 +144,6 @@ func (s *Store) discard(v *stored) {
 	}
 	if v.at().Compare(s.shared.last) > 0 {
 		s.pool.putValue(v.memory())
-	} else {
-		s.pool.putShared(v.memory())
 	}
 }
 
@@ -185,8 +183,6 @@ func (s *Store) Release(snapshot *Reader) {
 	s.shared = held{}
 	if n := len(s.held); n > 0 {
 		s.shared = s.held[n-1]
-	} else {
-		s.pool.unshare()
 	}
 }
 
