@@ -358,7 +358,7 @@ func (l *loop) carryOut() int {
 			Body:   m.Body,
 		}
 		// The coordinator repeats what is lost here, as it does for what the network loses.
-		_ = l.out.Borrow(l.addrs[m.To.Group][m.To.Replica:][:1], &f, l.keys.Client)
+		_ = l.out.Put(l.addrs[m.To.Group][m.To.Replica], &f, l.keys.Client)
 	}
 	_ = l.out.Flush(l.conn)
 	for i := range r.Done {

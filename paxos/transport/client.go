@@ -142,7 +142,7 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 			c.direct = append(c.direct, *d)
 		}
 		if tcp {
-			c.tunnelTo(p.node).send(d.Addr.Port()-p.node.base.Port(), d.joined().Data)
+			c.tunnelTo(p.node).send(d.Addr.Port()-p.node.base.Port(), d.Data)
 		}
 	}
 	return first
@@ -249,12 +249,6 @@ func (c *ClientConn) takesHashed(d Datagram) bool {
 		return n.tunnel != nil && n.tunnel.hashed.Load()
 	}
 	return c.udp.takesHashed(d)
-}
-
-func (c *ClientConn) takesSplit(d *Datagram) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.udp != nil && !c.port(d.Addr).node.fallback && c.udp.takesSplit(d)
 }
 
 // Local returns the address of the UDP socket. It is invalid if there is none.

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -35,28 +34,6 @@ var (
 type Datagram struct {
 	Addr wire.Addr
 	Data []byte
-	// rest continues Data. An Outbox sets it only for a splitSender.
-	rest []byte
-}
-
-// size returns the length of a datagram that is to be sent.
-func (d *Datagram) size() int { return len(d.Data) + len(d.rest) }
-
-// joined returns a datagram that is to be sent, in one piece.
-func (d *Datagram) joined() Datagram {
-	if d.rest == nil {
-		return *d
-	}
-	return Datagram{Addr: d.Addr, Data: slices.Concat(d.Data, d.rest)}
-}
-
-// Adopter is implemented by a Conn that can give away the memory of large frames, which saves the
-// receiver a copy.
-type Adopter interface {
-	// Adopt takes the body of a frame from the last Recv. It returns the whole frame, which then
-	// belongs to the caller, who frees it with [wire.PutBuffer]. It returns nil if the frame has no
-	// memory of its own, or was adopted before. Only the goroutine that calls Recv may call it.
-	Adopt(body []byte) (frame []byte)
 }
 
 // Sender is the sending half of a [Conn].
@@ -69,7 +46,7 @@ type Sender interface {
 type Conn interface {
 	// Recv fills into with the datagrams that have arrived and returns their number. If there are
 	// none, it waits for the first one. It returns 0 after the given time, or after Wake. The data
-	// is valid until the next Recv, and the caller may overwrite it until then. See also [Adopter].
+	// is valid until the next Recv, and the caller may overwrite it until then.
 	Recv(into []Datagram, wait time.Duration) (int, error)
 	// Send sends a batch in order. It does not keep the batch. Datagrams that the network rejects
 	// are dropped and counted. The error is that of the first datagram that can never be sent.

@@ -122,11 +122,6 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 	return n + m, nil
 }
 
-// Adopt implements [Adopter].
-func (c *dualConn) Adopt(body []byte) []byte { return c.streams.inbox.adopt(body) }
-
-func (c *dualConn) takesSplit(d *Datagram) bool { return d.size() > c.limit }
-
 func (c *dualConn) Send(batch []Datagram) error {
 	var first error
 	note := func(err error) {
@@ -136,7 +131,7 @@ func (c *dualConn) Send(batch []Datagram) error {
 	}
 	begin := 0
 	for i := range batch {
-		if batch[i].size() <= c.limit {
+		if len(batch[i].Data) <= c.limit {
 			continue
 		}
 		if begin < i {
@@ -163,7 +158,7 @@ func (c *dualConn) takesHashed(d Datagram) bool {
 	c.streams.mu.Lock()
 	defer c.streams.mu.Unlock()
 	p := c.streams.peers[unmapped(d.Addr)]
-	return d.size() > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
+	return len(d.Data) > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
 }
 
 // sendLarge passes the large datagrams of a Send to the streams, those for one address together.
@@ -194,7 +189,7 @@ func (c *dualConn) addLarge(d *Datagram) error {
 	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d) {
 		next.datagram = c.large[n-1].datagram
 	} else {
-		next.datagram = &largeDatagram{source: *d}
+		next.datagram = &largeDatagram{source: d.Data}
 	}
 	c.large = append(c.large, next)
 	return nil
@@ -202,8 +197,8 @@ func (c *dualConn) addLarge(d *Datagram) error {
 
 // sendable returns an error for a datagram that no network could deliver.
 func sendable(d *Datagram, v4 bool, limit int) error {
-	if d.size() > limit {
-		return fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, d.size(), d.Addr, limit)
+	if len(d.Data) > limit {
+		return fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, len(d.Data), d.Addr, limit)
 	}
 	ip := d.Addr.Addr().Unmap()
 	if !ip.IsValid() || ip.Is4() != v4 || ip.Zone() != "" || d.Addr.Port() == 0 {

@@ -77,18 +77,6 @@ func (p *gatewayPort) PathTo(node wire.Addr, bytes int) Path {
 	return Path{Bytes: MaxDatagram}
 }
 
-// Adopt implements [Adopter].
-func (p *gatewayPort) Adopt(body []byte) []byte {
-	if p.dual == nil {
-		return nil
-	}
-	return p.dual.Adopt(body)
-}
-
-func (p *gatewayPort) takesSplit(d *Datagram) bool {
-	return !wire.IsTunneled(d.Addr) && p.dual != nil && p.dual.takesSplit(d)
-}
-
 func (p *gatewayPort) takesHashed(d Datagram) bool {
 	if !wire.IsTunneled(d.Addr) {
 		return p.dual != nil && p.dual.takesHashed(d)

@@ -27,7 +27,7 @@ func TestFramesAreHashedIfAllReceiversKnowThat(t *testing.T) {
 			addrs = append(addrs, c.Local())
 		}
 		out, f := NewOutbox(0), wire.Frame{Header: wire.Header{Kind: kind}, Body: make([]byte, 30_000)}
-		if out.Borrow(addrs, &f, testKeys.For(kind)) != nil || out.Flush(from) != nil {
+		if out.PutAll(addrs, &f, testKeys.For(kind)) != nil || out.Flush(from) != nil {
 			t.Fatal("it is not sent")
 		}
 		for _, c := range to {

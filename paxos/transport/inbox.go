@@ -35,8 +35,7 @@ type inbox struct {
 	received, bytes atomic.Uint64
 	// some is the length of items. It is read without the lock.
 	some atomic.Int32
-	// popped has the frames that pop has returned, or nil for those that were adopted. Only the
-	// owner uses it.
+	// popped has the memory of the frames that pop has returned. Only the owner uses it.
 	popped [][]byte
 
 	mu    sync.Mutex
@@ -184,7 +183,7 @@ func (b *inbox) pop(into []Datagram) (n int) {
 		}
 		into[n] = Datagram{Addr: r.from, Data: r.data}
 		b.bytes.Add(uint64(len(r.data)))
-		b.popped = append(b.popped, r.buffer[:len(r.data)])
+		b.popped = append(b.popped, r.buffer)
 		b.free(r)
 		*r = reception{}
 	}
@@ -192,17 +191,6 @@ func (b *inbox) pop(into []Datagram) (n int) {
 	b.some.Add(int32(-n))
 	b.items = append(b.items[:0], b.items[n:]...)
 	return n
-}
-
-// adopt implements [Adopter].
-func (b *inbox) adopt(body []byte) []byte {
-	for i, frame := range b.popped {
-		if len(body) > 0 && len(frame) == wire.HeaderSize+len(body) && &frame[wire.HeaderSize] == &body[0] {
-			b.popped[i] = nil
-			return frame
-		}
-	}
-	return nil
 }
 
 // release frees the memory of the frames that pop has returned.

@@ -37,7 +37,6 @@ type Outbox struct {
 	store buffers
 	// unsealed has the large frames. Their kind of MAC depends on the Sender.
 	unsealed []unsealed
-	borrowed []borrowed
 }
 
 // unsealed is a frame without its MAC. It is alone in the datagrams queue[from:to].
@@ -196,7 +195,6 @@ func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil
 	}
-	o.completeBorrowed(conn)
 	o.sealLarge(conn)
 	err := conn.Send(o.queue)
 	for _, b := range o.inUse {

@@ -122,7 +122,7 @@ func (c *sizedConn) PathTo(node wire.Addr, bytes int) Path {
 func (c *sizedConn) streamed(d *Datagram) {
 	now := c.lock()
 	defer c.unlock(now)
-	c.paths.Fit(now, unmapped(d.Addr), wire.KindOf(d.Data), d.size())
+	c.paths.Fit(now, unmapped(d.Addr), wire.KindOf(d.Data), len(d.Data))
 }
 
 func isLarge(d Datagram) bool { return len(d.Data) > pathmtu.Floor }

@@ -84,10 +84,10 @@ func writeNow(conn net.Conn, frames []*largeDatagram) (written int) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		var lengths [sendBatch][lengthBytes]byte
-		var parts [sendBatch][3]unix.Iovec
+		var parts [sendBatch][2]unix.Iovec
 		for i, f := range frames {
-			binary.LittleEndian.PutUint32(lengths[i][:], uint32(f.source.size()))
-			for k, part := range [...][]byte{lengths[i][:], f.source.Data, f.source.rest} {
+			binary.LittleEndian.PutUint32(lengths[i][:], uint32(len(f.source)))
+			for k, part := range [...][]byte{lengths[i][:], f.source} {
 				parts[i][k].Base = unsafe.SliceData(part)
 				parts[i][k].SetLen(len(part))
 			}

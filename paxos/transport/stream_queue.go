@@ -34,13 +34,12 @@ type peer struct {
 // largeDatagram is a datagram that may be sent to several peers. source is the caller's data, and
 // data a copy of it.
 type largeDatagram struct {
-	source Datagram
-	data   []byte
+	source, data []byte
 }
 
 // of reports whether the datagram was made from the same memory.
 func (p *largeDatagram) of(d *Datagram) bool {
-	return p.source.size() == d.size() && len(d.Data) > 0 && &p.source.Data[0] == &d.Data[0]
+	return len(p.source) == len(d.Data) && len(d.Data) > 0 && &p.source[0] == &d.Data[0]
 }
 
 // connected sets the connection on which to send. The newest one is used, because an older one may
@@ -65,10 +64,10 @@ func (s *streams) send(to wire.Addr, batch []*largeDatagram) error {
 		written = writeNow(c.conn, batch)
 		c.used()
 	}
-	for ; len(batch) > 0 && written >= lengthBytes+batch[0].source.size(); batch = batch[1:] {
-		written -= lengthBytes + batch[0].source.size()
+	for ; len(batch) > 0 && written >= lengthBytes+len(batch[0].source); batch = batch[1:] {
+		written -= lengthBytes + len(batch[0].source)
 		s.counters.sent.Add(1)
-		s.counters.sentBytes.Add(uint64(batch[0].source.size()))
+		s.counters.sentBytes.Add(uint64(len(batch[0].source)))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,18 +102,18 @@ func (s *streams) idleStream(to wire.Addr) *stream {
 // room. It is also dropped if the same one is already in the queue, so that repeated requests add
 // no load. It is called with mu held.
 func (s *streams) enqueue(to wire.Addr, large *largeDatagram) bool {
-	p := s.peer(to, !s.isClient() && wire.KindOf(large.source.Data).ToClient())
+	p := s.peer(to, !s.isClient() && wire.KindOf(large.source).ToClient())
 	if p == nil {
 		s.counters.sendDrops.Add(1)
 		return false
 	}
 	defer s.removeIfUnused(p)
-	if n := large.source.size(); p.bytes+n > maxPeerBytes || !s.hasRoom(p, n) || p.holds(&large.source) {
+	if n := len(large.source); p.bytes+n > maxPeerBytes || !s.hasRoom(p, n) || p.holds(large.source) {
 		s.counters.sendDrops.Add(1)
 		return false
 	}
 	if large.data == nil {
-		large.data = bytes.Join([][]byte{large.source.Data, large.source.rest}, nil)
+		large.data = bytes.Clone(large.source)
 	}
 	p.queue = append(p.queue, large.data)
 	p.bytes += len(large.data)
@@ -162,11 +161,8 @@ func (s *streams) waiting(clients bool, on netip.Addr) (all, host int) {
 }
 
 // holds reports whether the queue contains the same datagram.
-func (p *peer) holds(d *Datagram) bool {
-	return slices.ContainsFunc(p.queue, func(waits []byte) bool {
-		n := len(d.Data)
-		return len(waits) == d.size() && wire.SameContent(waits[:n], d.Data) && bytes.Equal(waits[n:], d.rest)
-	})
+func (p *peer) holds(data []byte) bool {
+	return slices.ContainsFunc(p.queue, func(waits []byte) bool { return wire.SameContent(waits, data) })
 }
 
 // peer returns the state of an address, or nil if too many addresses are known already. It is

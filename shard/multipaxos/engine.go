@@ -250,12 +250,6 @@ func (e *Engine) SetRoom(room func(to wire.Addr, bytes int) bool) { e.leader.Set
 // SetPathBytes is that of [paxos.Core].
 func (e *Engine) SetPathBytes(bytes int) { e.core.SetPathBytes(bytes) }
 
-// SetAdopt sets the function that takes over the memory of a large frame. See [replica.Adopting].
-func (e *Engine) SetAdopt(adopt func(body []byte) []byte) {
-	e.core.SetAdopt(adopt)
-	e.leader.SetAdopt(adopt)
-}
-
 // ArmConfig returns the arguments for the offload, and whether it may act.
 func (e *Engine) ArmConfig() (paxos.Arm, bool) { return e.core.ArmConfig() }
 

@@ -25,3 +25,11 @@ func (r *Replica) FastPath() OffloadStats { return r.Offload() }
 //
 // Deprecated: Use [Replica.AfterWait].
 func (r *Replica) Rise() { r.AfterWait() }
+
+// Adopting is implemented by an engine that asks for the memory of frames. It gets a function that
+// returns nil.
+//
+// Deprecated: Copy the frame.
+type Adopting interface {
+	SetAdopt(adopt func(body []byte) []byte)
+}

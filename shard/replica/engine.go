@@ -15,10 +15,9 @@ type Instant struct {
 // Engine is the protocol of one replica. It has no clock, network or disk of its own. One goroutine
 // calls it. After every step the caller carries out Ready until it reports no more duties.
 //
-// An engine may also implement [Adopting], [Offloadable], [Journaled] and [DiskCounting].
+// An engine may also implement [Offloadable], [Journaled] and [DiskCounting].
 type Engine interface {
-	// Step handles a frame whose cluster, shard and MAC have been checked. It must not keep f.Body,
-	// unless it adopts the frame.
+	// Step handles a frame whose cluster, shard and MAC have been checked. It must not keep f.Body.
 	Step(t Instant, from wire.Addr, f wire.Frame)
 	// Tick passes the time.
 	Tick(t Instant)
@@ -38,13 +37,6 @@ type Engine interface {
 	// Wall returns the time by the wall clocks of the shard, in nanoseconds since the Unix epoch.
 	// Only a leader that serves knows it; others return 0.
 	Wall() int64
-}
-
-// Adopting is implemented by an engine that can keep large frames in place of copies.
-type Adopting interface {
-	// SetAdopt sets a function like that of a transport.Adopter. The engine may call it during
-	// Step, with the body of that frame.
-	SetAdopt(adopt func(body []byte) []byte)
 }
 
 // Offloadable is implemented by an engine whose log the kernel can serve, see [Offload].

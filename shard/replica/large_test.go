@@ -23,13 +23,7 @@ func (e *reusing) Ready(replica.Instant) replica.Ready {
 	return replica.Ready{Send: []paxos.Envelope{{To: 1, Frame: accept}}, More: e.sent < 2}
 }
 
-func TestLargeEntriesLeaveBeforeTheNextReady(t *testing.T) {
-	if wrong := reuseEntries(t); wrong != "" {
-		t.Error(wrong)
-	}
-}
-
-func reuseEntries(t *testing.T) string {
+func TestAnEngineMayReuseWhatItHasSent(t *testing.T) {
 	cfg := replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1), at(0, 2)}, DatagramBytes: 1400}
 	conn := &post{}
 	r := replica.New(cfg, &reusing{}, &replica.MemoryDisk{}, replica.UserSpace{})
@@ -38,8 +32,7 @@ func reuseEntries(t *testing.T) string {
 	}
 	for i, d := range conn.sent {
 		if !bytes.Equal(d.Data[wire.HeaderSize:], bytes.Repeat([]byte{byte(i + 1)}, 30_000)) {
-			return "an entry was overwritten before it was sent"
+			t.Error("an entry was overwritten before it was sent")
 		}
 	}
-	return ""
 }

@@ -23,7 +23,3 @@ func TestMutantFreedUnsaved(t *testing.T) {
 func TestMutantBroadcastByTCP(t *testing.T) {
 	mutant.Catch(t, "broadcast-by-tcp", "entries of several sizes", func() string { return broadcastSizes(t) })
 }
-
-func TestMutantBorrowedTooLong(t *testing.T) {
-	mutant.Catch(t, "borrowed-too-long", "an engine that reuses memory", func() string { return reuseEntries(t) })
-}

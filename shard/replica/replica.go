@@ -293,7 +293,7 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if d.Fence && r.offload.engine != nil {
 		r.offload.engine.Drained(t, d.acknowledged)
 	}
-	if err = r.returnBorrowed(); d.Flush && err == nil {
+	if d.Flush {
 		err = r.flush()
 	}
 	return d.Fence || d.More || r.offload.rearm, err
@@ -321,7 +321,7 @@ func (r *Replica) use(engine Engine) {
 	r.engine = engine
 	engine.SetRoom(r.hasRoom)
 	if e, ok := engine.(Adopting); ok {
-		e.SetAdopt(r.adopt)
+		e.SetAdopt(func([]byte) []byte { return nil })
 	}
 	if r.offload.engine, _ = engine.(Offloadable); r.offload.engine != nil {
 		r.offload.engine.SetClaim(r.claim)
@@ -369,12 +369,12 @@ func (r *Replica) send(e paxos.Envelope) {
 	if e.To != paxos.Everyone && !r.cfg.Peers[e.To].IsValid() {
 		r.counters.NoAddress++
 	} else if e.To != paxos.Everyone {
-		err = r.out.Borrow(r.cfg.Peers[e.To:e.To+1], &e.Frame, key)
+		err = r.out.Put(r.cfg.Peers[e.To], &e.Frame, key)
 	} else if via, ok := r.broadcast(&e.Frame); ok {
 		e.Frame.Flags |= wire.FlagBroadcast
 		err = r.out.Put(via, &e.Frame, key)
 	} else {
-		err = r.out.Borrow(r.others, &e.Frame, key)
+		err = r.out.PutAll(r.others, &e.Frame, key)
 	}
 	r.queued(err)
 }

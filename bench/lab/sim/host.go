@@ -239,7 +239,7 @@ func (s *hosted) turn() {
 	}()
 	s.replica.AfterWait()
 	t := s.host.clock.read(s.c.w.now)
-	if err := s.replica.Step(t, in, adopter{sender{s.c.net, s.port}, in, s.c.situations}); err != nil {
+	if err := s.replica.Step(t, in, sender{s.c.net, s.port}); err != nil {
 		s.c.w.fail("%v: %v", s, err)
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"math/rand"
 	"strings"
 
-	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -12,7 +11,6 @@ import (
 // Situations of runs with large values.
 const (
 	largeValue    = "large value sent"
-	largeAdopted  = "large frame adopted"
 	largeUpgraded = "newest feature level reached with large values"
 )
 
@@ -66,21 +64,3 @@ func (c *client) padded() string {
 // clone copies a datagram. Large ones get memory that others have freed, as in the transport. So a
 // replica that frees a frame too early finds other bytes in it.
 func clone(data []byte) []byte { return append(wire.GetBuffer(len(data)), data...) }
-
-// adopter implements [transport.Adopter] for the datagrams of one turn.
-type adopter struct {
-	sender
-	in         []transport.Datagram
-	situations map[string]int
-}
-
-func (a adopter) Adopt(body []byte) []byte {
-	for i := range a.in {
-		if frame := a.in[i].Data; len(frame) == wire.HeaderSize+len(body) && &frame[wire.HeaderSize] == &body[0] {
-			a.in[i].Data = nil
-			a.situations[largeAdopted]++
-			return frame
-		}
-	}
-	return nil
-}

@@ -38,7 +38,7 @@ func Situations(loss bool) (all []Situation) {
 	}
 	return append(within(soon,
 		imageToFollower, imageInViewChange, imageInRecovery, imageAbandoned, imagePrepared, viewWithoutEntries,
-		viewSkipped, viewPrepared, viewSilent, levelRaised, largeValue, largeAdopted, largeUpgraded,
+		viewSkipped, viewPrepared, viewSilent, levelRaised, largeValue, largeUpgraded,
 		narrowLost, narrowFound, narrowJoined,
 		promiseWithheld, founded, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
 		diedSending, diedUnanswered, diedCommitting, diedIdle,

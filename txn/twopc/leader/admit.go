@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Request takes a request from a client. It does not keep the body, unless it adopts it.
+// Request takes a request from a client. It does not keep the body.
 func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []byte) {
 	l.now = now
 	switch {

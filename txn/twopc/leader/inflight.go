@@ -16,7 +16,6 @@ type request struct {
 	hash    uint64
 	// bytes are the command as it is proposed. The keys and values of a transaction lie in them.
 	bytes    []byte
-	frame    []byte // the memory of bytes, if the request has adopted its frame
 	senders  []sender
 	since    wire.Time // when it arrived
 	proposed bool

@@ -33,7 +33,6 @@ const (
 type pool struct {
 	requests []*request
 	entry    entryRequests
-	adopt    func(body []byte) []byte // see [Leader.SetAdopt]
 
 	txnReply    txn.TxnReply
 	readRequest txn.ReadRequest
@@ -64,31 +63,15 @@ func (p *pool) getRequest(kind wire.Kind, body []byte) *request {
 	}
 	r.kind, r.senders = kind, r.firstSender[:0]
 	if 1+len(body) > maxPooledBytes {
-		if p.adopt != nil {
-			r.frame = p.adopt(body)
-		}
-		if r.frame != nil { // the kind replaces the last byte of the header
-			r.bytes = r.frame[len(r.frame)-len(body)-1:]
-			r.bytes[0] = byte(kind)
-			return r
-		}
 		r.bytes = wire.GetBuffer(1 + len(body))
 	}
 	r.bytes = append(append(slices.Grow(r.bytes, 1+len(body)), byte(kind)), body...)
 	return r
 }
 
-// SetAdopt sets the function that takes over the memory of the request that is being handled. It
-// gets the body, and returns a buffer for [wire.PutBuffer] with a header and that body, or nil. The
-// leader then proposes a large command without a copy.
-func (l *Leader) SetAdopt(adopt func(body []byte) []byte) { l.pool.adopt = adopt }
-
 // putRequest keeps a request for the next command. keepBytes tells whether the bytes may be
 // overwritten.
 func (p *pool) putRequest(r *request, keepBytes bool) {
-	if r.frame != nil {
-		r.bytes = r.frame
-	}
 	if keepBytes && cap(r.bytes) > maxPooledBytes {
 		wire.PutBuffer(r.bytes)
 	}

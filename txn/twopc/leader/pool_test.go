@@ -97,22 +97,6 @@ func proposalsStay(t *testing.T) bool {
 	return bytes.Equal(last, want)
 }
 
-func TestALargeRequestIsProposedFromItsFrame(t *testing.T) {
-	o := newOne(t)
-	body := submit(2, txn.Work{Writes: []txn.Write{{Key: []byte("k"), Value: make([]byte, 30_000)}}})
-	frame := append(make([]byte, wire.HeaderSize), body...)
-	o.SetAdopt(func([]byte) []byte { return frame })
-	o.Request(o.now, alice, wire.KindSubmit, frame[wire.HeaderSize:])
-	proposed := o.Ready().Propose[0]
-	if !bytes.Equal(proposed, participant.Encode(wire.KindSubmit, body)) || &proposed[1] != &frame[wire.HeaderSize] {
-		t.Error("the command is wrong, or a copy")
-	}
-	o.apply(0, bytes.Clone(proposed))
-	if r := o.pool.getRequest(wire.KindSubmit, nil); r.frame != nil || cap(r.bytes) > maxPooledBytes {
-		t.Error("the next request has the frame")
-	}
-}
-
 // A client can make two commands with the same hash. Then a request can be finished by an entry
 // that does not come from its own proposal, while the log's queue still refers to its bytes.
 func TestBytesAreNotReusedAfterACollision(t *testing.T) {
