@@ -87,7 +87,7 @@ func (c *Core) fromLeader(m *Message) bool {
 		c.ignore(IgnoredFutureView)
 	case m.View < c.promised:
 		c.ignore(IgnoredOldView)
-	case m.Sender != c.leader(m.View):
+	case m.Sender != c.members.leader(m.View):
 		c.ignore(IgnoredNotLeader)
 	case c.fencing:
 		c.ignore(IgnoredFencing)
@@ -205,7 +205,8 @@ func (c *Core) acked(p *progress, op Op) {
 // advanceChosen raises the chosen op to the highest one that a majority holds.
 func (c *Core) advanceChosen() {
 	q := c.quorumOp()
-	if q >= c.start && (c.f == 0 || c.knownFollowers() >= c.f && c.clocks.count() > c.f) {
+	known := func(r ReplicaID) bool { return c.lead.followers[r].known }
+	if q >= c.start && (c.members.alone() || c.members.majorityWithSelf(known) && c.members.isMajority(c.clocks.count())) {
 		c.lead.established = true
 	}
 	c.log.chosen = max(c.log.chosen, q)
@@ -214,20 +215,7 @@ func (c *Core) advanceChosen() {
 // quorumOp returns the highest op that a majority holds in this view.
 func (c *Core) quorumOp() Op {
 	own, _ := c.durable()
-	var acked [wire.MaxReplicas]Op
-	for r := range c.cfg.Replicas {
-		acked[r] = c.lead.followers[r].acked
-	}
-	return wire.QuorumOp(acked[:c.cfg.Replicas], c.cfg.Self, own)
-}
-
-func (c *Core) knownFollowers() (n int) {
-	for r := range c.cfg.Replicas {
-		if c.lead.followers[r].known {
-			n++
-		}
-	}
-	return n
+	return c.members.quorumOp(own, func(r ReplicaID) Op { return c.lead.followers[r].acked })
 }
 
 // stepGap sends a follower the entries that it lacks.
@@ -285,12 +273,12 @@ func (c *Core) resend(to ReplicaID, op Op) {
 // back-off.
 func (c *Core) resendDue() {
 	last := c.log.last()
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		p := &c.lead.followers[r]
 		if !p.known || p.acked >= last || c.now < p.resendAt || p.arriving(c.now) {
 			continue
 		}
-		c.resend(ReplicaID(r), p.acked)
+		c.resend(r, p.acked)
 		p.resendDelay = min(2*p.resendDelay, c.cfg.Timing.RetransmitMax)
 		p.resendAt = c.resendTime(p)
 	}

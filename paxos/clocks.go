@@ -44,7 +44,7 @@ func (c *Core) Wall(now Time) int64 { return c.rankedWall(now, (c.clocks.count()
 
 // LatestWall returns the latest that [Core.Wall] can be once all clocks of the group are known.
 // Only a leader that serves knows enough of them for that.
-func (c *Core) LatestWall(now Time) int64 { return c.rankedWall(now, c.f) }
+func (c *Core) LatestWall(now Time) int64 { return c.rankedWall(now, c.members.mayFail()) }
 
 // rankedWall returns the known wall clock that has rank others below it, or else the highest.
 func (c *Core) rankedWall(now Time, rank int) int64 {

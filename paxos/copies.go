@@ -86,13 +86,8 @@ func (s *Source) better(than *Source) bool {
 }
 
 // first returns the first view of the epoch. The replica whose copy is used leads it.
-func (ch *Formation) first(n int) View {
-	v := ch.Epoch.First()
-	if ch.Source != (Source{}) {
-		leader := View(ch.Source.Replica)
-		v += (leader + View(n) - v%View(n)) % View(n)
-	}
-	return v
+func (ch *Formation) first(m *members) View {
+	return m.nextLedBy(ch.Epoch.First(), func(r ReplicaID) bool { return ch.Source == Source{} || r == ch.Source.Replica })
 }
 
 // SetSummary sets the function that describes the state for operators.
@@ -131,14 +126,14 @@ func (c *Core) BestCopy() (best BestCopy, err error) {
 		return best, err
 	}
 	if !c.lossDetector.complete {
-		return best, fmt.Errorf("%w: not all of its %d replicas answer; start all of them, because one may still have the data", ErrNotLost, c.cfg.Replicas)
+		return best, fmt.Errorf("%w: not all of its %d replicas answer; start all of them, because one may still have the data", ErrNotLost, c.members.size())
 	}
 	return c.bestCopy(), nil
 }
 
 // bestCopy chooses among the copies of the replicas that answer.
 func (c *Core) bestCopy() (best BestCopy) {
-	for r := range ReplicaID(c.cfg.Replicas) {
+	for _, r := range c.members.all() {
 		held := c.copyOf(r)
 		if held.empty() {
 			continue
@@ -165,7 +160,7 @@ func (c *Core) mayDecide() error {
 	case c.installing():
 		return fmt.Errorf("%w: this replica is copying another one's log; wait until it has finished", ErrNotLost)
 	case !c.lossDetector.lost:
-		return fmt.Errorf("%w: at most %d of %d replicas are known to have lost their state; start the others, or wait", ErrNotLost, c.f, c.cfg.Replicas)
+		return fmt.Errorf("%w: at most %d of %d replicas are known to have lost their state; start the others, or wait", ErrNotLost, c.members.mayFail(), c.members.size())
 	case c.status == Normal:
 		return fmt.Errorf("%w: this replica is leaving its view; try again", ErrNotLost)
 	}
@@ -187,7 +182,7 @@ func (c *Core) copyOf(r ReplicaID) Copy {
 // earlier views. A replica whose status was Normal in v has that op in its log, as far as its log
 // reaches.
 func (c *Core) knownChosen(v View) (op Op) {
-	for r := range ReplicaID(c.cfg.Replicas) {
+	for _, r := range c.members.all() {
 		if held := c.copyOf(r); held.View <= v {
 			op = max(op, held.Chosen)
 		}
@@ -199,8 +194,7 @@ func (c *Core) knownChosen(v View) (op Op) {
 // than v. For a replica that has lost its state, only its promise shows that. A new disk shows
 // nothing, so it counts as one that may have.
 func (c *Core) overtaken(r ReplicaID, v View) bool {
-	n := 0
-	for other := range ReplicaID(c.cfg.Replicas) {
+	return c.members.majority(func(other ReplicaID) bool {
 		promised, unknown := c.promised, c.newDisk
 		if a := c.lossDetector.answers[other]; other != c.cfg.Self && a != nil {
 			promised, unknown = a.view, a.NewDisk
@@ -208,11 +202,8 @@ func (c *Core) overtaken(r ReplicaID, v View) bool {
 		if held := c.copyOf(other); held != (Copy{}) {
 			promised, unknown = held.View, false
 		}
-		if other != r && (unknown || promised > v) {
-			n++
-		}
-	}
-	return n > c.f
+		return other != r && (unknown || promised > v)
+	})
 }
 
 // startNewEpoch ends the epoch after an operator has accepted the loss of everything beyond the
@@ -247,7 +238,7 @@ func (c *Core) carryCopy(e Epoch, source Source) {
 		carried = Copy{View: c.lastNormal, Op: c.log.last(), Damaged: c.salvaged && c.damaged}
 	}
 	next := &Core{
-		cfg: c.cfg, f: c.f, now: c.now, incarnation: c.incarnation + 1, vector: make([]Incarnation, c.cfg.Replicas),
+		cfg: c.cfg, members: c.members, now: c.now, incarnation: c.incarnation + 1, vector: make([]Incarnation, c.members.size()),
 		formation: Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source},
 		founding:  c.founding, status: Forming, carried: carried, summary: c.summary, claimOp: c.claimOp, takeCells: c.takeCells, identify: c.identify, voteAt: c.voteAt,
 		reads: c.reads, ignored: c.ignored, reportedRole: c.reportedRole, clocks: c.clocks,

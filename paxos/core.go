@@ -7,9 +7,9 @@ import (
 
 // Core is one replica. One goroutine owns it.
 type Core struct {
-	cfg Config
-	f   int // the number of replicas that may fail; n = 2f+1
-	now Time
+	cfg     Config
+	members members
+	now     Time
 
 	incarnation Incarnation
 	// vector holds the latest known incarnation of every replica (the crash vector of DISC 2017).
@@ -115,16 +115,17 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := promise.validate(&cfg); err != nil {
+	m, _ := newMembers(&cfg) // Validate has checked them
+	if err := promise.validate(&cfg, &m); err != nil {
 		return nil, err
 	}
 	cfg.Limits.setDefaults()
 	c := &Core{
 		cfg:         cfg,
-		f:           wire.MaxFailures(cfg.Replicas),
+		members:     m,
 		now:         now,
 		incarnation: promise.Incarnation,
-		vector:      make([]Incarnation, cfg.Replicas),
+		vector:      make([]Incarnation, m.size()),
 		promised:    promise.View,
 		formation:   promise.Formation,
 		founding:    promise.Founding,
@@ -190,22 +191,20 @@ func (c *Core) enterView() {
 	c.change = change{}
 	c.poll, c.lossDetector = formPoll{}, lossDetector{}
 	c.resetDetector()
-	if c.leader(c.promised) == c.cfg.Self {
+	if c.members.leads(c.promised) {
 		c.startLeading()
 	}
 	c.arm()
 }
 
-func (c *Core) leader(v View) ReplicaID { return ReplicaID(v % View(c.cfg.Replicas)) }
-
 // leads reports whether this replica is the leader of its view, in status Normal.
 func (c *Core) leads() bool {
-	return c.status == Normal && !c.fencing && c.leader(c.lastNormal) == c.cfg.Self
+	return c.status == Normal && !c.fencing && c.members.leads(c.lastNormal)
 }
 
 // follows reports whether this replica is a follower in its view, in status Normal.
 func (c *Core) follows() bool {
-	return c.status == Normal && !c.fencing && c.leader(c.lastNormal) != c.cfg.Self
+	return c.status == Normal && !c.fencing && !c.members.leads(c.lastNormal)
 }
 
 // handlers maps each kind of message to its handler. Messages of other kinds are ignored.
@@ -241,7 +240,7 @@ func (c *Core) Step(now Time, m Message) {
 	handle, known := handlers[m.Kind]
 	switch {
 	case c.ended:
-	case !known || int(m.Sender) >= c.cfg.Replicas || m.Sender == c.cfg.Self:
+	case !known || !c.members.has(m.Sender) || m.Sender == c.cfg.Self:
 		c.ignore(IgnoredUnknownSender)
 	case m.View-m.View.Epoch().First() > maxView:
 		c.ignore(IgnoredMalformed)
@@ -365,14 +364,14 @@ func (c *Core) collectReady() {
 // Role returns the current role. Ready also reports it whenever it changes.
 func (c *Core) Role() Role {
 	v := c.promised
-	leads := c.leader(v) == c.cfg.Self && !c.lead.silent && c.status != Forming && !c.ended
+	leads := c.members.leads(v) && !c.lead.silent && c.status != Forming && !c.ended
 	remembers := c.status == Normal || c.status == Changing || c.salvaged || c.HoldsCopy()
 	return Role{View: v, Leads: leads, Serving: c.serving(), Lost: c.lossDetector.lost, HasState: remembers && !c.ended}
 }
 
 // send queues a frame and fills in the sender's identity.
 func (c *Core) send(to ReplicaID, f wire.Frame) {
-	if to == Everyone && c.cfg.Replicas == 1 {
+	if to == Everyone && c.members.alone() {
 		return
 	}
 	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
@@ -401,7 +400,7 @@ func (c *Core) check() {
 		violated("promised view %d in epoch %d", c.promised, c.formation.Epoch)
 	case (c.status == Normal || c.status == Changing) && c.formation.Stage != Served:
 		violated("%v in a group that is %v", c.status, c.formation.Stage)
-	case c.serving() && c.f > 0 && c.clocks.count() <= c.f:
+	case c.serving() && !c.members.alone() && !c.members.isMajority(c.clocks.count()):
 		violated("serving, but only %d clocks are known", c.clocks.count())
 	case c.vector[c.cfg.Self] != c.incarnation:
 		violated("own incarnation %d, vector %v", c.incarnation, c.vector)

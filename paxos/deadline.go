@@ -29,7 +29,7 @@ func (c *Core) leaderDeadline() Time {
 	if l.queue.len() > 0 && l.throttle.holds(c.now) {
 		at = min(at, l.throttle.resumeAt())
 	}
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		if p := &l.followers[r]; p.known && p.acked < c.log.last() {
 			at = min(at, max(p.resendAt, p.arriveBy))
 		}

@@ -1,11 +1,6 @@
 package paxos
 
-import (
-	"cmp"
-	"slices"
-
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "github.com/anodekv/anode/paxos/wire"
 
 // The disk op is the highest op that f+1 disks hold in the leader's view. No power cut takes it: a
 // cold start needs f+1 undamaged copies, and one of them is from those disks. The owner of a leader
@@ -95,11 +90,7 @@ func (c *Core) DiskOp() Op {
 	if c.ended || !c.leads() {
 		return 0
 	}
-	var held [wire.MaxReplicas]Op
-	for r := range c.cfg.Replicas {
-		held[r] = c.lead.followers[r].held()
-	}
-	return wire.QuorumOp(held[:c.cfg.Replicas], c.cfg.Self, c.heldOnDisk())
+	return c.members.quorumOp(c.heldOnDisk(), func(r ReplicaID) Op { return c.lead.followers[r].held() })
 }
 
 // AwaitDisks sets the op that the owner of a leader wants the disk op to reach. Somebody waits for
@@ -144,17 +135,9 @@ func (c *Core) overdueWrite() Op {
 
 // askWriters asks the f followers for a write whose disks are furthest.
 func (c *Core) askWriters() {
-	var all [wire.MaxReplicas]ReplicaID
-	followers := all[:0]
-	for r := range ReplicaID(c.cfg.Replicas) {
-		if r != c.cfg.Self {
-			followers = append(followers, r)
-		}
-	}
 	l := &c.lead
-	slices.SortStableFunc(followers, func(a, b ReplicaID) int { return cmp.Compare(l.followers[b].held(), l.followers[a].held()) })
 	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked})
-	for _, r := range followers[:c.f] {
+	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return l.followers[a].held() > l.followers[b].held() }) {
 		c.send(r, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, body))
 	}
 }

@@ -2,11 +2,9 @@ package paxos
 
 import (
 	"math/bits"
-	"slices"
 
 	"github.com/anodekv/anode/internal/rtt"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Timers that follow the round trip. A fixed time is the margin that is added to it. No safety
@@ -35,16 +33,13 @@ func (c *Core) resendTime(p *progress) Time {
 // measureQuorum finds the round trip in which f followers answer: that of the farthest among the f
 // nearest. Followers that were not heard for an election timeout do not count.
 func (c *Core) measureQuorum() {
-	var all [wire.MaxReplicas]rtt.Estimate
-	live := all[:0]
-	for r := range c.cfg.Replicas {
-		if p := &c.lead.followers[r]; p.echoed > 0 && c.now.Sub(p.heard) <= c.cfg.Timing.Election {
-			live = append(live, p.roundTrip)
-		}
-	}
-	if c.f > 0 && len(live) >= c.f {
-		slices.SortFunc(live, func(a, b rtt.Estimate) int { return int(a.Smoothed() - b.Smoothed()) })
-		c.lead.quorumTrip = live[c.f-1]
+	f := &c.lead.followers
+	live := func(r ReplicaID) bool { return f[r].echoed > 0 && c.reachable(r) }
+	nearest := c.members.bestFollowers(func(a, b ReplicaID) bool {
+		return live(a) && (!live(b) || f[a].roundTrip.Smoothed() < f[b].roundTrip.Smoothed())
+	})
+	if n := len(nearest); n > 0 && live(nearest[n-1]) {
+		c.lead.quorumTrip = f[nearest[n-1]].roundTrip
 	}
 }
 

@@ -23,7 +23,7 @@ func (l *Claim) beyond(v View, op Op) bool { return l.View > v || l.View == v &&
 // learnClaims records what replicas have claimed according to another one, or to this one as
 // leader. A sender of an earlier version reports nothing.
 func (c *Core) learnClaims(all []Claim) {
-	for r := range min(len(all), c.cfg.Replicas) {
+	for r := range min(len(all), c.members.size()) {
 		if known := &c.claims[r]; all[r].beyond(known.View, known.Op) {
 			*known = all[r]
 		}
@@ -44,7 +44,7 @@ func claimsIn(v View, ops []Op) []Claim {
 
 // currentClaims returns the last op that each replica holds in the view of this leader.
 func (c *Core) currentClaims() []Op {
-	ops := make([]Op, c.cfg.Replicas)
+	ops := make([]Op, c.members.size())
 	for r := range ops {
 		ops[r] = c.lead.followers[r].acked
 	}

@@ -54,8 +54,8 @@ func (a *formAnswer) sameAs(other *formAnswer) bool {
 
 // startForming begins the formation. A group of one is formed at once, unless it is barred.
 func (c *Core) startForming() {
-	c.promised = c.formation.first(c.cfg.Replicas)
-	if c.cfg.Replicas == 1 && !c.barred() {
+	c.promised = c.formation.first(&c.members)
+	if c.members.alone() && !c.barred() {
 		c.formation.Members = []uint64{c.formation.DiskID}
 		c.finishForming()
 		return
@@ -82,7 +82,7 @@ func (c *Core) tickForming() {
 	switch {
 	case c.barred():
 		c.tickBarred()
-	case c.cfg.Replicas == 1: // it was barred
+	case c.members.alone(): // it was barred
 		c.startForming()
 		return
 	}
@@ -96,7 +96,7 @@ func (c *Core) tickForming() {
 // the last replica has started.
 func (c *Core) stepForm(m *Message) {
 	var f Form
-	if formBody.Decode(m.Body, &f) != nil || !f.Formation.valid(c.cfg.Replicas) {
+	if formBody.Decode(m.Body, &f) != nil || !f.Formation.valid(&c.members) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
@@ -124,7 +124,7 @@ func (c *Core) knowsFormation(r ReplicaID, ch *Formation) bool {
 
 func (c *Core) stepFormReply(m *Message) {
 	a := &formAnswer{view: m.View, incarnation: m.Incarnation}
-	if formReplyBody.Decode(m.Body, &a.FormReply) != nil || !a.Formation.valid(c.cfg.Replicas) || len(a.Vector) != c.cfg.Replicas {
+	if formReplyBody.Decode(m.Body, &a.FormReply) != nil || !a.Formation.valid(&c.members) || len(a.Vector) != c.members.size() {
 		c.ignore(IgnoredMalformed)
 		return
 	}
@@ -188,15 +188,15 @@ func (c *Core) tryForm() {
 	if c.barred() {
 		return
 	}
-	members := make([]uint64, c.cfg.Replicas)
-	for r := range members {
+	members := make([]uint64, c.members.size())
+	for _, r := range c.members.all() {
 		a := c.poll.answers[r]
 		switch {
-		case c.formation.Source.absent(ReplicaID(r)) && ReplicaID(r) != c.cfg.Self:
+		case c.formation.Source.absent(r) && r != c.cfg.Self:
 			continue
 		case c.formation.Source.absent(c.cfg.Self):
 			return // it joins when the group has served
-		case ReplicaID(r) == c.cfg.Self:
+		case r == c.cfg.Self:
 			members[r] = c.formation.DiskID
 		case a == nil || !a.Formation.sameAttempt(&c.formation):
 			return
@@ -213,11 +213,11 @@ func (c *Core) tryForm() {
 // those disks has been replaced, they never will, and formation starts again.
 func (c *Core) tryServe() {
 	agreed := bits.OnesCount16(c.formation.Source.Absent)
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.others() {
 		a := c.poll.answers[r]
 		switch {
-		case a == nil || c.formation.Source.absent(ReplicaID(r)):
-		case !c.formation.founder(ReplicaID(r), a.Formation.DiskID):
+		case a == nil || c.formation.Source.absent(r):
+		case !c.formation.founder(r, a.Formation.DiskID):
 			if next, ok := c.formation.Epoch.Next(); ok { // after the last generation the group stays closed
 				c.restartForming(next)
 			}
@@ -226,7 +226,7 @@ func (c *Core) tryServe() {
 			agreed++
 		}
 	}
-	if agreed == c.cfg.Replicas-1 {
+	if agreed == len(c.members.others()) {
 		c.finishForming()
 	}
 }
@@ -247,7 +247,7 @@ func (c *Core) finishForming() {
 // succeed.
 func (c *Core) restartForming(e Epoch) {
 	c.formation = Formation{DiskID: c.formation.DiskID, Epoch: e, LossEpoch: c.formation.LossEpoch, Layout: c.cfg.Layout, Source: c.formation.Source}
-	c.promised = c.formation.first(c.cfg.Replicas)
+	c.promised = c.formation.first(&c.members)
 	c.save()
 	c.startPoll()
 }
@@ -261,7 +261,7 @@ func (c *Core) joinServed(a *formAnswer) {
 	diskID := c.formation.DiskID
 	c.formation = a.Formation
 	c.formation.DiskID, c.formation.Layout = diskID, c.cfg.Layout
-	c.promised = c.formation.first(c.cfg.Replicas)
+	c.promised = c.formation.first(&c.members)
 	if c.formation.founder(c.cfg.Self, diskID) {
 		c.learnVector(a.Vector)
 		c.enterEpoch()

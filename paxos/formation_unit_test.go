@@ -229,7 +229,7 @@ func TestTheLastGenerationIsTheLast(t *testing.T) {
 // A group forms in the first configuration of a generation.
 func TestFormationInAnotherConfigurationIsMalformed(t *testing.T) {
 	for _, ch := range []Formation{{DiskID: 1, Epoch: generation(2) + 1}, {DiskID: 1, Epoch: generation(2), LossEpoch: 1}, {DiskID: 1, Epoch: generation(2), LossEpoch: generation(1)}} {
-		if want := ch.LossEpoch == generation(1); ch.valid(3) != want {
+		if want := ch.LossEpoch == generation(1); ch.valid(&members{n: 3, f: 1}) != want {
 			t.Errorf("%+v: valid %v", ch, !want)
 		}
 	}

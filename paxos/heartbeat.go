@@ -58,7 +58,7 @@ func (l *leaderState) forget(r ReplicaID) {
 func (c *Core) startLeading() {
 	c.lead = leaderState{}
 	c.lead.heartbeatTimes = newSendTimes(nonceMemory)
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		c.lead.followers[r].heard = c.now
 	}
 	c.lead.established = false
@@ -71,7 +71,7 @@ func (c *Core) tickLeading() {
 	if c.lead.silent {
 		return
 	}
-	if c.reachableFollowers() < c.f {
+	if !c.members.majorityWithSelf(c.reachable) {
 		c.lead.silent = true
 		c.lead.queue, c.lead.tickets, c.lead.waitingReads, c.lead.readRounds = queue{}, nil, readCount{}, nil
 		return
@@ -108,14 +108,10 @@ func (c *Core) idle() bool {
 	if c.unwritten() != 0 {
 		return false
 	}
-	for r := range c.cfg.Replicas {
+	return c.members.allOthers(func(r ReplicaID) bool {
 		p := &l.followers[r]
-		waits := p.echoed != l.nonce && c.now.Sub(p.heard) <= c.cfg.Timing.Election
-		if ReplicaID(r) != c.cfg.Self && (waits || p.acked != l.claims[r]) {
-			return false
-		}
-	}
-	return true
+		return (p.echoed == l.nonce || !c.reachable(r)) && p.acked == l.claims[r]
+	})
 }
 
 // idleHeartbeat returns the interval of the heartbeats of an idle leader. After a lost one there is
@@ -129,14 +125,9 @@ func (t *Timing) idleHeartbeat() Duration {
 	return max(1, longest/t.Heartbeat) * t.Heartbeat
 }
 
-// reachableFollowers counts the followers that were heard from within an election timeout.
-func (c *Core) reachableFollowers() (n int) {
-	for r := range c.cfg.Replicas {
-		if ReplicaID(r) != c.cfg.Self && c.now.Sub(c.lead.followers[r].heard) <= c.cfg.Timing.Election {
-			n++
-		}
-	}
-	return n
+// reachable reports whether a follower was heard from within an election timeout.
+func (c *Core) reachable(r ReplicaID) bool {
+	return c.now.Sub(c.lead.followers[r].heard) <= c.cfg.Timing.Election
 }
 
 // sendHeartbeat sends a heartbeat with a new nonce to all followers.

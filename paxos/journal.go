@@ -229,7 +229,7 @@ func (c *Core) resume(s *SavedState) {
 	c.loadLog(s)
 	c.status = Changing
 	switch {
-	case c.leader(c.promised) == c.cfg.Self:
+	case c.members.leads(c.promised):
 		c.leaveView(c.promised + 1)
 	case c.promised > c.lastNormal:
 		c.change.attempts = 1
@@ -310,13 +310,11 @@ func (c *Core) tickColdStart() {
 		return
 	}
 	absent, ok := c.silent()
-	copies := 0
-	for r := range ReplicaID(c.cfg.Replicas) {
-		if held := c.copyOf(r); !held.empty() && !held.Damaged {
-			copies++
-		}
+	undamaged := func(r ReplicaID) bool {
+		held := c.copyOf(r)
+		return !held.empty() && !held.Damaged
 	}
-	if ok && copies > c.f {
+	if ok && c.members.majority(undamaged) {
 		source := c.bestCopy().Source
 		source.Absent = absent
 		_ = c.beginAgain(source) // after the last generation an operator has to decide
@@ -326,10 +324,10 @@ func (c *Core) tickColdStart() {
 // silent returns the replicas without which the group may begin again. It returns false if others
 // are missing, too.
 func (c *Core) silent() (absent uint16, ok bool) {
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.others() {
 		a := c.lossDetector.answers[r]
 		switch {
-		case ReplicaID(r) == c.cfg.Self || a != nil && c.formation.sameGroup(&a.Formation):
+		case a != nil && c.formation.sameGroup(&a.Formation):
 		case a == nil && c.now.Sub(max(c.lossDetector.since, c.presence.heard[r])) >= c.cfg.ColdStart:
 			absent |= 1 << r
 		default:

@@ -2,7 +2,6 @@ package paxos
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -91,7 +90,7 @@ func (s *sendTimes) when(n uint64) Time {
 
 // startLeases lets a new leader remember the times of ops, from which leases are counted.
 func (c *Core) startLeases() {
-	if c.cfg.Timing.Lease > 0 && c.f > 0 {
+	if c.cfg.Timing.Lease > 0 && !c.members.alone() {
 		c.lead.opTimes = newSendTimes(c.cfg.Limits.Window)
 	}
 }
@@ -103,18 +102,10 @@ func (c *Core) extendLease(p *progress, sent Time) {
 
 // leased reports whether this leader holds a lease from f followers.
 func (c *Core) leased(now Time) bool {
-	if c.cfg.Timing.Lease == 0 || c.f == 0 {
+	if c.cfg.Timing.Lease == 0 || c.members.alone() {
 		return false
 	}
-	var ends [wire.MaxReplicas]Time
-	others := ends[:0]
-	for r := range c.cfg.Replicas {
-		if ReplicaID(r) != c.cfg.Self {
-			others = append(others, c.leaseEnd(&c.lead.followers[r]))
-		}
-	}
-	slices.Sort(others)
-	return now < others[len(others)-c.f]
+	return c.members.majorityWithSelf(func(r ReplicaID) bool { return now < c.leaseEnd(&c.lead.followers[r]) })
 }
 
 // leaseEnd returns until when a follower's lease is valid on this leader's clock. If the two
@@ -135,7 +126,7 @@ func (c *Core) claim(kind wire.Kind, body []byte) {
 		return
 	}
 	c.delayVotes(c.now, c.cfg.Timing.Lease)
-	c.send(c.leader(c.lastNormal), frame(kind, c.lastNormal, last, c.log.chosen, body))
+	c.send(c.members.leader(c.lastNormal), frame(kind, c.lastNormal, last, c.log.chosen, body))
 }
 
 // delayVotes prevents votes until a lease that was granted at a time has ended. The limit does not

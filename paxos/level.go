@@ -37,14 +37,12 @@ func (c *Core) offeredLevel() wire.Level { return min(c.cfg.Levels.Known, c.cfg.
 // this replica does not lead, or if a member is away: the member may come back with an older
 // version.
 func (c *Core) CommonLevel() wire.Level {
-	if !c.serving() || c.reachableFollowers() < c.cfg.Replicas-1 {
+	if !c.serving() || !c.members.allOthers(c.reachable) {
 		return 0
 	}
 	common := c.offeredLevel()
-	for r := range c.cfg.Replicas {
-		if ReplicaID(r) != c.cfg.Self {
-			common = min(common, c.lead.followers[r].level)
-		}
+	for _, r := range c.members.others() {
+		common = min(common, c.lead.followers[r].level)
 	}
 	return common
 }

@@ -75,7 +75,7 @@ func (c *Core) tickLossDetection() {
 	case c.lossDetector.endsAt == 0:
 		c.startLossDetection()
 	case c.now >= c.lossDetector.endsAt:
-		if c.poll.nonce != 0 || c.cfg.Replicas == 1 {
+		if c.poll.nonce != 0 || c.members.alone() {
 			c.endLossRound()
 		}
 		c.lossDetector.endsAt = c.now.Add(c.cfg.Timing.Election)
@@ -95,10 +95,7 @@ func (c *Core) endLossRound() {
 	if c.status == Recovering {
 		without++ // this replica
 	}
-	for r := range c.cfg.Replicas {
-		if ReplicaID(r) == c.cfg.Self {
-			continue
-		}
+	for _, r := range c.members.others() {
 		a := c.poll.answers[r]
 		w.complete = w.complete && a != nil && c.formation.sameGroup(&a.Formation)
 		c.countLostRound(&w.rounds[r], a)
@@ -109,7 +106,7 @@ func (c *Core) endLossRound() {
 	if !w.lost {
 		w.since = c.now
 	}
-	if w.lost = without > c.f; w.lost && c.status == Normal {
+	if w.lost = c.members.isMajority(without); w.lost && c.status == Normal {
 		c.leaveView(c.promised + 1)
 	}
 }

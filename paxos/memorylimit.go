@@ -13,9 +13,9 @@ func (c *Core) MemoryLimit() (limit int64, of ReplicaID) {
 	if !c.leads() {
 		return limit, of
 	}
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		if m := c.lead.followers[r].memoryLimit; m > 0 && (limit == 0 || m < limit) {
-			limit, of = m, ReplicaID(r)
+			limit, of = m, r
 		}
 	}
 	return limit, of

@@ -50,7 +50,7 @@ func (c *Core) tickBarred() {
 		}
 	}
 	own := &w.rounds[c.cfg.Self]
-	if blank > c.f {
+	if c.members.isMajority(blank) {
 		own.n, own.missed = own.n+1, 0
 	} else if own.missed++; own.missed >= lossRounds {
 		own.n = 0
@@ -58,7 +58,7 @@ func (c *Core) tickBarred() {
 	if !w.lost {
 		w.since = c.now
 	}
-	w.lost, w.complete = own.n >= lossRounds, blank == c.cfg.Replicas
+	w.lost, w.complete = own.n >= lossRounds, blank == c.members.size()
 	w.endsAt = c.now.Add(c.cfg.Timing.Election)
 	c.startPoll()
 }

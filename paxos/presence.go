@@ -125,12 +125,10 @@ func (c *Core) Presence() Presence {
 		out.Superseded = p.superseded
 	}
 	if out.Led {
-		out.Leader = c.leader(c.lastNormal)
+		out.Leader = c.members.leader(c.lastNormal)
 	}
-	for r := range c.cfg.Replicas {
-		if ReplicaID(r) != c.cfg.Self {
-			out.Members[r] = c.member(ReplicaID(r), out.Led)
-		}
+	for _, r := range c.members.others() {
+		out.Members[r] = c.member(r, out.Led)
 	}
 	return out
 }

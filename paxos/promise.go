@@ -90,14 +90,14 @@ func (ch *Formation) newerThan(other *Formation) bool {
 	return ch.Stage > other.Stage
 }
 
-// valid reports whether f can belong to a group of n replicas.
-func (ch *Formation) valid(n int) bool {
-	members := 0
+// valid reports whether the formation can belong to a group of these members.
+func (ch *Formation) valid(m *members) bool {
+	disks := 0
 	if ch.Stage > Unformed {
-		members = n
+		disks = m.size()
 	}
-	return ch.DiskID != 0 && ch.Stage <= Served && ch.LossEpoch <= ch.Epoch && len(ch.Members) == members && int(ch.Source.Replica) < n &&
-		bits.OnesCount16(ch.Source.Absent) <= wire.MaxFailures(n) &&
+	return ch.DiskID != 0 && ch.Stage <= Served && ch.LossEpoch <= ch.Epoch && len(ch.Members) == disks && m.has(ch.Source.Replica) &&
+		!m.isMajority(bits.OnesCount16(ch.Source.Absent)) &&
 		ch.Epoch.Configuration() == 0 && ch.LossEpoch.Configuration() == 0 // a group forms in the first configuration
 }
 
@@ -114,22 +114,22 @@ func (p Promise) NextIncarnation() Promise {
 }
 
 // validate returns an error if the promise does not fit the configuration.
-func (p *Promise) validate(cfg *Config) error {
+func (p *Promise) validate(cfg *Config, m *members) error {
 	ch := &p.Formation
 	switch {
 	case p.Incarnation == 0 || p.Replica != cfg.Self || p.Group != cfg.Group || p.Cluster != cfg.Cluster:
 		return fmt.Errorf("paxos: the promise %+v does not belong to replica %d of shard %d in cluster %x",
 			*p, cfg.Self, cfg.Group, uint64(cfg.Cluster))
-	case len(p.Vector) != 0 && len(p.Vector) != cfg.Replicas:
+	case len(p.Vector) != 0 && len(p.Vector) != m.size():
 		return fmt.Errorf("paxos: the promise %+v is inconsistent", *p)
-	case ch.Stage > Unformed && len(ch.Members) != cfg.Replicas:
+	case ch.Stage > Unformed && len(ch.Members) != m.size():
 		return fmt.Errorf("paxos: shard %d was formed with %d replicas, but %d are configured: the nodes of a shard cannot be changed, restore the configuration",
-			p.Group, len(ch.Members), cfg.Replicas)
+			p.Group, len(ch.Members), m.size())
 	case ch.Stage == Served && layoutsDiffer(ch.Layout, cfg.Layout):
 		return fmt.Errorf("%w: the data directory says that shard %d has served with other values of shards, replicas, nodes or placement: restore the configuration; "+
 			"for a new cluster, empty the data directories of all nodes",
 			ErrOtherLayout, p.Group)
-	case ch.DiskID != 0 && !ch.valid(cfg.Replicas), ch.DiskID == 0 && ch.Stage != Unformed,
+	case ch.DiskID != 0 && !ch.valid(m), ch.DiskID == 0 && ch.Stage != Unformed,
 		ch.Stage == Served && p.View.Epoch() != ch.Epoch:
 		return fmt.Errorf("paxos: the promise %+v is inconsistent", *p)
 	}

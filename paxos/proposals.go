@@ -182,7 +182,7 @@ func (c *Core) Overdue(now Time) []ir.Proposal {
 
 // Forward sends a proposal to the leader, which handles it like a request of the client.
 func (c *Core) Forward(p ir.Proposal) {
-	c.send(c.leader(c.lastNormal), frame(wire.KindForward, c.lastNormal, 0, 0, p.Command))
+	c.send(c.members.leader(c.lastNormal), frame(wire.KindForward, c.lastNormal, 0, 0, p.Command))
 }
 
 // loadProposals takes over the saved proposals. Their cells are not known. So this replica records
@@ -222,7 +222,7 @@ func (c *Core) mergeVotes(best View) [][]byte {
 			records = append(records, v.proposals)
 		}
 	}
-	return ir.Merge(records, votes, c.cfg.Replicas)
+	return c.members.mergeRecords(records, votes)
 }
 
 // mergeCopies returns the proposals that may have been decided early in the view of this replica's
@@ -243,11 +243,11 @@ func (c *Core) mergeCopies() [][]byte {
 	assert(c.canMerge(), "epoch %#x begins with the answers of too few replicas", c.formation.Epoch)
 	own := &formAnswer{FormReply: FormReply{Copy: c.carried, Proposals: c.proposals.record.Commands()}}
 	votes, records := 0, [][][]byte(nil)
-	for r, a := range c.lossDetector.answers[:c.cfg.Replicas] {
+	for r, a := range c.lossDetector.answers[:c.members.size()] {
 		if ReplicaID(r) == c.cfg.Self {
 			a = own
 		}
-		if a == nil || a.Copy == (Copy{}) || ReplicaID(r) == c.leader(own.Copy.View) {
+		if a == nil || a.Copy == (Copy{}) || ReplicaID(r) == c.members.leader(own.Copy.View) {
 			continue
 		}
 		votes++
@@ -255,10 +255,10 @@ func (c *Core) mergeCopies() [][]byte {
 			records = append(records, a.Proposals)
 		}
 	}
-	if _, without := c.countCopies(); without > c.f {
+	if _, without := c.countCopies(); c.members.isMajority(without) {
 		return nil
 	}
-	return ir.Merge(records, votes, c.cfg.Replicas)
+	return c.members.mergeRecords(records, votes)
 }
 
 // countCopies returns how many other replicas have said, since the loss was decided, that they hold
@@ -280,8 +280,8 @@ func (c *Core) countCopies() (with, without int) {
 // that most replicas have no copy, or the answers of all with which the group has formed.
 func (c *Core) canMerge() bool {
 	with, without := c.countCopies()
-	participants := c.cfg.Replicas - bits.OnesCount16(c.formation.Source.Absent)
-	return with >= c.f || without > c.f || with+without >= participants-1
+	participants := c.members.size() - bits.OnesCount16(c.formation.Source.Absent)
+	return c.members.isMajority(with+1) || c.members.isMajority(without) || with+without >= participants-1
 }
 
 // appendMerged appends the merged proposals to the log of a new leader, unless the log has them. If
@@ -307,7 +307,7 @@ func (c *Core) appendMerged() {
 // because the follower may have lost it. EarlyTerms returns false if there must be no early
 // replies, because the last entries do not count as durable here.
 func (c *Core) EarlyTerms() (View, []Incarnation, bool) {
-	if !c.serving() || c.f == 0 || c.cfg.AwaitSync || c.journal.lags {
+	if !c.serving() || c.members.alone() || c.cfg.AwaitSync || c.journal.lags {
 		return 0, nil, false
 	}
 	return c.lastNormal, c.vector, true

@@ -99,7 +99,7 @@ func (c *Core) appendEntry(body []byte) {
 	op := c.log.own(body)
 	c.lead.opTimes.record(uint64(op), c.now)
 	c.send(Everyone, frame(wire.KindAccept, c.lastNormal, op, c.log.chosen, body))
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		p := &c.lead.followers[r]
 		if p.acked == op-1 {
 			p.resendAt = c.resendTime(p)

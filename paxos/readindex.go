@@ -64,28 +64,12 @@ func (c *Core) startReadRound() {
 	l.probeNonce++
 	l.readRounds = append(l.readRounds, readRound{l.probeNonce, c.now.Add(l.quorumTrip.Timeout(probeTimeout)), l.waitingReads})
 	l.waitingReads = readCount{}
-	var order [wire.MaxReplicas]ReplicaID
-	for _, r := range c.probeTargets(order[:0]) {
+	// It asks the f followers that have answered the latest probes, and among equals the nearest.
+	// To ask more of them would only cause more work.
+	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return l.followers[a].answersBefore(&l.followers[b]) }) {
 		c.send(r, c.readIndexProbe())
 	}
 	c.confirmReads()
-}
-
-// probeTargets appends f followers to the empty list all: those that have answered the latest
-// probes, and among equals the nearest. To ask more of them would only cause more work.
-func (c *Core) probeTargets(all []ReplicaID) []ReplicaID {
-	for i := range c.cfg.Replicas {
-		r := ReplicaID(i)
-		if r == c.cfg.Self {
-			continue
-		}
-		at := len(all)
-		all = append(all, r)
-		for ; at > 0 && c.lead.followers[r].answersBefore(&c.lead.followers[all[at-1]]); at-- {
-			all[at], all[at-1] = all[at-1], r
-		}
-	}
-	return all[:c.f]
 }
 
 func (c *Core) readIndexProbe() wire.Frame {
@@ -135,20 +119,12 @@ func (c *Core) stepReadIndexReply(m *Message) {
 // arrived.
 func (c *Core) confirmReads() {
 	l := &c.lead
-	for len(l.readRounds) > 0 && c.probeReplies(l.readRounds[0].nonce) >= c.f && !l.silent {
+	answered := func(r ReplicaID) bool { return l.followers[r].probeReply >= l.readRounds[0].nonce }
+	for len(l.readRounds) > 0 && c.members.majorityWithSelf(answered) && !l.silent {
 		asked := l.readRounds[0].asked
 		c.reads.ByRound += uint64(asked.reads)
 		c.out.Confirmed = append(c.out.Confirmed, l.tickets[:asked.tickets]...)
 		l.tickets = slices.Delete(l.tickets, 0, asked.tickets)
 		l.readRounds = slices.Delete(l.readRounds, 0, 1)
 	}
-}
-
-func (c *Core) probeReplies(nonce uint64) (n int) {
-	for r := range c.cfg.Replicas {
-		if s := c.lead.followers[r].probeReply; s >= nonce {
-			n++
-		}
-	}
-	return n
 }

@@ -68,7 +68,7 @@ func (c *Core) stepRecover(m *Message) {
 		c.ignore(IgnoredWrongStatus)
 		return
 	}
-	if m.Sender == c.leader(c.promised) {
+	if m.Sender == c.members.leader(c.promised) {
 		// The leader has lost its state, so this replica need not wait for it any longer.
 		c.detector.heard = c.now - Time(c.detector.timeout) - 1
 	}
@@ -111,15 +111,10 @@ func (c *Core) stepRecoverReply(m *Message) {
 // op, because this replica may have acknowledged that op before it lost its state. A replica that
 // has acknowledged nothing in this epoch needs only a leader.
 func (c *Core) tryRecover() {
-	n := 0
-	for _, s := range c.recovery.replies {
-		if s != nil {
-			n++
-		}
-	}
-	from := c.leader(c.recovery.highest)
+	enough := c.founder || c.members.majority(func(r ReplicaID) bool { return c.recovery.replies[r] != nil })
+	from := c.members.leader(c.recovery.highest)
 	best := c.recovery.replies[from]
-	if n < c.f+1 && !c.founder || best == nil || best.view != c.recovery.highest || c.xfer != nil || c.level.unknown != 0 {
+	if !enough || best == nil || best.view != c.recovery.highest || c.xfer != nil || c.level.unknown != 0 {
 		return
 	}
 	if best.view > c.promised {

@@ -35,7 +35,7 @@ func (c *Core) tryTakeIncarnation() {
 		highest = max(highest, a.Vector[c.cfg.Self])
 		view = max(view, a.view)
 	}
-	if n < c.f+1 {
+	if !c.members.isMajority(n) {
 		return
 	}
 	for _, a := range c.poll.answers {

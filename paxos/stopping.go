@@ -39,21 +39,21 @@ func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
 	c.now = now
 	s := &c.stopping
 	holds := c.status == Normal || c.status == Changing || c.HoldsCopy()
-	if c.cfg.Replicas == 1 || !holds {
+	if c.members.alone() || !holds {
 		return nil // there is no reason to wait, or no state to lose
 	}
 	if s.nonce == 0 {
 		s.nonce = c.cfg.Rand.Uint64() | 1
 	}
 	turn += stopsNow
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.others() {
 		silent := s.answered[r] == 0 || now.Sub(s.answered[r]) > c.cfg.Timing.Election
 		earlier := s.turns[r] != 0 && s.turns[r] < turn
-		if ReplicaID(r) != c.cfg.Self && (silent || earlier) {
-			missing = append(missing, ReplicaID(r))
+		if silent || earlier {
+			missing = append(missing, r)
 		}
 	}
-	if len(missing) < c.f {
+	if !c.members.isMajority(len(missing) + 1) {
 		missing = nil
 	}
 	s.turn = turn

@@ -100,7 +100,7 @@ func (c *Core) stepAnswer(m *Message) {
 		c.ignore(IgnoredDuplicate)
 	default:
 		h.noLeader[m.Sender] = true
-		if count(h.noLeader[:]) >= c.f {
+		if c.members.majorityWithSelf(func(r ReplicaID) bool { return h.noLeader[r] }) {
 			c.leaveView(c.promised + 1)
 		}
 	}
@@ -119,12 +119,7 @@ func (c *Core) noticeView(v View) {
 // leaveView begins to change to the first view from v on whose leader has its state. If the status
 // is Normal, it first fences the offload.
 func (c *Core) leaveView(v View) {
-	for range c.cfg.Replicas {
-		if !c.absent[c.leader(v)] {
-			break
-		}
-		v++
-	}
+	v = c.members.nextLedBy(v, func(r ReplicaID) bool { return !c.absent[r] })
 	switch {
 	case c.status == Changing:
 		c.startViewChange(v)
@@ -134,13 +129,4 @@ func (c *Core) leaveView(v View) {
 		c.fencing, c.target = true, v
 		c.out.Fence = true
 	}
-}
-
-func count(set []bool) (n int) {
-	for _, b := range set {
-		if b {
-			n++
-		}
-	}
-	return n
 }

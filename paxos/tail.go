@@ -66,7 +66,7 @@ func (c *Core) ArmConfig() (a Arm, may bool) {
 		return a, false
 	}
 	c.proposals.offloaded, c.proposals.freed = c.offloadsProposals(), nil
-	return Arm{View: c.lastNormal, Leader: c.leader(c.lastNormal), Last: c.log.last(), Vector: c.vectorCopy(),
+	return Arm{View: c.lastNormal, Leader: c.members.leader(c.lastNormal), Last: c.log.last(), Vector: c.vectorCopy(),
 		Proposals: c.proposals.offloaded, Taken: c.proposals.record.Cells()}, true
 }
 
@@ -86,7 +86,7 @@ func (c *Core) requestArm() {
 // rearmAfterRestart arms the offload again if it checks the incarnation of a replica that has
 // restarted.
 func (c *Core) rearmAfterRestart(r ReplicaID) {
-	if c.leads() || c.follows() && r == c.leader(c.lastNormal) {
+	if c.leads() || c.follows() && r == c.members.leader(c.lastNormal) {
 		c.rearm = true
 	}
 }
@@ -95,7 +95,7 @@ func (c *Core) rearmAfterRestart(r ReplicaID) {
 // acknowledged in this view; its own entry is 0.
 func (c *Core) Acks(to []Op) (last Op, acks []Op) {
 	if c.leads() {
-		for r := range c.cfg.Replicas {
+		for _, r := range c.members.all() {
 			to = append(to, c.lead.followers[r].acked)
 		}
 	}
@@ -104,7 +104,7 @@ func (c *Core) Acks(to []Op) (last Op, acks []Op) {
 
 // checkTail panics if an op was appended to a follower's log that was not claimed from the offload.
 func (c *Core) checkTail() {
-	if c.armed && c.status == Normal && c.leader(c.lastNormal) != c.cfg.Self && c.tail != c.log.last() {
+	if c.armed && c.status == Normal && !c.members.leads(c.lastNormal) && c.tail != c.log.last() {
 		violated("the log ends at op %d, but only ops up to %d were claimed from the offload", c.log.last(), c.tail)
 	}
 }

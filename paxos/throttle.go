@@ -57,7 +57,7 @@ func (c *Core) throttleTime() Duration { return throttleHeartbeats * c.cfg.Timin
 // the quorum is not enough: with large values, such a follower always lacks that much.
 func (c *Core) somebodyCatchesUp() bool {
 	lacksBurst := func(has Op) bool { return c.log.exceeds(max(has, c.log.base), c.delivered, burstBytes) }
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		p, f := &c.pins[r], &c.lead.followers[r]
 		if p.until > c.now && p.throttles && lacksBurst(max(p.op, f.acked)) {
 			return true
@@ -75,7 +75,7 @@ func (c *Core) somebodyCatchesUp() bool {
 // receiver may have crashed, and gets the throttle again when it returns.
 func (c *Core) stopThrottlingForLostSnapshots() {
 	election := c.cfg.Timing.Election
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		p := &c.pins[r]
 		if !p.throttles || p.op >= c.log.base {
 			continue

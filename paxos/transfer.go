@@ -122,7 +122,7 @@ func (c *Core) stepFetch(m *Message) {
 		return
 	}
 	c.noticeView(m.View)
-	voter := f.Purpose == Collect && c.status == Changing && m.Sender == c.leader(m.View)
+	voter := f.Purpose == Collect && c.status == Changing && m.Sender == c.members.leader(m.View)
 	leader := (f.Purpose == Install || f.Purpose == Extend) && c.leads()
 	switch {
 	case m.View != c.promised:

@@ -61,7 +61,7 @@ func (c *Core) keepsLogFor(f *progress) bool {
 // pinned returns the lowest op after which the log is kept for another replica.
 func (c *Core) pinned() Op {
 	op := c.delivered
-	for r := range c.cfg.Replicas {
+	for _, r := range c.members.all() {
 		p, f := &c.pins[r], &c.lead.followers[r]
 		follows := c.leads() && f.known
 		if follows && c.keepsLogFor(f) {

@@ -168,11 +168,10 @@ type Config struct {
 
 // Validate returns an error for the first mistake in a configuration.
 func (c *Config) Validate() error {
+	if _, err := newMembers(c); err != nil {
+		return err
+	}
 	switch {
-	case c.Replicas < 1 || c.Replicas > wire.MaxReplicas || c.Replicas%2 == 0:
-		return fmt.Errorf("paxos: a shard has 1, 3, 5, 7 or 9 replicas, not %d", c.Replicas)
-	case int(c.Self) >= c.Replicas:
-		return fmt.Errorf("paxos: the shard has no replica %d, only %d replicas", c.Self, c.Replicas)
 	case c.Rand == nil:
 		return fmt.Errorf("paxos: Rand is not set")
 	case c.Timing.Heartbeat <= 0 || c.Timing.Election < 2*c.Timing.Heartbeat:

@@ -20,7 +20,7 @@ func (c *Core) learnIncarnation(r ReplicaID, i Incarnation) {
 // learnVector merges the incarnations that another replica knows. It reports whether the vector is
 // valid.
 func (c *Core) learnVector(v []Incarnation) bool {
-	if len(v) != c.cfg.Replicas {
+	if len(v) != c.members.size() {
 		c.ignore(IgnoredMalformed)
 		return false
 	}

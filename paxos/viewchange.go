@@ -87,7 +87,7 @@ func (c *Core) extendDeadline() {
 
 func (c *Core) sendSuspect() {
 	c.change.repeatAt = c.now.Add(c.cfg.Timing.Heartbeat)
-	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.cfg.Replicas]})
+	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()]})
 	c.send(Everyone, frame(wire.KindSuspect, c.promised, c.log.last(), c.log.chosen, body))
 }
 
@@ -156,13 +156,8 @@ func (c *Core) notePromise(m *Message) bool {
 // tryVote votes once f others have promised the view, and all leases that this replica has granted
 // to earlier leaders have ended.
 func (c *Core) tryVote() {
-	n := 0
-	for _, v := range c.change.suspects {
-		if v == c.promised {
-			n++
-		}
-	}
-	if c.change.voted || n < c.f || !c.mayVote() {
+	promised := func(r ReplicaID) bool { return c.change.suspects[r] == c.promised }
+	if c.change.voted || !c.members.majorityWithSelf(promised) || !c.mayVote() {
 		return
 	}
 	if c.hasForgotten() {
@@ -177,13 +172,13 @@ func (c *Core) tryVote() {
 // that the replica or its offload has ever acknowledged, because the offload was fenced and drained
 // before the view was promised.
 func (c *Core) sendVote() {
-	to, proposals := c.leader(c.promised), c.proposals.record.Commands()
+	to, proposals := c.members.leader(c.promised), c.proposals.record.Commands()
 	if to == c.cfg.Self {
 		c.change.votes[to] = &vote{logEnd{c.promised, c.lastNormal, c.log.last(), c.log.chosen}, proposals}
 		c.tryTakeOver()
 		return
 	}
-	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.ownWall(), c.claims[:c.cfg.Replicas], proposals})
+	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.ownWall(), c.claims[:c.members.size()], proposals})
 	c.send(to, frame(wire.KindViewChange, c.promised, c.log.last(), c.log.chosen, body))
 }
 
@@ -197,7 +192,7 @@ func (c *Core) stepViewChange(m *Message) {
 	if !c.learnVector(vc.Vector) || !c.notePromise(m) {
 		return
 	}
-	if c.leader(m.View) != c.cfg.Self {
+	if !c.members.leads(m.View) {
 		c.ignore(IgnoredNotLeader)
 		return
 	}
@@ -214,7 +209,7 @@ func (c *Core) stepViewChange(m *Message) {
 // tryTakeOver installs the best log once f+1 replicas have voted for this view, this one among
 // them. Each replica has one vote. Votes of earlier incarnations were forgotten.
 func (c *Core) tryTakeOver() {
-	votes := c.change.votes[:c.cfg.Replicas]
+	votes := &c.change.votes
 	own := votes[c.cfg.Self]
 	if own == nil || c.xfer != nil {
 		return
@@ -230,7 +225,7 @@ func (c *Core) tryTakeOver() {
 			best, from = v.logEnd, ReplicaID(r)
 		}
 	}
-	if n < c.f+1 {
+	if !c.members.isMajority(n) {
 		return
 	}
 	c.change.merged = c.mergeVotes(best.lastNormal)
@@ -276,7 +271,7 @@ func (c *Core) stepNewView(m *Message) {
 // joinOffered handles a message that shows that a view is open, at a replica that is not in status
 // Normal in it. It reports whether there is nothing else to do.
 func (c *Core) joinOffered(m *Message, start Op) bool {
-	if m.Sender != c.leader(m.View) {
+	if m.Sender != c.members.leader(m.View) {
 		return false
 	}
 	switch {
@@ -301,6 +296,6 @@ func (c *Core) joinOffered(m *Message, start Op) bool {
 // install begins to copy the log of an open view, up to the op with which the view began.
 func (c *Core) install(o offer) {
 	if c.xfer == nil {
-		c.startTransfer(Install, c.leader(o.view), o.view, o.start)
+		c.startTransfer(Install, c.members.leader(o.view), o.view, o.start)
 	}
 }
