@@ -114,6 +114,7 @@ func TestTheDeadLeaveNobodyInDoubt(t *testing.T) {
 			} else {
 				thief.forge(d.id)
 			}
+			// Asking for the outcome first would settle the transaction.
 			c.eventually("its participants have settled it by themselves", func() bool {
 				return c.status(c.leader(0), 0).Transactions.Prepared+c.status(c.leader(1), 1).Transactions.Prepared == 0
 			})

@@ -140,7 +140,8 @@ func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe b
 	return launch(ctx, c.lab, c.self, task{Load: &loadTask{spec, c.dir, crashSafe}})
 }
 
-// launch starts a client process in the clients' namespace.
+// launch starts a client process in the clients' namespace. The process ends with its input. A
+// parent-death signal would end it too early, with the thread that has started it.
 func launch(ctx context.Context, l *netns.Lab, self string, t task) (*process, error) {
 	p := &process{cmd: l.Command(ctx, self, ClientsCommand)}
 	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.err

@@ -130,7 +130,7 @@ func (a *Summary) Write(path string) error { return writeWhole(path, a.Markdown(
 // Markdown returns the summary as a page.
 func (a *Summary) Markdown() string {
 	var b strings.Builder
-	b.WriteString("# Torture report\n\nWritten by `anode-lab torture --report`. [testing.md](testing.md#the-torture) describes the test.\n\n")
+	b.WriteString("# Torture report\n\nWritten by `anode-lab torture --report`. docs/testing.md describes the test.\n\n")
 	s := SumUp(a.Runs)
 	switch {
 	case s.Failed > 0:
