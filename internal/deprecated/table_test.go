@@ -19,12 +19,19 @@ func TestTheUpgradeNotesShowTheTable(t *testing.T) {
 		}
 		return "`" + prefix + name + "`"
 	}
-	want := "| kind | where | deprecated | use |\n|---|---|---|---|\n"
+	// Names of one kind and place share a row.
+	var rows []string
 	for _, n := range table {
+		row := fmt.Sprintf("| %s | %s | ", n.Kind, strings.TrimSpace(code("", n.In)+" "+code("", n.At)))
 		prefix := map[Kind]string{Flag: "--"}[n.Kind]
-		where := strings.TrimSpace(code("", n.In) + " " + code("", n.At))
-		want += fmt.Sprintf("| %s | %s | %s | %s |\n", n.Kind, where, code(prefix, n.Old), code(prefix, n.New))
+		names := strings.TrimSuffix(code(prefix, n.Old)+" → "+code(prefix, n.New), " → ")
+		if last := len(rows) - 1; last >= 0 && strings.HasPrefix(rows[last], row) {
+			rows[last] += ", " + names
+		} else {
+			rows = append(rows, row+names)
+		}
 	}
+	want := "| kind | where | deprecated → current |\n|---|---|---|\n" + strings.Join(rows, " |\n") + " |\n"
 	if !strings.Contains(string(page)+"\n", want+"\n") {
 		t.Errorf("docs/upgrading.md lacks this table:\n%s", want)
 	}
