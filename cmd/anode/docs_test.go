@@ -17,7 +17,12 @@ func TestShownCommandsAreUnderstood(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages = append(pages, "../../README.md", "../../THREAT_MODEL.md", "../../ARCHITECTURE.md", "../../docker-compose.yml", "../../deploy/anode.service")
+	design, err := filepath.Glob("../../docs/*/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages = append(pages, design...)
+	pages = append(pages, "../../CHANGELOG.md", "../../README.md", "../../THREAT_MODEL.md", "../../ARCHITECTURE.md", "../../docker-compose.yml", "../../deploy/anode.service")
 	seen := 0
 	for _, page := range pages {
 		b, err := os.ReadFile(page)

@@ -64,6 +64,28 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
+// Each code block of the tutorial is run: by TestTutorial, by .ci/compose, or by
+// TestSlowTutorialUnderLoad.
+func TestTutorialHasNoOtherCommands(t *testing.T) {
+	b, err := os.ReadFile("../../docs/tutorial.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	begins := map[string]string{
+		"The command line":  "console\n$ ",
+		"Three containers":  "\nmake image && docker-compose up -d\n",
+		"A test under load": "console\n$ ",
+	}
+	for _, section := range strings.Split(string(b), "\n## ") {
+		title, _, _ := strings.Cut(section, "\n")
+		for i, block := range strings.Split(section, "```") {
+			if want, ok := begins[title]; i%2 == 1 && (!ok || !strings.HasPrefix(block, want)) {
+				t.Errorf("no test runs this block of %q:\n%s", title, block)
+			}
+		}
+	}
+}
+
 // alike compares line by line. In want, "…" matches the rest of a line, and all further lines if it
 // is alone.
 func alike(got, want string) bool {

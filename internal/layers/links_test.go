@@ -14,25 +14,39 @@ var (
 	noAnchor = regexp.MustCompile("[^a-z0-9 _-]")
 	codeSpan = regexp.MustCompile("`([^`\n]+)`")
 	filePath = regexp.MustCompile(`^(?:[a-zA-Z0-9_.-]+/)+[a-zA-Z0-9_.-]*$`)
+	pagePath = regexp.MustCompile(`(docs/[a-z/-]+\.md)(?:#([a-z0-9-]+))?`)
 	fenced   = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 )
 
-// pages returns the documents of the project, by path.
-func pages(t *testing.T) map[string]string {
+// documents returns the Markdown files of the project, by path.
+func documents(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
 		names, err := filepath.Glob(filepath.Join(root, pattern))
-		if err != nil || len(names) == 0 {
-			t.Fatalf("%s: %v, %d pages", pattern, err, len(names))
+		if err != nil {
+			t.Fatal(err)
 		}
 		for _, name := range names {
 			text, err := os.ReadFile(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			all[name] = fenced.ReplaceAllString(string(text), "")
+			all[name] = string(text)
 		}
+	}
+	if len(all) < 10 {
+		t.Fatalf("there are only %d documents", len(all))
+	}
+	return all
+}
+
+// pages returns the documents without their code blocks.
+func pages(t *testing.T) map[string]string {
+	t.Helper()
+	all := documents(t)
+	for name, text := range all {
+		all[name] = fenced.ReplaceAllString(text, "")
 	}
 	return all
 }
@@ -63,6 +77,41 @@ func TestLinks(t *testing.T) {
 				t.Errorf("%s links to %s: %v", name, m[1], err)
 			} else if anchor != "" && !anchors(all[to])[anchor] {
 				t.Errorf("%s links to %s, and that page has no such heading", name, m[1])
+			}
+		}
+	}
+}
+
+// The index of the documentation leads to every page.
+func TestIndexIsComplete(t *testing.T) {
+	all, index := pages(t), filepath.Join(root, "docs", "README.md")
+	for _, m := range link.FindAllStringSubmatch(all[index], -1) {
+		delete(all, filepath.Join(filepath.Dir(index), m[1]))
+	}
+	delete(all, index)
+	for name := range all {
+		t.Errorf("%s does not link to %s", index, name)
+	}
+}
+
+// Pages and headings that comments, help texts and the files for deployment name exist.
+func TestNamedPages(t *testing.T) {
+	all, sources := pages(t), goFiles(t)
+	for _, pattern := range []string{"*.yml", "deploy/*.*", ".ci/*"} {
+		names, err := filepath.Glob(filepath.Join(root, pattern))
+		if err != nil || len(names) == 0 {
+			t.Fatalf("%s: %v, %d files", pattern, err, len(names))
+		}
+		sources = append(sources, names...)
+	}
+	for _, name := range sources {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range pagePath.FindAllStringSubmatch(string(source), -1) {
+			if text, ok := all[filepath.Join(root, m[1])]; !ok || m[2] != "" && !anchors(text)[m[2]] {
+				t.Errorf("%s names %s, which does not exist", name, m[0])
 			}
 		}
 	}

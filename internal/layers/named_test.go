@@ -2,7 +2,6 @@ package layers
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"testing"
 )
@@ -34,16 +33,11 @@ func TestNamedTestsExist(t *testing.T) {
 			tests[string(m[1])] = true
 		}
 	}
-	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil || len(pages) == 0 || len(tests) < 500 {
-		t.Fatalf("%v, %d pages, %d tests", err, len(pages), len(tests))
+	if len(tests) < 500 {
+		t.Fatalf("there are only %d tests", len(tests))
 	}
-	for _, name := range append(pages, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "THREAT_MODEL.md")) {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, missing := range unknown(text, tests) {
+	for name, text := range documents(t) {
+		for _, missing := range unknown([]byte(text), tests) {
 			t.Errorf("%s names %s, and there is no such test", name, missing)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -35,21 +34,9 @@ func TestCommentsAreWrapped(t *testing.T) {
 // The text of documents is at most 100 columns wide. Tables, code and lines without spaces may be
 // wider.
 func TestDocumentsAreWrapped(t *testing.T) {
-	documents, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	more, err := filepath.Glob(filepath.Join(root, "*.md"))
-	if err != nil || len(documents) == 0 || len(more) == 0 {
-		t.Fatalf("%d and %d documents: %v", len(documents), len(more), err)
-	}
-	for _, name := range append(documents, more...) {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for name, text := range documents(t) {
 		code := false
-		for i, line := range strings.Split(string(text), "\n") {
+		for i, line := range strings.Split(text, "\n") {
 			if strings.HasPrefix(strings.TrimSpace(line), "```") {
 				code = !code
 			}
