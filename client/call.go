@@ -44,8 +44,6 @@ type call struct {
 	done        chan struct{}          // has a buffer of one
 	// cancelled means that the queue may refer to the call even after done, so it is not reused.
 	cancelled bool
-	// waited means that the call has been in a queue of the window.
-	waited bool
 
 	class      coordinator.Class
 	waiting    bool
@@ -87,9 +85,6 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 	}
 	select {
 	case <-k.done:
-		if k.waited {
-			prefetchCaller(k)
-		}
 		return nil
 	case <-ctx.Done():
 	}

@@ -31,7 +31,7 @@ func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
 		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.topology.Cluster), addrs: d.addrs,
 		coord: coord, out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
-		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}), poller: poller{local: d.loopback},
+		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		probe: newProbe(d),
 	}
 	go l.run()

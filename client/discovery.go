@@ -42,8 +42,6 @@ type discovery struct {
 	founding uint64        // of the cluster that has answered
 	// unfounded: accept the topology of a cluster that has no founding number yet.
 	unfounded bool
-	// loopback means that conn is a socket, and all replicas are on this machine.
-	loopback bool
 	// heard: a server has sent something. answeredByIPv6: the topology came over IPv6.
 	heard, answeredByIPv6 bool
 	family                hosts.Family // of the nodes, when the topology is known
@@ -57,7 +55,6 @@ func (d *discovery) run(ctx context.Context) (err error) {
 	if d.addrs, d.complete, err = d.resolveReplicas(ctx); err != nil {
 		return err
 	}
-	d.loopback = own && onLoopback(d.addrs)
 	if own && d.cfg.DatagramBytes == 0 {
 		d.cfg.DatagramBytes = transport.BytesTo(slices.Concat(d.addrs...))
 	}

@@ -50,11 +50,10 @@ type loop struct {
 	// refounded: the nodes belong to another founding, and the loop ends.
 	refounded atomic.Bool
 
-	// receiver is held by the goroutine that receives, and protects in and poller. Invariant: while
-	// calls are pending, somebody holds it, or the loop is about to.
+	// receiver is held by the goroutine that receives, and protects in. Invariant: while calls are
+	// pending, somebody holds it, or the loop is about to.
 	receiver sync.Mutex
 	in       []transport.Datagram
-	poller   poller
 	parked   atomic.Bool   // the loop does not receive before it gets a signal on resume
 	resume   chan struct{} // has a buffer of one
 	single   atomic.Int32  // how many calls in succession were the only one
@@ -167,7 +166,7 @@ func (l *loop) awaitDirect(k *call) {
 func (l *loop) receiveDirect(k *call) bool {
 	defer l.receiver.Unlock()
 	for {
-		n, err := l.pollOrWait()
+		n, err := l.conn.Recv(l.in, directWait)
 		if err != nil {
 			return false
 		}
@@ -362,9 +361,6 @@ func (l *loop) carryOut() int {
 	}
 	_ = l.out.Flush(l.conn)
 	for i := range r.Done {
-		if l.window.len > 0 {
-			l.prefetchDone(r.Done[i+1:])
-		}
 		l.complete(&r.Done[i])
 	}
 	return len(r.Done)

@@ -72,7 +72,6 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(now, k.class):
 		l.start(now, k)
 	case w.queueOf(k).len < maxWaiting:
-		k.waited = true
 		w.queueOf(k).push(k)
 		w.len++
 	default:
@@ -99,10 +98,13 @@ func (l *loop) start(now wire.Time, k *call) {
 	case callScan:
 		l.coord.Scan(now, k.token, k.pages)
 	case callCommit:
-		if k.stamp != nil {
+		switch {
+		case k.stamp != nil:
 			l.coord.CommitStamped(now, k.token, k.work, k.scanned)
-		} else {
+		case len(k.scanned) > 0:
 			l.coord.CommitScanned(now, k.token, k.work, k.scanned)
+		default:
+			l.coord.Commit(now, k.token, k.work)
 		}
 	case callWatch:
 		l.coord.Watch(now, k.token, k.round)
@@ -133,7 +135,6 @@ func (l *loop) startWaiting() (started bool) {
 		if k == nil {
 			break
 		}
-		prefetchWaiting(k)
 		w.stopWaiting(k)
 		l.start(now, k)
 		started = true

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/prefetch"
 )
 
 // Config configures a run.
@@ -140,7 +139,6 @@ func (l *loop) turns(ctx context.Context) {
 		counts := !now.Before(l.from)
 		l.begun.Add(1)
 		out := l.store.Do(limit.context(now), &op)
-		prefetch.Object(l.generator) // with thousands of clients it has left the caches
 		took := time.Since(due)
 		l.ended.Add(1)
 		l.generator.Done(&op)
