@@ -13,10 +13,20 @@ import (
 // If work has no writes, Commit must be called after all reads of the transaction were answered.
 // Use [Coordinator.CommitScanned] for work with ranges.
 func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
-	if len(work.Ranges) > 0 {
-		panic("coordinator: the ranges of a transaction must be passed by shard")
-	}
-	c.CommitParts(now, token, c.split(&work))
+	c.commitParts(now, token, c.split(&work), false)
+}
+
+// CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
+// that it read in each group, and work everything else.
+func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
+	c.commitParts(now, token, c.splitScanned(&work, scanned), false)
+}
+
+// CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
+// transaction is not decided early, because only the logs know its time. That time is later than
+// every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
+func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
+	c.commitParts(now, token, c.splitScanned(&work, scanned), true)
 }
 
 // CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order

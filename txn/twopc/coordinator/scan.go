@@ -1,9 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -50,28 +47,4 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 		req.read.pages[req.slots[0]] = r
 		c.answered(now, req, from, ResultValues)
 	}
-}
-
-// CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
-// that it read in each group, and work everything else.
-func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.CommitParts(now, token, c.splitScanned(&work, scanned))
-}
-
-// splitScanned returns the parts of a transaction in ascending order of group.
-func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
-	if len(work.Ranges) > 0 {
-		panic("coordinator: the ranges of a transaction must be passed by shard")
-	}
-	parts := c.split(work)
-	for _, s := range scanned {
-		i := slices.IndexFunc(parts, func(p Part) bool { return p.Group == s.Group })
-		if i < 0 {
-			i = len(parts)
-			parts = append(parts, Part{Group: s.Group})
-		}
-		parts[i].Work.Ranges = append(parts[i].Work.Ranges, s.Work.Ranges...)
-	}
-	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
-	return parts
 }

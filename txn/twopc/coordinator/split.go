@@ -16,6 +16,9 @@ type Part struct {
 
 // split splits work by shard, in ascending order of group. The result is valid until the next call.
 func (c *Coordinator) split(work *txn.Work) []Part {
+	if len(work.Ranges) > 0 {
+		panic("coordinator: the ranges of a transaction must be passed by shard")
+	}
 	if g, ok := c.onlyGroup(work); ok {
 		c.pool.onePart[0] = Part{Group: g, Work: *work}
 		return c.pool.onePart[:]
@@ -84,4 +87,19 @@ func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 	}
 	slices.SortFunc(c.pool.keyParts, func(a, b keyPart) int { return cmp.Compare(a.group, b.group) })
 	return c.pool.keyParts
+}
+
+// splitScanned returns the parts of a transaction in ascending order of group.
+func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
+	parts := c.split(work)
+	for _, s := range scanned {
+		i := slices.IndexFunc(parts, func(p Part) bool { return p.Group == s.Group })
+		if i < 0 {
+			i = len(parts)
+			parts = append(parts, Part{Group: s.Group})
+		}
+		parts[i].Work.Ranges = append(parts[i].Work.Ranges, s.Work.Ranges...)
+	}
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
+	return parts
 }

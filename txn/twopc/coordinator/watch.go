@@ -64,13 +64,6 @@ func (c *Coordinator) onChanges(now wire.Time, from Target, body []byte) {
 // callers returns the number of operations without the watches, which wait most of the time.
 func (c *Coordinator) callers() int { return len(c.operations) - c.watching }
 
-// CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
-// transaction is not decided early, because only the logs know its time. That time is later than
-// every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
-func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), true)
-}
-
 // generations returns the participants of a transaction with their generations.
 func (t *transaction) generations() []watch.Shard {
 	shards := make([]watch.Shard, len(t.participants))
