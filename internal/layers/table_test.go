@@ -65,7 +65,7 @@ var table = []row{
 		never: with(world, "./paxos", "./txn/twopc/..."), pure: true},
 	// The store's index has a random seed, as Go's maps have. No result depends on it.
 	{packages: []string{"./shard/mvcc"},
-		may:   with(transactions, "./internal/nontemporal", "./internal/prefetch"),
+		may:   with(transactions, "./internal/prefetch"),
 		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
 	{packages: []string{"./txn/..."},
 		may:   transactions,
@@ -92,7 +92,7 @@ var table = []row{
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
 		never: []string{"./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/journal"},
-		may:   []string{"./internal/crc32c", "./internal/fsync", "./internal/nontemporal", "./internal/opendir", "./paxos", "./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/fsync", "./internal/opendir", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
 		may:   []string{"./bpf", "./internal/hostnet", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
@@ -104,7 +104,7 @@ var table = []row{
 		may:   []string{"./internal/directory", "./internal/fsync", "./internal/hosts", "./internal/opendir", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/prefetch", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/anodekv/anode/internal/crc32c"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -76,7 +75,7 @@ func (h header) seal(b []byte, more ...[]byte) uint32 {
 	}
 	sum := crc32.Checksum(b[summed:], castagnoli)
 	for _, p := range more {
-		sum = crc32c.Update(sum, p)
+		sum = crc32.Update(sum, castagnoli, p)
 	}
 	binary.LittleEndian.PutUint32(b[summed-4:], sum)
 	return sum

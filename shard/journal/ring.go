@@ -9,8 +9,6 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/anodekv/anode/internal/nontemporal"
 )
 
 // ring is the memory that holds the newest part of the stream. The byte at position p is at p
@@ -138,7 +136,7 @@ func (r *ring) contents() []byte {
 func (r *ring) free() int { return len(r.data) - int(r.end.Load()-r.begin.Load()) }
 
 func (r *ring) write(position uint64, p []byte) {
-	n := nontemporal.Copy(r.data[position%uint64(len(r.data)):], p)
+	n := copy(r.data[position%uint64(len(r.data)):], p)
 	copy(r.data, p[n:])
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/anodekv/anode/internal/nontemporal"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -68,7 +67,7 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	if n > 0 && n%roundBytes == 0 {
 		p.size |= flagApart
 		value := s.pool.getValue(n)[:n]
-		nontemporal.Copy(value, v.Value)
+		copy(value, v.Value)
 		if expires == 0 {
 			p.block = unsafe.Pointer(&apart{sum, value})
 		} else {
@@ -83,7 +82,7 @@ func (s *Store) pack(key []byte, v *Version) stored {
 	if expires != 0 {
 		binary.LittleEndian.PutUint64(b[blockHeader:], uint64(expires))
 	}
-	nontemporal.Copy(b[header:], v.Value)
+	copy(b[header:], v.Value)
 	p.block = unsafe.Pointer(&b[0])
 	return p
 }
