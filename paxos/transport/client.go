@@ -2,11 +2,9 @@ package transport
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,19 +14,14 @@ import (
 // ClientConn is a Conn for a client that can use tunnels: one TCP connection to the [Gateway] of
 // each node. It opens a tunnel when it has something to send, and again after a failure.
 type ClientConn struct {
+	*manager
 	udp      *dualConn // nil if everything goes through tunnels
-	greeter  greeter
-	timeouts tunnelTimeouts
-	counters streamCounters
 	arrivals arrivals
 	woken    chan struct{} // has room for one signal; it is used if udp is nil
 	direct   []Datagram    // in use during one Send
 	fallen   atomic.Int32  // the number of nodes with fallback set
-	ctx      context.Context
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup
 
-	mu      sync.Mutex
+	// The other fields are guarded by mu.
 	ports   map[wire.Addr]*remotePort
 	heard   bool  // something has arrived by UDP
 	failure error // why the latest tunnel could not be opened, or nil
@@ -37,7 +30,7 @@ type ClientConn struct {
 // remoteNode is what a client knows about a node.
 type remoteNode struct {
 	base   wire.Addr
-	tunnel *tunnel       // nil if there is none
+	tunnel *peer         // nil if there is none
 	opened chan struct{} // closed when the handshake of tunnel is complete
 	// fallback means that the replicas of the node get datagrams through the tunnel, because one of
 	// them does not answer by UDP. It is only set while probing is.
@@ -54,7 +47,7 @@ type remotePort struct {
 }
 
 // OpenTCP returns a Conn that uses only tunnels. The keys are those of the key file.
-func OpenTCP(keys wire.Keys) *ClientConn { return newClientConn(nil, keys, defaultTunnelTimeouts) }
+func OpenTCP(keys wire.Keys) *ClientConn { return newClientConn(nil, keys, defaultTimeouts) }
 
 // OpenAuto returns a Conn like that of [Open], which uses a tunnel to a node for as long as the
 // node does not answer by UDP. If the system gives it no UDP socket, it uses only tunnels.
@@ -63,16 +56,12 @@ func OpenAuto(addr wire.Addr, o Options, keys wire.Keys) *ClientConn {
 	if err != nil {
 		return OpenTCP(keys)
 	}
-	return newClientConn(newDual(udp, nil, o, defaultTimeouts), keys, defaultTunnelTimeouts)
+	return newClientConn(newDual(udp, nil, o, defaultTimeouts), keys, defaultTimeouts)
 }
 
-func newClientConn(udp *dualConn, keys wire.Keys, timeouts tunnelTimeouts) *ClientConn {
-	c := &ClientConn{
-		udp: udp, greeter: greeter{keys, ownFeatures(), timeouts.hello}, timeouts: timeouts,
-		woken: make(chan struct{}, 1), ports: map[wire.Addr]*remotePort{},
-	}
+func newClientConn(udp *dualConn, keys wire.Keys, timeouts tcpTimeouts) *ClientConn {
+	c := &ClientConn{manager: newTunnels(keys, timeouts), udp: udp, woken: make(chan struct{}, 1), ports: map[wire.Addr]*remotePort{}}
 	c.arrivals.wake, c.arrivals.large = c.Wake, newInbox(c.Wake)
-	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
 
@@ -142,7 +131,7 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 			c.direct = append(c.direct, *d)
 		}
 		if tcp {
-			c.tunnelTo(p.node).send(d.Addr.Port()-p.node.base.Port(), d.Data)
+			c.sendThrough(c.tunnelTo(p.node), d.Addr.Port()-p.node.base.Port(), d.Data)
 		}
 	}
 	return first
@@ -150,13 +139,12 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 
 // tunnelTo returns the tunnel to a node, and begins to open one if there is none. It is called with
 // mu held.
-func (c *ClientConn) tunnelTo(n *remoteNode) *tunnel {
+func (c *ClientConn) tunnelTo(n *remoteNode) *peer {
 	if n.tunnel == nil {
-		t, opened := newTunnel(c.ctx, &c.timeouts, &c.counters), make(chan struct{})
-		n.tunnel, n.opened = t, opened
+		p, opened := c.addPeer(n.base, false), make(chan struct{})
+		n.tunnel, n.opened = p, opened
 		c.wg.Go(func() {
-			c.carry(n.base, t, opened)
-			t.end()
+			c.carry(p, opened)
 			await[struct{}](c.ctx, nil, c.timeouts.reopen)
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -167,32 +155,21 @@ func (c *ClientConn) tunnelTo(n *remoteNode) *tunnel {
 }
 
 // carry opens a connection for a tunnel, and carries datagrams until it fails.
-func (c *ClientConn) carry(base wire.Addr, t *tunnel, opened chan<- struct{}) {
-	dialer := net.Dialer{Timeout: c.timeouts.dial}
-	conn, err := dialer.DialContext(t.ctx, "tcp", base.String())
-	var features wire.View
-	if err == nil {
-		defer conn.Close()
-		closeWith(t.ctx, conn)
-		if features, err = c.greeter.hello(conn, wire.KindClientHello, &identity{}); err != nil {
-			err = fmt.Errorf("connect to %v: %w", base, err)
-		}
-	}
+func (c *ClientConn) carry(p *peer, opened chan<- struct{}) {
+	conn, err := c.connect(&net.Dialer{}, p.addr, wire.KindClientHello, &identity{})
 	c.mu.Lock()
 	c.failure = err
+	ok := c.connected(p, conn, err)
+	c.removeIfUnused(p)
 	c.mu.Unlock()
-	if err != nil {
-		c.counters.dialErrors.Add(1)
+	if !ok {
+		p.free(allChunks)
 		return
 	}
-	c.counters.dialed.Add(1)
-	t.hashed.Store(features&featureHashed != 0)
 	close(opened)
-	r := tunnelReader{tunnel: t, conn: conn, patience: c.timeouts.dead}
-	r.route = func(offset uint16, _ wire.Kind) (*arrivals, wire.Addr) {
-		return &c.arrivals, netip.AddrPortFrom(base.Addr(), base.Port()+offset)
-	}
-	c.counters.countEnd(r.run(nil))
+	conn.tunnel(p, nil, c.timeouts.dead, func(offset uint16, _ wire.Kind) (*arrivals, wire.Addr) {
+		return &c.arrivals, netip.AddrPortFrom(p.addr.Addr(), p.addr.Port()+offset)
+	})
 }
 
 // Recv implements [Conn].
@@ -234,11 +211,8 @@ func (c *ClientConn) sleep(wait time.Duration) error {
 func (c *ClientConn) Wake() {
 	if c.udp != nil {
 		c.udp.Wake()
-		return
-	}
-	select {
-	case c.woken <- struct{}{}:
-	default:
+	} else {
+		signal(c.woken)
 	}
 }
 
@@ -246,7 +220,7 @@ func (c *ClientConn) takesHashed(d Datagram) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.port(d.Addr).node; c.udp == nil || n.fallback {
-		return n.tunnel != nil && n.tunnel.hashed.Load()
+		return c.hashed(n.base)
 	}
 	return c.udp.takesHashed(d)
 }
@@ -273,9 +247,7 @@ func (c *ClientConn) Stats() (s Stats) {
 
 // Close implements [Conn].
 func (c *ClientConn) Close() (err error) {
-	c.mu.Lock()
-	c.cancel()
-	c.mu.Unlock()
+	c.shut()
 	if c.udp != nil {
 		err = c.udp.Close()
 	}

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"net"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -17,7 +16,7 @@ type socket interface {
 	sendWhole(to wire.Addr, data []byte) (fits bool)
 }
 
-// question is a request by UDP that waits for its answer.
+// request is a request by UDP that waits for its answer.
 type request struct {
 	to     wire.Addr
 	answer chan answer // has room for one
@@ -29,7 +28,7 @@ type answer struct {
 	invitation identity // Invitation
 }
 
-// question sends a request by UDP, and repeats it until the answer arrives.
+// request sends a request by UDP, and repeats it until the answer arrives.
 func (s *streams) request(to wire.Addr, f *wire.Frame, patience time.Duration) (a answer, ok bool) {
 	f.Op = wire.Op(drawNumber())
 	q := request{to, make(chan answer, 1)}
@@ -41,14 +40,19 @@ func (s *streams) request(to wire.Addr, f *wire.Frame, patience time.Duration) (
 		defer s.mu.Unlock()
 		delete(s.requests, f.Op)
 	}()
+	return repeat(s, to, f, q.answer, patience)
+}
+
+// repeat sends a frame by UDP, with growing pauses, until there is a value on a channel.
+func repeat[T any](s *streams, to wire.Addr, f *wire.Frame, until <-chan T, patience time.Duration) (v T, ok bool) {
 	raw, limit := s.seal(f), time.Now().Add(patience)
 	for wait := s.timeouts.resend; time.Now().Before(limit); wait = min(2*wait, 8*s.timeouts.resend) {
 		s.socket.sendConcurrent(to, raw)
-		if a, ok = await(s.ctx, q.answer, wait); ok || s.ctx.Err() != nil {
-			return a, ok
+		if v, ok = await(s.ctx, until, wait); ok || s.ctx.Err() != nil {
+			break
 		}
 	}
-	return a, false
+	return v, ok
 }
 
 // await waits for a value, until the time has passed or the context ends.
@@ -64,7 +68,7 @@ func await[T any](ctx context.Context, from <-chan T, wait time.Duration) (v T, 
 	return v, false
 }
 
-// answered passes an answer to the goroutine that waits for it.
+// deliverAnswer passes an answer to the goroutine that waits for it.
 func (s *streams) deliverAnswer(from wire.Addr, number wire.Op, a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,8 +125,3 @@ func (s *streams) control(d *Datagram) {
 }
 
 func (s *streams) reply(to wire.Addr, f *wire.Frame) { s.socket.sendConcurrent(to, s.seal(f)) }
-
-// closeWith closes a connection when the context ends, until stop is called.
-func closeWith(ctx context.Context, conn net.Conn) (stop func() bool) {
-	return context.AfterFunc(ctx, func() { _ = conn.Close() })
-}

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"time"
@@ -16,14 +15,24 @@ const justOpened = 200 * time.Millisecond
 
 var errNoAnswer = errors.New("transport: no answer by UDP")
 
+// dialState is what a peer knows about the opening of streams. It is guarded by manager.mu.
+type dialState struct {
+	// changed has room for one signal: there is a connection, or none could be opened.
+	changed chan struct{}
+	dialing bool      // a goroutine is opening a connection
+	failed  bool      // the last one could not be opened
+	dialAt  time.Time // when that began, or the earliest time for the next attempt
+	blocked bool      // it answers by UDP and not by TCP, and that was reported
+}
+
 // connection waits for a connection to a peer, or returns nil if there is none in time.
-func (s *streams) connection(p *peer) *stream {
-	wait, ok := s.connect(p)
+func (s *streams) connection(p *peer) *tcpConn {
+	wait, ok := s.startDial(p)
 	if !ok {
 		return nil
 	}
-	if p.client {
-		s.invite(p)
+	if p.client { // it is asked to open one
+		repeat(s, p.addr, &wire.Frame{Header: wire.Header{Kind: wire.KindInvitation}}, p.changed, s.timeouts.dial)
 	} else {
 		await(s.ctx, p.changed, wait)
 	}
@@ -32,9 +41,9 @@ func (s *streams) connection(p *peer) *stream {
 	return p.conn
 }
 
-// connect starts to open a connection, unless that is under way. It returns how long the caller
+// startDial starts to open a connection, unless that is under way. It returns how long the caller
 // should wait for it.
-func (s *streams) connect(p *peer) (wait time.Duration, ok bool) {
+func (s *streams) startDial(p *peer) (wait time.Duration, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select { // drop a signal of an earlier connection
@@ -43,9 +52,9 @@ func (s *streams) connect(p *peer) (wait time.Duration, ok bool) {
 	}
 	switch {
 	case p.conn != nil:
-		p.signal()
+		signal(p.changed)
 	case p.client, p.dialing:
-	case s.closed || time.Now().Before(p.dialAt):
+	case s.ctx.Err() != nil || time.Now().Before(p.dialAt):
 		return 0, false
 	default:
 		p.dialing, p.dialAt = true, time.Now()
@@ -60,25 +69,13 @@ func (s *streams) connect(p *peer) (wait time.Duration, ok bool) {
 	return s.timeouts.direct - time.Since(p.dialAt), true
 }
 
-// invite asks a client to open a connection, until it has.
-func (s *streams) invite(p *peer) {
-	call := s.seal(&wire.Frame{Header: wire.Header{Kind: wire.KindInvitation}})
-	limit := time.Now().Add(s.timeouts.dial)
-	for wait := s.timeouts.resend; time.Now().Before(limit); wait = min(2*wait, 8*s.timeouts.resend) {
-		s.socket.sendConcurrent(p.addr, call)
-		if _, ok := await(s.ctx, p.changed, wait); ok || s.ctx.Err() != nil {
-			return
-		}
-	}
-}
-
 // handleInvitation opens a connection to a node that has a large answer for this client and no
 // connection to send it on.
 func (s *streams) handleInvitation(node wire.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.peer(node, false)
-	if p == nil || s.closed || p.dialing || p.conn != nil && time.Since(p.conn.seenAt) < justOpened {
+	if p == nil || p.dialing || p.conn != nil && time.Since(p.conn.seenAt) < justOpened {
 		return
 	}
 	p.conn, p.dialing, p.dialAt = nil, true, time.Now() // the old connection is still read
@@ -104,58 +101,48 @@ func (s *streams) keepDialing(p *peer) {
 
 // opened records a new connection, or the reason why there is none. It returns whether the state of
 // the peer has changed, and whether to try again.
-func (s *streams) opened(p *peer, c *stream, err error, answers bool) (report, again bool) {
+func (s *streams) opened(p *peer, c *tcpConn, err error, answers bool) (report, again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	was := p.blocked
-	if err != nil {
-		s.counters.dialErrors.Add(1)
-		p.failed, p.blocked = true, was || answers
+	p.failed, p.blocked = err != nil, err != nil && (was || answers)
+	if p.failed {
 		p.dialAt = time.Now().Add(s.timeouts.redial)
-	} else if p.failed, p.blocked = false, false; s.register(c) {
-		s.counters.dialed.Add(1)
-		p.conn = c
-		client := s.isClient()
-		s.wg.Go(func() { c.serve(false, !client) })
 	}
-	p.dialing = p.blocked && !s.closed
-	p.signal()
+	if s.connected(p, c, err) {
+		s.wg.Go(func() { s.serve(c) })
+	}
+	p.dialing = p.blocked && s.ctx.Err() == nil
+	signal(p.changed)
 	s.removeIfUnused(p)
 	return p.blocked != was, p.dialing
 }
 
 // dial opens a connection to a node and does the handshake.
-func (s *streams) dial(to wire.Addr) (*stream, error) {
+func (s *streams) dial(to wire.Addr) (*tcpConn, error) {
 	kind, who := wire.KindHello, identity{}
 	putAddr(who[:], s.local)
 	putAddr(who[addrBytes:], to)
 	if s.isClient() {
 		var err error
-		if who, err = s.ask(to); err != nil {
+		if who, err = s.ask(to, s.timeouts.dial); err != nil {
 			return nil, err
 		}
 		kind = wire.KindClientHello
 	}
-	d := net.Dialer{Timeout: s.timeouts.dial}
+	var d net.Dialer
 	if path := s.paths.PathTo(to, MaxDatagram); path.Narrow {
 		limitSegments(&d, path.Bytes)
 	}
 	if !s.local.Addr().IsUnspecified() { // the other end must see the address that our datagrams come from
 		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(s.local.Addr(), 0))
 	}
-	conn, err := d.DialContext(s.ctx, "tcp"+family(to.Addr()), to.String())
+	c, err := s.connect(&d, to, kind, &who)
 	if err != nil {
 		return nil, err
 	}
-	stop := closeWith(s.ctx, conn)
-	defer stop()
 	if !s.isClient() {
-		s.setUserTimeout(conn)
-	}
-	c := newStream(s, conn, dialed, to)
-	if err := c.clientHandshake(kind, &who); err != nil {
-		_ = conn.Close()
-		return nil, fmt.Errorf("connect to %v: %w", to, err)
+		s.setUserTimeout(c.conn)
 	}
 	c.self, c.seenAt = getAddr(who[:]), time.Now()
 	return c, nil
@@ -172,9 +159,9 @@ func (s *streams) pathChanged(to wire.Addr, now Path) {
 }
 
 // ask asks a node for an invitation.
-func (s *streams) ask(node wire.Addr) (identity, error) {
+func (s *streams) ask(node wire.Addr, patience time.Duration) (identity, error) {
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindConnect}, Body: make([]byte, identityBytes)}
-	a, ok := s.request(node, &f, s.timeouts.dial)
+	a, ok := s.request(node, &f, patience)
 	if !ok {
 		return identity{}, errNoAnswer
 	}
@@ -185,22 +172,24 @@ func (s *streams) ask(node wire.Addr) (identity, error) {
 // address that the client had when it opened the connection. With NAT that address can change, so
 // the client asks for it from time to time. If it has changed, the client opens another connection
 // and only reads from this one.
-func (c *stream) usable() bool {
-	if c.checked() {
+func (s *streams) usable(p *peer, c *tcpConn) bool {
+	if s.checked(c) {
 		return true
 	}
-	seen, err := c.s.ask(c.addr)
-	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
+	seen, err := s.ask(c.addr, s.timeouts.dial)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err == nil && getAddr(seen[:]) == c.self {
 		c.seenAt = time.Now()
 		return true
 	}
-	if p := c.s.peers[c.addr]; p != nil && p.conn == c {
+	if p.conn == c {
 		p.conn = nil
 	}
 	return false
 }
 
 // checked reports whether a connection is usable without asking the node.
-func (c *stream) checked() bool { return !c.s.isClient() || time.Since(c.seenAt) < c.s.timeouts.check }
+func (s *streams) checked(c *tcpConn) bool {
+	return !s.isClient() || time.Since(c.seenAt) < s.timeouts.check
+}

@@ -17,6 +17,9 @@
 // A client that cannot use UDP sends all its datagrams through tunnels: one TCP connection to the
 // [Gateway] of each node. See [OpenTCP] and [OpenAuto].
 //
+// Streams and tunnels are the same kind of connection, with two formats of the prefix. The files
+// tcp_*.go and hello.go have what they share: limits, handshake, reader, send queue and writer.
+//
 // One goroutine owns a Conn's Recv and Send, as it owns the core that it drives. Any other
 // goroutine may call Wake to get its attention. The owner's loop is
 //

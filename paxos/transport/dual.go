@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -29,7 +30,7 @@ const (
 // must be a frame; its kind tells whether it is for a node or for a client.
 func Listen(addr wire.Addr, o Options) (Conn, error) { return listen(addr, o, defaultTimeouts) }
 
-func listen(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
+func listen(addr wire.Addr, o Options, p tcpTimeouts) (Conn, error) {
 	for try := 1; ; try++ {
 		c, err := listenBoth(addr, o, p)
 		if err == nil {
@@ -41,12 +42,12 @@ func listen(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
 	}
 }
 
-func listenBoth(addr wire.Addr, o Options, p streamTimeouts) (*dualConn, error) {
+func listenBoth(addr wire.Addr, o Options, p tcpTimeouts) (*dualConn, error) {
 	udp, err := ListenUDP(addr, o)
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.ListenTCP("tcp"+family(addr.Addr()), net.TCPAddrFromAddrPort(udp.Local()))
+	l, err := listenTCP(udp.Local())
 	if err != nil {
 		_ = udp.Close() // the other error says more
 		return nil, fmt.Errorf("listen for streams: %w", err)
@@ -58,7 +59,7 @@ func listenBoth(addr wire.Addr, o Options, p streamTimeouts) (*dualConn, error) 
 // opens them to the nodes that it talks to, and they carry large data in both directions.
 func Open(addr wire.Addr, o Options) (Conn, error) { return open(addr, o, defaultTimeouts) }
 
-func open(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
+func open(addr wire.Addr, o Options, p tcpTimeouts) (Conn, error) {
 	udp, err := ListenUDP(addr, o)
 	if err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func open(addr wire.Addr, o Options, p streamTimeouts) (Conn, error) {
 	return newDual(udp, nil, o, p), nil
 }
 
-func newDual(udp Conn, l *net.TCPListener, o Options, p streamTimeouts) *dualConn {
+func newDual(udp Conn, l *net.TCPListener, o Options, p tcpTimeouts) *dualConn {
 	sized := newSized(udp.(socket), &o, l == nil)
 	c := &dualConn{sizedConn: sized, limit: StreamedAbove(o.DatagramBytes), streams: newStreams(sized, sized, l, &o, p)}
 	sized.changed = func(to wire.Addr, now Path) {
@@ -90,15 +91,7 @@ type dualConn struct {
 	*sizedConn
 	limit   int // larger datagrams use a stream
 	streams *streams
-	// large and batch are in use during one Send.
-	large []addressed
-	batch [sendBatch]*largeDatagram
-}
-
-// addressed is a large datagram and its destination.
-type addressed struct {
-	to       wire.Addr
-	datagram *largeDatagram
+	large   []Datagram // in use during one Send
 }
 
 func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
@@ -122,27 +115,19 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 	return n + m, nil
 }
 
-func (c *dualConn) Send(batch []Datagram) error {
-	var first error
-	note := func(err error) {
-		if first == nil {
-			first = err
-		}
-	}
+func (c *dualConn) Send(batch []Datagram) (first error) {
 	begin := 0
 	for i := range batch {
 		if len(batch[i].Data) <= c.limit {
 			continue
 		}
 		if begin < i {
-			note(c.sizedConn.Send(batch[begin:i]))
+			first = cmp.Or(first, c.sizedConn.Send(batch[begin:i]))
 		}
 		begin = i + 1
-		note(c.addLarge(&batch[i]))
+		first = cmp.Or(first, c.addLarge(&batch[i]))
 	}
-	note(c.sizedConn.Send(batch[begin:]))
-	note(c.sendLarge())
-	return first
+	return cmp.Or(first, c.sizedConn.Send(batch[begin:]), c.sendLarge())
 }
 
 // HasRoom reports whether to make an answer of so many bytes for a client now. It is false if the
@@ -157,41 +142,32 @@ func (c *dualConn) HasRoom(to wire.Addr, bytes int) bool {
 func (c *dualConn) takesHashed(d Datagram) bool {
 	c.streams.mu.Lock()
 	defer c.streams.mu.Unlock()
-	p := c.streams.peers[unmapped(d.Addr)]
-	return len(d.Data) > c.limit && p != nil && p.conn != nil && p.conn.features&featureHashed != 0
+	return len(d.Data) > c.limit && c.streams.hashed(unmapped(d.Addr))
 }
 
 // sendLarge passes the large datagrams of a Send to the streams, those for one address together.
 func (c *dualConn) sendLarge() (err error) {
-	slices.SortStableFunc(c.large, func(a, b addressed) int { return a.to.Compare(b.to) })
+	slices.SortStableFunc(c.large, func(a, b Datagram) int { return a.Addr.Compare(b.Addr) })
 	for rest := c.large; len(rest) > 0 && err == nil; {
-		to, batch := rest[0].to, c.batch[:0]
-		for ; len(rest) > 0 && rest[0].to == to && len(batch) < sendBatch; rest = rest[1:] {
-			batch = append(batch, rest[0].datagram)
+		n := 1
+		for n < min(len(rest), sendBatch) && rest[n].Addr == rest[0].Addr {
+			n++
 		}
-		err = c.streams.send(to, batch)
-		clear(batch)
+		err, rest = c.streams.send(rest[:n]), rest[n:]
 	}
 	clear(c.large)
 	c.large = c.large[:0]
 	return err
 }
 
-// addLarge adds a datagram for sendLarge. The copies of a broadcast have the same bytes, which are
-// copied at most once.
+// addLarge adds a datagram for sendLarge.
 func (c *dualConn) addLarge(d *Datagram) error {
 	if err := sendable(d, c.Local().Addr().Is4(), MaxStreamed); err != nil {
 		c.streams.counters.sendDrops.Add(1)
 		return fmt.Errorf("send on a stream of %v: %w", c.Local(), err)
 	}
 	c.streamed(d)
-	next := addressed{to: unmapped(d.Addr)}
-	if n := len(c.large); n > 0 && c.large[n-1].datagram.of(d) {
-		next.datagram = c.large[n-1].datagram
-	} else {
-		next.datagram = &largeDatagram{source: d.Data}
-	}
-	c.large = append(c.large, next)
+	c.large = append(c.large, Datagram{Addr: unmapped(d.Addr), Data: d.Data})
 	return nil
 }
 
@@ -219,6 +195,7 @@ func (c *dualConn) Stats() Stats {
 }
 
 func (c *dualConn) Close() error {
-	c.streams.close()
+	c.streams.shut()
+	c.streams.wg.Wait()
 	return c.sizedConn.Close()
 }

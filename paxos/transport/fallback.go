@@ -1,10 +1,6 @@
 package transport
 
-import (
-	"time"
-
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "time"
 
 // The fallback from UDP to tunnels. Silence alone does not show that UDP is blocked: the node may
 // be down, or a request may wait for a lock. So a client falls back only if a replica does not
@@ -96,9 +92,8 @@ func (c *ClientConn) fallBack(p *remotePort) {
 // probe reports whether a replica answers by UDP. It asks for an invitation, which all versions
 // give at once, whatever the state of the shard.
 func (c *ClientConn) probe(p *remotePort) bool {
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindConnect}, Body: make([]byte, identityBytes)}
-	_, ok := c.udp.streams.request(p.addr, &f, c.timeouts.silent)
-	return ok
+	_, err := c.udp.streams.ask(p.addr, c.timeouts.silent)
+	return err == nil
 }
 
 // opens reports whether a node accepts a tunnel.

@@ -68,7 +68,7 @@ func TestLargeFramesWithoutTCP(t *testing.T) {
 				if err != nil {
 					return
 				}
-				bob.streams.admit(c)
+				bob.streams.admit(c, bob.streams.serveAccepted)
 			}
 		}()
 		if n := receiving(t, alice, bob, reports); n.node != bob.Local() || n.why != nil {

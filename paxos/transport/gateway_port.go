@@ -64,9 +64,12 @@ func (p *gatewayPort) HasRoom(to wire.Addr, bytes int) bool {
 	if !wire.IsTunneled(to) {
 		return p.dual == nil || p.dual.HasRoom(to, bytes)
 	}
-	_, own, host, all := p.gateway.find(to)
+	c := p.gateway.find(to)
+	if c == nil {
+		return bytes <= maxAnswers/2
+	}
 	// Small answers can fill the share of a host. Other hosts must still get large ones.
-	return own <= maxPeerAnswers && host+bytes <= maxAnswers/2 && all+bytes <= maxClientBytes
+	return c.own.bytes() <= maxPeerAnswers && c.host.bytes()+bytes <= maxAnswers/2 && c.all.bytes()+bytes <= maxClientBytes
 }
 
 // PathTo implements [PathFinder].
@@ -81,8 +84,9 @@ func (p *gatewayPort) takesHashed(d Datagram) bool {
 	if !wire.IsTunneled(d.Addr) {
 		return p.dual != nil && p.dual.takesHashed(d)
 	}
-	t, _, _, _ := p.gateway.find(d.Addr)
-	return t != nil && t.hashed.Load()
+	p.gateway.mu.RLock()
+	defer p.gateway.mu.RUnlock()
+	return p.gateway.hashed(d.Addr)
 }
 
 func (p *gatewayPort) Close() error {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"time"
 
@@ -28,7 +27,7 @@ import (
 const (
 	challengeBytes = 16
 	helloVersion   = 2
-	// statementBytes is the body of a hello, and of an invitation:
+	// identityBytes is the body of a hello, and of an invitation:
 	//
 	//	0             18             36
 	//	| own address | address here |        of a replica
@@ -73,88 +72,50 @@ func ownFeatures() wire.View {
 	return 0
 }
 
-// greeter does the steps of a handshake, for streams and for tunnels.
-type greeter struct {
-	keys     wire.Keys
-	features wire.View // that this end offers
-	timeout  time.Duration
-}
-
-func (s *streams) greeter() *greeter { return &greeter{s.keys(), s.features, s.timeouts.hello} }
-
-func (s *streams) seal(f *wire.Frame) []byte { return s.greeter().seal(f) }
-
-func (s *streams) frame(raw []byte) (wire.Frame, bool) { return s.greeter().frame(raw) }
-
 // seal encodes a frame under the key of its kind.
-func (g *greeter) seal(f *wire.Frame) []byte {
+func (m *manager) seal(f *wire.Frame) []byte {
 	raw, err := f.Append(nil)
 	if err != nil {
 		panic(err) // ours are small
 	}
-	g.keys.For(f.Kind).Seal(raw)
+	m.keys().For(f.Kind).Seal(raw)
 	return raw
 }
 
 // frame reads an encoded frame, and reports whether it is one, alone and under the right key.
-func (g *greeter) frame(raw []byte) (f wire.Frame, ok bool) {
+func (m *manager) frame(raw []byte) (f wire.Frame, ok bool) {
 	f, _, rest, err := wire.Parse(raw)
-	return f, err == nil && len(rest) == 0 && g.keys.Verify(f.Kind, raw)
+	return f, err == nil && len(rest) == 0 && m.keys().Verify(f.Kind, raw)
 }
 
-// challenge sends a challenge and returns the authentic answer. It costs about 100 bytes of buffer.
-func (g *greeter) challenge(conn net.Conn) (hello wire.Frame, err error) {
-	_ = conn.SetDeadline(time.Now().Add(g.timeout)) // fails only where reading does
+// challenge does the part of the end that accepted the connection, with about 100 bytes of buffer.
+// identify tells who has sent an authentic hello from an address, or returns unauthenticated.
+func (c *tcpConn) challenge(identify func(hello *wire.Frame, remote wire.Addr) (wire.Addr, connClass)) (from wire.Addr, class connClass, err error) {
+	_ = c.conn.SetDeadline(time.Now().Add(c.m.timeouts.hello)) // fails only where reading does
 	var b [helloBytes]byte
 	number := drawNumber()
 	copy(b[:], challengeMagic[:])
 	b[4] = helloVersion
 	binary.LittleEndian.PutUint64(b[8:], number)
-	if _, err := conn.Write(b[:challengeBytes]); err != nil {
-		return hello, timeoutError(err)
+	if _, err := c.conn.Write(b[:challengeBytes]); err != nil {
+		return from, class, timeoutError(err)
 	}
-	if _, err := io.ReadFull(conn, b[:]); err != nil {
-		return hello, timeoutError(err)
+	if _, err := io.ReadFull(c.conn, b[:]); err != nil {
+		return from, class, timeoutError(err)
 	}
-	f, ok := g.frame(b[:])
-	if !ok || f.Op != wire.Op(number) {
-		return hello, errHello
+	hello, ok := c.m.frame(b[:])
+	if !ok || hello.Op != wire.Op(number) {
+		return from, class, errHello
 	}
-	return f, nil
-}
-
-// welcome accepts a hello, and returns the features that both ends have.
-func (g *greeter) welcome(conn net.Conn, hello *wire.Frame) (wire.View, error) {
-	f := wire.Frame{Header: wire.Header{Kind: welcomeTo(hello.Kind), View: hello.View & g.features, Op: hello.Chosen}}
-	if _, err := conn.Write(g.seal(&f)); err != nil {
-		return 0, timeoutError(err)
+	if from, class = identify(&hello, c.addr); class == unauthenticated {
+		return from, class, errHello
 	}
-	return f.View, conn.SetDeadline(time.Time{})
-}
-
-// serverHandshake does the node's part of the handshake of a stream.
-func (c *stream) serverHandshake() (client bool, err error) {
-	g := c.s.greeter()
-	f, err := g.challenge(c.conn)
-	if err != nil {
-		return false, err
+	c.features = hello.View & c.m.features
+	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(hello.Kind), View: c.features, Op: hello.Chosen}}
+	if _, err := c.conn.Write(c.m.seal(&welcome)); err != nil {
+		return from, class, timeoutError(err)
 	}
-	var ok bool
-	var from wire.Addr
-	switch f.Kind {
-	case wire.KindHello:
-		from, ok = c.s.replicaAt(f.Body, c.addr.Addr())
-	case wire.KindClientHello:
-		client = true
-		from, ok = c.s.invited((*identity)(f.Body))
-	}
-	if !ok {
-		return false, errHello
-	}
-	if c.features, err = g.welcome(c.conn, &f); err != nil {
-		return false, err
-	}
-	return client, c.s.promote(c, client, from)
+	return from, class, c.conn.SetDeadline(time.Time{})
 }
 
 // welcomeTo is the answer to a hello.
@@ -165,42 +126,43 @@ func welcomeTo(hello wire.Kind) wire.Kind {
 	return wire.KindClientWelcome
 }
 
-// replicaAt checks the two addresses in a replica's hello. Its UDP socket must be on the host that
-// the connection comes from, and it must have dialled this node.
-func (s *streams) replicaAt(said []byte, host netip.Addr) (from wire.Addr, ok bool) {
-	from = getAddr(said)
-	return from, from.Addr() == host && from.Port() != 0 && getAddr(said[addrBytes:]) == s.local
+// identify checks the hello of a stream. A replica's UDP socket must be on the host that the
+// connection comes from, and it must have dialled this node.
+func (s *streams) identify(hello *wire.Frame, remote wire.Addr) (wire.Addr, connClass) {
+	from := getAddr(hello.Body)
+	switch {
+	case hello.Kind == wire.KindHello && from.Addr() == remote.Addr() && from.Port() != 0 && getAddr(hello.Body[addrBytes:]) == s.local:
+		return from, fromNode
+	case hello.Kind == wire.KindClientHello && s.invited((*identity)(hello.Body)):
+		return from, fromClient
+	}
+	return remote, unauthenticated
 }
 
-func (c *stream) clientHandshake(kind wire.Kind, who *identity) (err error) {
-	c.features, err = c.s.greeter().hello(c.conn, kind, who)
-	return err
-}
-
-// hello does the part of the end that opened the connection. It returns the features that both ends
-// have.
-func (g *greeter) hello(conn net.Conn, kind wire.Kind, who *identity) (wire.View, error) {
-	_ = conn.SetDeadline(time.Now().Add(g.timeout)) // fails only where reading does
+// hello does the part of the end that opened the connection.
+func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
+	_ = c.conn.SetDeadline(time.Now().Add(c.m.timeouts.hello)) // fails only where reading does
 	var b [max(challengeBytes, wire.HeaderSize)]byte
-	if _, err := io.ReadFull(conn, b[:challengeBytes]); err != nil {
-		return 0, fmt.Errorf("no challenge: %w", err)
+	if _, err := io.ReadFull(c.conn, b[:challengeBytes]); err != nil {
+		return fmt.Errorf("no challenge: %w", err)
 	}
 	if [4]byte(b[:]) != challengeMagic || b[4] != helloVersion {
-		return 0, errHello
+		return errHello
 	}
 	number := wire.Op(drawNumber())
-	hello := wire.Frame{Header: wire.Header{Kind: kind, View: g.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
-	if _, err := conn.Write(g.seal(&hello)); err != nil {
-		return 0, err
+	hello := wire.Frame{Header: wire.Header{Kind: kind, View: c.m.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
+	if _, err := c.conn.Write(c.m.seal(&hello)); err != nil {
+		return err
 	}
-	if _, err := io.ReadFull(conn, b[:wire.HeaderSize]); err != nil {
-		return 0, fmt.Errorf("no welcome, do both ends have the same keys? %w", err)
+	if _, err := io.ReadFull(c.conn, b[:wire.HeaderSize]); err != nil {
+		return fmt.Errorf("no welcome, do both ends have the same keys? %w", err)
 	}
-	f, ok := g.frame(b[:wire.HeaderSize])
+	f, ok := c.m.frame(b[:wire.HeaderSize])
 	if !ok || f.Kind != welcomeTo(kind) || f.Op != number {
-		return 0, errHello
+		return errHello
 	}
-	return f.View & g.features, conn.SetDeadline(time.Time{})
+	c.features = f.View & c.m.features
+	return c.conn.SetDeadline(time.Time{})
 }
 
 // invitation makes an invitation. For invitationTime it proves that its holder receives what is
@@ -212,11 +174,11 @@ func (s *streams) invitation(to wire.Addr) (b identity) {
 	return b
 }
 
-// invited checks an invitation and returns its address.
-func (s *streams) invited(b *identity) (wire.Addr, bool) {
+// invited reports whether an invitation is good.
+func (s *streams) invited(b *identity) bool {
 	age := time.Since(s.began) - time.Duration(binary.LittleEndian.Uint64(b[addrBytes:]))
 	good := s.code(b) == binary.LittleEndian.Uint64(b[addrBytes+8:])
-	return getAddr(b[:]), good && age >= 0 && age < invitationTime
+	return good && age >= 0 && age < invitationTime
 }
 
 func (s *streams) code(b *identity) uint64 {

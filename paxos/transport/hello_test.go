@@ -171,7 +171,7 @@ func TestOneHostDoesNotUseUpTheRoom(t *testing.T) {
 
 // endless are timeouts that close no slow connection. If anybody has to wait for one, he waits for
 // ever.
-var endless = func() streamTimeouts {
+var endless = func() tcpTimeouts {
 	p := defaultTimeouts
 	p.hello, p.step, p.frame = time.Hour, time.Hour, time.Hour
 	return p

@@ -64,7 +64,7 @@ type reception struct {
 	client    bool // it comes from a client, and not from a node
 	size      int
 	data      []byte // its capacity is what the frame has reserved
-	buffer    []byte // the memory of data, and lengthBytes more for the length of the next frame
+	buffer    []byte // the memory of data
 	finishing bool   // it has its budget's right to finish
 }
 
@@ -87,12 +87,12 @@ func (b *inbox) budget(r *reception) *budget {
 
 // grow gives a frame more memory, and waits for it if necessary. It reports false if there was none
 // in time.
-func (b *inbox) grow(ctx context.Context, r *reception, limit time.Time) bool {
+func (b *inbox) grow(ctx context.Context, r *reception, wait time.Duration) bool {
 	freed, ok := b.tryGrow(r)
 	if ok {
 		return true
 	}
-	timer := time.NewTimer(time.Until(limit))
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for {
 		select {
@@ -114,7 +114,7 @@ func (b *inbox) tryGrow(r *reception) (freed <-chan struct{}, ok bool) {
 	if freed, ok = b.reserve(r, room-cap(r.data)); !ok {
 		return freed, false
 	}
-	grown := append(wire.GetBuffer(room+lengthBytes), r.data...)
+	grown := append(wire.GetBuffer(room), r.data...)
 	wire.PutBuffer(r.buffer)
 	r.data, r.buffer = grown[:len(grown):room], grown
 	return nil, true
@@ -201,5 +201,3 @@ func (b *inbox) release() {
 	clear(b.popped)
 	b.popped = b.popped[:0]
 }
-
-func (b *inbox) counts() (received, bytes uint64) { return b.received.Load(), b.bytes.Load() }

@@ -71,7 +71,7 @@ func (n *Network) free(addr wire.Addr) (wire.Addr, error) {
 func (n *Network) at(addr wire.Addr) *memoryConn {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	return n.conns[netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())]
+	return n.conns[unmapped(addr)]
 }
 
 // memoryConn is a Conn of a Network. The sender copies datagrams into the receiver's queue.
@@ -146,13 +146,6 @@ func (c *memoryConn) sleep(wait time.Duration) {
 	}
 }
 
-func (c *memoryConn) ring() {
-	select {
-	case c.bell <- struct{}{}:
-	default: // a signal is pending
-	}
-}
-
 func (c *memoryConn) Send(batch []Datagram) error {
 	if c.isClosed() {
 		return c.errClosed("send")
@@ -188,7 +181,7 @@ func (c *memoryConn) deliver(from wire.Addr, data []byte) {
 	taken := !c.closed && c.queue.push(from, data)
 	c.mu.Unlock()
 	if taken {
-		c.ring()
+		signal(c.bell)
 	} else {
 		c.counters.recvDrops.Add(1)
 	}
@@ -198,7 +191,7 @@ func (c *memoryConn) Wake() {
 	c.mu.Lock()
 	c.woken = true
 	c.mu.Unlock()
-	c.ring()
+	signal(c.bell)
 }
 
 func (c *memoryConn) Close() error {
@@ -209,7 +202,7 @@ func (c *memoryConn) Close() error {
 	if !c.closed {
 		c.closed = true
 		delete(c.net.conns, c.local)
-		c.ring()
+		signal(c.bell)
 	}
 	return nil
 }

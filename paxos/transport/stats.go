@@ -67,6 +67,11 @@ type streamCounters struct {
 	received, recvDrops          atomic.Uint64 // of tunnels
 }
 
+func (c *streamCounters) countSent(bytes int) {
+	c.sent.Add(1)
+	c.sentBytes.Add(uint64(bytes))
+}
+
 func (c *streamCounters) stats() StreamStats {
 	return StreamStats{
 		Dialed: c.dialed.Load(), Accepted: c.accepted.Load(), DialErrors: c.dialErrors.Load(),
@@ -93,21 +98,16 @@ func (c *counters) stats() Stats {
 }
 
 // countSent counts a batch that was sent.
-func (c *counters) countSent(batch []Datagram) {
-	bytes := 0
-	for i := range batch {
-		bytes += len(batch[i].Data)
-	}
-	c.sent.Add(uint64(len(batch)))
-	c.sentBytes.Add(uint64(bytes))
-}
+func (c *counters) countSent(batch []Datagram) { countBatch(batch, &c.sent, &c.sentBytes) }
 
 // countReceived counts a batch that Recv returns.
-func (c *counters) countReceived(batch []Datagram) {
-	bytes := 0
+func (c *counters) countReceived(batch []Datagram) { countBatch(batch, &c.received, &c.receivedBytes) }
+
+func countBatch(batch []Datagram, datagrams, bytes *atomic.Uint64) {
+	sum := 0
 	for i := range batch {
-		bytes += len(batch[i].Data)
+		sum += len(batch[i].Data)
 	}
-	c.received.Add(uint64(len(batch)))
-	c.receivedBytes.Add(uint64(bytes))
+	datagrams.Add(uint64(len(batch)))
+	bytes.Add(uint64(sum))
 }

@@ -25,25 +25,25 @@ func FuzzStream(f *testing.F) {
 	}
 	f.Cleanup(func() { bob.Close() })
 	s := bob.(*dualConn).streams
-	saying := func(said []byte) *stream {
+	saying := func(said []byte, class connClass) *tcpConn {
 		local, remote := net.Pipe()
 		go func() {
 			go func() { _, _ = io.Copy(io.Discard, remote) }()
 			_, _ = remote.Write(said) // it may be hung up on
 			_ = remote.Close()
 		}()
-		c := newStream(s, local, unauthenticated, here)
+		c := s.newConn(local, class, here)
 		s.mu.Lock()
 		s.register(c)
 		s.mu.Unlock()
 		return c
 	}
 	f.Fuzz(func(t *testing.T, said []byte) {
-		saying(said).serveUnauthenticated()
+		s.serveAccepted(saying(said, unauthenticated))
 		if s.inbox.some.Load() != 0 {
 			t.Fatal("a stranger is believed")
 		}
-		saying(said).serve(true, false)
+		s.serve(saying(said, fromClient))
 		var got []Datagram
 		into := make([]Datagram, 8)
 		for n := s.inbox.pop(into); n > 0; n = s.inbox.pop(into) {
@@ -55,17 +55,17 @@ func FuzzStream(f *testing.F) {
 				t.Fatalf("frame %d of %d is wrong", i, len(got))
 			}
 		}
-		if len(got) != len(want) || s.inbox.clients.taken != 0 || len(s.open)+len(s.peers) != 0 {
-			t.Errorf("%d frames, %d bytes of room, %d connections", len(got), s.inbox.clients.taken, len(s.open))
+		if len(got) != len(want) || s.inbox.clients.taken != 0 || s.stats().Open+len(s.peers) != 0 {
+			t.Errorf("%d frames, %d bytes of room, %d connections", len(got), s.inbox.clients.taken, s.stats().Open)
 		}
 	})
 }
 
 // framesOf reads what was said as it should be read.
 func framesOf(said []byte) (frames [][]byte) {
-	for len(said) >= lengthBytes {
+	for len(said) >= int(streamFormat) {
 		n := int(binary.LittleEndian.Uint32(said))
-		said = said[lengthBytes:]
+		said = said[int(streamFormat):]
 		if n == 0 || n > len(said) {
 			break
 		}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"encoding/binary"
 	"io"
 	"net"
 	"os"
@@ -77,17 +76,16 @@ func (r *socketReader) Read(p []byte) (int, error) {
 // writeNow writes up to sendBatch frames and their lengths with one system call that does not wait.
 // It returns how many bytes the socket took. After an error that is 0, and the next write fails,
 // too.
-func writeNow(conn net.Conn, frames []*largeDatagram) (written int) {
+func writeNow(conn net.Conn, frames []Datagram) (written int) {
 	raw := rawOf(conn)
 	if raw == nil {
 		return 0
 	}
 	_ = raw.Control(func(fd uintptr) {
-		var lengths [sendBatch][lengthBytes]byte
+		var lengths [sendBatch][streamFormat]byte
 		var parts [sendBatch][2]unix.Iovec
 		for i, f := range frames {
-			binary.LittleEndian.PutUint32(lengths[i][:], uint32(len(f.source)))
-			for k, part := range [...][]byte{lengths[i][:], f.source} {
+			for k, part := range [...][]byte{streamFormat.appendPrefix(lengths[i][:0], len(f.Data), 0), f.Data} {
 				parts[i][k].Base = unsafe.SliceData(part)
 				parts[i][k].SetLen(len(part))
 			}

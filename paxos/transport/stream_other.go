@@ -11,6 +11,6 @@ func (s *streams) setUserTimeout(net.Conn) {}
 
 func readerOf(conn net.Conn) io.Reader { return conn }
 
-func writeNow(net.Conn, []*largeDatagram) int { return 0 }
+func writeNow(net.Conn, []Datagram) int { return 0 }
 
 func limitSegments(*net.Dialer, int) {}

@@ -25,7 +25,7 @@ import (
 // Whatever a stranger does, alice's datagrams come through, and in the end nothing of him is left.
 
 // hasty is a patience that tests can wait for.
-var hasty = func() streamTimeouts {
+var hasty = func() tcpTimeouts {
 	p := defaultTimeouts
 	p.hello, p.step, p.frame, p.idle = 100*time.Millisecond, 100*time.Millisecond, time.Second, 100*time.Millisecond
 	return p
@@ -34,7 +34,7 @@ var hasty = func() streamTimeouts {
 func optionsWith(keys wire.Keys) Options { return Options{Keys: func() wire.Keys { return keys }} }
 
 // listenHasty opens a node.
-func listenHasty(t *testing.T, p streamTimeouts) *dualConn {
+func listenHasty(t *testing.T, p tcpTimeouts) *dualConn {
 	t.Helper()
 	c, err := listen(netip.MustParseAddrPort("127.0.0.1:0"), optionsWith(testKeys), p)
 	if err != nil {
@@ -268,7 +268,7 @@ func TestAnnouncedFramesTakeNoMemory(t *testing.T) {
 		t.Errorf("%d bytes of memory", grown)
 	}
 	bob.streams.mu.Lock()
-	for c := range bob.streams.open {
+	for c := range bob.streams.open[fromClient] {
 		c.conn.Close()
 	}
 	bob.streams.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 var tunnelKeys = wire.Keys{Replica: wire.NewKey([wire.KeySize]byte{7}), Client: wire.NewKey([wire.KeySize]byte{8})}
 
 // calm are timeouts that end no connection on a busy machine.
-var calm = func() tunnelTimeouts {
-	p := defaultTunnelTimeouts
+var calm = func() tcpTimeouts {
+	p := defaultTimeouts
 	p.dial, p.hello, p.step, p.frame, p.dead, p.idle = time.Hour, time.Hour, time.Hour, time.Hour, time.Hour, time.Hour
 	p.reopen, p.room, p.silent, p.probe = time.Millisecond, time.Millisecond, 10*time.Millisecond, 10*time.Millisecond
 	return p
@@ -30,7 +30,7 @@ type gatewayNode struct {
 	ports [2]*gatewayPort
 }
 
-func startGateway(t *testing.T, p tunnelTimeouts) *gatewayNode {
+func startGateway(t *testing.T, p tcpTimeouts) *gatewayNode {
 	g, err := listenGateway(address("127.0.0.1", nil), tunnelKeys, p)
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func startGateway(t *testing.T, p tunnelTimeouts) *gatewayNode {
 	return n
 }
 
-func (n *gatewayNode) client(t *testing.T, udp *dualConn, p tunnelTimeouts) *ClientConn {
+func (n *gatewayNode) client(t *testing.T, udp *dualConn, p tcpTimeouts) *ClientConn {
 	c := newClientConn(udp, tunnelKeys, p)
 	t.Cleanup(func() { c.Close() })
 	c.heard = true
@@ -73,7 +73,7 @@ func (n *gatewayNode) connect(t *testing.T, host string) net.Conn {
 // mute opens a tunnel that nobody reads, and returns its address at the node.
 func (n *gatewayNode) mute(t *testing.T, host string) (net.Conn, wire.Addr) {
 	conn := n.connect(t, host)
-	if _, err := n.greeter.hello(conn, wire.KindClientHello, &identity{}); err != nil {
+	if err := n.newConn(conn, dialed, n.addr).hello(wire.KindClientHello, &identity{}); err != nil {
 		t.Fatal(err)
 	}
 	from := wire.Tunneled(netip.MustParseAddrPort(conn.LocalAddr().String()))
@@ -81,10 +81,7 @@ func (n *gatewayNode) mute(t *testing.T, host string) (net.Conn, wire.Addr) {
 	return conn, from
 }
 
-func (n *gatewayNode) has(client wire.Addr) bool {
-	found, _, _, _ := n.find(client)
-	return found != nil
-}
+func (n *gatewayNode) has(client wire.Addr) bool { return n.find(client) != nil }
 
 // exchange sends a request and its answer, and returns the client's address at the node.
 func exchange(t *testing.T, c, port Conn, size int) wire.Addr {
@@ -103,7 +100,7 @@ func exchange(t *testing.T, c, port Conn, size int) wire.Addr {
 func TestOneTunnelServesAllPorts(t *testing.T) {
 	n := startGateway(t, calm)
 	c := n.client(t, nil, calm)
-	for i, size := range []int{wire.HeaderSize, smallBytes, smallBytes + 1, chunkBytes - prefixBytes, chunkBytes, 100_000, MaxStreamed, 100} {
+	for i, size := range []int{wire.HeaderSize, smallBytes, smallBytes + 1, chunkBytes - int(tunnelFormat), chunkBytes, 100_000, MaxStreamed, 100} {
 		if from := exchange(t, c, n.ports[i%2], size); wire.HostOf(from) != n.addr.Addr() {
 			t.Fatalf("%v counts for host %v", from, wire.HostOf(from))
 		}
@@ -130,8 +127,8 @@ func TestTunnelCarriesOnlyRequestsForThisNode(t *testing.T) {
 func TestGatewayRefusesIntruders(t *testing.T) {
 	n := startGateway(t, calm)
 	for _, keys := range []wire.Keys{{}, {Client: tunnelKeys.Replica}} {
-		g := greeter{keys: keys, timeout: patience}
-		if _, err := g.hello(n.connect(t, "127.0.0.1"), wire.KindClientHello, &identity{}); err == nil {
+		c := newTunnels(keys, calm).newConn(n.connect(t, "127.0.0.1"), dialed, n.addr)
+		if err := c.hello(wire.KindClientHello, &identity{}); err == nil {
 			t.Error("a wrong key is welcome")
 		}
 	}
@@ -145,7 +142,7 @@ func TestGatewayRefusesIntruders(t *testing.T) {
 func TestGatewayBoundsConnections(t *testing.T) {
 	n := startGateway(t, calm)
 	n.mu.Lock()
-	n.tunnels.limit, n.handshakes.limit = 4, 4
+	n.limits[fromClient], n.limits[unauthenticated] = 4, 4
 	n.mu.Unlock()
 	_, modest := n.mute(t, "127.0.0.2")
 	for range 10 {
@@ -175,7 +172,7 @@ func TestSlowClientsOfAGateway(t *testing.T) {
 		for range 2000 {
 			send(t, port, Datagram{Addr: from, Data: answer[:1000]})
 		}
-		if _, own, host, _ := n.find(from); own > maxPeerBytes+len(answer) || host > maxClientBytes/2+len(answer) {
+		if own, host := n.find(from).own.bytes(), n.find(from).host.bytes(); own > maxPeerBytes+len(answer) || host > maxClientBytes/2+len(answer) {
 			t.Fatalf("%d bytes wait for the client, and %d for its host", own, host)
 		}
 		if port.HasRoom(from, len(answer)) {
@@ -223,7 +220,7 @@ func TestDeadTunnelIsReplaced(t *testing.T) {
 	p.keepalive = time.Millisecond
 	conn, _ := startGateway(t, p).mute(t, "127.0.0.1")
 	_ = conn.SetReadDeadline(time.Now().Add(patience))
-	if _, err := io.ReadFull(conn, make([]byte, 3*prefixBytes)); err != nil {
+	if _, err := io.ReadFull(conn, make([]byte, 3*int(tunnelFormat))); err != nil {
 		t.Errorf("no keepalives: %v", err)
 	}
 }

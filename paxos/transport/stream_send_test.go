@@ -45,9 +45,9 @@ func TestAFrameIsContinuedAtAnyByte(t *testing.T) {
 		local, remote := net.Pipe()
 		go func() {
 			defer local.Close()
-			c := newStream(s, local, dialed, s.local)
+			c := s.newConn(local, dialed, s.local)
 			c.written = written
-			_, _ = c.write([]byte("abc")), c.write([]byte("abc"))
+			_, _ = c.write(&net.Buffers{whole}), c.write(&net.Buffers{whole})
 		}()
 		if got, _ := io.ReadAll(remote); string(got) != string(whole[written:])+string(whole) {
 			t.Errorf("after %d bytes follows %q", written, got)

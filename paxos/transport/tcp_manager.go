@@ -1,0 +1,264 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// acceptPause is how long to accept no connection after an error, such as a lack of file
+// descriptors.
+const acceptPause = 10 * time.Millisecond
+
+// tcpTimeouts has the timeouts of connections. The defaults are generous: a peer whose connection
+// is closed has to open a new one, and the protocols repeat what was lost.
+type tcpTimeouts struct {
+	dial  time.Duration // until it is open
+	hello time.Duration // until both ends are authenticated
+	step  time.Duration // for stepBytes of a frame
+	frame time.Duration // for a whole frame, in either direction
+	// idle is how long the side that opened a stream keeps it while nothing arrives. The side that
+	// accepted a connection waits twice as long, so that hardly anything is sent into one that is
+	// being closed.
+	idle time.Duration
+
+	// These are for streams.
+	direct time.Duration // until a frame to another node is sent in fragments
+	redial time.Duration // after an address could not be reached
+	resend time.Duration // until a request by UDP is repeated for the first time
+	// stuck is how long another node may accept no data. After that something on the way probably
+	// drops it.
+	stuck time.Duration
+	// check is how often a client asks for the address that its datagrams seem to come from, before
+	// it sends on a connection. It is shorter than the time after which a NAT forgets a silent
+	// connection, so that answers by UDP still arrive.
+	check time.Duration
+
+	// The others are for tunnels. keepalive is how often a node shows that the connection works. A
+	// client that receives nothing for dead closes it.
+	keepalive, dead time.Duration
+	// reopen is the pause between the end of a tunnel and the next one to the same node.
+	reopen time.Duration
+	// room is how long a large datagram waits for memory. Those for other ports wait behind it.
+	room time.Duration
+	// silent is how long a port may leave datagrams unanswered before the client suspects UDP.
+	silent time.Duration
+	// probe is the first pause before a client that uses a tunnel tries UDP again.
+	probe time.Duration
+}
+
+var defaultTimeouts = tcpTimeouts{
+	dial: 2 * time.Second, hello: 2 * time.Second, step: 2 * time.Second, frame: 10 * time.Second, idle: 30 * time.Second,
+	direct: 200 * time.Millisecond, redial: 500 * time.Millisecond, resend: 20 * time.Millisecond, stuck: time.Second, check: 10 * time.Second,
+	keepalive: time.Second, dead: 3 * time.Second, reopen: 50 * time.Millisecond,
+	room: 500 * time.Millisecond, silent: 190 * time.Millisecond, probe: time.Second,
+}
+
+// connClass tells who opened a connection. Each class has its own limit, so that unauthenticated
+// peers cannot displace clients, and clients cannot displace nodes.
+type connClass uint8
+
+const (
+	unauthenticated connClass = iota // not authenticated yet
+	fromClient                       // opened by a client
+	fromNode                         // opened by another node; this node only reads from it
+	dialed                           // opened by this side; a node only writes to it
+	connClasses
+)
+
+// connLimits limits the open connections of each class. At the limit, the host with the most
+// connections loses the one that was idle for longest.
+type connLimits [connClasses]int
+
+// manager has the TCP connections of one format, and the peers that they lead to: the streams of a
+// socket, or the tunnels of a node or of a client. It accepts, opens, limits and closes them.
+type manager struct {
+	format   format
+	keys     func() wire.Keys
+	features wire.View // that this end offers
+	timeouts tcpTimeouts
+	listener *net.TCPListener // nil at a client
+	counters streamCounters
+	ctx      context.Context // ends, with mu held, when the manager is closed
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+
+	mu     sync.RWMutex // may be held when a sendQueue is locked
+	limits connLimits
+	open   [connClasses]map[*tcpConn]struct{}
+	peers  map[wire.Addr]*peer
+	usage  map[group]*usage
+}
+
+func newManager(f format, limits connLimits, keys func() wire.Keys, timeouts tcpTimeouts) *manager {
+	m := &manager{
+		format: f, limits: limits, keys: keys, features: ownFeatures(), timeouts: timeouts,
+		peers: map[wire.Addr]*peer{}, usage: map[group]*usage{},
+	}
+	for class := range m.open {
+		m.open[class] = map[*tcpConn]struct{}{}
+	}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	return m
+}
+
+func listenTCP(addr wire.Addr) (*net.TCPListener, error) {
+	network := "tcp6"
+	if addr.Addr().Unmap().Is4() {
+		network = "tcp4"
+	}
+	return net.ListenTCP(network, net.TCPAddrFromAddrPort(addr))
+}
+
+// listen accepts connections until the manager is closed. Each one gets a goroutine for serve.
+func (m *manager) listen(l *net.TCPListener, serve func(*tcpConn)) {
+	m.listener = l
+	m.wg.Go(func() {
+		for {
+			conn, err := l.AcceptTCP()
+			switch {
+			case err == nil:
+				m.admit(conn, serve)
+			case m.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
+				return
+			default:
+				await[struct{}](m.ctx, nil, acceptPause)
+			}
+		}
+	})
+}
+
+// admit takes a connection whose opener is not authenticated yet.
+func (m *manager) admit(conn net.Conn, serve func(*tcpConn)) {
+	m.counters.accepted.Add(1)
+	remote, ok := conn.RemoteAddr().(*net.TCPAddr)
+	if !ok { // the connection is closed already
+		_ = conn.Close()
+		return
+	}
+	c := m.newConn(conn, unauthenticated, netip.AddrPortFrom(wire.HostOf(remote.AddrPort()), uint16(remote.Port)))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.register(c) {
+		m.wg.Go(func() { serve(c) })
+	}
+}
+
+// connect opens a connection and does the handshake.
+func (m *manager) connect(d *net.Dialer, to wire.Addr, kind wire.Kind, who *identity) (*tcpConn, error) {
+	d.Timeout = m.timeouts.dial
+	conn, err := d.DialContext(m.ctx, "tcp", to.String())
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(m.ctx, func() { _ = conn.Close() })()
+	c := m.newConn(conn, dialed, to)
+	if err := c.hello(kind, who); err != nil {
+		_ = conn.Close()
+		return nil, fmt.Errorf("connect to %v: %w", to, err)
+	}
+	return c, nil
+}
+
+// connected takes the result of connect, and reports whether the peer now has that connection. It
+// is called with mu held, as are the next five methods.
+func (m *manager) connected(p *peer, c *tcpConn, err error) bool {
+	if err != nil {
+		m.counters.dialErrors.Add(1)
+		return false
+	}
+	if !m.register(c) {
+		return false
+	}
+	m.counters.dialed.Add(1)
+	p.conn = c
+	return true
+}
+
+// register adds an open connection, unless the manager is closed. If its class is full, it takes
+// the place of another one.
+func (m *manager) register(c *tcpConn) bool {
+	if m.ctx.Err() != nil {
+		_ = c.conn.Close()
+		return false
+	}
+	if open := m.open[c.class]; len(open) >= m.limits[c.class] {
+		m.evict(leastNeeded(open))
+	}
+	m.open[c.class][c] = struct{}{}
+	return true
+}
+
+// promote moves an authenticated connection to its class, unless it has been closed.
+func (m *manager) promote(c *tcpConn, class connClass, from wire.Addr) bool {
+	if _, open := m.open[c.class][c]; !open {
+		return false
+	}
+	delete(m.open[c.class], c)
+	c.class, c.addr = class, from
+	return m.register(c)
+}
+
+func (m *manager) evict(c *tcpConn) {
+	m.counters.evicted.Add(1)
+	m.unregister(c)
+}
+
+// unregister closes a connection and removes it. Further calls have no effect.
+func (m *manager) unregister(c *tcpConn) {
+	_ = c.conn.Close() // data that was not sent is lost, and the protocols repeat it
+	delete(m.open[c.class], c)
+	if p := m.peers[c.addr]; p != nil && p.conn == c {
+		p.conn = nil
+		m.removeIfUnused(p)
+	}
+}
+
+// hashed reports whether both ends of the connection to an address know [wire.FlagHashed].
+func (m *manager) hashed(to wire.Addr) bool {
+	p := m.peers[to]
+	return p != nil && p.conn != nil && p.conn.features&featureHashed != 0
+}
+
+// leastNeeded returns the connection that was idle for longest, of the host that has the most.
+func leastNeeded(open map[*tcpConn]struct{}) (found *tcpConn) {
+	hosts := map[wire.Host]int{}
+	for c := range open {
+		hosts[wire.HostOf(c.addr)]++
+	}
+	most, oldest := 0, int64(0)
+	for c := range open {
+		if n, at := hosts[wire.HostOf(c.addr)], c.usedAt.Load(); n > most || n == most && at < oldest {
+			found, most, oldest = c, n, at
+		}
+	}
+	return found
+}
+
+// drop closes a connection.
+func (m *manager) drop(c *tcpConn) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unregister(c)
+}
+
+// shut closes the listener and all connections. Their goroutines then end, see wg.
+func (m *manager) shut() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cancel()
+	if m.listener != nil {
+		_ = m.listener.Close()
+	}
+	for _, open := range m.open {
+		for c := range open {
+			m.unregister(c)
+		}
+	}
+}
