@@ -4,23 +4,21 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/runner"
 )
 
-// comparison alternates short runs of two systems. Both run all the time, so that the start of one
-// does not disturb the other.
+// comparison alternates short runs of two systems.
 type comparison struct {
 	load
 	clients []int
 	pairs   int
 }
-
-// pair has the results of two consecutive runs, one of each system.
-type pair struct{ base, other result }
 
 func compareCommand() *cobra.Command {
 	c, opts := comparison{}, options{}
@@ -67,80 +65,26 @@ func (c *comparison) run(ctx context.Context, w io.Writer, base, other system) e
 	if c.pairs < 1 {
 		return fmt.Errorf("%d pairs leave nothing to compare: ask for one or more", c.pairs)
 	}
-	for _, s := range []system{base, other} {
-		defer s.Stop()
-		if err := s.Start(ctx); err != nil {
-			return fmt.Errorf("start %s: %w", s.Name(), err)
-		}
-		if err := c.load.fill(ctx, s); err != nil {
-			return err
-		}
-	}
-	for _, clients := range c.clients {
-		var pairs []pair
-		for i := range c.pairs {
-			p, err := c.pair(ctx, w, base, other, clients, i%2 == 1)
+	both := []system{base, other}
+	return c.on(ctx, both, func() error {
+		for _, clients := range c.clients {
+			runs, err := rounds.Run(rounds.Plan{Rounds: c.pairs}, func(s system) (*runner.Report, error) {
+				r, err := c.load.run(ctx, s, clients)
+				if err != nil {
+					return nil, err
+				}
+				return r, printRun(w, s.Name(), r)
+			}, both)
 			if err != nil {
 				return err
 			}
-			pairs = append(pairs, p)
+			ratio := func(f rounds.Figure) float64 { return f.Ratios(runs[other], runs[base]).Median }
+			if _, err := fmt.Fprintf(w, "%s over %s, %d clients, medians of %d pairs: op/s x%.2f, p50 x%.2f, p99 x%.2f, cpu per op x%.2f; steal at most %.1f %%\n",
+				other.Name(), base.Name(), clients, c.pairs, ratio(rounds.Ops), ratio(rounds.P50), ratio(rounds.P99), ratio(rounds.CPU),
+				rounds.Steal.Of(runs[base], runs[other]).Max); err != nil {
+				return err
+			}
 		}
-		if err := printRatios(w, base.Name(), other.Name(), clients, pairs); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// pair runs both systems. The order alternates, because the second run may profit from a warm
-// machine.
-func (c *comparison) pair(ctx context.Context, w io.Writer, base, other system, clients int, swapped bool) (p pair, err error) {
-	run := func(s system, r *result) {
-		if err != nil {
-			return
-		}
-		if *r, err = c.load.run(ctx, s, clients); err == nil {
-			err = r.print(w, false)
-		}
-	}
-	if swapped {
-		run(other, &p.other)
-		run(base, &p.base)
-	} else {
-		run(base, &p.base)
-		run(other, &p.other)
-	}
-	return p, err
-}
-
-func printRatios(w io.Writer, base, other string, clients int, pairs []pair) error {
-	ratio := func(of func(result) float64) float64 {
-		ratios := make([]float64, len(pairs))
-		for i, p := range pairs {
-			ratios[i] = of(p.other) / of(p.base)
-		}
-		return median(ratios)
-	}
-	steal := 0.0
-	for _, p := range pairs {
-		steal = max(steal, p.base.StealPercent, p.other.StealPercent)
-	}
-	_, err := fmt.Fprintf(w, "%s over %s, %d clients, medians of %d pairs: op/s x%.2f, p50 x%.2f, p99 x%.2f, cpu per op x%.2f; steal at most %.1f %%\n",
-		other, base, clients, len(pairs),
-		ratio(func(r result) float64 { return r.OpsPerSecond }),
-		ratio(func(r result) float64 { return r.P50Micros }),
-		ratio(func(r result) float64 { return r.P99Micros }),
-		ratio(func(r result) float64 { return r.CPUMicrosPerOp }), steal)
-	return err
-}
-
-func median(x []float64) float64 { return quantile(x, 0.5) }
-
-// quantile interpolates between the two nearest values.
-func quantile(x []float64, q float64) float64 {
-	sorted := slices.Sorted(slices.Values(x))
-	at := q * float64(len(sorted)-1)
-	low := int(at)
-	high := min(low+1, len(sorted)-1)
-	return sorted[low] + (at-float64(low))*(sorted[high]-sorted[low])
+		return nil
+	})
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -24,18 +23,10 @@ type load struct {
 	length, warm time.Duration
 }
 
-// result is the result of one run.
-type result struct {
-	System string `json:"system"`
-	runner.Report
-}
-
-func (r result) print(w io.Writer, asJSON bool) error {
-	if asJSON {
-		return json.NewEncoder(w).Encode(r)
-	}
+// printRun prints a line about a run of a system.
+func printRun(w io.Writer, system string, r *runner.Report) error {
 	_, err := fmt.Fprintf(w, "%-15s %-6s %4d clients %9.0f op/s   p50 %7.0f us   p99 %7.0f us   cpu %6.1f us/op   %5.2f retries   steal %4.1f %%\n",
-		r.System, r.Workload, r.Clients, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.CPUMicrosPerOp, r.RetriesPerCommit, r.StealPercent)
+		system, r.Workload, r.Clients, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.CPUMicrosPerOp, r.RetriesPerCommit, r.StealPercent)
 	return err
 }
 
@@ -46,61 +37,60 @@ func (l *load) make() (*workload.Workload, error) {
 	return workload.New(cfg)
 }
 
-// clients opens n clients, and returns a function that closes them.
-func openClients(ctx context.Context, s system, n int) (stores []runner.Store, closeAll func(), err error) {
-	var open []client
-	closeAll = func() {
-		for _, c := range open {
-			_ = c.Close()
-		}
-	}
-	for i := range n {
-		c, err := s.Client(ctx)
-		if err != nil {
-			closeAll()
-			return nil, nil, fmt.Errorf("client %d of %s: %w", i, s.Name(), err)
-		}
-		open = append(open, c)
-		stores = append(stores, c)
-	}
-	return stores, closeAll, nil
-}
-
-// fill inserts the keys.
-func (l *load) fill(ctx context.Context, s system) error {
+// with calls f with the workload and with a number of clients of the system.
+func (l *load) with(ctx context.Context, s target, clients int, f func(*workload.Workload, []runner.Store) error) error {
 	w, err := l.make()
 	if err != nil {
 		return err
 	}
-	stores, closeAll, err := openClients(ctx, s, loaders)
-	if err != nil {
-		return err
+	var stores []runner.Store
+	for i := range clients {
+		c, err := s.Client(ctx)
+		if err != nil {
+			return fmt.Errorf("client %d of %s: %w", i, s.Name(), err)
+		}
+		defer c.Close()
+		stores = append(stores, c)
 	}
-	defer closeAll()
-	if err := runner.Load(ctx, w, stores, opTimeout, nil); err != nil {
+	if err := f(w, stores); err != nil {
 		return fmt.Errorf("%s: %w", s.Name(), err)
 	}
 	return nil
 }
 
+// fill inserts the keys.
+func (l *load) fill(ctx context.Context, s target) error {
+	return l.with(ctx, s, loaders, func(w *workload.Workload, stores []runner.Store) error {
+		return runner.Load(ctx, w, stores, opTimeout, nil)
+	})
+}
+
 // run measures the system with a number of clients. The run fails if any operation fails, because
 // the throughput would include errors.
-func (l *load) run(ctx context.Context, s system, clients int) (result, error) {
-	w, err := l.make()
-	if err != nil {
-		return result{}, err
+func (l *load) run(ctx context.Context, s target, clients int) (r *runner.Report, err error) {
+	err = l.with(ctx, s, clients, func(w *workload.Workload, stores []runner.Store) error {
+		r, err = runner.Run(ctx, runner.Config{Workload: w, Stores: stores, Warmup: l.warm, For: l.length, Timeout: opTimeout})
+		if err == nil && r.Errors+r.Aborted > 0 {
+			return fmt.Errorf("%d operations failed, one of them: %w", r.Errors+r.Aborted, r.FirstError)
+		}
+		return err
+	})
+	return r, err
+}
+
+// on starts the systems, inserts the keys, calls f and stops the systems. All of them run all the
+// time, so that the start of one does not disturb another.
+func (l *load) on(ctx context.Context, systems []system, f func() error) error {
+	for _, s := range systems {
+		defer s.Stop()
+		if err := s.Start(ctx); err != nil {
+			return fmt.Errorf("start %s: %w", s.Name(), err)
+		}
 	}
-	stores, closeAll, err := openClients(ctx, s, clients)
-	if err != nil {
-		return result{}, err
+	for _, s := range systems {
+		if err := l.fill(ctx, s); err != nil {
+			return err
+		}
 	}
-	defer closeAll()
-	r, err := runner.Run(ctx, runner.Config{Workload: w, Stores: stores, Warmup: l.warm, For: l.length, Timeout: opTimeout})
-	switch {
-	case err != nil:
-		return result{}, fmt.Errorf("%s: %w", s.Name(), err)
-	case r.Errors+r.Aborted > 0:
-		return result{}, fmt.Errorf("%s: %d operations failed, one of them: %w", s.Name(), r.Errors+r.Aborted, r.FirstError)
-	}
-	return result{s.Name(), *r}, nil
+	return f()
 }

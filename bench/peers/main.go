@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/signal"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 )
 
@@ -35,6 +37,12 @@ func command() *cobra.Command {
 	return root
 }
 
+// result is the JSON of one run.
+type result struct {
+	System string `json:"system"`
+	*runner.Report
+}
+
 // measureCommand measures one system alone.
 func measureCommand() *cobra.Command {
 	l, opts := load{}, options{}
@@ -49,18 +57,16 @@ func measureCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer s.Stop()
-			if err := s.Start(cmd.Context()); err != nil {
-				return err
-			}
-			if err := l.fill(cmd.Context(), s); err != nil {
-				return err
-			}
-			r, err := l.run(cmd.Context(), s, clients)
-			if err != nil {
-				return err
-			}
-			return r.print(cmd.OutOrStdout(), asJSON)
+			return l.on(cmd.Context(), []system{s}, func() error {
+				r, err := l.run(cmd.Context(), s, clients)
+				if err != nil {
+					return err
+				}
+				if asJSON {
+					return json.NewEncoder(cmd.OutOrStdout()).Encode(result{s.Name(), r})
+				}
+				return printRun(cmd.OutOrStdout(), s.Name(), r)
+			})
 		},
 	}
 	cmd.Flags().IntVar(&clients, "clients", 64, "clients in a closed loop")

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 // measure runs a load, and again for longer if the machine is so busy that nothing was done.
-func measure(t *testing.T, l load, s system, clients int) result {
+func measure(t *testing.T, l load, s system, clients int) *runner.Report {
 	t.Helper()
 	for {
 		r, err := l.run(t.Context(), s, clients)
@@ -324,15 +324,6 @@ func answerBackwards(l net.Listener, puts int) {
 		answers = append(frame(id, failed(errors.New(string(request)))), answers...)
 	}
 	_, _ = conn.Write(answers)
-}
-
-func TestMedian(t *testing.T) {
-	if m := median([]float64{9, 1, 2}); m != 2 {
-		t.Error(m)
-	}
-	if m := median([]float64{4, 1, 2, 9}); m != 3 {
-		t.Error(m)
-	}
 }
 
 // TestCompare: runs of the two systems alternate, and ratios are computed within each pair.

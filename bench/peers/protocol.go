@@ -11,12 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/workload"
 )
 
 // protocolLoad is what each connection sends at once. key returns a random key with a prefix.
@@ -51,6 +54,7 @@ var protocolLoads = []protocolLoad{
 
 // protocolServer is an address that serves the Redis protocol, and all processes behind it.
 type protocolServer struct {
+	name      string
 	addr      string
 	processes []*process
 	wait      bool // writes need WAIT to be replicated
@@ -70,9 +74,12 @@ func protocolCommand() *cobra.Command {
 		Use:   "redis-protocol",
 		Short: "Compare anode's Redis server with Redis: throughput, and CPU of the servers",
 		Long: `Compare three nodes and 'anode redis' with a Redis primary and two replicas, in
-alternating runs. Writes to Redis are followed by WAIT 1, in the same packet.`,
+alternating runs. Writes to Redis are followed by WAIT 1, in the same packet. Standard error shows
+each run, with its steal time.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return c.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
 	}
 	var names []string
 	for _, l := range protocolLoads {
@@ -91,7 +98,7 @@ alternating runs. Writes to Redis are followed by WAIT 1, in the same packet.`,
 	return cmd
 }
 
-func (c *protocolComparison) run(ctx context.Context, w io.Writer) error {
+func (c *protocolComparison) run(ctx context.Context, w, progress io.Writer) error {
 	if c.conns < 1 || c.pairs < 1 || c.keys < 1 || c.length <= 0 {
 		return errors.New("--clients, --pairs, --keys and --for must be positive")
 	}
@@ -113,7 +120,7 @@ func (c *protocolComparison) run(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	servers := [2]protocolServer{{addr, ours.nodes, false}, {theirs.primary, theirs.nodes, true}}
+	servers := []*protocolServer{{"anode", addr, ours.nodes, false}, {"redis", theirs.primary, theirs.nodes, true}}
 	for _, s := range servers {
 		if err := c.fill(ctx, s.addr); err != nil {
 			return err
@@ -121,28 +128,27 @@ func (c *protocolComparison) run(ctx context.Context, w io.Writer) error {
 	}
 	fmt.Fprint(w, "| workload | anode ops/s | Redis ops/s | ratio | anode µs/op | Redis µs/op | ratio |\n|---|---|---|---|---|---|---|\n")
 	for _, l := range loads {
-		var rates, costs [2][]float64
-		for n := range 2 * c.pairs {
-			i := (n + n/2) % 2 // every second pair is swapped
-			rate, cost, err := c.measure(ctx, servers[i], l)
+		runs, err := rounds.Run(rounds.Plan{Rounds: c.pairs}, func(s *protocolServer) (*runner.Report, error) {
+			r, err := c.measure(ctx, s, l)
 			if err != nil {
-				return fmt.Errorf("%s at %s: %w", l.name, servers[i].addr, err)
+				return nil, fmt.Errorf("%s at %s: %w", l.name, s.addr, err)
 			}
-			rates[i], costs[i] = append(rates[i], rate), append(costs[i], cost)
+			return r, printRun(progress, s.name, r)
+		}, servers)
+		if err != nil {
+			return err
 		}
-		fmt.Fprintf(w, "| %s | %s | %s |\n", l.name, pairColumns(rates, 0), pairColumns(costs, 1))
+		a, b := runs[servers[0]], runs[servers[1]]
+		fmt.Fprintf(w, "| %s | %s | %s |\n", l.name, pairColumns(rounds.Ops, a, b, 0), pairColumns(rounds.CPU, a, b, 1))
 	}
 	return nil
 }
 
 // pairColumns returns the medians of two series, and the median and range of their ratios.
-func pairColumns(series [2][]float64, decimals int) string {
-	var ratios []float64
-	for i, x := range series[0] {
-		ratios = append(ratios, x/series[1][i])
-	}
-	return fmt.Sprintf("%.*f | %.*f | %.2f (%.2f-%.2f)", decimals, median(series[0]), decimals, median(series[1]),
-		median(ratios), slices.Min(ratios), slices.Max(ratios))
+func pairColumns(f rounds.Figure, a, b []*runner.Report, decimals int) string {
+	ratio := f.Ratios(a, b)
+	return fmt.Sprintf("%.*f | %.*f | %.2f (%.2f-%.2f)", decimals, f.Of(a).Median, decimals, f.Of(b).Median,
+		ratio.Median, ratio.Min, ratio.Max)
 }
 
 // startWithRedis starts the cluster and `anode redis`, and returns the address of that.
@@ -189,55 +195,61 @@ func (c *protocolComparison) fill(ctx context.Context, addr string) error {
 	return err
 }
 
-// measure returns the operations per second of one run, and the servers' CPU for each, in µs.
-func (c *protocolComparison) measure(ctx context.Context, s protocolServer, l protocolLoad) (rate, cost float64, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	var ops atomic.Int64
-	var wg sync.WaitGroup
-	errs := make([]error, c.conns)
-	for i := range errs {
-		wg.Go(func() { errs[i] = c.loop(ctx, s, l, &ops) })
+// measure runs a load. In its report each command of a pipeline is an operation, and the CPU time
+// is that of the servers.
+func (c *protocolComparison) measure(ctx context.Context, s *protocolServer, l protocolLoad) (*runner.Report, error) {
+	run := &protocolRun{protocolServer: s, load: l, keys: c.keys}
+	loops := load{workload: workload.Config{Name: "get", Keys: 1}, length: c.length, warm: c.length / 10}
+	before, errBefore := cpuOf(s.processes)
+	r, err := loops.run(ctx, run, c.conns)
+	after, errAfter := cpuOf(s.processes)
+	if err := cmp.Or(err, errBefore, errAfter); err != nil {
+		return nil, err
 	}
-	time.Sleep(c.length / 10)
-	cpuBefore, errBefore := cpuOf(s.processes)
-	began, opsBefore := time.Now(), ops.Load()
-	time.Sleep(c.length)
-	took, n := time.Since(began), float64(ops.Load()-opsBefore)
-	cpu, err := cpuOf(s.processes)
-	err = cmp.Or(errBefore, err, ctx.Err())
-	cancel()
-	wg.Wait()
-	return n / took.Seconds(), float64((cpu - cpuBefore).Microseconds()) / n, cmp.Or(err, cmp.Or(errs...))
+	r.Workload, r.OpsPerSecond = l.name, r.OpsPerSecond*float64(l.ops)
+	r.CPUMicrosPerOp = float64((after - before).Microseconds()) / float64(run.ops.Load()) // both include the warm-up
+	return r, nil
 }
 
-// loop is one connection. Any error reply ends it.
-func (c *protocolComparison) loop(ctx context.Context, s protocolServer, l protocolLoad, ops *atomic.Int64) error {
-	conn, err := redis.Dial("tcp", s.addr, redis.DialReadTimeout(opTimeout))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	send := func(name string, args ...any) { _ = conn.Send(name, args...) } // Do reports the error
+// protocolRun is a server under a load.
+type protocolRun struct {
+	*protocolServer
+	load protocolLoad
+	keys int
+	ops  atomic.Int64
+}
+
+func (r *protocolRun) Name() string { return r.name }
+
+func (r *protocolRun) Client(ctx context.Context) (client, error) {
+	conn, err := redis.DialContext(ctx, "tcp", r.addr, redis.DialReadTimeout(opTimeout))
+	return protocolConn{r, conn}, err
+}
+
+// protocolConn is one connection of a run.
+type protocolConn struct {
+	*protocolRun
+	redis.Conn
+}
+
+// Do sends the commands of the load in place of the operation. Any error reply is a failure.
+func (c protocolConn) Do(context.Context, *workload.Op) runner.Outcome {
+	send := func(name string, args ...any) { _ = c.Send(name, args...) } // Do reports the error
 	key := func(prefix string) string { return protocolKey(prefix, rand.IntN(c.keys)) }
-	for ctx.Err() == nil {
-		for range l.ops {
-			l.send(send, key)
-		}
-		if l.writes && s.wait {
-			send("WAIT", 1, 0)
-		}
-		replies, err := redis.Values(conn.Do(""))
-		if err != nil {
-			return err
-		}
-		for _, reply := range replies {
-			if _, failed := reply.(redis.Error); failed || reply == nil {
-				return fmt.Errorf("the reply is %v", reply)
-			}
-		}
-		ops.Add(int64(l.ops))
+	for range c.load.ops {
+		c.load.send(send, key)
 	}
-	return nil
+	if c.load.writes && c.wait {
+		send("WAIT", 1, 0)
+	}
+	replies, err := redis.Values(c.Conn.Do(""))
+	for _, reply := range replies {
+		if _, failed := reply.(redis.Error); failed || reply == nil {
+			err = fmt.Errorf("the reply is %v", reply)
+		}
+	}
+	c.ops.Add(int64(c.load.ops))
+	return runner.Outcome{Err: err}
 }
 
 // cpuOf returns the user and system time of processes, without that of their children.

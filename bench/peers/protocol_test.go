@@ -17,16 +17,22 @@ func TestProtocolComparison(t *testing.T) {
 	for _, l := range protocolLoads {
 		c.loads = append(c.loads, l.name)
 	}
-	var table strings.Builder
-	err := error(syscall.EADDRINUSE)
-	for errors.Is(err, syscall.EADDRINUSE) {
+	var table, progress strings.Builder
+	var err error
+	for again := true; again; {
+		table.Reset()
 		c.anode.port = anodePort + 1000 + rand.IntN(10_000)
-		err = c.run(t.Context(), &table)
+		err = c.run(t.Context(), &table, &progress)
+		again = errors.Is(err, syscall.EADDRINUSE)
+		if err != nil && strings.Contains(err.Error(), "no operation succeeded") { // on a busy machine
+			c.length *= 4
+			again = c.length < 10*time.Second
+		}
 	}
 	if errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
 		t.Skip(err)
 	}
-	if err != nil || strings.Count(table.String(), "\n") != 2+len(protocolLoads) {
+	if err != nil || strings.Count(table.String(), "\n") != 2+len(protocolLoads) || !strings.Contains(progress.String(), "steal") {
 		t.Errorf("%v\n%s", err, &table)
 	}
 }

@@ -6,13 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/runner"
 )
 
 // summary measures several systems with several workloads, and prints a table in Markdown.
@@ -26,6 +28,14 @@ type summary struct {
 type summaryRow struct {
 	system
 	title, promises string
+}
+
+func (r summaryRow) Name() string { return r.title }
+
+// summaryCell is one figure of the table.
+type summaryCell struct {
+	row      summaryRow
+	workload string
 }
 
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
@@ -72,43 +82,38 @@ func (s *summary) run(ctx context.Context, out, progress io.Writer, rows []summa
 	if s.rounds < 1 || len(s.workloads) == 0 {
 		return errors.New("there is nothing to compare: ask for at least one round and one workload")
 	}
+	var groups [][]summaryCell
 	for _, s.workload.Name = range s.workloads {
 		if _, err := s.make(); err != nil {
 			return err
 		}
-	}
-	for _, row := range rows {
-		defer row.Stop()
-		if err := row.Start(ctx); err != nil {
-			return fmt.Errorf("start %s: %w", row.title, err)
+		var column []summaryCell
+		for _, row := range rows {
+			column = append(column, summaryCell{row, s.workload.Name})
 		}
+		groups = append(groups, column)
 	}
+	var systems []system
 	for _, row := range rows {
-		if err := s.fill(ctx, row); err != nil {
-			return err
-		}
+		systems = append(systems, row)
 	}
-	var results []result
-	for range s.rounds {
-		for _, s.workload.Name = range s.workloads {
-			for _, i := range rand.Perm(len(rows)) {
-				r, err := s.load.run(ctx, rows[i], s.clients)
-				if err != nil {
-					return err
-				}
-				r.System = rows[i].title
-				results = append(results, r)
-				if err := r.print(progress, false); err != nil {
-					return err
-				}
+	return s.on(ctx, systems, func() error {
+		runs, err := rounds.Run(rounds.Plan{Rounds: s.rounds, Shuffle: true}, func(c summaryCell) (*runner.Report, error) {
+			s.workload.Name = c.workload
+			r, err := s.load.run(ctx, c.row, s.clients)
+			if err != nil {
+				return nil, err
 			}
+			return r, printRun(progress, c.row.title, r)
+		}, groups...)
+		if err == nil {
+			_, err = io.WriteString(out, s.markdown(rows, runs))
 		}
-	}
-	_, err := io.WriteString(out, s.markdown(rows, results))
-	return err
+		return err
+	})
 }
 
-func (s *summary) markdown(rows []summaryRow, results []result) string {
+func (s *summary) markdown(rows []summaryRow, runs map[summaryCell][]*runner.Report) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| per second, %d clients | %s | promises |\n", s.clients, strings.Join(s.workloads, " | "))
 	fmt.Fprintf(&b, "|---|%s---|\n", strings.Repeat("--:|", len(s.workloads)))
@@ -116,13 +121,9 @@ func (s *summary) markdown(rows []summaryRow, results []result) string {
 	for _, row := range rows {
 		fmt.Fprintf(&b, "| %s |", row.title)
 		for _, name := range s.workloads {
-			var rates []float64
-			for _, r := range results {
-				if r.System == row.title && r.Workload == name {
-					rates, steal = append(rates, r.OpsPerSecond), max(steal, r.StealPercent)
-				}
-			}
-			fmt.Fprintf(&b, " %s |", rounded(median(rates)))
+			cell := runs[summaryCell{row, name}]
+			steal = max(steal, rounds.Steal.Of(cell).Max)
+			fmt.Fprintf(&b, " %s |", rounded(rounds.Ops.Of(cell).Median))
 		}
 		fmt.Fprintf(&b, " %s |\n", row.promises)
 	}

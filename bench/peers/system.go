@@ -11,13 +11,18 @@ import (
 	"github.com/anodekv/anode/bench/runner"
 )
 
-// system is a system that can be measured.
-type system interface {
+// target is something that takes a load.
+type target interface {
 	Name() string
-	// Start starts the servers and returns when they accept writes.
-	Start(ctx context.Context) error
 	// Client returns a client for one goroutine of the load.
 	Client(ctx context.Context) (client, error)
+}
+
+// system is a target with servers of its own.
+type system interface {
+	target
+	// Start starts the servers and returns when they accept writes.
+	Start(ctx context.Context) error
 	// Stop stops everything that Start has started. It may be called after Start has failed.
 	Stop()
 }

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	"maps"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
 )
 
@@ -52,9 +54,6 @@ type versions struct {
 	// measure starts a cluster of the binary and measures all cells. Tests replace it.
 	measure func(ctx context.Context, program string) ([]runner.Report, error)
 }
-
-// round has the reports of one round by role, each with one report per cell.
-type round map[string][]runner.Report
 
 func versionsCommand() *cobra.Command {
 	v := versions{}
@@ -100,43 +99,28 @@ func (v *versions) run(ctx context.Context, out, progress io.Writer) error {
 		return errors.New("--rounds and --for must be positive, and --output must be text or json")
 	}
 	programs := map[string]string{roleBase: v.base, roleProgram: v.program}
-	roles := []string{roleBase, roleProgram}
 	if v.control {
 		programs[roleControl] = v.base
-		roles = append(roles, roleControl)
 	}
-	var rounds []round
-	var failed error
-	for n := 1; n <= v.rounds && failed == nil; n++ {
-		rand.Shuffle(len(roles), func(i, j int) { roles[i], roles[j] = roles[j], roles[i] })
-		r := round{}
-		for _, role := range roles {
-			if r[role], failed = v.try(ctx, programs[role], progress); failed != nil {
-				failed = fmt.Errorf("round %d, %s: %w", n, role, failed)
-				break
-			}
-		}
-		if failed == nil {
-			rounds = append(rounds, r)
-			fmt.Fprintf(progress, "round %d of %d\n", n, v.rounds)
-		}
+	runs, err := rounds.Run(rounds.Plan{Rounds: v.rounds, Shuffle: true, Progress: progress}, func(role string) ([]runner.Report, error) {
+		return v.try(ctx, role, programs[role], progress)
+	}, slices.Collect(maps.Keys(programs)))
+	if len(runs) == 0 {
+		return err
 	}
-	if len(rounds) == 0 {
-		return failed
-	}
-	return errors.Join(failed, v.print(out, versionRows(rounds)))
+	return errors.Join(err, v.print(out, versionRows(runs)))
 }
 
 // try measures with a second cluster if the first fails, so that one failure does not waste the
 // rounds before.
-func (v *versions) try(ctx context.Context, program string, progress io.Writer) (all []runner.Report, err error) {
+func (v *versions) try(ctx context.Context, role, program string, progress io.Writer) (all []runner.Report, err error) {
 	for range versionTries {
 		if all, err = v.measure(ctx, program); err == nil || ctx.Err() != nil {
 			return all, err
 		}
 		fmt.Fprintf(progress, "a cluster of %s failed: %v\n", program, err)
 	}
-	return nil, err
+	return nil, fmt.Errorf("%s: %w", role, err)
 }
 
 // measureCluster starts a cluster, measures every workload with every number of clients, and stops
@@ -221,36 +205,29 @@ type versionRow struct {
 	Steal float64 `json:"steal_percent"`
 }
 
-// versionRows pairs the runs of each round, because the speed of a shared machine changes from
-// round to round.
-func versionRows(rounds []round) (rows []versionRow) {
-	ops := func(r runner.Report) float64 { return r.OpsPerSecond }
-	cpu := func(r runner.Report) float64 { return r.CPUMicrosPerOp }
-	p50 := func(r runner.Report) float64 { return max(r.P50Micros, 1) }
-	for cell, first := range rounds[0][roleBase] {
-		ratio := func(role string, of func(runner.Report) float64) *spread {
-			var all []float64
-			for _, r := range rounds {
-				if r[role] == nil {
-					return nil
-				}
-				all = append(all, of(r[role][cell])/of(r[roleBase][cell]))
+// versionRows returns a row for each cell. runs has the reports by role, round and cell.
+func versionRows(runs map[string][][]runner.Report) (rows []versionRow) {
+	p50 := func(r *runner.Report) float64 { return max(r.P50Micros, 1) }
+	for cell, first := range runs[roleBase][0] {
+		of := func(role string) (all []*runner.Report) {
+			for _, round := range runs[role] {
+				all = append(all, &round[cell])
 			}
-			return &spread{median(all), quantile(all, 0.25), quantile(all, 0.75)}
+			return all
 		}
-		row := versionRow{Workload: first.Workload, Clients: first.Clients, Rounds: len(rounds),
-			Ops: ratio(roleProgram, ops), CPU: ratio(roleProgram, cpu),
-			ControlOps: ratio(roleControl, ops), ControlCPU: ratio(roleControl, cpu),
-			P50: ratio(roleProgram, p50), ControlP50: ratio(roleControl, p50)}
-		var baseOps, baseCPU []float64
-		for _, r := range rounds {
-			baseOps, baseCPU = append(baseOps, ops(r[roleBase][cell])), append(baseCPU, cpu(r[roleBase][cell]))
-			for _, reports := range r {
-				row.Steal = max(row.Steal, reports[cell].StealPercent)
+		base, program, control := of(roleBase), of(roleProgram), of(roleControl)
+		ratio := func(f rounds.Figure, other []*runner.Report) *spread {
+			if other == nil {
+				return nil
 			}
+			s := f.Ratios(other, base)
+			return &spread{s.Median, s.Q1, s.Q3}
 		}
-		row.BaseOps, row.BaseCPU = median(baseOps), median(baseCPU)
-		rows = append(rows, row)
+		rows = append(rows, versionRow{Workload: first.Workload, Clients: first.Clients, Rounds: len(base),
+			Ops: ratio(rounds.Ops, program), CPU: ratio(rounds.CPU, program), P50: ratio(p50, program),
+			ControlOps: ratio(rounds.Ops, control), ControlCPU: ratio(rounds.CPU, control), ControlP50: ratio(p50, control),
+			BaseOps: rounds.Ops.Of(base).Median, BaseCPU: rounds.CPU.Of(base).Median,
+			Steal: rounds.Steal.Of(base, program, control).Max})
 	}
 	return rows
 }

@@ -3,50 +3,24 @@ package netns
 import (
 	"context"
 	"math"
-	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
 )
 
 // compare computes a row from pairs of runs.
-func (m *measurement) compare(on, off []*runner.Report) *Row {
-	each := func(reports []*runner.Report, f func(*runner.Report) float64) (out []float64) {
-		for _, r := range reports {
-			out = append(out, f(r))
-		}
-		return out
-	}
-	ratios := func(f func(*runner.Report) float64) []float64 {
-		a, b := each(on, f), each(off, f)
-		for i := range a {
-			a[i] /= b[i]
-		}
-		return a
-	}
-	ops := func(r *runner.Report) float64 { return r.OpsPerSecond }
-	cpu := func(r *runner.Report) float64 { return r.CPUMicrosPerOp }
-	p50 := func(r *runner.Report) float64 { return r.P50Micros }
-	p99 := func(r *runner.Report) float64 { return r.P99Micros }
-	all := ratios(ops)
-	row := &Row{Replicas: m.lab.Replicas(), Shards: m.lab.Shards(), Workload: m.work.Config().Name, Batch: m.Batch, Network: m.lab.network(), AttachMode: m.attachMode,
-		OpsOn: math.Round(median(each(on, ops))), OpsOff: math.Round(median(each(off, ops))),
-		RatioOps: digits(median(all)), RatioOpsRange: [2]float64{digits(slices.Min(all)), digits(slices.Max(all))},
-		RatioP50: digits(median(ratios(p50))), RatioP99: digits(median(ratios(p99))),
-		P50On: digits(median(each(on, p50))), P50Off: digits(median(each(off, p50))),
-		P99On: digits(median(each(on, p99))), P99Off: digits(median(each(off, p99))),
-		CPUOn: digits(median(each(on, cpu))), CPUOff: digits(median(each(off, cpu)))}
-	for _, r := range slices.Concat(on, off) {
-		row.Errors += r.Errors + r.Aborted
-		row.StealPercent = max(row.StealPercent, r.StealPercent)
-	}
-	return row
-}
-
-func median(all []float64) float64 {
-	all = slices.Sorted(slices.Values(all))
-	n := len(all)
-	return (all[(n-1)/2] + all[n/2]) / 2
+func (m *measurement) compare(on, off []*runner.Report) Row {
+	ops := rounds.Ops.Ratios(on, off)
+	median := func(f rounds.Figure, runs []*runner.Report) float64 { return digits(f.Of(runs).Median) }
+	return Row{Replicas: m.lab.Replicas(), Shards: m.lab.Shards(), Workload: m.work.Config().Name, Batch: m.Batch, Network: m.lab.network(), AttachMode: m.attachMode,
+		OpsOn: math.Round(median(rounds.Ops, on)), OpsOff: math.Round(median(rounds.Ops, off)),
+		RatioOps: digits(ops.Median), RatioOpsRange: [2]float64{digits(ops.Min), digits(ops.Max)},
+		RatioP50: digits(rounds.P50.Ratios(on, off).Median), RatioP99: digits(rounds.P99.Ratios(on, off).Median),
+		P50On: median(rounds.P50, on), P50Off: median(rounds.P50, off),
+		P99On: median(rounds.P99, on), P99Off: median(rounds.P99, off),
+		CPUOn: median(rounds.CPU, on), CPUOff: median(rounds.CPU, off),
+		Errors: rounds.Failed(on, off), StealPercent: rounds.Steal.Of(on, off).Max}
 }
 
 // digits rounds to three decimal places.
@@ -62,7 +36,7 @@ type counts struct {
 
 func (c counts) plus(d counts) counts {
 	return counts{c.fast + d.fast, c.commands + d.commands, c.broadcast + d.broadcast, c.unicast + d.unicast,
-		c.counted + d.counted, c.acks + d.acks, d.armed}
+		c.counted + d.counted, c.acks + d.acks, c.armed + d.armed}
 }
 
 func (c counts) minus(d counts) counts {
@@ -97,15 +71,11 @@ func (l *Lab) count(ctx context.Context) (sum counts, err error) {
 			// The programs also count the acknowledgements that they pass on to user space.
 			counted := o.Reasons["counted"] + o.Reasons["repeated"] + o.Reasons["quiet"] + o.Reasons["chosen"]
 			sum = sum.plus(counts{fast: o.KernelCommands, commands: commands, broadcast: o.Broadcasts, unicast: o.Unicasts,
-				counted: counted, acks: counted + o.Reasons["always"], armed: sum.armed + b2i(o.Armed)})
+				counted: counted, acks: counted + o.Reasons["always"]})
+			if o.Armed {
+				sum.armed++
+			}
 		}
 	}
 	return sum, nil
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
+	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 )
@@ -84,44 +84,29 @@ func Measure(ctx context.Context, spec Spec, log io.Writer) (rows []Row, err err
 			if err != nil {
 				return nil, fmt.Errorf("%d clients, %s: %w", clients, offload, err)
 			}
-			rows = append(rows, *row)
+			rows = append(rows, row)
 		}
 	}
 	return rows, nil
 }
 
-func (m *measurement) row(ctx context.Context, clients int, offload string) (*Row, error) {
-	var on, off []*runner.Report
-	var sum counts
-	for pair := range m.Pairs {
-		order := []string{offload, None}
-		if pair%2 == 1 {
-			slices.Reverse(order) // alternate the order, because the machine may become slower over time
+func (m *measurement) row(ctx context.Context, clients int, offload string) (Row, error) {
+	var sum counts // of the runs with offloads
+	runs, err := rounds.Run(rounds.Plan{Rounds: m.Pairs}, func(way string) (*runner.Report, error) {
+		report, spent, err := m.measure(ctx, Load{Clients: clients, Offloads: way, For: m.For})
+		if err != nil {
+			return nil, err
 		}
-		for _, way := range order {
-			report, spent, err := m.run(ctx, clients, way)
-			if err != nil {
-				return nil, err
-			}
-			if way == None {
-				off = append(off, report)
-			} else {
-				on, sum = append(on, report), sum.plus(spent)
-			}
+		if way != None {
+			sum = sum.plus(spent)
 		}
+		fmt.Fprintf(m.log, "%d replicas, batch %s, offloads %s: ", m.lab.Replicas(), m.Batch, way)
+		return report, report.Text(m.log)
+	}, []string{offload, None})
+	if err != nil {
+		return Row{}, err
 	}
-	row := m.compare(on, off)
+	row := m.compare(runs[offload], runs[None])
 	row.Clients, row.Offload, row.FastShare = clients, offload, sum.share(offload)
 	return row, nil
-}
-
-// run measures once, with or without offloads.
-func (m *measurement) run(ctx context.Context, clients int, way string) (*runner.Report, counts, error) {
-	report, spent, err := m.measure(ctx, Load{Clients: clients, Offloads: way, For: m.For})
-	if err == nil {
-		fmt.Fprintf(m.log, "%d replicas, batch %s, %d clients, offload %s: %.0f op/s, p50 %.0f us, p99 %.0f us, cpu %.1f us/op\n",
-			m.lab.Replicas(), m.Batch, clients, way, report.OpsPerSecond, report.P50Micros,
-			report.P99Micros, report.CPUMicrosPerOp)
-	}
-	return report, spent, err
 }

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"time"
 
+	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 )
 
@@ -52,15 +53,6 @@ type Plan struct {
 	For  time.Duration
 }
 
-// measurement is the state of a [Measure].
-type measurement struct {
-	*Plan
-	meter    *netns.Meter
-	out, log io.Writer
-	// plain has the throughputs without offloads, by number of clients.
-	plain map[int][]float64
-}
-
 // Measure measures a cluster and writes a line of CSV to out after each run. Call it in the
 // clients' namespace, where [netns.Lab.Command] runs its commands.
 //
@@ -73,65 +65,40 @@ func Measure(ctx context.Context, p Plan, out, log io.Writer) error {
 		return err
 	}
 	defer meter.Close()
-	m := &measurement{Plan: &p, meter: meter, out: out, log: log, plain: map[int][]float64{}}
-	for round := range p.Runs {
-		for _, clients := range p.Clients {
-			offloads := []string{netns.None, netns.All}
-			if p.Alone && clients == AblationClients {
-				offloads = []string{netns.None, "broadcast", "ack", "quorum", netns.All}
-			}
-			if err := m.alternate(ctx, round, netns.Load{Clients: clients}, offloads); err != nil {
-				return err
-			}
+	measure := func(load netns.Load) (*runner.Report, error) {
+		report, err := meter.Run(ctx, load)
+		if err != nil {
+			return nil, fmt.Errorf("%d replicas, %d clients, offloads %s: %w", p.Replicas, load.Clients, load.Offloads, err)
 		}
+		fmt.Fprintf(log, "%d replicas, offloads %s: ", p.Replicas, load.Offloads)
+		run := Run{Setting: p.Setting, Replicas: p.Replicas, Shards: p.Shards, Offloads: load.Offloads,
+			AttachMode: meter.AttachMode(), Report: *report}
+		return report, errors.Join(report.Text(log), run.Write(out))
 	}
-	if !p.FixedLoad {
-		return nil
+	var points [][]netns.Load
+	for _, clients := range p.Clients {
+		points = append(points, p.loads(clients, 0))
 	}
-	fixed := netns.Load{Clients: fixedClients, Rate: math.Round(m.maximum() / 2)}
-	for round := range p.Runs {
-		if err := m.alternate(ctx, round, fixed, []string{netns.None, netns.All}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// alternate measures a load once with each set of offloads. Every other round has the reverse
-// order.
-func (m *measurement) alternate(ctx context.Context, round int, load netns.Load, offloads []string) error {
-	if round%2 == 1 {
-		slices.Reverse(offloads)
-	}
-	for _, load.Offloads = range offloads {
-		if err := m.run(ctx, load); err != nil {
-			return fmt.Errorf("%d replicas, %d clients, offloads %s: %w",
-				m.Replicas, load.Clients, load.Offloads, err)
-		}
-	}
-	return nil
-}
-
-func (m *measurement) run(ctx context.Context, load netns.Load) error {
-	load.For = m.For
-	report, err := m.meter.Run(ctx, load)
-	if err != nil {
+	runs, err := rounds.Run(rounds.Plan{Rounds: p.Runs}, measure, points...)
+	if err != nil || !p.FixedLoad {
 		return err
 	}
-	if load.Rate == 0 && load.Offloads == netns.None {
-		m.plain[load.Clients] = append(m.plain[load.Clients], report.OpsPerSecond)
+	maximum := 0.0 // without offloads
+	for _, loads := range points {
+		maximum = max(maximum, rounds.Ops.Of(runs[loads[0]]).Median)
 	}
-	fmt.Fprintf(m.log, "%d replicas, offloads %s: ", m.Replicas, load.Offloads)
-	run := Run{Setting: m.Setting, Replicas: m.Replicas, Shards: m.Shards, Offloads: load.Offloads,
-		AttachMode: m.meter.AttachMode(), Report: *report}
-	return errors.Join(report.Text(m.log), run.Write(m.out))
+	_, err = rounds.Run(rounds.Plan{Rounds: p.Runs}, measure, p.loads(fixedClients, math.Round(maximum/2)))
+	return err
 }
 
-// maximum returns the highest median throughput without offloads.
-func (m *measurement) maximum() (highest float64) {
-	for _, all := range m.plain {
-		slices.Sort(all)
-		highest = max(highest, all[len(all)/2])
+// loads returns the runs that are compared at one point. The first has no offloads.
+func (p *Plan) loads(clients int, rate float64) (all []netns.Load) {
+	sets := []string{netns.None, netns.All}
+	if p.Alone && clients == AblationClients {
+		sets = []string{netns.None, "broadcast", "ack", "quorum", netns.All}
 	}
-	return highest
+	for _, offloads := range sets {
+		all = append(all, netns.Load{Clients: clients, Rate: rate, Offloads: offloads, For: p.For})
+	}
+	return all
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/runner"
 )
 
 // span is the median of some runs, with their minimum and maximum.
@@ -12,15 +14,7 @@ type span struct{ Min, Median, Max float64 }
 
 func (s span) times(x float64) span { return span{x * s.Min, x * s.Median, x * s.Max} }
 
-func spanOf(runs []paper.Run, value func(*paper.Run) float64) span {
-	var all []float64
-	for i := range runs {
-		all = append(all, value(&runs[i]))
-	}
-	slices.Sort(all)
-	n := len(all)
-	return span{all[0], (all[(n-1)/2] + all[n/2]) / 2, all[n-1]}
-}
+func spanOf(s rounds.Spread) span { return span{s.Min, s.Median, s.Max} }
 
 // key identifies a point of a figure.
 type key struct {
@@ -46,22 +40,16 @@ type point struct {
 type points []point
 
 func summarize(runs []paper.Run) (all points) {
-	groups := map[key][]paper.Run{}
+	groups := map[key][]*runner.Report{}
 	for _, r := range runs {
 		k := key{r.Workload, r.Replicas, r.Shards, r.Rate > 0, r.Clients, r.Offloads}
-		groups[k] = append(groups[k], r)
+		groups[k] = append(groups[k], &r.Report)
 	}
 	for k, group := range groups {
-		p := point{key: k, Runs: len(group), Rate: group[0].Rate,
-			Ops: spanOf(group, func(r *paper.Run) float64 { return r.OpsPerSecond }),
-			P50: spanOf(group, func(r *paper.Run) float64 { return r.P50Micros }),
-			P99: spanOf(group, func(r *paper.Run) float64 { return r.P99Micros }),
-			CPU: spanOf(group, func(r *paper.Run) float64 { return r.CPUMicrosPerOp })}
-		for _, r := range group {
-			p.Steal = max(p.Steal, r.StealPercent)
-			p.Failed += r.Errors + r.Aborted
-		}
-		all = append(all, p)
+		all = append(all, point{key: k, Runs: len(group), Rate: group[0].Rate,
+			Ops: spanOf(rounds.Ops.Of(group)), CPU: spanOf(rounds.CPU.Of(group)),
+			P50: spanOf(rounds.P50.Of(group)), P99: spanOf(rounds.P99.Of(group)),
+			Steal: rounds.Steal.Of(group).Max, Failed: rounds.Failed(group)})
 	}
 	slices.SortFunc(all, func(a, b point) int {
 		return cmp.Or(cmp.Compare(a.Workload, b.Workload), a.Replicas-b.Replicas,
