@@ -12,14 +12,15 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // TestDiskSystems runs workloads on the systems that sync each write. A write that they have
 // acknowledged is in files of a majority.
 func TestDiskSystems(t *testing.T) {
 	o := options{dir: t.TempDir(), raft: raftOptions{conns: 1, maxAppendEntries: 64},
-		anode: anodeOptions{shards: 1, clients: 1, durability: "sync",
-			port: anodePort + 1000 + rand.IntN(10_000)}}
+		anodeClients: 1, anode: launch.Cluster{Shards: 1, Durability: "sync",
+			Port: launch.DefaultPort + 1000 + rand.IntN(10_000)}}
 	for _, name := range []string{"raft-wal", "etcd", "anode"} {
 		s, err := pick(systems(o), name)
 		if err != nil {
@@ -88,22 +89,22 @@ func TestDirectories(t *testing.T) {
 	for _, c := range []struct {
 		dir, durability, beside, want string
 	}{
-		{"", "", "raft", ""},
+		{"", "", "raft", memoryDir()},
 		{"", "", "raft-wal", os.TempDir()},
 		{"", "async", "etcd", os.TempDir()},
 		{"", "sync", "raft", os.TempDir()},
 		{"/data", "", "raft", "/data"},
 		{"/data", "sync", "etcd", "/data"},
 	} {
-		s, err := pick(systems(options{dir: c.dir, anode: anodeOptions{durability: c.durability}}, "anode", c.beside), "anode")
+		s, err := pick(systems(options{dir: c.dir, anode: launch.Cluster{Durability: c.durability}}, "anode", c.beside), "anode")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.(*anodeSystem).parent; got != c.want {
+		if got := s.(*anodeSystem).Parent; got != c.want {
 			t.Errorf("%+v: anode writes to %q", c, got)
 		}
 	}
-	s := newAnodeSystem(anodeOptions{durability: "disk"})
+	s := newAnodeSystem(launch.Cluster{Durability: "disk"}, 0)
 	defer s.Stop()
 	if err := s.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "choose memory") {
 		t.Errorf("an unknown durability: %v", err)

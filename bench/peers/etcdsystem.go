@@ -9,9 +9,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -19,13 +19,11 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 const (
-	etcdNodes = 3
-	// etcdStartTimeout covers the start of three processes and an election. The machine may be
-	// busy.
-	etcdStartTimeout = 2 * time.Minute
+	loopback = "127.0.0.1"
 	// etcdPort and etcdPorts are the ports from which those of etcd are drawn. They are below the
 	// ports that systems give to clients, so that no connection takes one before etcd does.
 	etcdPort, etcdPorts = 10_000, 8_000
@@ -35,9 +33,8 @@ const (
 // the load share one client of etcd, which is connected to the leader. Followers would forward the
 // requests.
 type etcdSystem struct {
+	launch.Group
 	parent string // where the system creates its directory
-	dir    string
-	nodes  []*process
 	client *clientv3.Client
 }
 
@@ -46,22 +43,25 @@ func newEtcdSystem(parent string) *etcdSystem { return &etcdSystem{parent: paren
 func (s *etcdSystem) Name() string { return "etcd" }
 
 func (s *etcdSystem) Start(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, etcdStartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if s.dir, err = os.MkdirTemp(s.parent, "etcd-peers-"); err != nil {
+	if err := s.MakeDir(s.parent, "etcd-peers-"); err != nil {
 		return err
 	}
-	urls, err := freeURLs(2 * etcdNodes)
+	urls, err := freePorts(2 * nodes)
 	if err != nil {
 		return err
 	}
-	if err := s.startNodes(ctx, urls[:etcdNodes], urls[etcdNodes:]); err != nil {
+	for i, port := range urls {
+		urls[i] = "http://" + net.JoinHostPort(loopback, port)
+	}
+	if err := s.startNodes(ctx, urls[:nodes], urls[nodes:]); err != nil {
 		return err
 	}
-	if s.client, err = clientv3.NewFromURLs(urls[etcdNodes:]); err != nil {
+	if s.client, err = clientv3.NewFromURLs(urls[nodes:]); err != nil {
 		return err
 	}
-	for _, url := range urls[etcdNodes:] {
+	for _, url := range urls[nodes:] {
 		status, err := s.client.Status(ctx, url)
 		if err != nil {
 			return fmt.Errorf("ask etcd for its leader: %w", err)
@@ -74,20 +74,21 @@ func (s *etcdSystem) Start(ctx context.Context) (err error) {
 	return errors.New("etcd has no leader")
 }
 
-// freeURLs returns URLs on loopback with different free ports. If another process takes a port
-// before etcd does, the node of etcd fails to start.
-func freeURLs(n int) (urls []string, err error) {
-	for len(urls) < n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", etcdPort+rand.IntN(etcdPorts)))
+// freePorts returns different free ports on loopback. If another process takes one before a server
+// does, the server fails to start.
+func freePorts(n int) (ports []string, err error) {
+	for len(ports) < n {
+		port := strconv.Itoa(etcdPort + rand.IntN(etcdPorts))
+		l, err := net.Listen("tcp", net.JoinHostPort(loopback, port))
 		if errors.Is(err, syscall.EADDRINUSE) {
 			continue
 		} else if err != nil {
 			return nil, err
 		}
 		defer l.Close()
-		urls = append(urls, "http://"+l.Addr().String())
+		ports = append(ports, port)
 	}
-	return urls, nil
+	return ports, nil
 }
 
 // startNodes starts the processes, each with a configuration file of etcd, and waits until they
@@ -105,37 +106,28 @@ func (s *etcdSystem) startNodes(ctx context.Context, peers, clients []string) er
 		name := fmt.Sprintf("n%d", i)
 		config := fmt.Sprintf("name: %s\ndata-dir: %s\nlog-level: error\ninitial-cluster: %s\n"+
 			"listen-peer-urls: %s\ninitial-advertise-peer-urls: %[4]s\nlisten-client-urls: %s\nadvertise-client-urls: %[5]s\n",
-			name, filepath.Join(s.dir, name), strings.Join(cluster, ","), peers[i], clients[i])
-		path := filepath.Join(s.dir, name+".yaml")
-		if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
+			name, filepath.Join(s.Dir, name), strings.Join(cluster, ","), peers[i], clients[i])
+		if err := s.SpawnWith(config, "etcd node "+name, self, "etcd-node"); err != nil {
 			return err
 		}
-		p, err := startProcess("etcd node "+name, self, "etcd-node", path)
-		if err != nil {
-			return err
-		}
-		s.nodes = append(s.nodes, p)
 	}
-	for _, p := range s.nodes {
-		if _, err := p.hear(ctx, "ready"); err != nil {
+	for _, p := range s.Processes {
+		if _, err := p.Hear(ctx, "ready"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *etcdSystem) Client(context.Context) (client, error) { return etcdClient{s.client}, nil }
+func (s *etcdSystem) Client(context.Context) (client, error) {
+	return client{Store: etcdClient{s.client}}, nil
+}
 
 func (s *etcdSystem) Stop() {
 	if s.client != nil {
 		_ = s.client.Close()
 	}
-	for _, p := range s.nodes {
-		p.stop(stopTimeout)
-	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
-	}
+	s.Remove()
 }
 
 // etcdNodeCommand runs one server. It prints "ready" when it serves, and ends when its standard
@@ -229,6 +221,3 @@ func (c etcdClient) read(ctx context.Context, keys []string, options []clientv3.
 	}
 	return answers, nil
 }
-
-// Close leaves the shared client open.
-func (etcdClient) Close() error { return nil }

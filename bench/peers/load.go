@@ -50,7 +50,7 @@ func (l *load) with(ctx context.Context, s target, clients int, f func(*workload
 			return fmt.Errorf("client %d of %s: %w", i, s.Name(), err)
 		}
 		defer c.Close()
-		stores = append(stores, c)
+		stores = append(stores, c.Store)
 	}
 	if err := f(w, stores); err != nil {
 		return fmt.Errorf("%s: %w", s.Name(), err)

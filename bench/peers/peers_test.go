@@ -20,6 +20,7 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // TestMain runs a node of raft or etcd if the test binary was started as one.
@@ -46,11 +47,11 @@ func measure(t *testing.T, l load, s system, clients int) *runner.Report {
 }
 
 // started starts a cluster of anode at free ports.
-func started(t *testing.T, o anodeOptions) *anodeSystem {
+func started(t *testing.T, o launch.Cluster) *anodeSystem {
 	t.Helper()
 	for {
-		o.port = anodePort + 1000 + rand.IntN(10_000)
-		s := newAnodeSystem(o)
+		o.Port = launch.DefaultPort + 1000 + rand.IntN(10_000)
+		s := newAnodeSystem(o, 0)
 		t.Cleanup(s.Stop)
 		if err := s.Start(t.Context()); err == nil {
 			return s
@@ -93,7 +94,7 @@ func TestRaftSystem(t *testing.T) {
 
 // TestAnodeSystem runs workloads on three processes of the anode binary, with several shards.
 func TestAnodeSystem(t *testing.T) {
-	s := started(t, anodeOptions{shards: 2})
+	s := started(t, launch.Cluster{Shards: 2})
 	for _, name := range []string{"put", "get", "rmw2", "retwis", "ycsb-e"} {
 		l := loadOf(name, 200*time.Millisecond)
 		if err := l.fill(t.Context(), s); err != nil {
@@ -114,8 +115,8 @@ func TestAnodeSystemNotBesideAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	o := anodeOptions{shards: 1, port: taken.LocalAddr().(*net.UDPAddr).Port - 2*anodeNodes + 1}
-	s := newAnodeSystem(o)
+	o := launch.Cluster{Shards: 1, Port: taken.LocalAddr().(*net.UDPAddr).Port - 2*nodes + 1}
+	s := newAnodeSystem(o, 0)
 	defer s.Stop()
 	if err := s.Start(t.Context()); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("started where a port was taken: %v", err)
@@ -135,9 +136,7 @@ func countTogether(t *testing.T, s system) {
 		}
 		defer c.Close()
 		wait.Go(func() {
-			r := c.(interface {
-				call(context.Context, []byte) ([]byte, error)
-			})
+			r := c.Store.(raftClient)
 			for done := 0; done < times; {
 				reply, err := r.call(t.Context(), readRequest(askLocal, keys))
 				if err != nil {
@@ -165,9 +164,7 @@ func countTogether(t *testing.T, s system) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	reply, err := c.(interface {
-		call(context.Context, []byte) ([]byte, error)
-	}).call(t.Context(), readRequest(askLinearizable, keys))
+	reply, err := c.Store.(raftClient).call(t.Context(), readRequest(askLinearizable, keys))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +189,7 @@ func TestFollowerRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.leader = fronts[(leader+1)%raftNodes]
+	s.leader = fronts[(leader+1)%nodes]
 	l := loadOf("put", time.Minute)
 	if err := l.fill(t.Context(), s); err == nil || !strings.Contains(err.Error(), "not the leader") {
 		t.Fatalf("a follower took puts: %v", err)
@@ -359,24 +356,8 @@ type sleeper struct {
 func (s *sleeper) Name() string                           { return s.name }
 func (s *sleeper) Start(context.Context) error            { return nil }
 func (s *sleeper) Stop()                                  {}
-func (s *sleeper) Client(context.Context) (client, error) { return s, nil }
-func (s *sleeper) Close() error                           { return nil }
+func (s *sleeper) Client(context.Context) (client, error) { return client{Store: s}, nil }
 func (s *sleeper) Do(context.Context, *workload.Op) runner.Outcome {
 	time.Sleep(s.put)
 	return runner.Outcome{}
-}
-
-// TestProcessLastWords: if a server fails to start, the error contains the end of its stderr.
-func TestProcessLastWords(t *testing.T) {
-	p, err := startProcess("failing", "/bin/sh", "-c", "echo ready 1; echo no luck >&2; exit 1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.stop(stopTimeout)
-	if rest, err := p.hear(t.Context(), "ready"); err != nil || rest != "1" {
-		t.Fatal(rest, err)
-	}
-	if _, err := p.hear(t.Context(), "leader"); err == nil || !strings.Contains(err.Error(), "no luck") {
-		t.Fatalf("it ended with %v", err)
-	}
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +20,7 @@ import (
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // protocolLoad is what each connection sends at once. key returns a random key with a prefix.
@@ -56,13 +57,13 @@ var protocolLoads = []protocolLoad{
 type protocolServer struct {
 	name      string
 	addr      string
-	processes []*process
+	processes []*launch.Process
 	wait      bool // writes need WAIT to be replicated
 }
 
 // protocolComparison compares `anode redis` with Redis, with the same client for both.
 type protocolComparison struct {
-	anode              anodeOptions
+	anode              launch.Cluster
 	loads              []string
 	conns, pairs, keys int
 	length             time.Duration
@@ -91,10 +92,10 @@ each run, with its steal time.`,
 	f.IntVar(&c.pairs, "pairs", 5, "pairs of runs for each workload")
 	f.IntVar(&c.keys, "keys", 100_000, "different keys, each of 16 bytes")
 	f.DurationVar(&c.length, "for", time.Second, "length of a run")
-	f.IntVar(&c.anode.shards, "anode-shards", 1, "shards of anode")
-	f.IntVar(&c.anode.port, "anode-port", anodePort, "first port of anode's nodes")
-	f.StringVar(&c.anode.program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
-	f.StringArrayVar(&c.anode.extra, "anode-config", nil, "further lines of anode's configuration file")
+	f.IntVar(&c.anode.Shards, "anode-shards", 1, "shards of anode")
+	f.IntVar(&c.anode.Port, "anode-port", launch.DefaultPort, "first port of anode's nodes")
+	f.StringVar(&c.anode.Program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
+	f.StringArrayVar(&c.anode.Extra, "anode-config", nil, "further lines of anode's configuration file")
 	return cmd
 }
 
@@ -110,7 +111,8 @@ func (c *protocolComparison) run(ctx context.Context, w, progress io.Writer) err
 		}
 		loads = append(loads, protocolLoads[i])
 	}
-	ours, theirs := newAnodeSystem(c.anode), &redisSystem{parent: memoryDir()}
+	c.anode.Parent = memoryDir()
+	ours, theirs := newAnodeSystem(c.anode, 0), newRedisSystem(memoryDir(), 0)
 	defer ours.Stop()
 	defer theirs.Stop()
 	addr, err := ours.startWithRedis(ctx)
@@ -120,7 +122,7 @@ func (c *protocolComparison) run(ctx context.Context, w, progress io.Writer) err
 	if err != nil {
 		return err
 	}
-	servers := []*protocolServer{{"anode", addr, ours.nodes, false}, {"redis", theirs.primary, theirs.nodes, true}}
+	servers := []*protocolServer{{"anode", addr, ours.Processes, false}, {"redis", theirs.primary, theirs.Processes, true}}
 	for _, s := range servers {
 		if err := c.fill(ctx, s.addr); err != nil {
 			return err
@@ -156,25 +158,23 @@ func (s *anodeSystem) startWithRedis(ctx context.Context) (string, error) {
 	if err := s.Start(ctx); err != nil {
 		return "", err
 	}
-	urls, err := freeURLs(1)
+	ports, err := freePorts(1)
 	if err != nil {
 		return "", err
 	}
-	addr := strings.TrimPrefix(urls[0], "http://")
-	p, err := startProcess("anode redis", s.program, "redis", "--listen", addr, "--servers", strings.Join(s.servers(), ","))
-	if err != nil {
+	addr := net.JoinHostPort(loopback, ports[0])
+	if err := s.Spawn("anode redis", s.Program, "redis", "--listen", addr, "--servers", strings.Join(s.Servers(), ",")); err != nil {
 		return "", err
 	}
-	s.nodes = append(s.nodes, p)
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	return addr, await(ctx, "anode redis", s.Processes[nodes], func(ctx context.Context) error {
 		conn, err := redis.DialContext(ctx, "tcp", addr)
-		if err == nil {
-			return addr, conn.Close()
+		if err != nil {
+			return err
 		}
-		if ctx.Err() != nil || time.Since(began) > redisStartTimeout {
-			return "", fmt.Errorf("wait for anode redis: %w; the end of its output: %s", err, &p.stderr)
-		}
-	}
+		return conn.Close()
+	})
 }
 
 func protocolKey(prefix string, n int) string { return prefix + strconv.Itoa(1e14+n) }
@@ -223,7 +223,7 @@ func (r *protocolRun) Name() string { return r.name }
 
 func (r *protocolRun) Client(ctx context.Context) (client, error) {
 	conn, err := redis.DialContext(ctx, "tcp", r.addr, redis.DialReadTimeout(opTimeout))
-	return protocolConn{r, conn}, err
+	return client{protocolConn{r, conn}, conn}, err
 }
 
 // protocolConn is one connection of a run.
@@ -253,15 +253,14 @@ func (c protocolConn) Do(context.Context, *workload.Op) runner.Outcome {
 }
 
 // cpuOf returns the user and system time of processes, without that of their children.
-func cpuOf(processes []*process) (sum time.Duration, err error) {
+func cpuOf(processes []*launch.Process) (sum time.Duration, err error) {
 	const tick, userField = 10 * time.Millisecond, 11 // counted after the program's name
 	for _, p := range processes {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
+		stat, err := launch.Stat(p.PID())
 		if err != nil {
-			return 0, fmt.Errorf("read the CPU time of %s: %w", p.name, err)
+			return 0, p.Explain(fmt.Errorf("read the CPU time of a server: %w", err))
 		}
-		text := string(stat)
-		for _, field := range strings.Fields(text[strings.LastIndexByte(text, ')')+1:])[userField:][:2] {
+		for _, field := range stat[userField:][:2] {
 			ticks, err := strconv.Atoi(field)
 			if err != nil {
 				return 0, err

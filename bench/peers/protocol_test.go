@@ -9,11 +9,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // Both systems answer all workloads without an error.
 func TestProtocolComparison(t *testing.T) {
-	c := protocolComparison{anode: anodeOptions{shards: 1}, conns: 2, pairs: 1, keys: 10, length: 30 * time.Millisecond}
+	c := protocolComparison{anode: launch.Cluster{Shards: 1}, conns: 2, pairs: 1, keys: 10, length: 30 * time.Millisecond}
 	for _, l := range protocolLoads {
 		c.loads = append(c.loads, l.name)
 	}
@@ -21,7 +23,7 @@ func TestProtocolComparison(t *testing.T) {
 	var err error
 	for again := true; again; {
 		table.Reset()
-		c.anode.port = anodePort + 1000 + rand.IntN(10_000)
+		c.anode.Port = launch.DefaultPort + 1000 + rand.IntN(10_000)
 		err = c.run(t.Context(), &table, &progress)
 		again = errors.Is(err, syscall.EADDRINUSE)
 		if err != nil && strings.Contains(err.Error(), "no operation succeeded") { // on a busy machine

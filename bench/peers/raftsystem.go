@@ -7,17 +7,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/anodekv/anode/internal/launch"
 )
 
-const (
-	raftNodes = 3
-	// raftAppendEntries is the default of raft's MaxAppendEntries here.
-	raftAppendEntries = 512
-	// raftStartTimeout covers the start of three processes and an election, which has a timeout of
-	// one second. The machine may be busy.
-	raftStartTimeout = 2 * time.Minute
-)
+// raftAppendEntries is the default of raft's MaxAppendEntries here.
+const raftAppendEntries = 512
 
 type raftOptions struct {
 	conns            int // shared by all clients; 0 gives each its own
@@ -29,19 +24,16 @@ type raftOptions struct {
 // this program.
 type raftSystem struct {
 	raftOptions
+	launch.Group
 	parent string // where raft-wal creates its directory; empty for the in-memory store
-	dir    string
-	nodes  []*process
 	leader string // address of the leader's front end
-
-	shared []*frontConn
-	taken  int
+	pool   pool[*frontConn]
 }
 
-func newRaftSystem(o raftOptions) *raftSystem { return &raftSystem{raftOptions: o} }
+func newRaftSystem(o raftOptions) *raftSystem { return newRaftWALSystem(o, "") }
 
 func newRaftWALSystem(o raftOptions, parent string) *raftSystem {
-	return &raftSystem{raftOptions: o, parent: parent}
+	return &raftSystem{raftOptions: o, parent: parent, pool: pool[*frontConn]{size: o.conns}}
 }
 
 func (s *raftSystem) Name() string {
@@ -52,25 +44,15 @@ func (s *raftSystem) Name() string {
 }
 
 func (s *raftSystem) Start(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, raftStartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	fronts, err := s.startNodes(ctx)
 	if err != nil {
 		return err
 	}
 	leader, err := s.awaitLeader(ctx)
-	if err != nil {
-		return err
-	}
 	s.leader = fronts[leader]
-	for range s.conns {
-		c, err := dialFront(ctx, s.leader)
-		if err != nil {
-			return err
-		}
-		s.shared = append(s.shared, c)
-	}
-	return nil
+	return err
 }
 
 // startNodes starts the processes, sends each one the addresses of all, and returns the addresses
@@ -81,33 +63,31 @@ func (s *raftSystem) startNodes(ctx context.Context) (fronts []string, err error
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
 	if s.parent != "" {
-		if s.dir, err = os.MkdirTemp(s.parent, "raft-peers-"); err != nil {
+		if err := s.MakeDir(s.parent, "raft-peers-"); err != nil {
 			return nil, err
 		}
 	}
-	for i := range raftNodes {
+	for i := range nodes {
 		args := []string{"raft-node", "--max-append-entries", strconv.Itoa(s.maxAppendEntries), "--verify-each=" + strconv.FormatBool(s.verifyEach)}
-		if s.dir != "" {
-			args = append(args, "--wal", filepath.Join(s.dir, strconv.Itoa(i)))
+		if s.Dir != "" {
+			args = append(args, "--wal", filepath.Join(s.Dir, strconv.Itoa(i)))
 		}
-		p, err := startProcess("raft node "+strconv.Itoa(i), self, args...)
-		if err != nil {
-			return nil, err
-		}
-		s.nodes = append(s.nodes, p)
-	}
-	peers := make([]string, raftNodes)
-	fronts = make([]string, raftNodes)
-	for i, p := range s.nodes {
-		if peers[i], err = p.hear(ctx, "raft"); err != nil {
-			return nil, err
-		}
-		if fronts[i], err = p.hear(ctx, "front"); err != nil {
+		if err := s.Spawn("raft node "+strconv.Itoa(i), self, args...); err != nil {
 			return nil, err
 		}
 	}
-	for _, p := range s.nodes {
-		if err := p.say("peers %s", strings.Join(peers, " ")); err != nil {
+	peers := make([]string, nodes)
+	fronts = make([]string, nodes)
+	for i, p := range s.Processes {
+		if peers[i], err = p.Hear(ctx, "raft"); err != nil {
+			return nil, err
+		}
+		if fronts[i], err = p.Hear(ctx, "front"); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range s.Processes {
+		if err := p.Say("peers %s", strings.Join(peers, " ")); err != nil {
 			return nil, err
 		}
 	}
@@ -122,10 +102,10 @@ func (s *raftSystem) awaitLeader(ctx context.Context) (int, error) {
 		node int
 		err  error
 	}
-	words := make(chan word, len(s.nodes))
-	for i, p := range s.nodes {
+	words := make(chan word, len(s.Processes))
+	for i, p := range s.Processes {
 		go func() {
-			_, err := p.hear(ctx, "leader")
+			_, err := p.Hear(ctx, "leader")
 			words <- word{i, err}
 		}()
 	}
@@ -137,27 +117,11 @@ func (s *raftSystem) awaitLeader(ctx context.Context) (int, error) {
 }
 
 func (s *raftSystem) Client(ctx context.Context) (client, error) {
-	if s.conns == 0 {
-		c, err := dialFront(ctx, s.leader)
-		return raftClient{c}, err
-	}
-	s.taken++
-	return sharedConn{raftClient{s.shared[s.taken%s.conns]}}, nil
+	conn, own, err := s.pool.take(ctx, func(ctx context.Context) (*frontConn, error) { return dialFront(ctx, s.leader) })
+	return client{raftClient{conn}, own}, err
 }
 
 func (s *raftSystem) Stop() {
-	for _, c := range s.shared {
-		_ = c.Close()
-	}
-	for _, p := range s.nodes {
-		p.stop(stopTimeout)
-	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
-	}
+	s.pool.close()
+	s.Remove()
 }
-
-// sharedConn is a client that leaves its connection open when it is closed.
-type sharedConn struct{ raftClient }
-
-func (sharedConn) Close() error { return nil }

@@ -13,7 +13,7 @@ import (
 
 // TestRedisSystem runs workloads on Redis. A write needs one replica, and a read none.
 func TestRedisSystem(t *testing.T) {
-	s := &redisSystem{conns: 1, parent: t.TempDir()}
+	s := newRedisSystem(t.TempDir(), 1)
 	defer s.Stop()
 	if err := s.Start(t.Context()); errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
 		t.Skip(err)
@@ -21,12 +21,12 @@ func TestRedisSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkTransactions(t, s)
-	c, put := s.shared[0], &workload.Op{Kind: workload.Update, Writes: []string{"k"}}
-	s.nodes[2].stop(0)
+	c, put := s.pool.shared[0], &workload.Op{Kind: workload.Update, Writes: []string{"k"}}
+	s.Processes[2].Stop(0)
 	if out := c.Do(t.Context(), put); out.Err != nil {
 		t.Errorf("a write with one replica: %v", out.Err)
 	}
-	s.nodes[1].stop(0)
+	s.Processes[1].Stop(0)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if out := c.Do(ctx, put); out.Err == nil {

@@ -7,54 +7,34 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"github.com/gomodule/redigo/redis"
-)
 
-const (
-	redisNodes = 3
-	// redisStartTimeout covers the start of three processes and the first copy to the replicas.
-	redisStartTimeout = time.Minute
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // redisSystem is a primary and two replicas of the program redis-server. Each has an append-only
 // file that it syncs once a second, which comes closest to anode's durability async.
 type redisSystem struct {
-	conns   int    // pairs of connections that all clients share; 0 gives each its own
+	launch.Group
 	parent  string // where the system creates its directory
-	dir     string
-	nodes   []*process
 	primary string
+	pool    pool[*redisClient]
+}
 
-	shared []*redisClient
-	taken  int
+func newRedisSystem(parent string, conns int) *redisSystem {
+	return &redisSystem{parent: parent, pool: pool[*redisClient]{size: conns}}
 }
 
 func (s *redisSystem) Name() string { return "redis" }
 
 func (s *redisSystem) Start(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, redisStartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := s.startNodes(); err != nil {
 		return err
 	}
-	for err := s.prepare(ctx); err != nil; err = s.prepare(ctx) {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for Redis: %w; the end of its output: %s", err, &s.nodes[0].stderr)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-	for range s.conns {
-		c, err := dialRedis(ctx, s.primary)
-		if err != nil {
-			return err
-		}
-		s.shared = append(s.shared, c)
-	}
-	return nil
+	return await(ctx, "Redis", s.Processes[0], s.prepare)
 }
 
 func (s *redisSystem) startNodes() error {
@@ -62,32 +42,26 @@ func (s *redisSystem) startNodes() error {
 	if err != nil {
 		return fmt.Errorf("install Redis: %w", err)
 	}
-	if s.dir, err = os.MkdirTemp(s.parent, "redis-peers-"); err != nil {
+	if err := s.MakeDir(s.parent, "redis-peers-"); err != nil {
 		return err
 	}
-	urls, err := freeURLs(redisNodes)
+	ports, err := freePorts(nodes)
 	if err != nil {
 		return err
 	}
 	var replicaOf []string
-	for _, url := range urls {
-		host, port, err := net.SplitHostPort(strings.TrimPrefix(url, "http://"))
-		if err != nil {
-			return err
-		}
-		dir := filepath.Join(s.dir, port)
+	for _, port := range ports {
+		dir := filepath.Join(s.Dir, port)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
 		}
-		args := []string{"--bind", host, "--port", port, "--dir", dir, "--logfile", "/dev/stderr",
+		args := []string{"--bind", loopback, "--port", port, "--dir", dir, "--logfile", "/dev/stderr",
 			"--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--repl-diskless-sync-delay", "0"}
-		p, err := startProcess("redis at port "+port, program, append(args, replicaOf...)...)
-		if err != nil {
+		if err := s.Spawn("redis at port "+port, program, append(args, replicaOf...)...); err != nil {
 			return err
 		}
-		s.nodes = append(s.nodes, p)
 		if replicaOf == nil {
-			s.primary, replicaOf = net.JoinHostPort(host, port), []string{"--replicaof", host, port}
+			s.primary, replicaOf = net.JoinHostPort(loopback, port), []string{"--replicaof", loopback, port}
 		}
 	}
 	return nil
@@ -103,37 +77,22 @@ func (s *redisSystem) prepare(ctx context.Context) error {
 	if _, err := conn.Do("SET", "ready", ""); err != nil {
 		return err
 	}
-	n, err := redis.Int(conn.Do("WAIT", redisNodes-1, 100))
+	n, err := redis.Int(conn.Do("WAIT", nodes-1, 100))
 	if err != nil {
 		return err
 	}
-	if n < redisNodes-1 {
+	if n < nodes-1 {
 		return fmt.Errorf("%d replicas follow the primary", n)
 	}
 	return redisCommit.Load(conn)
 }
 
 func (s *redisSystem) Client(ctx context.Context) (client, error) {
-	if s.conns == 0 {
-		return dialRedis(ctx, s.primary)
-	}
-	s.taken++
-	return sharedRedis{s.shared[s.taken%s.conns]}, nil
+	conn, own, err := s.pool.take(ctx, func(ctx context.Context) (*redisClient, error) { return dialRedis(ctx, s.primary) })
+	return client{conn, own}, err
 }
 
 func (s *redisSystem) Stop() {
-	for _, c := range s.shared {
-		_ = c.Close()
-	}
-	for _, p := range s.nodes {
-		p.stop(stopTimeout)
-	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
-	}
+	s.pool.close()
+	s.Remove()
 }
-
-// sharedRedis is a client that leaves its connections open when it is closed.
-type sharedRedis struct{ *redisClient }
-
-func (sharedRedis) Close() error { return nil }

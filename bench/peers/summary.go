@@ -15,6 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 // summary measures several systems with several workloads, and prints a table in Markdown.
@@ -41,14 +42,14 @@ type summaryCell struct {
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
 	anode := func(shards, port int) system {
-		return newAnodeSystem(anodeOptions{shards: shards, port: port, clients: 1, durability: "async", parent: dir, program: anodeProgram})
+		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: "async", Parent: dir, Program: anodeProgram}, 1)
 	}
 	return []summaryRow{
-		{anode(4, anodePort), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
-		{anode(1, anodePort+100), "anode, 1 shard", "the same in one shard"},
+		{anode(4, launch.DefaultPort), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
+		{anode(1, launch.DefaultPort+100), "anode, 1 shard", "the same in one shard"},
 		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
 		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
-		{&redisSystem{conns: 1, parent: dir}, "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
+		{newRedisSystem(dir, 1), "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
 	}
 }
 

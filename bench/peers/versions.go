@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 const (
@@ -49,7 +51,7 @@ type versions struct {
 	// baseDurability replaces the durability of the base binary.
 	baseDurability string
 	output         string
-	cluster        anodeOptions
+	cluster        launch.Cluster
 
 	// measure starts a cluster of the binary and measures all cells. Tests replace it.
 	measure func(ctx context.Context, program string) ([]runner.Report, error)
@@ -82,11 +84,11 @@ func versionsCommand() *cobra.Command {
 	f.DurationVar(&v.warm, "warmup", 300*time.Millisecond, "duration of the load before each measurement")
 	f.IntVar(&v.keys, "keys", 10_000, "number of keys")
 	f.StringVar(&v.distribution, "distribution", "uniform", "distribution of the keys: uniform or zipfian")
-	f.StringVar(&v.cluster.parent, "dir", "", "existing directory for the data of the nodes; by default in memory, where a write to disk costs almost nothing")
+	f.StringVar(&v.cluster.Parent, "dir", "", "existing directory for the data of the nodes; by default in memory, where a write to disk costs almost nothing")
 	f.StringVar(&v.baseDurability, "base-durability", "", "durability of the base binary, if it is not to be the default")
 	f.StringVarP(&v.output, "output", "o", "text", "output format: text or json (one line per workload and number of clients)")
-	f.IntVar(&v.cluster.shards, "shards", 1, "number of shards")
-	f.StringArrayVar(&v.cluster.extra, "config", nil, "additional line of the nodes' configuration files; may be repeated")
+	f.IntVar(&v.cluster.Shards, "shards", 1, "number of shards")
+	f.StringArrayVar(&v.cluster.Extra, "config", nil, "additional line of the nodes' configuration files; may be repeated")
 	_ = cmd.MarkFlagRequired("base")    // the flag exists
 	_ = cmd.MarkFlagRequired("program") // the flag exists
 	return cmd
@@ -126,12 +128,13 @@ func (v *versions) try(ctx context.Context, role, program string, progress io.Wr
 // measureCluster starts a cluster, measures every workload with every number of clients, and stops
 // the cluster.
 func (v *versions) measureCluster(ctx context.Context, program string) (all []runner.Report, err error) {
-	c := anodeCluster{anodeOptions: v.cluster}
-	if c.program = program; program == v.base {
-		c.durability = v.baseDurability
+	c := v.cluster
+	c.Parent = cmp.Or(c.Parent, memoryDir())
+	if c.Program = program; program == v.base {
+		c.Durability = v.baseDurability
 	}
-	defer c.stop()
-	if err := c.start(ctx); err != nil {
+	defer c.Remove()
+	if err := c.Start(ctx); err != nil {
 		return nil, err
 	}
 	if _, err := v.bench(ctx, &c, "put", loaders, versionLoad, false); err != nil {
@@ -150,8 +153,8 @@ func (v *versions) measureCluster(ctx context.Context, program string) (all []ru
 }
 
 // bench runs "anode bench" of the cluster's binary.
-func (v *versions) bench(ctx context.Context, c *anodeCluster, workload string, clients int, length time.Duration, loaded bool) (r runner.Report, err error) {
-	cmd := exec.CommandContext(ctx, c.program, "bench", "--servers", strings.Join(c.servers(), ","), "--timeout", opTimeout.String(),
+func (v *versions) bench(ctx context.Context, c *launch.Cluster, workload string, clients int, length time.Duration, loaded bool) (r runner.Report, err error) {
+	cmd := exec.CommandContext(ctx, c.Program, "bench", "--servers", strings.Join(c.Servers(), ","), "--timeout", opTimeout.String(),
 		"--workload", workload, "--clients", strconv.Itoa(clients), "--keys", strconv.Itoa(v.keys), "--distribution", v.distribution,
 		"--for", length.String(), "--warmup", v.warm.String(), "--no-load="+strconv.FormatBool(loaded), "-o", "json")
 	out, err := cmd.Output()

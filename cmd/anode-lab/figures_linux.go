@@ -1,14 +1,13 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,12 +51,8 @@ and the seed. Run it on an idle machine. It needs root, ip and nft.`,
 			if !inside {
 				os.Exit(code)
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
 			cfg.Log = cmd.ErrOrStderr()
-			built := netns.Config{Program: cfg.Program}
-			return withProgram(ctx, &built, func() error {
-				cfg.Program = built.Program
+			return withProgram(cmd.Context(), &cfg.Program, func(ctx context.Context) error {
 				out, err := torture.Measure(ctx, cfg)
 				if err != nil {
 					return err

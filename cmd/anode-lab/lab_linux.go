@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/lab/paper"
 	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/internal/launch"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -22,8 +24,8 @@ import (
 // labCommands returns the commands that need network namespaces.
 func labCommands() []*cobra.Command {
 	return []*cobra.Command{upCommand(), downCommand(), runCommand(), delayCommand(), offloadCommand(),
-		clientsCommand(), tortureCommand(), tortureClientsCommand(), figuresCommand(),
-		paperCommand(), paperClientsCommand()}
+		clientsCommand(offloadClients, measureOffloads), tortureCommand(), tortureClientsCommand(),
+		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure)}
 }
 
 func nameFlag(cmd *cobra.Command, name *string) {
@@ -71,9 +73,7 @@ measure other systems.
 			if cfg.Durability, err = server.ParseDurability(durability); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
-			return withProgram(ctx, &cfg, func() error { return up(ctx, cfg, delay, cmd.OutOrStdout()) })
+			return withProgram(cmd.Context(), &cfg.Program, func(ctx context.Context) error { return up(ctx, cfg, delay, cmd.OutOrStdout()) })
 		},
 	}
 	nameFlag(cmd, &cfg.Name)
@@ -89,21 +89,28 @@ measure other systems.
 	return cmd
 }
 
-// withProgram builds the anode binary, if no path is given, and calls f. The binary can be removed
-// while processes use it.
-func withProgram(ctx context.Context, cfg *netns.Config, f func() error, tags ...string) error {
-	if cfg.Program != "" {
-		return f()
+// withProgram builds the anode binary, if no path is given, and calls f with a context that signals
+// end. The binary can be removed while processes use it.
+func withProgram(ctx context.Context, program *string, f func(context.Context) error, tags ...string) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if *program != "" {
+		return f(ctx)
 	}
+	return withBuild(ctx, "cmd/anode", program, f, tags...)
+}
+
+// withBuild builds a program of this tree in a temporary directory, sets its path, and calls f.
+func withBuild(ctx context.Context, source string, program *string, f func(context.Context) error, tags ...string) error {
 	dir, err := os.MkdirTemp("", "anode-lab-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
-	if cfg.Program, err = netns.Build(ctx, dir, tags...); err != nil {
+	if *program, err = launch.Build(ctx, source, dir, tags...); err != nil {
 		return err
 	}
-	return f()
+	return f(ctx)
 }
 
 func up(ctx context.Context, cfg netns.Config, delay time.Duration, out io.Writer) error {

@@ -8,11 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"reflect"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,9 +57,7 @@ check steal_percent. The command needs root.
 			if err := o.check(cmd); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
-			return withProgram(ctx, &o.cfg, func() error { return o.run(ctx, cmd.OutOrStdout()) })
+			return withProgram(cmd.Context(), &o.cfg.Program, func(ctx context.Context) error { return o.run(ctx, cmd.OutOrStdout()) })
 		},
 	}
 	f := cmd.Flags()
@@ -131,8 +126,12 @@ func (o *offloadRun) run(ctx context.Context, out io.Writer) error {
 			if batch == "off" {
 				o.cfg.BatchCommands = 1
 			}
-			more, err := o.cluster(ctx)
-			if err != nil {
+			var answer bytes.Buffer
+			if err := measureCluster(ctx, o.cfg, offloadClients, &o.spec, &answer); err != nil {
+				return err
+			}
+			var more []netns.Row
+			if err := json.Unmarshal(answer.Bytes(), &more); err != nil {
 				return err
 			}
 			rows = append(rows, more...)
@@ -144,48 +143,13 @@ func (o *offloadRun) run(ctx context.Context, out io.Writer) error {
 	return json.NewEncoder(out).Encode(map[string]any{"rows": rows})
 }
 
-// cluster makes a cluster and measures it in a process in the clients' namespace.
-func (o *offloadRun) cluster(ctx context.Context) (rows []netns.Row, err error) {
-	l, err := netns.Up(ctx, o.cfg)
+// measureOffloads writes the rows of one cluster as JSON.
+func measureOffloads(ctx context.Context, spec netns.Spec, out, log io.Writer) error {
+	rows, err := netns.Measure(ctx, spec, log)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, netns.Down(context.WithoutCancel(ctx), o.cfg.Name)) }()
-	spec, err := json.Marshal(&o.spec)
-	if err != nil {
-		return nil, err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	c := l.Command(ctx, self, "offload-clients")
-	var answer bytes.Buffer
-	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(spec), &answer, os.Stderr
-	if err := c.Run(); err != nil {
-		return nil, fmt.Errorf("the clients: %w", err)
-	}
-	return rows, json.Unmarshal(answer.Bytes(), &rows)
-}
-
-// clientsCommand is the measuring process: it reads a specification and writes rows.
-func clientsCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:    "offload-clients",
-		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			var spec netns.Spec
-			if err := json.NewDecoder(cmd.InOrStdin()).Decode(&spec); err != nil {
-				return fmt.Errorf("what to measure: %w", err)
-			}
-			rows, err := netns.Measure(cmd.Context(), spec, os.Stderr)
-			if err != nil {
-				return err
-			}
-			return json.NewEncoder(cmd.OutOrStdout()).Encode(rows)
-		},
-	}
+	return json.NewEncoder(out).Encode(rows)
 }
 
 // writeCSV writes a header with the names of the JSON fields, and a line for each row. A range

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +27,7 @@ type paperRun struct {
 	cfg  netns.Config
 	plan paper.Plan
 	dir  string
+	plot string // the program that draws
 }
 
 func paperCommand() *cobra.Command {
@@ -59,7 +58,8 @@ the source tree.`,
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return p.run(ctx, cmd.OutOrStdout())
+			// The program that draws is built first, because its module may have to be downloaded.
+			return withBuild(ctx, "bench/peers/plot", &p.plot, func(ctx context.Context) error { return p.run(ctx, cmd.OutOrStdout()) })
 		},
 	}
 	f := cmd.Flags()
@@ -89,15 +89,6 @@ func (p *paperRun) check() error {
 }
 
 func (p *paperRun) run(ctx context.Context, out io.Writer) error {
-	tools, err := os.MkdirTemp("", "anode-lab-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(tools) //nolint:errcheck // a temporary directory
-	plot, err := buildPlot(ctx, tools)
-	if err != nil {
-		return err
-	}
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
 	}
@@ -111,34 +102,16 @@ func (p *paperRun) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	empty, _ := file.Seek(0, io.SeekCurrent)
-	measured := withProgram(ctx, &p.cfg, func() error { return p.measure(ctx, file) })
+	measured := withProgram(ctx, &p.cfg.Program, func(ctx context.Context) error { return p.measure(ctx, file) })
 	if ctx.Err() != nil {
 		measured = errors.New("interrupted: the figures show only what was measured until then")
 	}
 	if end, _ := file.Seek(0, io.SeekCurrent); end == empty {
 		return errors.Join(measured, os.Remove(name))
 	}
-	draw := exec.CommandContext(context.WithoutCancel(ctx), plot, p.dir)
+	draw := exec.CommandContext(context.WithoutCancel(ctx), p.plot, p.dir)
 	draw.Stdout, draw.Stderr = out, os.Stderr
 	return errors.Join(measured, draw.Run())
-}
-
-// buildPlot builds the program that draws. It has a module of its own, which has to be downloaded
-// before the first use.
-func buildPlot(ctx context.Context, dir string) (program string, err error) {
-	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}",
-		"github.com/anodekv/anode").Output()
-	if err != nil {
-		return "", fmt.Errorf("find the source of bench/peers/plot: %w: run this in anode's source tree", err)
-	}
-	program = filepath.Join(dir, "plot")
-	out, err := exec.CommandContext(ctx, "go", "build", "-C",
-		filepath.Join(strings.TrimSpace(string(root)), "bench/peers"), "-o", program,
-		"./plot").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build bench/peers/plot: %w: %s", err, out)
-	}
-	return program, nil
 }
 
 // measure measures one cluster after another, each in a process in the clients' namespace.
@@ -153,54 +126,14 @@ func (p *paperRun) measure(ctx context.Context, file *os.File) error {
 	}
 	p.plan.Setting = paper.Setting{Date: time.Now().Format(time.DateOnly), Version: version,
 		Machine: cpuModel() + machine}
+	p.cfg.Owned, p.cfg.Offload, p.cfg.BatchCommands, p.plan.Lab = true, offload.On, 1, p.cfg.Name
 	for _, p.plan.Cluster = range paper.Clusters() {
-		if err := p.cluster(ctx, file); err != nil {
+		p.cfg.Replicas, p.cfg.Shards = p.plan.Replicas, p.plan.Shards
+		if err := measureCluster(ctx, p.cfg, paperClients, &p.plan, file); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (p *paperRun) cluster(ctx context.Context, file *os.File) (err error) {
-	cfg := p.cfg
-	cfg.Owned, cfg.Offload, cfg.BatchCommands = true, offload.On, 1
-	cfg.Replicas, cfg.Shards = p.plan.Replicas, p.plan.Shards
-	l, err := netns.Up(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, netns.Down(context.WithoutCancel(ctx), cfg.Name)) }()
-	p.plan.Lab = cfg.Name
-	plan, err := json.Marshal(&p.plan)
-	if err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	c := l.Command(ctx, self, "paper-clients")
-	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(plan), file, os.Stderr
-	if err := c.Run(); err != nil {
-		return fmt.Errorf("the clients: %w", err)
-	}
-	return nil
-}
-
-// paperClientsCommand is the measuring process: it reads a plan and writes runs.
-func paperClientsCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:    "paper-clients",
-		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			var plan paper.Plan
-			if err := json.NewDecoder(cmd.InOrStdin()).Decode(&plan); err != nil {
-				return fmt.Errorf("what to measure: %w", err)
-			}
-			return paper.Measure(cmd.Context(), plan, cmd.OutOrStdout(), os.Stderr)
-		},
-	}
 }
 
 // cpuModel returns the name of the CPU and a comma, or nothing where the kernel does not tell it.

@@ -2,28 +2,21 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/launch"
 )
 
 const (
-	soakNodes   = 3
 	soakWorkers = 16
 	// soakHeld limits the number of samples per server.
 	soakHeld = 4096
@@ -37,23 +30,19 @@ const (
 
 // soak overwrites keys and watches the resources of the servers.
 type soak struct {
-	program          string
+	launch.Cluster
 	length           time.Duration
 	keys, valueBytes int
 	rate             int
-	port             int
-	dir              string
-	servers          []string
-	processes        []*exec.Cmd
 	writes           atomic.Int64
 	// looks has the samples of each server.
-	looks [soakNodes][]holding
+	looks [launch.Nodes][]holding
 	every int // samples between two that are kept
 	seen  int
 }
 
 func soakCommand() *cobra.Command {
-	s := &soak{}
+	s := &soak{Cluster: launch.Cluster{Shards: 1, Admin: true}}
 	cmd := &cobra.Command{
 		Use:   "soak",
 		Short: "Check a cluster for leaks of memory and other resources",
@@ -71,21 +60,21 @@ the run than in the second. Growth is checked only in runs of` + soakShortest.St
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.program, "program", "", "path of the anode binary; the default is to build it from this tree")
+	f.StringVar(&s.Program, "program", "", "path of the anode binary; the default is to build it from this tree")
 	f.DurationVar(&s.length, "for", time.Minute, "duration")
 	f.IntVar(&s.keys, "keys", 100_000, "number of keys, 16 bytes each")
 	f.IntVar(&s.valueBytes, "value-bytes", 1000, "size of a value")
 	f.IntVar(&s.rate, "rate", 3000, "writes per second")
-	f.IntVar(&s.port, "port", 19600, "base port; the ports above it must be free on loopback")
+	f.IntVar(&s.Port, "port", 19600, "base port; the ports above it must be free on loopback")
 	return cmd
 }
 
 func (s *soak) run(ctx context.Context) error {
-	defer s.stop()
-	if err := s.start(ctx); err != nil {
+	defer s.Remove()
+	if err := s.Start(ctx); err != nil {
 		return err
 	}
-	db, err := client.Open(ctx, client.Config{Servers: s.servers})
+	db, err := client.Open(ctx, client.Config{Servers: s.Servers()})
 	if err != nil {
 		return err
 	}
@@ -178,8 +167,8 @@ func (s *soak) look(ctx context.Context) error {
 	if s.seen%max(s.every, 1) != 0 {
 		return nil
 	}
-	for i, p := range s.processes {
-		f, err := lookAt(ctx, p.Process.Pid, s.admin(i))
+	for i, p := range s.Processes {
+		f, err := lookAt(ctx, p.PID(), s.AdminOf(i))
 		if err != nil {
 			return err
 		}
@@ -208,84 +197,14 @@ func (s *soak) grew() error {
 	return nil
 }
 
-// admin returns the address of a server's admin endpoint. Its port is above those of all servers.
-func (s *soak) admin(i int) string {
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port+2*soakNodes+i))
-}
-
 // resident returns the current and the maximum resident memory of the servers in MB.
 func (s *soak) resident() (now, most []int64, err error) {
-	for _, p := range s.processes {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Process.Pid))
+	for _, p := range s.Processes {
+		current, highest, err := residentMB(p.PID())
 		if err != nil {
-			return nil, nil, fmt.Errorf("a server has ended: %w", err)
+			return nil, nil, p.Explain(err)
 		}
-		for field, list := range map[string]*[]int64{"VmRSS:": &now, "VmHWM:": &most} {
-			_, rest, _ := strings.Cut(string(status), field)
-			words := strings.Fields(rest)
-			if len(words) == 0 {
-				return nil, nil, errors.New("a server has ended: it has no memory left")
-			}
-			kb, err := strconv.ParseInt(words[0], 10, 64)
-			if err != nil {
-				return nil, nil, err
-			}
-			*list = append(*list, kb>>10)
-		}
+		now, most = append(now, current), append(most, highest)
 	}
 	return now, most, nil
-}
-
-func (s *soak) start(ctx context.Context) (err error) {
-	if s.dir, err = os.MkdirTemp("", "anode-soak-"); err != nil {
-		return err
-	}
-	if s.program == "" {
-		s.program = filepath.Join(s.dir, "anode")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", s.program, "github.com/anodekv/anode/cmd/anode").CombinedOutput(); err != nil {
-			return fmt.Errorf("build anode: %w: %s", err, out)
-		}
-	}
-	for i := range soakNodes {
-		s.servers = append(s.servers, net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port+2*i)))
-		if err := s.startNode(i); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *soak) startNode(i int) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "cluster: 1\nnode: n%d\nadmin: %s\ndata-dir: %s\nshards: 1\nreplicas: %d\nnodes:\n", i, s.admin(i), filepath.Join(s.dir, strconv.Itoa(i)), soakNodes)
-	for n := range soakNodes {
-		fmt.Fprintf(&b, "  - {name: n%d, host: 127.0.0.1, port: %d}\n", n, s.port+2*n)
-	}
-	path := filepath.Join(s.dir, fmt.Sprintf("n%d.yaml", i))
-	if err := os.WriteFile(path, []byte(b.String()), 0o600); err != nil {
-		return err
-	}
-	p := exec.Command(s.program, "serve", "--config", path)
-	p.SysProcAttr, p.Env = endWithParent(), append(os.Environ(), "ANODE_STOP_WAIT=0s")
-	log, err := os.Create(path + ".log")
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	p.Stderr = log
-	if err := p.Start(); err != nil {
-		return fmt.Errorf("start a node: %w", err)
-	}
-	s.processes = append(s.processes, p)
-	return nil
-}
-
-func (s *soak) stop() {
-	for _, p := range s.processes {
-		_ = p.Process.Signal(syscall.SIGTERM)
-		_ = p.Wait()
-	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
-	}
 }

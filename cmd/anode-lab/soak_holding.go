@@ -58,15 +58,9 @@ func highest(samples []holding, of func(holding) int64) (most int64) {
 
 // lookAt reads the resources of a process from /proc and from its admin endpoint.
 func lookAt(ctx context.Context, pid int, admin string) (f holding, err error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return f, fmt.Errorf("a server has ended: %w", err)
-	}
-	kb, err := numberAfter(string(status), "VmRSS:")
-	if err != nil {
+	if f.residentMB, _, err = residentMB(pid); err != nil {
 		return f, err
 	}
-	f.residentMB = kb >> 10
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -80,6 +74,18 @@ func lookAt(ctx context.Context, pid int, admin string) (f holding, err error) {
 	}
 	f.goroutines, err = goroutines(ctx, admin)
 	return f, err
+}
+
+// residentMB returns the current and the maximum resident memory of a process.
+func residentMB(pid int) (now, most int64, err error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, 0, fmt.Errorf("a server has ended: %w", err)
+	}
+	if now, err = numberAfter(string(status), "VmRSS:"); err == nil {
+		most, err = numberAfter(string(status), "VmHWM:")
+	}
+	return now >> 10, most >> 10, err
 }
 
 // numberAfter parses the number after a word.

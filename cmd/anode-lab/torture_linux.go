@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,11 +65,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 				return err
 			}
 			t.flags = given(cmd)
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
-			built := netns.Config{Program: t.cfg.Program}
-			return withProgram(ctx, &built, func() error {
-				t.cfg.Program = built.Program
+			return withProgram(cmd.Context(), &t.cfg.Program, func(ctx context.Context) error {
 				return t.run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			}, "torture")
 		},

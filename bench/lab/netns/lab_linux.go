@@ -10,12 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/launch"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -276,14 +276,5 @@ func (l *Lab) Command(ctx context.Context, name string, args ...string) *exec.Cm
 // Build builds the anode binary of this source tree. Its version is the commit, if there is a
 // repository.
 func Build(ctx context.Context, dir string, tags ...string) (program string, err error) {
-	program = filepath.Join(dir, "anode")
-	args := []string{"build", "-tags", strings.Join(tags, ","), "-o", program}
-	if commit, err := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty", "--abbrev=12").Output(); err == nil {
-		args = append(args, "-ldflags", "-X main.version="+strings.TrimSpace(string(commit)))
-	}
-	out, err := exec.CommandContext(ctx, "go", append(args, "github.com/anodekv/anode/cmd/anode")...).CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build anode for %s: %w: %s", runtime.GOARCH, err, out)
-	}
-	return program, nil
+	return launch.Build(ctx, "cmd/anode", dir, tags...)
 }

@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
+
+	"github.com/anodekv/anode/internal/launch"
 )
 
 var (
@@ -104,16 +105,11 @@ func readState(name string) (*state, error) {
 
 // observe reads the start time of a process.
 func observe(pid int) (*Process, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields, err := launch.Stat(pid)
 	if err != nil {
 		return nil, err
 	}
-	// The name of the program is in parentheses and may contain any character.
-	fields := strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:]))
 	const startField = 19 // field 22
-	if len(fields) <= startField {
-		return nil, fmt.Errorf("/proc/%d/stat has too few fields", pid)
-	}
 	start, err := strconv.ParseUint(fields[startField], 10, 64)
 	return &Process{PID: pid, Start: start}, err
 }
@@ -130,8 +126,7 @@ func (p *Process) runs() bool {
 // zombie reports whether all threads of a process have ended. The first thread may end before
 // others that still hold sockets.
 func zombie(pid int) bool {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err == nil && !strings.HasPrefix(string(b[strings.LastIndexByte(string(b), ')')+1:]), " Z") {
+	if fields, err := launch.Stat(pid); err == nil && fields[0] != "Z" {
 		return false
 	}
 	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // the process has ended

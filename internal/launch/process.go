@@ -1,0 +1,173 @@
+// Package launch builds and starts the servers of benchmarks and experiments.
+package launch
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// stopTimeout is how long a server may take to stop before it is killed.
+	stopTimeout = 10 * time.Second
+	// stderrBytes is the size of the end of stderr that error messages show.
+	stderrBytes = 4 << 10
+	// statFields is the least that [Stat] returns. The last of these is the start time.
+	statFields = 20
+)
+
+// Group is some servers and their directory. The zero value has neither.
+type Group struct {
+	Dir       string
+	Processes []*Process
+	env       []string // added to the environment of the servers
+}
+
+// MakeDir creates the group's directory in another one, by default the temporary directory.
+func (g *Group) MakeDir(parent, prefix string) (err error) {
+	g.Dir, err = os.MkdirTemp(parent, prefix)
+	return err
+}
+
+// SpawnWith writes a configuration file, and starts a server with its path as the last argument.
+func (g *Group) SpawnWith(config, name, program string, args ...string) error {
+	path := filepath.Join(g.Dir, fmt.Sprintf("n%d.yaml", len(g.Processes)))
+	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
+		return err
+	}
+	return g.Spawn(name, program, append(args, path)...)
+}
+
+// Remove stops all servers and deletes the directory.
+func (g *Group) Remove() {
+	var stopping sync.WaitGroup
+	for _, p := range g.Processes {
+		stopping.Go(func() { p.Stop(stopTimeout) })
+	}
+	stopping.Wait()
+	_ = os.RemoveAll(g.Dir) // does nothing without a directory
+}
+
+// Process is a server. It can exchange lines with this program over its standard input and output.
+// On Linux the kernel kills it when this program ends.
+type Process struct {
+	name   string
+	cmd    *exec.Cmd
+	stdin  io.WriteCloser
+	lines  chan string // closed when the process has ended
+	stderr tail
+}
+
+// Spawn starts a server. Errors call it by the name.
+func (g *Group) Spawn(name, program string, args ...string) (err error) {
+	p := &Process{name: name, cmd: exec.Command(program, args...), lines: make(chan string, 16)}
+	p.cmd.Stderr, p.cmd.Env, p.cmd.SysProcAttr = &p.stderr, append(os.Environ(), g.env...), endWithParent()
+	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
+		return err
+	}
+	stdout, err := p.cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := p.cmd.Start(); err != nil {
+		return fmt.Errorf("start %s: %w", name, err)
+	}
+	go func() {
+		defer close(p.lines)
+		for s := bufio.NewScanner(stdout); s.Scan(); {
+			p.lines <- s.Text()
+		}
+		_ = p.cmd.Wait() // stderr shows the reason
+	}()
+	g.Processes = append(g.Processes, p)
+	return nil
+}
+
+// PID is the ID of the process.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
+// Explain adds the end of the server's standard error to an error.
+func (p *Process) Explain(err error) error {
+	return fmt.Errorf("%w; the end of its output: %s", err, &p.stderr)
+}
+
+// Say sends the process a line.
+func (p *Process) Say(format string, args ...any) error {
+	if _, err := fmt.Fprintf(p.stdin, format+"\n", args...); err != nil {
+		return p.Explain(fmt.Errorf("%s does not listen: %w", p.name, err))
+	}
+	return nil
+}
+
+// Hear waits for a line that begins with the word, and returns the rest of the line.
+func (p *Process) Hear(ctx context.Context, word string) (string, error) {
+	for {
+		select {
+		case line, ok := <-p.lines:
+			if !ok {
+				return "", p.Explain(fmt.Errorf("%s ended before it printed %q", p.name, word))
+			}
+			if first, rest, _ := strings.Cut(line, " "); first == word {
+				return rest, nil
+			}
+		case <-ctx.Done():
+			return "", fmt.Errorf("wait for %s to print %q: %w", p.name, word, ctx.Err())
+		}
+	}
+}
+
+// Stop terminates the process, and kills it after a timeout.
+func (p *Process) Stop(timeout time.Duration) {
+	_ = p.stdin.Close()
+	_ = p.cmd.Process.Signal(syscall.SIGTERM)
+	kill := time.AfterFunc(timeout, func() { _ = p.cmd.Process.Kill() })
+	defer kill.Stop()
+	for range p.lines {
+		continue
+	}
+}
+
+// tail is a writer that keeps the end of the output.
+type tail struct {
+	mu  sync.Mutex
+	end []byte
+}
+
+func (t *tail) Write(b []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.end = append(t.end, b...)
+	if len(t.end) > stderrBytes {
+		t.end = bytes.Clone(t.end[len(t.end)-stderrBytes:])
+	}
+	return len(b), nil
+}
+
+func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.end) == 0 {
+		return "none"
+	}
+	return strings.TrimSpace(string(t.end))
+}
+
+// Stat returns the fields of /proc/PID/stat from the third on, which is the state. The name of the
+// program before it is in parentheses and may contain any character.
+func Stat(pid int) ([]string, error) {
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
+	if err == nil && len(fields) < statFields {
+		err = fmt.Errorf("/proc/%d/stat has too few fields", pid)
+	}
+	return fields, err
+}
