@@ -1,16 +1,15 @@
 package runner
 
 import (
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"reflect"
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/csvrow"
 )
 
 // Report is the result of a run. JSON and CSV have the same fields in the same order.
@@ -89,21 +88,12 @@ func (r *Report) JSON(w io.Writer) error { return json.NewEncoder(w).Encode(r) }
 
 // CSV writes the report as one line, optionally after a header with the field names.
 func (r *Report) CSV(w io.Writer, header bool) error {
-	var names, values []string
-	v := reflect.ValueOf(*r)
-	for i := range v.NumField() {
-		if name := v.Type().Field(i).Tag.Get("json"); name != "-" {
-			names = append(names, name)
-			values = append(values, fmt.Sprint(v.Field(i).Interface()))
+	if header {
+		if err := csvrow.WriteHeader(w, r); err != nil {
+			return err
 		}
 	}
-	out := csv.NewWriter(w)
-	if header {
-		_ = out.Write(names) // Error returns it
-	}
-	_ = out.Write(values)
-	out.Flush()
-	return out.Error()
+	return csvrow.Write(w, r)
 }
 
 // Text writes the report as a line of text.

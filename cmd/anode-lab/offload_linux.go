@@ -2,13 +2,12 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/csvrow"
 	"github.com/anodekv/anode/shard/offload"
 )
 
@@ -152,27 +152,11 @@ func measureOffloads(ctx context.Context, spec netns.Spec, out, log io.Writer) e
 	return json.NewEncoder(out).Encode(rows)
 }
 
-// writeCSV writes a header with the names of the JSON fields, and a line for each row. A range
-// takes two columns.
+// writeCSV writes a header and a line for each row.
 func writeCSV(out io.Writer, rows []netns.Row) error {
-	w := csv.NewWriter(out)
-	write := func(r netns.Row, cell func(name string, value any) string) {
-		var cells []string
-		v := reflect.ValueOf(r)
-		for i := range v.NumField() {
-			name, value := v.Type().Field(i).Tag.Get("json"), v.Field(i).Interface()
-			if span, ok := value.([2]float64); ok {
-				cells = append(cells, cell(name+"_min", span[0]), cell(name+"_max", span[1]))
-				continue
-			}
-			cells = append(cells, cell(name, value))
-		}
-		_ = w.Write(cells) // Error returns it
+	err := csvrow.WriteHeader(out, &netns.Row{})
+	for i := range rows {
+		err = cmp.Or(err, csvrow.Write(out, &rows[i]))
 	}
-	write(netns.Row{}, func(name string, _ any) string { return name })
-	for _, r := range rows {
-		write(r, func(_ string, value any) string { return fmt.Sprint(value) })
-	}
-	w.Flush()
-	return w.Error()
+	return err
 }

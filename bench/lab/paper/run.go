@@ -1,7 +1,6 @@
 package paper
 
 import (
-	"bytes"
 	"encoding/csv"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/csvrow"
 )
 
 // File is the name of the file that has all runs.
@@ -39,43 +39,11 @@ type Setting struct {
 	Machine string `json:"machine"`
 }
 
-// columns calls f with the name and the value of each column.
-func (r *Run) columns(f func(name string, value reflect.Value)) {
-	v := reflect.ValueOf(r).Elem()
-	for _, field := range reflect.VisibleFields(v.Type()) {
-		if name := field.Tag.Get("json"); name != "" && name != "-" {
-			f(name, v.FieldByIndex(field.Index))
-		}
-	}
-}
-
-// header returns the names of the columns.
-func header() (names []string) {
-	new(Run).columns(func(name string, _ reflect.Value) { names = append(names, name) })
-	return names
-}
-
 // WriteHeader writes the names of the columns.
-func WriteHeader(w io.Writer) error { return writeLine(w, header()) }
+func WriteHeader(w io.Writer) error { return csvrow.WriteHeader(w, &Run{}) }
 
 // Write writes the run as one line.
-func (r *Run) Write(w io.Writer) error {
-	var cells []string
-	r.columns(func(_ string, value reflect.Value) {
-		cells = append(cells, fmt.Sprint(value.Interface()))
-	})
-	return writeLine(w, cells)
-}
-
-// writeLine writes a line at once, so that a file has only whole lines when the program is killed.
-func writeLine(w io.Writer, cells []string) error {
-	var line bytes.Buffer
-	c := csv.NewWriter(&line)
-	_ = c.Write(cells) // a buffer takes everything
-	c.Flush()
-	_, err := w.Write(line.Bytes())
-	return err
-}
+func (r *Run) Write(w io.Writer) error { return csvrow.Write(w, r) }
 
 // Read reads what [WriteHeader] and [Run.Write] have written.
 func Read(r io.Reader) (runs []Run, err error) {
@@ -83,19 +51,17 @@ func Read(r io.Reader) (runs []Run, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(lines) == 0 || !slices.Equal(lines[0], header()) {
-		return nil, fmt.Errorf("the first line has not the columns %v", header())
+	header, _ := csvrow.Columns(&Run{})
+	if len(lines) == 0 || !slices.Equal(lines[0], header) {
+		return nil, fmt.Errorf("the first line has not the columns %v", header)
 	}
 	for i, cells := range lines[1:] {
 		var run Run
-		run.columns(func(name string, value reflect.Value) {
-			if wrong := set(value, cells[0]); wrong != nil && err == nil {
-				err = fmt.Errorf("run %d, %s: %w", i+1, name, wrong)
+		_, fields := csvrow.Columns(&run)
+		for k, field := range fields {
+			if err := set(field, cells[k]); err != nil {
+				return nil, fmt.Errorf("run %d, %s: %w", i+1, header[k], err)
 			}
-			cells = cells[1:]
-		})
-		if err != nil {
-			return nil, err
 		}
 		runs = append(runs, run)
 	}
