@@ -199,7 +199,7 @@ func (c *protocolComparison) fill(ctx context.Context, addr string) error {
 // is that of the servers.
 func (c *protocolComparison) measure(ctx context.Context, s *protocolServer, l protocolLoad) (*runner.Report, error) {
 	run := &protocolRun{protocolServer: s, load: l, keys: c.keys}
-	loops := load{workload: workload.Config{Name: "get", Keys: 1}, length: c.length, warm: c.length / 10}
+	loops := load{workload: workload.Config{Name: "get", Keys: 10}, length: c.length, warm: c.length / 10}
 	before, errBefore := cpuOf(s.processes)
 	r, err := loops.run(ctx, run, c.conns)
 	after, errAfter := cpuOf(s.processes)
