@@ -114,6 +114,7 @@ var table = []row{
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
 	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/..."}},
+	{packages: []string{"./bench/internal/rounds"}, may: []string{"./bench/runner"}},
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
