@@ -49,11 +49,10 @@ func burstSizes(t *testing.T) string {
 	// Each way sends a burst from a number of entries on, and returns its size in entries.
 	ways := map[string]func(c *Core, first, from Op) Op{
 		"a gap": func(c *Core, first, from Op) Op {
-			c.resend(1, first+from)
-			return c.lead.followers[1].resent - first - from
+			return c.followers.fillGap(c.now, 1, first+from, &c.log) - first - from
 		},
 		"a log transfer": func(c *Core, first, from Op) (n Op) {
-			c.lead.followers[1].arriveBy = 0
+			c.followers.all[1].arriveBy = 0
 			c.sendEntries(1, Install, first+from)
 			for _, e := range c.out.Send {
 				var b Entries
@@ -123,7 +122,7 @@ func lateLongBurst(t *testing.T) string {
 		receive(wire.KindSnapshot, at, appendSnapshotChunk(nil, &b))
 	}
 	var staged []byte
-	for _, s := range c.out.Stage {
+	for _, s := range c.xfer.stage {
 		staged = append(staged, s.Data...)
 	}
 	if string(staged) != "abcdefg" || len(c.out.Send) != 1 {

@@ -232,7 +232,7 @@ func (c *Core) carryCopy(e Epoch, source Source) {
 		case source.View == c.lastNormal: // the source has the same entries, as far as its log reaches
 			end = max(end, min(source.Op, c.log.last()))
 		}
-		for op := c.delivered + 1; op <= c.log.last(); op++ {
+		for op := c.log.delivered + 1; op <= c.log.last(); op++ {
 			rest = append(rest, Entry{op, c.log.at(op)})
 		}
 		carried = Copy{View: c.lastNormal, Op: c.log.last(), Damaged: c.salvaged && c.damaged}
@@ -240,14 +240,15 @@ func (c *Core) carryCopy(e Epoch, source Source) {
 	next := &Core{
 		cfg: c.cfg, members: c.members, now: c.now, incarnation: c.incarnation + 1, vector: make([]Incarnation, c.members.size()),
 		formation: Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source},
-		founding:  c.founding, status: Forming, carried: carried, summary: c.summary, claimOp: c.claimOp, takeCells: c.takeCells, identify: c.identify, voteAt: c.voteAt,
+		founding:  c.founding, status: Forming, carried: carried, summary: c.summary, claimOp: c.claimOp, takeCells: c.takeCells, identify: c.identify, leases: c.leases,
 		reads: c.reads, ignored: c.ignored, reportedRole: c.reportedRole, clocks: c.clocks,
 	}
 	next.vector[c.cfg.Self] = next.incarnation
 	next.presence.since, next.presence.ledAt = c.now, c.presence.ledAt
 	next.proposals.record = c.proposals.record
-	next.out, next.unapplied = Ready{Unstage: c.snapshot.op != 0}, rest
+	next.out, next.unapplied = Ready{Unstage: c.xfer.hasSnapshot()}, rest
 	*c = *next
+	c.followers = newTracker(&c.members, &c.cfg)
 	c.applyCarried(end)
 	c.emptyLog()
 	c.startForming()
@@ -278,10 +279,10 @@ func (c *Core) enterEpoch() {
 		c.enterView()
 	case c.formation.Source.Replica == c.cfg.Self && c.HoldsCopy() && c.holdsSource():
 		c.applyCarried(c.formation.Source.Op)
-		c.delivered++
-		c.log.base, c.log.chosen = c.delivered, c.delivered
-		c.recordSnapshot(c.delivered)
-		c.out.Begin, c.out.Merged = c.delivered, c.mergeCopies()
+		c.log.delivered++
+		c.log.base, c.log.chosen = c.log.delivered, c.log.delivered
+		c.recordSnapshot(c.log.delivered)
+		c.out.Begin, c.out.Merged = c.log.delivered, c.mergeCopies()
 		c.merged += uint64(len(c.out.Merged))
 		c.become(Normal)
 		c.enterView()

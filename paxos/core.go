@@ -16,8 +16,7 @@ type Core struct {
 	// Messages of older incarnations are ignored. Invariant: vector[self] == incarnation.
 	vector []Incarnation
 
-	memoryLimit int64  // see SetMemoryLimit
-	throttled   uint64 // see Throttled
+	memoryLimit int64 // see SetMemoryLimit
 
 	// formation identifies the disk and the generation of the group. Invariant: formation.Epoch ==
 	// promised.Epoch().
@@ -38,11 +37,6 @@ type Core struct {
 	// proposals are those that this replica has recorded as a follower in the view lastNormal.
 	proposals proposals
 	identify  func(command []byte) (ir.ID, bool)
-	// delivered is the last op returned in Ready.Chosen. Invariant: log.base <= delivered <=
-	// log.chosen.
-	delivered Op
-	kept      int // size of the delivered entries that the log still holds
-	pins      pins
 
 	// fencing is set from the request for a fence until Drained is called. Then the replica
 	// promises the view target. If target is already promised, the fence is for the installation of
@@ -58,16 +52,15 @@ type Core struct {
 	takeCells    func([]wire.Cell) bool // see SetTake
 	adopt        func([]byte) []byte    // see SetAdopt
 
-	// voteAt is when the last lease ends that this replica has granted. It sends no vote before.
-	voteAt Time
+	followers tracker // what they hold, and what is sent to and kept for those that lag
+	reads     readIndex
+	leases    leases
 
 	clocks       clocks          // of the whole group; for a leader
 	lead         leaderState     // for the leader of the view lastNormal
 	detector     failureDetector // detects the failure of the leader
 	change       change          // the view change in progress
-	xfer         *transfer       // the log transfer in progress, or nil
-	copied       leftover        // chosen entries from an aborted transfer, see dropTransfer
-	snapshot     snapshotCopy    // the snapshot that is being received, or left by an aborted transfer
+	xfer         receiver        // of log entries and snapshots
 	chunks       chunkBuffer
 	recovery     recoveryState // while the status is Recovering
 	poll         formPoll      // asks all others for their formation; while Forming or Recovering
@@ -101,7 +94,6 @@ type Core struct {
 	out          Ready
 	spent        Ready // the lists that the last Ready returned, for reuse
 	reportedRole Role
-	reads        ReadCounts
 	merged       uint64 // see [State]
 	ignored      Ignored
 	presence     presence
@@ -130,11 +122,12 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 		formation:   promise.Formation,
 		founding:    promise.Founding,
 	}
+	c.followers = newTracker(&c.members, &c.cfg)
 	c.presence.since, c.presence.ledAt = now, now
 	c.formation.Layout = cfg.Layout
 	copy(c.vector, promise.Vector)
 	c.vector[cfg.Self] = c.incarnation
-	c.delayVotes(now, cfg.Timing.Lease) // leases that an earlier incarnation may have granted
+	c.leases.grant(now, cfg.Timing.Lease) // leases that an earlier incarnation may have granted
 	c.boot()
 	c.keepCopy()
 	c.cfg.Saved = nil // the log owns its entries now
@@ -166,9 +159,8 @@ func (c *Core) boot() {
 
 // emptyLog resets the log to the beginning of the epoch.
 func (c *Core) emptyLog() {
-	c.delivered = c.formation.Epoch.Base()
-	c.log = oplog{base: c.delivered, chosen: c.delivered, pages: newPages(&c.cfg.Limits)}
-	c.journal.recordState(c.delivered, Empty)
+	c.log = newLog(c.formation.Epoch.Base(), nil, &c.cfg.Limits)
+	c.journal.recordState(c.log.delivered, Empty)
 }
 
 // become changes the status. Only the transitions in the diagram of doc.go are allowed.
@@ -186,8 +178,8 @@ func (c *Core) enterView() {
 	c.lastNormal = c.promised
 	c.journal.enter = true
 	c.disk = ownDisk{view: c.disk.view, op: c.disk.op}
-	c.xfer, c.copied, c.unapplied = nil, leftover{}, nil
-	c.dropSnapshot()
+	c.xfer.reset()
+	c.unapplied = nil
 	c.change = change{}
 	c.poll, c.lossDetector = formPoll{}, lossDetector{}
 	c.resetDetector()
@@ -308,7 +300,7 @@ func (c *Core) Tick(now Time) {
 func (c *Core) Drained(now, acknowledged Time) {
 	c.now = now
 	if acknowledged > 0 {
-		c.delayVotes(acknowledged, c.cfg.Timing.Lease)
+		c.leases.grant(acknowledged, c.cfg.Timing.Lease)
 	}
 	if c.ended {
 		return
@@ -347,13 +339,11 @@ func (c *Core) collectReady() {
 	c.requestWrite()
 	c.out.Freed, c.proposals.freed = c.proposals.freed, nil
 	c.requestArm()
-	for c.delivered < c.log.chosen {
-		c.delivered++
-		body := c.log.at(c.delivered)
-		c.kept += len(body) + entryOverhead
-		c.out.Chosen = append(c.out.Chosen, Entry{c.delivered, body})
+	for c.log.delivered < c.log.chosen {
+		c.out.Chosen = append(c.out.Chosen, c.log.deliver())
 	}
-	c.trim()
+	c.followers.trim(c.now, &c.log, c.leads())
+	c.xfer.collect(&c.out)
 	if c.Role() != c.reportedRole {
 		c.reportedRole = c.Role()
 		role := c.reportedRole
@@ -390,8 +380,8 @@ func (c *Core) check() {
 	switch l := &c.log; {
 	case l.base > l.chosen || l.chosen > l.last():
 		violated("base %d, chosen %d, last %d", l.base, l.chosen, l.last())
-	case c.delivered < l.base || c.delivered > l.chosen:
-		violated("delivered %d, log from %d, chosen %d", c.delivered, l.base, l.chosen)
+	case l.delivered < l.base || l.delivered > l.chosen:
+		violated("delivered %d, log from %d, chosen %d", l.delivered, l.base, l.chosen)
 	case c.lastNormal > c.promised:
 		violated("the last normal view %d is above the promised view %d", c.lastNormal, c.promised)
 	case c.status == Normal && c.lastNormal != c.promised:
@@ -404,7 +394,7 @@ func (c *Core) check() {
 		violated("serving, but only %d clocks are known", c.clocks.count())
 	case c.vector[c.cfg.Self] != c.incarnation:
 		violated("own incarnation %d, vector %v", c.incarnation, c.vector)
-	case c.fencing && (c.status != Normal || c.target < c.promised || c.target == c.promised && c.xfer == nil):
+	case c.fencing && (c.status != Normal || c.target < c.promised || c.target == c.promised && !c.xfer.active()):
 		violated("fencing for view %d in status %v", c.target, c.status)
 	}
 	c.checkTail()

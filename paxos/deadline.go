@@ -8,7 +8,7 @@ package paxos
 // heartbeats.
 func (c *Core) NextDeadline() Time {
 	switch {
-	case c.ended || c.fencing || c.status != Normal || c.xfer != nil || !c.hasLeader() || c.lossDetector.endsAt != 0:
+	case c.ended || c.fencing || c.status != Normal || c.xfer.active() || !c.hasLeader() || c.lossDetector.endsAt != 0:
 		return c.now
 	case c.leads():
 		return c.leaderDeadline()
@@ -18,21 +18,12 @@ func (c *Core) NextDeadline() Time {
 
 // leaderDeadline returns when something must be sent, or sent again.
 func (c *Core) leaderDeadline() Time {
-	l := &c.lead
 	at := c.heartbeatDue()
 	if due, ok := c.writeDue(); ok {
 		at = min(at, due)
 	}
-	if len(l.readRounds) > 0 {
-		at = min(at, l.readRounds[0].allAt)
+	if next := c.followers.nextEntryAt(); c.lead.queue.len() > 0 && c.now < next {
+		at = min(at, next)
 	}
-	if l.queue.len() > 0 && l.throttle.holds(c.now) {
-		at = min(at, l.throttle.resumeAt())
-	}
-	for _, r := range c.members.all() {
-		if p := &l.followers[r]; p.known && p.acked < c.log.last() {
-			at = min(at, max(p.resendAt, p.arriveBy))
-		}
-	}
-	return at
+	return c.followers.resendDeadline(c.reads.deadline(at), c.log.last())
 }

@@ -38,14 +38,6 @@ type diskWait struct {
 	askedAt Time
 }
 
-// followerDisk is what a follower has said about its disk. Before its first echo it counts with
-// nothing.
-type followerDisk struct {
-	op Op
-	// asAcked: its acknowledgements count, because it has no disk or has waited for it.
-	asAcked bool
-}
-
 // async reports whether this replica acknowledges entries before its disk has them.
 func (c *Config) async() bool { return c.Journal && !c.AwaitSync }
 
@@ -76,21 +68,13 @@ func (c *Core) heldOnDisk() Op {
 	return min(c.disk.op, c.log.last())
 }
 
-// held returns the last op that a follower counts towards the disk op.
-func (p *progress) held() Op {
-	if p.disk.asAcked {
-		return p.acked
-	}
-	return p.disk.op
-}
-
 // DiskOp returns the highest op that f+1 disks hold in this leader's view. It returns 0 if this
 // replica does not lead.
 func (c *Core) DiskOp() Op {
 	if c.ended || !c.leads() {
 		return 0
 	}
-	return c.members.quorumOp(c.heldOnDisk(), func(r ReplicaID) Op { return c.lead.followers[r].held() })
+	return c.members.quorumOp(c.heldOnDisk(), c.followers.onDisk)
 }
 
 // AwaitDisks sets the op that the owner of a leader wants the disk op to reach. Somebody waits for
@@ -137,7 +121,7 @@ func (c *Core) overdueWrite() Op {
 func (c *Core) askWriters() {
 	l := &c.lead
 	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked})
-	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return l.followers[a].held() > l.followers[b].held() }) {
+	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return c.followers.onDisk(a) > c.followers.onDisk(b) }) {
 		c.send(r, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, body))
 	}
 }

@@ -218,7 +218,7 @@ func TestLargeEntriesGetTimeForSlowStart(t *testing.T) {
 // readTime returns the milliseconds until a read is confirmed.
 func (d *distant) readTime() int {
 	leader := d.hosts[0]
-	confirmed := func() uint64 { return leader.core.reads.ByRound + leader.core.reads.ByLease }
+	confirmed := func() uint64 { return leader.core.reads.counts.ByRound + leader.core.reads.counts.ByLease }
 	before := confirmed()
 	if err := d.read(leader, before+1); err != nil {
 		d.t.Fatal(err)

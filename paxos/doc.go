@@ -54,16 +54,18 @@
 // The files follow the families of messages:
 //
 //	accept.go                       normal operation
-//	pace.go, throttle.go            flow control for large entries
+//	progress.go                     what followers hold, and their three states
+//	catchup.go, throttle.go         what is sent to and kept for a follower that lags
 //	heartbeat.go, readindex.go      leadership and linearizable reads
 //	lease.go, clocks.go             leader leases, and the time in log entries
 //	suspect.go, viewchange.go       failure detection and view change
 //	transfer.go, snapshot.go        copying of log entries and of snapshots
+//	receiver.go                     what a replica has received of them
 //	proposals.go                    what clients have proposed to all replicas, for early decisions
 //	recovery.go, replacedisk.go     recovery after the loss of state and of a disk
 //	promise.go, formation.go        the state on disk, and the first start of a group
 //	loss.go, copies.go              loss of a majority, and a new epoch from a copy
 //	tail.go                         ownership of the end of the log, shared with the offload
-//	log.go, pool.go, trim.go        the log and its memory
+//	log.go, pool.go                 the log and its memory
 //	level.go                        versions of what log entries mean
 package paxos

@@ -46,7 +46,7 @@ func claimsIn(v View, ops []Op) []Claim {
 func (c *Core) currentClaims() []Op {
 	ops := make([]Op, c.members.size())
 	for r := range ops {
-		ops[r] = c.lead.followers[r].acked
+		ops[r] = c.followers.acked(ReplicaID(r))
 	}
 	ops[c.cfg.Self], _ = c.durable()
 	return ops

@@ -1,9 +1,6 @@
 package paxos
 
-import (
-	"github.com/anodekv/anode/internal/rtt"
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "github.com/anodekv/anode/paxos/wire"
 
 // Leadership: heartbeats and their echoes. A heartbeat shows the followers that the leader is
 // alive, and reports the chosen op when no entries are sent. An echo shows the leader that the
@@ -11,7 +8,6 @@ import (
 
 // leaderState is the state of a leader in one view.
 type leaderState struct {
-	followers [wire.MaxReplicas]progress
 	// established: a majority holds the log with which the view began. The leader serves no client
 	// before, because it may not have applied all ops that were chosen in earlier views.
 	established bool
@@ -22,47 +18,36 @@ type leaderState struct {
 
 	// nonce is that of the last heartbeat, or 0, and claims has what the heartbeat said that each
 	// replica holds.
-	nonce         uint64
-	claims        []Op
-	heartbeatSent Time
+	nonce          uint64
+	claims         []Op
+	heartbeatSent  Time
+	heartbeatTimes sendTimes
 
-	queue    queue // commands that wait for the window or the throttle
-	throttle throttle
-	stall    stall
-	disks    diskWait
+	queue queue // commands that wait for the window or the throttle
+	stall stall
+	disks diskWait
 	// pathBytes is set by [Core.SetPathBytes].
 	pathBytes int
 	// logged counts the commands that have left the queue for the log.
 	logged uint64
 	step   Batch // that waits for the window if Stepped is set, see [Core.LogStep]
 	batch  Batch // the batch that is being encoded; a field to avoid an allocation
-
-	// tickets are those of the reads in readRounds, oldest first, followed by those of
-	// waitingReads. Invariant: their number is the sum of the tickets in readRounds and
-	// waitingReads.
-	tickets      []uint64
-	waitingReads readCount
-	readRounds   []readRound // oldest first
-	probeNonce   uint64      // of the latest read-index probe
-
-	opTimes, heartbeatTimes sendTimes    // when ops and heartbeats were first sent
-	quorumTrip              rtt.Estimate // see [Core.measureQuorum]
 }
 
-// forget removes what an earlier incarnation of a replica has acknowledged.
-func (l *leaderState) forget(r ReplicaID) {
-	before := &l.followers[r]
-	l.followers[r] = progress{heard: before.heard, memoryLimit: before.memoryLimit, roundTrip: before.roundTrip}
+// resetLeader forgets the state of a leader. All replicas count as heard at a time.
+func (c *Core) resetLeader(heard Time) {
+	c.lead = leaderState{}
+	c.followers.reset(heard)
+	c.reads.reset()
+	c.leases.reset()
 }
 
 func (c *Core) startLeading() {
-	c.lead = leaderState{}
+	c.resetLeader(c.now)
 	c.lead.heartbeatTimes = newSendTimes(nonceMemory)
-	for _, r := range c.members.all() {
-		c.lead.followers[r].heard = c.now
+	if c.cfg.Timing.Lease > 0 && !c.members.alone() {
+		c.leases.start(c.cfg.Limits.Window)
 	}
-	c.lead.established = false
-	c.startLeases()
 	c.start = c.log.last()
 	c.advanceChosen()
 }
@@ -72,16 +57,21 @@ func (c *Core) tickLeading() {
 		return
 	}
 	if !c.members.majorityWithSelf(c.reachable) {
-		c.lead.silent = true
-		c.lead.queue, c.lead.tickets, c.lead.waitingReads, c.lead.readRounds = queue{}, nil, readCount{}, nil
+		c.lead.silent, c.lead.queue = true, queue{}
+		c.reads.drop()
 		return
 	}
 	if c.now >= c.heartbeatDue() {
 		c.sendHeartbeat()
 	}
 	c.lead.stall.observe(c.now, c.log.chosen, c.log.last())
-	c.resendProbe()
-	c.resendDue()
+	if c.reads.timedOut(c.now, c.followers.roundTrip()) {
+		c.send(Everyone, c.reads.probe(c.lastNormal))
+	}
+	for _, r := range c.members.others() {
+		after, end := c.followers.overdue(c.now, r, &c.log)
+		c.resend(r, after, end)
+	}
 }
 
 // heartbeatDue returns when to send the next heartbeat. All leaders of a node send theirs at the
@@ -105,13 +95,7 @@ func (c *Core) idle() bool {
 	if own, _ := c.durable(); !c.serving() || c.log.chosen < c.log.last() || own != l.claims[c.cfg.Self] {
 		return false
 	}
-	if c.unwritten() != 0 {
-		return false
-	}
-	return c.members.allOthers(func(r ReplicaID) bool {
-		p := &l.followers[r]
-		return (p.echoed == l.nonce || !c.reachable(r)) && p.acked == l.claims[r]
-	})
+	return c.unwritten() == 0 && c.followers.answered(c.now, l.nonce, l.claims)
 }
 
 // idleHeartbeat returns the interval of the heartbeats of an idle leader. After a lost one there is
@@ -125,10 +109,11 @@ func (t *Timing) idleHeartbeat() Duration {
 	return max(1, longest/t.Heartbeat) * t.Heartbeat
 }
 
-// reachable reports whether a follower was heard from within an election timeout.
-func (c *Core) reachable(r ReplicaID) bool {
-	return c.now.Sub(c.lead.followers[r].heard) <= c.cfg.Timing.Election
-}
+func (c *Core) reachable(r ReplicaID) bool { return c.followers.reachable(c.now, r) }
+
+// RoundTrip returns the average time in which f followers answered while this replica last led, or
+// 0 if that is not known.
+func (c *Core) RoundTrip() Duration { return c.followers.roundTrip().Smoothed() }
 
 // sendHeartbeat sends a heartbeat with a new nonce to all followers.
 func (c *Core) sendHeartbeat() {
@@ -183,25 +168,19 @@ func (c *Core) stepEcho(m *Message) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	p := c.fromFollower(m)
-	if p == nil {
+	if !c.fromFollower(m) {
 		return
 	}
 	if e.Nonce > c.lead.nonce {
 		c.ignore(IgnoredStaleNonce)
 		return
 	}
-	c.sampleEcho(p, e.Nonce)
-	p.echoed = max(p.echoed, e.Nonce)
-	c.measureQuorum()
+	sent := c.lead.heartbeatTimes.when(e.Nonce)
+	c.followers.echo(c.now, m.Sender, &e, sent, c.log.last())
+	c.leases.echoed(m.Sender, sent, e.Lease)
 	c.clocks.learn(m.Sender, e.Wall, c.now)
 	c.presence.followed[m.Sender] = c.now
-	p.leaseLength, p.memoryLimit, p.level = e.Lease, e.MemoryLimit, e.Level
-	p.disk = followerDisk{op: max(p.disk.op, min(e.OnDisk, c.log.last())), asAcked: !e.Async}
-	c.extendLease(p, c.lead.heartbeatTimes.when(e.Nonce))
-	if !p.known || m.Op > p.acked {
-		c.acked(p, m.Op)
-	} else if !c.lead.established {
+	if !c.acked(m.Sender, m.Op) && !c.lead.established {
 		c.advanceChosen() // perhaps only the follower's clock was missing
 	}
 }

@@ -249,10 +249,10 @@ func (c *Core) loadLog(s *SavedState) {
 		c.persist()
 	}
 	c.lastNormal = s.View
-	c.log = oplog{base: s.Base, chosen: s.Chosen, bodies: s.Bodies, pages: newPages(&c.cfg.Limits)}
-	c.delivered, c.kept = s.Applied, 0
-	for op := s.Base + 1; op <= s.Applied; op++ {
-		c.kept += len(c.log.at(op)) + entryOverhead
+	c.log = newLog(s.Base, s.Bodies, &c.cfg.Limits)
+	c.log.chosen = s.Chosen
+	for c.log.delivered < s.Applied {
+		c.log.deliver()
 	}
 	c.journal.last = s.last()
 	c.loadProposals(s)

@@ -88,61 +88,53 @@ func (s *sendTimes) when(n uint64) Time {
 	return s.at[n%uint64(len(s.at))]
 }
 
-// startLeases lets a new leader remember the times of ops, from which leases are counted.
-func (c *Core) startLeases() {
-	if c.cfg.Timing.Lease > 0 && !c.members.alone() {
-		c.lead.opTimes = newSendTimes(c.cfg.Limits.Window)
+// leases has the leases that this replica has granted, and those that it holds as leader.
+type leases struct {
+	// voteAt is when the last lease ends that this replica has granted, in any view. It sends no
+	// vote before.
+	voteAt  Time
+	opTimes sendTimes
+	// from is when the latest message that each follower answered was first sent, or 0. length is
+	// that of the leases which it grants.
+	from   [wire.MaxReplicas]Time
+	length [wire.MaxReplicas]Duration
+}
+
+// grant prevents votes until a lease that was granted at a time has ended.
+func (l *leases) grant(at Time, length Duration) {
+	if length > 0 {
+		l.voteAt = max(l.voteAt, at.Add(length))
 	}
 }
 
-// extendLease records that a follower has answered a message that was first sent at a time.
-func (c *Core) extendLease(p *progress, sent Time) {
-	p.leaseFrom = max(p.leaseFrom, sent)
+// voteTime returns the earliest time from now on at which this replica may vote.
+func (l *leases) voteTime(now Time) Time { return max(now, l.voteAt) }
+
+// reset gives up the leases that this replica holds.
+func (l *leases) reset() { *l = leases{voteAt: l.voteAt} }
+
+// start lets a new leader remember the times of a window of ops, from which leases are counted.
+func (l *leases) start(window int) { l.opTimes = newSendTimes(window) }
+
+// forget voids the lease of an earlier incarnation of a replica.
+func (l *leases) forget(r ReplicaID) { l.from[r], l.length[r] = 0, 0 }
+
+// sent records when an op was first sent.
+func (l *leases) sent(now Time, op Op) { l.opTimes.record(uint64(op), now) }
+
+// acked extends the lease of a follower that has acknowledged an op.
+func (l *leases) acked(r ReplicaID, op Op) { l.from[r] = max(l.from[r], l.opTimes.when(uint64(op))) }
+
+// echoed extends the lease of a follower that has answered a heartbeat which was sent at a time.
+func (l *leases) echoed(r ReplicaID, sent Time, length Duration) {
+	l.from[r], l.length[r] = max(l.from[r], sent), length
 }
 
-// leased reports whether this leader holds a lease from f followers.
-func (c *Core) leased(now Time) bool {
-	if c.cfg.Timing.Lease == 0 || c.members.alone() {
-		return false
-	}
-	return c.members.majorityWithSelf(func(r ReplicaID) bool { return now < c.leaseEnd(&c.lead.followers[r]) })
-}
-
-// leaseEnd returns until when a follower's lease is valid on this leader's clock. If the two
-// replicas are configured with different lengths, the shorter one counts.
-func (c *Core) leaseEnd(p *progress) Time {
-	length := min(c.cfg.Timing.Lease, p.leaseLength)
-	if p.leaseFrom == 0 || length <= 0 {
-		return 0
-	}
-	return p.leaseFrom.Add(c.cfg.Timing.usable(length))
-}
-
-// claim sends the leader an acknowledgement of the log, as far as it is durable. It also grants a
-// lease.
-func (c *Core) claim(kind wire.Kind, body []byte) {
-	last, ok := c.durable()
-	if !ok {
-		return
-	}
-	c.delayVotes(c.now, c.cfg.Timing.Lease)
-	c.send(c.members.leader(c.lastNormal), frame(kind, c.lastNormal, last, c.log.chosen, body))
-}
-
-// delayVotes prevents votes until a lease that was granted at a time has ended. The limit does not
-// depend on the view.
-func (c *Core) delayVotes(from Time, lease Duration) {
-	if lease > 0 {
-		c.voteAt = max(c.voteAt, from.Add(lease))
-	}
-}
-
-// mayVote reports whether all leases that this replica has granted have ended.
-func (c *Core) mayVote() bool { return c.now >= c.voteAt }
-
-// ReadCounts counts the reads that a leader has confirmed.
-type ReadCounts struct {
-	// ByLease were confirmed at once, ByRound by a round of heartbeats.
-	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Reads that the leader confirmed."`
-	ByRound uint64 `json:"by_round" metric:"reads_confirmed_total,by=round"`
+// held reports whether this leader holds a lease from f followers. If two replicas are configured
+// with different lengths, the shorter one counts.
+func (l *leases) held(now Time, m *members, t *Timing) bool {
+	return t.Lease > 0 && !m.alone() && m.majorityWithSelf(func(r ReplicaID) bool {
+		length := min(t.Lease, l.length[r])
+		return l.from[r] != 0 && length > 0 && now < l.from[r].Add(t.usable(length))
+	})
 }

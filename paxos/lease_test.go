@@ -190,6 +190,8 @@ func TestSendings(t *testing.T) {
 	}
 }
 
+func mayVote(c *Core) bool { return c.leases.voteTime(c.now) == c.now }
+
 // A replica may have granted a lease just before it crashed, so it does not vote right after a
 // start.
 func TestNoVoteAfterAStart(t *testing.T) {
@@ -208,13 +210,13 @@ func TestNoVoteAfterAStart(t *testing.T) {
 	}{{0, false}, {80*wire.Millisecond - 1, false}, {1, true}} {
 		g.now = g.now.Add(step.wait)
 		g.tick(h)
-		if h.core.mayVote() != step.may {
+		if mayVote(h.core) != step.may {
 			t.Errorf("%d ns later it may vote: %v", step.wait, !step.may)
 		}
 	}
 	g.leaseOf = func(*host) Duration { return 0 }
 	g.crash(h)
-	if g.start(h); !h.core.mayVote() {
+	if g.start(h); !mayVote(h.core) {
 		t.Error("without leases there is nothing to wait for")
 	}
 }

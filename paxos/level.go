@@ -42,7 +42,7 @@ func (c *Core) CommonLevel() wire.Level {
 	}
 	common := c.offeredLevel()
 	for _, r := range c.members.others() {
-		common = min(common, c.lead.followers[r].level)
+		common = min(common, c.followers.level(r))
 	}
 	return common
 }
@@ -50,7 +50,7 @@ func (c *Core) CommonLevel() wire.Level {
 // stayOut ends the recovery of a replica that does not know the feature level of its group.
 func (c *Core) stayOut(l wire.Level) {
 	c.level.unknown = l
-	c.dropTransfer()
+	c.xfer.abort()
 	c.ignore(IgnoredUnknownLevel)
 }
 

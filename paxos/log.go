@@ -2,12 +2,22 @@ package paxos
 
 // oplog is the log of one replica in memory. It has no gaps.
 //
-// Invariant: base <= chosen <= last(). Entries up to chosen are never replaced.
+// Invariant: base <= delivered <= chosen <= last(). Entries up to chosen are never replaced.
 type oplog struct {
-	base   Op // the op before the first entry that is held
-	chosen Op // entries up to this op are chosen
-	bodies [][]byte
-	pages  pages // the memory of bodies that were appended one by one
+	base      Op // the op before the first entry that is held
+	delivered Op // the last op returned in Ready.Chosen
+	chosen    Op // entries up to this op are chosen
+	bodies    [][]byte
+	kept      int   // the memory of the delivered entries that are still held
+	pages     pages // the memory of bodies that were appended one by one
+}
+
+// entryOverhead is the approximate memory of an entry besides its body.
+const entryOverhead = 48
+
+// newLog returns a log that has these bodies after a state at the op base.
+func newLog(base Op, bodies [][]byte, limits *Limits) oplog {
+	return oplog{base: base, delivered: base, chosen: base, bodies: bodies, pages: newPages(limits)}
 }
 
 func (l *oplog) last() Op { return l.base + Op(len(l.bodies)) }
@@ -21,6 +31,23 @@ func (l *oplog) exceeds(after, upTo Op, bytes int) bool {
 		bytes -= len(l.at(op))
 	}
 	return bytes <= 0
+}
+
+// span returns the entries after op and up to end that fit into limit bytes, and their size. It
+// returns at least one entry, if there is one.
+func (l *oplog) span(op, end Op, limit int) (bodies [][]byte, size int) {
+	size = batchOverhead
+	for op < end {
+		op++
+		body := l.at(op)
+		next := size + len(body) + commandOverhead
+		if len(bodies) > 0 && next > limit {
+			break
+		}
+		size = next
+		bodies = append(bodies, body)
+	}
+	return bodies, size
 }
 
 // append appends a copy of a body.
@@ -42,6 +69,34 @@ func (l *oplog) replaceTail(op Op, bodies [][]byte) {
 	keep := l.bodies[: op-l.base : op-l.base]
 	l.bodies = append(keep, bodies...)
 }
+
+// deliver returns the next entry to be applied.
+func (l *oplog) deliver() Entry {
+	l.delivered++
+	body := l.at(l.delivered)
+	l.kept += len(body) + entryOverhead
+	return Entry{l.delivered, body}
+}
+
+// tooLong reports whether the applied part of the log exceeds factor times its limits. It may
+// always take the given number of bytes.
+func (l *oplog) tooLong(limits *Limits, factor, bytes int) bool {
+	return l.kept > max(factor*limits.KeepBytes, bytes) || int(l.delivered-l.base) > factor*limits.KeepEntries
+}
+
+// trim drops the oldest applied entries, which are part of the state, until the log is short
+// enough. Those after the op pinned are dropped only from a much longer log.
+func (l *oplog) trim(limits *Limits, pinned Op) {
+	for l.base < l.delivered && l.tooLong(limits, 1, 0) && (l.base < pinned || l.tooLong(limits, pinFactor, limits.PinBytes)) {
+		l.kept -= len(l.bodies[0]) + entryOverhead
+		l.bodies[0] = nil
+		l.base, l.bodies = l.base+1, l.bodies[1:]
+	}
+	l.pages.drop(l.base)
+}
+
+// KeptBytes returns the memory of the applied entries that the log still holds.
+func (c *Core) KeptBytes() int { return c.log.kept }
 
 // Body returns the body of an op, or nil if the replica does not hold it.
 func (c *Core) Body(op Op) []byte {

@@ -14,7 +14,7 @@ func (c *Core) MemoryLimit() (limit int64, of ReplicaID) {
 		return limit, of
 	}
 	for _, r := range c.members.all() {
-		if m := c.lead.followers[r].memoryLimit; m > 0 && (limit == 0 || m < limit) {
+		if m := c.followers.memoryLimit(r); m > 0 && (limit == 0 || m < limit) {
 			limit, of = m, r
 		}
 	}

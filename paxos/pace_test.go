@@ -77,7 +77,7 @@ func TestBurstsAndTheWindowAreBoundedInBytes(t *testing.T) {
 	}
 	seen = accepts{}
 	core := leader.core
-	core.resend(1, core.log.chosen)
+	core.resend(1, core.log.chosen, core.followers.fillGap(core.now, 1, core.log.chosen, &core.log))
 	g.carryOut(leader)
 	if seen.frames[1] != 1 {
 		t.Errorf("a burst of %d large entries", seen.frames[1])
@@ -122,10 +122,10 @@ func TestCopiesAreNotSentTwiceAtATime(t *testing.T) {
 func TestTheWaitForLargeEntriesDoesNotAddUp(t *testing.T) {
 	g := quietGroup(t, 3, DefaultLimits())
 	core := g.hosts[0].core
-	p := &core.lead.followers[1]
+	p := &core.followers.all[1]
 	for range 100 {
 		core.appendEntry(make([]byte, 30_000))
-		core.acked(p, core.log.last()-1)
+		core.acked(1, core.log.last()-1)
 	}
 	if !p.arriving(core.now) || p.arriving(core.now.Add(wire.Millisecond)) {
 		t.Errorf("one entry has %v to arrive", p.arriveBy.Sub(core.now))
@@ -136,8 +136,8 @@ func TestTheWaitForLargeEntriesDoesNotAddUp(t *testing.T) {
 	if p.arriving(core.now.Add(travelTime(2 * expectedBytes))) {
 		t.Errorf("later entries delay the copy of a lost one by %v", p.arriveBy.Sub(core.now))
 	}
-	core.resend(1, p.acked)
-	core.acked(p, p.resent)
+	core.followers.fillGap(core.now, 1, p.acked, &core.log)
+	core.acked(1, p.resent)
 	if core.appendEntry(make([]byte, 30_000)); p.arriving(core.now) {
 		t.Error("a burst has arrived, and the next one has to wait")
 	}
@@ -153,13 +153,13 @@ func TestAFollowerThatHasCaughtUpBeginsNoFurtherSnapshot(t *testing.T) {
 		c.Step(c.now, Message{Frame: f})
 	}
 	last := c.log.last()
-	if chunk(last+1, 0); c.xfer == nil {
+	if chunk(last+1, 0); !c.xfer.active() {
 		t.Fatal("the first one is not begun")
 	}
 	follow([]byte("late"))
 	chunk(last+5, 0)
-	if chunk(last+5, 1); c.xfer != nil || c.snapshot.op != 0 {
-		t.Errorf("it receives the snapshot at op %d", c.snapshot.op)
+	if chunk(last+5, 1); c.xfer.active() || c.xfer.snapshot.op != 0 {
+		t.Errorf("it receives the snapshot at op %d", c.xfer.snapshot.op)
 	}
 }
 

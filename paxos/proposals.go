@@ -79,7 +79,7 @@ func (c *Core) records() bool {
 // findCommand returns the command with an ID among the entries that were not returned in
 // Ready.Chosen, or nil.
 func (c *Core) findCommand(id ir.ID) (found []byte) {
-	c.eachCommand(c.delivered, func(other ir.ID, command []byte) {
+	c.eachCommand(c.log.delivered, func(other ir.ID, command []byte) {
 		if other == id && found == nil {
 			found = command
 		}
@@ -174,7 +174,7 @@ func (c *Core) offloadsProposals() bool {
 // [Core.Forward]. A replica that copies the log learns first what the log has.
 func (c *Core) Overdue(now Time) []ir.Proposal {
 	c.now = now
-	if !c.follows() || c.xfer != nil {
+	if !c.follows() || c.xfer.active() {
 		return nil
 	}
 	return c.proposals.record.Overdue(now, c.forwardTime())

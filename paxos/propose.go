@@ -22,6 +22,12 @@ const (
 	entriesOverhead = 32
 	// MaxCommand is the size of the largest command: alone in its batch it must fit into one frame.
 	MaxCommand = wire.MaxStreamBody - entriesOverhead - batchOverhead - commandOverhead
+	// windowBytes bounds the bytes in flight, as Limits.Window bounds the number of entries. One
+	// entry of any size is always sent.
+	windowBytes = 16 << 20
+	// largeBatchBytes bounds an entry with several large commands. A follower receives it in one
+	// piece, and it stays in the processor's cache from one copy to the next.
+	largeBatchBytes = 128<<10 - wire.HeaderSize
 )
 
 // serving reports whether clients may be served: this replica leads, is not silent, and a majority
@@ -53,9 +59,9 @@ func (c *Core) proposeQueued() {
 		return
 	}
 	l := &c.lead
-	c.adjustThrottle()
+	c.followers.adjustThrottle(c.now, &c.log)
 	c.proposeStep()
-	for l.queue.len() > 0 && c.windowOpen() && !l.throttle.holds(c.now) {
+	for l.queue.len() > 0 && c.windowOpen() && c.now >= c.followers.nextEntryAt() {
 		n, size := c.cut(l.queue.front(l.queue.len()))
 		l.batch = Batch{Proposed: c.Wall(c.now), Commands: l.queue.front(n)}
 		body := batchBody.Append(c.log.cut(size), &l.batch)
@@ -63,7 +69,7 @@ func (c *Core) proposeQueued() {
 		l.queue.drop(n)
 		l.logged += uint64(n)
 		c.appendEntry(body)
-		c.delayNext(len(body))
+		c.followers.delayNext(c.now, len(body))
 	}
 	c.startReadRound()
 }
@@ -97,15 +103,9 @@ func (c *Core) cut(commands [][]byte) (n, size int) {
 // appendEntry appends an op to the leader's log and sends it to all followers.
 func (c *Core) appendEntry(body []byte) {
 	op := c.log.own(body)
-	c.lead.opTimes.record(uint64(op), c.now)
+	c.leases.sent(c.now, op)
 	c.send(Everyone, frame(wire.KindAccept, c.lastNormal, op, c.log.chosen, body))
-	for _, r := range c.members.all() {
-		p := &c.lead.followers[r]
-		if p.acked == op-1 {
-			p.resendAt = c.resendTime(p)
-		}
-		p.expect(c.now, op, len(body))
-	}
+	c.followers.appended(c.now, op, len(body))
 	c.advanceChosen()
 }
 

@@ -3,6 +3,7 @@ package paxos
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -10,6 +11,36 @@ import (
 // It sends them a read-index probe, a header with a nonce (Ongaro's thesis, section 6.4). A
 // follower's offload can answer it: it is armed only while the follower's status is Normal in the
 // view.
+
+const (
+	// maxReadRounds bounds the read-index rounds in flight. Under load, further reads share the
+	// next round.
+	maxReadRounds = 4
+	// probeTimeout is how long a round waits for the f followers that it has asked before it asks
+	// all, in addition to their round trip. It is shorter than a client waits before it sends its
+	// request again.
+	probeTimeout = 4 * wire.Millisecond
+)
+
+// ReadCounts counts the reads that a leader has confirmed.
+type ReadCounts struct {
+	// ByLease were confirmed at once, ByRound by a round of heartbeats.
+	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Reads that the leader confirmed."`
+	ByRound uint64 `json:"by_round" metric:"reads_confirmed_total,by=round"`
+}
+
+// readIndex has the reads that a leader has not confirmed yet.
+type readIndex struct {
+	// tickets are those of the reads in rounds, oldest first, followed by those that wait for the
+	// next round. Invariant: their number is the sum of the tickets in rounds and waiting.
+	tickets []uint64
+	waiting readCount
+	rounds  []readRound // oldest first
+	// nonce is that of the latest probe, and replies has the highest that each follower answered.
+	nonce   uint64
+	replies [wire.MaxReplicas]uint64
+	counts  ReadCounts // of all views
+}
 
 // readRound is a set of reads that are confirmed when f followers have answered its probe or a
 // later one.
@@ -22,15 +53,93 @@ type readRound struct {
 // readCount counts consecutive tickets, and the reads that they stand for.
 type readCount struct{ tickets, reads int }
 
-const (
-	// maxReadRounds bounds the read-index rounds in flight. Under load, further reads share the
-	// next round.
-	maxReadRounds = 4
-	// probeTimeout is how long a round waits for the f followers that it has asked before it asks
-	// all, in addition to their round trip. It is shorter than a client waits before it sends its
-	// request again.
-	probeTimeout = 4 * wire.Millisecond
-)
+// reset begins another view.
+func (x *readIndex) reset() { *x = readIndex{counts: x.counts} }
+
+// drop gives up all reads.
+func (x *readIndex) drop() { x.tickets, x.waiting, x.rounds = nil, readCount{}, nil }
+
+// forget voids the replies of an earlier incarnation of a replica.
+func (x *readIndex) forget(r ReplicaID) { x.replies[r] = 0 }
+
+func (x *readIndex) confirmed() ReadCounts { return x.counts }
+
+func (x *readIndex) countLeased(reads int) { x.counts.ByLease += uint64(reads) }
+
+// add lets reads wait for the next round, unless limit reads already do.
+func (x *readIndex) add(ticket uint64, reads, limit int) error {
+	if x.waiting.reads >= limit {
+		return ErrFull
+	}
+	x.tickets = append(x.tickets, ticket)
+	x.waiting.tickets++
+	x.waiting.reads += reads
+	return nil
+}
+
+// startRound begins a round for the waiting reads, and reports whether a probe is to be sent.
+func (x *readIndex) startRound(now Time, trip *rtt.Estimate) bool {
+	if x.waiting.tickets == 0 || len(x.rounds) >= maxReadRounds {
+		return false
+	}
+	x.nonce++
+	x.rounds = append(x.rounds, readRound{x.nonce, now.Add(trip.Timeout(probeTimeout)), x.waiting})
+	x.waiting = readCount{}
+	return true
+}
+
+// targets returns the f followers that have answered the latest probes, and among equals the
+// nearest. To ask more of them would only cause more work.
+func (x *readIndex) targets(m *members, nearer func(a, b ReplicaID) bool) []ReplicaID {
+	return m.bestFollowers(func(a, b ReplicaID) bool {
+		return x.replies[a] > x.replies[b] || x.replies[a] == x.replies[b] && nearer(a, b)
+	})
+}
+
+func (x *readIndex) probe(v View) wire.Frame {
+	return frame(wire.KindReadIndexProbe, v, 0, Op(x.nonce), nil)
+}
+
+// deadline returns when the oldest round times out, or latest if that is earlier.
+func (x *readIndex) deadline(latest Time) Time {
+	if len(x.rounds) == 0 {
+		return latest
+	}
+	return min(latest, x.rounds[0].allAt)
+}
+
+// timedOut reports whether all followers are to be asked, because the targets do not answer.
+func (x *readIndex) timedOut(now Time, trip *rtt.Estimate) bool {
+	if len(x.rounds) == 0 || now < x.rounds[0].allAt {
+		return false
+	}
+	x.rounds[0].allAt = now.Add(trip.Timeout(probeTimeout))
+	return true
+}
+
+// reply records the answer to a probe. It returns false if no such probe was sent.
+func (x *readIndex) reply(r ReplicaID, nonce uint64) bool {
+	if nonce > x.nonce {
+		return false
+	}
+	x.replies[r] = max(x.replies[r], nonce)
+	return true
+}
+
+// confirm appends to a list the tickets of the rounds whose probe, or a later one, f followers have
+// answered. Acknowledgements of entries do not count, because the entry may have been sent before
+// the read arrived.
+func (x *readIndex) confirm(to []uint64, m *members) []uint64 {
+	answered := func(r ReplicaID) bool { return x.replies[r] >= x.rounds[0].nonce }
+	for len(x.rounds) > 0 && m.majorityWithSelf(answered) {
+		asked := x.rounds[0].asked
+		x.counts.ByRound += uint64(asked.reads)
+		to = append(to, x.tickets[:asked.tickets]...)
+		x.tickets = slices.Delete(x.tickets, 0, asked.tickets)
+		x.rounds = slices.Delete(x.rounds, 0, 1)
+	}
+	return to
+}
 
 // Read asks to confirm that this replica is still the leader, either by its lease or by a
 // read-index round that starts after the call. The ticket stands for this number of reads.
@@ -40,48 +149,23 @@ func (c *Core) Read(now Time, ticket uint64, reads int) error {
 	if !c.serving() {
 		return ErrNotServing
 	}
-	if c.leased(now) {
-		c.reads.ByLease += uint64(reads)
-		c.out.Confirmed = append(c.out.Confirmed, ticket)
-		return nil
+	if !c.leases.held(now, &c.members, &c.cfg.Timing) {
+		return c.reads.add(ticket, reads, c.cfg.Limits.Reads)
 	}
-	l := &c.lead
-	if l.waitingReads.reads >= c.cfg.Limits.Reads {
-		return ErrFull
-	}
-	l.tickets = append(l.tickets, ticket)
-	l.waitingReads.tickets++
-	l.waitingReads.reads += reads
+	c.reads.countLeased(reads)
+	c.out.Confirmed = append(c.out.Confirmed, ticket)
 	return nil
 }
 
 // startReadRound sends a probe on behalf of the waiting reads.
 func (c *Core) startReadRound() {
-	l := &c.lead
-	if l.waitingReads.tickets == 0 || len(l.readRounds) >= maxReadRounds {
+	if !c.reads.startRound(c.now, c.followers.roundTrip()) {
 		return
 	}
-	l.probeNonce++
-	l.readRounds = append(l.readRounds, readRound{l.probeNonce, c.now.Add(l.quorumTrip.Timeout(probeTimeout)), l.waitingReads})
-	l.waitingReads = readCount{}
-	// It asks the f followers that have answered the latest probes, and among equals the nearest.
-	// To ask more of them would only cause more work.
-	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return l.followers[a].answersBefore(&l.followers[b]) }) {
-		c.send(r, c.readIndexProbe())
+	for _, r := range c.reads.targets(&c.members, c.followers.nearer) {
+		c.send(r, c.reads.probe(c.lastNormal))
 	}
-	c.confirmReads()
-}
-
-func (c *Core) readIndexProbe() wire.Frame {
-	return frame(wire.KindReadIndexProbe, c.lastNormal, 0, Op(c.lead.probeNonce), nil)
-}
-
-// resendProbe asks all followers if those that were asked do not answer.
-func (c *Core) resendProbe() {
-	if l := &c.lead; len(l.readRounds) > 0 && c.now >= l.readRounds[0].allAt {
-		l.readRounds[0].allAt = c.now.Add(l.quorumTrip.Timeout(probeTimeout))
-		c.send(Everyone, c.readIndexProbe())
-	}
+	c.out.Confirmed = c.reads.confirm(c.out.Confirmed, &c.members)
 }
 
 // stepReadIndexProbe confirms that this replica's status is Normal in the leader's view, after the
@@ -97,34 +181,13 @@ func (c *Core) stepReadIndexProbe(m *Message) {
 }
 
 func (c *Core) stepReadIndexReply(m *Message) {
-	if len(m.Body) != 0 || m.Op != 0 {
+	switch {
+	case len(m.Body) != 0 || m.Op != 0:
 		c.ignore(IgnoredMalformed)
-		return
-	}
-	p := c.fromFollower(m)
-	if p == nil {
-		return
-	}
-	nonce := uint64(m.Chosen)
-	if nonce > c.lead.probeNonce {
+	case !c.fromFollower(m):
+	case !c.reads.reply(m.Sender, uint64(m.Chosen)):
 		c.ignore(IgnoredStaleNonce)
-		return
-	}
-	p.probeReply = max(p.probeReply, nonce)
-	c.confirmReads()
-}
-
-// confirmReads confirms the rounds whose probe, or a later one, f followers have answered.
-// Acknowledgements of entries do not count, because the entry may have been sent before the read
-// arrived.
-func (c *Core) confirmReads() {
-	l := &c.lead
-	answered := func(r ReplicaID) bool { return l.followers[r].probeReply >= l.readRounds[0].nonce }
-	for len(l.readRounds) > 0 && c.members.majorityWithSelf(answered) && !l.silent {
-		asked := l.readRounds[0].asked
-		c.reads.ByRound += uint64(asked.reads)
-		c.out.Confirmed = append(c.out.Confirmed, l.tickets[:asked.tickets]...)
-		l.tickets = slices.Delete(l.tickets, 0, asked.tickets)
-		l.readRounds = slices.Delete(l.readRounds, 0, 1)
+	default:
+		c.out.Confirmed = c.reads.confirm(c.out.Confirmed, &c.members)
 	}
 }

@@ -48,7 +48,7 @@ func (c *Core) noticeViewRecovering(v View) {
 		return
 	}
 	c.recovery.highest = v
-	c.dropTransfer()
+	c.xfer.abort()
 }
 
 // stepRecover answers a replica that has lost its state. Step has already recorded its new
@@ -114,7 +114,7 @@ func (c *Core) tryRecover() {
 	enough := c.founder || c.members.majority(func(r ReplicaID) bool { return c.recovery.replies[r] != nil })
 	from := c.members.leader(c.recovery.highest)
 	best := c.recovery.replies[from]
-	if !enough || best == nil || best.view != c.recovery.highest || c.xfer != nil || c.level.unknown != 0 {
+	if !enough || best == nil || best.view != c.recovery.highest || c.xfer.active() || c.level.unknown != 0 {
 		return
 	}
 	if best.view > c.promised {

@@ -32,7 +32,7 @@ type State struct {
 }
 
 // Delivered returns the last op that Ready.Chosen has returned, or that a saved state had applied.
-func (c *Core) Delivered() Op { return c.delivered }
+func (c *Core) Delivered() Op { return c.log.delivered }
 
 // Standing returns the promised view and the incarnation.
 func (c *Core) Standing() (View, Incarnation) { return c.promised, c.incarnation }
@@ -43,7 +43,7 @@ func (c *Core) State() State {
 		Status: c.status, Promised: c.promised, LastNormal: c.lastNormal,
 		Base: c.log.base, Chosen: c.log.chosen, Last: c.log.last(),
 		Incarnation: c.incarnation, Role: c.Role(), Epoch: c.formation.Epoch, Stage: c.formation.Stage, LossEpoch: c.formation.LossEpoch,
-		Reads: c.reads, Merged: c.merged, Lost: c.lossDetector.lost, OtherLayout: c.otherLayout, Forgot: c.forgot,
+		Reads: c.reads.confirmed(), Merged: c.merged, Lost: c.lossDetector.lost, OtherLayout: c.otherLayout, Forgot: c.forgot,
 		Level: c.level.applied, UnknownLevel: c.level.unknown,
 	}
 }

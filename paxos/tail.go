@@ -96,7 +96,7 @@ func (c *Core) rearmAfterRestart(r ReplicaID) {
 func (c *Core) Acks(to []Op) (last Op, acks []Op) {
 	if c.leads() {
 		for _, r := range c.members.all() {
-			to = append(to, c.lead.followers[r].acked)
+			to = append(to, c.followers.acked(r))
 		}
 	}
 	return c.log.last(), to

@@ -95,7 +95,7 @@ func TestADeadFollowerThrottlesForAShortTime(t *testing.T) {
 	for core.lead.queue.len() == 0 {
 		l.run(1, true)
 	}
-	if at, want := core.NextDeadline(), core.lead.throttle.resumeAt(); at > want {
+	if at, want := core.NextDeadline(), core.followers.nextEntryAt(); at > want {
 		t.Errorf("the leader sleeps until %v, and a command is due at %v", at, want)
 	}
 	l.run(350, true)
@@ -139,12 +139,12 @@ func slowSnapshot(t *testing.T) string {
 	core := l.hosts[0].core
 	core.cfg.Limits.KeepBytes, core.cfg.Limits.PinBytes = 1<<20, 8<<20
 	l.run(600, true)
-	core.pin(2, core.delivered)
+	core.followers.all[2].pin.set(core.now, core.log.delivered, &core.cfg.Timing)
 	l.run(400, true)
 	attempt := func() (throttled bool) {
-		before, op := core.Throttled(), core.delivered
+		before, op := core.Throttled(), core.log.delivered
 		for ; op >= core.log.base; l.run(1, true) {
-			core.pin(2, op)
+			core.followers.all[2].pin.set(core.now, op, &core.cfg.Timing)
 		}
 		throttled = core.Throttled() > before
 		l.run(50, true)

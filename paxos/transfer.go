@@ -2,113 +2,49 @@ package paxos
 
 import "github.com/anodekv/anode/paxos/wire"
 
-// Log transfer between replicas. The receiver keeps the entries aside until they are complete, and
-// then replaces its log in one step. If it dropped the end of its log first, and then voted in
-// another view change, it would have forgotten ops that it has acknowledged.
+// Log transfer between replicas. The [receiver] keeps the entries aside until they are complete,
+// and the replica then replaces its log in one step. If it dropped the end of its log first, and
+// then voted in another view change, it would have forgotten ops that it has acknowledged.
 
-// transfer is the receiver's state of a log transfer.
-type transfer struct {
-	purpose Purpose
-	source  ReplicaID
-	view    View
-	// from is the chosen op of this replica, or the op of the staged snapshot. The entries after it
-	// are copied. It does not change until the copy is installed.
-	from   Op
-	need   Op // the copy is complete when it reaches this op
-	chosen Op // known to be chosen at the source
-	bodies [][]byte
-	askAt  Time
-	// retryDelay is how long to wait for an answer before the request is repeated. It grows if no
-	// answer arrives, and if one arrives twice, which shows that the first was only slow.
-	retryDelay Duration
-	// trip is added to retryDelay while no part of the answer has arrived.
-	trip fetchTrip
-}
-
-// fetchDoublings bounds how often retryDelay is doubled, so that lost data is requested again
-// within an election timeout.
-const fetchDoublings = 3
-
-// backOffFetch increases retryDelay.
-func (c *Core) backOffFetch(x *transfer) {
-	x.retryDelay = min(2*x.retryDelay, c.cfg.Timing.maxFetchDelay())
-}
-
-func (t *Timing) maxFetchDelay() Duration { return min(t.Retransmit<<fetchDoublings, t.RetransmitMax) }
-
-func (x *transfer) have() Op { return x.from + Op(len(x.bodies)) }
-
-// startTransfer begins to copy the entries after the chosen op. The entries up to it are the same
-// on all replicas.
+// startTransfer begins to copy the log of a source, up to the op need.
 func (c *Core) startTransfer(purpose Purpose, source ReplicaID, view View, need Op) {
 	c.detector.heard = c.now
-	x := &transfer{purpose: purpose, source: source, view: view, from: c.log.chosen, chosen: c.log.chosen, need: need, retryDelay: c.cfg.Timing.Retransmit}
-	c.xfer = x
-	c.resumeSnapshot()
-	if c.copied.from == x.from {
-		x.bodies = c.copied.bodies
-		x.chosen = x.have()
-	}
+	c.xfer.begin(purpose, source, view, c.log.chosen, need, &c.cfg.Timing)
+	c.xfer.resume()
 	c.proceed()
-}
-
-// leftover has the chosen entries after an op that an aborted transfer has copied.
-type leftover struct {
-	from   Op
-	bodies [][]byte
 }
 
 // proceed fetches the missing entries, or completes the transfer.
 func (c *Core) proceed() {
-	switch x := c.xfer; {
-	case x.have() < x.need:
+	switch {
+	case !c.xfer.complete():
 		c.fetch()
-	case x.purpose == Extend && c.fencing:
+	case !c.xfer.runs(Extend):
+		c.finishTransfer()
+	case c.fencing:
 		// Either the replica leaves the view, which ends the transfer, or the fence for this
 		// transfer is pending.
-	case x.purpose == Extend:
+	default:
 		c.fencing, c.target = true, c.promised
 		c.out.Fence = true
-	default:
-		c.finishTransfer()
 	}
 }
 
 // installing reports whether this replica is copying a leader's log and has recently received a
 // part of it. Until the copy is complete, or nothing more arrives, it need not send anything else.
 func (c *Core) installing() bool {
-	return c.xfer != nil && c.xfer.purpose == Install && c.now.Sub(c.detector.heard) <= c.cfg.Timing.Election
-}
-
-// dropTransfer aborts the transfer. The chosen entries that it has copied are valid in every view,
-// and the next transfer continues after them. Otherwise a long transfer would begin again with
-// every view change.
-func (c *Core) dropTransfer() {
-	if x := c.xfer; x != nil {
-		c.copied = leftover{x.from, x.bodies[:min(x.chosen, x.have())-x.from]}
-	}
-	c.xfer = nil
+	return c.xfer.runs(Install) && c.now.Sub(c.detector.heard) <= c.cfg.Timing.Election
 }
 
 func (c *Core) fetch() {
-	x := c.xfer
-	x.askAt = c.now.Add(min(x.trip.Timeout(x.retryDelay), c.cfg.Timing.maxFetchDelay()))
-	if c.snapshot.done && !c.snapshot.staged {
-		return // the owner is still verifying the snapshot
+	if e, ok := c.xfer.request(c.now, c.log.chosen, &c.cfg.Timing); ok {
+		c.send(e.To, e.Frame)
 	}
-	x.trip.asked(c.now)
-	f := Fetch{Purpose: x.purpose}
-	if i := &c.snapshot; i.op != 0 && !i.staged {
-		f.At, f.Offset, f.Cursor, f.Skip = i.op, i.offset, i.cursor, i.skip
-		i.asked = i.offset
-	}
-	c.send(x.source, frame(wire.KindFetch, x.view, x.have(), c.log.chosen, fetchBody.Append(nil, &f)))
 }
 
 // resendFetch repeats the request if no answer has arrived in time.
 func (c *Core) resendFetch() {
-	if x := c.xfer; x != nil && c.now >= x.askAt {
-		c.backOffFetch(x)
+	if c.xfer.timedOut(c.now, &c.cfg.Timing) {
 		c.fetch()
 	}
 }
@@ -130,10 +66,8 @@ func (c *Core) stepFetch(m *Message) {
 	case !voter && !leader:
 		c.ignore(IgnoredWrongStatus)
 	default:
-		if leader {
-			c.lead.followers[m.Sender].heard = c.now // a replica that copies the log counts as a follower
-		}
-		c.repin(m.Sender)
+		c.followers.hear(c.now, m.Sender) // a replica that copies the log counts as a follower
+		c.followers.repin(c.now, m.Sender)
 		if f.At != 0 || m.Op < c.log.base {
 			c.requestSnapshot(m.Sender, f.Purpose, &f)
 		} else {
@@ -143,54 +77,16 @@ func (c *Core) stepFetch(m *Message) {
 }
 
 func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
-	p, bytes := &c.lead.followers[to], 0
-	if p.arriving(c.now) && op == p.copyFrom {
+	burst, ok := c.followers.fetchBurst(c.now, to, op, &c.log)
+	if !ok {
 		c.ignore(IgnoredArriving)
-		return
 	}
-	p.copyFrom, p.arriveBy = op, 0 // it has received everything before this op
-	frames, limit, end := c.cfg.Limits.Burst, c.cfg.Limits.BatchBytes, c.log.last()
-	if op < p.bursts.op {
-		// The answer ends where the earlier one does. If both brought new entries, each would cause
-		// another request, and so on.
-		end = min(end, p.bursts.op)
-	} else if usual, more := min(frames*limit, burstBytes), c.takeExtra(p); more.bytes > usual/2 {
-		// A long burst is one frame, because small frames would overtake large ones.
-		frames, limit = 1, usual+more.bytes
+	for i := range burst {
+		e := &burst[i]
+		e.Purpose = purpose
+		c.send(to, frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, e)))
+		op += Op(len(e.Bodies))
 	}
-	defer func() {
-		p.sent(c.now, bytes)
-		p.bursts.op = max(p.bursts.op, op)
-	}()
-	for left := frames - 1; left >= 0; left-- {
-		bodies, size := c.chunk(op, end, limit)
-		if len(bodies) == 0 {
-			return
-		}
-		if bytes += size; bytes >= burstBytes || op+Op(len(bodies)) == p.bursts.op {
-			left = 0
-		}
-		e := Entries{Purpose: purpose, Bodies: bodies, Left: left}
-		c.send(to, frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, &e)))
-		op += Op(len(bodies))
-	}
-}
-
-// chunk returns the entries after op and up to end that fit into limit bytes, and their size. It
-// returns at least one entry, if there is one.
-func (c *Core) chunk(op, end Op, limit int) (bodies [][]byte, size int) {
-	size = batchOverhead
-	for op < end {
-		op++
-		body := c.log.at(op)
-		next := size + len(body) + commandOverhead
-		if len(bodies) > 0 && next > limit {
-			break
-		}
-		size = next
-		bodies = append(bodies, body)
-	}
-	return bodies, size
 }
 
 func (c *Core) stepEntries(m *Message) {
@@ -199,54 +95,52 @@ func (c *Core) stepEntries(m *Message) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	x := c.xfer
-	switch {
-	case x == nil || m.View != x.view || m.Sender != x.source || e.Purpose != x.purpose:
-		c.ignore(IgnoredWrongStatus)
-		return
-	case c.fencing:
-		c.ignore(IgnoredFencing)
-		return
-	case m.Op+Op(len(e.Bodies)) <= x.have():
-		x.trip.answeredTwice()
-		c.backOffFetch(x)
-		c.ignore(IgnoredGap)
-		return
-	case m.Op > x.have():
-		c.ignore(IgnoredGap)
+	if !c.fromSource(m, e.Purpose) {
 		return
 	}
-	// A long burst can arrive after the answer to a repeated request, which has its first entries.
-	x.bodies = append(x.bodies, e.Bodies[x.have()-m.Op:]...)
-	c.presence.copied += uint64(len(m.Body))
-	c.progressed(m)
-	if x.have() >= x.need || e.Left == 0 {
+	a := c.xfer.addEntries(c.now, m, &e, &c.cfg.Timing)
+	if c.noteArrival(a); a != outOfOrder {
+		c.presence.copied += uint64(len(m.Body))
+	}
+	if a == takenLast {
 		c.proceed()
 	}
 }
 
-// progressed records that a part of the copy has arrived. It counts as a sign of life of the
-// source, and postpones the next request.
-func (c *Core) progressed(m *Message) {
-	x := c.xfer
-	x.trip.answered(c.now)
-	x.retryDelay = c.cfg.Timing.Retransmit
-	x.askAt = c.now.Add(x.retryDelay)
-	x.chosen = max(x.chosen, m.Chosen)
-	c.detector.heard = c.now
-	if c.status == Changing {
-		c.extendDeadline()
+// fromSource reports whether a message is a part of the copy, and may be taken now.
+func (c *Core) fromSource(m *Message, purpose Purpose) bool {
+	switch {
+	case !c.xfer.expects(m, purpose):
+		c.ignore(IgnoredWrongStatus)
+	case c.fencing:
+		c.ignore(IgnoredFencing)
+	default:
+		return true
+	}
+	return false
+}
+
+// noteArrival counts a part of the copy that was taken as a sign of life of the source.
+func (c *Core) noteArrival(a arrival) {
+	switch a {
+	case outOfOrder:
+		c.ignore(IgnoredGap)
+	case outdated:
+	case taken, takenLast:
+		c.detector.heard = c.now
+		if c.status == Changing {
+			c.extendDeadline()
+		}
 	}
 }
 
 // finishTransfer replaces the end of the log by the copy and sets the status to Normal, in one
 // step.
 func (c *Core) finishTransfer() {
-	x := c.xfer
-	c.xfer = nil
+	x, snapshot := c.xfer.finish(0)
 	assert(x.view == c.promised, "a log transfer of view %d completes in view %d", x.view, c.promised)
-	if c.snapshot.staged {
-		c.restoreSnapshot(x.bodies)
+	if snapshot != 0 {
+		c.restoreSnapshot(snapshot, x.bodies)
 	} else {
 		assert(x.from == c.log.chosen, "the chosen op changed from %d to %d during a log transfer", x.from, c.log.chosen)
 		c.log.replaceTail(x.from, x.bodies)
@@ -258,5 +152,22 @@ func (c *Core) finishTransfer() {
 	}
 	c.become(Normal)
 	c.enterView()
+	c.acknowledge()
+}
+
+// finishExtend completes a transfer to a follower in status Normal, after the offload was fenced
+// and drained. Entries that the drain has delivered stay in the log. If the log now reaches beyond
+// the snapshot, the snapshot is dropped.
+func (c *Core) finishExtend() {
+	last := c.log.last()
+	x, snapshot := c.xfer.finish(last)
+	if snapshot != 0 {
+		c.restoreSnapshot(snapshot, x.bodies)
+	} else if last < x.have() {
+		c.log.bodies = append(c.log.bodies, x.bodies[last-x.from:]...)
+	}
+	c.learnChosen(x.chosen)
+	c.resetDetector()
+	c.arm()
 	c.acknowledge()
 }

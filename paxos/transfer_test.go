@@ -62,8 +62,8 @@ func TestDuplicatesMakeACopyPatient(t *testing.T) {
 	for range 10 {
 		brings(c, first)
 	}
-	if c.xfer.retryDelay != 80*wire.Millisecond {
-		t.Errorf("waits for %d ms", c.xfer.retryDelay/wire.Millisecond)
+	if c.xfer.timer.delay != 80*wire.Millisecond {
+		t.Errorf("waits for %d ms", c.xfer.timer.delay/wire.Millisecond)
 	}
 	if got := asked(200); !slices.Equal(got, []int{10, 90, 170}) {
 		t.Errorf("asked at %v ms", got)
@@ -131,7 +131,7 @@ func TestACopyCompletedWhileLeavingTheView(t *testing.T) {
 func completedWhileLeaving(t *testing.T) string {
 	c, _ := copying(t)
 	view, op := c.promised, c.log.last()+100
-	c.snapshot = snapshotCopy{op: op, done: true}
+	c.xfer.snapshot = snapshotCopy{op: op, done: true}
 	c.leaveView(view + 1)
 	if !c.Ready().Fence {
 		return "no fence for the view change"
@@ -154,7 +154,7 @@ func completedWhileLeaving(t *testing.T) string {
 func TestBurstsOfASnapshotAreBounded(t *testing.T) {
 	c, _ := copying(t)
 	c.cfg.Limits.BatchBytes = 60_000
-	for skip := 0; skip < 4*c.snapshotChunkBytes(); skip += c.snapshotChunkBytes() {
+	for skip := 0; skip < 4*c.cfg.Limits.chunkBytes(); skip += c.cfg.Limits.chunkBytes() {
 		c.requestSnapshot(0, Install, &Fetch{At: 1, Skip: skip})
 		if r := c.Ready().Snapshots[0]; r.Bytes <= 0 || r.Skip+r.Bytes > burstBytes {
 			t.Errorf("%d bytes after %d", r.Bytes, r.Skip)
@@ -204,8 +204,8 @@ func stagedStays(t *testing.T) string {
 		body := snapshotBody.Append(nil, &chunk)
 		c.stepSnapshot(&Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, body)})
 		clear(body) // the caller owns it
-		if c.snapshot.cursor[0] != i || i > 0 && last[0].Data[0] != i-1 {
-			return fmt.Sprintf("after part %d: cursor %v, staged before %v", i, c.snapshot.cursor, last)
+		if c.xfer.snapshot.cursor[0] != i || i > 0 && last[0].Data[0] != i-1 {
+			return fmt.Sprintf("after part %d: cursor %v, staged before %v", i, c.xfer.snapshot.cursor, last)
 		}
 		last = c.Ready().Stage
 	}

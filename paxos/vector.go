@@ -9,7 +9,9 @@ func (c *Core) learnIncarnation(r ReplicaID, i Incarnation) {
 	c.vector[r] = i
 	c.change.forget(r)
 	c.recovery.forget(r)
-	c.lead.forget(r)
+	c.followers.forget(r)
+	c.reads.forget(r)
+	c.leases.forget(r)
 	c.stopping.forget(r)
 	c.rearmAfterRestart(r)
 	if c.cfg.Journal && c.formation.Stage == Served {

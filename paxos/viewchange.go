@@ -57,8 +57,8 @@ func (c *Core) startViewChange(v View) {
 	c.become(Changing)
 	c.promised = v
 	c.persist()
-	c.dropTransfer()
-	c.lead = leaderState{}
+	c.xfer.abort()
+	c.resetLeader(0)
 	c.detector = failureDetector{}
 	c.change.attempts++
 	c.change.voted = false
@@ -82,7 +82,7 @@ const maxAttemptFactor = 8
 // before.
 func (c *Core) extendDeadline() {
 	e := int64(c.cfg.Timing.Election) * int64(min(c.change.attempts, maxAttemptFactor))
-	c.change.deadline = max(c.now, c.voteAt).Add(Duration(e + c.cfg.Rand.Int63n(e)))
+	c.change.deadline = c.leases.voteTime(c.now).Add(Duration(e + c.cfg.Rand.Int63n(e)))
 }
 
 func (c *Core) sendSuspect() {
@@ -157,7 +157,7 @@ func (c *Core) notePromise(m *Message) bool {
 // to earlier leaders have ended.
 func (c *Core) tryVote() {
 	promised := func(r ReplicaID) bool { return c.change.suspects[r] == c.promised }
-	if c.change.voted || !c.members.majorityWithSelf(promised) || !c.mayVote() {
+	if c.change.voted || !c.members.majorityWithSelf(promised) || c.leases.voteTime(c.now) > c.now {
 		return
 	}
 	if c.hasForgotten() {
@@ -211,7 +211,7 @@ func (c *Core) stepViewChange(m *Message) {
 func (c *Core) tryTakeOver() {
 	votes := &c.change.votes
 	own := votes[c.cfg.Self]
-	if own == nil || c.xfer != nil {
+	if own == nil || c.xfer.active() {
 		return
 	}
 	n, from := 0, c.cfg.Self
@@ -295,7 +295,7 @@ func (c *Core) joinOffered(m *Message, start Op) bool {
 
 // install begins to copy the log of an open view, up to the op with which the view began.
 func (c *Core) install(o offer) {
-	if c.xfer == nil {
+	if !c.xfer.active() {
 		c.startTransfer(Install, c.members.leader(o.view), o.view, o.start)
 	}
 }

@@ -1,0 +1,327 @@
+package paxos
+
+import (
+	"bytes"
+
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// receiver is the receiving end of log transfers. It collects entries and parts of a snapshot
+// beside the log, and decides what to ask for next. It never changes the log.
+type receiver struct {
+	transfer // the one in progress, or zero
+	// copied and snapshot outlive an aborted transfer, and a later one can continue them. copied
+	// has the chosen entries after the op copiedFrom.
+	copiedFrom Op
+	copied     [][]byte
+	snapshot   snapshotCopy
+	// stage and unstage are for the next Ready.
+	stage   []Staging
+	unstage bool
+}
+
+// transfer is one attempt to copy the log of a source.
+type transfer struct {
+	purpose Purpose
+	source  ReplicaID
+	view    View
+	// from is the chosen op of this replica, or the op of the staged snapshot. The entries after it
+	// are copied. It does not change until the copy is installed.
+	from   Op
+	need   Op // the copy is complete when it reaches this op
+	chosen Op // known to be chosen at the source
+	bodies [][]byte
+	timer  fetchTimer
+}
+
+func (x *transfer) have() Op { return x.from + Op(len(x.bodies)) }
+
+// snapshotCopy is the snapshot that is being received, or waits to be installed.
+type snapshotCopy struct {
+	op     Op // the snapshot's last op; 0 means none
+	source ReplicaID
+	// incarnation is that of the source. After a restart, its snapshot of the same op can have
+	// other bytes, because not all of them are replicated state.
+	incarnation Incarnation
+	// offset is the number of bytes received. cursor is the source's position at the end of the
+	// last complete burst, and skip is the number of bytes received since.
+	offset uint64
+	cursor []byte
+	skip   int
+	// asked is the offset of the latest request.
+	asked uint64
+	// done: all parts were received. staged: the owner has confirmed that the snapshot is complete.
+	done, staged bool
+}
+
+// arrival is what a receiver has done with entries, or with a part of a snapshot.
+type arrival uint8
+
+const (
+	outOfOrder arrival = iota // it has ignored them
+	outdated                  // it has given up the snapshot that it had
+	taken                     // more is on its way
+	takenLast                 // nothing more comes without a request
+)
+
+// active reports whether a transfer is in progress.
+func (r *receiver) active() bool { return r.purpose != 0 }
+
+// runs reports whether a transfer with this purpose is in progress.
+func (r *receiver) runs(purpose Purpose) bool { return r.purpose == purpose }
+
+// expects reports whether a message belongs to the transfer in progress.
+func (r *receiver) expects(m *Message, purpose Purpose) bool {
+	return r.active() && m.View == r.view && m.Sender == r.source && purpose == r.purpose
+}
+
+// complete reports whether the copy has all that it needs.
+func (r *receiver) complete() bool { return r.have() >= r.need }
+
+// begin begins to copy the entries after the chosen op, up to need. The entries up to the chosen op
+// are the same on all replicas.
+func (r *receiver) begin(purpose Purpose, source ReplicaID, view View, chosen, need Op, t *Timing) {
+	r.transfer = transfer{
+		purpose: purpose, source: source, view: view, from: chosen, chosen: chosen, need: need,
+		timer: fetchTimer{delay: t.Retransmit},
+	}
+}
+
+// resume lets a transfer that has just begun use what an earlier one has left. A complete snapshot
+// can always be used. A part can be used only with the same source, because snapshots of two
+// sources differ in their bytes.
+func (r *receiver) resume() {
+	switch s := &r.snapshot; {
+	case s.op <= r.from, !s.done && s.source != r.source:
+		r.dropSnapshot()
+	case s.staged:
+		r.copyAboveSnapshot()
+	}
+	if r.copiedFrom == r.from {
+		r.bodies = r.copied
+		r.chosen = r.have()
+	}
+}
+
+// abort ends the transfer. The chosen entries that it has copied are valid in every view, and the
+// next transfer continues after them. Otherwise a long transfer would begin again with every view
+// change.
+func (r *receiver) abort() {
+	if r.active() {
+		r.copiedFrom, r.copied = r.from, r.bodies[:min(r.chosen, r.have())-r.from]
+	}
+	r.transfer = transfer{}
+}
+
+// finish ends the transfer and returns it. If a staged snapshot reaches beyond an op, it also
+// returns the op of that snapshot, which is to be restored. Any other snapshot is dropped.
+func (r *receiver) finish(beyond Op) (x transfer, snapshot Op) {
+	x, r.transfer = r.transfer, transfer{}
+	if r.snapshot.staged && r.snapshot.op > beyond {
+		snapshot, r.snapshot = r.snapshot.op, snapshotCopy{}
+	}
+	r.dropSnapshot()
+	return x, snapshot
+}
+
+// reset gives up all that was received.
+func (r *receiver) reset() {
+	r.transfer, r.copiedFrom, r.copied = transfer{}, 0, nil
+	r.dropSnapshot()
+}
+
+// request returns the next Fetch message and its receiver. There is none while the owner is still
+// verifying the snapshot.
+func (r *receiver) request(now Time, chosen Op, t *Timing) (e Envelope, ok bool) {
+	s := &r.snapshot
+	if r.timer.restart(now, t); s.done && !s.staged {
+		return e, false
+	}
+	r.timer.asked(now)
+	f := Fetch{Purpose: r.purpose}
+	if s.op != 0 && !s.staged {
+		f.At, f.Offset, f.Cursor, f.Skip = s.op, s.offset, s.cursor, s.skip
+		s.asked = s.offset
+	}
+	return Envelope{r.source, frame(wire.KindFetch, r.view, r.have(), chosen, fetchBody.Append(nil, &f))}, true
+}
+
+// timedOut reports whether the request is to be repeated, and then waits longer for the next one.
+func (r *receiver) timedOut(now Time, t *Timing) bool {
+	if !r.active() || now < r.timer.askAt {
+		return false
+	}
+	r.timer.backOff(t)
+	return true
+}
+
+// progressed records that a part of the copy has arrived.
+func (r *receiver) progressed(now Time, m *Message, t *Timing) {
+	r.timer.answered(now, t)
+	r.chosen = max(r.chosen, m.Chosen)
+}
+
+// addEntries takes the entries that continue the copy.
+func (r *receiver) addEntries(now Time, m *Message, e *Entries, t *Timing) arrival {
+	switch {
+	case m.Op+Op(len(e.Bodies)) <= r.have():
+		r.timer.answeredTwice(t)
+		return outOfOrder
+	case m.Op > r.have():
+		return outOfOrder
+	}
+	// A long burst can arrive after the answer to a repeated request, which has its first entries.
+	r.bodies = append(r.bodies, e.Bodies[r.have()-m.Op:]...)
+	r.progressed(now, m, t)
+	if r.complete() || e.Left == 0 {
+		return takenLast
+	}
+	return taken
+}
+
+// addChunk stages a copy of the part that begins or continues a snapshot. b points into m.
+func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, memory *chunkBuffer, t *Timing) arrival {
+	s := &r.snapshot
+	switch {
+	case r.purpose == Extend && s.op != 0 && m.Op > s.op && log.last() >= s.op:
+		// The missing entries were only late. The leader keeps no log for a snapshot that the
+		// follower has passed, so under load one snapshot would replace another for ever.
+		r.abort()
+		r.dropSnapshot()
+		return outdated
+	case b.Offset == 0 && m.Op > s.op && m.Op > r.have():
+		// It replaces what was staged before, and the entries copied after that.
+		r.dropSnapshot()
+		*s = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation}
+		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
+	case m.Op != s.op || s.done:
+		return outOfOrder
+	case m.Incarnation != s.incarnation:
+		r.dropSnapshot() // the next request is for the beginning
+		return outdated
+	case b.continues(s.offset):
+		// A long burst has arrived after the answer to a repeated request. It counts as the answer
+		// to the latest one.
+		b.Data, b.From = b.Data[s.offset-b.Offset:], s.asked
+	case b.Offset < s.offset:
+		r.timer.answeredTwice(t)
+		return outOfOrder
+	case b.Offset > s.offset:
+		return outOfOrder
+	}
+	data := append(memory.get(now, len(b.Data)), b.Data...)
+	r.stage = append(r.stage, Staging{Op: s.op, First: s.offset == 0, Data: data, Last: b.Last})
+	s.offset += uint64(len(data))
+	s.skip += len(data)
+	s.done = b.Last
+	if b.Left == 0 {
+		s.cursor, s.skip = bytes.Clone(b.Next), 0
+	}
+	r.progressed(now, m, t)
+	// Only the end of the latest burst that was requested causes another request. Otherwise every
+	// request that was repeated because the network was slow would cause the rest of the snapshot
+	// to be sent once more.
+	if b.Left == 0 && !b.Last && b.From == s.asked {
+		return takenLast
+	}
+	return taken
+}
+
+// continues reports whether the part begins before an offset, and ends after it.
+func (b *SnapshotChunk) continues(offset uint64) bool {
+	return b.Offset < offset && offset-b.Offset < uint64(len(b.Data))
+}
+
+// staged takes the owner's verdict on the snapshot at op, and reports whether a transfer goes on
+// with the entries after it.
+func (r *receiver) staged(op Op, ok bool) bool {
+	switch s := &r.snapshot; {
+	case s.op != op:
+	case !ok:
+		r.dropSnapshot()
+	case s.done:
+		if s.staged = true; r.active() {
+			r.copyAboveSnapshot()
+			return true
+		}
+	}
+	return false
+}
+
+// copyAboveSnapshot continues a transfer with the entries after the complete snapshot.
+func (r *receiver) copyAboveSnapshot() {
+	r.from, r.bodies = r.snapshot.op, nil
+	r.chosen = max(r.chosen, r.from)
+	if r.purpose == Extend {
+		r.need = r.chosen
+	}
+}
+
+// hasSnapshot reports whether the owner holds parts of a snapshot.
+func (r *receiver) hasSnapshot() bool { return r.snapshot.op != 0 }
+
+func (r *receiver) dropSnapshot() {
+	if r.hasSnapshot() {
+		r.snapshot, r.stage, r.unstage = snapshotCopy{}, nil, true
+	}
+}
+
+// collect moves the parts of snapshots to a Ready.
+func (r *receiver) collect(out *Ready) {
+	if r.unstage || r.stage != nil {
+		out.Unstage, out.Stage = out.Unstage || r.unstage, r.stage
+		r.unstage, r.stage = false, nil
+	}
+}
+
+// fetchTimer decides when to repeat a Fetch.
+type fetchTimer struct {
+	askAt Time
+	// delay is how long to wait for more of an answer. It grows if no answer arrives, and if one
+	// arrives twice, which shows that the first was only slow.
+	delay Duration
+	// trip is the time from a request to the first part of its answer, and is added to delay until
+	// then. The answer to a repeated request is ambiguous (Karn's rule). It counts only if a
+	// duplicate follows, which shows that no copy was lost.
+	trip      rtt.Estimate
+	ambiguous Duration // the sample that waits for a duplicate, or 0
+	// copies counts the requests since the last answer, and first is when the first was sent.
+	copies int
+	first  Time
+}
+
+// maxFetchDelay is eight times the first delay, so that lost data is requested again within an
+// election timeout.
+func (t *Timing) maxFetchDelay() Duration { return min(8*t.Retransmit, t.RetransmitMax) }
+
+func (f *fetchTimer) restart(now Time, t *Timing) {
+	f.askAt = now.Add(min(f.trip.Timeout(f.delay), t.maxFetchDelay()))
+}
+
+func (f *fetchTimer) backOff(t *Timing) { f.delay = min(2*f.delay, t.maxFetchDelay()) }
+
+func (f *fetchTimer) asked(now Time) {
+	if f.copies++; f.copies == 1 {
+		f.first = now
+	}
+}
+
+func (f *fetchTimer) answered(now Time, t *Timing) {
+	switch {
+	case f.copies == 1:
+		f.ambiguous = 0
+		f.trip.Add(now.Sub(f.first))
+	case f.copies > 1:
+		f.ambiguous = now.Sub(f.first)
+	}
+	f.copies, f.delay, f.askAt = 0, t.Retransmit, now.Add(t.Retransmit)
+}
+
+func (f *fetchTimer) answeredTwice(t *Timing) {
+	if f.ambiguous > 0 {
+		f.trip.Add(f.ambiguous)
+		f.ambiguous = 0
+	}
+	f.backOff(t)
+}
