@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/cmd/anode/internal/pitr"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -102,7 +102,7 @@ Exit codes:
 
 // backupRun is one run of the command.
 type backupRun struct {
-	*pitr.Backup
+	*backup.Backup
 	cmd    *cobra.Command // for its outputs
 	node   *server.Config
 	reach  config.Client
@@ -128,7 +128,7 @@ func (r *backupRun) begin(cmd *cobra.Command) error {
 		return err
 	}
 	r.node = &node
-	r.Backup, err = pitr.Begin(&node, r.into)
+	r.Backup, err = backup.Begin(&node, r.into)
 	return err
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 )
@@ -62,7 +61,7 @@ Exit codes:
 				}
 			}
 			return withAllKeys(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
-				d := backup.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Progress: progressWriter()}
+				d := dump.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Progress: progressWriter()}
 				if len(args) == 0 {
 					d.Spool = spool.DefaultLimit
 					s, err := d.To(ctx, os.Stdout)

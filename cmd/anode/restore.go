@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +14,6 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/cmd/anode/internal/pitr"
 	"github.com/anodekv/anode/internal/input"
 )
 
@@ -95,9 +93,9 @@ func (r *restoreRun) oneShard() bool { return r.cmd.Flags().Changed("shard") }
 
 // dump restores a dump.
 func (r *restoreRun) dump(path string) error {
-	whole, err := backup.Verify(path)
+	whole, err := dump.VerifyFile(path)
 	if err != nil {
-		return cmp.Or(backup.Identify(path), err)
+		return err
 	}
 	for _, warning := range whole.Unreserved.Warnings() {
 		fmt.Fprintln(os.Stderr, warning)
@@ -109,7 +107,7 @@ func (r *restoreRun) dump(path string) error {
 		fmt.Fprintln(os.Stderr, &i)
 	}
 	return withAllKeys(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
-		to := backup.Restore{DB: db, Path: path, Whole: whole, Timeout: timeout, Resume: r.resume, Progress: progressWriter()}
+		to := dump.Restore{DB: db, Path: path, Whole: whole, Timeout: timeout, Resume: r.resume, Progress: progressWriter()}
 		if r.oneShard() {
 			to.Shard = &r.shard
 		}
@@ -128,13 +126,13 @@ func (r *restoreRun) backup(dir string) error {
 	if err != nil {
 		return err
 	}
-	from, err := pitr.Open(dir)
+	from, err := backup.Open(dir)
 	if err != nil {
 		return err
 	}
 	if !r.check && !r.resume && !r.oneShard() {
 		// The dump can take long, so this is checked now and not only after it.
-		if err := withAllKeys(r.cmd, backup.CheckEmpty); err != nil {
+		if err := withAllKeys(r.cmd, dump.CheckEmpty); err != nil {
 			return err
 		}
 	}
@@ -194,12 +192,12 @@ func parseTime(text string) (t time.Time, err error) {
 	return t, nil
 }
 
-func printRestored(output string, keys uint64, c backup.Counts) error {
+func printRestored(output string, keys uint64, c dump.Counts) error {
 	if output == "json" {
 		return json.NewEncoder(os.Stdout).Encode(struct {
 			Result string `json:"result"`
 			Keys   uint64 `json:"keys"`
-			backup.Counts
+			dump.Counts
 		}{"restored", keys, c})
 	}
 	_, err := fmt.Printf("restored: %d of %d keys written; %d existed already, %d exist with another value and were not changed\n",

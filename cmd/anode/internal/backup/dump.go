@@ -2,152 +2,201 @@ package backup
 
 import (
 	"bufio"
-	"context"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+	"slices"
+	"strings"
 	"time"
 
-	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/cmd/anode/internal/spool"
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// progressKeys is after how many keys the progress is printed.
-const progressKeys = 100_000
-
-// errStalled means that a dump has made no progress for the time that Dump.Timeout allows.
-var errStalled = errors.New("no progress within --timeout")
-
-// Dump copies all keys of a cluster into a file.
-type Dump struct {
-	DB *client.Client // with ReservedKeys
-	// Timeout limits how long the dump may go without progress. Waiting for the output does not
-	// count.
-	Timeout time.Duration
-	// Spool is how many bytes [Dump.To] may read ahead of its output.
-	Spool int
-	// Incomplete includes shards without a leader, as far as a node still has their data.
-	Incomplete bool
-	Progress   io.Writer
-}
-
-// ToFile writes the dump to a new file. The file gets its name when it is complete and synced,
-// and the name is synced, too.
-func (d *Dump) ToFile(ctx context.Context, path string) (s dump.Summary, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
+// Dump writes a dump of the cluster at a time to a new file. The zero time stands for the latest
+// that the backup has for all shards. One shard at a time is in memory. Until the dump is complete,
+// its directory needs room for it twice.
+func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Summary, err error) {
+	begin, end := a.Range()
+	t := txn.Timestamp(end.UnixNano())
+	if begin.After(end) {
+		return s, fmt.Errorf("the backup is not complete yet: one shard begins at %s, and another one ends at %s", begin.Format(timeFormat), end.Format(timeFormat))
+	}
+	asked, then := txn.Timestamp(at.UnixNano()), shifts{}
+	if !at.IsZero() {
+		if t, err = a.commitTime(asked, t, then); err != nil {
+			return s, err
+		}
+	}
+	if t < txn.Timestamp(begin.UnixNano()) || t > txn.Timestamp(end.UnixNano()) {
+		return s, outside(t, begin, end)
+	}
+	parts, err := os.MkdirTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
 	if err != nil {
-		return s, fmt.Errorf("create the dump: %w", err)
-	}
-	s, err = d.To(ctx, f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		// Unlike a rename, a link does not replace a file that was created in the meantime.
-		err = os.Link(f.Name(), path)
-	}
-	if err = errors.Join(err, os.Remove(f.Name())); err != nil {
 		return s, err
 	}
-	// Some directories cannot be synced: those that the user may not read, and those of some
-	// network file systems.
-	err = fsync.Dir(filepath.Dir(path))
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		return s, nil
+	defer func() { err = errors.Join(err, os.RemoveAll(parts)) }()
+	for {
+		late, undecided, err := a.writeParts(parts, t, then, progress)
+		switch {
+		case err != nil:
+			return s, err
+		case undecided == 0 && !at.IsZero():
+			return a.merge(parts, late, asked, path)
+		case undecided == 0:
+			return a.merge(parts, late, t, path)
+		case !at.IsZero():
+			return s, outside(t, begin, timeOf(undecided-1))
+		}
+		t = undecided - 1
+	}
+}
+
+func outside(t txn.Timestamp, begin, end time.Time) error {
+	return fmt.Errorf("%s is outside of the backup, which has all times from %s to %s", formatTime(t), begin.Format(timeFormat), end.Format(timeFormat))
+}
+
+const timeFormat = time.RFC3339Nano
+
+func formatTime(t txn.Timestamp) string { return timeOf(t).Format(timeFormat) }
+
+// also returns an error that lists what may be the reason of another one, or nothing.
+func also(reasons []error) error {
+	var b strings.Builder
+	for _, err := range reasons {
+		fmt.Fprintf(&b, "\nNote: %v", err)
+	}
+	return errors.New(b.String())
+}
+
+// writeParts writes the keys of each shard to a file of its own. It returns what has to be written
+// over them, or the time of the first vote whose outcome is not in the backup.
+func (a *Archive) writeParts(dir string, at txn.Timestamp, then shifts, progress io.Writer) (late []txn.Write, undecided txn.Timestamp, err error) {
+	for i := range a.replicas {
+		id := shard.ID(i)
+		fmt.Fprintf(progress, "reading %v of %d at %s\n", id, len(a.replicas), formatTime(at))
+		writes, first, err := a.replayShard(id, at, then, func(state *participant.Reader) error {
+			return a.writePart(partPath(dir, id), state, at, then.of(id, state))
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+		if first > 0 && (undecided == 0 || first < undecided) {
+			undecided = first
+		}
+		late = append(late, writes...)
+	}
+	return late, undecided, nil
+}
+
+func partPath(dir string, id shard.ID) string { return filepath.Join(dir, fmt.Sprint(uint32(id))) }
+
+func (a *Archive) writePart(path string, state *participant.Reader, at, shift txn.Timestamp) error {
+	_, err := a.create(path, at, func(w *dump.Writer) error {
+		for key, v := range state.Store().Walk(nil, nil, at, false) {
+			if v.Deleted || dump.Omits(key) {
+				continue
+			}
+			if v.Steady != 0 {
+				v.Expires = max(txn.Expiry(-v.Steady).Time(shift), 1)
+			}
+			if err := w.AddExpiring(key, v.Value, v.Expires); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+func (a *Archive) create(path string, at txn.Timestamp, fill func(*dump.Writer) error) (s dump.Summary, err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return s, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	return dump.Write(f, dump.Head{Cluster: a.info.Cluster, Shards: a.info.Shards, Time: int64(at)}, fill)
+}
+
+// merge joins the parts, which are in the order of keys, into one dump. The late writes replace
+// what the parts have.
+func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path string) (dump.Summary, error) {
+	slices.SortFunc(late, func(x, y txn.Write) int { return bytes.Compare(x.Key, y.Key) })
+	sources := []*source{{next: func() (w txn.Write, err error) {
+		if len(late) == 0 {
+			return w, io.EOF
+		}
+		w, late = late[0], late[1:]
+		return w, nil
+	}}}
+	for i := range a.replicas {
+		f, err := os.Open(partPath(dir, shard.ID(i)))
+		if err != nil {
+			return dump.Summary{}, err
+		}
+		defer f.Close()
+		r, err := dump.NewReader(bufio.NewReaderSize(f, 1<<18))
+		if err != nil {
+			return dump.Summary{}, err
+		}
+		sources = append(sources, &source{next: func() (w txn.Write, err error) {
+			w.Key, w.Value, err = r.Next()
+			w.Expiry = txn.Expiry(r.Expires())
+			return w, err
+		}})
+	}
+	s, err := a.create(path, at, func(w *dump.Writer) error { return merge(sources, w) })
+	if err != nil {
+		err = errors.Join(err, os.Remove(path))
 	}
 	return s, err
 }
 
-// To writes the dump to a stream.
-func (d *Dump) To(ctx context.Context, stream io.Writer) (s dump.Summary, err error) {
-	var copies []client.Copy
-	if d.Incomplete {
-		if copies, err = d.DB.Copies(ctx); err != nil {
-			return s, err
-		}
-	}
-	ahead := spool.New(ctx, stream, d.Spool)
-	defer ahead.Discard()
-	if s, err = d.write(ctx, copies, ahead); errors.Is(err, client.ErrTooOld) && ahead.Waited() > time.Second {
-		return s, fmt.Errorf("the output is too slow: the dump has waited %v for it, and the shards keep old versions for 30 s at most: %w\n"+
-			"Hint: dump to a file on a fast disk, and pass that on", ahead.Waited().Round(time.Second), client.ErrTooOld)
-	} else if err != nil {
-		return s, err
-	}
-	return s, ahead.Close()
+// source is a list of writes in the order of keys. The key of the first one is nil at the end.
+// Their expiries are absolute times.
+type source struct {
+	first txn.Write
+	next  func() (txn.Write, error)
 }
 
-// untimed stops the timer of a dump's progress while it writes.
-type untimed struct {
-	out     io.Writer
-	stalled *time.Timer
-	timeout time.Duration
-}
-
-func (u untimed) Write(p []byte) (int, error) {
-	u.stalled.Stop()
-	defer u.stalled.Reset(u.timeout)
-	return u.out.Write(p)
-}
-
-func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer) (s dump.Summary, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(d.Timeout, func() { cancel(errStalled) })
-	defer stalled.Stop()
-	snapshot, err := d.DB.SnapshotWith(ctx, copies)
-	if err != nil {
-		return s, explain(ctx, err)
+// advance goes to the next write if the first one has a certain key.
+func (s *source) advance(key []byte) (err error) {
+	if !bytes.Equal(s.first.Key, key) {
+		return nil
 	}
-	out := bufio.NewWriterSize(untimed{stream, stalled, d.Timeout}, 1<<20)
-	head := dump.Head{Cluster: d.DB.Cluster(), Shards: d.DB.Shards(), Time: snapshot.Time().UnixNano()}
-	for _, c := range copies {
-		head.Incomplete = append(head.Incomplete, dump.Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()})
-	}
-	w, err := dump.NewWriter(out, head)
-	if err != nil {
-		return s, err
-	}
-	n := 0
-	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{Start: "\x00"}) {
-		if err != nil {
-			return s, explain(ctx, err)
-		}
-		if dump.Omits([]byte(pair.Key)) {
-			continue
-		}
-		var expires txn.Timestamp
-		if !pair.Expires.IsZero() {
-			expires = txn.Timestamp(pair.Expires.UnixNano())
-		}
-		if err := w.AddExpiring([]byte(pair.Key), pair.Value, expires); err != nil {
-			return s, err
-		}
-		stalled.Reset(d.Timeout)
-		if n++; n%progressKeys == 0 {
-			fmt.Fprintf(d.Progress, "%d keys\n", n)
-		}
-	}
-	if s, err = w.Close(); err != nil {
-		return s, err
-	}
-	return s, out.Flush()
-}
-
-// explain adds why the context has ended, and what the user can do.
-func explain(ctx context.Context, err error) error {
-	switch {
-	case errors.Is(context.Cause(ctx), errStalled):
-		return fmt.Errorf("%w: %w\nHint: if a shard has no leader, --incomplete dumps what a node still has of it", errStalled, err)
-	case errors.Is(err, client.ErrTooOld):
-		return fmt.Errorf("the dump took longer than the shards keep old versions: %w\nHint: repeat it when there are fewer writes", err)
+	if s.first, err = s.next(); errors.Is(err, io.EOF) {
+		s.first, err = txn.Write{}, nil
 	}
 	return err
+}
+
+// merge writes what the sources have. Of several writes with the same key, the one of the first
+// source counts.
+func merge(sources []*source, w *dump.Writer) error {
+	for key := []byte(nil); ; {
+		var next *source
+		for _, s := range sources {
+			if err := s.advance(key); err != nil {
+				return err
+			}
+			if s.first.Key != nil && (next == nil || bytes.Compare(s.first.Key, next.first.Key) < 0) {
+				next = s
+			}
+		}
+		if next == nil {
+			return nil
+		}
+		key = next.first.Key
+		if next.first.Delete {
+			continue
+		}
+		if err := w.AddExpiring(key, next.first.Value, txn.Timestamp(next.first.Expiry)); err != nil {
+			return err
+		}
+	}
 }

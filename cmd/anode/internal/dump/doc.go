@@ -1,5 +1,5 @@
-// Package dump reads and writes dumps. A dump has all keys and values of a cluster at one point in
-// time.
+// Package dump writes and restores dumps. A dump has all keys and values of a cluster at one point
+// in time.
 //
 // A file is a sequence of frames:
 //

@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
@@ -26,6 +27,22 @@ type Writer struct {
 	bytes   int             // of the block
 	last    []byte
 	buf     []byte
+}
+
+// Write writes a whole dump, with the pairs that fill adds.
+func Write(to io.Writer, h Head, fill func(*Writer) error) (s Summary, err error) {
+	out := bufio.NewWriterSize(to, 1<<20)
+	w, err := NewWriter(out, h)
+	if err != nil {
+		return s, err
+	}
+	if err := fill(w); err != nil {
+		return s, err
+	}
+	if s, err = w.Close(); err != nil {
+		return s, err
+	}
+	return s, out.Flush()
 }
 
 // NewWriter writes the head. It sets the fields Magic and Version.

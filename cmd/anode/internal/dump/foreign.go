@@ -1,4 +1,4 @@
-package backup
+package dump
 
 import (
 	"fmt"
@@ -27,23 +27,18 @@ var foreignFiles = []struct {
 	{0, "dumped: ", "has only the summary that 'anode dump FILE' prints: the dump is in FILE"},
 }
 
-// Identify returns an error that says what a file is, if it is of a known kind and no dump.
-func Identify(path string) error {
-	f, err := open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	head, err := io.ReadAll(io.LimitReader(f, 512))
+// identify returns an error that says what a file is, if it is of a known kind and no dump.
+func identify(f io.ReaderAt) error {
+	head, err := io.ReadAll(io.NewSectionReader(f, 0, 512))
 	if err != nil {
 		return err
 	}
 	if len(head) == 0 {
-		return fmt.Errorf("%s: not a complete dump: this file is empty; nothing was written", path)
+		return damaged("this file is empty")
 	}
 	for _, kind := range foreignFiles {
 		if len(head) > kind.offset && strings.HasPrefix(string(head[kind.offset:]), kind.magic) {
-			return fmt.Errorf("%s: this file %s; nothing was written", path, kind.what)
+			return fmt.Errorf("this file %s", kind.what)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package pitr
+package backup
 
 import (
 	"errors"

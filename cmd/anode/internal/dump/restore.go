@@ -1,4 +1,4 @@
-package backup
+package dump
 
 import (
 	"bytes"
@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/cmd/anode/internal/dump"
 )
 
 const (
@@ -34,9 +33,9 @@ const (
 // Restore writes the keys of a dump into a cluster.
 type Restore struct {
 	DB *client.Client // with ReservedKeys
-	// Path is the file, and Whole its summary as [Verify] has returned it.
+	// Path is the file, and Whole its summary as [VerifyFile] has returned it.
 	Path  string
-	Whole dump.Summary
+	Whole Summary
 	// Timeout limits each transaction.
 	Timeout time.Duration
 	// Shard, if set, limits the restore to the missing keys of one shard.
@@ -59,15 +58,15 @@ type Counts struct {
 
 func (c *Counts) total() uint64 { return c.Written + c.Same + c.Left + c.Expired }
 
-// Verify reads a whole dump and checks it.
-func Verify(path string) (whole dump.Summary, err error) {
+// VerifyFile reads a whole dump and checks it. If the file is something else, the error says what.
+func VerifyFile(path string) (whole Summary, err error) {
 	f, err := open(path)
 	if err != nil {
 		return whole, err
 	}
 	defer f.Close()
-	if whole, err = dump.Verify(f); err != nil {
-		return whole, fmt.Errorf("%s: %w; nothing was written", path, err)
+	if whole, err = Verify(f); err != nil {
+		return whole, fmt.Errorf("%s: %w; nothing was written", path, cmp.Or(identify(f), err))
 	}
 	return whole, nil
 }
@@ -91,7 +90,7 @@ func (r *Restore) Run(ctx context.Context) (Counts, error) {
 	if err := r.check(ctx); err != nil {
 		return Counts{}, err
 	}
-	w := &writer{Restore: r, batches: make([]batch, r.DB.Shards())}
+	w := &restorer{Restore: r, batches: make([]batch, r.DB.Shards())}
 	w.batchBytes = max(1, min(batchBytes, pendingBytes/len(w.batches)))
 	err := w.pass(ctx)
 	if err == nil && w.skipped {
@@ -123,7 +122,7 @@ func (r *Restore) check(ctx context.Context) error {
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	pairs, err := db.Scan(ctx, client.ScanOptions{Start: dump.Escaped, Limit: 1})
+	pairs, err := db.Scan(ctx, client.ScanOptions{Start: Escaped, Limit: 1})
 	if err == nil && len(pairs) > 0 {
 		err = fmt.Errorf("the cluster is not empty: it has the key %.64q; nothing was written\n"+
 			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", pairs[0].Key)
@@ -131,7 +130,7 @@ func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) e
 	if err != nil {
 		return err
 	}
-	pairs, err = db.Scan(ctx, client.ScanOptions{Start: dump.Owners, End: dump.Elements + "\xff", Limit: 1})
+	pairs, err = db.Scan(ctx, client.ScanOptions{Start: Owners, End: Elements + "\xff", Limit: 1})
 	if err == nil && len(pairs) > 0 {
 		err = errors.New("the cluster is not empty: it has elements of deleted Redis keys; nothing was written\n" +
 			"Hint: a running Redis server deletes them; try again later")
@@ -165,8 +164,8 @@ func (e conflictError) Error() string {
 	return fmt.Sprintf("key %.64q has another value than in the dump", e.key)
 }
 
-// writer collects the keys of a dump in batches, one for each shard, and writes them.
-type writer struct {
+// restorer collects the keys of a dump in batches, one for each shard, and writes them.
+type restorer struct {
 	*Restore
 	batches    []batch
 	batchBytes int
@@ -182,7 +181,7 @@ type batch struct {
 }
 
 // pass reads the file once, and waits until its keys are written.
-func (w *writer) pass(ctx context.Context) error {
+func (w *restorer) pass(ctx context.Context) error {
 	f, err := open(w.Path)
 	if err != nil {
 		return err
@@ -196,8 +195,8 @@ func (w *writer) pass(ctx context.Context) error {
 }
 
 // read reads the file and hands the batches to the workers.
-func (w *writer) read(ctx context.Context, f io.Reader) error {
-	in, err := dump.NewReader(f)
+func (w *restorer) read(ctx context.Context, f io.Reader) error {
+	in, err := NewReader(f)
 	if err != nil {
 		return err
 	}
@@ -230,12 +229,12 @@ func (w *writer) read(ctx context.Context, f io.Reader) error {
 	return nil
 }
 
-func (w *writer) add(ctx context.Context, p client.Pair) {
+func (w *restorer) add(ctx context.Context, p client.Pair) {
 	id := w.DB.ShardOf(p.Key)
 	if w.Shard != nil && id != *w.Shard {
 		return
 	}
-	if strings.HasPrefix(p.Key, dump.Owners) != w.owners {
+	if strings.HasPrefix(p.Key, Owners) != w.owners {
 		w.skipped = true
 		return
 	}
@@ -248,7 +247,7 @@ func (w *writer) add(ctx context.Context, p client.Pair) {
 }
 
 // send hands a batch to a worker. It blocks while all workers are busy.
-func (w *writer) send(ctx context.Context, b *batch) {
+func (w *restorer) send(ctx context.Context, b *batch) {
 	if pairs := b.pairs; len(pairs) > 0 {
 		w.workers.Go(func() error { return w.write(ctx, pairs) })
 	}
@@ -256,7 +255,7 @@ func (w *writer) send(ctx context.Context, b *batch) {
 }
 
 // write writes a batch in one transaction, and tries again if that can help.
-func (w *writer) write(ctx context.Context, pairs []client.Pair) error {
+func (w *restorer) write(ctx context.Context, pairs []client.Pair) error {
 	for try := 1; ; try++ {
 		counts, err := w.writeOnce(ctx, pairs)
 		if err == nil {
@@ -275,7 +274,7 @@ func (w *writer) write(ctx context.Context, pairs []client.Pair) error {
 	}
 }
 
-func (w *writer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, error) {
+func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
 	keys := make([]string, len(pairs))

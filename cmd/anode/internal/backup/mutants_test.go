@@ -1,6 +1,6 @@
 //go:build mutants
 
-package pitr
+package backup
 
 import (
 	"testing"
