@@ -95,7 +95,7 @@ func number(x reflect.Value) float64 {
 		}
 		return 0
 	case x.Type() == reflect.TypeFor[wire.Duration]():
-		return float64(x.Int()) / float64(wire.Second)
+		return seconds(wire.Duration(x.Int()))
 	case x.Kind() == reflect.Slice:
 		return float64(x.Len())
 	case x.Kind() == reflect.Bool:

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -127,7 +128,7 @@ func (c *Config) setDefaults() error {
 		c.FeatureLevel = participant.NewestLevel
 	}
 	if c.MemoryLimit == 0 {
-		c.MemoryLimit = c.defaultMemoryLimit()
+		c.MemoryLimit = process.Limit(c.nodesHere())
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
 
 	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard"
@@ -19,10 +18,9 @@ var ErrDataDirInUse = errors.New("the data directory is in use")
 // dataDir is the data directory of a node, with a promise file for each of its replicas. It is
 // locked, and the files stay open, until the node has stopped.
 type dataDir struct {
-	path    string
-	dir     *opendir.Dir
-	files   []*replica.PromiseFile
-	closing sync.Once
+	path  string
+	dir   *opendir.Dir
+	files []*replica.PromiseFile
 }
 
 func openDataDir(path string) (*dataDir, error) {
@@ -43,17 +41,15 @@ func (d *dataDir) disk(s shard.ReplicaRef) replica.Disk {
 	return f
 }
 
-// close unlocks the directory. No replica may run any more.
+// close unlocks the directory, once. No replica may run any more.
 func (d *dataDir) close() {
 	if d == nil {
 		return
 	}
-	d.closing.Do(func() {
-		for _, f := range d.files {
-			f.Close()
-		}
-		d.dir.Close()
-	})
+	for _, f := range d.files {
+		f.Close()
+	}
+	d.dir.Close()
 }
 
 // diskFails reports that a replica waits for its disk, or with nil that it no longer does.

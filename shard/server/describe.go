@@ -3,12 +3,12 @@ package server
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
@@ -30,23 +30,19 @@ func (n *Node) commit() string {
 
 // Describe returns the status of the node and of all its replicas, as the admin endpoint shows it.
 func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
-	var problems []admin.Problem
-	var asked sync.WaitGroup // at the same time, because a replica that does not answer uses up all of the time
-	asked.Go(func() { problems = n.Problems(ctx) })
-	replicas := n.Status(ctx)
-	asked.Wait()
+	state, problems := n.examine(ctx)
 	out := admin.NodeStatus{
-		Node: n.cfg.Name, Cluster: n.cfg.Topology.Cluster, Durability: n.cfg.Durability.String(),
+		Node: n.cfg.Name, Cluster: n.cfg.Topology.Cluster, Durability: state.Durability,
 		Commit: n.commit(), Problems: problems, Replicas: []admin.ReplicaStatus{},
-		Discovery: n.Discovery(), Offload: n.Offload(),
-		Memory: admin.MemoryStatus{Limit: n.memory.limit, Data: n.memory.taken.Load(), DataLimit: n.memory.data},
+		Discovery: n.Discovery(), Offload: state.Offload,
+		Memory: admin.MemoryStatus{Limit: n.memory.Limit, Data: n.memory.Taken(), DataLimit: n.memory.Data},
 	}
 	out.Normal = admin.Ready(out.Problems)
 	if number := n.Founding(); number != 0 {
 		out.Founding = fmt.Sprintf("%016x", number)
 	}
-	for i := range replicas {
-		s := &replicas[i]
+	for i := range state.Replicas {
+		s := &state.Replicas[i]
 		one := n.describe(s)
 		one.Losses = n.hosted[i].losses.describe()
 		for i := range out.Problems {
@@ -60,7 +56,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 }
 
 // describe returns the status of one replica.
-func (n *Node) describe(s *ReplicaState) admin.ReplicaStatus {
+func (n *Node) describe(s *health.Replica) admin.ReplicaStatus {
 	out := admin.ReplicaStatus{Shard: s.Group, Replica: s.Replica}
 	if s.Err != nil {
 		out.Error = s.Err.Error()
@@ -71,55 +67,43 @@ func (n *Node) describe(s *ReplicaState) admin.ReplicaStatus {
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
 	if s.Presence.Led {
-		out.Leader = n.members(s.Group)[s.Presence.Leader]
+		out.Leader = s.Members[s.Presence.Leader]
 	}
 	if s.Lost {
 		out.Decide = n.deciding()
 	}
-	out.MembersMissing, out.OtherLayout, out.TCPBlocked = s.missing(), n.disagreeing(s), n.blockedNodes(s)
-	out.Log = admin.LogStatus{Base: s.op(s.Base), Applied: s.op(s.Applied), Chosen: s.op(s.Chosen), Last: s.op(s.Last),
+	if s.Role.Serving { // only a leader knows
+		out.MembersMissing = len(s.Missing())
+	}
+	for r, member := range s.Members {
+		if s.OtherLayout[r] {
+			out.OtherLayout = append(out.OtherLayout, member)
+		}
+	}
+	for _, a := range s.Transport.Stream.Blocked {
+		out.TCPBlocked = append(out.TCPBlocked, n.nodeAt(a))
+	}
+	// Ops count from the start of the generation. If the log has not begun in it yet, they are 0.
+	op := func(o wire.Op) uint64 { return uint64(max(o, s.Epoch.Base()) - s.Epoch.Base()) }
+	out.Log = admin.LogStatus{Base: op(s.Base), Applied: op(s.Applied), Chosen: op(s.Chosen), Last: op(s.Last),
 		Bytes: s.LogBytes, Throttled: s.Throttled}
 	out.Hash, out.Journal = fmt.Sprintf("%016x", s.Hash), s.Journal
 	out.Store, out.Transactions, out.Reads, out.Snapshots = s.Transactions.Store, s.Transactions, s.Reads, s.Snapshots
 	out.Requests = admin.RequestsStatus{Traffic: s.Traffic, Refused: refused(&s.Traffic)}
-	out.Frames = admin.FramesStatus{Counters: s.Counters, Malformed: byReason(&s.Counters.BadFrames)}
-	out.Transport, out.Offload, out.Ignored = s.Transport, s.Offload, ignored(&s.Ignored)
+	out.Frames = admin.FramesStatus{Counters: s.Counters, Malformed: byReason[transport.Reject](s.Counters.BadFrames[:])}
+	out.Transport, out.Offload, out.Ignored = s.Transport, s.Offload, byReason[paxos.Reason](s.Ignored[:])
 	return out
 }
 
-// missing counts the members that do not take part, as far as a leader knows.
-func (s *ReplicaState) missing() (n int) {
-	for r := range s.Presence.Members {
-		if s.Role.Serving && s.Presence.Members[r].State != paxos.MemberPresent {
-			n++
-		}
-	}
-	return n
-}
-
-// op counts an op from the start of the generation. If the log has not begun in it yet, that is 0.
-func (s *ReplicaState) op(o wire.Op) uint64 {
-	if base := s.Epoch.Base(); o > base {
-		return uint64(o - base)
-	}
-	return 0
-}
-
-func byReason(counts *[transport.Rejects]uint64) map[string]uint64 {
+// byReason returns the counts that are not 0, by the names of their indexes.
+func byReason[Reason interface {
+	~uint8
+	fmt.Stringer
+}](counts []uint64) map[string]uint64 {
 	out := map[string]uint64{}
 	for reason, n := range counts {
 		if n > 0 {
-			out[admin.Label(transport.Reject(reason).String())] = n
-		}
-	}
-	return out
-}
-
-func ignored(counts *paxos.Ignored) map[string]uint64 {
-	out := map[string]uint64{}
-	for reason, n := range counts {
-		if n > 0 {
-			out[admin.Label(paxos.Reason(reason).String())] = n
+			out[admin.Label(Reason(reason).String())] = n
 		}
 	}
 	return out

@@ -197,9 +197,6 @@ func (t tellingDisk) Save(p paxos.Promise) error {
 	return err
 }
 
-// pastKeeper is an engine that is told what other nodes know about its shard.
-type pastKeeper interface{ SetPast(paxos.Past) }
-
 // told is what a replica knows of the other nodes.
 type told struct {
 	past    paxos.Past
@@ -239,8 +236,6 @@ func (n *Node) tell(run context.Context, s *hosted, past paxos.Past) error {
 	defer cancel()
 	return s.do(ctx, func(r *replica.Replica) {
 		r.Locate(n.partners())
-		if e, ok := r.Engine().(pastKeeper); ok {
-			e.SetPast(past)
-		}
+		engineOf(r).SetPast(past)
 	})
 }

@@ -29,15 +29,6 @@ func readNews(f *wire.Frame) (got news) {
 	return got
 }
 
-// peer is what another node has said in its last answer.
-type peer struct {
-	// disk, digest and layout are those of its news, and 0 if it runs an earlier version.
-	disk, digest, layout uint64
-	answeredAt           time.Time
-	// foreignAt is when it last had another founding number than this node.
-	foreignAt time.Time
-}
-
 // newsFor returns the body of a frame for a node that has a digest, or 0 if that is not known.
 func (d *discovery) newsFor(theirs uint64) (body []byte) {
 	d.facts.read(func(known *directory.Directory, digest uint64) {
@@ -59,7 +50,7 @@ func (d *discovery) merge(got *news) {
 
 // differs reports whether a node of this founding and layout answers, and has other facts.
 func (d *discovery) differs(i int) (differs bool) {
-	if d.peers[i].digest == 0 || d.missed[i] > someMissed || d.founding.others[i].number != d.founding.number {
+	if d.peers[i].digest == 0 || d.peers[i].missed > someMissed || d.founding.others[i].number != d.founding.number {
 		return false
 	}
 	d.facts.read(func(known *directory.Directory, digest uint64) {

@@ -56,13 +56,10 @@ type discovery struct {
 	founding   *founding
 	peers      []peer // by node
 	oldFounder oldFounder
-	unnumbered bool        // another node has reported [facts.unnumbered]
-	askedAt    time.Time   // when others were asked last
-	published  bool        // the number was sent to founded
-	askAt      time.Time   // when others are to be asked again
-	missed     []int       // questions since the last answer, by node
-	rejected   []rejected  // by node
-	heard      []time.Time // when each node last sent a valid frame; at first, when this one started
+	unnumbered bool      // another node has reported [facts.unnumbered]
+	askedAt    time.Time // when others were asked last
+	published  bool      // the number was sent to founded
+	askAt      time.Time // when others are to be asked again
 	counters   admin.DiscoveryStatus
 	badFrames  [transport.Rejects]uint64
 }
@@ -85,9 +82,8 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 			d.founder = min(d.founder, other.Name)
 		}
 	}
-	d.missed, d.rejected = make([]int, len(d.nodes)), make([]rejected, len(d.nodes))
-	d.heard = slices.Repeat([]time.Time{time.Now()}, len(d.nodes))
-	d.peers, d.openedAt = make([]peer, len(d.nodes)), time.Now()
+	d.openedAt = time.Now()
+	d.peers = slices.Repeat([]peer{{heard: d.openedAt}}, len(d.nodes))
 	d.founding = newFounding(number, d.founder == self.Name, len(d.nodes), drawNumber)
 	if d.founding.number != number { // there is no other node
 		d.beginDirectory(true)
@@ -212,7 +208,7 @@ func (n *Node) Discovery() admin.DiscoveryStatus {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	out := d.counters
-	out.Rejected = byReason(&d.badFrames)
+	out.Rejected = byReason[transport.Reject](d.badFrames[:])
 	out.Tunnels = d.gateway.Stats()
 	return out
 }

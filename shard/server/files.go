@@ -248,7 +248,7 @@ func (n *Node) awaitFiles(ctx context.Context, report func(string)) {
 		}
 		time.Sleep(stopPoll)
 	}
-	for _, p := range n.problems.open() {
+	for _, p := range n.problems.Open() {
 		if p.Cause == admin.CauseDisk && p.Shard == nil && p.Severity == admin.Failure {
 			n.cfg.Log.Error("the node stops, and its next start may not find its data",
 				"cause", p.Cause, "problem", p.Text)

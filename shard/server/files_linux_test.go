@@ -60,9 +60,9 @@ func (n loneNode) must(errs ...error) {
 // reports waits for a problem with a text.
 func (n loneNode) reports(text string) {
 	n.t.Helper()
-	for !strings.Contains(fmt.Sprint(n.problems.open()), text) {
+	for !strings.Contains(fmt.Sprint(n.problems.Open()), text) {
 		if n.ctx.Err() != nil {
-			n.t.Fatalf("no problem says %q: %v", text, n.problems.open())
+			n.t.Fatalf("no problem says %q: %v", text, n.problems.Open())
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

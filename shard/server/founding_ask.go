@@ -65,7 +65,7 @@ func (d *discovery) ask(now time.Time) time.Duration {
 		if d.differs(i) {
 			wait = foundingEvery
 		}
-		if d.missed[i]++; f.number == 0 && d.missed[i] > manyMissed {
+		if d.peers[i].missed++; f.number == 0 && d.peers[i].missed > manyMissed {
 			f.silent(i)
 		}
 		if to := d.addr(d.nodes[i]); to.IsValid() {
@@ -107,7 +107,7 @@ func (d *discovery) answerNode(from wire.Addr, question *wire.Frame) wire.Frame 
 	if got.Digest != 0 {
 		reply.Body = d.newsFor(got.Digest)
 	}
-	if got.Disk != d.peers[i].disk || d.missed[i] > 1 {
+	if got.Disk != d.peers[i].disk || d.peers[i].missed > 1 {
 		d.askSoon() // the node is back, perhaps with another data directory
 	}
 	return reply
@@ -123,7 +123,7 @@ func (d *discovery) learn(reply *wire.Frame) {
 		return
 	}
 	got, p := readNews(reply), &d.peers[who]
-	d.missed[who] = 0
+	p.missed = 0
 	p.disk, p.digest, p.layout, p.answeredAt = got.Disk, got.Digest, got.Directory.Layout, time.Now()
 	if d.nodes[who].Name == d.founder && d.oldFounder.run != reply.View {
 		d.oldFounder = oldFounder{run: reply.View}
@@ -145,7 +145,7 @@ func (d *discovery) learn(reply *wire.Frame) {
 // allBlank reports whether all other nodes answer, and know no number.
 func (d *discovery) allBlank() bool {
 	for i := range d.peers {
-		if d.peers[i].answeredAt.IsZero() || d.missed[i] > someMissed || d.founding.others[i].number != 0 {
+		if d.peers[i].answeredAt.IsZero() || d.peers[i].missed > someMissed || d.founding.others[i].number != 0 {
 			return false
 		}
 	}
@@ -227,7 +227,7 @@ func (n *Node) reportFounding(d *discovery) {
 	}
 	var silent []string
 	for i, other := range d.nodes {
-		if d.missed[i] > someMissed && !d.rejects(i) {
+		if d.peers[i].missed > someMissed && !d.peers[i].rejected.Lasts(time.Now()) {
 			silent = append(silent, other.Name)
 		}
 	}

@@ -129,21 +129,3 @@ func (d *discovery) rivals() string {
 	slices.Sort(all)
 	return strings.Join(all, " against ")
 }
-
-// withoutSymptoms removes the problems that only follow from another founding. Its frames look as
-// if they had another key, and its replicas as if they were silent.
-func (n *Node) withoutSymptoms(all []admin.Problem) []admin.Problem {
-	d := n.discovery.Load()
-	if d == nil {
-		return all
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for i, other := range d.nodes {
-		lately := time.Since(d.peers[i].foreignAt) < rejectionTime+answerValidity && !d.rejects(i)
-		all = slices.DeleteFunc(all, func(p admin.Problem) bool {
-			return p.Member == other.Name && (p.Cause == admin.CauseWrongKey && lately || p.Cause == admin.CauseSilent && d.foreign(i))
-		})
-	}
-	return all
-}

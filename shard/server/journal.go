@@ -15,10 +15,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
@@ -73,6 +76,8 @@ const (
 	// RingDir is the file system in memory for the newest entries, with [Async]. It survives
 	// processes, and containers if the host's is mounted there.
 	RingDir = "/dev/shm"
+	// ringPrefix is how the paths of these files begin.
+	ringPrefix = RingDir + "/anode-"
 	// RingBytes is how much memory each replica takes for them.
 	RingBytes = 16 << 20
 	// DefaultLossWindow is the default of Config.LossWindow.
@@ -80,8 +85,6 @@ const (
 	// windowShare is the part of the loss window for which entries may wait before they are written
 	// to disk. The rest is for the disk.
 	windowShare = 4
-	// unsyncedLimit is for how long writes may wait for the disk before that is a problem.
-	unsyncedLimit = time.Second
 	// settleTime is how long replicas may take to elect a leader after they have loaded their data,
 	// before the node turns to other work.
 	settleTime = 3 * time.Second
@@ -105,12 +108,12 @@ func JournalDir(dataDir string, id shard.ID) string {
 // loadReplicas starts the replicas, which load their data first. As many load at the same time as
 // the process has processors.
 func (n *Node) loadReplicas(run context.Context) error {
-	n.loading.Store(true)
+	n.memory.Loading.Store(true)
 	saved := int64(0)
 	for _, s := range n.hosted {
 		saved += journal.CheckpointBytes(JournalDir(n.cfg.DataDir, s.Group))
 	}
-	growHeap(int(saved * heapPerSaved))
+	process.GrowHeap(int(saved * heapPerSaved))
 	errs := make([]error, len(n.hosted))
 	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
 	var all sync.WaitGroup
@@ -124,7 +127,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 		})
 	}
 	all.Wait()
-	time.AfterFunc(settleTime, func() { n.loading.Store(false) })
+	time.AfterFunc(settleTime, func() { n.memory.Loading.Store(false) })
 	return errors.Join(errs...)
 }
 
@@ -178,7 +181,7 @@ func (n *Node) removeAbandoned() {
 	if n.cfg.Durability != Async {
 		return
 	}
-	for _, path := range journal.RemoveAbandoned(filepath.Join(RingDir, "anode-*")) {
+	for _, path := range journal.RemoveAbandoned(ringPrefix + "*") {
 		n.cfg.Log.Info("removed the shared memory of a replica whose data directory was deleted",
 			"path", path)
 	}
@@ -224,27 +227,6 @@ func (s *hosted) describeJournal() admin.JournalStatus {
 	return out
 }
 
-// diagnoseJournal reports a disk that cannot follow the writes.
-func (n *Node) diagnoseJournal(s *report) admin.Problem {
-	age, limit := time.Duration(s.journal.Unsynced), unsyncedLimit
-	if n.cfg.Durability == Async {
-		limit = max(limit, n.cfg.LossWindow)
-	}
-	if age < limit {
-		return admin.Problem{}
-	}
-	effect, severity := "the shard depends on the disks of the other members", admin.Warning
-	if s.waits {
-		severity, effect = admin.Failure, "the replica pauses until the disk has them"
-	}
-	p := s.problem(admin.CauseUnsynced, severity, "the disk does not keep up: writes wait for %s for more than %v, and %s", n.cfg.DataDir, limit, effect)
-	if s.journal.LastFailure != "" {
-		p.Text += "; the last failure was: " + s.journal.LastFailure
-	}
-	p.Since, p.Resolved = time.Now().Add(-age).Round(time.Millisecond), "the disk has caught up"
-	return p
-}
-
 // shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(place shard.ReplicaRef) participant.Config {
 	return participant.Config{Group: wire.GroupID(place.Group), Map: n.cfg.Topology.Map, HistoryBytes: n.cfg.WatchHistory}
@@ -253,14 +235,7 @@ func (n *Node) shardConfig(place shard.ReplicaRef) participant.Config {
 // writeCheckpoints writes checkpoints, one at a time, until the context ends. Those that repair a
 // journal come first.
 func (n *Node) writeCheckpoints(run context.Context) {
-	tick := time.NewTicker(checkpointEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-run.Done():
-			return
-		case <-tick.C:
-		}
+	for tick := time.Tick(checkpointEvery); wait.For(run, tick); {
 		for rest := slices.Clone(n.hosted); len(rest) > 0; {
 			i := max(0, slices.IndexFunc(rest, (*hosted).needsRepair))
 			s := rest[i]
@@ -280,8 +255,8 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 	var failed error
 	rest := time.Duration(checkpointRest)
 	err := s.do(run, func(r *replica.Replica) {
-		e, ok := r.Engine().(*multipaxos.Engine)
-		if !ok || !s.journal.CheckpointDue(e.DataBytes()) {
+		e := engineOf(r)
+		if !s.journal.CheckpointDue(e.DataBytes()) {
 			return
 		}
 		if !s.journal.Complete() {
@@ -297,7 +272,7 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 		}
 	})
 	if err != nil { // the function may still run, so its results must not be read
-		if errors.Is(err, errNotStarted) {
+		if errors.Is(err, health.ErrNotStarted) {
 			return nil // later
 		}
 		return err
@@ -337,11 +312,9 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 		if file.Behind() || slices.ContainsFunc(n.hosted, (*hosted).needsRepair) {
 			continue
 		}
-		select {
-		case <-run.Done():
+		if !wait.Sleep(run, rest*time.Since(began)) {
 			file.Abort()
 			return run.Err()
-		case <-time.After(rest * time.Since(began)):
 		}
 	}
 	return file.Commit()

@@ -15,16 +15,6 @@ func (n *Node) disagrees(place shard.ReplicaRef, other wire.ReplicaID) {
 		n.peer(place, other)...)
 }
 
-// disagreeing returns the names of the nodes with another layout.
-func (n *Node) disagreeing(s *ReplicaState) (names []string) {
-	for r, member := range n.cfg.Topology.Groups[s.Group].Members {
-		if s.OtherLayout[r] {
-			names = append(names, member)
-		}
-	}
-	return names
-}
-
 // misplaced logs that frames of a replica come from an address that this node does not expect.
 func (n *Node) misplaced(place shard.ReplicaRef, who wire.ReplicaID, from wire.Addr) {
 	about := append(n.peer(place, who), slog.String("from", from.String()))
@@ -36,7 +26,7 @@ func (n *Node) misplaced(place shard.ReplicaRef, who wire.ReplicaID, from wire.A
 func (n *Node) peer(place shard.ReplicaRef, other wire.ReplicaID) []any {
 	about := []any{slog.Uint64("shard", uint64(place.Group)), slog.Int("replica", int(other))}
 	if int(other) < n.cfg.Topology.Replicas(place.Group) {
-		about = append(about, slog.String("member", n.cfg.Topology.Groups[place.Group].Members[other]),
+		about = append(about, slog.String("member", n.members(place.Group)[other]),
 			slog.String("expected", n.replicas()[place.Group][other].String()))
 	}
 	return about

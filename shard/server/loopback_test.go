@@ -43,7 +43,7 @@ func TestHostsOnLoopback(t *testing.T) {
 		n.names = names{resolver: n.cfg.resolver(), ips: map[string]netip.Addr{}}
 		n.resolve(t.Context())
 		var got []admin.Problem
-		for _, p := range n.problems.open() {
+		for _, p := range n.problems.Open() {
 			if p.Cause == admin.CauseLoopback {
 				got = append(got, p)
 			}

@@ -11,6 +11,8 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -23,24 +25,7 @@ func (n *Node) lost(place shard.ReplicaRef, s replica.State) {
 			copied += ": do not restart it"
 		}
 	}
-	n.cfg.Log.Error(n.lossText(&s)+". If it stays closed, run the command to see what is left", "shard", uint32(place.Group), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
-}
-
-// lossText says what it means that a shard is lost, and what to do first.
-func (n *Node) lossText(s *replica.State) string {
-	if s.Status == paxos.Forming {
-		return "data loss: the shard has served before, but its members have started with empty data directories, and the shard is closed. Start every " +
-			"node that is down, and check that each has its own data directory, for example that the volume is mounted"
-	}
-	switch n.cfg.Durability {
-	case Async:
-		return "data loss: more than half of the members have lost their newest writes, as after a power cut, and the shard is closed. Start every " +
-			"node that is down. The shard goes on by itself from the best copy if more than half of the members have an undamaged copy on disk: when all members run, or after 10 s"
-	case Sync:
-		return "data loss: more than half of the members have lost data that was on disk, and the shard is closed. Start every node that is down"
-	default:
-		return "data loss: more than half of the members have restarted before they could recover, and the shard is closed. Start every node that is down"
-	}
+	n.cfg.Log.Error(health.LossText(n.cfg.Durability.String(), s.Status)+". If it stays closed, run the command to see what is left", "shard", uint32(place.Group), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
 }
 
 // deciding returns the command that shows what is lost, and accepts the loss.
@@ -83,7 +68,7 @@ func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin
 	if i < 0 {
 		return admin.Loss{}, n.notHere(id)
 	}
-	loss, _, err := n.askLoss(ctx, n.hosted[i], func(e lossAcceptor, loss *admin.Loss) error {
+	loss, _, err := n.askLoss(ctx, n.hosted[i], func(e *multipaxos.Engine, loss *admin.Loss) error {
 		if from != nil && *from != loss.From {
 			return fmt.Errorf("%w: the decision was for %s, but the best copy has changed; look at the losses again", paxos.ErrNotLost, copyOf(*from))
 		}
@@ -117,45 +102,29 @@ func (n *Node) notHere(id shard.ID) error {
 	return fmt.Errorf("shard %d: %w: ask %s", id, admin.ErrNotHere, strings.Join(groups[id].Members, ", "))
 }
 
-// lossAcceptor is an engine that can go on after a loss of data.
-type lossAcceptor interface {
-	// BestCopy returns the copy from which the shard goes on if its loss is accepted. It fails if
-	// that is not possible here now.
-	BestCopy() (paxos.BestCopy, error)
-	// AcceptLoss gives up what goes beyond that copy, if the shard is lost.
-	AcceptLoss(t replica.Instant) error
-}
-
 // askLoss asks a replica whether its shard is lost, and what is left of it. If the loss can be
 // accepted and decide is not nil, decide is called in the replica's goroutine.
-func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(lossAcceptor, *admin.Loss) error) (loss admin.Loss, lost bool, err error) {
+func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.Engine, *admin.Loss) error) (loss admin.Loss, lost bool, err error) {
 	type answer struct {
 		loss admin.Loss
 		lost bool
 		err  error
 	}
-	answers := make(chan answer, 1) // the replica may answer when nobody waits any more
-	err = s.do(ctx, func(r *replica.Replica) {
-		a := answer{loss: admin.Loss{Shard: s.Group, MaySplit: len(n.cfg.Topology.Groups) > 1}, lost: r.Engine().State().Lost}
-		e, ok := r.Engine().(lossAcceptor)
-		if !ok {
-			a.err = paxos.ErrNotLost
-			answers <- a
-			return
-		}
+	a, err := ask(ctx, s, func(r *replica.Replica) (a answer) {
+		e := engineOf(r)
+		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.cfg.Topology.Groups) > 1}, e.State().Lost
 		var best paxos.BestCopy
 		if best, a.err = e.BestCopy(); a.err == nil {
-			take(&a.loss, &best, n.cfg.Topology.Groups[s.Group].Members)
+			take(&a.loss, &best, n.members(s.Group))
 			if decide != nil {
 				a.err = decide(e, &a.loss)
 			}
 		}
-		answers <- a
+		return a
 	})
 	if err != nil {
 		return admin.Loss{Shard: s.Group}, false, err
 	}
-	a := <-answers
 	return a.loss, a.lost, a.err
 }
 

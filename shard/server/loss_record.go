@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -59,12 +60,12 @@ func (l *lossRecord) describe() admin.LossTimes {
 	return l.times
 }
 
-// logLosses logs the shards that have gone on after a loss of data. The reports are those of all
+// logLosses logs the shards that have gone on after a loss of data. The answers are those of all
 // replicas.
-func (n *Node) logLosses(reports []report) {
+func (n *Node) logLosses(replicas []health.Replica) {
 	for i, s := range n.hosted {
-		if r := &reports[i]; r.err == nil && s.losses.observe(time.Now(), &r.state) {
-			n.cfg.Log.Error(n.lostWritesText(), "shard", uint32(s.Group), "generation", r.state.Epoch.Generation())
+		if r := &replicas[i]; r.Err == nil && s.losses.observe(time.Now(), &r.State) {
+			n.cfg.Log.Error(n.lostWritesText(), "shard", uint32(s.Group), "generation", r.Epoch.Generation())
 		}
 	}
 }

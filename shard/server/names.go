@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -121,13 +122,10 @@ func (n *Node) reportName(host string, nodes []string, err error) {
 // awaitNames retries until all names are resolved and the replicas know all addresses. Then it
 // opens the offload, which needs the addresses.
 func (n *Node) awaitNames(run context.Context) {
-	tick := time.NewTicker(lookUpEvery)
-	defer tick.Stop()
+	tick := time.Tick(lookUpEvery)
 	for all := false; !all; {
-		select {
-		case <-run.Done():
+		if !wait.For(run, tick) {
 			return
-		case <-tick.C:
 		}
 		all = n.resolve(run)
 		for _, s := range n.hosted {
@@ -143,10 +141,8 @@ func (n *Node) awaitNames(run context.Context) {
 func (n *Node) awaitOwnName(run context.Context) bool {
 	self, _ := n.cfg.Topology.Node(n.cfg.Name)
 	for !n.names.addr(self).IsValid() {
-		select {
-		case <-run.Done():
+		if !wait.Sleep(run, lookUpEvery/10) {
 			return false
-		case <-time.After(lookUpEvery / 10):
 		}
 	}
 	return true

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	crand "crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand"
@@ -17,7 +16,8 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
@@ -37,15 +37,13 @@ type Node struct {
 	proofKey wire.Key
 	hosted   []*hosted
 	// memory records how much memory the node's data takes.
-	memory nodeMemory
+	memory *process.Memory
 	// founding is the founding number of the cluster, or 0 while it is not known.
 	founding  atomic.Uint64
 	facts     facts
 	startedAt time.Time
 	// earlyCommits begins as the value of the configuration.
 	earlyCommits atomic.Bool
-	// loading is set while the replicas load their data, and for settleTime after that.
-	loading atomic.Bool
 	// device is the interface that has offloads. If it is nil, noDevice says why.
 	device   atomic.Pointer[offload.Device]
 	noDevice atomic.Pointer[offload.State]
@@ -55,7 +53,7 @@ type Node struct {
 	failed   error // why the replicas could not start; set before wg is done
 
 	clockLogged clockLogged
-	problems    problems
+	problems    health.Reported
 	summary     atomic.Pointer[summary] // the latest status for clients
 	blocked     blockedPorts
 	paths       sync.Map // the last logged transport.Path, by the name of a node
@@ -66,23 +64,6 @@ type Node struct {
 	killed            atomic.Bool
 }
 
-// hosted is one replica of the node.
-type hosted struct {
-	shard.ReplicaRef
-	disk replica.Disk
-	// journal is nil while the data is only in memory.
-	journal *journal.Journal
-	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
-	// noCheckpoint says why the last checkpoint has failed. It is nil if it has not.
-	noCheckpoint atomic.Pointer[error]
-	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
-	offload   *offload.Replica
-	noOffload error
-	losses    lossRecord
-	done      chan struct{}
-	err       error // set before done is closed
-}
-
 // Start starts a node with all its replicas, or fails. In a new cluster the replicas start later,
 // when all other nodes run too and the cluster has its founding number. If the replicas cannot
 // start then, the node ends, see [Node.Wait].
@@ -90,7 +71,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
 	}
-	plan := cfg.shareMemory()
+	memory := cfg.shareMemory()
 	if cfg.Keys.Open() {
 		cfg.Log.Warn("no keys are configured: anyone who reaches the ports of this node can read, write and damage all data")
 	}
@@ -103,19 +84,18 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		cfg.Disks = data.disk
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
-	n := &Node{cfg: cfg, data: data, stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
+	n := &Node{cfg: cfg, data: data, memory: memory, stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.names = names{resolver: cfg.resolver(), ips: map[string]netip.Addr{}}
-	n.memory.divide(plan, len(cfg.Topology.ReplicasOn(cfg.Name)))
-	if m := &n.memory; m.limit > 0 {
-		cfg.Log.Info("memory", "limit_mb", m.limit/1e6, "for_data_mb", m.data/1e6)
+	if memory.Limit > 0 {
+		cfg.Log.Info("memory", "limit_mb", memory.Limit/1e6, "for_data_mb", memory.Data/1e6)
 	}
 	for _, place := range cfg.Topology.ReplicasOn(cfg.Name) {
 		n.hosted = append(n.hosted, &hosted{ReplicaRef: place, disk: cfg.Disks(place), done: make(chan struct{})})
 	}
 	if cfg.OwnProcess {
-		n.adaptProcess(run)
+		process.Adapt(run, process.Node{Memory: memory, Nodes: cfg.nodesHere(), Rings: ringPrefix, LiveBytes: n.LiveBytes})
 	}
 	n.checkPins()
 	n.removeAbandoned()
@@ -167,7 +147,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	case dataFirst:
 		n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Why: "the replicas load their data first"})
 	default:
-		if err := n.openOffload(ctx, run); err != nil {
+		if err := n.openOffload(ctx, run, n.cfg.NativeXDP); err != nil {
 			return err
 		}
 	}
@@ -190,7 +170,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	if err := n.startReplicas(run); err != nil || !dataFirst {
 		return err
 	}
-	err = n.openOffload(ctx, run)
+	err = n.openOffload(ctx, run, n.cfg.NativeXDP)
 	n.attachOffload(run)
 	return err
 }
@@ -222,6 +202,9 @@ func (n *Node) startReplicas(run context.Context) error {
 	return nil
 }
 
+// members returns the names of a shard's nodes.
+func (n *Node) members(g shard.ID) []string { return n.cfg.Topology.Groups[g].Members }
+
 // keys returns the keys of frames in this cluster.
 func (n *Node) keys() wire.Keys { return n.cfg.Keys.Founded(n.founding.Load()) }
 
@@ -235,18 +218,6 @@ func proofKey(keys wire.Keys) wire.Key {
 	var b [wire.KeySize]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	return wire.NewKey(b)
-}
-
-// errNotStarted is returned by requests to a replica that has not started yet.
-var errNotStarted = errors.New("the replica has not started yet")
-
-// do runs fn in the replica's own goroutine.
-func (s *hosted) do(ctx context.Context, fn func(*replica.Replica)) error {
-	loop := s.loop.Load()
-	if loop == nil {
-		return errNotStarted
-	}
-	return loop.Do(ctx, fn)
 }
 
 // startReplica opens the port of a replica and starts its loop.
@@ -277,7 +248,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) error {
 
 // newReplica begins a new incarnation of a replica.
 func (n *Node) newReplica(s *hosted) (*replica.Replica, error) {
-	place, share := s.ReplicaRef, n.memory.share()
+	place, share := s.ReplicaRef, n.memory.Share()
 	newEngine := func(p paxos.Promise) (replica.Engine, error) {
 		return n.newEngine(place, p, share, nil, multipaxos.NewSaved(n.shardConfig(place), participant.NewestLevel))
 	}
@@ -329,16 +300,13 @@ func (n *Node) newReplica(s *hosted) (*replica.Replica, error) {
 func (n *Node) newEngine(place shard.ReplicaRef, promise paxos.Promise, share func(taken int64) (limit int64),
 	saved *paxos.SavedState, state *multipaxos.Saved) (replica.Engine, error) {
 	cluster, group, self := wire.ClusterID(n.cfg.Topology.Cluster), wire.GroupID(place.Group), wire.ReplicaID(place.Replica)
-	var seed [8]byte
-	if _, err := crand.Read(seed[:]); err != nil {
-		return nil, fmt.Errorf("random seed: %w", err)
-	}
+	seed := drawNumber()
 	core, err := paxos.New(paxos.Config{
 		Cluster: cluster, Group: group, Self: self, Replicas: n.cfg.Topology.Replicas(place.Group), Timing: n.cfg.Timing, Limits: n.cfg.Limits,
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, Saved: saved,
 		ColdStart: n.coldStart(), Past: n.discovery.Load().past(group, n.members(place.Group)),
 		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
-		Layout: n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(binary.LittleEndian.Uint64(seed[:])))),
+		Layout: n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(seed))),
 	}, promise, n.cfg.Clock.Now().Now)
 	if err != nil {
 		return nil, err
@@ -351,7 +319,7 @@ func (n *Node) newEngine(place shard.ReplicaRef, promise paxos.Promise, share fu
 		"incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())
 	engine := multipaxos.Resume(core, state, leader.Config{
 		Replicas:     func(g wire.GroupID) int { return n.cfg.Topology.Replicas(shard.ID(g)) },
-		Rand:         randv2.New(randv2.NewPCG(binary.LittleEndian.Uint64(seed[:]), 0)),
+		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
 		Early: n.earlyCommits.Load,
 	})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/offload"
@@ -23,15 +24,10 @@ func (n *Node) setNoDevice(why string) {
 	n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Settled: true, Why: why})
 }
 
-// openOffload attaches the kernel programs to the interface that leads to the other nodes, before
-// the node is ready.
-func (n *Node) openOffload(ctx, run context.Context) error {
-	return n.openDevice(ctx, run, n.cfg.NativeXDP)
-}
-
-// openDevice attaches the programs. With offload.Auto it does so in the background, so that clients
-// do not wait for it. With native it waits, because the link may be down meanwhile.
-func (n *Node) openDevice(ctx, run context.Context, native bool) error {
+// openOffload attaches the kernel programs to the interface that leads to the other nodes. With
+// offload.Auto it does so in the background, so that clients do not wait for it. With native it
+// waits, because the link may be down meanwhile.
+func (n *Node) openOffload(ctx, run context.Context, native bool) error {
 	n.setNoDevice("offload is off")
 	replicas := n.cfg.Topology.ReplicasOn(n.cfg.Name)
 	if n.cfg.Offload == offload.Off || len(replicas) == 0 {
@@ -57,9 +53,7 @@ func (n *Node) openDevice(ctx, run context.Context, native bool) error {
 	} else if n.cfg.Offload != offload.On {
 		return nil
 	}
-	select {
-	case <-d.Tried():
-	case <-ctx.Done():
+	if !wait.For(ctx, d.Tried()) {
 		return ctx.Err()
 	}
 	if s := n.Offload(); s.AttachMode == "" && n.cfg.Offload == offload.On {
@@ -75,7 +69,7 @@ func (n *Node) openOffloadLate(run context.Context) {
 	if n.cfg.NativeXDP && n.cfg.Offload != offload.Off {
 		n.cfg.Log.Warn("the node does not try native XDP, because it serves already and that can reset the link: restart it now that all names are resolved")
 	}
-	if err := n.openDevice(run, run, false); err != nil && run.Err() == nil {
+	if err := n.openOffload(run, run, false); err != nil && run.Err() == nil {
 		n.cfg.Log.Error("the node works without offloads, although its configuration says offload: on", "error", err)
 	}
 	n.attachOffload(run)
@@ -188,11 +182,8 @@ func (n *Node) Offload() offload.State {
 // AwaitOffload waits until all attach modes were tried once, and describes the offloads of the
 // node.
 func (n *Node) AwaitOffload(ctx context.Context) offload.State {
-	if n.device.Load() != nil {
-		select {
-		case <-n.device.Load().Tried():
-		case <-ctx.Done():
-		}
+	if d := n.device.Load(); d != nil {
+		wait.For(ctx, d.Tried())
 	}
 	return n.Offload()
 }

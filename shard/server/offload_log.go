@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 )
@@ -11,9 +12,7 @@ import (
 // that. It also reports the faults of offloads as a problem.
 func (n *Node) logOffload(run context.Context) {
 	d := n.device.Load()
-	select {
-	case <-d.Tried():
-	case <-run.Done():
+	if !wait.For(run, d.Tried()) {
 		return
 	}
 	for before := (offload.State{}); ; {
@@ -22,9 +21,7 @@ func (n *Node) logOffload(run context.Context) {
 		n.logOffloadChange(&before, &s)
 		n.reportOffload(&s)
 		before = s
-		select {
-		case <-changed:
-		case <-run.Done():
+		if !wait.For(run, changed) {
 			return
 		}
 	}
@@ -53,7 +50,7 @@ func (n *Node) logOffloadChange(before, s *offload.State) {
 	}
 }
 
-// reportOffload reports a fault. diagnoseAll reports that offloads are demanded and absent.
+// reportOffload reports a fault. Package health reports that offloads are demanded and absent.
 func (n *Node) reportOffload(s *offload.State) {
 	p := admin.Problem{Cause: admin.CauseOffload, Severity: admin.Warning, Logged: true,
 		Text: "an offload has stopped working, and the node needs more CPU time until it is repaired: " + s.Fault}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/leader"
@@ -40,59 +40,57 @@ func (s *ReplicaState) Normal() bool { return s.Err == nil && s.Status == paxos.
 // others.
 func (n *Node) Status(ctx context.Context) []ReplicaState {
 	out := make([]ReplicaState, len(n.hosted))
-	var wg sync.WaitGroup
-	for i, s := range n.hosted {
-		wg.Go(func() { out[i] = s.look(ctx) })
+	for i, s := range n.askAll(ctx) {
+		out[i] = ReplicaState{
+			ReplicaRef: s.ReplicaRef, State: s.State, Hash: s.Hash, Counters: s.Counters, Transactions: s.Transactions, Traffic: s.Traffic,
+			Transport: s.Transport, Offload: s.Offload, Presence: s.Presence, Journal: s.Journal, Err: s.Err,
+		}
 	}
-	wg.Wait()
 	return out
 }
 
 // LiveBytes returns the number of replicas, and the size of their keys, newest values and
 // histories.
 func (n *Node) LiveBytes(ctx context.Context) (replicas int, sum int64) {
-	for _, s := range n.Status(ctx) {
+	for _, s := range n.askAll(ctx) {
 		sum += s.Transactions.Store.Live + s.Transactions.HistoryBytes
 	}
 	return len(n.hosted), sum
 }
 
-// transactional is an engine that executes transactions.
-type transactional interface {
-	Hash() uint64
-	Transactions() leader.Stats
-	Traffic() leader.Traffic
-	Contended() ([]leader.Contended, wire.Duration)
+// askAll asks all replicas for their state, at the same time.
+func (n *Node) askAll(ctx context.Context) []health.Replica {
+	out := make([]health.Replica, len(n.hosted))
+	var wg sync.WaitGroup
+	for i, s := range n.hosted {
+		wg.Go(func() {
+			seen, err := ask(ctx, s, s.state)
+			if err != nil {
+				seen.Err = errors.Join(err, s.failure())
+			} else {
+				seen.Transport = s.loop.Load().Transport()
+			}
+			seen.ReplicaRef, seen.Members = s.ReplicaRef, n.members(s.Group)
+			out[i] = seen
+		})
+	}
+	wg.Wait()
+	return out
 }
 
-// look asks the replica for its state, in its own goroutine.
-func (s *hosted) look(ctx context.Context) ReplicaState {
-	seen := &ReplicaState{ReplicaRef: s.ReplicaRef} // not shared, because a late answer may still write to it
-	err := s.do(ctx, func(r *replica.Replica) {
-		seen.State, seen.Counters, seen.Offload = r.Engine().State(), r.Counters(), s.describeOffload(r)
-		if e, ok := r.Engine().(observer); ok {
-			seen.Presence = e.Presence()
-		}
-		if s.journal != nil {
-			seen.Journal = s.describeJournal()
-		}
-		if e, ok := r.Engine().(transactional); ok {
-			seen.Hash, seen.Transactions, seen.Traffic = e.Hash(), e.Transactions(), e.Traffic()
-		}
-	})
-	if err != nil {
-		return ReplicaState{ReplicaRef: s.ReplicaRef, Err: errors.Join(err, s.failure())}
+// state is the one answer from which status, metrics and problems are made. It is called in the
+// replica's goroutine.
+func (s *hosted) state(r *replica.Replica) health.Replica {
+	e := engineOf(r)
+	out := health.Replica{
+		Now: replica.SystemClock{}.Now().Now, State: e.State(), Presence: e.Presence(), Rejected: r.Rejected(), Rollback: e.Rollback(),
+		Offload: s.describeOffload(r), Hash: e.Hash(), Counters: r.Counters(), Transactions: e.Transactions(), Traffic: e.Traffic(),
 	}
-	seen.Transport = s.loop.Load().Transport()
-	return *seen
-}
-
-// failure returns why the replica's loop has ended, or nil while it runs.
-func (s *hosted) failure() error {
-	select {
-	case <-s.done:
-		return s.err
-	default:
-		return nil
+	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
+	out.Clock.Level = e.Participant().Level()
+	out.Contended, out.ContendedFor = e.Contended()
+	if s.journal != nil {
+		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}
+	return out
 }

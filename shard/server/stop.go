@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -50,47 +52,28 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 				report("waits before it stops: " + missing)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(stopPoll):
-		}
+		wait.Sleep(ctx, stopPoll)
 	}
 	if reported != "" {
 		n.cfg.Log.Error("the node stops, although a shard may lose its data: " + reported)
 	}
 }
 
-// stopper is an engine that can say whether its replica may stop.
-type stopper interface {
-	// Stop returns the members that must be back first.
-	Stop(now wire.Time, turn uint32, decided bool) []wire.ReplicaID
-}
-
 // missing asks the replicas whether they may stop, and returns the nodes that must be back first.
 // It is empty if all may stop.
 func (n *Node) missing(ctx context.Context, decided bool) string {
-	turn := uint32(1)
-	for i, other := range n.cfg.Topology.Nodes {
-		if other.Name == n.cfg.Name {
-			turn = uint32(i) + 1
-		}
-	}
+	turn := uint32(slices.IndexFunc(n.cfg.Topology.Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
 	byNodes := map[string][]string{} // shards, by the nodes that they lack
 	for _, s := range n.hosted {
-		answer := make(chan []wire.ReplicaID, 1)
-		err := s.do(ctx, func(r *replica.Replica) {
-			if e, ok := r.Engine().(stopper); ok {
-				answer <- e.Stop(replica.SystemClock{}.Now().Now, turn, decided)
-			} else {
-				answer <- nil
-			}
+		needed, err := ask(ctx, s, func(r *replica.Replica) []wire.ReplicaID {
+			return engineOf(r).Stop(replica.SystemClock{}.Now().Now, turn, decided)
 		})
 		if err != nil {
 			continue // the replica does not run and has nothing to lose, or the wait is over
 		}
 		var names []string
-		for _, r := range <-answer {
-			names = append(names, n.cfg.Topology.Groups[s.Group].Members[r])
+		for _, r := range needed {
+			names = append(names, n.members(s.Group)[r])
 		}
 		if len(names) > 0 {
 			slices.Sort(names)

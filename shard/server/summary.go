@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
@@ -28,11 +29,11 @@ type summary struct {
 }
 
 // publish makes the status that clients get from now on.
-func (n *Node) publish(reports []report, problems []admin.Problem) {
+func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 	now := time.Now()
 	s := &summary{at: now, Node: status.Node{
-		Name: n.cfg.Name, Durability: n.cfg.Durability.String(), Data: n.memory.taken.Load(),
-		DataLimit: n.memory.data,
+		Name: n.cfg.Name, Durability: state.Durability, Data: n.memory.Taken(),
+		DataLimit: n.memory.Data,
 	}}
 	for i := range problems {
 		p := &problems[i]
@@ -46,48 +47,37 @@ func (n *Node) publish(reports []report, problems []admin.Problem) {
 		}
 		s.Problems = append(s.Problems, one)
 	}
-	for i := range reports {
-		s.Replicas = append(s.Replicas, reports[i].summarize(len(n.members(reports[i].Group))))
+	for i := range state.Replicas {
+		s.Replicas = append(s.Replicas, summarize(&state.Replicas[i]))
 	}
-	if d := n.discovery.Load(); d != nil {
-		s.Silences = d.silences(now)
+	for _, other := range state.Peers {
+		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
 	}
 	n.summary.Store(s)
 }
 
-// silences returns for how long each other node has been silent.
-func (d *discovery) silences(now time.Time) (out []status.Silence) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for i, other := range d.nodes {
-		out = append(out,
-			status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(d.heard[i]), 0))})
-	}
-	return out
-}
-
-// summarize returns what clients learn about the replica. members is the size of its shard.
-func (s *report) summarize(members int) status.Replica {
+// summarize returns what clients learn about the replica.
+func summarize(s *health.Replica) status.Replica {
 	out := status.Replica{Shard: uint32(s.Group)}
-	if s.err != nil {
+	if s.Err != nil {
 		out.Status = string(admin.CauseStuck)
-		if errors.Is(s.err, errNotStarted) {
+		if errors.Is(s.Err, health.ErrNotStarted) {
 			out.Status = "starting"
 		}
 		return out
 	}
-	out.Status, out.View = s.state.Status.String(), uint64(s.state.LastNormal)
-	if s.state.Lost {
+	out.Status, out.View = s.Status.String(), uint64(s.LastNormal)
+	if s.Lost {
 		out.Status = "lost"
 	}
-	out.Serving, out.Led, out.Leader = s.state.Role.Serving, s.presence.Led, uint8(s.presence.Leader)
-	for r := range members {
-		if m := s.presence.Members[r]; m.State != paxos.MemberPresent {
+	out.Serving, out.Led, out.Leader = s.Role.Serving, s.Presence.Led, uint8(s.Presence.Leader)
+	for r := range s.Members {
+		if m := s.Presence.Members[r]; m.State != paxos.MemberPresent {
 			out.Missing = append(out.Missing, status.Member{Replica: uint8(r),
-				Status: memberStatus[m.State], For: s.now.Sub(m.Since)})
+				Status: memberStatus[m.State], For: s.Now.Sub(m.Since)})
 		}
 	}
-	out.Keys, out.Bytes, out.Traffic = int64(s.store.Keys), s.store.Live, s.traffic
+	out.Keys, out.Bytes, out.Traffic = int64(s.Transactions.Store.Keys), s.Transactions.Store.Live, summarizeTraffic(s)
 	return out
 }
 
@@ -98,8 +88,8 @@ var memberStatus = map[paxos.MemberState]string{
 
 // summarizeTraffic returns what clients learn about the requests that a shard's leader has
 // answered.
-func summarizeTraffic(e transactional) (out status.Traffic) {
-	t := e.Traffic()
+func summarizeTraffic(s *health.Replica) (out status.Traffic) {
+	t := &s.Traffic
 	out.Conflicts, out.Waited = t.Conflicts, t.Waited
 	for _, k := range leader.RequestKinds() {
 		var to *[]uint64
@@ -120,11 +110,10 @@ func summarizeTraffic(e transactional) (out status.Traffic) {
 			}
 		}
 	}
-	keys, counted := e.Contended()
-	for _, k := range keys[:min(len(keys), maxContended)] {
+	for _, k := range s.Contended[:min(len(s.Contended), maxContended)] {
 		out.Contended = append(out.Contended, status.Contended{
 			Key:       k.Key[:min(len(k.Key), maxContendedBytes)],
-			PerMinute: k.Count * uint64(60*wire.Second) / uint64(counted),
+			PerMinute: k.Count * uint64(60*wire.Second) / uint64(s.ContendedFor),
 		})
 	}
 	return out

@@ -71,11 +71,3 @@ func (n *Node) nodeAt(addr wire.Addr) string {
 	}
 	return addr.String()
 }
-
-// blockedNodes returns the names of the nodes to which a replica cannot connect by TCP.
-func (n *Node) blockedNodes(s *ReplicaState) (names []string) {
-	for _, a := range s.Transport.Stream.Blocked {
-		names = append(names, n.nodeAt(a))
-	}
-	return names
-}

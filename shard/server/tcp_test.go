@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,8 +20,8 @@ func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 	n.cfg.Topology.Groups = []shard.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}
 	expect := func(members ...string) []admin.Problem {
 		t.Helper()
-		all := n.problems.open()
-		sortProblems(all)
+		all := n.problems.Open()
+		slices.SortFunc(all, func(a, b admin.Problem) int { return strings.Compare(a.Member, b.Member) })
 		if len(all) != len(members) {
 			t.Fatalf("%+v, want problems with %v", all, members)
 		}

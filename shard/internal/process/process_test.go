@@ -1,4 +1,4 @@
-package server
+package process
 
 import (
 	"runtime"
@@ -8,7 +8,6 @@ import (
 // The memory limit is close to the size of the data, but leaves room for garbage. Otherwise a node
 // with little data would collect garbage all the time.
 func TestMemoryLimitLeavesRoom(t *testing.T) {
-	const mib = 1 << 20
 	for name, c := range map[string]struct {
 		replicas         int
 		live, heap, want int64

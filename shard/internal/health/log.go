@@ -1,4 +1,4 @@
-package server
+package health
 
 import (
 	"context"
@@ -14,17 +14,13 @@ import (
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
-const (
-	// watchEvery is how often a node checks its replicas for changes to log.
-	watchEvery = 500 * time.Millisecond
-	// repeatEvery is the shortest time between two log lines about one problem, and repeatMax the
-	// longest while it lasts.
-	repeatEvery, repeatMax = time.Minute, time.Hour
-)
+// repeatEvery is the shortest time between two log lines about one problem, and repeatMax the
+// longest while it lasts.
+const repeatEvery, repeatMax = time.Minute, time.Hour
 
-// watcher logs what an operator may want to know later: changes of leader, problems and their end,
+// Log logs what an operator may want to know later: changes of leader, problems and their end,
 // recoveries.
-type watcher struct {
+type Log struct {
 	log *slog.Logger
 	// open are the problems that were there at the last look.
 	open map[subject]*openProblem
@@ -54,40 +50,15 @@ type lastState struct {
 	rollback  leader.RollbackState
 }
 
-func newWatcher(log *slog.Logger) *watcher {
-	return &watcher{log: log, open: map[subject]*openProblem{}, repeat: map[subject]*repetition{}, last: map[shard.ID]lastState{}}
+// NewLog returns a log that knows no earlier state.
+func NewLog(log *slog.Logger) *Log {
+	return &Log{log: log, open: map[subject]*openProblem{}, repeat: map[subject]*repetition{}, last: map[shard.ID]lastState{}}
 }
 
-// watch checks the node until it stops.
-func (n *Node) watch(run context.Context) {
-	w := newWatcher(n.cfg.Log)
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	n.look(run) // clients may ask at once; the log waits for the first tick
-	for {
-		select {
-		case <-run.Done():
-			return
-		case <-tick.C:
-		}
-		reports, problems := n.look(run)
-		if run.Err() != nil {
-			return // the replicas end because the node stops
-		}
-		n.logLosses(reports)
-		w.logLeaders(reports, n.members)
-		w.logProblems(time.Now(), problems, reports)
-	}
-}
-
-// look asks all replicas for their state, and makes the status that clients get.
-func (n *Node) look(run context.Context) ([]report, []admin.Problem) {
-	ctx, cancel := context.WithTimeout(run, admin.LookTime)
-	defer cancel()
-	reports := n.askAll(ctx)
-	problems := n.diagnoseAll(reports)
-	n.publish(reports, problems)
-	return reports, problems
+// Changes logs what has changed since the last call. problems are those of the node.
+func (w *Log) Changes(now time.Time, n *Node, problems []admin.Problem) {
+	w.logLeaders(n.Replicas)
+	w.logProblems(now, problems, n.Replicas)
 }
 
 // lines collects what is to be logged. What several shards have in common becomes one line.
@@ -153,27 +124,27 @@ func (l *lines) write(log *slog.Logger) {
 }
 
 // logLeaders logs changes of leader, and the ends of recoveries.
-func (w *watcher) logLeaders(reports []report, members func(shard.ID) []string) {
+func (w *Log) logLeaders(replicas []Replica) {
 	var out lines
-	for i := range reports {
-		s := &reports[i]
-		if s.err != nil {
+	for i := range replicas {
+		s := &replicas[i]
+		if s.Err != nil {
 			continue
 		}
 		before, known := w.last[s.Group]
-		seen := &s.presence
-		now := lastState{leader: seen.Leader, view: s.state.LastNormal, led: seen.Led, recovered: seen.Recovered, rollback: s.rollback}
+		seen := &s.Presence
+		now := lastState{leader: seen.Leader, view: s.LastNormal, led: seen.Led, recovered: seen.Recovered, rollback: s.Rollback}
 		if known {
 			out.rollback(&s.Group, &before.rollback, &now.rollback)
 		}
 		if !now.led {
 			now.leader, now.view, now.led = before.leader, before.view, before.led
 		} else if !before.led || now.view != before.view {
-			out.add(slog.LevelInfo, &s.Group, "new leader", slog.String("leader", members(s.Group)[now.leader]))
+			out.add(slog.LevelInfo, &s.Group, "new leader", slog.String("leader", s.Members[now.leader]))
 		}
 		if now.recovered != before.recovered && now.recovered > 0 {
 			out.add(slog.LevelInfo, &s.Group, "recovery complete: the replica takes part again", slog.Duration("took", time.Duration(now.recovered)),
-				slog.Uint64("copied_bytes", seen.Copied+s.state.Snapshots.BytesIn))
+				slog.Uint64("copied_bytes", seen.Copied+s.Snapshots.BytesIn))
 		}
 		w.last[s.Group] = now
 	}
@@ -192,7 +163,7 @@ func (l *lines) rollback(of *shard.ID, before, now *leader.RollbackState) {
 }
 
 // logProblems logs the problems that have begun or ended since the last check.
-func (w *watcher) logProblems(now time.Time, all []admin.Problem, reports []report) {
+func (w *Log) logProblems(now time.Time, all []admin.Problem, replicas []Replica) {
 	open := map[subject]*openProblem{}
 	for _, p := range all {
 		o := w.open[subjectOf(&p)]
@@ -207,7 +178,7 @@ func (w *watcher) logProblems(now time.Time, all []admin.Problem, reports []repo
 		if open[about] != nil || !o.logged {
 			continue
 		}
-		switch outcomeOf(&o.Problem, reports) {
+		switch outcomeOf(&o.Problem, replicas) {
 		case solved:
 			if !replaced(about, all) {
 				ended = append(ended, o.Problem)
@@ -241,27 +212,27 @@ const (
 // outcomeOf returns what became of a problem. That a member is not reported as silent does not mean
 // that it answers: a shard without a leader reports only that, and a follower does not ask other
 // members.
-func outcomeOf(p *admin.Problem, reports []report) outcome {
-	i := slices.IndexFunc(reports, func(r report) bool { return p.Shard != nil && r.Group == *p.Shard })
+func outcomeOf(p *admin.Problem, replicas []Replica) outcome {
+	i := slices.IndexFunc(replicas, func(r Replica) bool { return p.Shard != nil && r.Group == *p.Shard })
 	if i < 0 {
 		return solved
 	}
-	r := &reports[i]
+	r := &replicas[i]
 	switch p.Cause {
 	case admin.CauseNoQuorum, admin.CauseNoLeader:
 	case admin.CauseSilent, admin.CauseRecovering:
-		if r.err == nil && r.presence.Led && !r.state.Role.Leads {
+		if r.Err == nil && r.Presence.Led && !r.Role.Leads {
 			return unknown // the new leader reports it
 		}
 	default:
 		return solved
 	}
 	switch {
-	case r.err != nil:
+	case r.Err != nil:
 		return undecided
-	case r.state.Lost:
+	case r.Lost:
 		return unknown
-	case !r.presence.Led:
+	case !r.Presence.Led:
 		return undecided
 	}
 	return solved
@@ -279,7 +250,7 @@ func replaced(about subject, all []admin.Problem) bool {
 
 // begun adds the problems that were not logged yet, and repeats those that last. Each is logged at
 // most once a minute.
-func (w *watcher) begun(now time.Time, all []admin.Problem, out *lines) {
+func (w *Log) begun(now time.Time, all []admin.Problem, out *lines) {
 	for i := range all {
 		about := subjectOf(&all[i])
 		p, r := w.open[about], w.repeat[about]

@@ -1,4 +1,4 @@
-package server
+package process
 
 import (
 	"bufio"
@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+const rings = "/dev/shm/anode-"
 
 // fakePagemap reports which small pages are absent. It covers addresses below a gigabyte.
 type fakePagemap map[uintptr]bool
@@ -108,7 +110,7 @@ func TestMemoryMovesToHugePages(t *testing.T) {
 		mapped[i] = byte(i / smallPage)
 	}
 	before, _ := smaps(t, mapped)
-	if err := moveToHugePages(func() bool { return true }); err != nil || pageFaults() == 0 {
+	if err := moveToHugePages(rings, func() bool { return true }); err != nil || pageFaults() == 0 {
 		t.Fatalf("after %d page faults: %v", pageFaults(), err)
 	}
 	after, huge := smaps(t, mapped)
@@ -156,7 +158,7 @@ func smaps(t *testing.T, mapped []byte) (resident, huge int) {
 
 func TestRingsAreTheOnlyFilesThatMoveToHugePages(t *testing.T) {
 	for name, want := range map[string]bool{"anode-": true, "other-": false} {
-		f, err := os.CreateTemp(RingDir, name)
+		f, err := os.CreateTemp("/dev/shm", name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -165,7 +167,7 @@ func TestRingsAreTheOnlyFilesThatMoveToHugePages(t *testing.T) {
 			t.Fatal(err)
 		}
 		at := uintptr(unsafe.Pointer(&mapped[0]))
-		spans, err := dataSpans()
+		spans, err := dataSpans(rings)
 		if got := slices.Contains(spans, addresses{at, at + hugePage}); err != nil || got != want {
 			t.Errorf("%s may move: %v, %v", f.Name(), got, err)
 		}

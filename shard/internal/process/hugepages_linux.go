@@ -1,4 +1,4 @@
-package server
+package process
 
 import (
 	"bufio"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -26,7 +28,7 @@ const (
 	// hugeWork is the processor time after which a search pauses, and hugeRest the pause as a
 	// multiple of that time.
 	hugeWork, hugeRest = 5 * time.Millisecond, 100
-	// leastGrowth is how much growHeap adds at least. For less it is not worth a garbage
+	// leastGrowth is how much GrowHeap adds at least. For less it is not worth a garbage
 	// collection.
 	leastGrowth = 64 << 20
 	// hugeSettings has the system's settings for transparent huge pages.
@@ -48,19 +50,12 @@ func asksForHugePages(settings fs.FS, page int) bool {
 // Invariant: only ranges whose small pages are all present are moved, so that the process does not
 // use more memory. Go's runtime does not know which pages are present, and does not ask for huge
 // pages.
-func useHugePages(ctx context.Context, loading func() bool) {
+func useHugePages(ctx context.Context, rings string, loading func() bool) {
 	if !asksForHugePages(os.DirFS(hugeSettings), os.Getpagesize()) {
 		return
 	}
 	runtime.LockOSThread() // for threadTime; the thread ends with the goroutine
-	sleep := func(d time.Duration) bool {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(d):
-			return true
-		}
-	}
+	sleep := func(d time.Duration) bool { return wait.Sleep(ctx, d) }
 	pace := pacer{used: threadTime, sleep: sleep, rested: threadTime()}
 	var searched int64
 	for sleep(hugeCheck) {
@@ -70,7 +65,7 @@ func useHugePages(ctx context.Context, loading func() bool) {
 			continue
 		}
 		searched = faults
-		if moveToHugePages(pace.rest) != nil {
+		if moveToHugePages(rings, pace.rest) != nil {
 			return // the process keeps its small pages
 		}
 	}
@@ -108,10 +103,10 @@ func pageFaults() int64 {
 	return int64(u.Minflt)                   //nolint:unconvert // it has 32 bits on some systems
 }
 
-// growHeap lets the heap grow by a size in huge pages, before the data is loaded that will fill it.
+// GrowHeap lets the heap grow by a size in huge pages, before the data is loaded that will fill it.
 // With small pages, page faults would take a third of the time. It touches no memory, so the
 // process uses only what it needs.
-func growHeap(size int) {
+func GrowHeap(size int) {
 	if size < leastGrowth || !asksForHugePages(os.DirFS(hugeSettings), os.Getpagesize()) {
 		return
 	}
@@ -124,8 +119,8 @@ func growHeap(size int) {
 // moveToHugePages moves all ranges that need no more memory for that. It calls rest after each,
 // and ends if that returns false. A range for which the system has no huge page is tried again in
 // the next search.
-func moveToHugePages(rest func() bool) error {
-	spans, err := dataSpans()
+func moveToHugePages(rings string, rest func() bool) error {
+	spans, err := dataSpans(rings)
 	if err != nil {
 		return err
 	}
@@ -148,8 +143,8 @@ func moveToHugePages(rest func() bool) error {
 type addresses struct{ from, to uintptr }
 
 // dataSpans returns the ranges of anonymous memory, which is mostly Go's heap, and those of the
-// rings of the journals.
-func dataSpans() (spans []addresses, err error) {
+// rings of the journals, whose paths begin with rings.
+func dataSpans(rings string) (spans []addresses, err error) {
 	maps, err := os.Open("/proc/self/maps")
 	if err != nil {
 		return nil, err
@@ -163,7 +158,7 @@ func dataSpans() (spans []addresses, err error) {
 		if n, _ := fmt.Sscanf(lines.Text(), "%x-%x %s %s %s %d", &s.from, &s.to, &access, &offset, &device, &inode); n != 6 {
 			return nil, fmt.Errorf("/proc/self/maps has the line %q", lines.Text())
 		}
-		ring := access == "rw-s" && strings.Contains(lines.Text(), RingDir+"/anode-")
+		ring := access == "rw-s" && strings.Contains(lines.Text(), rings)
 		if access == "rw-p" && inode == 0 || ring {
 			spans = append(spans, s)
 		}

@@ -1,4 +1,4 @@
-package server
+package process
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -33,7 +35,18 @@ const (
 	garbagePercent = 400
 )
 
-// adaptProcess adapts the process to the node, until the context ends.
+// Node is the node that a process runs.
+type Node struct {
+	Memory *Memory
+	// Nodes is how many nodes run on the machine, this one included.
+	Nodes int
+	// Rings is how the paths of the journals' files in shared memory begin.
+	Rings string
+	// LiveBytes returns the number of replicas, and the size of their data.
+	LiveBytes func(context.Context) (replicas int, sum int64)
+}
+
+// Adapt adapts the process to its node, until the context ends.
 //
 // It keeps the memory of the process near the size of the data. Garbage is collected more often as
 // the process comes near twice its live data, or near the node's memory limit. Go's own default
@@ -46,11 +59,11 @@ const (
 //
 // Nodes on the same machine divide its processors. With more threads than processors, they would
 // spend much of their time on switching between them. GOMAXPROCS in the environment overrides that.
-func (n *Node) adaptProcess(ctx context.Context) {
-	if here := n.cfg.nodesHere(); here > 1 && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(processorsOf(runtime.GOMAXPROCS(0), here))
+func Adapt(ctx context.Context, n Node) {
+	if n.Nodes > 1 && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(processorsOf(runtime.GOMAXPROCS(0), n.Nodes))
 	}
-	go useHugePages(ctx, n.loading.Load)
+	go useHugePages(ctx, n.Rings, n.Memory.Loading.Load)
 	go n.holdMemory(ctx)
 }
 
@@ -59,24 +72,23 @@ func processorsOf(processors, nodes int) int { return (processors + nodes - 1) /
 
 // holdMemory adapts the memory limit of Go's runtime to the size of the data.
 func (n *Node) holdMemory(ctx context.Context) {
-	tick := time.NewTicker(heapCheck)
-	defer tick.Stop()
+	tick := time.Tick(heapCheck)
 	givenPercent, givenLimit := os.Getenv("GOGC") != "", os.Getenv("GOMEMLIMIT") != ""
 	var replicas, percent int
 	var live, limit int64
 	for i := 0; ; i++ {
-		loading := n.loading.Load()
+		loading := n.Memory.Loading.Load()
 		if !loading && (replicas == 0 || i%int(memoryCheck/heapCheck) == 0) {
 			replicas, live = n.LiveBytes(ctx)
 		}
 		heap, unused := heapInUse()
-		n.memory.measured(heap)
+		n.Memory.measured(heap)
 		nextPercent, nextLimit := garbagePercent, memoryLimit(replicas, live, heap, unused)
 		switch {
-		case loading && n.memory.limit > 0:
+		case loading && n.Memory.Limit > 0:
 			// Nothing is collected before this limit. Data takes less than half of the node's
 			// memory.
-			nextPercent, nextLimit = -1, n.memory.limit/4*3
+			nextPercent, nextLimit = -1, n.Memory.Limit/4*3
 		case loading:
 			nextLimit = math.MaxInt64
 		}
@@ -85,14 +97,12 @@ func (n *Node) holdMemory(ctx context.Context) {
 			debug.SetGCPercent(percent)
 		}
 		// SetMemoryLimit stops the world for a moment.
-		if next := n.memory.within(nextLimit); !givenLimit && moved(limit, next) {
+		if next := n.Memory.within(nextLimit); !givenLimit && moved(limit, next) {
 			limit = next
 			debug.SetMemoryLimit(limit)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, tick) {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package health
 
 import (
 	"cmp"
@@ -26,17 +26,15 @@ func subjectOf(p *admin.Problem) subject {
 	return s
 }
 
-// problems are the problems that parts of the node have reported.
-type problems struct {
+// Reported are the problems that parts of a node have reported. Any goroutine may use it.
+type Reported struct {
 	mu       sync.Mutex
 	reported map[subject]admin.Problem
 }
 
-// Report adds a problem. It lasts until [Node.Solved] is called for it. To report it again changes
-// its text and severity, but not the time at which it began. Any goroutine may call Report, at any
-// rate: the log repeats a problem at most once a minute.
-func (n *Node) Report(p admin.Problem) {
-	b, about := &n.problems, subjectOf(&p)
+// Add adds a problem, or changes all of it but the time at which it began.
+func (b *Reported) Add(p admin.Problem) {
+	about := subjectOf(&p)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if before, lasts := b.reported[about]; lasts {
@@ -51,17 +49,15 @@ func (n *Node) Report(p admin.Problem) {
 	b.reported[about] = p
 }
 
-// Solved ends a problem that was reported with the same cause, shard and member. Without one it has
-// no effect.
-func (n *Node) Solved(p admin.Problem) {
-	b := &n.problems
+// Remove ends the problem with the same cause, shard and member, if there is one.
+func (b *Reported) Remove(p admin.Problem) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.reported, subjectOf(&p))
 }
 
-// open returns the reported problems that have not ended.
-func (b *problems) open() []admin.Problem {
+// Open returns the reported problems that have not ended.
+func (b *Reported) Open() []admin.Problem {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Collect(maps.Values(b.reported))

@@ -1,7 +1,6 @@
-package server
+package process
 
 import (
-	"bufio"
 	"fmt"
 	"io/fs"
 	"math"
@@ -12,38 +11,17 @@ import (
 	"strings"
 )
 
-// ProcessMemory returns how much memory this process may take: the limit of its control groups or,
-// if they have none, the memory of the machine. It is 0 if the system does not say, which only
-// Linux does.
-func ProcessMemory() int64 {
-	root := os.DirFS("/")
+// Limit returns how much memory a process may take that shares its machine with others of its kind:
+// the limit of its control groups or, if they have none, its part of the memory of the machine. It
+// is 0 if the system does not say, which only Linux does.
+func Limit(processes int) int64 { return limitIn(os.DirFS("/"), processes) }
+
+func limitIn(root fs.FS, processes int) int64 {
 	machine := machineMemory(root)
 	if group := groupMemory(root); group > 0 && (machine == 0 || group < machine) {
 		return group
 	}
-	return machine
-}
-
-// defaultMemoryLimit returns the limit of the control group or, if there is none, the machine's
-// memory divided by the nodes on it.
-func (c *Config) defaultMemoryLimit() int64 {
-	limit, machine := ProcessMemory(), machineMemory(os.DirFS("/"))
-	if limit < machine {
-		return limit
-	}
-	return machine / int64(c.nodesHere())
-}
-
-// nodesHere returns how many nodes run on the machine of this one, itself included.
-func (c *Config) nodesHere() int {
-	self, _ := c.Topology.Node(c.Name)
-	here := 0
-	for i := range c.Topology.Nodes {
-		if c.Topology.Nodes[i].Host == self.Host {
-			here++
-		}
-	}
-	return max(here, 1)
+	return machine / int64(processes)
 }
 
 // machineMemory is the memory of the machine in bytes, or 0.
@@ -60,7 +38,8 @@ func machineMemory(root fs.FS) int64 {
 }
 
 // groupMemory returns the lowest memory limit of the control groups of this process, or 0. A system
-// may have groups of both versions.
+// may have groups of both versions. memory.high counts, because the kernel throttles a process
+// beyond it. Libraries such as automemlimit do not read it.
 func groupMemory(root fs.FS) int64 {
 	lowest := int64(math.MaxInt64)
 	for _, h := range memoryHierarchies(root) {
@@ -99,9 +78,8 @@ func memoryHierarchies(root fs.FS) (all []hierarchy) {
 		}
 	}
 	mounts, _ := fs.ReadFile(root, "proc/self/mountinfo")
-	lines := bufio.NewScanner(strings.NewReader(string(mounts)))
-	for lines.Scan() {
-		before, after, ok := strings.Cut(lines.Text(), " - ")
+	for line := range strings.Lines(string(mounts)) {
+		before, after, ok := strings.Cut(line, " - ")
 		where, what := strings.Fields(before), strings.Fields(after)
 		if !ok || len(where) < 5 || len(what) < 3 {
 			continue

@@ -1,0 +1,62 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// The problems of a whole node follow from its state and the time that is given.
+func TestProblemsOfANode(t *testing.T) {
+	now := time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC)
+	silent := func(n *Node) { n.Replicas[0].Presence.Members[1].State = paxos.MemberSilent }
+	wrongKey := func(n *Node) { n.Replicas[0].Rejected[1] = replica.Rejected{Why: replica.WrongKey} }
+	rejected := func(ago time.Duration) func(*Node) {
+		return func(n *Node) { n.Peers[0].Rejected.Add(now.Add(-ago), replica.WrongKey) }
+	}
+	foreign := func(n *Node) { n.Peers[0].Foreign, n.Peers[0].WasForeign = true, true }
+	refused := func(n *Node) {
+		n.Replicas[0].Offload.Offered, n.Replicas[0].Offload.Err = replica.AllOffloads, errors.New("no slot")
+	}
+	reported := func(cause admin.Cause, severity admin.Severity) func(*Node) {
+		return func(n *Node) { n.Reported = append(n.Reported, admin.Problem{Cause: cause, Severity: severity}) }
+	}
+	for name, c := range map[string]struct {
+		is   []func(*Node)
+		want []string
+	}{
+		"all is well":                   {nil, nil},
+		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},
+		"it did so long ago":            {[]func(*Node){rejected(RejectionTime)}, nil},
+		"a replica rejects them, too":   {[]func(*Node){silent, wrongKey, rejected(0)}, []string{"wrong_key warning b"}},
+		"the node is not ready":         {[]func(*Node){reported(admin.CauseFounding, admin.Passing), rejected(0)}, []string{"wrong_key failure b", "founding passing "}},
+		"another founding seems silent": {[]func(*Node){silent, foreign}, nil},
+		"it seems to have another key":  {[]func(*Node){silent, wrongKey, foreign}, nil},
+		"it does have another key":      {[]func(*Node){silent, wrongKey, foreign, rejected(0)}, []string{"wrong_key warning b"}},
+		"the kernel refuses a replica":  {[]func(*Node){refused}, []string{"offload warning "}},
+		"it has no offloads at all":     {[]func(*Node){refused, reported(admin.CauseOffload, admin.Failure)}, []string{"offload failure "}},
+	} {
+		n := Node{Peers: []Peer{{Name: "b"}}, Replicas: []Replica{{Members: []string{"a", "b", "c"}}}}
+		s := &n.Replicas[0]
+		s.Status, s.Role, s.Presence.Led = paxos.Normal, paxos.Role{Leads: true, Serving: true}, true
+		for _, is := range c.is {
+			is(&n)
+		}
+		var got []string
+		for _, p := range Diagnose(now, &n) {
+			got = append(got, fmt.Sprint(p.Cause, " ", p.Severity, " ", p.Member))
+			if p.Since.After(now) {
+				t.Errorf("%s: %s begins at %v", name, p.Cause, p.Since)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package health
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/leader"
+)
+
+// ErrNotStarted is returned by requests to a replica that has not started yet.
+var ErrNotStarted = errors.New("the replica has not started yet")
+
+// Node is the state of a node at one moment.
+type Node struct {
+	// Durability is memory, async or sync. LossWindow counts only with async.
+	Durability string
+	LossWindow time.Duration
+	DataDir    string
+	// Decide is the command that shows a loss of data, and accepts it.
+	Decide  string
+	Offload offload.State
+	// Reported are the problems that parts of the node have found themselves.
+	Reported []admin.Problem
+	Peers    []Peer
+	Replicas []Replica
+}
+
+// Peer is what the discovery endpoint knows of another node.
+type Peer struct {
+	Name string
+	// Heard is when it last sent a valid frame; at first, when this node started.
+	Heard    time.Time
+	Rejected Rejected
+	// Foreign: it belongs to another founding of the cluster. WasForeign: it did so lately, so that
+	// the rejection of its frames by the replicas can still be a problem.
+	Foreign, WasForeign bool
+}
+
+// Rejected is a series of frames from another node that the discovery endpoint has rejected for one
+// reason. While a cluster is founded, nodes speak only to these endpoints.
+type Rejected struct {
+	Why         replica.Rejection // 0 if the last frame was accepted
+	Count       uint64
+	Since, Last time.Time
+}
+
+// Add records a frame, and why it was rejected if it was.
+func (r *Rejected) Add(now time.Time, why replica.Rejection) {
+	if r.Why != why || now.Sub(r.Last) > RejectionTime {
+		*r = Rejected{Why: why, Since: now}
+	}
+	r.Count++
+	r.Last = now
+}
+
+// Lasts reports whether frames are still being rejected.
+func (r *Rejected) Lasts(now time.Time) bool { return r.Why != 0 && now.Sub(r.Last) < RejectionTime }
+
+// Replica is what a replica answers about itself and its shard.
+type Replica struct {
+	shard.ReplicaRef
+	// Members are the names of the shard's nodes.
+	Members []string
+	// Err is why the replica has stopped or has not answered, if so. Then all below is empty.
+	Err error
+
+	Now wire.Time // of the boot-time clock
+	replica.State
+	Presence     paxos.Presence
+	Rejected     [wire.MaxReplicas]replica.Rejected
+	Rollback     leader.RollbackState
+	Clock        Clock
+	Journal      admin.JournalStatus
+	Waits        bool // the replica pauses, because its disk fails or is too slow
+	Offload      offload.ReplicaState
+	Hash         uint64 // of the applied state
+	Counters     replica.Counters
+	Transport    transport.Stats
+	Transactions leader.Stats
+	Traffic      leader.Traffic
+	// Contended are the keys with the most conflicts and waits within the last ContendedFor.
+	Contended    []leader.Contended
+	ContendedFor wire.Duration
+}
+
+// Clock is the clock of a shard, and by how much it is ahead of the wall clocks.
+type Clock struct {
+	Time  txn.Timestamp
+	Ahead wire.Duration
+	Level wire.Level // the feature level of the applied state
+}
+
+// Missing returns the names of the members that do not take part, as far as the replica knows. They
+// are sorted, so that one line reports shards that miss the same members.
+func (s *Replica) Missing() (names []string) {
+	for r, name := range s.Members {
+		if s.Presence.Members[r].State != paxos.MemberPresent {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package process
+
+import "context"
+
+// GrowHeap does nothing: only Linux lets a process choose huge pages.
+func GrowHeap(int) {}
+
+// useHugePages does nothing, either.
+func useHugePages(context.Context, string, func() bool) {}

@@ -1,0 +1,110 @@
+package process
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+// How the memory limit of a node is divided. The figures were measured with nodes at their limit.
+// While a node copies its state to another one, overwritten data is kept a second time. A node that
+// has fallen too far behind keeps its own state until the copy is complete.
+const (
+	// stateCopies is how many times the data may be in memory.
+	stateCopies = 2
+	// garbageRoom is the divisor of the limit for the part that is left to garbage collection and
+	// the kernel.
+	garbageRoom = 6
+	// processBytes is the memory of a node without replicas, and replicaBytes that of the buffers
+	// of each replica.
+	processBytes = 32 << 20
+	replicaBytes = 8 << 20
+	// pinnedLogs is how many times as long a log may become while a member catches up; see
+	// paxos.Limits.
+	pinnedLogs = 8
+	// leastData is the divisor of the limit for the part that data gets at least, however many
+	// replicas there are.
+	leastData = 8
+	// fullShare is the part of the limit, in percent, at which a process accepts no more data,
+	// whatever uses the memory.
+	fullShare = 85
+	// nodeLogBytes limits the applied entries in the logs of all replicas of a node together. A
+	// replica that was away for a short time copies these entries, and needs no snapshot.
+	nodeLogBytes = 24 << 20
+	// minLogBytes is the least that each replica keeps. With less, a member would need a snapshot
+	// after each short pause.
+	minLogBytes = 1 << 20
+	// maxPinBytes limits a log while another member catches up, unless eight times its usual size
+	// is more.
+	maxPinBytes = 64 << 20
+)
+
+// plan is how the memory of a node is divided; 0 is no limit.
+type plan struct {
+	Limit int64 // of the process
+	Data  int64 // for the data of all replicas, as participant.Reader.Memory counts it
+	Keep  int   // of the log of each replica, see paxos.Limits
+	Pin   int
+}
+
+func planMemory(limit int64, replicas int) plan {
+	n := int64(max(replicas, 1))
+	if limit == 0 {
+		return plan{Keep: int(max(nodeLogBytes/n, minLogBytes)), Pin: math.MaxInt}
+	}
+	keep := max(min(nodeLogBytes, limit/leastData/pinnedLogs)/n, minLogBytes)
+	pin := min(limit/leastData/n, maxPinBytes)
+	data := (limit - limit/garbageRoom - processBytes - n*(replicaBytes+max(pinnedLogs*keep, pin))) / stateCopies
+	return plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin)}
+}
+
+// Memory records how the memory of a node is used. The replicas write to it, each in its own
+// goroutine.
+type Memory struct {
+	plan
+	// Loading is set while the replicas load their data, and until they can have elected a leader.
+	Loading atomic.Bool
+
+	replicas int64
+	taken    atomic.Int64 // by the data of all replicas
+	spare    atomic.Int64 // what the process could take beyond what it has, as it was last measured
+}
+
+// NewMemory returns the memory of a node with some replicas. A limit of 0 is none.
+func NewMemory(limit int64, replicas int) *Memory {
+	m := &Memory{plan: planMemory(limit, replicas), replicas: int64(max(replicas, 1))}
+	m.spare.Store(math.MaxInt64)
+	return m
+}
+
+// Taken returns how much memory the data of all replicas takes.
+func (m *Memory) Taken() int64 { return m.taken.Load() }
+
+// Share returns a function for one replica. The replica passes the memory that its data takes, and
+// gets its limit: what it has, and an equal part of what is free.
+func (m *Memory) Share() func(taken int64) (limit int64) {
+	if m.Limit == 0 {
+		return func(int64) int64 { return 0 }
+	}
+	var before int64
+	return func(taken int64) int64 {
+		all := m.taken.Add(taken - before)
+		before = taken
+		return max(taken+min(m.Data-all, m.spare.Load())/m.replicas, 1)
+	}
+}
+
+// measured records how much memory the process uses.
+func (m *Memory) measured(used int64) {
+	if m.Limit != 0 {
+		m.spare.Store(m.Limit/100*fullShare - used)
+	}
+}
+
+// within keeps the limit of Go's runtime below that of the node, because the kernel uses memory for
+// a process, too.
+func (m *Memory) within(limit int64) int64 {
+	if m.Limit == 0 {
+		return limit
+	}
+	return min(limit, m.Limit-m.Limit/(2*garbageRoom))
+}
