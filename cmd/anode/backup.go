@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -61,7 +62,7 @@ Exit codes:
   anode backup --config /etc/anode/anode.yaml --follow --keep 7d /backup`,
 		DisableFlagsInUseLine: true,
 		Args:                  cobra.ExactArgs(1),
-		ValidArgsFunction:     completeDir,
+		ValidArgsFunction:     completeFirst(cobra.ShellCompDirectiveFilterDirs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") && keep <= 0 {
 				return fmt.Errorf("--keep is %v: must be positive, such as 7d", keep)
@@ -213,12 +214,10 @@ func (r *backupRun) once(ctx context.Context) error {
 const writeTime = 100 * time.Millisecond
 
 func pauseBackup(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, d) {
 		return errors.New("interrupted; the backup may lack the last writes")
-	case <-time.After(d):
-		return nil
 	}
+	return nil
 }
 
 // dropOld removes what is older than --keep.
@@ -283,10 +282,7 @@ func (r *backupRun) follow(ctx context.Context) error {
 			last = ""
 			fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup continues")
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(followEvery):
-		}
+		wait.Sleep(ctx, followEvery)
 	}
 	return nil
 }

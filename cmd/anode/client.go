@@ -35,8 +35,12 @@ func clientFlags(cmd *cobra.Command, timeout string) {
 // totalTimeout describes --timeout where it limits the whole command.
 const totalTimeout = "time limit of the command"
 
-// loadClient reads the flags, the environment and the file of --config.
+// loadClient reads the flags, the environment and the file of --config. In a shell it returns the
+// settings of that.
 func loadClient(cmd *cobra.Command) (config.Client, error) {
+	if s := shellOf(cmd); s != nil {
+		return s.client, s.refuse(cmd)
+	}
 	path, err := configPath(cmd)
 	if err != nil {
 		return config.Client{}, err
@@ -82,30 +86,22 @@ func unchanged(err error) error {
 func withLongClient(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	if s := shellOf(cmd); s != nil {
-		if err := s.refuse(cmd); err != nil {
-			return err
-		}
-		return explain(fn(ctx, s.db, s.client.Timeout), s.client.Timeout)
-	}
 	c, err := loadClient(cmd)
 	if err != nil {
 		return err
+	}
+	if s := shellOf(cmd); s != nil {
+		return explain(fn(ctx, s.db, c.Timeout), c.Timeout)
 	}
 	return withNewClient(ctx, &c, fn)
 }
 
 // withAllKeys is withLongClient with a client that may use reserved keys. The client of a shell may
 // not, so this one is always new.
-func withAllKeys(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) (err error) {
+func withAllKeys(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	var c config.Client
-	if s := shellOf(cmd); s != nil {
-		c, err = s.client, s.refuse(cmd)
-	} else {
-		c, err = loadClient(cmd)
-	}
+	c, err := loadClient(cmd)
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -56,7 +54,7 @@ Exit codes:
 
 func printCommit(addr, commit, output string) error {
 	if output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(map[string]string{"admin": addr, "commit": commit})
+		return printJSON(map[string]string{"admin": addr, "commit": commit})
 	}
 	_, err := fmt.Printf("node at %s: commit: %s\n", addr, commit)
 	return err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 
@@ -41,7 +40,7 @@ Exit codes:
 		Example: `  anode config check /etc/anode/anode.yaml
   anode config check --node n2 anode.yaml`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeFile,
+		ValidArgsFunction: completeFirst(cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := config.LoadNode(args[0], changed(cmd, "node"))
 			if err != nil {
@@ -50,7 +49,7 @@ Exit codes:
 			c := &s.Server
 			printWarnings(s.Warnings)
 			if output == "json" {
-				return json.NewEncoder(os.Stdout).Encode(map[string]any{
+				return printJSON(map[string]any{
 					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
 				})
 			}

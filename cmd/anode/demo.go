@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -153,7 +152,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 func printEndpoints(l *demo.Listener, at demo.Endpoints, output string) error {
 	servers := strings.Join(at.Servers, ",")
 	if output == "json" {
-		if err := json.NewEncoder(os.Stdout).Encode(at); err != nil {
+		if err := printJSON(at); err != nil {
 			return err
 		}
 	} else if _, err := fmt.Println(servers); err != nil {
@@ -173,7 +172,7 @@ func printEndpoints(l *demo.Listener, at demo.Endpoints, output string) error {
 
 func printDemo(r *demo.Report, output string) error {
 	if output == "json" {
-		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil {
+		if err := printJSON(r); err != nil {
 			return err
 		}
 	} else {

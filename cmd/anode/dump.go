@@ -44,7 +44,7 @@ Exit codes:
 		Example: `  anode dump monday.anode
   anode dump | zstd > monday.anode.zst`,
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: completeFile,
+		ValidArgsFunction: completeFirst(cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 1 && (args[0] == "-" || args[0] == "/dev/stdout") {
 				args = nil

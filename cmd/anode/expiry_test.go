@@ -40,7 +40,7 @@ func TestExpiry(t *testing.T) {
 	// A key that has expired since the dump does not come back, even for a moment.
 	var old bytes.Buffer
 	w, _ := dump.NewWriter(&old, dump.Head{})
-	_ = w.AddExpiring([]byte("old"), nil, 1)
+	_ = w.Add([]byte("old"), nil, 1)
 	_, _ = w.Close()
 	if err := os.WriteFile(file, old.Bytes(), 0o600); err != nil {
 		t.Fatal(err)

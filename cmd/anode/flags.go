@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -106,6 +107,9 @@ func outputFlag(cmd *cobra.Command, output *string) {
 	choiceFlag(cmd, output, "output", "o", "text", "output format", "text", "json")
 }
 
+// printJSON prints a value as one line of JSON.
+func printJSON(v any) error { return json.NewEncoder(os.Stdout).Encode(v) }
+
 // offloadFlag adds --offload, for commands that start nodes.
 func offloadFlag(cmd *cobra.Command, value *string, preset, more string) {
 	choiceFlag(cmd, value, "offload", "", preset, "use kernel offloads if possible (auto), always (on) or never (off)"+more, "auto", "on", "off")
@@ -134,20 +138,14 @@ func complete(cmd *cobra.Command, name string, directive cobra.ShellCompDirectiv
 	_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(words, directive)) // it fails only if there is no such flag
 }
 
-// completeFile offers files for the first argument of a command.
-func completeFile(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+// completeFirst says what the shell offers for the only argument of a command.
+func completeFirst(directive cobra.ShellCompDirective) cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return nil, directive
 	}
-	return nil, cobra.ShellCompDirectiveDefault
-}
-
-// completeDir offers directories for the only argument of a command.
-func completeDir(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
 // changed returns those of the named flags that the user has set.

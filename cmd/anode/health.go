@@ -1,9 +1,7 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,7 +46,7 @@ Exit codes:
 				return err
 			}
 			if output == "json" {
-				if err := json.NewEncoder(os.Stdout).Encode(h); err != nil {
+				if err := printJSON(h); err != nil {
 					return err
 				}
 			}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -84,7 +82,7 @@ Exit codes:
 
 func printOffloads(r *admin.OffloadReply, output string) error {
 	if output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.Offload, r))
+		return printJSON(deprecated.WithFields(deprecated.Offload, r))
 	}
 	fmt.Printf("node %s: %s\n", r.Node, offloadLine(&r.Offload))
 	for _, s := range r.Replicas {

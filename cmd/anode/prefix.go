@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -110,7 +109,7 @@ func deleteBatch(ctx context.Context, db *client.Client, timeout time.Duration, 
 
 func printDeleted(prefix string, keys int, output string) error {
 	if output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(map[string]any{"prefix": prefix, "result": "deleted", "keys": keys})
+		return printJSON(map[string]any{"prefix": prefix, "result": "deleted", "keys": keys})
 	}
 	_, err := fmt.Printf("deleted: %d keys that begin with %s\n", keys, statement.Quote(prefix))
 	return err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -123,7 +122,7 @@ func warnOfSplit(lost []adminclient.LostShard) {
 func printLosses(lost []adminclient.LostShard, output string) error {
 	for i := range lost {
 		if output == "json" {
-			if err := json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.RecoverCommand, &lost[i])); err != nil {
+			if err := printJSON(deprecated.WithFields(deprecated.RecoverCommand, &lost[i])); err != nil {
 				return err
 			}
 			continue
@@ -160,7 +159,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		switch {
 		case !l.Accepted:
 		case output == "json":
-			if err := json.NewEncoder(os.Stdout).Encode(deprecated.WithFields(deprecated.RecoverCommand, l)); err != nil {
+			if err := printJSON(deprecated.WithFields(deprecated.RecoverCommand, l)); err != nil {
 				return err
 			}
 		case l.Serves && l.From == "":

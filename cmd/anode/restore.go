@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -52,7 +51,7 @@ Exit codes:
   anode restore --shard 0 monday.anode
   anode restore --at 2026-12-17T20:17:49Z /backup`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeFile,
+		ValidArgsFunction: completeFirst(cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.cmd = cmd
 			path, err := pathArgument(args[0])
@@ -194,7 +193,7 @@ func parseTime(text string) (t time.Time, err error) {
 
 func printRestored(output string, keys uint64, c dump.Counts) error {
 	if output == "json" {
-		return json.NewEncoder(os.Stdout).Encode(struct {
+		return printJSON(struct {
 			Result string `json:"result"`
 			Keys   uint64 `json:"keys"`
 			dump.Counts

@@ -103,13 +103,7 @@ func searchFlags(cmd *cobra.Command) {
 
 // withMonitor calls fn with a monitor of the cluster.
 func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monitor) error) error {
-	var c config.Client
-	var err error
-	if s := shellOf(cmd); s != nil {
-		c, err = s.client, s.refuse(cmd)
-	} else {
-		c, err = loadClient(cmd)
-	}
+	c, err := loadClient(cmd)
 	if err != nil {
 		return err
 	}
@@ -127,7 +121,7 @@ func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monito
 // printCluster prints the state of a cluster. It returns what is wrong, if the cluster is not OK.
 func printCluster(c *overview.Cluster, output string) error {
 	if output == "json" {
-		if err := json.NewEncoder(os.Stdout).Encode(c); err != nil {
+		if err := printJSON(c); err != nil {
 			return err
 		}
 	} else {

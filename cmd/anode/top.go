@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // minInterval is as long as a node keeps its last status.
@@ -56,9 +56,7 @@ Exit codes:
 			defer stop()
 			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
 				if output == "json" {
-					return watch(ctx, m, interval, func(c *overview.Cluster) error {
-						return json.NewEncoder(os.Stdout).Encode(c)
-					})
+					return watch(ctx, m, interval, func(c *overview.Cluster) error { return printJSON(c) })
 				}
 				return watchOnTerminal(ctx, m, interval)
 			})
@@ -72,8 +70,7 @@ Exit codes:
 
 // watch shows the state of the cluster until the context ends.
 func watch(ctx context.Context, m *client.Monitor, interval time.Duration, show func(*overview.Cluster) error) error {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
+	tick := time.Tick(interval)
 	var before *overview.Cluster
 	var at time.Time
 	for {
@@ -93,10 +90,8 @@ func watch(ctx context.Context, m *client.Monitor, interval time.Duration, show 
 			return err
 		}
 		before, at = c, now
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, tick) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
 
@@ -40,7 +38,7 @@ Exit codes:
 		RunE: func(*cobra.Command, []string) error {
 			b := readBuild()
 			if output == "json" {
-				return json.NewEncoder(os.Stdout).Encode(b)
+				return printJSON(b)
 			}
 			fmt.Printf("anode %s\n", b)
 			return nil

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"syscall"
 	"time"
@@ -87,9 +86,6 @@ func (c *Client) call(ctx context.Context, method, path string, request, respons
 }
 
 func (c *Client) do(ctx context.Context, method, path string, request any) (code int, body []byte, err error) {
-	if _, _, err := net.SplitHostPort(c.Addr); err != nil {
-		return 0, nil, fmt.Errorf("admin address %q: must be host:port, such as %s", c.Addr, admin.DefaultAddr)
-	}
 	var encoded bytes.Buffer
 	if request != nil {
 		if err := json.NewEncoder(&encoded).Encode(request); err != nil {

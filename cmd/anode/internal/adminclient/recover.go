@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -54,13 +55,9 @@ func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard) (err error) {
 // AwaitShards waits until the accepted shards serve again, or ctx ends.
 func (c *Client) AwaitShards(ctx context.Context, lost []LostShard) {
 	for {
-		if s, err := c.Status(ctx); err == nil && update(lost, s.Replicas) {
+		s, err := c.Status(ctx)
+		if err == nil && update(lost, s.Replicas) || !wait.Sleep(ctx, pollInterval) {
 			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -95,21 +95,17 @@ func (b *Backup) prepareDir() error {
 		return errors.Join(fmt.Errorf("another backup of this node writes to %s", b.dir), lock.Close())
 	}
 	b.lock = lock
-	switch found, err := readInfo(b.dir); {
+	found, err := readInfo(b.dir)
+	switch {
 	case errors.Is(err, ErrNoBackup):
 		err = b.writeInfo()
-		if err != nil {
-			b.Close()
-		}
-		return err
 	case err == nil && found != b.info:
 		err = fmt.Errorf("%s has the backup of another cluster, or of this one before it began again: choose another directory", b.dir)
-		fallthrough
-	case err != nil:
-		b.Close()
-		return err
 	}
-	return nil
+	if err != nil {
+		b.Close()
+	}
+	return err
 }
 
 // writeInfo writes the description of the backup to stable storage. Without it, nothing in the

@@ -105,7 +105,7 @@ func (a *Archive) writePart(path string, state *participant.Reader, at, shift tx
 			if v.Steady != 0 {
 				v.Expires = max(txn.Expiry(-v.Steady).Time(shift), 1)
 			}
-			if err := w.AddExpiring(key, v.Value, v.Expires); err != nil {
+			if err := w.Add(key, v.Value, v.Expires); err != nil {
 				return err
 			}
 		}
@@ -195,7 +195,7 @@ func merge(sources []*source, w *dump.Writer) error {
 		if next.first.Delete {
 			continue
 		}
-		if err := w.AddExpiring(key, next.first.Value, txn.Timestamp(next.first.Expiry)); err != nil {
+		if err := w.Add(key, next.first.Value, txn.Timestamp(next.first.Expiry)); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -47,12 +49,10 @@ func (p *Process) Supervise(ctx context.Context) {
 		if time.Since(began) > maxPause {
 			pause = firstPause
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
-			p.Log.Warn(p.Name+" has ended; starting it again", "error", err)
 		}
+		p.Log.Warn(p.Name+" has ended; starting it again", "error", err)
 	}
 }
 

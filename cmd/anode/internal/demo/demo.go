@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -103,10 +104,7 @@ func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load) 
 	load.Go(func() { l.Run(running) })
 	over := time.After(cfg.For)
 	if paused, err = cfg.disturb(ctx, c); err == nil {
-		select {
-		case <-over:
-		case <-ctx.Done():
-		}
+		wait.For(ctx, over)
 	}
 	stop()
 	load.Wait()
@@ -116,12 +114,12 @@ func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load) 
 // disturb kills a node, and later all nodes at once.
 func (cfg *Config) disturb(ctx context.Context, c *local.Cluster) (paused time.Duration, err error) {
 	r := rand.New(rand.NewPCG(cfg.Seed, 0))
-	sleep(ctx, cfg.For*2/10)
+	wait.Sleep(ctx, cfg.For*2/10)
 	if cfg.Nodes >= 3 { // otherwise there is no majority without the node
 		if err := cfg.killAndRestart(ctx, c, r.IntN(cfg.Nodes)); err != nil {
 			return 0, err
 		}
-		sleep(ctx, cfg.For*2/10)
+		wait.Sleep(ctx, cfg.For*2/10)
 	}
 	return cfg.killAll(ctx, c)
 }
@@ -138,7 +136,7 @@ func (cfg *Config) killAll(ctx context.Context, c *local.Cluster) (time.Duration
 		}
 	}
 	for !c.Serves(ctx) {
-		if time.Since(began) > verifyTimeout || !sleep(ctx, 5*time.Millisecond) {
+		if time.Since(began) > verifyTimeout || !wait.Sleep(ctx, 5*time.Millisecond) {
 			return 0, errors.New("the cluster does not serve after all nodes were killed and restarted")
 		}
 	}
@@ -151,7 +149,7 @@ func (cfg *Config) killAndRestart(ctx context.Context, c *local.Cluster, victim 
 	name := c.Topology.Nodes[victim].Name
 	cfg.say("%s: killed", name)
 	c.Kill(victim)
-	if !sleep(ctx, min(cfg.For/10, maxOutage)) {
+	if !wait.Sleep(ctx, min(cfg.For/10, maxOutage)) {
 		return nil
 	}
 	if err := c.StartNode(ctx, victim); err != nil {
@@ -163,7 +161,7 @@ func (cfg *Config) killAndRestart(ctx context.Context, c *local.Cluster, victim 
 	cfg.say("%s: restarted with its data; it copies what it has missed from the other nodes", name)
 	began := time.Now()
 	for !c.Recovered(ctx, victim) {
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return nil
 		}
 	}
@@ -176,14 +174,4 @@ const maxOutage = 5 * time.Second
 
 func (cfg *Config) say(format string, args ...any) {
 	fmt.Fprintf(cfg.Events, format+"\n", args...)
-}
-
-// sleep reports whether the whole time passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -52,7 +53,7 @@ func (l *Listener) Run(ctx context.Context, ready func(Endpoints, *local.Cluster
 	defer cluster.Stop()
 	for i := range l.Nodes {
 		for !cluster.Recovered(ctx, i) {
-			if !sleep(ctx, 10*time.Millisecond) {
+			if !wait.Sleep(ctx, 10*time.Millisecond) {
 				return errors.New("interrupted before the cluster was ready")
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // Report is the result of a demo.
@@ -33,15 +34,8 @@ func (r *Report) OK() bool {
 // showRates prints a line each second until the context ends.
 func showRates(ctx context.Context, w io.Writer, l *history.Load) {
 	began := time.Now()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	var last int64
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for tick := time.Tick(time.Second); wait.For(ctx, tick); {
 		t := l.Tally()
 		fmt.Fprintf(w, "%4.0f s  %6d commits/s  %d committed, %d aborted, %d unknown\n",
 			time.Since(began).Seconds(), t.Committed-last, t.Committed, t.Aborted, t.Unknown)

@@ -146,8 +146,9 @@ func (m *Machine) cpus() int {
 // offloads checks what the network card does. Packets that it merges (LRO) are not offloaded.
 // Checksums that it does not compute cost processor time.
 func (m *Machine) offloads(d Device) (all []Finding) {
-	f := ok("checksum offload", "rx %s, tx %s", onOff(d.Offloads, "rx"), onOff(d.Offloads, "tx"))
-	if off(d.Offloads, "rx") || off(d.Offloads, "tx") {
+	rx, tx := onOff(d.Offloads, "rx"), onOff(d.Offloads, "tx")
+	f := ok("checksum offload", "rx %s, tx %s", rx, tx)
+	if rx == "off" || tx == "off" {
 		f = f.warn("the card does not compute checksums", fmt.Sprintf("ethtool -K %s rx on tx on", d.Name))
 	}
 	all = append(all, f)
@@ -168,11 +169,6 @@ func onOff(offloads map[string]bool, name string) string {
 		return "on"
 	}
 	return "off"
-}
-
-func off(offloads map[string]bool, name string) bool {
-	on, known := offloads[name]
-	return known && !on
 }
 
 // attachMode checks how the programs can be attached to the interface. Like a node without

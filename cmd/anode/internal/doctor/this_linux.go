@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 // The questions of linux/ethtool.h that need one word for an answer. They are the old ones, which
@@ -37,19 +39,8 @@ func offloads(device string) map[string]bool {
 	return on
 }
 
-// driver asks it for its name; a loopback has none.
-func driver(device string) string {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = unix.Close(fd) }()
-	info, err := unix.IoctlGetEthtoolDrvinfo(fd, device)
-	if err != nil {
-		return ""
-	}
-	return unix.ByteSliceToString(info.Driver[:])
-}
+// driver returns the name of an interface's driver; a loopback has none.
+func driver(device string) string { return hostnet.Driver(device) }
 
 // ethtoolValue asks one question. struct ifreq is 40 bytes: a name of 16, then the address of
 // struct ethtool_value.

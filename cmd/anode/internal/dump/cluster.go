@@ -121,7 +121,7 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 			if !pair.Expires.IsZero() {
 				expires = txn.Timestamp(pair.Expires.UnixNano())
 			}
-			if err := w.AddExpiring([]byte(pair.Key), pair.Value, expires); err != nil {
+			if err := w.Add([]byte(pair.Key), pair.Value, expires); err != nil {
 				return err
 			}
 			stalled.Reset(d.Timeout)

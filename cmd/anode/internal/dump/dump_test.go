@@ -26,7 +26,7 @@ func written(t testing.TB, pairs int, value []byte) ([]byte, Summary) {
 		t.Fatal(err)
 	}
 	for i := range pairs {
-		if err := w.Add(fmt.Appendf(nil, "key-%06d", i), value); err != nil {
+		if err := w.Add(fmt.Appendf(nil, "key-%06d", i), value, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -61,7 +61,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 
 func TestTheWriterRefusesWhatItCouldNotRead(t *testing.T) {
 	w, _ := NewWriter(io.Discard, head)
-	if err := w.Add([]byte("b"), nil); err != nil {
+	if err := w.Add([]byte("b"), nil, 0); err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string][2][]byte{
@@ -70,7 +70,7 @@ func TestTheWriterRefusesWhatItCouldNotRead(t *testing.T) {
 		"long key":   {bytes.Repeat([]byte("x"), txn.MaxKeyBytes+1), nil},
 		"long value": {[]byte("c"), make([]byte, txn.MaxValueBytes+1)},
 	} {
-		if w.Add(c[0], c[1]) == nil {
+		if w.Add(c[0], c[1], 0) == nil {
 			t.Errorf("%s: taken", name)
 		}
 	}
@@ -176,7 +176,7 @@ func FuzzReader(f *testing.F) {
 			if err != nil {
 				return
 			}
-			if err := w.Add(key, value); err != nil {
+			if err := w.Add(key, value, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -225,7 +225,7 @@ func TestExpiries(t *testing.T) {
 	var b bytes.Buffer
 	w, _ := NewWriter(&b, head)
 	for i, at := range expiries {
-		if err := w.AddExpiring(fmt.Append(nil, i), make([]byte, blockBytes/2), at); err != nil {
+		if err := w.Add(fmt.Append(nil, i), make([]byte, blockBytes/2), at); err != nil {
 			t.Fatal(err)
 		}
 	}

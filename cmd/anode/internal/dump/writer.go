@@ -52,11 +52,9 @@ func NewWriter(out io.Writer, h Head) (*Writer, error) {
 	return w, w.frame(kindHead, &h)
 }
 
-// Add writes a pair. Keys must be in ascending order. Add copies the key and the value.
-func (w *Writer) Add(key, value []byte) error { return w.AddExpiring(key, value, 0) }
-
-// AddExpiring is [Writer.Add] for a pair with an expiry. 0 is never.
-func (w *Writer) AddExpiring(key, value []byte, expires txn.Timestamp) error {
+// Add writes a pair with its expiry; 0 is never. Keys must be in ascending order. Add copies the
+// key and the value.
+func (w *Writer) Add(key, value []byte, expires txn.Timestamp) error {
 	switch {
 	case txn.CheckKey(key) != nil || txn.CheckValue(value) != nil:
 		return fmt.Errorf("key %.64q is invalid, or its value of %d bytes is too large", key, len(value))

@@ -3,12 +3,15 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -41,13 +44,9 @@ func NotifyReady(ctx context.Context, log *slog.Logger, unready func() string) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for last, ready := "", false; ctx.Err() == nil; {
-		status := unready()
-		if status == "" {
-			status = "ready"
-		}
+	tick := time.Tick(interval)
+	for last, ready := "", false; ctx.Err() == nil; wait.For(ctx, tick) {
+		status := cmp.Or(unready(), "ready")
 		if status != last && ctx.Err() == nil {
 			state := "STATUS=" + status
 			if !ready && status == "ready" {
@@ -58,10 +57,6 @@ func NotifyReady(ctx context.Context, log *slog.Logger, unready func() string) {
 				return
 			}
 			last = status
-		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
 		}
 	}
 }
