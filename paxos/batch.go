@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/coder"
 
 // Batch is the content of a log entry: the commands of one op, in order. It is the body of an
 // Accept.
@@ -13,29 +13,13 @@ type Batch struct {
 	Shift   int64
 }
 
-func appendBatch(dst []byte, b *Batch) []byte {
-	dst = wire.AppendStruct(dst, 4)
-	dst = wire.AppendInt(dst, b.Proposed)
-	dst = wire.AppendList(dst, b.Commands, wire.AppendElem)
-	dst = wire.AppendBool(dst, b.Stepped)
-	return wire.AppendInt(dst, b.Shift)
-}
-
-func decodeBatch(d *wire.Decoder, b *Batch) {
-	n := d.Struct()
-	if n > 0 {
-		b.Proposed = d.Int()
-	}
-	if n > 1 {
-		b.Commands = wire.DecodeList(d, b.Commands, wire.DecodeElem)
-	}
-	if n > 2 {
-		b.Stepped = d.Bool()
-	}
-	if n > 3 {
-		b.Shift = d.Int()
-	}
-	d.End(n, 4)
+func (b *Batch) fields(c coder.Coder) []byte {
+	c.Struct(4)
+	coder.Int(&c, &b.Proposed)
+	c.BytesList(&b.Commands)
+	c.Bool(&b.Stepped)
+	coder.Int(&c, &b.Shift)
+	return c.End()
 }
 
 // DecodeBatch decodes the body of an entry into b, and reuses b.Commands. The commands point into

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -141,42 +142,20 @@ type SnapshotChunk struct {
 	Last bool
 }
 
-func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte {
-	dst = wire.AppendStruct(dst, 7)
-	dst = wire.AppendUint(dst, uint64(b.Purpose))
-	dst = wire.AppendUint(dst, b.From)
-	dst = wire.AppendUint(dst, b.Offset)
-	dst = wire.AppendBytes(dst, b.Data)
-	dst = wire.AppendInt(dst, int64(b.Left))
-	dst = wire.AppendBytes(dst, b.Next)
-	return wire.AppendBool(dst, b.Last)
+func (b *SnapshotChunk) fields(c coder.Coder) []byte {
+	c.Struct(7)
+	coder.Uint(&c, &b.Purpose)
+	coder.Uint(&c, &b.From)
+	coder.Uint(&c, &b.Offset)
+	c.Bytes(&b.Data)
+	coder.Int(&c, &b.Left)
+	c.Bytes(&b.Next)
+	c.Bool(&b.Last)
+	return c.End()
 }
 
-func decodeSnapshotChunk(d *wire.Decoder, b *SnapshotChunk) {
-	n := d.Struct()
-	if n > 0 {
-		b.Purpose = Purpose(d.Uint(8))
-	}
-	if n > 1 {
-		b.From = d.Uint(64)
-	}
-	if n > 2 {
-		b.Offset = d.Uint(64)
-	}
-	if n > 3 {
-		b.Data = d.Bytes()
-	}
-	if n > 4 {
-		b.Left = int(d.Int())
-	}
-	if n > 5 {
-		b.Next = d.Bytes()
-	}
-	if n > 6 {
-		b.Last = d.Bool()
-	}
-	d.End(n, 7)
-}
+// appendSnapshotChunk is like snapshotBody.Append, but does not move b to the heap.
+func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte { return b.fields(coder.To(dst)) }
 
 // Recover asks for the state of the group. Header.View is the highest view that the sender has ever
 // promised, or heard of since it started. It waits for the leader of that view or of a later one,
@@ -197,7 +176,7 @@ type RecoverReply struct {
 
 // Message bodies. Accepted, Gap, ReadIndexProbe and ReadIndexReply have none.
 var (
-	batchBody        = wire.DefineFunc(wire.KindAccept, appendBatch, decodeBatch)
+	batchBody        = coder.Define(wire.KindAccept, (*Batch).fields)
 	heartbeatBody    = wire.Define[Heartbeat](wire.KindHeartbeat)
 	echoBody         = wire.Define[Echo](wire.KindEcho)
 	askBody          = wire.Define[Ask](wire.KindAsk)
@@ -207,7 +186,7 @@ var (
 	newViewBody      = wire.Define[NewView](wire.KindNewView)
 	fetchBody        = wire.Define[Fetch](wire.KindFetch)
 	entriesBody      = wire.Define[Entries](wire.KindEntries)
-	snapshotBody     = wire.DefineFunc(wire.KindSnapshot, appendSnapshotChunk, decodeSnapshotChunk)
+	snapshotBody     = coder.Define(wire.KindSnapshot, (*SnapshotChunk).fields)
 	recoverBody      = wire.Define[Recover](wire.KindRecover)
 	recoverReplyBody = wire.Define[RecoverReply](wire.KindRecoverReply)
 )

@@ -3,6 +3,7 @@ package txn
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 )
@@ -272,15 +273,15 @@ type TopologyReply struct{ Topology shard.Topology }
 var (
 	TopologyRequestBody = wire.Define[TopologyRequest](wire.KindTopology)
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
-	ReadRequestBody     = wire.DefineFunc(wire.KindRead, appendReadRequest, decodeReadRequest)
-	ReadReplyBody       = wire.DefineFunc(wire.KindReadReply, appendReadReply, decodeReadReply)
+	ReadRequestBody     = coder.Define(wire.KindRead, (*ReadRequest).fields)
+	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
 	ValidateRequestBody = wire.Define[ValidateRequest](wire.KindValidate)
 	ValidateReplyBody   = wire.Define[ValidateReply](wire.KindValidateReply)
 	OpenSessionBody     = wire.Define[OpenSession](wire.KindOpenSession)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)
 	EndSessionBody      = wire.Define[EndSession](wire.KindEndSession)
-	SubmitBody          = wire.DefineFunc(wire.KindSubmit, appendSubmit, decodeSubmit)
-	TxnReplyBody        = wire.DefineFunc(wire.KindTxnReply, appendTxnReply, decodeTxnReply)
+	SubmitBody          = coder.Define(wire.KindSubmit, (*Submit).fields)
+	TxnReplyBody        = coder.Define(wire.KindTxnReply, (*TxnReply).fields)
 	RefusalBody         = wire.Define[Refusal](wire.KindRefusal)
 	EarlyReplyBody      = wire.Define[EarlyReply](wire.KindEarly)
 )

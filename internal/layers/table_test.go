@@ -34,7 +34,7 @@ var table = []row{
 		may:   []string{"./paxos/wire"},
 		never: with(world, "./txn/..."), pure: true},
 	{packages: []string{"./paxos"},
-		may:   []string{"./internal/rtt", "./paxos/ir", "./paxos/wire"},
+		may:   []string{"./internal/coder", "./internal/rtt", "./paxos/ir", "./paxos/wire"},
 		never: with(world, "./txn/..."), pure: true},
 
 	{packages: []string{"./txn/route"},
@@ -42,7 +42,7 @@ var table = []row{
 		never: with(world, "./paxos"), pure: true},
 
 	{packages: []string{"./txn/twopc"},
-		may:   []string{"./paxos/wire", "./txn"},
+		may:   []string{"./internal/coder", "./paxos/wire", "./txn"},
 		never: with(world, "./paxos"), pure: true},
 	// The client's half, which programs of users link, contains no store.
 	{packages: []string{"./txn/watch"},
@@ -54,7 +54,7 @@ var table = []row{
 
 	// The state is a function of the log. A leader reads it, and asks other groups.
 	{packages: []string{"./txn/twopc/participant"},
-		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
+		may:   []string{"./internal/coder", "./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./txn/twopc/leader"},
 		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/route", "./txn/tapir", "./txn/twopc", "./txn/twopc/participant"},
@@ -68,7 +68,7 @@ var table = []row{
 		may:   with(transactions, "./internal/prefetch"),
 		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
 	{packages: []string{"./txn/..."},
-		may:   transactions,
+		may:   with(transactions, "./internal/coder"),
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./bpf/model"},
 		may:   []string{"./shard", "./shard/mvcc", "./paxos/wire"},
@@ -123,7 +123,7 @@ var table = []row{
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	{packages: []string{"./internal/directory", "./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
-	{packages: []string{"./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
+	{packages: []string{"./internal/coder", "./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},
 	{packages: []string{"./internal/..."}, may: []string{"./internal/mutant"}},
 }

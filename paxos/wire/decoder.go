@@ -54,7 +54,8 @@ func (c Codec[T]) decodeFunc(b []byte, v *T, share bool) error {
 
 func decodeWith[T any](b []byte, v *T, decode func(*Decoder, *T), share bool) error {
 	d := getDecoder()
-	*d = Decoder{reader: reader{b: b, budget: budgetOf(len(b))}, share: share}
+	d.Reset(b)
+	d.share = share
 	decode(d, v)
 	err := d.Finish()
 	putDecoder(d)
@@ -151,22 +152,23 @@ func DecodeList[T any](d *Decoder, room []T, elem func(*Decoder, *T)) []T {
 // list begins a list and returns the number of its elements. elemBytes is the size of an element in
 // memory. ok is false if the list is nil, and after an error.
 func (d *Decoder) list(elemBytes int) (n int, ok bool) {
-	if len(d.b) > 0 && d.b[0] == 0xc0 { // the most frequent form of lists of ranges
-		d.b = d.b[1:]
+	if d.null() {
 		return 0, false
 	}
-	c, n, err := d.head()
-	switch {
-	case err == nil && c != classArray:
-		err = errType
-	case err == nil:
-		err = d.spend(n * elemBytes)
-	}
-	if err != nil {
+	n = d.Struct() // a list begins like a struct
+	if err := d.spend(n * elemBytes); err != nil {
 		d.fail(err)
-		return 0, false
 	}
-	return n, true
+	return n, d.err == nil
+}
+
+// null skips the next value if it is nil, and reports whether it did.
+func (d *Decoder) null() bool {
+	if len(d.b) == 0 || d.b[0] != 0xc0 {
+		return false
+	}
+	d.b = d.b[1:]
+	return true
 }
 
 // Bytes decodes a byte slice.
@@ -176,12 +178,13 @@ func (d *Decoder) Bytes() []byte {
 		d.b = b[n:]
 		return d.hold(b[2:n:n])
 	}
+	if d.null() {
+		return nil
+	}
 	c, n, err := d.head()
 	switch {
 	case err != nil:
 		d.fail(err)
-		return nil
-	case c == classNil:
 		return nil
 	case c != classBytes:
 		d.fail(errType)

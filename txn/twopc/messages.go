@@ -3,6 +3,7 @@ package twopc
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -192,8 +193,8 @@ type Rollback struct {
 
 // The encodings of the messages. A [txn.TxnReply] answers those of clients.
 var (
-	PrepareBody      = wire.DefineFunc(wire.KindPrepare, appendPrepare, decodePrepare)
-	CommitBody       = wire.DefineFunc(wire.KindCommit, appendCommit, decodeCommit)
+	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
+	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
 	AbortBody        = wire.Define[Abort](wire.KindAbort)
 	ResolveBody      = wire.Define[Resolve](wire.KindResolve)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
@@ -215,7 +216,7 @@ func (w *snapshotWriter) wholeVersion() bool {
 	if w.skip > 0 || len(w.data)+len(v.Key)+len(v.Value)+overhead > w.budget {
 		return false
 	}
-	w.scratch = appendVersion(append(w.scratch[:0], itemVersion), v)
+	w.scratch = v.fields(coder.To(append(w.scratch[:0], itemVersion)))
 	w.data = append(binary.AppendUvarint(w.data, uint64(len(w.scratch))), w.scratch...)
 	return true
 }

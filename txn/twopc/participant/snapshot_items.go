@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
@@ -98,41 +99,16 @@ type snapshotVersion struct {
 	Expires txn.Timestamp // see [mvcc.Version.StoredExpiry]
 }
 
-func appendVersion(dst []byte, v *snapshotVersion) []byte {
-	dst = wire.AppendStruct(dst, 7)
-	dst = wire.AppendBytes(dst, v.Key)
-	dst = wire.AppendUint(dst, uint64(v.Op))
-	dst = wire.AppendUint(dst, uint64(v.Index))
-	dst = wire.AppendInt(dst, int64(v.Time))
-	dst = wire.AppendBool(dst, v.Deleted)
-	dst = wire.AppendBytes(dst, v.Value)
-	return wire.AppendInt(dst, int64(v.Expires))
-}
-
-func decodeVersion(d *wire.Decoder, v *snapshotVersion) {
-	n := d.Struct()
-	if n > 0 {
-		v.Key = d.Bytes()
-	}
-	if n > 1 {
-		v.Op = wire.Op(d.Uint(64))
-	}
-	if n > 2 {
-		v.Index = uint32(d.Uint(32))
-	}
-	if n > 3 {
-		v.Time = txn.Timestamp(d.Int())
-	}
-	if n > 4 {
-		v.Deleted = d.Bool()
-	}
-	if n > 5 {
-		v.Value = d.Bytes()
-	}
-	if n > 6 {
-		v.Expires = txn.Timestamp(d.Int())
-	}
-	d.End(n, 7)
+func (v *snapshotVersion) fields(c coder.Coder) []byte {
+	c.Struct(7)
+	c.Bytes(&v.Key)
+	coder.Uint(&c, &v.Op)
+	coder.Uint(&c, &v.Index)
+	coder.Int(&c, &v.Time)
+	c.Bool(&v.Deleted)
+	c.Bytes(&v.Value)
+	coder.Int(&c, &v.Expires)
+	return c.End()
 }
 
 // snapshotSession is a session. Its records follow.
@@ -203,7 +179,7 @@ func appendItem(dst []byte, item any) []byte {
 	case *snapshotHead:
 		return wire.AppendValue(append(dst, itemHead), i)
 	case *snapshotVersion:
-		return appendVersion(append(dst, itemVersion), i)
+		return i.fields(coder.To(append(dst, itemVersion)))
 	case *snapshotSession:
 		return wire.AppendValue(append(dst, itemSession), i)
 	case *snapshotRecord:

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -352,13 +353,13 @@ func TestVersionsAreEncodedLikeOtherItems(t *testing.T) {
 		{Key: []byte("k"), Value: []byte{}},
 	} {
 		want := wire.AppendValue(nil, &v)
-		if got := appendVersion(nil, &v); !bytes.Equal(got, want) {
+		if got := v.fields(coder.To(nil)); !bytes.Equal(got, want) {
 			t.Errorf("%.80x, not %.80x", got, want)
 		}
 		var back snapshotVersion
 		var d wire.Decoder
 		d.Reset(want)
-		decodeVersion(&d, &back)
+		back.fields(coder.From(&d))
 		if err := d.Finish(); err != nil || !reflect.DeepEqual(back, v) {
 			t.Errorf("%.80x is decoded differently: %v", want, err)
 		}

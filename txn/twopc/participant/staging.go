@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
@@ -25,6 +26,7 @@ type Staging struct {
 	// versions and sessions count what has arrived.
 	versions, sessions int
 	history            history.Loader
+	decoder            wire.Decoder // for versions; a local one would be allocated each time
 }
 
 // Stage begins a snapshot that can replace this state. It does not change the state before
@@ -101,11 +103,10 @@ func (g *Staging) addHead(body []byte) error {
 }
 
 func (g *Staging) addVersion(body []byte) error {
-	var d wire.Decoder
 	var v snapshotVersion
-	d.Reset(body)
-	decodeVersion(&d, &v)
-	if err := d.Finish(); err != nil {
+	g.decoder.Reset(body)
+	v.fields(coder.From(&g.decoder))
+	if err := g.decoder.Finish(); err != nil {
 		return fmt.Errorf("%w: version: %w", ErrSnapshot, err)
 	}
 	g.versions++
