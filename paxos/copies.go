@@ -1,6 +1,9 @@
 package paxos
 
-import "fmt"
+import (
+	"cmp"
+	"math/bits"
+)
 
 // A new epoch that begins with data. When more than f replicas have lost their state, a replica
 // that did not restart may still hold a copy of it. If an operator accepts the loss, the group
@@ -12,7 +15,7 @@ import "fmt"
 // same time do no harm.
 //
 // After a power cut, up to f replicas may be missing. The decision then names them, and the group
-// forms without them; see journal.go for why that loses nothing more. Two such decisions can have
+// forms without them; see decision.go for why that loses nothing more. Two such decisions can have
 // different participants. Any two sets of participants have a replica in common, and what holds for
 // all of them holds for that one: as soon as it is Formed, it follows another decision only if a
 // participant of its own attempt does. So at most one attempt succeeds.
@@ -90,57 +93,83 @@ func (ch *Formation) first(m *members) View {
 	return m.nextLedBy(ch.Epoch.First(), func(r ReplicaID) bool { return ch.Source == Source{} || r == ch.Source.Replica })
 }
 
-// SetSummary sets the function that describes the state for operators.
-func (c *Core) SetSummary(summary func() Summary) { c.summary = summary }
-
-// HoldsCopy reports whether this replica has kept a copy from an earlier epoch. Its state machine
-// holds that copy until Ready replaces it.
-func (c *Core) HoldsCopy() bool { return c.carried != (Copy{}) }
-
-// ownCopy returns the copy that this replica could give to a new epoch.
-func (c *Core) ownCopy() Copy {
-	held := c.carried
-	if c.status == Normal || c.status == Changing || c.salvaged {
-		held = Copy{View: c.lastNormal, Op: c.log.last(), Chosen: c.log.chosen, Damaged: c.salvaged && c.damaged}
+// shares returns the last op of a copy that the source's copy certainly has, too. In the same view
+// both have the same entries, as far as their logs reach.
+func (s *Source) shares(held *Copy) Op {
+	if s.View != held.View {
+		return held.Chosen
 	}
-	if held.empty() {
-		return Copy{}
-	}
-	if c.summary != nil {
-		held.Summary = c.summary()
-	}
-	return held
+	return max(held.Chosen, min(s.Op, held.Op))
 }
 
-// BestCopy is the copy with which the group would continue if its loss were accepted now. The zero
-// BestCopy is none.
-type BestCopy struct {
-	Source
-	Summary
+// carriedCopy is the copy that a replica has kept from an earlier epoch. The zero value is none.
+type carriedCopy struct {
+	held Copy // its Chosen is the last op that was applied
+	// rest is the end of its log, which is applied only if the epoch begins with this copy. If the
+	// source fails before the new epoch is on disk, this may be the only one of the f+1 disks that
+	// is left with an entry.
+	rest []Entry
 }
 
-// BestCopy chooses the best copy among all replicas. It fails with [ErrNotLost], and a reason, if
-// the loss of the group cannot be accepted at this replica now.
-func (c *Core) BestCopy() (best BestCopy, err error) {
-	if err := c.mayDecide(); err != nil {
-		return best, err
-	}
-	if !c.lossDetector.complete {
-		return best, fmt.Errorf("%w: not all of its %d replicas answer; start all of them, because one may still have the data", ErrNotLost, c.members.size())
-	}
-	return c.bestCopy(), nil
+// carry keeps a copy whose log is applied up to an op.
+func carry(held Copy, log *oplog, applied Op) carriedCopy {
+	return carriedCopy{held, log.entries(nil, applied, held.Op)}
 }
 
-// bestCopy chooses among the copies of the replicas that answer.
-func (c *Core) bestCopy() (best BestCopy) {
-	for _, r := range c.members.all() {
-		held := c.copyOf(r)
-		if held.empty() {
-			continue
-		}
+func (k *carriedCopy) describe() Copy { return k.held }
+
+func (k *carriedCopy) dropRest() { k.rest = nil }
+
+// apply moves the entries up to an op to a list for the state machine.
+func (k *carriedCopy) apply(chosen []Entry, end Op) []Entry {
+	for len(k.rest) > 0 && k.rest[0].Op <= end {
+		chosen, k.rest = append(chosen, k.rest[0]), k.rest[1:]
+	}
+	k.held.Chosen = max(k.held.Chosen, end)
+	return chosen
+}
+
+// covers reports whether this is the copy that the decision names. After a restart the source can
+// have less. Others may then have more, so there must be another decision.
+func (k *carriedCopy) covers(source *Source) bool {
+	return k.held != Copy{} && k.held.View == source.View && k.held.Op >= source.Op
+}
+
+// copies is what all replicas have said about their copies.
+type copies struct {
+	members *members
+	own     *formAnswer
+	others  formAnswers
+}
+
+// answer returns the answer of a replica, or nil.
+func (all *copies) answer(r ReplicaID) *formAnswer {
+	if r == all.members.self {
+		return all.own
+	}
+	return all.others[r]
+}
+
+// of returns the copy that a replica holds.
+func (all *copies) of(r ReplicaID) Copy {
+	if a := all.answer(r); a != nil {
+		return a.Copy
+	}
+	return Copy{}
+}
+
+func (all *copies) undamaged(r ReplicaID) bool {
+	held := all.of(r)
+	return !held.empty() && !held.Damaged
+}
+
+// best chooses among the copies of the replicas that answer.
+func (all *copies) best() (best BestCopy) {
+	for _, r := range all.members.all() {
+		held := all.of(r)
 		s := Source{Replica: r, View: held.View, Op: held.Op}
-		if c.overtaken(r, held.View) {
-			s.Op, s.Overtaken = min(held.Op, c.knownChosen(held.View)), true
+		if !held.empty() && all.overtaken(r, held.View) {
+			s.Op, s.Overtaken = min(held.Op, all.knownChosen(held.View)), true
 		}
 		if held.Op = s.Op; held.empty() {
 			continue // none of its entries counts
@@ -152,38 +181,12 @@ func (c *Core) bestCopy() (best BestCopy) {
 	return best
 }
 
-// mayDecide returns an error if the loss of the group cannot be accepted here.
-func (c *Core) mayDecide() error {
-	switch {
-	case c.ended || c.status == Forming && !c.barred():
-		return fmt.Errorf("%w: the shard is already forming again", ErrNotLost)
-	case c.installing():
-		return fmt.Errorf("%w: this replica is copying another one's log; wait until it has finished", ErrNotLost)
-	case !c.lossDetector.lost:
-		return fmt.Errorf("%w: at most %d of %d replicas are known to have lost their state; start the others, or wait", ErrNotLost, c.members.mayFail(), c.members.size())
-	case c.status == Normal:
-		return fmt.Errorf("%w: this replica is leaving its view; try again", ErrNotLost)
-	}
-	return nil
-}
-
-// copyOf returns the copy that a replica holds, by its last answer.
-func (c *Core) copyOf(r ReplicaID) Copy {
-	if r == c.cfg.Self {
-		return c.ownCopy()
-	}
-	if a := c.lossDetector.answers[r]; a != nil {
-		return a.Copy
-	}
-	return Copy{}
-}
-
 // knownChosen returns the last op that is known to be chosen from the copies of view v and of
 // earlier views. A replica whose status was Normal in v has that op in its log, as far as its log
 // reaches.
-func (c *Core) knownChosen(v View) (op Op) {
-	for _, r := range c.members.all() {
-		if held := c.copyOf(r); held.View <= v {
+func (all *copies) knownChosen(v View) (op Op) {
+	for _, r := range all.members.all() {
+		if held := all.of(r); held.View <= v {
 			op = max(op, held.Chosen)
 		}
 	}
@@ -192,104 +195,57 @@ func (c *Core) knownChosen(v View) (op Op) {
 
 // overtaken reports whether f+1 replicas other than r may have continued without r, in a later view
 // than v. For a replica that has lost its state, only its promise shows that. A new disk shows
-// nothing, so it counts as one that may have.
-func (c *Core) overtaken(r ReplicaID, v View) bool {
-	return c.members.majority(func(other ReplicaID) bool {
-		promised, unknown := c.promised, c.newDisk
-		if a := c.lossDetector.answers[other]; other != c.cfg.Self && a != nil {
-			promised, unknown = a.view, a.NewDisk
+// nothing, so it counts as one that may have. A silent replica is judged by this one's promise.
+func (all *copies) overtaken(r ReplicaID, v View) bool {
+	return all.members.majority(func(other ReplicaID) bool {
+		if held := all.of(other); held != (Copy{}) {
+			return other != r && held.View > v
 		}
-		if held := c.copyOf(other); held != (Copy{}) {
-			promised, unknown = held.View, false
-		}
-		return other != r && (unknown || promised > v)
+		a := cmp.Or(all.answer(other), all.own)
+		return other != r && (a.NewDisk || a.view > v)
 	})
 }
 
-// startNewEpoch ends the epoch after an operator has accepted the loss of everything beyond the
-// source's copy.
-func (c *Core) startNewEpoch(e Epoch, source Source) {
-	switch held := c.ownCopy(); {
-	case source == (Source{}) || held == (Copy{}):
-		c.endEpoch(e, source)
-	case c.status == Normal:
-		c.leaveView(c.promised + 1) // the decision will arrive again
-	default:
-		c.carryCopy(e, source)
+// merge returns the proposals that may have been decided early in the view of this replica's copy,
+// with which an epoch begins. The leader of that view has no vote: it has recorded nothing,
+// and its log may lack what its disk had not written. If a transaction was on the disks of all that
+// had recorded it, at most floor(f/2) of the other copies lack it.
+//
+// If f is even, f replicas are missing, and that leader is not among them, then two proposals that
+// conflict can both have enough votes. Neither was decided then, see [wire.FastFollowers]. Both are
+// executed, one after the other.
+//
+// Nothing is merged if more than f replicas have no copy. The best one may then lack any number of
+// chosen entries, among them one in which a proposal has failed. Its client may know that.
+//
+// Invariant: [copies.canMerge] holds. If this replica has restarted since the group formed, it has
+// asked the others again.
+func (all *copies) merge(source *Source) [][]byte {
+	m := all.members
+	assert(all.canMerge(source), "an epoch begins with the answers of too few replicas")
+	if m.majority(all.holdsNone) {
+		return nil
 	}
-}
-
-// carryCopy keeps the copy of this replica for the new epoch. It applies the rest of the log, as
-// far as the source's copy certainly has it. It keeps what follows, too: if the source fails before
-// the new epoch is on disk, this may be the only one of the f+1 disks that is left with an entry.
-func (c *Core) carryCopy(e Epoch, source Source) {
-	carried, rest, end := c.carried, c.unapplied, c.carried.Chosen
-	if c.status == Changing || c.salvaged {
-		end, rest = c.log.chosen, nil
-		switch {
-		case source.Replica == c.cfg.Self && !source.Overtaken:
-			end = c.log.last()
-		case source.View == c.lastNormal: // the source has the same entries, as far as its log reaches
-			end = max(end, min(source.Op, c.log.last()))
+	votes, records := 0, [][][]byte(nil)
+	for _, r := range m.all() {
+		if held := all.of(r); held != (Copy{}) && r != m.leader(source.View) {
+			votes++
+			if held.View == source.View {
+				records = append(records, all.answer(r).Proposals)
+			}
 		}
-		for op := c.log.delivered + 1; op <= c.log.last(); op++ {
-			rest = append(rest, Entry{op, c.log.at(op)})
-		}
-		carried = Copy{View: c.lastNormal, Op: c.log.last(), Damaged: c.salvaged && c.damaged}
 	}
-	next := &Core{
-		cfg: c.cfg, members: c.members, now: c.now, incarnation: c.incarnation + 1, vector: make([]Incarnation, c.members.size()),
-		formation: Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source},
-		founding:  c.founding, status: Forming, carried: carried, summary: c.summary, claimOp: c.claimOp, takeCells: c.takeCells, identify: c.identify, leases: c.leases,
-		reads: c.reads, ignored: c.ignored, reportedRole: c.reportedRole, clocks: c.clocks,
-	}
-	next.vector[c.cfg.Self] = next.incarnation
-	next.presence.since, next.presence.ledAt = c.now, c.presence.ledAt
-	next.proposals.record = c.proposals.record
-	next.out, next.unapplied = Ready{Unstage: c.xfer.hasSnapshot()}, rest
-	*c = *next
-	c.followers = newTracker(&c.members, &c.cfg)
-	c.applyCarried(end)
-	c.emptyLog()
-	c.startForming()
-	c.save()
+	return m.mergeRecords(records, votes)
 }
 
-// applyCarried hands the entries of the carried copy to the state machine, up to an op.
-func (c *Core) applyCarried(end Op) {
-	for len(c.unapplied) > 0 && c.unapplied[0].Op <= end {
-		c.out.Chosen, c.unapplied = append(c.out.Chosen, c.unapplied[0]), c.unapplied[1:]
-	}
-	c.carried.Chosen = max(c.carried.Chosen, end)
-}
+// holdsNone reports whether another replica has said that it holds no copy.
+func (all *copies) holdsNone(r ReplicaID) bool { return all.others[r] != nil && all.of(r) == Copy{} }
 
-// holdsSource reports whether the carried copy is the one that the decision names. After a restart
-// the source can have less. Others may then have more, so there must be another decision.
-func (c *Core) holdsSource() bool {
-	return c.carried.View == c.formation.Source.View && c.carried.Op >= c.formation.Source.Op
-}
-
-// enterEpoch begins to take part in a new epoch, with the log with which the epoch begins.
-func (c *Core) enterEpoch() {
-	c.save()
-	c.emptyLog()
-	switch {
-	case c.formation.Source == (Source{}):
-		c.become(Normal)
-		c.enterView()
-	case c.formation.Source.Replica == c.cfg.Self && c.HoldsCopy() && c.holdsSource():
-		c.applyCarried(c.formation.Source.Op)
-		c.log.delivered++
-		c.log.base, c.log.chosen = c.log.delivered, c.log.delivered
-		c.recordSnapshot(c.log.delivered)
-		c.out.Begin, c.out.Merged = c.log.delivered, c.mergeCopies()
-		c.merged += uint64(len(c.out.Merged))
-		c.become(Normal)
-		c.enterView()
-	default:
-		c.founder, c.poll = true, formPoll{}
-		c.become(Recovering)
-		c.startLossDetection()
-		c.startRecovery()
-	}
+// canMerge reports whether the source knows enough to begin an epoch: the records of f others, or
+// that most replicas have no copy, or the answers of all with which the group has formed.
+func (all *copies) canMerge(source *Source) bool {
+	m := all.members
+	unanswered := count(m.others(), func(r ReplicaID) bool { return all.others[r] == nil })
+	return m.majorityWithSelf(func(r ReplicaID) bool { return all.of(r) != Copy{} }) || m.majority(all.holdsNone) ||
+		unanswered <= bits.OnesCount16(source.Absent)
 }

@@ -56,29 +56,20 @@ type Core struct {
 	reads     readIndex
 	leases    leases
 
-	clocks       clocks          // of the whole group; for a leader
-	lead         leaderState     // for the leader of the view lastNormal
-	detector     failureDetector // detects the failure of the leader
-	change       change          // the view change in progress
-	xfer         receiver        // of log entries and snapshots
-	chunks       chunkBuffer
-	recovery     recoveryState // while the status is Recovering
-	poll         formPoll      // asks all others for their formation; while Forming or Recovering
-	lossDetector lossDetector  // detects the loss of a majority; while Recovering or without a leader
-	// newDisk: the disk replaces a lost one, and the incarnation is not known yet. founder: this
-	// replica has acknowledged nothing in this epoch.
-	newDisk, founder bool
+	clocks   clocks          // of the whole group; for a leader
+	lead     leaderState     // for the leader of the view lastNormal
+	detector failureDetector // detects the failure of the leader
+	change   change          // the view change in progress
+	xfer     receiver        // of log entries and snapshots
+	chunks   chunkBuffer
+	recovery recoveryState // while the status is Recovering
+	poll     formPoll      // asks all others for their formation; while Forming or Recovering
+	loss     lossDetector  // detects the loss of a majority; while Recovering or without a leader
+	carried  carriedCopy   // from an earlier epoch, see copies.go
+	summary  func() Summary
 	// claims has what each replica has claimed to hold, as far as is known; see forgotten.go.
 	claims [wire.MaxReplicas]Claim
 	forgot bool // see [State]
-	// carried is the copy that this replica has kept from an earlier epoch, see copies.go.
-	// unapplied is the end of its log, which is applied only if the epoch begins with this copy.
-	carried   Copy
-	unapplied []Entry
-	// salvaged: while it recovers, the log is what an incomplete journal had. damaged is that of
-	// the saved state.
-	salvaged, damaged bool
-	summary           func() Summary
 	// ended: the group's state was given up, and this core with it.
 	ended bool
 	level groupLevel
@@ -112,21 +103,9 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 		return nil, err
 	}
 	cfg.Limits.setDefaults()
-	c := &Core{
-		cfg:         cfg,
-		members:     m,
-		now:         now,
-		incarnation: promise.Incarnation,
-		vector:      make([]Incarnation, m.size()),
-		promised:    promise.View,
-		formation:   promise.Formation,
-		founding:    promise.Founding,
-	}
-	c.followers = newTracker(&c.members, &c.cfg)
-	c.presence.since, c.presence.ledAt = now, now
-	c.formation.Layout = cfg.Layout
-	copy(c.vector, promise.Vector)
-	c.vector[cfg.Self] = c.incarnation
+	promise.Formation.Layout = cfg.Layout
+	c := new(Core)
+	c.reset(cfg, m, &promise, now)
 	c.leases.grant(now, cfg.Timing.Lease) // leases that an earlier incarnation may have granted
 	c.boot()
 	c.keepCopy()
@@ -134,33 +113,13 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	return c, nil
 }
 
-// boot enters the initial status.
-func (c *Core) boot() {
-	switch saved := c.saved(); {
-	case saved != nil && saved.Complete:
-		c.resume(saved)
-	case c.formation.Stage == Served:
-		c.status = Recovering
-		c.emptyLog()
-		if saved != nil {
-			c.salvage(saved)
-		}
-		c.startLossDetection()
-		c.startRecovery()
-	case c.formation.DiskID == 0:
-		c.formation.DiskID = c.cfg.Rand.Uint64() | 1
-		c.save()
-		fallthrough
-	default:
-		c.status = Forming
-		c.startForming()
-	}
-}
-
-// emptyLog resets the log to the beginning of the epoch.
-func (c *Core) emptyLog() {
-	c.log = newLog(c.formation.Epoch.Base(), nil, &c.cfg.Limits)
-	c.journal.recordState(c.log.delivered, Empty)
+// reset makes c the core of a replica that has nothing but its promise.
+func (c *Core) reset(cfg Config, m members, p *Promise, now Time) {
+	*c = Core{cfg: cfg, members: m, now: now, status: Forming, incarnation: p.Incarnation, vector: make([]Incarnation, m.size()),
+		promised: p.View, formation: p.Formation, founding: p.Founding, presence: presence{since: now, ledAt: now}}
+	c.followers = newTracker(&c.members, &c.cfg)
+	copy(c.vector, p.Vector)
+	c.vector[cfg.Self] = c.incarnation
 }
 
 // become changes the status. Only the transitions in the diagram of doc.go are allowed.
@@ -169,7 +128,7 @@ func (c *Core) become(s Status) {
 		s == Recovering && c.status == Forming
 	assert(legal, "replica %d changes its status from %v to %v", c.cfg.Self, c.status, s)
 	c.presence.statusChanged(c.now, c.status)
-	c.status, c.salvaged = s, false
+	c.status, c.recovery = s, recoveryState{}
 }
 
 // enterView begins normal operation in the promised view, as leader or follower.
@@ -179,9 +138,9 @@ func (c *Core) enterView() {
 	c.journal.enter = true
 	c.disk = ownDisk{view: c.disk.view, op: c.disk.op}
 	c.xfer.reset()
-	c.unapplied = nil
+	c.carried.dropRest()
 	c.change = change{}
-	c.poll, c.lossDetector = formPoll{}, lossDetector{}
+	c.poll, c.loss = formPoll{}, lossDetector{}
 	c.resetDetector()
 	if c.members.leads(c.promised) {
 		c.startLeading()
@@ -247,7 +206,7 @@ func (c *Core) Step(now Time, m Message) {
 		c.ignore(IgnoredOldEpoch)
 	case m.View.Epoch() > c.formation.Epoch:
 		c.ignore(IgnoredFutureEpoch)
-	case c.status == Forming || c.newDisk:
+	case c.status == Forming || c.recovery.newDisk():
 		c.ignore(IgnoredWrongStatus)
 	case m.Incarnation < c.vector[m.Sender]:
 		c.presence.heardOutdated(now, m.Sender)
@@ -355,8 +314,8 @@ func (c *Core) collectReady() {
 func (c *Core) Role() Role {
 	v := c.promised
 	leads := c.members.leads(v) && !c.lead.silent && c.status != Forming && !c.ended
-	remembers := c.status == Normal || c.status == Changing || c.salvaged || c.HoldsCopy()
-	return Role{View: v, Leads: leads, Serving: c.serving(), Lost: c.lossDetector.lost, HasState: remembers && !c.ended}
+	remembers := c.status.hasState() || c.recovery.hasLog() || c.HoldsCopy()
+	return Role{View: v, Leads: leads, Serving: c.serving(), Lost: c.loss.lost(), HasState: remembers && !c.ended}
 }
 
 // send queues a frame and fills in the sender's identity.
@@ -366,6 +325,11 @@ func (c *Core) send(to ReplicaID, f wire.Frame) {
 	}
 	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
 	c.out.Send = append(c.out.Send, Envelope{to, f})
+}
+
+// tell sends a message whose header has the promised view and the state of the log.
+func (c *Core) tell(to ReplicaID, kind wire.Kind, body []byte) {
+	c.send(to, frame(kind, c.promised, c.log.last(), c.log.chosen, body))
 }
 
 func frame(kind wire.Kind, view View, op, chosen Op, body []byte) wire.Frame {
@@ -388,7 +352,7 @@ func (c *Core) check() {
 		violated("normal in view %d, promised %d", c.lastNormal, c.promised)
 	case c.promised.Epoch() != c.formation.Epoch:
 		violated("promised view %d in epoch %d", c.promised, c.formation.Epoch)
-	case (c.status == Normal || c.status == Changing) && c.formation.Stage != Served:
+	case c.status.hasState() && c.formation.Stage != Served:
 		violated("%v in a group that is %v", c.status, c.formation.Stage)
 	case c.serving() && !c.members.alone() && !c.members.isMajority(c.clocks.count()):
 		violated("serving, but only %d clocks are known", c.clocks.count())

@@ -8,7 +8,7 @@ package paxos
 // heartbeats.
 func (c *Core) NextDeadline() Time {
 	switch {
-	case c.ended || c.fencing || c.status != Normal || c.xfer.active() || !c.hasLeader() || c.lossDetector.endsAt != 0:
+	case c.ended || c.fencing || c.status != Normal || c.xfer.active() || !c.hasLeader() || c.loss.running():
 		return c.now
 	case c.leads():
 		return c.leaderDeadline()

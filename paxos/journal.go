@@ -115,7 +115,7 @@ func (c *Core) recordLog() {
 	j, p := &c.journal, &c.proposals
 	claimed := c.armed && !j.enter && j.last == c.log.last()+1 // the offload delivers this op soon
 	grown := j.enter || j.last != c.log.last() && !claimed
-	if !c.cfg.Journal || c.status != Normal && c.status != Changing || !grown && !p.unsaved() {
+	if !c.cfg.Journal || !c.status.hasState() || !grown && !p.unsaved() {
 		return
 	}
 	assert(claimed || j.last <= c.log.last(), "op %d is in the journal, and the log ends at op %d", j.last, c.log.last())
@@ -131,25 +131,19 @@ func (c *Core) recordLog() {
 
 // newRecords returns the entries of the log and the changes of the proposals that are not recorded.
 func (c *Core) newRecords() *JournalRecords {
-	r := &JournalRecords{Entries: emptied(c.journal.entries), Chosen: c.log.chosen, Proposals: c.proposals.added, Settled: c.proposals.settled}
-	for op := c.journal.last + 1; op <= c.log.last(); op++ {
-		r.Entries = append(r.Entries, Entry{op, c.log.at(op)})
-	}
-	return r
+	entries := c.log.entries(emptied(c.journal.entries), c.journal.last, c.log.last())
+	return &JournalRecords{Entries: entries, Chosen: c.log.chosen, Proposals: c.proposals.added, Settled: c.proposals.settled}
 }
 
 // Restate returns the records that describe the view and the log after op, which must not be below
 // [State.Base]. A journal that begins with a checkpoint of the state after op continues with them.
 // It returns false while the replica has no log of its own.
 func (c *Core) Restate(op Op) (*JournalRecords, bool) {
-	if c.ended || c.journal.enter || c.journal.last > c.log.last() || c.status != Normal && c.status != Changing || op < c.log.base || op > c.log.chosen {
+	if c.ended || c.journal.enter || c.journal.last > c.log.last() || !c.status.hasState() || op < c.log.base || op > c.log.chosen {
 		return nil, false
 	}
 	r := &JournalRecords{Enter: &Enter{View: c.lastNormal, From: op}, Chosen: c.log.chosen, Proposals: c.proposals.record.Proposals()}
-	for op < c.journal.last {
-		op++
-		r.Entries = append(r.Entries, Entry{op, c.log.at(op)})
-	}
+	r.Entries = c.log.entries(nil, op, c.journal.last)
 	return r, true
 }
 
@@ -274,65 +268,5 @@ func (c *Core) saved() *SavedState {
 func (c *Core) salvage(s *SavedState) {
 	c.loadLog(s)
 	c.journal.recordState(s.Chosen, Continued)
-	c.salvaged, c.damaged = true, s.Damaged
-}
-
-// keepCopy keeps the saved state of an earlier generation, if the present one begins with a copy
-// and may not have its own copy on disk yet.
-func (c *Core) keepCopy() {
-	s, source := c.cfg.Saved, &c.formation.Source
-	if s == nil || *source == (Source{}) || s.View.Epoch() >= c.formation.Epoch {
-		return
-	}
-	end := s.Chosen
-	if source.View == s.View {
-		end = max(end, min(source.Op, s.last()))
-	}
-	for op := s.Applied + 1; op <= s.last(); op++ {
-		c.unapplied = append(c.unapplied, Entry{op, s.Bodies[op-s.Base-1]})
-	}
-	c.carried = Copy{View: s.View, Op: s.last(), Damaged: s.Damaged}
-	c.applyCarried(end)
-	c.loadProposals(s)
-}
-
-// tickColdStart lets a group go on after more than f machines have lost power. Then no replica can
-// recover. If f+1 replicas have an undamaged copy, the group goes on from the best copy. An entry
-// that f+1 disks have had is in it: one of them is among those copies, and the best log has all
-// chosen entries of the others. So the group need not wait for up to f missing replicas. It does
-// for a while, because one of them may still have its complete state. With fewer undamaged copies
-// an operator has to decide, even if all replicas answer.
-//
-// A replica that is missing cannot take part with its old state later. It learns of the new
-// generation, and recovers.
-func (c *Core) tickColdStart() {
-	if c.cfg.ColdStart == 0 || !c.lossDetector.lost || c.mayDecide() != nil {
-		return
-	}
-	absent, ok := c.silent()
-	undamaged := func(r ReplicaID) bool {
-		held := c.copyOf(r)
-		return !held.empty() && !held.Damaged
-	}
-	if ok && c.members.majority(undamaged) {
-		source := c.bestCopy().Source
-		source.Absent = absent
-		_ = c.beginAgain(source) // after the last generation an operator has to decide
-	}
-}
-
-// silent returns the replicas without which the group may begin again. It returns false if others
-// are missing, too.
-func (c *Core) silent() (absent uint16, ok bool) {
-	for _, r := range c.members.others() {
-		a := c.lossDetector.answers[r]
-		switch {
-		case a != nil && c.formation.sameGroup(&a.Formation):
-		case a == nil && c.now.Sub(max(c.lossDetector.since, c.presence.heard[r])) >= c.cfg.ColdStart:
-			absent |= 1 << r
-		default:
-			return 0, false
-		}
-	}
-	return absent, true
+	c.recovery.salvage(s)
 }

@@ -57,9 +57,4 @@ func (c *Core) stayOut(l wire.Level) {
 // Leave gives up the state of this replica, because the log or a snapshot has a feature level that
 // the replica does not know. The replica starts again, in a new incarnation. The others then tell
 // it the level, and it stays out.
-func (c *Core) Leave() {
-	c.incarnation++
-	c.out = Ready{Ended: true}
-	c.save()
-	c.ended, c.status, c.lossDetector = true, Recovering, lossDetector{}
-}
+func (c *Core) Leave() { c.end(Recovering) }

@@ -25,6 +25,14 @@ func (l *oplog) last() Op { return l.base + Op(len(l.bodies)) }
 // at returns the body of an op that the log holds.
 func (l *oplog) at(op Op) []byte { return l.bodies[op-l.base-1] }
 
+// entries appends the entries after one op, up to another, to a list.
+func (l *oplog) entries(to []Entry, after, upTo Op) []Entry {
+	for op := after + 1; op <= upTo; op++ {
+		to = append(to, Entry{op, l.at(op)})
+	}
+	return to
+}
+
 // exceeds reports whether the entries after one op, up to another, have at least this many bytes.
 func (l *oplog) exceeds(after, upTo Op, bytes int) bool {
 	for op := after + 1; op <= upTo && bytes > 0; op++ {

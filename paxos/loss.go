@@ -1,23 +1,11 @@
 package paxos
 
-import (
-	"errors"
-	"fmt"
-
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "github.com/anodekv/anode/paxos/wire"
 
 // Loss of a majority. If more than f replicas lose their state at the same time, none of them can
 // recover, and chosen entries may be missing at the others. The group then stays closed and reports
 // the loss until an operator decides. [Core.AcceptLoss] lets it form again in a new epoch, see
-// copies.go.
-
-// ErrNotLost is returned if the loss of a group cannot be accepted, because it is not certain that
-// the group has lost data.
-var ErrNotLost = errors.New("paxos: the shard is not known to have lost its data")
-
-// ErrLastGeneration is returned if a group has begun again as often as it can.
-var ErrLastGeneration = fmt.Errorf("paxos: the group has begun again %d times and cannot do so once more: dump the copies that are left, and restore them in a new cluster", wire.LastGeneration)
+// decision.go.
 
 // lossRounds is how many rounds of requests must show the same replicas without their state. Two
 // rounds in a row would prove that they lacked it at the same moment. The others allow for delayed
@@ -32,11 +20,11 @@ type lossDetector struct {
 	rounds [wire.MaxReplicas]roundCount
 	// answers are those of the last round. complete: all others have answered in it. While the
 	// group forms again, answers has the last one of each replica that follows the decision.
-	answers  [wire.MaxReplicas]*formAnswer
+	answers  formAnswers
 	complete bool
-	// lost: more than f replicas have been without their state for lossRounds rounds. since is when
-	// that was found.
-	lost  bool
+	// found: more than f replicas have been without their state for lossRounds rounds. since is
+	// when that was found.
+	found bool
 	since Time
 }
 
@@ -51,72 +39,12 @@ type roundCount struct {
 	missed int
 }
 
-// startLossDetection begins after one election timeout, so that an ordinary recovery never needs
-// it.
-func (c *Core) startLossDetection() {
-	c.lossDetector = lossDetector{endsAt: c.now.Add(c.cfg.Timing.Election)}
-}
-
-// tickWithoutLeader runs while this replica has its state and no leader. It finds out whether the
-// group can still elect one.
-func (c *Core) tickWithoutLeader() {
-	switch {
-	case c.status != Normal && c.status != Changing:
-	case !c.hasLeader():
-		c.tickLossDetection()
-	case c.lossDetector.endsAt != 0:
-		c.lossDetector, c.poll = lossDetector{}, formPoll{}
-	}
-}
-
-func (c *Core) tickLossDetection() {
-	switch {
-	case c.installing(): // do not disturb the transfer of a log
-	case c.lossDetector.endsAt == 0:
-		c.startLossDetection()
-	case c.now >= c.lossDetector.endsAt:
-		if c.poll.nonce != 0 || c.members.alone() {
-			c.endLossRound()
-		}
-		c.lossDetector.endsAt = c.now.Add(c.cfg.Timing.Election)
-		c.startPoll()
-	case c.poll.nonce != 0 && c.now >= c.poll.repeatAt:
-		c.sendForm(Everyone)
-	}
-}
-
-// endLossRound counts the replicas without their state. A replica that copies a log is not counted,
-// because it has found one that has its state. If this replica has its state and the group is lost,
-// it leaves its view, because nobody will follow in that view any more.
-func (c *Core) endLossRound() {
-	w := &c.lossDetector
-	w.answers, w.complete = c.poll.answers, true
-	without := 0
-	if c.status == Recovering {
-		without++ // this replica
-	}
-	for _, r := range c.members.others() {
-		a := c.poll.answers[r]
-		w.complete = w.complete && a != nil && c.formation.sameGroup(&a.Formation)
-		c.countLostRound(&w.rounds[r], a)
-		if w.rounds[r].n >= lossRounds {
-			without++
-		}
-	}
-	if !w.lost {
-		w.since = c.now
-	}
-	if w.lost = c.members.isMajority(without); w.lost && c.status == Normal {
-		c.leaveView(c.promised + 1)
-	}
-}
-
-// countLostRound updates the count of one replica with its answer in a round, or nil.
-func (c *Core) countLostRound(seen *roundCount, a *formAnswer) {
+// count counts a round, with the answer of the replica in it, or nil.
+func (seen *roundCount) count(a *formAnswer, group *Formation) {
 	switch {
 	case a == nil && seen.missed+1 < lossRounds:
 		seen.missed++
-	case a == nil || a.Status != Recovering || a.Copying || !c.formation.sameGroup(&a.Formation):
+	case a == nil || a.Status != Recovering || a.Copying || !group.sameGroup(&a.Formation):
 		*seen = roundCount{}
 	case seen.diskID != a.Formation.DiskID || seen.incarnation != a.incarnation:
 		*seen = roundCount{diskID: a.Formation.DiskID, incarnation: a.incarnation, n: 1}
@@ -126,56 +54,101 @@ func (c *Core) countLostRound(seen *roundCount, a *formAnswer) {
 	}
 }
 
-// AcceptLoss lets the group begin again in a new epoch, with the best copy that a replica still
-// holds, see [Core.BestCopy]. If there is none, it begins empty. All data beyond that copy is lost.
-//
-// This is an operator's decision. It fails with [ErrNotLost] unless this replica knows that the
-// group cannot recover: all replicas must have answered, and more than f of them must have lost
-// their state. This replica's requests then inform the others. The group serves again when all have
-// received the decision. After the last generation it fails with [ErrLastGeneration].
-func (c *Core) AcceptLoss(now Time) error {
-	c.now = now
-	best, err := c.BestCopy()
-	if err != nil {
-		return err
+// start forgets everything. The first round begins after one election timeout, so that an ordinary
+// recovery never needs it.
+func (w *lossDetector) start(at Time) { *w = lossDetector{endsAt: at} }
+
+func (w *lossDetector) nextRound(endsAt Time) { w.endsAt = endsAt }
+
+func (w *lossDetector) running() bool { return w.endsAt != 0 }
+
+func (w *lossDetector) due(now Time) bool { return now >= w.endsAt }
+
+func (w *lossDetector) lost() bool { return w.found }
+
+func (w *lossDetector) allAnswered() bool { return w.complete }
+
+// record keeps an answer while the group forms.
+func (w *lossDetector) record(from ReplicaID, a *formAnswer) { w.answers[from] = a }
+
+func (w *lossDetector) copies(m *members, own *formAnswer) *copies { return &copies{m, own, w.answers} }
+
+func (w *lossDetector) conclude(now Time, lost bool) {
+	if !w.found {
+		w.since = now
 	}
-	return c.beginAgain(best.Source)
+	w.found = lost
 }
 
-// beginAgain decides how the group begins again.
-func (c *Core) beginAgain(source Source) error {
-	next, ok := c.nextEpoch()
-	if !ok {
-		return ErrLastGeneration
+// endRound counts the replicas without their state. A replica that copies a log is not counted,
+// because it has found one that has its state.
+func (w *lossDetector) endRound(now Time, m *members, own Status, group *Formation, answers *formAnswers) {
+	w.answers = *answers
+	w.complete = m.allOthers(func(r ReplicaID) bool { return answers[r] != nil && group.sameGroup(&answers[r].Formation) })
+	for _, r := range m.others() {
+		w.rounds[r].count(answers[r], group)
 	}
-	c.startNewEpoch(next, source)
-	return nil
+	w.conclude(now, m.majority(func(r ReplicaID) bool { return r == m.self && own == Recovering || w.rounds[r].n >= lossRounds }))
 }
 
-// followDecision follows the decision about a loss in another replica's formation. The decision
-// either ends this epoch or, while the group forms after a loss, names a better copy to begin with.
-func (c *Core) followDecision(theirs *Formation) bool {
+// endBarredRound ends a round of a replica that must not form its group, see past.go. The group is
+// lost if more than f disks know of no group that has served. The replica counts those rounds as
+// its own.
+func (w *lossDetector) endBarredRound(now Time, m *members, answers *formAnswers) {
+	blank := func(r ReplicaID) bool { return answers[r] != nil && answers[r].Formation.Stage != Served }
+	own := &w.rounds[m.self]
+	if m.majorityWithSelf(blank) {
+		own.n, own.missed = own.n+1, 0
+	} else if own.missed++; own.missed >= lossRounds {
+		own.n = 0
+	}
+	w.complete = m.allOthers(blank)
+	w.conclude(now, own.n >= lossRounds)
+}
+
+// silent returns the replicas without which the group may begin again: the group was lost by a
+// deadline, and they were last heard by then. It returns false if others are missing, too.
+func (w *lossDetector) silent(m *members, group *Formation, heard []Time, deadline Time) (absent uint16, ok bool) {
+	for _, r := range m.others() {
+		switch a := w.answers[r]; {
+		case a == nil && max(w.since, heard[r]) <= deadline:
+			absent |= 1 << r
+		case a == nil || !group.sameGroup(&a.Formation):
+			return 0, false
+		}
+	}
+	return absent, true
+}
+
+// tickWithoutLeader runs while this replica has its state and no leader. It finds out whether the
+// group can still elect one.
+func (c *Core) tickWithoutLeader() {
 	switch {
-	case theirs.LossEpoch > c.formation.Epoch:
-		c.startNewEpoch(theirs.LossEpoch, theirs.Source)
-	case theirs.Stage == Served && c.formation.Stage == Served && theirs.Epoch > c.formation.Epoch && theirs.Source.absent(c.cfg.Self):
-		c.startNewEpoch(theirs.Epoch, theirs.Source) // the group has formed without this replica, which has served alone
-	case theirs.LossEpoch == c.formation.LossEpoch && c.formation.Stage != Served && theirs.Source.better(&c.formation.Source):
-		c.formation.Source = theirs.Source
-		c.restartForming(max(c.formation.Epoch, theirs.Epoch))
-	default:
-		return false
+	case !c.status.hasState():
+	case !c.hasLeader():
+		c.tickLossDetection()
+	case c.loss.running():
+		c.loss, c.poll = lossDetector{}, formPoll{}
 	}
-	return true
 }
 
-// endEpoch gives up the state of this replica. It leaves a promise on disk with which the replica
-// forms the new epoch.
-func (c *Core) endEpoch(e Epoch, source Source) {
-	c.formation = Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source}
-	c.promised = e.First()
-	c.incarnation++
-	c.out = Ready{Ended: true}
-	c.save()
-	c.ended, c.status, c.lossDetector = true, Forming, lossDetector{}
+// tickLossDetection runs the rounds. If this replica has its state and the group is lost, it leaves
+// its view, because nobody will follow in that view any more.
+func (c *Core) tickLossDetection() {
+	switch next := c.now.Add(c.cfg.Timing.Election); {
+	case c.installing(): // do not disturb the transfer of a log
+	case !c.loss.running():
+		c.loss.start(next)
+	case c.loss.due(c.now):
+		if c.poll.open() || c.members.alone() {
+			c.loss.endRound(c.now, &c.members, c.status, &c.formation, c.poll.received())
+		}
+		if c.loss.lost() && c.status == Normal {
+			c.leaveView(c.promised + 1)
+		}
+		c.loss.nextRound(next)
+		c.startPoll()
+	case c.poll.due(c.now):
+		c.sendForm(Everyone)
+	}
 }

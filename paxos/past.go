@@ -25,7 +25,7 @@ const generationJump = 64
 func (c *Core) SetPast(p Past) {
 	c.cfg.Past = p
 	if c.status == Forming && !c.barred() {
-		c.lossDetector.lost = false
+		c.loss.conclude(c.now, false)
 	}
 }
 
@@ -34,33 +34,6 @@ func (c *Core) SetPast(p Past) {
 // served, so the attempt is the one that the past tells of.
 func (c *Core) barred() bool {
 	return c.cfg.Past.Served && c.formation.Stage == Unformed && c.formation.LossEpoch <= c.cfg.Past.Epoch
-}
-
-// tickBarred finds out whether the group is lost. It polls the others in rounds of one election
-// timeout.
-func (c *Core) tickBarred() {
-	w := &c.lossDetector
-	if c.now < w.endsAt {
-		return
-	}
-	blank := 1 // this replica
-	for _, a := range c.poll.answers {
-		if a != nil && a.Formation.Stage != Served {
-			blank++
-		}
-	}
-	own := &w.rounds[c.cfg.Self]
-	if c.members.isMajority(blank) {
-		own.n, own.missed = own.n+1, 0
-	} else if own.missed++; own.missed >= lossRounds {
-		own.n = 0
-	}
-	if !w.lost {
-		w.since = c.now
-	}
-	w.lost, w.complete = own.n >= lossRounds, blank == c.members.size()
-	w.endsAt = c.now.Add(c.cfg.Timing.Election)
-	c.startPoll()
 }
 
 // nextEpoch returns the epoch in which the group begins again: one above all that it is known to

@@ -104,7 +104,7 @@ func (p *presence) heardOutdated(now Time, r ReplicaID) {
 
 // learnOwnIncarnation records which incarnation of this replica others know.
 func (c *Core) learnOwnIncarnation(own Incarnation) {
-	if own > c.incarnation && !c.newDisk {
+	if own > c.incarnation && !c.recovery.newDisk() {
 		c.presence.superseded = max(c.presence.superseded, own)
 	}
 }

@@ -90,6 +90,20 @@ func (ch *Formation) newerThan(other *Formation) bool {
 	return ch.Stage > other.Stage
 }
 
+// attempt returns the formation with which the same disk forms again, after an attempt that can no
+// longer succeed.
+func (ch *Formation) attempt(e Epoch, source Source) Formation {
+	return Formation{DiskID: ch.DiskID, Epoch: e, LossEpoch: ch.LossEpoch, Layout: ch.Layout, Source: source}
+}
+
+// disregards reports whether a replica must not act on the formation of another one. It is Formed,
+// so its attempt may have succeeded, and the other one is no participant. That one could lead it
+// away, to an attempt with other participants.
+func (ch *Formation) disregards(from ReplicaID, theirs *Formation) bool {
+	return ch.Stage == Formed && ch.Source.absent(from) && theirs.LossEpoch <= ch.Epoch &&
+		(theirs.Stage != Served || theirs.Epoch < ch.Epoch)
+}
+
 // valid reports whether the formation can belong to a group of these members.
 func (ch *Formation) valid(m *members) bool {
 	disks := 0

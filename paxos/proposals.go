@@ -2,7 +2,6 @@ package paxos
 
 import (
 	"bytes"
-	"math/bits"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/ir"
@@ -223,65 +222,6 @@ func (c *Core) mergeVotes(best View) [][]byte {
 		}
 	}
 	return c.members.mergeRecords(records, votes)
-}
-
-// mergeCopies returns the proposals that may have been decided early in the view of this replica's
-// copy, with which an epoch begins. The leader of that view has no vote: it has recorded nothing,
-// and its log may lack what its disk had not written. If a transaction was on the disks of all that
-// had recorded it, at most floor(f/2) of the other copies lack it.
-//
-// If f is even, f replicas are missing, and that leader is not among them, then two proposals that
-// conflict can both have enough votes. Neither was decided then, see [wire.FastFollowers]. Both are
-// executed, one after the other.
-//
-// Nothing is merged if more than f replicas have no copy. The best one may then lack any number of
-// chosen entries, among them one in which a proposal has failed. Its client may know that.
-//
-// Invariant: [Core.canMerge] holds. If this replica has restarted since the group formed, it has
-// asked the others again.
-func (c *Core) mergeCopies() [][]byte {
-	assert(c.canMerge(), "epoch %#x begins with the answers of too few replicas", c.formation.Epoch)
-	own := &formAnswer{FormReply: FormReply{Copy: c.carried, Proposals: c.proposals.record.Commands()}}
-	votes, records := 0, [][][]byte(nil)
-	for r, a := range c.lossDetector.answers[:c.members.size()] {
-		if ReplicaID(r) == c.cfg.Self {
-			a = own
-		}
-		if a == nil || a.Copy == (Copy{}) || ReplicaID(r) == c.members.leader(own.Copy.View) {
-			continue
-		}
-		votes++
-		if a.Copy.View == own.Copy.View {
-			records = append(records, a.Proposals)
-		}
-	}
-	if _, without := c.countCopies(); c.members.isMajority(without) {
-		return nil
-	}
-	return c.members.mergeRecords(records, votes)
-}
-
-// countCopies returns how many other replicas have said, since the loss was decided, that they hold
-// a copy, and how many that they hold none.
-func (c *Core) countCopies() (with, without int) {
-	for _, a := range c.lossDetector.answers {
-		switch {
-		case a == nil:
-		case a.Copy == (Copy{}):
-			without++
-		default:
-			with++
-		}
-	}
-	return with, without
-}
-
-// canMerge reports whether the source knows enough to begin an epoch: the records of f others, or
-// that most replicas have no copy, or the answers of all with which the group has formed.
-func (c *Core) canMerge() bool {
-	with, without := c.countCopies()
-	participants := c.members.size() - bits.OnesCount16(c.formation.Source.Absent)
-	return c.members.isMajority(with+1) || c.members.isMajority(without) || with+without >= participants-1
 }
 
 // appendMerged appends the merged proposals to the log of a new leader, unless the log has them. If

@@ -8,8 +8,11 @@ import "github.com/anodekv/anode/paxos/wire"
 
 // recoveryState is the state of a recovery.
 type recoveryState struct {
-	nonce    uint64
-	repeatAt Time
+	origin origin
+	// salvaged: the log is what an incomplete journal had. damaged is that of the saved state.
+	salvaged, damaged bool
+	nonce             uint64
+	repeatAt          Time
 	// highest is the highest view that this replica has promised or heard of.
 	highest View
 	replies [wire.MaxReplicas]*recoverAnswer
@@ -21,34 +24,71 @@ type recoverAnswer struct {
 	last Op
 }
 
+// newDisk reports whether the incarnation of this replica is still unknown, see replacedisk.go.
+func (rec *recoveryState) newDisk() bool { return rec.origin == lostDisk }
+
+func (rec *recoveryState) salvage(s *SavedState) { rec.salvaged, rec.damaged = true, s.Damaged }
+
+func (rec *recoveryState) hasLog() bool { return rec.salvaged }
+
+func (rec *recoveryState) logDamaged() bool { return rec.damaged }
+
+func (rec *recoveryState) start(nonce uint64, promised View) {
+	rec.nonce, rec.highest = nonce, promised
+}
+
 func (rec *recoveryState) forget(r ReplicaID) { rec.replies[r] = nil }
 
+// due reports whether the request must be sent again.
+func (rec *recoveryState) due(now Time) bool { return !rec.newDisk() && now >= rec.repeatAt }
+
+func (rec *recoveryState) request(vector []Incarnation, repeatAt Time) wire.Frame {
+	rec.repeatAt = repeatAt
+	return frame(wire.KindRecover, rec.highest, 0, 0, recoverBody.Append(nil, &Recover{rec.nonce, vector}))
+}
+
+func (rec *recoveryState) asked(nonce uint64) bool { return nonce == rec.nonce }
+
+// record keeps an answer, and reports whether it is a duplicate.
+func (rec *recoveryState) record(from ReplicaID, a recoverAnswer) bool {
+	old := rec.replies[from]
+	rec.replies[from] = &a
+	return old != nil && *old == a
+}
+
+// noticeView records a view that others have promised, and reports whether it is the highest.
+func (rec *recoveryState) noticeView(v View) bool {
+	higher := v > rec.highest
+	rec.highest = max(rec.highest, v)
+	return higher
+}
+
+// source returns the replica whose log is to be copied, and its answer. The answer is nil until f+1
+// replicas in status Normal have answered, the leader of the highest known view among them. A
+// replica that has acknowledged nothing in this epoch needs only a leader.
+func (rec *recoveryState) source(m *members) (ReplicaID, *recoverAnswer) {
+	from := m.leader(rec.highest)
+	enough := rec.origin == founded || m.majority(func(r ReplicaID) bool { return rec.replies[r] != nil })
+	if a := rec.replies[from]; enough && a != nil && a.view == rec.highest {
+		return from, a
+	}
+	return from, nil
+}
+
 func (c *Core) startRecovery() {
-	c.recovery = recoveryState{nonce: c.cfg.Rand.Uint64() | 1, highest: c.promised}
+	c.recovery.start(c.cfg.Rand.Uint64()|1, c.promised)
 	c.askRecovery()
 }
 
 func (c *Core) askRecovery() {
-	c.recovery.repeatAt = c.now.Add(2 * c.cfg.Timing.Heartbeat)
-	body := recoverBody.Append(nil, &Recover{c.recovery.nonce, c.vector})
-	c.send(Everyone, frame(wire.KindRecover, c.recovery.highest, 0, 0, body))
+	c.send(Everyone, c.recovery.request(c.vector, c.now.Add(2*c.cfg.Timing.Heartbeat)))
 }
 
 func (c *Core) tickRecovering() {
-	if !c.newDisk && c.now >= c.recovery.repeatAt && !c.installing() {
+	if c.recovery.due(c.now) && !c.installing() {
 		c.askRecovery()
 	}
 	c.resendFetch()
-}
-
-// noticeViewRecovering records a view that others have promised. A log copied from an older view is
-// useless, so the transfer ends.
-func (c *Core) noticeViewRecovering(v View) {
-	if v <= c.recovery.highest {
-		return
-	}
-	c.recovery.highest = v
-	c.xfer.abort()
 }
 
 // stepRecover answers a replica that has lost its state. Step has already recorded its new
@@ -73,7 +113,7 @@ func (c *Core) stepRecover(m *Message) {
 		c.detector.heard = c.now - Time(c.detector.timeout) - 1
 	}
 	reply := RecoverReply{Nonce: r.Nonce, Vector: c.vector, Level: c.level.applied}
-	c.send(m.Sender, frame(wire.KindRecoverReply, c.promised, c.log.last(), c.log.chosen, recoverReplyBody.Append(nil, &reply)))
+	c.tell(m.Sender, wire.KindRecoverReply, recoverReplyBody.Append(nil, &reply))
 }
 
 func (c *Core) stepRecoverReply(m *Message) {
@@ -89,7 +129,7 @@ func (c *Core) stepRecoverReply(m *Message) {
 	if !c.learnVector(r.Vector) {
 		return
 	}
-	if r.Nonce != c.recovery.nonce || r.Vector[c.cfg.Self] != c.incarnation {
+	if !c.recovery.asked(r.Nonce) || r.Vector[c.cfg.Self] != c.incarnation {
 		c.ignore(IgnoredStaleNonce)
 		return
 	}
@@ -97,24 +137,18 @@ func (c *Core) stepRecoverReply(m *Message) {
 		c.stayOut(r.Level)
 		return
 	}
-	s := recoverAnswer{m.View, m.Op}
-	if old := c.recovery.replies[m.Sender]; old != nil && *old == s {
+	if c.recovery.record(m.Sender, recoverAnswer{m.View, m.Op}) {
 		c.ignore(IgnoredDuplicate)
 	}
-	c.recovery.replies[m.Sender] = &s
 	c.noticeView(m.View)
 	c.tryRecover()
 }
 
-// tryRecover begins to copy the log once f+1 replicas in status Normal have answered, the leader of
-// the highest known view among them. The copy must reach the leader's last op, not only its chosen
-// op, because this replica may have acknowledged that op before it lost its state. A replica that
-// has acknowledged nothing in this epoch needs only a leader.
+// tryRecover begins to copy the log. The copy must reach the leader's last op, not only its chosen
+// op, because this replica may have acknowledged that op before it lost its state.
 func (c *Core) tryRecover() {
-	enough := c.founder || c.members.majority(func(r ReplicaID) bool { return c.recovery.replies[r] != nil })
-	from := c.members.leader(c.recovery.highest)
-	best := c.recovery.replies[from]
-	if !enough || best == nil || best.view != c.recovery.highest || c.xfer.active() || c.level.unknown != 0 {
+	from, best := c.recovery.source(&c.members)
+	if best == nil || c.xfer.active() || c.level.unknown != 0 {
 		return
 	}
 	if best.view > c.promised {

@@ -13,52 +13,21 @@ package paxos
 // incarnationJump is more than a replica will ever restart while the others do not notice.
 const incarnationJump = 1 << 16
 
-// startDiskReplacement begins to ask. Nothing is written to disk until the incarnation is known, so
-// that a restart in between begins again.
-func (c *Core) startDiskReplacement() {
-	c.newDisk = true
-	c.become(Recovering)
-	c.emptyLog()
-	c.recovery = recoveryState{highest: c.promised}
-	c.startLossDetection()
-	c.startPoll()
-}
-
-// tryTakeIncarnation chooses the incarnation once f+1 replicas that have their state have answered.
+// tryTakeIncarnation begins the recovery once f+1 replicas that have their state have answered. The
+// incarnation is on disk before any other replica learns of it. The replica also promises the
+// highest view that was heard of, because the lost disk may have held that promise.
 func (c *Core) tryTakeIncarnation() {
-	n, highest, view := 0, c.incarnation, c.promised
-	for _, a := range c.poll.answers {
-		if a == nil || !c.hasState(a) {
-			continue
-		}
-		n++
-		highest = max(highest, a.Vector[c.cfg.Self])
-		view = max(view, a.view)
-	}
-	if !c.members.isMajority(n) {
+	answers, highest := c.poll.withState(&c.formation), c.incarnation
+	if !c.members.isMajority(len(answers)) {
 		return
 	}
-	for _, a := range c.poll.answers {
-		if a != nil && c.hasState(a) {
-			c.learnVector(a.Vector)
-		}
+	for _, a := range answers {
+		c.learnVector(a.Vector)
+		highest, c.promised = max(highest, a.Vector[c.cfg.Self]), max(c.promised, a.view)
 	}
-	c.recoverAs((highest/incarnationJump+1)*incarnationJump, view)
-}
-
-// hasState reports whether an answer comes from a member of this group that has its state.
-func (c *Core) hasState(a *formAnswer) bool {
-	return (a.Status == Normal || a.Status == Changing) && c.formation.sameGroup(&a.Formation)
-}
-
-// recoverAs begins the recovery with an incarnation, which is on disk before any other replica
-// learns of it. It also promises the highest view that was heard of, because the lost disk may have
-// held that promise.
-func (c *Core) recoverAs(i Incarnation, v View) {
-	c.newDisk = false
-	c.poll = formPoll{}
-	c.incarnation, c.vector[c.cfg.Self] = i, i
-	c.promised = max(c.promised, v)
+	c.incarnation = (highest/incarnationJump + 1) * incarnationJump
+	c.vector[c.cfg.Self] = c.incarnation
+	c.recovery, c.poll = recoveryState{origin: lostState}, formPoll{}
 	c.save()
 	c.startRecovery()
 }

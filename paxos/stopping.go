@@ -38,7 +38,7 @@ func (s *stopping) forget(r ReplicaID) { s.answered[r], s.turns[r] = 0, 0 }
 func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
 	c.now = now
 	s := &c.stopping
-	holds := c.status == Normal || c.status == Changing || c.HoldsCopy()
+	holds := c.status.hasState() || c.HoldsCopy()
 	if c.members.alone() || !holds {
 		return nil // there is no reason to wait, or no state to lose
 	}
@@ -60,7 +60,7 @@ func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
 	if decided && missing == nil {
 		s.turn = stopsNow
 	}
-	c.send(Everyone, frame(wire.KindAsk, c.promised, c.log.last(), c.log.chosen, askBody.Append(nil, &Ask{s.nonce, s.turn})))
+	c.tell(Everyone, wire.KindAsk, askBody.Append(nil, &Ask{s.nonce, s.turn}))
 	return missing
 }
 

@@ -53,7 +53,7 @@ func (c *Core) tickDetector() {
 		h.nonce = c.cfg.Rand.Uint64() | 1
 	}
 	h.askAt = c.now.Add(c.cfg.Timing.Heartbeat)
-	c.send(Everyone, frame(wire.KindAsk, c.promised, c.log.last(), c.log.chosen, askBody.Append(nil, &Ask{h.nonce, c.stopping.turn})))
+	c.tell(Everyone, wire.KindAsk, askBody.Append(nil, &Ask{h.nonce, c.stopping.turn}))
 }
 
 func (c *Core) stepAsk(m *Message) {
@@ -74,7 +74,7 @@ func (c *Core) stepAsk(m *Message) {
 
 func (c *Core) sendAnswer(to ReplicaID, nonce uint64) {
 	a := Answer{Nonce: nonce, HasLeader: c.hasLeader(), Stops: c.stopping.turn}
-	c.send(to, frame(wire.KindAnswer, c.promised, c.log.last(), c.log.chosen, answerBody.Append(nil, &a)))
+	c.tell(to, wire.KindAnswer, answerBody.Append(nil, &a))
 }
 
 func (c *Core) stepAnswer(m *Message) {
@@ -110,7 +110,9 @@ func (c *Core) stepAnswer(m *Message) {
 func (c *Core) noticeView(v View) {
 	switch {
 	case c.status == Recovering:
-		c.noticeViewRecovering(v)
+		if c.recovery.noticeView(v) {
+			c.xfer.abort() // a log from an older view is useless
+		}
 	case v > c.promised && !(c.fencing && v <= c.target):
 		c.leaveView(v)
 	}

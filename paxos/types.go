@@ -35,6 +35,9 @@ const (
 	Forming
 )
 
+// hasState reports whether a replica in this status holds all that it has acknowledged.
+func (s Status) hasState() bool { return s == Normal || s == Changing }
+
 func (s Status) String() string {
 	switch s {
 	case Normal:

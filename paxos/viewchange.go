@@ -88,7 +88,7 @@ func (c *Core) extendDeadline() {
 func (c *Core) sendSuspect() {
 	c.change.repeatAt = c.now.Add(c.cfg.Timing.Heartbeat)
 	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()]})
-	c.send(Everyone, frame(wire.KindSuspect, c.promised, c.log.last(), c.log.chosen, body))
+	c.tell(Everyone, wire.KindSuspect, body)
 }
 
 // tickChanging moves to the next view if this one takes too long, and resends messages that may
@@ -179,7 +179,7 @@ func (c *Core) sendVote() {
 		return
 	}
 	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.ownWall(), c.claims[:c.members.size()], proposals})
-	c.send(to, frame(wire.KindViewChange, c.promised, c.log.last(), c.log.chosen, body))
+	c.tell(to, wire.KindViewChange, body)
 }
 
 func (c *Core) stepViewChange(m *Message) {
