@@ -163,22 +163,33 @@ var handlers = map[wire.Kind]func(*Core, *Message){
 	wire.KindAccept:         (*Core).stepAccept,
 	wire.KindAccepted:       (*Core).stepAccepted,
 	wire.KindGap:            (*Core).stepGap,
-	wire.KindHeartbeat:      (*Core).stepHeartbeat,
-	wire.KindEcho:           (*Core).stepEcho,
+	wire.KindHeartbeat:      withBody(heartbeatBody.Decode, (*Core).stepHeartbeat),
+	wire.KindEcho:           withBody(echoBody.Decode, (*Core).stepEcho),
 	wire.KindReadIndexProbe: (*Core).stepReadIndexProbe,
 	wire.KindReadIndexReply: (*Core).stepReadIndexReply,
-	wire.KindAsk:            (*Core).stepAsk,
-	wire.KindAnswer:         (*Core).stepAnswer,
-	wire.KindSuspect:        (*Core).stepSuspect,
-	wire.KindViewChange:     (*Core).stepViewChange,
-	wire.KindNewView:        (*Core).stepNewView,
-	wire.KindFetch:          (*Core).stepFetch,
-	wire.KindEntries:        (*Core).stepEntries,
-	wire.KindSnapshot:       (*Core).stepSnapshot,
-	wire.KindRecover:        (*Core).stepRecover,
-	wire.KindRecoverReply:   (*Core).stepRecoverReply,
-	wire.KindForm:           (*Core).stepForm,
-	wire.KindFormReply:      (*Core).stepFormReply,
+	wire.KindAsk:            withBody(askBody.Decode, (*Core).stepAsk),
+	wire.KindAnswer:         withBody(answerBody.Decode, (*Core).stepAnswer),
+	wire.KindSuspect:        withBody(suspectBody.Decode, (*Core).stepSuspect),
+	wire.KindViewChange:     withBody(viewChangeBody.Decode, (*Core).stepViewChange),
+	wire.KindNewView:        withBody(newViewBody.Decode, (*Core).stepNewView),
+	wire.KindFetch:          withBody(fetchBody.Decode, (*Core).stepFetch),
+	wire.KindEntries:        withBody(entriesBody.Decode, (*Core).stepEntries),
+	wire.KindSnapshot:       withBody(snapshotBody.DecodeShared, (*Core).stepSnapshot),
+	wire.KindRecover:        withBody(recoverBody.Decode, (*Core).stepRecover),
+	wire.KindRecoverReply:   withBody(recoverReplyBody.Decode, (*Core).stepRecoverReply),
+	wire.KindForm:           withBody(formBody.Decode, (*Core).stepForm),
+	wire.KindFormReply:      withBody(formReplyBody.Decode, (*Core).stepFormReply),
+}
+
+// withBody returns a handler that decodes the body of a message for step.
+func withBody[T any](decode func([]byte, *T) error, step func(*Core, *Message, *T)) func(*Core, *Message) {
+	return func(c *Core, m *Message) {
+		if body := new(T); decode(m.Body, body) != nil {
+			c.ignore(IgnoredMalformed)
+		} else {
+			step(c, m, body)
+		}
+	}
 }
 
 // maxView bounds the view numbers within an epoch that are accepted from others. It is half of all,

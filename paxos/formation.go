@@ -82,9 +82,8 @@ func (c *Core) ownAnswer(nonce uint64) *formAnswer {
 // stepForm answers with this replica's formation. If this replica is forming, too, and does not
 // know the sender's formation, it asks in return. So the group forms within a few round trips after
 // the last replica has started.
-func (c *Core) stepForm(m *Message) {
-	var f Form
-	if formBody.Decode(m.Body, &f) != nil || !f.Formation.valid(&c.members) {
+func (c *Core) stepForm(m *Message, f *Form) {
+	if !f.Formation.valid(&c.members) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
@@ -93,14 +92,14 @@ func (c *Core) stepForm(m *Message) {
 		return
 	}
 	c.tell(m.Sender, wire.KindFormReply, formReplyBody.Append(nil, &c.ownAnswer(f.Nonce).FormReply))
-	if !disagrees && c.status == Forming && c.poll.asksBack(m.Sender, &f) {
+	if !disagrees && c.status == Forming && c.poll.asksBack(m.Sender, f) {
 		c.sendForm(m.Sender)
 	}
 }
 
-func (c *Core) stepFormReply(m *Message) {
-	a := &formAnswer{view: m.View, incarnation: m.Incarnation}
-	if formReplyBody.Decode(m.Body, &a.FormReply) != nil || !a.Formation.valid(&c.members) || len(a.Vector) != c.members.size() {
+func (c *Core) stepFormReply(m *Message, reply *FormReply) {
+	a := &formAnswer{*reply, m.View, m.Incarnation}
+	if !a.Formation.valid(&c.members) || len(a.Vector) != c.members.size() {
 		c.ignore(IgnoredMalformed)
 		return
 	}

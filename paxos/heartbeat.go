@@ -126,12 +126,7 @@ func (c *Core) sendHeartbeat() {
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
 
-func (c *Core) stepHeartbeat(m *Message) {
-	var hb Heartbeat
-	if heartbeatBody.Decode(m.Body, &hb) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if !c.learnVector(hb.Vector) {
 		return
 	}
@@ -146,7 +141,7 @@ func (c *Core) stepHeartbeat(m *Message) {
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}
-	if !c.noteWrite(&hb) {
+	if !c.noteWrite(hb) {
 		c.echo(hb.Nonce)
 	}
 	if m.Op > c.log.last() {
@@ -162,12 +157,7 @@ func (c *Core) echo(nonce uint64) {
 	}))
 }
 
-func (c *Core) stepEcho(m *Message) {
-	var e Echo
-	if echoBody.Decode(m.Body, &e) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepEcho(m *Message, e *Echo) {
 	if !c.fromFollower(m) {
 		return
 	}
@@ -176,7 +166,7 @@ func (c *Core) stepEcho(m *Message) {
 		return
 	}
 	sent := c.lead.heartbeatTimes.when(e.Nonce)
-	c.followers.echo(c.now, m.Sender, &e, sent, c.log.last())
+	c.followers.echo(c.now, m.Sender, e, sent, c.log.last())
 	c.leases.echoed(m.Sender, sent, e.Lease)
 	c.clocks.learn(m.Sender, e.Wall, c.now)
 	c.presence.followed[m.Sender] = c.now

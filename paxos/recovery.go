@@ -93,12 +93,7 @@ func (c *Core) tickRecovering() {
 
 // stepRecover answers a replica that has lost its state. Step has already recorded its new
 // incarnation, which voids its earlier messages.
-func (c *Core) stepRecover(m *Message) {
-	var r Recover
-	if recoverBody.Decode(m.Body, &r) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepRecover(m *Message, r *Recover) {
 	if !c.learnVector(r.Vector) {
 		return
 	}
@@ -116,12 +111,7 @@ func (c *Core) stepRecover(m *Message) {
 	c.tell(m.Sender, wire.KindRecoverReply, recoverReplyBody.Append(nil, &reply))
 }
 
-func (c *Core) stepRecoverReply(m *Message) {
-	var r RecoverReply
-	if recoverReplyBody.Decode(m.Body, &r) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepRecoverReply(m *Message, r *RecoverReply) {
 	if c.status != Recovering {
 		c.ignore(IgnoredWrongStatus)
 		return

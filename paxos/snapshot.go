@@ -102,12 +102,7 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 	}
 }
 
-func (c *Core) stepSnapshot(m *Message) {
-	var b SnapshotChunk
-	if snapshotBody.DecodeShared(m.Body, &b) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepSnapshot(m *Message, b *SnapshotChunk) {
 	if b.Purpose == Extend && !c.xfer.active() {
 		if !c.needsSnapshot(m, b.Offset) {
 			return
@@ -117,7 +112,7 @@ func (c *Core) stepSnapshot(m *Message) {
 	if !c.fromSource(m, b.Purpose) {
 		return
 	}
-	a := c.xfer.addChunk(c.now, m, &b, &c.log, &c.chunks, &c.cfg.Timing)
+	a := c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing)
 	if c.noteArrival(a); a == takenLast {
 		c.fetch()
 	}

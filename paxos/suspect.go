@@ -56,12 +56,7 @@ func (c *Core) tickDetector() {
 	c.tell(Everyone, wire.KindAsk, askBody.Append(nil, &Ask{h.nonce, c.stopping.turn}))
 }
 
-func (c *Core) stepAsk(m *Message) {
-	var a Ask
-	if askBody.Decode(m.Body, &a) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepAsk(m *Message, a *Ask) {
 	if c.status == Recovering {
 		c.noticeView(m.View)
 		c.ignore(IgnoredWrongStatus)
@@ -77,14 +72,9 @@ func (c *Core) sendAnswer(to ReplicaID, nonce uint64) {
 	c.tell(to, wire.KindAnswer, answerBody.Append(nil, &a))
 }
 
-func (c *Core) stepAnswer(m *Message) {
-	var a Answer
-	if answerBody.Decode(m.Body, &a) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepAnswer(m *Message, a *Answer) {
 	h := &c.detector
-	toStop := c.answeredStop(m.Sender, &a)
+	toStop := c.answeredStop(m.Sender, a)
 	switch {
 	case m.View > c.promised && c.fencing && m.View <= c.target:
 		c.ignore(IgnoredFencing)

@@ -51,12 +51,7 @@ func (c *Core) resendFetch() {
 
 // stepFetch sends a burst of entries. The log of a voter does not change until its view is open,
 // and the log of a leader only grows. So the bursts of one transfer fit together.
-func (c *Core) stepFetch(m *Message) {
-	var f Fetch
-	if fetchBody.Decode(m.Body, &f) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepFetch(m *Message, f *Fetch) {
 	c.noticeView(m.View)
 	voter := f.Purpose == Collect && c.status == Changing && m.Sender == c.members.leader(m.View)
 	leader := (f.Purpose == Install || f.Purpose == Extend) && c.leads()
@@ -69,7 +64,7 @@ func (c *Core) stepFetch(m *Message) {
 		c.followers.hear(c.now, m.Sender) // a replica that copies the log counts as a follower
 		c.followers.repin(c.now, m.Sender)
 		if f.At != 0 || m.Op < c.log.base {
-			c.requestSnapshot(m.Sender, f.Purpose, &f)
+			c.requestSnapshot(m.Sender, f.Purpose, f)
 		} else {
 			c.sendEntries(m.Sender, f.Purpose, m.Op)
 		}
@@ -89,16 +84,15 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 	}
 }
 
-func (c *Core) stepEntries(m *Message) {
-	var e Entries
-	if entriesBody.Decode(m.Body, &e) != nil || len(e.Bodies) == 0 {
+func (c *Core) stepEntries(m *Message, e *Entries) {
+	if len(e.Bodies) == 0 {
 		c.ignore(IgnoredMalformed)
 		return
 	}
 	if !c.fromSource(m, e.Purpose) {
 		return
 	}
-	a := c.xfer.addEntries(c.now, m, &e, &c.cfg.Timing)
+	a := c.xfer.addEntries(c.now, m, e, &c.cfg.Timing)
 	if c.noteArrival(a); a != outOfOrder {
 		c.presence.copied += uint64(len(m.Body))
 	}

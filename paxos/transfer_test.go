@@ -33,7 +33,7 @@ func copying(t *testing.T) (c *Core, asked func(ms int) []int) {
 // brings delivers entries after an op, which do not end their burst.
 func brings(c *Core, op Op) {
 	e := Entries{Purpose: Extend, Bodies: [][]byte{make([]byte, 10)}, Left: 1}
-	c.stepEntries(&Message{Frame: frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, &e))})
+	handlers[wire.KindEntries](c, &Message{Frame: frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, &e))})
 }
 
 // Requests for missing entries are repeated with growing delays of at most 80 ms.
@@ -94,7 +94,7 @@ func overtaken(t *testing.T) string {
 	}
 	fetches := func(pieces []SnapshotChunk) (from []uint64) {
 		for i := range pieces {
-			c.stepSnapshot(&Message{Frame: frame(wire.KindSnapshot, c.promised, c.log.last()+100, c.log.chosen, snapshotBody.Append(nil, &pieces[i]))})
+			handlers[wire.KindSnapshot](c, &Message{Frame: frame(wire.KindSnapshot, c.promised, c.log.last()+100, c.log.chosen, snapshotBody.Append(nil, &pieces[i]))})
 		}
 		for _, e := range c.Ready().Send {
 			var f Fetch
@@ -176,7 +176,7 @@ func sourceRestartsInSnapshot(t *testing.T) string {
 		chunk := SnapshotChunk{Purpose: Extend, Offset: offset, Data: []byte{1}, Next: []byte{1}}
 		m := Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, snapshotBody.Append(nil, &chunk))}
 		m.Incarnation = from
-		c.stepSnapshot(&m)
+		handlers[wire.KindSnapshot](c, &m)
 		return c.Ready()
 	}
 	send(1, 0)
@@ -202,7 +202,7 @@ func stagedStays(t *testing.T) string {
 	for i := range byte(6) {
 		chunk := SnapshotChunk{Purpose: Extend, Offset: uint64(i), Data: []byte{i}, Next: []byte{i}}
 		body := snapshotBody.Append(nil, &chunk)
-		c.stepSnapshot(&Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, body)})
+		handlers[wire.KindSnapshot](c, &Message{Frame: frame(wire.KindSnapshot, c.promised, 100, 0, body)})
 		clear(body) // the caller owns it
 		if c.xfer.snapshot.cursor[0] != i || i > 0 && last[0].Data[0] != i-1 {
 			return fmt.Sprintf("after part %d: cursor %v, staged before %v", i, c.xfer.snapshot.cursor, last)

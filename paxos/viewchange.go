@@ -112,12 +112,7 @@ func (c *Core) tickChanging() {
 	}
 }
 
-func (c *Core) stepSuspect(m *Message) {
-	var s Suspect
-	if suspectBody.Decode(m.Body, &s) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepSuspect(m *Message, s *Suspect) {
 	known := c.change.suspects[m.Sender] >= m.View
 	c.learnClaims(s.Claims)
 	if !c.learnVector(s.Vector) || !c.notePromise(m) {
@@ -182,9 +177,8 @@ func (c *Core) sendVote() {
 	c.tell(to, wire.KindViewChange, body)
 }
 
-func (c *Core) stepViewChange(m *Message) {
-	var vc ViewChange
-	if viewChangeBody.Decode(m.Body, &vc) != nil || m.Chosen > m.Op || vc.LastNormal >= m.View {
+func (c *Core) stepViewChange(m *Message, vc *ViewChange) {
+	if m.Chosen > m.Op || vc.LastNormal >= m.View {
 		c.ignore(IgnoredMalformed)
 		return
 	}
@@ -254,12 +248,7 @@ func (c *Core) openView(to ReplicaID) {
 	c.send(to, frame(wire.KindNewView, c.lastNormal, c.start, c.log.chosen, body))
 }
 
-func (c *Core) stepNewView(m *Message) {
-	var nv NewView
-	if newViewBody.Decode(m.Body, &nv) != nil {
-		c.ignore(IgnoredMalformed)
-		return
-	}
+func (c *Core) stepNewView(m *Message, nv *NewView) {
 	if !c.learnVector(nv.Vector) || c.joinOffered(m, m.Op) {
 		return
 	}
