@@ -60,17 +60,17 @@ func (c *Core) appendAcked(m *Message) {
 	switch {
 	case m.Kind != wire.KindAccept:
 		violated("the offload accepted a %v", m.Kind)
-	case !c.armed || c.status != Normal:
+	case !c.offload.armed || c.status != Normal:
 		violated("the offload acted without being armed, status %v", c.status)
 	case m.View != c.lastNormal:
 		violated("the offload acted in view %d, armed for view %d", m.View, c.lastNormal)
 	case m.Op != c.log.last()+1:
 		violated("the offload accepted op %d after op %d", m.Op, c.log.last())
 	}
-	c.tail = m.Op
+	c.offload.tail = m.Op
 	c.log.append(m.Body)
 	if m.Incarnation == c.vector[m.Sender] {
-		c.heardLeader()
+		c.detector.heardLeader(c.now, &c.cfg)
 	}
 	c.learnChosen(m.Chosen)
 }
@@ -91,7 +91,7 @@ func (c *Core) fromLeader(m *Message) bool {
 	case c.status != Normal:
 		c.ignore(IgnoredWrongStatus)
 	default:
-		c.heardLeader()
+		c.detector.heardLeader(c.now, &c.cfg)
 		return true
 	}
 	return false

@@ -78,7 +78,7 @@ func (c *Core) openLog(source *Source) bool {
 	c.out.Chosen = c.carried.apply(c.out.Chosen, source.Op)
 	c.log = newLog(c.log.base+1, nil, &c.cfg.Limits)
 	c.recordSnapshot(c.log.delivered)
-	own := &formAnswer{FormReply: FormReply{Copy: c.carried.describe(), Proposals: c.proposals.record.Commands()}}
+	own := &formAnswer{FormReply: FormReply{Copy: c.carried.describe(), Proposals: c.proposals.recorded().Commands()}}
 	c.out.Begin, c.out.Merged = c.log.delivered, c.loss.copies(&c.members, own).merge(source)
 	c.merged += uint64(len(c.out.Merged))
 	return true

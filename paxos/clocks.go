@@ -25,6 +25,8 @@ func (k *clocks) learn(r ReplicaID, wall int64, now Time) {
 	k.known[r], k.ahead[r] = true, wall-int64(now)
 }
 
+func (k *clocks) knows(r ReplicaID) bool { return k.known[r] }
+
 func (k *clocks) count() (n int) {
 	for _, known := range k.known {
 		if known {
@@ -40,15 +42,14 @@ func (c *Core) SetWall(now Time, wall int64) { c.clocks.learn(c.cfg.Self, wall, 
 
 // Wall returns the median of the known wall clocks of the group. If their number is even, it
 // returns the lower one of the two in the middle.
-func (c *Core) Wall(now Time) int64 { return c.rankedWall(now, (c.clocks.count()-1)/2) }
+func (c *Core) Wall(now Time) int64 { return c.clocks.ranked(now, (c.clocks.count()-1)/2) }
 
 // LatestWall returns the latest that [Core.Wall] can be once all clocks of the group are known.
 // Only a leader that serves knows enough of them for that.
-func (c *Core) LatestWall(now Time) int64 { return c.rankedWall(now, c.members.mayFail()) }
+func (c *Core) LatestWall(now Time) int64 { return c.clocks.ranked(now, c.members.mayFail()) }
 
-// rankedWall returns the known wall clock that has rank others below it, or else the highest.
-func (c *Core) rankedWall(now Time, rank int) int64 {
-	k := &c.clocks
+// ranked returns the known wall clock that has rank others below it, or else the highest.
+func (k *clocks) ranked(now Time, rank int) int64 {
 	var sorted [wire.MaxReplicas]int64
 	n := 0
 	for r, ahead := range k.ahead {
@@ -64,12 +65,12 @@ func (c *Core) rankedWall(now Time, rank int) int64 {
 	return int64(now) + sorted[min(rank, n-1)]
 }
 
-func (c *Core) ownWall() int64 { return int64(c.now) + c.clocks.ahead[c.cfg.Self] }
+func (k *clocks) wall(r ReplicaID, now Time) int64 { return int64(now) + k.ahead[r] }
 
 // Shows reports whether a known wall clock of the group shows a time, give or take within.
 func (c *Core) Shows(now Time, wall int64, within wire.Duration) bool {
-	for r, ahead := range c.clocks.ahead {
-		if d := wire.Duration(int64(now) + ahead - wall); c.clocks.known[r] && max(d, -d) <= within {
+	for _, r := range c.members.all() {
+		if d := wire.Duration(c.clocks.wall(r, now) - wall); c.clocks.knows(r) && max(d, -d) <= within {
 			return true
 		}
 	}

@@ -1,9 +1,6 @@
 package paxos
 
-import (
-	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "github.com/anodekv/anode/paxos/wire"
 
 // Core is one replica. One goroutine owns it.
 type Core struct {
@@ -36,21 +33,14 @@ type Core struct {
 	reorder reorderBuffer // entries that arrived before their predecessors
 	// proposals are those that this replica has recorded as a follower in the view lastNormal.
 	proposals proposals
-	identify  func(command []byte) (ir.ID, bool)
 
 	// fencing is set from the request for a fence until Drained is called. Then the replica
 	// promises the view target. If target is already promised, the fence is for the installation of
 	// a snapshot.
 	fencing bool
 	target  View
-	// armed is set while the offload may act. rearm is set if it must be given a new configuration.
-	// tail is the last op that was handed to the offload, acknowledged by it, or claimed from it
-	// with claimOp. Invariant: while a follower's offload is armed, tail is the end of its log.
-	armed, rearm bool
-	tail         Op
-	claimOp      func(Op, []byte) bool
-	takeCells    func([]wire.Cell) bool // see SetTake
-	adopt        func([]byte) []byte    // see SetAdopt
+	offload offloadState
+	adopt   func([]byte) []byte // see SetAdopt
 
 	followers tracker // what they hold, and what is sent to and kept for those that lag
 	reads     readIndex
@@ -67,9 +57,8 @@ type Core struct {
 	loss     lossDetector  // detects the loss of a majority; while Recovering or without a leader
 	carried  carriedCopy   // from an earlier epoch, see copies.go
 	summary  func() Summary
-	// claims has what each replica has claimed to hold, as far as is known; see forgotten.go.
-	claims [wire.MaxReplicas]Claim
-	forgot bool // see [State]
+	claims   claims // see forgotten.go
+	forgot   bool   // see [State]
 	// ended: the group's state was given up, and this core with it.
 	ended bool
 	level groupLevel
@@ -117,7 +106,7 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 func (c *Core) reset(cfg Config, m members, p *Promise, now Time) {
 	*c = Core{cfg: cfg, members: m, now: now, status: Forming, incarnation: p.Incarnation, vector: make([]Incarnation, m.size()),
 		promised: p.View, formation: p.Formation, founding: p.Founding, presence: presence{since: now, ledAt: now}}
-	c.followers = newTracker(&c.members, &c.cfg)
+	c.followers, c.proposals = newTracker(&c.members, &c.cfg), proposals{cfg: &c.cfg}
 	copy(c.vector, p.Vector)
 	c.vector[cfg.Self] = c.incarnation
 }
@@ -133,7 +122,8 @@ func (c *Core) become(s Status) {
 
 // enterView begins normal operation in the promised view, as leader or follower.
 func (c *Core) enterView() {
-	c.resetProposals()
+	c.proposals.reset(c.log.last(), c.lastNormal == c.promised)
+	c.offload.proposals = false
 	c.lastNormal = c.promised
 	c.journal.enter = true
 	c.disk = ownDisk{view: c.disk.view, op: c.disk.op}
@@ -141,11 +131,11 @@ func (c *Core) enterView() {
 	c.carried.dropRest()
 	c.change = change{}
 	c.poll, c.loss = formPoll{}, lossDetector{}
-	c.resetDetector()
+	c.detector.reset(c.now, &c.cfg)
 	if c.members.leads(c.promised) {
 		c.startLeading()
 	}
-	c.arm()
+	c.offload.arm(c.log.last())
 }
 
 // leads reports whether this replica is the leader of its view, in status Normal.
@@ -276,7 +266,7 @@ func (c *Core) Drained(now, acknowledged Time) {
 		return
 	}
 	assert(c.fencing, "Drained was called without a fence")
-	c.fencing, c.armed = false, false
+	c.fencing, c.offload.armed = false, false
 	if c.target > c.promised {
 		c.startViewChange(c.target)
 	} else {
@@ -304,10 +294,10 @@ func (c *Core) Ready() Ready {
 func (c *Core) collectReady() {
 	c.appendReordered(true)
 	c.proposeQueued()
-	c.settleProposals()
+	c.proposals.settleLogged(c.now, &c.log)
 	c.recordLog()
 	c.requestWrite()
-	c.out.Freed, c.proposals.freed = c.proposals.freed, nil
+	c.out.Freed = c.proposals.takeFreed()
 	c.requestArm()
 	for c.log.delivered < c.log.chosen {
 		c.out.Chosen = append(c.out.Chosen, c.log.deliver())

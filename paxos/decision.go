@@ -168,8 +168,8 @@ func (c *Core) carryCopy(held Copy) {
 	}
 	old := *c
 	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding}, c.now)
-	c.summary, c.claimOp, c.takeCells, c.identify = old.summary, old.claimOp, old.takeCells, old.identify
-	c.carried, c.proposals.record, c.leases, c.clocks = old.carried, old.proposals.record, old.leases, old.clocks
+	c.summary, c.offload.claim = old.summary, old.offload.claim
+	c.carried, c.proposals, c.leases, c.clocks = old.carried, old.proposals.carried(), old.leases, old.clocks
 	c.reads, c.ignored, c.reportedRole, c.presence.ledAt = old.reads, old.ignored, old.reportedRole, old.presence.ledAt
 	c.out.Unstage = old.xfer.hasSnapshot()
 	c.out.Chosen = c.carried.apply(nil, end)
@@ -187,5 +187,5 @@ func (c *Core) keepCopy() {
 	held := Copy{View: s.View, Op: s.last(), Chosen: s.Chosen, Damaged: s.Damaged}
 	c.carried = carry(held, &oplog{base: s.Base, bodies: s.Bodies}, s.Applied)
 	c.out.Chosen = c.carried.apply(c.out.Chosen, source.shares(&held))
-	c.loadProposals(s)
+	c.proposals.load(c.now, s.Proposals, c.log.base)
 }

@@ -51,21 +51,37 @@
 // of a follower, and answer read-index probes. The core arms them for one view ([Arm]), and fences
 // and drains them before it changes the view.
 //
-// The files follow the families of messages:
+// [Core] holds the status, the promise and the incarnations. It checks messages, and sends frames.
+// Other state belongs to these types. None of them points back to the Core: their methods take the
+// time, the members or the log as arguments, and return a decision.
 //
-//	accept.go                       normal operation
-//	progress.go                     what followers hold, and their three states
-//	catchup.go, throttle.go         what is sent to and kept for a follower that lags
-//	heartbeat.go, readindex.go      leadership and linearizable reads
-//	lease.go, clocks.go             leader leases, and the time in log entries
+//	type             file           state
+//	members          members.go     the replicas, all quorums, the leader of a view
+//	oplog            log.go         the log, and how much of it is chosen and delivered
+//	tracker          progress.go    what followers hold, and what is sent to and kept for them
+//	receiver         receiver.go    log entries and snapshots in transfer
+//	readIndex        readindex.go   reads that wait for a read-index round
+//	leases           lease.go       leases that were received and granted
+//	clocks           clocks.go      the wall clocks of the group, for the time in log entries
+//	proposals        record.go      what clients have proposed to all replicas
+//	formPoll         poll.go        what the others say about their disks
+//	lossDetector     loss.go        which replicas have lost their state
+//	carriedCopy      copies.go      the state that is kept from an earlier generation
+//	recoveryState    recovery.go    the answers to a replica that recovers
+//
+// The methods of Core follow the families of messages. The leader, the view change, the failure
+// detector, the journal and the offload have structs whose fields these methods use directly.
+//
+//	accept.go, propose.go           normal operation
+//	heartbeat.go                    leadership
 //	suspect.go, viewchange.go       failure detection and view change
 //	transfer.go, snapshot.go        copying of log entries and of snapshots
-//	receiver.go                     what a replica has received of them
-//	proposals.go                    what clients have proposed to all replicas, for early decisions
-//	recovery.go, replacedisk.go     recovery after the loss of state and of a disk
-//	promise.go, formation.go        the state on disk, and the first start of a group
-//	loss.go, copies.go              loss of a majority, and a new epoch from a copy
+//	proposals.go                    early decisions
+//	promise.go, journal.go          the state on disk
+//	disks.go, forgotten.go          what the disks of a majority hold, and what a disk has lost
+//	formation.go, replacedisk.go    the first start of a group, and a new disk
+//	decision.go                     a new generation after the loss of a majority
+//	begin.go                        the beginning of a log, in which those three end
 //	tail.go                         ownership of the end of the log, shared with the offload
-//	log.go, pool.go                 the log and its memory
 //	level.go                        versions of what log entries mean
 package paxos

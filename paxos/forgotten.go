@@ -1,5 +1,7 @@
 package paxos
 
+import "github.com/anodekv/anode/paxos/wire"
+
 // A disk can forget what was synced: it lied, or somebody has restored an old copy of it. The
 // journal then looks complete, and lacks entries that this replica has acknowledged. With them the
 // replica was a part of a majority, and without them it must not vote.
@@ -20,14 +22,23 @@ type Claim struct {
 // beyond reports whether l covers more than a log that ends at op, of a view.
 func (l *Claim) beyond(v View, op Op) bool { return l.View > v || l.View == v && l.Op > op }
 
-// learnClaims records what replicas have claimed according to another one, or to this one as
-// leader. A sender of an earlier version reports nothing.
-func (c *Core) learnClaims(all []Claim) {
-	for r := range min(len(all), c.members.size()) {
-		if known := &c.claims[r]; all[r].beyond(known.View, known.Op) {
-			*known = all[r]
+// claims has what each replica has claimed to hold, as far as is known.
+type claims [wire.MaxReplicas]Claim
+
+// learn records what replicas have claimed according to another one, or to this one as leader. A
+// sender of an earlier version reports nothing.
+func (known *claims) learn(m *members, all []Claim) {
+	for r := range min(len(all), m.size()) {
+		if all[r].beyond(known[r].View, known[r].Op) {
+			known[r] = all[r]
 		}
 	}
+}
+
+// forgotten reports whether a replica has claimed more in this epoch than its log of a view holds.
+// Its offload must be fenced and drained, because that claims ops before the core has them.
+func (known *claims) forgotten(r ReplicaID, e Epoch, v View, last Op) bool {
+	return known[r].View.Epoch() == e && known[r].beyond(v, last)
 }
 
 // claimsIn returns what replicas have claimed in a view. A replica whose op is 0 has claimed
@@ -50,13 +61,6 @@ func (c *Core) currentClaims() []Op {
 	}
 	ops[c.cfg.Self], _ = c.durable()
 	return ops
-}
-
-// hasForgotten reports whether this replica has claimed more than it holds. It is called when the
-// offload is fenced and drained, because the offload claims ops before the core has them.
-func (c *Core) hasForgotten() bool {
-	known := &c.claims[c.cfg.Self]
-	return known.View.Epoch() == c.formation.Epoch && known.beyond(c.lastNormal, c.log.last())
 }
 
 // giveUp ends this core because its state is incomplete. The replica starts again, in a new

@@ -74,7 +74,7 @@ func (c *Core) ownAnswer(nonce uint64) *formAnswer {
 	reply := FormReply{Nonce: nonce, Formation: c.formation, Status: c.status, Copying: c.installing(), Vector: c.vector,
 		Copy: c.ownCopy(), NewDisk: c.recovery.newDisk()}
 	if c.HoldsCopy() {
-		reply.Proposals = c.proposals.record.Commands()
+		reply.Proposals = c.proposals.recorded().Commands()
 	}
 	return &formAnswer{reply, c.promised, c.incarnation}
 }

@@ -121,8 +121,8 @@ func (c *Core) sendHeartbeat() {
 	l.nonce++
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
-	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.ownWall(), Write: c.overdueWrite()}
-	c.learnClaims(claimsIn(c.lastNormal, hb.Claims))
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
+	c.claims.learn(&c.members, claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
 
@@ -136,7 +136,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if c.joinOffered(m, hb.Start) || !c.fromLeader(m) {
 		return
 	}
-	c.learnClaims(claimsIn(m.View, hb.Claims))
+	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
@@ -152,7 +152,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 // echo answers the heartbeat with a nonce.
 func (c *Core) echo(nonce uint64) {
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
-		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.ownWall(), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
+		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
 		Async: c.cfg.async(), OnDisk: c.heldOnDisk(),
 	}))
 }

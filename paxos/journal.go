@@ -113,14 +113,14 @@ func (j *journalState) recordState(op Op, b Beginning) { j.last, j.begins, j.ent
 // the offload may have acknowledged entries just before it was fenced.
 func (c *Core) recordLog() {
 	j, p := &c.journal, &c.proposals
-	claimed := c.armed && !j.enter && j.last == c.log.last()+1 // the offload delivers this op soon
+	claimed := c.offload.armed && !j.enter && j.last == c.log.last()+1 // the offload delivers this op soon
 	grown := j.enter || j.last != c.log.last() && !claimed
 	if !c.cfg.Journal || !c.status.hasState() || !grown && !p.unsaved() {
 		return
 	}
 	assert(claimed || j.last <= c.log.last(), "op %d is in the journal, and the log ends at op %d", j.last, c.log.last())
 	r := c.newRecords()
-	p.added, p.settled = nil, nil
+	p.saved()
 	if j.enter {
 		r.Enter = &Enter{View: c.lastNormal, From: j.last, Begins: j.begins}
 	}
@@ -131,8 +131,9 @@ func (c *Core) recordLog() {
 
 // newRecords returns the entries of the log and the changes of the proposals that are not recorded.
 func (c *Core) newRecords() *JournalRecords {
-	entries := c.log.entries(emptied(c.journal.entries), c.journal.last, c.log.last())
-	return &JournalRecords{Entries: entries, Chosen: c.log.chosen, Proposals: c.proposals.added, Settled: c.proposals.settled}
+	r := &JournalRecords{Entries: c.log.entries(emptied(c.journal.entries), c.journal.last, c.log.last()), Chosen: c.log.chosen}
+	r.Proposals, r.Settled = c.proposals.changes()
+	return r
 }
 
 // Restate returns the records that describe the view and the log after op, which must not be below
@@ -142,7 +143,7 @@ func (c *Core) Restate(op Op) (*JournalRecords, bool) {
 	if c.ended || c.journal.enter || c.journal.last > c.log.last() || !c.status.hasState() || op < c.log.base || op > c.log.chosen {
 		return nil, false
 	}
-	r := &JournalRecords{Enter: &Enter{View: c.lastNormal, From: op}, Chosen: c.log.chosen, Proposals: c.proposals.record.Proposals()}
+	r := &JournalRecords{Enter: &Enter{View: c.lastNormal, From: op}, Chosen: c.log.chosen, Proposals: c.proposals.recorded().Proposals()}
 	r.Entries = c.log.entries(nil, op, c.journal.last)
 	return r, true
 }
@@ -230,8 +231,8 @@ func (c *Core) resume(s *SavedState) {
 		c.extendDeadline()
 	default:
 		c.status = Normal
-		c.resetDetector()
-		c.arm()
+		c.detector.reset(c.now, &c.cfg)
+		c.offload.arm(c.log.last())
 	}
 }
 
@@ -240,7 +241,7 @@ func (c *Core) resume(s *SavedState) {
 func (c *Core) loadLog(s *SavedState) {
 	if s.View > c.promised {
 		c.promised = s.View
-		c.persist()
+		c.save()
 	}
 	c.lastNormal = s.View
 	c.log = newLog(s.Base, s.Bodies, &c.cfg.Limits)
@@ -249,7 +250,7 @@ func (c *Core) loadLog(s *SavedState) {
 		c.log.deliver()
 	}
 	c.journal.last = s.last()
-	c.loadProposals(s)
+	c.proposals.load(c.now, s.Proposals, c.log.base)
 }
 
 // saved returns the saved state, or nil if there is none for the present generation. The log of a

@@ -1,40 +1,21 @@
 package paxos
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 )
 
 func TestOnlyMembersComputeQuorums(t *testing.T) {
 	reserved := regexp.MustCompile(`\.Replicas$|^(m|.*members)\.[nf]$|^wire\.(Majority|MaxFailures|QuorumOp|FastFollowers|MergeQuorum)$|^ir\.Merge$`)
-	paths, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, inMembers := token.NewFileSet(), 0
-	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for node := range ast.Preorder(file) {
-			switch s, ok := node.(*ast.SelectorExpr); {
-			case !ok || !reserved.MatchString(types.ExprString(s)):
-			case path == "members.go":
-				inMembers++
-			default:
-				t.Errorf("%v: %s belongs into a method of members", files.Position(s.Pos()), types.ExprString(s))
-			}
+	inMembers := 0
+	for at, s := range selectors(t) {
+		switch {
+		case !reserved.MatchString(s):
+		case at.Filename == "members.go":
+			inMembers++
+		default:
+			t.Errorf("%v: %s belongs into a method of members", at, s)
 		}
 	}
 	if inMembers == 0 {

@@ -143,7 +143,7 @@ func (c *Core) tryRecover() {
 	}
 	if best.view > c.promised {
 		c.promised = best.view
-		c.persist()
+		c.save()
 	}
 	c.startTransfer(Install, from, best.view, best.last)
 }

@@ -64,11 +64,11 @@ func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
 	return missing
 }
 
-// answeredStop records an answer, and reports whether it was one to a question of [Core.Stop].
-func (c *Core) answeredStop(r ReplicaID, a *Answer) bool {
-	if a.Nonce == 0 || a.Nonce != c.stopping.nonce {
+// record keeps an answer, and reports whether it was one to a question of [Core.Stop].
+func (s *stopping) record(now Time, r ReplicaID, a *Answer) bool {
+	if a.Nonce == 0 || a.Nonce != s.nonce {
 		return false
 	}
-	c.stopping.answered[r], c.stopping.turns[r] = c.now, a.Stops
+	s.answered[r], s.turns[r] = now, a.Stops
 	return true
 }

@@ -18,18 +18,18 @@ type failureDetector struct {
 	noLeader [wire.MaxReplicas]bool // replicas that have answered that they have no leader either
 }
 
-// resetDetector starts a new timeout. It is random, so that usually one replica asks first. If
-// several do, it does no harm, because all of them move to the same next view.
-func (c *Core) resetDetector() {
-	e := c.cfg.Timing.Election
-	c.detector = failureDetector{heard: c.now, timeout: e + Duration(c.cfg.Rand.Int63n(int64(e/2)))}
+// reset starts a new timeout. It is random, so that usually one replica asks first. If several do,
+// it does no harm, because all of them move to the same next view.
+func (d *failureDetector) reset(now Time, cfg *Config) {
+	e := cfg.Timing.Election
+	*d = failureDetector{heard: now, timeout: e + Duration(cfg.Rand.Int63n(int64(e/2)))}
 }
 
-func (c *Core) heardLeader() {
-	if c.detector.asking {
-		c.resetDetector()
+func (d *failureDetector) heardLeader(now Time, cfg *Config) {
+	if d.asking {
+		d.reset(now, cfg)
 	}
-	c.detector.heard = c.now
+	d.heard = now
 }
 
 // hasLeader reports whether this replica leads with a majority, has recently heard from a leader,
@@ -74,7 +74,7 @@ func (c *Core) sendAnswer(to ReplicaID, nonce uint64) {
 
 func (c *Core) stepAnswer(m *Message, a *Answer) {
 	h := &c.detector
-	toStop := c.answeredStop(m.Sender, a)
+	toStop := c.stopping.record(c.now, m.Sender, a)
 	switch {
 	case m.View > c.promised && c.fencing && m.View <= c.target:
 		c.ignore(IgnoredFencing)

@@ -6,17 +6,40 @@ package paxos
 // large, arrived early, or could not be handled by the offload. It then first claims the op from
 // the offload. So no op has two owners, and the offload continues after it.
 
+// offloadState is what a core knows about its offload.
+type offloadState struct {
+	claim func(op Op, entry []byte) bool // see SetClaim
+	// armed is set while the offload may act. rearm is set if it must be given a new configuration.
+	// proposals: it may record proposals, too.
+	armed, rearm, proposals bool
+	// tail is the last op that was handed to the offload, acknowledged by it, or claimed from it.
+	// Invariant: while a follower's offload is armed, tail is the end of its log.
+	tail Op
+}
+
+// arm hands the end of the log to the offload.
+func (o *offloadState) arm(last Op) { o.armed, o.rearm, o.tail = true, true, last }
+
+// take claims an op. It returns false if the offload has already taken it.
+func (o *offloadState) take(op Op, entry []byte) bool {
+	if o.claim != nil && !o.claim(op, entry) {
+		return false
+	}
+	o.tail = op
+	return true
+}
+
 // SetClaim sets the function that claims the next op from the offload before the core appends it to
 // a follower's log. It returns false if the offload has already taken the op, which then arrives as
 // an Accept with Acked set. Without the function there is no offload.
-func (c *Core) SetClaim(claim func(op Op, entry []byte) bool) { c.claimOp = claim }
+func (c *Core) SetClaim(claim func(op Op, entry []byte) bool) { c.offload.claim = claim }
 
 // RecordClaimed writes the log to the journal, and the op that is being claimed. The function of
 // [Core.SetClaim] calls it before it claims the op. As soon as that is done, the offload
 // acknowledges later ops, and with them all earlier ones. If the offload has already taken the op,
 // its entry is the same.
 func (c *Core) RecordClaimed(write func(*JournalRecords) error) error {
-	j, p := &c.journal, &c.proposals
+	j := &c.journal
 	assert(!j.enter, "op %d is claimed before view %d is in the journal", c.journal.claiming.Op, c.lastNormal)
 	if j.last >= c.journal.claiming.Op {
 		return nil
@@ -28,7 +51,7 @@ func (c *Core) RecordClaimed(write func(*JournalRecords) error) error {
 		return err
 	}
 	j.last = c.journal.claiming.Op
-	p.added, p.settled = nil, nil
+	c.proposals.saved()
 	return nil
 }
 
@@ -41,10 +64,9 @@ func (c *Core) SetAdopt(adopt func(body []byte) []byte) { c.adopt = adopt }
 // taken the op.
 func (c *Core) appendClaimed(op Op, body []byte) bool {
 	c.journal.claiming = Entry{op, body}
-	if c.claimOp != nil && !c.claimOp(op, body) {
+	if !c.offload.take(op, body) {
 		return false
 	}
-	c.tail = op
 	if buffer := c.adopted(body); buffer != nil {
 		c.log.pages.add(buffer, op)
 		c.log.own(body)
@@ -54,30 +76,26 @@ func (c *Core) appendClaimed(op Op, body []byte) bool {
 	return true
 }
 
-// arm hands the end of the log to the offload.
-func (c *Core) arm() {
-	c.armed, c.rearm, c.tail = true, true, c.log.last()
-}
-
 // ArmConfig returns what the offload must be armed with now. It returns false if the offload must
 // not act. It is complete: cells that were freed before are not reported again.
 func (c *Core) ArmConfig() (a Arm, may bool) {
-	if !c.armed || c.status != Normal || c.fencing || c.ended {
+	if !c.offload.armed || c.status != Normal || c.fencing || c.ended {
 		return a, false
 	}
-	c.proposals.offloaded, c.proposals.freed = c.offloadsProposals(), nil
+	c.offload.proposals = c.offloadsProposals()
+	c.proposals.takeFreed()
 	return Arm{View: c.lastNormal, Leader: c.members.leader(c.lastNormal), Last: c.log.last(), Vector: c.vectorCopy(),
-		Proposals: c.proposals.offloaded, Taken: c.proposals.record.Cells()}, true
+		Proposals: c.offload.proposals, Taken: c.proposals.recorded().Cells()}, true
 }
 
 // requestArm asks the owner to arm the offload if the configuration has changed. The offload checks
 // the incarnations that were known when it was armed: a follower's that of its leader, a leader's
 // those of all followers.
 func (c *Core) requestArm() {
-	if !c.rearm && c.proposals.offloaded == c.offloadsProposals() {
+	if !c.offload.rearm && c.offload.proposals == c.offloadsProposals() {
 		return
 	}
-	c.rearm = false
+	c.offload.rearm = false
 	if a, may := c.ArmConfig(); may {
 		c.out.Arm = &a
 	}
@@ -87,7 +105,7 @@ func (c *Core) requestArm() {
 // restarted.
 func (c *Core) rearmAfterRestart(r ReplicaID) {
 	if c.leads() || c.follows() && r == c.members.leader(c.lastNormal) {
-		c.rearm = true
+		c.offload.rearm = true
 	}
 }
 
@@ -104,7 +122,7 @@ func (c *Core) Acks(to []Op) (last Op, acks []Op) {
 
 // checkTail panics if an op was appended to a follower's log that was not claimed from the offload.
 func (c *Core) checkTail() {
-	if c.armed && c.status == Normal && !c.members.leads(c.lastNormal) && c.tail != c.log.last() {
-		violated("the log ends at op %d, but only ops up to %d were claimed from the offload", c.log.last(), c.tail)
+	if c.offload.armed && c.status == Normal && !c.members.leads(c.lastNormal) && c.offload.tail != c.log.last() {
+		violated("the log ends at op %d, but only ops up to %d were claimed from the offload", c.log.last(), c.offload.tail)
 	}
 }

@@ -161,7 +161,7 @@ func (c *Core) finishExtend() {
 		c.log.bodies = append(c.log.bodies, x.bodies[last-x.from:]...)
 	}
 	c.learnChosen(x.chosen)
-	c.resetDetector()
-	c.arm()
+	c.detector.reset(c.now, &c.cfg)
+	c.offload.arm(c.log.last())
 	c.acknowledge()
 }

@@ -51,12 +51,44 @@ func (ch *change) forget(r ReplicaID) {
 	ch.votes[r] = nil
 }
 
+// bestVote returns the voter with the best log once f+1 replicas have voted, this one among them.
+// Each replica has one vote. Votes of earlier incarnations were forgotten.
+func (ch *change) bestVote(m *members) (from ReplicaID, ok bool) {
+	voted := func(r ReplicaID) bool { return ch.votes[r] != nil }
+	if from = m.self; !voted(from) {
+		return from, false
+	}
+	for _, r := range m.others() {
+		if voted(r) && ch.votes[r].better(&ch.votes[from].logEnd) {
+			from = r
+		}
+	}
+	return from, m.majority(voted)
+}
+
+// merge returns the proposals that may have been decided early in the view of the best log.
+// Voters that were not in this view have recorded none in it. What was decided in earlier views is
+// in the log.
+func (ch *change) merge(m *members, best View) [][]byte {
+	votes, records := 0, [][][]byte(nil)
+	for _, v := range ch.votes {
+		if v == nil {
+			continue
+		}
+		votes++
+		if v.lastNormal == best {
+			records = append(records, v.proposals)
+		}
+	}
+	return m.mergeRecords(records, votes)
+}
+
 // startViewChange promises a view. The promise is on disk before any other replica learns of it.
 func (c *Core) startViewChange(v View) {
 	assert(v > c.promised, "replica %d promises view %d after view %d", c.cfg.Self, v, c.promised)
 	c.become(Changing)
 	c.promised = v
-	c.persist()
+	c.save()
 	c.xfer.abort()
 	c.resetLeader(0)
 	c.detector = failureDetector{}
@@ -69,10 +101,6 @@ func (c *Core) startViewChange(v View) {
 		c.install(o)
 	}
 	c.tryVote()
-}
-
-func (c *Core) persist() {
-	c.save()
 }
 
 // maxAttemptFactor bounds the back-off of view changes that fail in a row.
@@ -114,7 +142,7 @@ func (c *Core) tickChanging() {
 
 func (c *Core) stepSuspect(m *Message, s *Suspect) {
 	known := c.change.suspects[m.Sender] >= m.View
-	c.learnClaims(s.Claims)
+	c.claims.learn(&c.members, s.Claims)
 	if !c.learnVector(s.Vector) || !c.notePromise(m) {
 		return
 	}
@@ -155,7 +183,7 @@ func (c *Core) tryVote() {
 	if c.change.voted || !c.members.majorityWithSelf(promised) || c.leases.voteTime(c.now) > c.now {
 		return
 	}
-	if c.hasForgotten() {
+	if c.claims.forgotten(c.cfg.Self, c.formation.Epoch, c.lastNormal, c.log.last()) {
 		c.giveUp()
 		return
 	}
@@ -167,13 +195,13 @@ func (c *Core) tryVote() {
 // that the replica or its offload has ever acknowledged, because the offload was fenced and drained
 // before the view was promised.
 func (c *Core) sendVote() {
-	to, proposals := c.members.leader(c.promised), c.proposals.record.Commands()
+	to, proposals := c.members.leader(c.promised), c.proposals.recorded().Commands()
 	if to == c.cfg.Self {
 		c.change.votes[to] = &vote{logEnd{c.promised, c.lastNormal, c.log.last(), c.log.chosen}, proposals}
 		c.tryTakeOver()
 		return
 	}
-	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.ownWall(), c.claims[:c.members.size()], proposals})
+	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.clocks.wall(c.cfg.Self, c.now), c.claims[:c.members.size()], proposals})
 	c.tell(to, wire.KindViewChange, body)
 }
 
@@ -182,7 +210,7 @@ func (c *Core) stepViewChange(m *Message, vc *ViewChange) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	c.learnClaims(vc.Claims)
+	c.claims.learn(&c.members, vc.Claims)
 	if !c.learnVector(vc.Vector) || !c.notePromise(m) {
 		return
 	}
@@ -200,29 +228,14 @@ func (c *Core) stepViewChange(m *Message, vc *ViewChange) {
 	c.tryTakeOver()
 }
 
-// tryTakeOver installs the best log once f+1 replicas have voted for this view, this one among
-// them. Each replica has one vote. Votes of earlier incarnations were forgotten.
+// tryTakeOver installs the best log once there are enough votes for this view.
 func (c *Core) tryTakeOver() {
-	votes := &c.change.votes
-	own := votes[c.cfg.Self]
-	if own == nil || c.xfer.active() {
+	from, ok := c.change.bestVote(&c.members)
+	if !ok || c.xfer.active() {
 		return
 	}
-	n, from := 0, c.cfg.Self
-	best := own.logEnd
-	for r, v := range votes {
-		if v == nil {
-			continue
-		}
-		n++
-		if v.better(&best) {
-			best, from = v.logEnd, ReplicaID(r)
-		}
-	}
-	if !c.members.isMajority(n) {
-		return
-	}
-	c.change.merged = c.mergeVotes(best.lastNormal)
+	best := c.change.votes[from]
+	c.change.merged = c.change.merge(&c.members, best.lastNormal)
 	if from == c.cfg.Self {
 		c.takeOver()
 		return
