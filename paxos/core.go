@@ -40,7 +40,6 @@ type Core struct {
 	fencing bool
 	target  View
 	offload offloadState
-	adopt   func([]byte) []byte // see SetAdopt
 
 	followers tracker // what they hold, and what is sent to and kept for those that lag
 	reads     readIndex

@@ -32,3 +32,8 @@ func (c *Core) SendImage(now Time, r SnapshotRequest, p SnapshotPiece) { c.SendS
 //
 // Deprecated: Use [Promise.NextIncarnation].
 func (p Promise) NextLife() Promise { return p.NextIncarnation() }
+
+// SetAdopt has no effect.
+//
+// Deprecated: Frames are copied.
+func (*Core) SetAdopt(func(body []byte) []byte) {}

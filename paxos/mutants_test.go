@@ -238,10 +238,6 @@ func TestMutantSnapshotsMixed(t *testing.T) {
 	mutant.Catch(t, "snapshots-mixed", "a source that restarts", func() string { return sourceRestartsInSnapshot(t) })
 }
 
-func TestMutantAdoptedFreedEarly(t *testing.T) {
-	mutant.Catch(t, "adopted-freed-early", "a follower in paxos", func() string { return adoptEntries(t) })
-}
-
 func TestMutantDisks(t *testing.T) {
 	for _, s := range diskScenarios {
 		for _, name := range s.mutants {

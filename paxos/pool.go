@@ -50,7 +50,7 @@ func newPages(l *Limits) pages {
 func (p *pages) get(n int, op Op) []byte {
 	if n > p.size/2 {
 		b := wire.GetBuffer(n)
-		p.add(b, op)
+		p.full = append(p.full, page{b, op})
 		return b
 	}
 	if cap(p.open.bytes)-len(p.open.bytes) < n {
@@ -60,17 +60,6 @@ func (p *pages) get(n int, op Op) []byte {
 	p.open.bytes = p.open.bytes[:begin+n]
 	p.open.last = op
 	return p.open.bytes[begin : begin : begin+n]
-}
-
-// add takes a page that has only the body of an op, which the caller appends to the log next.
-func (p *pages) add(b []byte, op Op) { p.full = append(p.full, page{b, op}) }
-
-// adopted takes over the memory of a message with a large body, or returns nil.
-func (c *Core) adopted(body []byte) []byte {
-	if len(body) <= instantBytes || c.adopt == nil {
-		return nil
-	}
-	return c.adopt(body)
 }
 
 // next opens another page.

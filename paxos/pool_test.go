@@ -82,36 +82,6 @@ func toldStays(t *testing.T) string {
 	return ""
 }
 
-func TestAFollowerAdoptsLargeEntries(t *testing.T) {
-	if wrong := adoptEntries(t); wrong != "" {
-		t.Error(wrong)
-	}
-}
-
-// adoptEntries lets a follower adopt frames. Each one is freed, but not before the log drops it.
-func adoptEntries(t *testing.T) string {
-	c, follow := follower(t)
-	var frame []byte
-	c.SetAdopt(func([]byte) []byte { return frame })
-	for range 10 {
-		frame = make([]byte, wire.HeaderSize+instantBytes+1)
-		follow(frame[wire.HeaderSize:])
-		c.Ready()
-		held := 0
-		for _, p := range c.log.pages.full {
-			if body := c.Body(p.last); len(p.bytes) == len(frame) && body != nil && &body[0] == &p.bytes[wire.HeaderSize] {
-				held++
-			} else if len(p.bytes) == len(frame) {
-				return fmt.Sprintf("a frame is freed with op %d, which is not in it", p.last)
-			}
-		}
-		if &c.Body(c.log.last())[0] != &frame[wire.HeaderSize] || held == 0 || held > 3 {
-			return fmt.Sprintf("the entry is copied, or the log holds %d frames", held)
-		}
-	}
-	return ""
-}
-
 // When the end of the log is replaced, ops are used again, so a page may seem to be unused.
 func TestPagesOfAReplacedTailAreForgotten(t *testing.T) {
 	if wrong := replacedTail(); wrong != "" {

@@ -55,11 +55,6 @@ func (c *Core) RecordClaimed(write func(*JournalRecords) error) error {
 	return nil
 }
 
-// SetAdopt sets the function that takes over the memory of the message that is being handled. It
-// gets the body, and returns a buffer for [wire.PutBuffer] that contains it, or nil. A follower
-// then appends a large entry without a copy.
-func (c *Core) SetAdopt(adopt func(body []byte) []byte) { c.adopt = adopt }
-
 // appendClaimed appends an entry to a follower's log. It returns false if the offload has already
 // taken the op.
 func (c *Core) appendClaimed(op Op, body []byte) bool {
@@ -67,12 +62,7 @@ func (c *Core) appendClaimed(op Op, body []byte) bool {
 	if !c.offload.take(op, body) {
 		return false
 	}
-	if buffer := c.adopted(body); buffer != nil {
-		c.log.pages.add(buffer, op)
-		c.log.own(body)
-	} else {
-		c.log.append(body)
-	}
+	c.log.append(body)
 	return true
 }
 
