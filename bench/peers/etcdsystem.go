@@ -5,13 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -20,13 +16,6 @@ import (
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/internal/launch"
-)
-
-const (
-	loopback = "127.0.0.1"
-	// etcdPort and etcdPorts are the ports from which those of etcd are drawn. They are below the
-	// ports that systems give to clients, so that no connection takes one before etcd does.
-	etcdPort, etcdPorts = 10_000, 8_000
 )
 
 // etcdSystem is etcd with its default settings, in three processes of this program. All clients of
@@ -48,12 +37,12 @@ func (s *etcdSystem) Start(ctx context.Context) (err error) {
 	if err := s.MakeDir(s.parent, "etcd-peers-"); err != nil {
 		return err
 	}
-	urls, err := freePorts(2 * nodes)
+	urls, err := freeAddrs(2 * nodes)
 	if err != nil {
 		return err
 	}
-	for i, port := range urls {
-		urls[i] = "http://" + net.JoinHostPort(loopback, port)
+	for i, addr := range urls {
+		urls[i] = "http://" + addr
 	}
 	if err := s.startNodes(ctx, urls[:nodes], urls[nodes:]); err != nil {
 		return err
@@ -72,23 +61,6 @@ func (s *etcdSystem) Start(ctx context.Context) (err error) {
 		}
 	}
 	return errors.New("etcd has no leader")
-}
-
-// freePorts returns different free ports on loopback. If another process takes one before a server
-// does, the server fails to start.
-func freePorts(n int) (ports []string, err error) {
-	for len(ports) < n {
-		port := strconv.Itoa(etcdPort + rand.IntN(etcdPorts))
-		l, err := net.Listen("tcp", net.JoinHostPort(loopback, port))
-		if errors.Is(err, syscall.EADDRINUSE) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		ports = append(ports, port)
-	}
-	return ports, nil
 }
 
 // startNodes starts the processes, each with a configuration file of etcd, and waits until they

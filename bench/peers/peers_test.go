@@ -181,7 +181,7 @@ func countTogether(t *testing.T, s system) {
 func TestFollowerRefuses(t *testing.T) {
 	s := newRaftSystem(raftOptions{maxAppendEntries: 64})
 	defer s.Stop()
-	fronts, err := s.startNodes(t.Context())
+	fronts, err := s.startNodes()
 	if err != nil {
 		t.Fatal(err)
 	}

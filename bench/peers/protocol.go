@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -158,11 +157,11 @@ func (s *anodeSystem) startWithRedis(ctx context.Context) (string, error) {
 	if err := s.Start(ctx); err != nil {
 		return "", err
 	}
-	ports, err := freePorts(1)
+	addrs, err := freeAddrs(1)
 	if err != nil {
 		return "", err
 	}
-	addr := net.JoinHostPort(loopback, ports[0])
+	addr := addrs[0]
 	if err := s.Spawn("anode redis", s.Program, "redis", "--listen", addr, "--servers", strings.Join(s.Servers(), ",")); err != nil {
 		return "", err
 	}

@@ -15,12 +15,15 @@ import (
 
 // Both systems answer all workloads without an error.
 func TestProtocolComparison(t *testing.T) {
-	c := protocolComparison{anode: launch.Cluster{Shards: 1}, conns: 2, pairs: 1, keys: 10, length: 30 * time.Millisecond}
+	c := protocolComparison{anode: launch.Cluster{Shards: 1}, conns: 2, pairs: 1, keys: 10, length: 60 * time.Millisecond}
 	for _, l := range protocolLoads {
 		c.loads = append(c.loads, l.name)
 	}
 	var table, progress strings.Builder
 	var err error
+	if c.anode.Program, err = launch.Build(t.Context(), "cmd/anode", t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
 	for again := true; again; {
 		table.Reset()
 		c.anode.Port = launch.DefaultPort + 1000 + rand.IntN(10_000)

@@ -1,13 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"math"
 	"net"
 	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,18 +26,17 @@ const (
 	logCacheEntries = 512
 )
 
-// raftNodeCommand runs one server. It prints "raft ADDRESS" and "front ADDRESS", and reads a line
-// with "peers" and the raft addresses of all servers. It prints "leader" when it begins to lead. It
-// ends when its standard input is closed.
+// raftNodeCommand runs one server. It prints "leader" when it begins to lead, and ends when its
+// standard input is closed.
 func raftNodeCommand() *cobra.Command {
 	o, dir := raftOptions{}, ""
 	cmd := &cobra.Command{
-		Use:    "raft-node",
+		Use:    "raft-node FRONT OWN-PEER OTHER-PEER...",
 		Short:  "One server of the raft system, started by the others of these commands",
 		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(_ *cobra.Command, _ []string) error {
-			return runRaftNode(os.Stdin, os.Stdout, os.Stderr, o, dir)
+		Args:   cobra.MinimumNArgs(2),
+		RunE: func(_ *cobra.Command, addresses []string) error {
+			return runRaftNode(os.Stdin, os.Stdout, os.Stderr, o, dir, addresses[0], addresses[1:])
 		},
 	}
 	cmd.Flags().IntVar(&o.maxAppendEntries, "max-append-entries", 0, "raft's MaxAppendEntries")
@@ -47,24 +45,18 @@ func raftNodeCommand() *cobra.Command {
 	return cmd
 }
 
-func runRaftNode(stdin io.Reader, stdout, stderr io.Writer, o raftOptions, dir string) error {
-	transport, err := raft.NewTCPTransport("127.0.0.1:0", nil, transportPool, transportTimeout, stderr)
+// runRaftNode serves clients at an address. The first of the peers is this server.
+func runRaftNode(stdin io.Reader, stdout, stderr io.Writer, o raftOptions, dir, address string, peers []string) error {
+	transport, err := raft.NewTCPTransport(peers[0], nil, transportPool, transportTimeout, stderr)
 	if err != nil {
 		return fmt.Errorf("listen for raft: %w", err)
 	}
 	defer transport.Close()
-	clients, err := net.Listen("tcp", "127.0.0.1:0")
+	clients, err := net.Listen("tcp", address)
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)
 	}
 	defer clients.Close()
-	fmt.Fprintf(stdout, "raft %s\nfront %s\n", transport.LocalAddr(), clients.Addr())
-
-	in := bufio.NewReader(stdin)
-	peers, err := readPeers(in)
-	if err != nil {
-		return err
-	}
 	data := newTable()
 	logs, stable, err := openStores(dir)
 	if err != nil {
@@ -77,20 +69,8 @@ func runRaftNode(stdin io.Reader, stdout, stderr io.Writer, o raftOptions, dir s
 	f := newFront(node, data, o.verifyEach)
 	go f.lead(func() { fmt.Fprintln(stdout, "leader") })
 	go func() { _ = f.serve(clients) }() // until the process ends
-	_, _ = io.Copy(io.Discard, in)       // until the parent process closes it
+	_, _ = io.Copy(io.Discard, stdin)    // until the parent process closes it
 	return node.Shutdown().Error()
-}
-
-func readPeers(in *bufio.Reader) ([]string, error) {
-	line, err := in.ReadString('\n')
-	if err != nil {
-		return nil, fmt.Errorf("read the addresses of the peers: %w", err)
-	}
-	words := strings.Fields(line)
-	if len(words) < 2 || words[0] != "peers" {
-		return nil, fmt.Errorf("got %q instead of the addresses of the peers", line)
-	}
-	return words[1:], nil
 }
 
 // openStores returns the stores of the log and of the votes. Those on disk sync each write. As in
@@ -117,7 +97,7 @@ func startRaft(config *raft.Config, data *table, logs raft.LogStore, stable raft
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
 	var members raft.Configuration
-	for _, address := range peers {
+	for _, address := range slices.Sorted(slices.Values(peers)) { // the same list on all servers
 		members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(address), Address: raft.ServerAddress(address)})
 	}
 	if err := node.BootstrapCluster(members).Error(); err != nil {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/anodekv/anode/internal/launch"
 )
@@ -46,7 +46,7 @@ func (s *raftSystem) Name() string {
 func (s *raftSystem) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	fronts, err := s.startNodes(ctx)
+	fronts, err := s.startNodes()
 	if err != nil {
 		return err
 	}
@@ -55,9 +55,8 @@ func (s *raftSystem) Start(ctx context.Context) error {
 	return err
 }
 
-// startNodes starts the processes, sends each one the addresses of all, and returns the addresses
-// of their front ends.
-func (s *raftSystem) startNodes(ctx context.Context) (fronts []string, err error) {
+// startNodes starts the processes, and returns the addresses of their front ends.
+func (s *raftSystem) startNodes() ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
@@ -67,27 +66,18 @@ func (s *raftSystem) startNodes(ctx context.Context) (fronts []string, err error
 			return nil, err
 		}
 	}
+	addrs, err := freeAddrs(2 * nodes)
+	if err != nil {
+		return nil, err
+	}
+	fronts, peers := addrs[:nodes], addrs[nodes:]
 	for i := range nodes {
 		args := []string{"raft-node", "--max-append-entries", strconv.Itoa(s.maxAppendEntries), "--verify-each=" + strconv.FormatBool(s.verifyEach)}
 		if s.Dir != "" {
 			args = append(args, "--wal", filepath.Join(s.Dir, strconv.Itoa(i)))
 		}
+		args = slices.Concat(args, []string{fronts[i]}, peers[i:], peers[:i])
 		if err := s.Spawn("raft node "+strconv.Itoa(i), self, args...); err != nil {
-			return nil, err
-		}
-	}
-	peers := make([]string, nodes)
-	fronts = make([]string, nodes)
-	for i, p := range s.Processes {
-		if peers[i], err = p.Hear(ctx, "raft"); err != nil {
-			return nil, err
-		}
-		if fronts[i], err = p.Hear(ctx, "front"); err != nil {
-			return nil, err
-		}
-	}
-	for _, p := range s.Processes {
-		if err := p.Say("peers %s", strings.Join(peers, " ")); err != nil {
 			return nil, err
 		}
 	}

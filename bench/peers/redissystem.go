@@ -3,10 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -45,23 +45,24 @@ func (s *redisSystem) startNodes() error {
 	if err := s.MakeDir(s.parent, "redis-peers-"); err != nil {
 		return err
 	}
-	ports, err := freePorts(nodes)
+	addrs, err := freeAddrs(nodes)
 	if err != nil {
 		return err
 	}
 	var replicaOf []string
-	for _, port := range ports {
+	for _, addr := range addrs {
+		host, port, _ := strings.Cut(addr, ":")
 		dir := filepath.Join(s.Dir, port)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
 		}
-		args := []string{"--bind", loopback, "--port", port, "--dir", dir, "--logfile", "/dev/stderr",
+		args := []string{"--bind", host, "--port", port, "--dir", dir, "--logfile", "/dev/stderr",
 			"--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--repl-diskless-sync-delay", "0"}
 		if err := s.Spawn("redis at port "+port, program, append(args, replicaOf...)...); err != nil {
 			return err
 		}
 		if replicaOf == nil {
-			s.primary, replicaOf = net.JoinHostPort(loopback, port), []string{"--replicaof", loopback, port}
+			s.primary, replicaOf = addr, []string{"--replicaof", host, port}
 		}
 	}
 	return nil

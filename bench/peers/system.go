@@ -3,10 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +24,9 @@ const (
 	nodes = launch.Nodes
 	// startTimeout covers a build, the start of the processes and an election on a busy machine.
 	startTimeout = 2 * time.Minute
+	// firstPort and ports are the range from which the ports of servers are drawn. It is below the
+	// ports that the kernel gives to clients, so that no connection takes one before a server does.
+	firstPort, ports = 10_000, 8_000
 )
 
 // target is something that takes a load.
@@ -80,6 +87,22 @@ func (p *pool[C]) close() {
 	for _, c := range p.shared {
 		_ = c.Close()
 	}
+}
+
+// freeAddrs returns addresses on loopback with different free ports. If another process takes a
+// port before a server does, the server fails to start.
+func freeAddrs(n int) (addrs []string, err error) {
+	for len(addrs) < n {
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", firstPort+rand.IntN(ports)))
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		addrs = append(addrs, l.Addr().String())
+	}
+	return addrs, nil
 }
 
 // await calls try until it succeeds or the context ends.

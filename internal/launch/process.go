@@ -57,8 +57,8 @@ func (g *Group) Remove() {
 	_ = os.RemoveAll(g.Dir) // does nothing without a directory
 }
 
-// Process is a server. It can exchange lines with this program over its standard input and output.
-// On Linux the kernel kills it when this program ends.
+// Process is a server. Its standard input stays open until it is stopped. On Linux the kernel kills
+// it when this program ends.
 type Process struct {
 	name   string
 	cmd    *exec.Cmd
@@ -98,14 +98,6 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Explain adds the end of the server's standard error to an error.
 func (p *Process) Explain(err error) error {
 	return fmt.Errorf("%w; the end of its output: %s", err, &p.stderr)
-}
-
-// Say sends the process a line.
-func (p *Process) Say(format string, args ...any) error {
-	if _, err := fmt.Fprintf(p.stdin, format+"\n", args...); err != nil {
-		return p.Explain(fmt.Errorf("%s does not listen: %w", p.name, err))
-	}
-	return nil
 }
 
 // Hear waits for a line that begins with the word, and returns the rest of the line.
