@@ -19,22 +19,19 @@ import (
 type clocks struct {
 	known [wire.MaxReplicas]bool
 	ahead [wire.MaxReplicas]int64
+	n     int // of the known ones
 }
 
 func (k *clocks) learn(r ReplicaID, wall int64, now Time) {
+	if !k.known[r] {
+		k.n++
+	}
 	k.known[r], k.ahead[r] = true, wall-int64(now)
 }
 
 func (k *clocks) knows(r ReplicaID) bool { return k.known[r] }
 
-func (k *clocks) count() (n int) {
-	for _, known := range k.known {
-		if known {
-			n++
-		}
-	}
-	return n
-}
+func (k *clocks) count() int { return k.n }
 
 // SetWall sets the wall clock of this machine, in nanoseconds since the Unix epoch. The owner calls
 // it before each Ready.
@@ -50,19 +47,17 @@ func (c *Core) LatestWall(now Time) int64 { return c.clocks.ranked(now, c.member
 
 // ranked returns the known wall clock that has rank others below it, or else the highest.
 func (k *clocks) ranked(now Time, rank int) int64 {
-	var sorted [wire.MaxReplicas]int64
-	n := 0
-	for r, ahead := range k.ahead {
-		if k.known[r] {
-			sorted[n] = ahead
-			n++
-		}
-	}
-	if n == 0 {
+	if k.n == 0 {
 		return 0
 	}
-	slices.Sort(sorted[:n])
-	return int64(now) + sorted[min(rank, n-1)]
+	sorted := make([]int64, 0, wire.MaxReplicas)
+	for r, ahead := range k.ahead {
+		if k.known[r] {
+			sorted = append(sorted, ahead)
+		}
+	}
+	slices.Sort(sorted)
+	return int64(now) + sorted[min(rank, k.n-1)]
 }
 
 func (k *clocks) wall(r ReplicaID, now Time) int64 { return int64(now) + k.ahead[r] }

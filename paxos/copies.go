@@ -77,15 +77,8 @@ func (s *Source) absent(r ReplicaID) bool { return s.Absent>>r&1 > 0 }
 // in a view change. Between equal copies the replica number decides, so that all replicas prefer
 // the same one.
 func (s *Source) better(than *Source) bool {
-	switch {
-	case s.View != than.View:
-		return s.View > than.View
-	case s.Op != than.Op:
-		return s.Op > than.Op
-	case s.Replica != than.Replica:
-		return s.Replica > than.Replica
-	}
-	return s.Absent < than.Absent
+	return cmp.Or(cmp.Compare(s.View, than.View), cmp.Compare(s.Op, than.Op),
+		cmp.Compare(s.Replica, than.Replica), cmp.Compare(than.Absent, s.Absent)) > 0
 }
 
 // first returns the first view of the epoch. The replica whose copy is used leads it.

@@ -43,12 +43,7 @@ var reasonNames = [reasons]string{
 	IgnoredUnknownLevel: "unknown feature level",
 }
 
-func (r Reason) String() string {
-	if r < reasons {
-		return reasonNames[r]
-	}
-	return fmt.Sprintf("Reason(%d)", uint8(r))
-}
+func (r Reason) String() string { return nameOf("Reason", r, reasonNames[:]) }
 
 // Ignored counts ignored messages by reason.
 type Ignored [reasons]uint64

@@ -24,15 +24,7 @@ const (
 )
 
 func (s Stage) String() string {
-	switch s {
-	case Unformed:
-		return "unformed"
-	case Formed:
-		return "formed"
-	case Served:
-		return "served"
-	}
-	return fmt.Sprintf("Stage(%d)", uint8(s))
+	return nameOf("Stage", s, []string{Unformed: "unformed", Formed: "formed", Served: "served"})
 }
 
 // Formation is the part of a promise that identifies the disk and the generation of the group that
@@ -175,7 +167,7 @@ func (c *Core) save() {
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
 		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding}
 	if c.cfg.Journal && c.formation.Stage == Served {
-		c.out.Persist.Vector = c.vectorCopy()
+		c.out.Persist.Vector = slices.Clone(c.vector)
 	}
 }
 

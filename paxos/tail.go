@@ -1,5 +1,7 @@
 package paxos
 
+import "slices"
+
 // The end of a follower's log. While the offload is armed it owns the end of the log. It
 // acknowledges the next op in the name of this replica when an Accept arrives, and user space
 // learns of that later. User space sometimes has to append an op itself, because the entry was too
@@ -74,7 +76,7 @@ func (c *Core) ArmConfig() (a Arm, may bool) {
 	}
 	c.offload.proposals = c.offloadsProposals()
 	c.proposals.takeFreed()
-	return Arm{View: c.lastNormal, Leader: c.members.leader(c.lastNormal), Last: c.log.last(), Vector: c.vectorCopy(),
+	return Arm{View: c.lastNormal, Leader: c.members.leader(c.lastNormal), Last: c.log.last(), Vector: slices.Clone(c.vector),
 		Proposals: c.offload.proposals, Taken: c.proposals.recorded().Cells()}, true
 }
 

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand"
 
@@ -39,17 +40,15 @@ const (
 func (s Status) hasState() bool { return s == Normal || s == Changing }
 
 func (s Status) String() string {
-	switch s {
-	case Normal:
-		return "normal"
-	case Changing:
-		return "changing"
-	case Recovering:
-		return "recovering"
-	case Forming:
-		return "forming"
+	return nameOf("Status", s, []string{Normal: "normal", Changing: "changing", Recovering: "recovering", Forming: "forming"})
+}
+
+// nameOf returns the name of a constant, or its type and number if it has none.
+func nameOf[T ~uint8](typ string, v T, names []string) string {
+	if int(v) < len(names) && names[v] != "" {
+		return names[v]
 	}
-	return fmt.Sprintf("Status(%d)", uint8(s))
+	return fmt.Sprintf("%s(%d)", typ, uint8(v))
 }
 
 // Timing holds the timeouts. They must be the same on all replicas of a group.
@@ -130,15 +129,9 @@ func DefaultLimits() Limits {
 
 func (l *Limits) setDefaults() {
 	standard := DefaultLimits()
-	if l.KeepBytes == 0 {
-		l.KeepBytes = standard.KeepBytes
-	}
-	if l.KeepEntries == 0 {
-		l.KeepEntries = standard.KeepEntries
-	}
-	if l.PinBytes == 0 {
-		l.PinBytes = standard.PinBytes
-	}
+	l.KeepBytes = cmp.Or(l.KeepBytes, standard.KeepBytes)
+	l.KeepEntries = cmp.Or(l.KeepEntries, standard.KeepEntries)
+	l.PinBytes = cmp.Or(l.PinBytes, standard.PinBytes)
 }
 
 // Config is the configuration of one replica. It does not change while the replica runs.

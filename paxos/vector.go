@@ -35,5 +35,3 @@ func (c *Core) learnVector(v []Incarnation) bool {
 	}
 	return true
 }
-
-func (c *Core) vectorCopy() []Incarnation { return append([]Incarnation(nil), c.vector...) }
