@@ -42,22 +42,24 @@ type Codec[T any] struct {
 	decode func(*Decoder, *T)
 }
 
-// bodyDecoders has a function for each defined kind that decodes a body into a new value. Fuzz
-// tests use it.
-var bodyDecoders = map[Kind]func([]byte) (any, error){}
+// codecs has the [Codec] of each defined kind.
+var codecs = map[Kind]interface{ decodeNew([]byte) (any, error) }{}
 
 // Define defines T as the body of a kind, and encodes it by reflection. It is called once per kind,
 // from a package variable, and panics at a second definition.
-func Define[T any](kind Kind) Codec[T] {
-	if _, dup := bodyDecoders[kind]; dup {
-		panic(fmt.Sprintf("wire: the body of %v is defined twice", kind))
+func Define[T any](kind Kind) Codec[T] { return Codec[T]{kind: kind}.register() }
+
+func (c Codec[T]) register() Codec[T] {
+	if _, dup := codecs[c.kind]; dup {
+		panic(fmt.Sprintf("wire: the body of %v is defined twice", c.kind))
 	}
-	c := Codec[T]{kind: kind}
-	bodyDecoders[kind] = func(b []byte) (any, error) {
-		v := new(T)
-		return v, c.Decode(b, v)
-	}
+	codecs[c.kind] = c
 	return c
+}
+
+func (c Codec[T]) decodeNew(b []byte) (any, error) {
+	v := new(T)
+	return v, c.Decode(b, v)
 }
 
 // Append appends the encoding of v to dst.
@@ -88,15 +90,15 @@ func (c Codec[T]) Decode(b []byte, v *T) error {
 func (c Codec[T]) DecodeShared(b []byte, v *T) error { return c.decodeFunc(b, v, true) }
 
 // DefinedKinds returns the kinds whose bodies the program has defined, in ascending order.
-func DefinedKinds() []Kind { return slices.Sorted(maps.Keys(bodyDecoders)) }
+func DefinedKinds() []Kind { return slices.Sorted(maps.Keys(codecs)) }
 
 // DecodeBody decodes a body of any defined kind and returns a pointer to the new value.
 func DecodeBody(kind Kind, b []byte) (any, error) {
-	probe, ok := bodyDecoders[kind]
+	c, ok := codecs[kind]
 	if !ok {
 		return nil, fmt.Errorf("%w: %v has no body", ErrBody, kind)
 	}
-	return probe(b)
+	return c.decodeNew(b)
 }
 
 // AppendValue appends the MessagePack encoding of v to dst. It is for values inside bodies, such as

@@ -19,50 +19,21 @@ type Decoder struct {
 // the given functions, without reflection. They must produce and accept the same bytes as
 // [AppendValue] and [DecodeValue]. The tests compare them for all bodies.
 func DefineFunc[T any](kind Kind, encode func([]byte, *T) []byte, decode func(*Decoder, *T)) Codec[T] {
-	c := Define[T](kind)
-	c.encode, c.decode = encode, decode
-	funcCodecs[kind] = funcCodec{
-		encode: func(v any) []byte { return c.Append(nil, v.(*T)) },
-		decode: func(b []byte, share bool) (any, error) {
-			v := new(T)
-			return v, c.decodeFunc(b, v, share)
-		},
-		reference: func(b []byte) (any, error) {
-			v := new(T)
-			return v, DecodeValue(b, v)
-		},
-	}
-	bodyDecoders[kind] = func(b []byte) (any, error) { return funcCodecs[kind].decode(b, false) }
-	return c
+	return Codec[T]{kind, encode, decode}.register()
 }
-
-// funcCodec has the functions that tests compare.
-type funcCodec struct {
-	encode    func(any) []byte
-	decode    func(b []byte, share bool) (any, error)
-	reference func([]byte) (any, error)
-}
-
-var funcCodecs = map[Kind]funcCodec{}
 
 func (c Codec[T]) decodeFunc(b []byte, v *T, share bool) error {
-	if err := decodeWith(b, v, c.decode, share); err != nil {
-		return fmt.Errorf("%v: %w", c.kind, err)
-	}
-	return nil
-}
-
-func decodeWith[T any](b []byte, v *T, decode func(*Decoder, *T), share bool) error {
 	d := getDecoder()
 	d.Reset(b)
 	d.share = share
-	decode(d, v)
+	c.decode(d, v)
 	err := d.Finish()
 	putDecoder(d)
 	if err != nil {
 		*v = *new(T) // discard partly decoded values
+		return fmt.Errorf("%v: %w", c.kind, err)
 	}
-	return err
+	return nil
 }
 
 // encodeAlone encodes v into a new slice of the exact size.

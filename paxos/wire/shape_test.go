@@ -191,17 +191,17 @@ func TestTaggedAndRecursiveTypesAreLeftToTheLibrary(t *testing.T) {
 
 func TestDefiningAKindTwicePanics(t *testing.T) {
 	const kind = KindForm
-	was, defined := bodyDecoders[kind]
+	was, defined := codecs[kind]
 	defer func() {
 		if recover() == nil {
 			t.Error("the second definition was taken")
 		}
-		delete(bodyDecoders, kind)
+		delete(codecs, kind)
 		if defined {
-			bodyDecoders[kind] = was
+			codecs[kind] = was
 		}
 	}()
-	delete(bodyDecoders, kind)
+	delete(codecs, kind)
 	Define[inner](kind)
 	Define[inner](kind)
 }
