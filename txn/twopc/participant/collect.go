@@ -7,19 +7,9 @@ import (
 
 // Collect removes old versions of keys, the oldest first. One Collect removes a bounded number.
 type Collect struct {
-	logOnly
+	wholeShard
 	Message twopc.Collect
 }
-
-func decodeCollect(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Collect)
-	return c, twopc.CollectBody.Decode(body, &c.Message)
-}
-
-// ID returns the zero ID.
-func (c *Collect) ID() txn.ID { return txn.ID{} }
-
-func (c *Collect) check(*Decoder) *txn.Refusal { return nil }
 
 func (c *Collect) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	s.store.CollectSome(min(c.Message.Below, s.clock), maxCollected)

@@ -34,26 +34,40 @@ type Transaction interface {
 	DeletesOnly() bool
 }
 
-// decoders has one function for each kind of command. It reads the body of the command; hash is the
-// hash of kind and body. It returns what it could read even if it returns an error.
-var decoders = [256]func(d *Decoder, body []byte, hash commandHash) (Command, error){
-	wire.KindOpenSession: decodeOpenSession,
-	wire.KindEndSession:  decodeEndSession,
+// decodeFunc reads the body of a command; hash is the hash of kind and body. It returns what it
+// could read even if it returns an error.
+type decodeFunc func(d *Decoder, body []byte, hash commandHash) (Command, error)
+
+// decoders has one function for each kind of command.
+var decoders = [256]decodeFunc{
+	wire.KindOpenSession: plain(txn.OpenSessionBody, func(c *OpenSession) *txn.OpenSession { return &c.Message }),
+	wire.KindEndSession:  plain(txn.EndSessionBody, func(c *EndSession) *txn.EndSession { return &c.Message }),
 	wire.KindSubmit:      decodeSubmit,
 	wire.KindPrepare:     decodePrepare,
 	wire.KindCommit:      decodeCommit,
 	wire.KindAbort:       decodeAbort,
-	wire.KindResolve:     decodeResolve,
+	wire.KindResolve:     plain(twopc.ResolveBody, func(c *Resolve) *twopc.Resolve { return &c.Message }),
 	// Only leaders propose these.
-	wire.KindSettle:  decodeSettle,
-	wire.KindForget:  decodeForget,
-	wire.KindExpire:  decodeExpire,
-	wire.KindCollect: decodeCollect,
-	wire.KindSweep:   decodeSweep,
-	wire.KindAdvance: decodeAdvance,
-	wire.KindLevel:   decodeLevel,
+	wire.KindSettle:  plain(twopc.SettleBody, func(c *Settle) *twopc.Settle { return &c.Message }),
+	wire.KindForget:  plain(twopc.ForgetBody, func(c *Forget) *twopc.Forget { return &c.Message }),
+	wire.KindExpire:  plain(twopc.ExpireBody, func(c *Expire) *twopc.Expire { return &c.Message }),
+	wire.KindCollect: plain(twopc.CollectBody, func(c *Collect) *twopc.Collect { return &c.Message }),
+	wire.KindSweep:   plain(twopc.SweepBody, func(c *Sweep) *twopc.Sweep { return &c.Message }),
+	wire.KindAdvance: plain(twopc.AdvanceBody, func(c *Advance) *twopc.Advance { return &c.Message }),
+	wire.KindLevel:   plain(twopc.LevelBody, func(c *Level) *twopc.Level { return &c.Message }),
 
-	wire.KindRollback: decodeRollback,
+	wire.KindRollback: plain(twopc.RollbackBody, func(c *Rollback) *twopc.Rollback { return &c.Message }),
+}
+
+// plain returns the function for a command of type C that needs neither its hash nor the pool.
+func plain[C, M any, P interface {
+	*C
+	Command
+}](codec wire.Codec[M], message func(P) *M) decodeFunc {
+	return func(_ *Decoder, body []byte, _ commandHash) (Command, error) {
+		c := P(new(C))
+		return c, codec.Decode(body, message(c))
+	}
 }
 
 // IsCommand reports whether requests of a kind are commands for the log.
@@ -114,6 +128,14 @@ func Malformed(format string, args ...any) *txn.Refusal {
 type logOnly struct{}
 
 func (logOnly) known(*Reader) (Result, bool) { return Result{}, false }
+
+// wholeShard is part of all commands that concern no transaction and no session.
+type wholeShard struct{ logOnly }
+
+// ID returns the zero ID.
+func (wholeShard) ID() txn.ID { return txn.ID{} }
+
+func (wholeShard) check(*Decoder) *txn.Refusal { return nil }
 
 func checkClient(id txn.ID) *txn.Refusal {
 	if id.Client == 0 {

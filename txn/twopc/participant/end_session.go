@@ -9,11 +9,6 @@ type EndSession struct {
 	Message txn.EndSession
 }
 
-func decodeEndSession(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(EndSession)
-	return c, txn.EndSessionBody.Decode(body, &c.Message)
-}
-
 // ID returns the client and the number with which it opened the session.
 func (c *EndSession) ID() txn.ID { return txn.ID{Client: c.Message.Client, Seq: c.Message.First} }
 

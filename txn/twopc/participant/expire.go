@@ -12,11 +12,6 @@ type Expire struct {
 	Message twopc.Expire
 }
 
-func decodeExpire(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Expire)
-	return c, twopc.ExpireBody.Decode(body, &c.Message)
-}
-
 // ID returns the client.
 func (c *Expire) ID() txn.ID { return txn.ID{Client: c.Message.Client} }
 

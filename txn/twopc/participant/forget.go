@@ -11,11 +11,6 @@ type Forget struct {
 	Message twopc.Forget
 }
 
-func decodeForget(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Forget)
-	return c, twopc.ForgetBody.Decode(body, &c.Message)
-}
-
 // ID returns the ID of the transaction.
 func (c *Forget) ID() txn.ID { return c.Message.ID }
 

@@ -33,19 +33,9 @@ const (
 // Level raises the feature level of the shard. The following commands have the meaning of the new
 // level. A replica that does not know the level must give up its state after it.
 type Level struct {
-	logOnly
+	wholeShard
 	Message twopc.Level
 }
-
-func decodeLevel(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Level)
-	return c, twopc.LevelBody.Decode(body, &c.Message)
-}
-
-// ID returns the zero ID.
-func (c *Level) ID() txn.ID { return txn.ID{} }
-
-func (c *Level) check(*Decoder) *txn.Refusal { return nil }
 
 func (c *Level) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	if s.level < xxh3Level && c.Message.To >= xxh3Level {

@@ -5,11 +5,6 @@ import "github.com/anodekv/anode/txn"
 // OpenSession opens a client's session. It finds it open if it was applied before.
 type OpenSession struct{ Message txn.OpenSession }
 
-func decodeOpenSession(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(OpenSession)
-	return c, txn.OpenSessionBody.Decode(body, &c.Message)
-}
-
 // ID returns the client and the number with which it opens the session.
 func (c *OpenSession) ID() txn.ID { return txn.ID{Client: c.Message.Client, Seq: c.Message.First} }
 

@@ -9,11 +9,6 @@ import (
 // refusal, so that the transaction will never be prepared here.
 type Resolve struct{ Message twopc.Resolve }
 
-func decodeResolve(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Resolve)
-	return c, twopc.ResolveBody.Decode(body, &c.Message)
-}
-
 // ID returns the ID of the transaction.
 func (c *Resolve) ID() txn.ID { return c.Message.ID }
 

@@ -86,17 +86,9 @@ func (r *Reader) EndingCommits() []RecentCommit {
 //
 // The other prepared transactions are frozen: their coordinators may know votes that are lost.
 type Rollback struct {
-	logOnly
+	wholeShard
 	Message twopc.Rollback
 }
-
-func decodeRollback(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Rollback)
-	return c, twopc.RollbackBody.Decode(body, &c.Message)
-}
-
-// ID returns the zero ID.
-func (c *Rollback) ID() txn.ID { return txn.ID{} }
 
 func (c *Rollback) check(*Decoder) *txn.Refusal {
 	if len(c.Message.Cuts) == 0 {

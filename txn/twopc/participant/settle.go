@@ -12,11 +12,6 @@ type Settle struct {
 	Message twopc.Settle
 }
 
-func decodeSettle(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Settle)
-	return c, twopc.SettleBody.Decode(body, &c.Message)
-}
-
 // ID returns the ID of the transaction.
 func (c *Settle) ID() txn.ID { return c.Message.ID }
 

@@ -12,19 +12,9 @@ import (
 // rollback it is a transaction that deletes these keys. So it leaves out those that a prepared
 // transaction has locked.
 type Sweep struct {
-	logOnly
+	wholeShard
 	Message twopc.Sweep
 }
-
-func decodeSweep(_ *Decoder, body []byte, _ commandHash) (Command, error) {
-	c := new(Sweep)
-	return c, twopc.SweepBody.Decode(body, &c.Message)
-}
-
-// ID returns the zero ID.
-func (c *Sweep) ID() txn.ID { return txn.ID{} }
-
-func (c *Sweep) check(*Decoder) *txn.Refusal { return nil }
 
 // The shard's clock alone must not decide, because a commit time from another shard can move it far
 // ahead. But it bounds Until, so that no read of the past misses a key before its expiry.
