@@ -190,12 +190,12 @@ func (t *tracker) fillGap(now Time, r ReplicaID, op Op, log *oplog) Op {
 
 // resendBurst returns the end of a burst of single entries that begins after op.
 func (t *tracker) resendBurst(now Time, p *progress, op Op, log *oplog) Op {
-	var more extra
+	var moreEntries, moreBytes int
 	if op >= p.burstEnd {
-		more = p.takeExtra(log)
+		moreEntries, moreBytes = p.takeExtra(log)
 	}
-	end, bytes := min(log.last(), op+Op(t.limits.Burst+more.entries)), 0
-	for op < end && bytes < burstBytes+more.bytes {
+	end, bytes := min(log.last(), op+Op(t.limits.Burst+moreEntries)), 0
+	for op < end && bytes < burstBytes+moreBytes {
 		op++
 		bytes += len(log.at(op))
 	}
@@ -221,12 +221,13 @@ func (t *tracker) fetchBurst(now Time, r ReplicaID, op Op, log *oplog) (burst []
 		frames, limit = 1, long
 	}
 	for left := frames - 1; left >= 0 && op < end; left-- {
-		bodies, size := log.span(op, end, limit)
-		op, bytes = op+Op(len(bodies)), bytes+size
+		rest := log.between(op, end)
+		n, size := fit(rest, limit, 0)
+		op, bytes = op+Op(n), bytes+size
 		if bytes >= burstBytes || op == p.burstEnd {
 			left = 0
 		}
-		burst = append(burst, Entries{Bodies: bodies, Left: left})
+		burst = append(burst, Entries{Bodies: rest[:n], Left: left})
 	}
 	p.sent(now, bytes)
 	p.burstEnd = max(p.burstEnd, op)
@@ -261,26 +262,23 @@ func (t *tracker) sentSnapshot(now Time, r ReplicaID, op Op, offset uint64, byte
 // longBurst adds the extra part to a burst of the usual size, unless it is small. A long burst is
 // one frame, because small frames would overtake large ones.
 func (p *progress) longBurst(usual int, log *oplog) (bytes int, long bool) {
-	if more := p.takeExtra(log); more.bytes > usual/2 {
-		return usual + more.bytes, true
+	if _, more := p.takeExtra(log); more > usual/2 {
+		return usual + more, true
 	}
 	return usual, false
 }
 
-// extra is what a burst may have in addition to its usual size.
-type extra struct{ entries, bytes int }
-
-// takeExtra returns the extra part for the next burst to a replica. A voter's log does not grow, so
-// its bursts have none.
-func (p *progress) takeExtra(log *oplog) (more extra) {
+// takeExtra returns what the next burst to a replica may have in addition to its usual size. A
+// voter's log does not grow, so its bursts have nothing.
+func (p *progress) takeExtra(log *oplog) (entries, bytes int) {
 	op, last := p.counted, log.last()
 	p.counted = last
 	if op == 0 || op < log.base {
-		return more // it is the first burst for a long time
+		return 0, 0 // it is the first burst for a long time
 	}
-	for ; op < last && more.bytes < maxExtraBytes; op++ {
-		more.entries += extraFactor
-		more.bytes += extraFactor * len(log.at(op+1))
+	for ; op < last && bytes < maxExtraBytes; op++ {
+		entries += extraFactor
+		bytes += extraFactor * len(log.at(op+1))
 	}
-	return extra{min(more.entries, maxExtraEntries), min(more.bytes, maxExtraBytes)}
+	return min(entries, maxExtraEntries), min(bytes, maxExtraBytes)
 }

@@ -130,7 +130,7 @@ func TestLargestCommand(t *testing.T) {
 		t.Fatalf("a frame of %d bytes, %v", sent, g.auditor.err)
 	}
 	leader := g.hosts[0].core
-	bodies, _ := leader.log.span(leader.log.last()-1, leader.log.last(), leader.cfg.Limits.BatchBytes)
+	bodies := leader.log.between(leader.log.last()-1, leader.log.last())
 	if n := len(entriesBody.Append(nil, &Entries{Purpose: Install, Bodies: bodies, Left: 1 << 20})); n > wire.MaxStreamBody {
 		t.Errorf("copied it takes %d bytes", n)
 	}

@@ -41,22 +41,8 @@ func (l *oplog) exceeds(after, upTo Op, bytes int) bool {
 	return bytes <= 0
 }
 
-// span returns the entries after op and up to end that fit into limit bytes, and their size. It
-// returns at least one entry, if there is one.
-func (l *oplog) span(op, end Op, limit int) (bodies [][]byte, size int) {
-	size = batchOverhead
-	for op < end {
-		op++
-		body := l.at(op)
-		next := size + len(body) + commandOverhead
-		if len(bodies) > 0 && next > limit {
-			break
-		}
-		size = next
-		bodies = append(bodies, body)
-	}
-	return bodies, size
-}
+// between returns the bodies after one op, up to another.
+func (l *oplog) between(after, upTo Op) [][]byte { return l.bodies[after-l.base : upTo-l.base] }
 
 // append appends a copy of a body.
 func (l *oplog) append(body []byte) Op { return l.own(append(l.cut(len(body)), body...)) }

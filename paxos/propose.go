@@ -88,14 +88,19 @@ func (c *Core) cut(commands [][]byte) (n, size int) {
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
 	}
+	return fit(commands, limit, c.cfg.Limits.BatchCommands)
+}
+
+// fit returns how many commands or entries fit into a body of limit bytes, and an upper bound of
+// its size. It takes at least one, and not more than most unless that is 0.
+func fit(items [][]byte, limit, most int) (n, size int) {
 	size = batchOverhead
-	for _, command := range commands {
-		next := size + len(command) + commandOverhead
-		if n > 0 && (next > limit || n == c.cfg.Limits.BatchCommands) {
+	for _, item := range items {
+		next := size + len(item) + commandOverhead
+		if n > 0 && (next > limit || n == most) {
 			break
 		}
-		size = next
-		n++
+		n, size = n+1, next
 	}
 	return n, size
 }

@@ -34,7 +34,7 @@ type readIndex struct {
 	// tickets are those of the reads in rounds, oldest first, followed by those that wait for the
 	// next round. Invariant: their number is the sum of the tickets in rounds and waiting.
 	tickets []uint64
-	waiting readCount
+	waiting readRound
 	rounds  []readRound // oldest first
 	// nonce is that of the latest probe, and replies has the highest that each follower answered.
 	nonce   uint64
@@ -45,19 +45,16 @@ type readIndex struct {
 // readRound is a set of reads that are confirmed when f followers have answered its probe or a
 // later one.
 type readRound struct {
-	nonce uint64
-	allAt Time // when to send the probe to all followers
-	asked readCount
+	tickets, reads int // the number of its tickets, and of the reads that they stand for
+	nonce          uint64
+	allAt          Time // when to send the probe to all followers
 }
-
-// readCount counts consecutive tickets, and the reads that they stand for.
-type readCount struct{ tickets, reads int }
 
 // reset begins another view.
 func (x *readIndex) reset() { *x = readIndex{counts: x.counts} }
 
 // drop gives up all reads.
-func (x *readIndex) drop() { x.tickets, x.waiting, x.rounds = nil, readCount{}, nil }
+func (x *readIndex) drop() { x.tickets, x.waiting, x.rounds = nil, readRound{}, nil }
 
 // forget voids the replies of an earlier incarnation of a replica.
 func (x *readIndex) forget(r ReplicaID) { x.replies[r] = 0 }
@@ -83,8 +80,8 @@ func (x *readIndex) startRound(now Time, trip *rtt.Estimate) bool {
 		return false
 	}
 	x.nonce++
-	x.rounds = append(x.rounds, readRound{x.nonce, now.Add(trip.Timeout(probeTimeout)), x.waiting})
-	x.waiting = readCount{}
+	x.waiting.nonce, x.waiting.allAt = x.nonce, now.Add(trip.Timeout(probeTimeout))
+	x.rounds, x.waiting = append(x.rounds, x.waiting), readRound{}
 	return true
 }
 
@@ -132,7 +129,7 @@ func (x *readIndex) reply(r ReplicaID, nonce uint64) bool {
 func (x *readIndex) confirm(to []uint64, m *members) []uint64 {
 	answered := func(r ReplicaID) bool { return x.replies[r] >= x.rounds[0].nonce }
 	for len(x.rounds) > 0 && m.majorityWithSelf(answered) {
-		asked := x.rounds[0].asked
+		asked := x.rounds[0]
 		x.counts.ByRound += uint64(asked.reads)
 		to = append(to, x.tickets[:asked.tickets]...)
 		x.tickets = slices.Delete(x.tickets, 0, asked.tickets)

@@ -10,12 +10,9 @@ import (
 // receiver is the receiving end of log transfers. It collects entries and parts of a snapshot
 // beside the log, and decides what to ask for next. It never changes the log.
 type receiver struct {
-	transfer // the one in progress, or zero
-	// copied and snapshot outlive an aborted transfer, and a later one can continue them. copied
-	// has the chosen entries after the op copiedFrom.
-	copiedFrom Op
-	copied     [][]byte
-	snapshot   snapshotCopy
+	// What an aborted transfer has received stays here, and the next one can continue it.
+	transfer
+	snapshot snapshotCopy
 	// stage and unstage are for the next Ready.
 	stage   []Staging
 	unstage bool
@@ -23,7 +20,7 @@ type receiver struct {
 
 // transfer is one attempt to copy the log of a source.
 type transfer struct {
-	purpose Purpose
+	purpose Purpose // 0 if it is not in progress
 	source  ReplicaID
 	view    View
 	// from is the chosen op of this replica, or the op of the staged snapshot. The entries after it
@@ -81,26 +78,22 @@ func (r *receiver) complete() bool { return r.have() >= r.need }
 
 // begin begins to copy the entries after the chosen op, up to need. The entries up to the chosen op
 // are the same on all replicas.
+//
+// It continues what an aborted transfer has left, unless a follower's leader has just offered a new
+// snapshot. A complete snapshot can always be used. A part can be used only with the same source,
+// because snapshots of two sources differ in their bytes.
 func (r *receiver) begin(purpose Purpose, source ReplicaID, view View, chosen, need Op, t *Timing) {
-	r.transfer = transfer{
-		purpose: purpose, source: source, view: view, from: chosen, chosen: chosen, need: need,
-		timer: fetchTimer{delay: t.Retransmit},
-	}
-}
-
-// resume lets a transfer that has just begun use what an earlier one has left. A complete snapshot
-// can always be used. A part can be used only with the same source, because snapshots of two
-// sources differ in their bytes.
-func (r *receiver) resume() {
+	left := r.transfer
+	r.transfer = transfer{purpose: purpose, source: source, view: view, from: chosen, chosen: chosen, need: need}
+	r.timer.delay = t.Retransmit
 	switch s := &r.snapshot; {
-	case s.op <= r.from, !s.done && s.source != r.source:
+	case s.op <= chosen, !s.done && s.source != source:
 		r.dropSnapshot()
 	case s.staged:
 		r.copyAboveSnapshot()
 	}
-	if r.copiedFrom == r.from {
-		r.bodies = r.copied
-		r.chosen = r.have()
+	if left.from == r.from && purpose != Extend {
+		r.bodies, r.chosen = left.bodies, left.have()
 	}
 }
 
@@ -108,10 +101,7 @@ func (r *receiver) resume() {
 // next transfer continues after them. Otherwise a long transfer would begin again with every view
 // change.
 func (r *receiver) abort() {
-	if r.active() {
-		r.copiedFrom, r.copied = r.from, r.bodies[:min(r.chosen, r.have())-r.from]
-	}
-	r.transfer = transfer{}
+	r.transfer = transfer{from: r.from, chosen: r.chosen, bodies: r.bodies[:min(r.chosen, r.have())-r.from]}
 }
 
 // finish ends the transfer and returns it. If a staged snapshot reaches beyond an op, it also
@@ -127,7 +117,7 @@ func (r *receiver) finish(beyond Op) (x transfer, snapshot Op) {
 
 // reset gives up all that was received.
 func (r *receiver) reset() {
-	r.transfer, r.copiedFrom, r.copied = transfer{}, 0, nil
+	r.transfer = transfer{}
 	r.dropSnapshot()
 }
 

@@ -10,7 +10,6 @@ import "github.com/anodekv/anode/paxos/wire"
 func (c *Core) startTransfer(purpose Purpose, source ReplicaID, view View, need Op) {
 	c.detector.heard = c.now
 	c.xfer.begin(purpose, source, view, c.log.chosen, need, &c.cfg.Timing)
-	c.xfer.resume()
 	c.proceed()
 }
 
