@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -293,7 +294,11 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if d.Fence && r.offload.engine != nil {
 		r.offload.engine.Drained(t, d.acknowledged)
 	}
-	if d.Flush {
+	large := slices.ContainsFunc(d.Send, isLarge)
+	if large {
+		r.updateOffload() // the kernel must expect the acknowledgements
+	}
+	if d.Flush || large {
 		err = r.flush()
 	}
 	return d.Fence || d.More || r.offload.rearm, err
