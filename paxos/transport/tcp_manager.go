@@ -241,8 +241,10 @@ func leastNeeded(open map[*tcpConn]struct{}) (found *tcpConn) {
 	return found
 }
 
-// drop closes a connection.
+// drop closes a connection. That waits for its reader and its writer, so it does not hold mu yet,
+// which the loops of replicas need.
 func (m *manager) drop(c *tcpConn) {
+	_ = c.conn.Close()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.unregister(c)
