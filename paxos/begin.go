@@ -34,27 +34,27 @@ func (c *Core) boot() {
 // A founder takes part at once if it has the log with which the generation begins: an empty one, or
 // its own copy. Any other replica recovers. One with a new disk writes nothing to it until it knows
 // its incarnation, so that a restart in between begins again.
-func (c *Core) begin(group Formation, log origin) {
-	if log != lostState {
+func (c *Core) begin(group Formation, why origin) {
+	if why != lostState {
 		c.formation, c.promised = group, group.first(&c.members)
 	}
-	if log == founded {
+	if why == founded {
 		c.save()
 	}
 	c.emptyLog()
-	if log == founded && c.openLog(&group.Source) {
+	if why == founded && c.openLog(&group.Source) {
 		c.become(Normal)
 		c.enterView()
 		return
 	}
 	c.become(Recovering)
-	c.recovery, c.poll = recoveryState{origin: log}, formPoll{}
+	c.recovery, c.poll = recoveryState{origin: why}, formPoll{}
 	c.loss.start(c.now.Add(c.cfg.Timing.Election))
-	if log == lostDisk {
+	if why == lostDisk {
 		c.startPoll()
 		return
 	}
-	if saved := c.saved(); saved != nil && log == lostState {
+	if saved := c.saved(); saved != nil && why == lostState {
 		c.salvage(saved)
 	}
 	c.startRecovery()

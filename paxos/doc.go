@@ -52,8 +52,9 @@
 // and drains them before it changes the view.
 //
 // [Core] holds the status, the promise and the incarnations. It checks messages, and sends frames.
-// Other state belongs to these types. None of them points back to the Core: their methods take the
-// time, the members or the log as arguments, and return a decision.
+// Other state belongs to these types. None of them calls the Core: their methods take the time or
+// the log as arguments, and return a decision. Some point to its members and settings, so a Core
+// must not be copied.
 //
 //	type             file           state
 //	members          members.go     the replicas, all quorums, the leader of a view

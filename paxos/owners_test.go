@@ -43,7 +43,7 @@ func TestPartsOwnTheirFields(t *testing.T) {
 		if !ok {
 			t.Fatalf("Core has no field %s", name)
 		}
-		for field := range part.Type.Fields() {
+		for _, field := range reflect.VisibleFields(part.Type) {
 			owned["c."+name+"."+field.Name] = true
 		}
 	}

@@ -8,10 +8,10 @@ import (
 // The progress of followers. A leader sends each new entry to all followers, once. The tracker
 // decides what a follower gets besides, and what the leader does for it in the meantime:
 //
-//	state              it is sent                  the log is kept       the leader
-//	inStep             entries that are overdue    up to the limits      runs at full speed
-//	repairing          a burst for each request    from its last op on   is throttled
-//	receivingSnapshot  a burst for each request    from the snapshot on  is throttled
+//	state              it is sent                         a leader whose log has become long
+//	inStep             entries that are overdue           runs at full speed
+//	repairing          entries, a burst for each request  is throttled
+//	receivingSnapshot  a snapshot, in the same way        is throttled
 //
 // Unlike in Raft, the follower asks for what it lacks, and new entries never stop. So the state is
 // not stored: [tracker.state] derives it from what the follower has asked for recently. It counts

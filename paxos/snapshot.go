@@ -113,7 +113,8 @@ func (c *Core) stepSnapshot(m *Message, b *SnapshotChunk) {
 		return
 	}
 	a := c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing)
-	if c.noteArrival(a); a == takenLast {
+	c.noteArrival(a)
+	if a == takenLast {
 		c.fetch()
 	}
 }

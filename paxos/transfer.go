@@ -92,7 +92,8 @@ func (c *Core) stepEntries(m *Message, e *Entries) {
 		return
 	}
 	a := c.xfer.addEntries(c.now, m, e, &c.cfg.Timing)
-	if c.noteArrival(a); a != outOfOrder {
+	c.noteArrival(a)
+	if a != outOfOrder {
 		c.presence.copied += uint64(len(m.Body))
 	}
 	if a == takenLast {
