@@ -76,12 +76,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 		})
 	}
 	wg.Wait()
-	latest := Copy{}
-	for _, held := range copies {
-		if held.at.Compare(latest.at) > 0 {
-			latest = held
-		}
-	}
+	latest := slices.MaxFunc(copies, func(a, b Copy) int { return a.at.Compare(b.at) })
 	latest.Shard = uint32(g)
 	return &latest, ctx.Err()
 }

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
@@ -19,16 +18,12 @@ import (
 // than the shards keep old values.
 func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
 	return observe(ctx, c, Op{Name: "count"}, func(ctx context.Context, _ *Result) (int64, error) {
-		return c.count(ctx, prefix)
+		n, err := c.countPages(ctx, prefix)
+		if e, ok := asError(err); ok {
+			e.Op = "count"
+		}
+		return n, err
 	})
-}
-
-func (c *Client) count(ctx context.Context, prefix string) (int64, error) {
-	n, err := c.countPages(ctx, prefix)
-	if e := (*Error)(nil); errors.As(err, &e) {
-		e.Op = "count"
-	}
-	return n, err
 }
 
 // countPages counts the keys of a snapshot, because it takes several steps and keys change between

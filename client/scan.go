@@ -28,10 +28,6 @@ type Pair struct {
 	Expires time.Time
 }
 
-func (c *Client) pairOf(p *txn.Pair) Pair {
-	return Pair{string(p.Key), p.Value, c.timeOf(txn.Expiry(p.Expires))}
-}
-
 // Scan returns the keys of a range in order, from all shards. It asks only one shard if the prefix
 // contains a whole hash tag:
 //
@@ -52,38 +48,36 @@ func (c *Client) pairOf(p *txn.Pair) Pair {
 // [Client.Snapshot] for those.
 func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		cur, err := t.beginScan(ctx, &opts)
-		if err != nil {
+		if err := t.scan(ctx, &opts, nil, yield); err != nil {
 			yield(Pair{}, err)
-			return
-		}
-		defer cur.close()
-		for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
-			pair, ok, err := t.next(ctx, cur)
-			if err != nil {
-				yield(Pair{}, err)
-				return
-			}
-			if !ok || !yield(pair, nil) {
-				return
-			}
 		}
 	}
 }
 
-func (t *Txn) beginScan(ctx context.Context, opts *ScanOptions) (*cursor, error) {
+// scan yields the pairs of a range, with copies in place of their shards.
+func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield func(Pair, error) bool) error {
 	if err := t.check("scan", ""); err != nil {
-		return nil, err
+		return err
 	}
 	t.valid = false
 	if err := t.setReadTime(ctx, "scan", ""); err != nil {
-		return nil, err
+		return err
 	}
 	cur, err := t.c.newCursor(opts, t.readTime)
-	if err == nil && t.at == 0 {
+	if err != nil {
+		return err
+	}
+	defer cur.close()
+	cur.readCopies(copies)
+	if t.at == 0 {
 		t.cursors = append(t.cursors, cur)
 	}
-	return cur, err
+	for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
+		if pair, ok, err := t.next(ctx, cur); !ok || !yield(pair, nil) {
+			return err
+		}
+	}
+	return nil
 }
 
 // next returns the next key, from the shards or from the transaction itself. Its own entries have
@@ -116,7 +110,7 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 				return Pair{own, value, t.c.timeOf(t.find(own).expiry())}, true, nil
 			}
 		default:
-			pair = t.c.pairOf(stored)
+			pair = Pair{string(stored.Key), stored.Value, t.c.timeOf(txn.Expiry(stored.Expires))}
 			cur.pass(pair.Key)
 			return pair, true, nil
 		}

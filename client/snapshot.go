@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -103,47 +102,18 @@ func (s *Snapshot) Get(ctx context.Context, key string) ([]byte, error) {
 // GetAll returns the values of several keys, in the same order. The value of a key that did not
 // exist is nil.
 func (s *Snapshot) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
-	for _, key := range keys {
-		if err := s.c.checkKey("get", key); err != nil {
-			return nil, err
-		}
-	}
-	values := make([][]byte, 0, len(keys))
-	for chunk := range slices.Chunk(keys, txn.MaxReadKeys) { // all of them show the same moment
-		k, err := s.c.read(ctx, "get", readOptions{readTime: s.readTime}, chunk...)
-		if err != nil {
-			return nil, err
-		}
-		values = appendValues(values, k.values)
-		s.c.pool.putCall(k)
-	}
-	return values, nil
+	return s.begin().GetAll(ctx, keys...)
 }
+
+// begin returns a transaction that reads at the snapshot's moment. It needs no commit.
+func (s *Snapshot) begin() *Txn { return &Txn{c: s.c, readOnly: true, readTime: s.readTime} }
 
 // Scan returns the keys of a range in order, from all shards. Use it like [Txn.Scan]. An error is
 // the last element.
 func (s *Snapshot) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		cur, err := s.c.newCursor(&opts, s.readTime)
-		if err != nil {
+		if err := s.begin().scan(ctx, &opts, s.copies, yield); err != nil {
 			yield(Pair{}, err)
-			return
-		}
-		cur.readCopies(s.copies)
-		for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
-			stored, err := cur.peek(ctx)
-			if err != nil {
-				yield(Pair{}, err)
-				return
-			}
-			if stored == nil {
-				return
-			}
-			pair := s.c.pairOf(stored)
-			cur.pass(pair.Key)
-			if !yield(pair, nil) {
-				return
-			}
 		}
 	}
 }

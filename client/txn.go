@@ -123,13 +123,10 @@ func (t *Txn) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
 	values := make([][]byte, len(keys))
 	for i, key := range keys {
 		value, exists, why := t.find(key).now()
-		switch {
-		case why != 0:
+		if why != 0 {
 			return nil, operationError("get", key, why)
-		case exists && value == nil:
-			value = []byte{} // the key exists and its value is empty
 		}
-		values[i] = value
+		values[i] = valueOrNil(value, exists)
 	}
 	return values, nil
 }

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-
-	"github.com/anodekv/anode/txn"
 )
 
 // UpdateValue is [Client.Update] for functions with a result. It returns the result of the run that
@@ -58,20 +56,21 @@ func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error)
 		return nil, err
 	}
 	defer c.pool.putCall(k)
-	return appendValues(make([][]byte, 0, len(keys)), k.values), nil
+	values := make([][]byte, len(keys))
+	for i, v := range k.values {
+		values[i] = valueOrNil(v.Value, v.Found)
+	}
+	return values, nil
 }
 
-// appendValues appends values as the API returns them: nil for a key that does not exist, and an
-// empty slice for an empty value.
-func appendValues(values [][]byte, found []txn.Value) [][]byte {
-	for _, v := range found {
-		switch {
-		case !v.Found:
-			v.Value = nil
-		case v.Value == nil:
-			v.Value = []byte{}
-		}
-		values = append(values, v.Value)
+// valueOrNil returns a value as the API does for several keys: nil for a key that does not exist,
+// and an empty slice for an empty value.
+func valueOrNil(value []byte, exists bool) []byte {
+	switch {
+	case !exists:
+		return nil
+	case value == nil:
+		return []byte{}
 	}
-	return values
+	return value
 }
