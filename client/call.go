@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,11 +173,19 @@ func (c *Client) checkRead(keys []string) error {
 	return nil
 }
 
-func (c *Client) checkWrite(op, key string, value []byte) error {
-	if err := tooLarge(op, key, txn.CheckValue(value)); err != nil {
+// checkWrite validates a write, and gives it the expiry that options select.
+func (c *Client) checkWrite(op, key string, w *txn.Write, opts []PutOption) error {
+	if err := tooLarge(op, key, cmp.Or(txn.CheckValue(w.Old), txn.CheckValue(w.Value))); err != nil {
 		return err
 	}
-	return c.checkKey(op, key)
+	if err := c.checkKey(op, key); err != nil {
+		return err
+	}
+	expiry, err := parseExpiry(op, key, opts)
+	if len(opts) > 0 && !w.Delete {
+		w.Expiry = expiry
+	}
+	return err
 }
 
 // checkSize returns an error if a transaction is too large. Nothing of it is sent then.

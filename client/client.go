@@ -73,14 +73,7 @@ func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 // Put sets the value of a key. The caller may reuse value afterwards. The key expires only if an
 // option says so.
 func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
-	if err := c.checkWrite("put", key, value); err != nil {
-		return err
-	}
-	expiry, err := parseExpiry("put", key, opts)
-	if err != nil {
-		return err
-	}
-	return c.write(ctx, "put", key, txn.Write{Value: value, Expiry: expiry})
+	return c.write(ctx, "put", key, txn.Write{Value: value}, opts)
 }
 
 // Delete removes a key. It succeeds if the key does not exist. If an unfinished transaction holds
@@ -89,10 +82,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...PutO
 // Deletes work even if a limit of a shard or of this client refuses other writes. A reserve is kept
 // for them. Delete returns [ErrOverloaded] only if the reserve is used up, too.
 func (c *Client) Delete(ctx context.Context, key string) error {
-	if err := c.checkKey("delete", key); err != nil {
-		return err
-	}
-	return c.write(ctx, "delete", key, txn.Write{Delete: true})
+	return c.write(ctx, "delete", key, txn.Write{Delete: true}, nil)
 }
 
 // EarlyCommits returns how many commits this client has sent to all replicas at once, and how many
@@ -107,7 +97,10 @@ func (c *Client) EarlyCommits() (early, sent uint64) {
 
 // write sets or deletes one key. It reads nothing, so a conflict means only that the key was locked
 // for too long.
-func (c *Client) write(ctx context.Context, op, key string, w txn.Write) error {
+func (c *Client) write(ctx context.Context, op, key string, w txn.Write, opts []PutOption) error {
+	if err := c.checkWrite(op, key, &w, opts); err != nil {
+		return err
+	}
 	return c.retry(ctx, Op{op, key}, options{}, nil, func(ctx context.Context) (bool, error) {
 		k := c.pool.getCall(callCommit)
 		k.work.Writes = append(k.work.Writes, w)

@@ -56,7 +56,7 @@ func compareAndSwap(old, next []byte) txn.Write {
 
 // operate runs one operation as a transaction. done is false if its condition was not met.
 func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts []Option) (sum int64, done bool, err error) {
-	if err := c.checkOperation(op, key, &w); err != nil {
+	if err := c.checkWrite(op, key, &w, nil); err != nil {
 		return 0, false, err
 	}
 	o, err := parseOptions(op, false, opts)
@@ -75,13 +75,6 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 		return isConflict(err), err
 	})
 	return sum, done, err
-}
-
-func (c *Client) checkOperation(op, key string, w *txn.Write) error {
-	if err := tooLarge(op, key, txn.CheckValue(w.Old)); err != nil {
-		return err
-	}
-	return c.checkWrite(op, key, w.Value)
 }
 
 // Add adds to the number at a key at the commit, like [Client.Add]. The transaction does not depend
@@ -113,19 +106,16 @@ func (t *Txn) CompareAndSwap(ctx context.Context, key string, old, next []byte, 
 	return t.operate(ctx, "cas", key, compareAndSwap(old, next), opts...)
 }
 
+// operate validates a write and adds it. If that fails, so does the commit.
 func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...PutOption) error {
-	if err := t.checkWritable(op, key); err != nil {
+	if err := t.checkWithKey(op, key); err != nil {
 		return t.failWrite(err)
 	}
-	if err := t.c.checkOperation(op, key, &w); err != nil {
-		return t.failWrite(err)
+	if t.readOnly {
+		return t.failWrite(newError(op, key, ErrReadOnly, errors.New("use Update to write")))
 	}
-	expiry, err := parseExpiry(op, key, opts)
-	if err != nil {
+	if err := t.c.checkWrite(op, key, &w, opts); err != nil {
 		return t.failWrite(err)
-	}
-	if !w.Delete {
-		w.Expiry = expiry
 	}
 	return t.write(ctx, op, key, w)
 }

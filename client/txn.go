@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -82,10 +81,6 @@ func (e *entry) now() (value []byte, exists bool, why txn.Failure) {
 // has read go on after 10 ms. [Client.Update] is simpler, because it retries after conflicts.
 func (c *Client) Begin() *Txn { return &Txn{c: c} }
 
-func (c *Client) begin(readOnly bool, staleness time.Duration) *Txn {
-	return &Txn{c: c, readOnly: readOnly, staleness: staleness}
-}
-
 // Get returns the value of a key, or [ErrNotFound] if the key does not exist. The value must not be
 // changed.
 //
@@ -134,25 +129,12 @@ func (t *Txn) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
 // Put sets the value of a key at the commit. The value must not be changed until then. If Put
 // fails, the commit fails with the same error. The key expires only if an option says so.
 func (t *Txn) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
-	if err := t.checkWritable("put", key); err != nil {
-		return t.failWrite(err)
-	}
-	if err := t.c.checkWrite("put", key, value); err != nil {
-		return t.failWrite(err)
-	}
-	expiry, err := parseExpiry("put", key, opts)
-	if err != nil {
-		return t.failWrite(err)
-	}
-	return t.write(ctx, "put", key, txn.Write{Value: value, Expiry: expiry})
+	return t.operate(ctx, "put", key, txn.Write{Value: value}, opts...)
 }
 
 // Delete removes a key at the commit. It succeeds if the key does not exist.
 func (t *Txn) Delete(ctx context.Context, key string) error {
-	if err := t.checkWritable("delete", key); err != nil {
-		return t.failWrite(err)
-	}
-	return t.write(ctx, "delete", key, txn.Write{Delete: true})
+	return t.operate(ctx, "delete", key, txn.Write{Delete: true})
 }
 
 // Commit commits the transaction. It returns [ErrConflict] if another transaction has changed what
@@ -184,13 +166,10 @@ func (t *Txn) Rollback() {
 
 // check returns an error if the transaction cannot continue.
 func (t *Txn) check(op, key string) error {
-	switch {
-	case t.done:
+	if t.done {
 		return newError(op, key, ErrTxnDone, nil)
-	case t.failed != nil:
-		return t.failed
 	}
-	return nil
+	return t.failed
 }
 
 func (t *Txn) checkWithKey(op, key string) error {
@@ -198,16 +177,6 @@ func (t *Txn) checkWithKey(op, key string) error {
 		return err
 	}
 	return t.c.checkKey(op, key)
-}
-
-func (t *Txn) checkWritable(op, key string) error {
-	if err := t.checkWithKey(op, key); err != nil {
-		return err
-	}
-	if t.readOnly {
-		return newError(op, key, ErrReadOnly, errors.New("use Update to write"))
-	}
-	return nil
 }
 
 func (t *Txn) failWrite(err error) error {

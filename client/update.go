@@ -45,8 +45,7 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	var place *queuePlace
 	began, atOnce := time.Now(), false
 	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {
-		tx := c.begin(readOnly, o.staleness)
-		tx.place, tx.stamp = place, o.stamp
+		tx := &Txn{c: c, readOnly: readOnly, staleness: o.staleness, place: place, stamp: o.stamp}
 		again, err := c.attempt(ctx, tx, fn)
 		if conflict, ok := asError(err); ok && again && !readOnly {
 			place, atOnce = tx.placeAfter(conflict, began, o.priority)
@@ -56,7 +55,7 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 		}
 		// The shard cannot tell what it held at that time of day. The present is recent enough.
 		o.staleness = 0
-		return c.attempt(ctx, c.begin(readOnly, 0), fn)
+		return c.attempt(ctx, &Txn{c: c, readOnly: readOnly}, fn)
 	})
 }
 
