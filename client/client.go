@@ -26,10 +26,11 @@ type Client struct {
 	config       Config // for Reopen
 }
 
-func start(cfg *Config, d *discovery, coord *coordinator.Coordinator) *Client {
+func start(d *discovery) *Client {
+	cfg := d.cfg
 	l := &loop{
 		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.topology.Cluster), addrs: d.addrs,
-		coord: coord, out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
+		coord: newCoordinator(d), out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		probe: newProbe(d),

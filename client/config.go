@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"encoding/binary"
@@ -65,45 +66,12 @@ type Config struct {
 // Open connects to a cluster. It fails if no server answers before the context ends, or within 5 s
 // if the context has no deadline.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
-	if cfg.CloseWait == 0 {
-		cfg.CloseWait = defaultCloseWait
-	}
-	ctx, cancel := withOpenTimeout(ctx)
-	defer cancel()
-	d, err := newDiscovery(ctx, &cfg)
-	if err != nil {
+	cfg.CloseWait = cmp.Or(cfg.CloseWait, defaultCloseWait)
+	d := &discovery{cfg: &cfg}
+	if err := d.run(ctx); err != nil {
 		return nil, err
 	}
-	if err := d.run(ctx); err != nil {
-		return nil, d.fail(ctx, err)
-	}
-	coord, err := newCoordinator(d)
-	if err != nil {
-		return nil, d.fail(ctx, err)
-	}
-	return start(&cfg, d, coord), nil
-}
-
-// withOpenTimeout gives a context a deadline if it has none.
-func withOpenTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); ok {
-		return ctx, func() {}
-	}
-	return context.WithTimeout(ctx, defaultOpenTimeout)
-}
-
-// newDiscovery returns a discovery that has not begun, or what is wrong with the configuration.
-func newDiscovery(ctx context.Context, cfg *Config) (*discovery, error) {
-	var nonce [8]byte
-	_, _ = crand.Read(nonce[:]) // it never fails
-	d := &discovery{cfg: cfg, conn: cfg.Conn, nonce: wire.View(binary.LittleEndian.Uint64(nonce[:]))}
-	var err error
-	if d.keys, err = cfg.check(); err != nil {
-		e := d.fail(ctx, err)
-		e.Kind = ErrInvalid
-		return nil, e
-	}
-	return d, nil
+	return start(d), nil
 }
 
 // check validates the configuration and returns the keys.
@@ -142,11 +110,9 @@ func readKey(b []byte) (wire.Key, error) {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1.
-func newCoordinator(d *discovery) (*coordinator.Coordinator, error) {
+func newCoordinator(d *discovery) *coordinator.Coordinator {
 	var b [24 + 32]byte
-	if _, err := crand.Read(b[:]); err != nil {
-		return nil, fmt.Errorf("generate a client ID: %w", err)
-	}
+	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
 	return coordinator.New(coordinator.Config{
 		Client:   txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
@@ -158,7 +124,7 @@ func newCoordinator(d *discovery) (*coordinator.Coordinator, error) {
 		LogOnly:  func() bool { return tunneled(d.conn) },
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,
-	}), nil
+	})
 }
 
 var errNoAnswer = errors.New("no server answered: check the addresses, that the servers run, and that the key is theirs")

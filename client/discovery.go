@@ -3,6 +3,8 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -40,33 +43,41 @@ type discovery struct {
 	addrs    [][]wire.Addr // by group and replica
 	complete bool          // all of addrs are valid
 	founding uint64        // of the cluster that has answered
-	// unfounded: accept the topology of a cluster that has no founding number yet.
-	unfounded bool
+	// monitor: it is for a [Monitor], which also accepts a cluster without a founding number.
+	monitor bool
 	// heard: a server has sent something. answeredByIPv6: the topology came over IPv6.
 	heard, answeredByIPv6 bool
 	family                hosts.Family // of the nodes, when the topology is known
 }
 
+// run checks the configuration, and learns the topology and the address family of the nodes. For a
+// client it also resolves the addresses of the replicas. If it fails, it closes the connection.
 func (d *discovery) run(ctx context.Context) (err error) {
-	own := d.conn == nil
-	if err := d.findTopology(ctx); err != nil {
-		return err
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, defaultOpenTimeout)
+		defer cancel()
+	}
+	var nonce [8]byte
+	_, _ = rand.Read(nonce[:]) // it never fails
+	d.conn, d.nonce = d.cfg.Conn, wire.View(binary.LittleEndian.Uint64(nonce[:]))
+	if d.keys, err = d.cfg.check(); err != nil {
+		e := d.fail(ctx, err)
+		e.Kind = ErrInvalid
+		return e
+	}
+	if err := d.askServers(ctx); err != nil {
+		return d.fail(ctx, err)
+	}
+	if d.family = d.findFamily(ctx); d.monitor {
+		return nil
 	}
 	if d.addrs, d.complete, err = d.resolveReplicas(ctx); err != nil {
-		return err
+		return d.fail(ctx, err)
 	}
-	if own && d.cfg.DatagramBytes == 0 {
+	if d.cfg.Conn == nil && d.cfg.DatagramBytes == 0 {
 		d.cfg.DatagramBytes = transport.BytesTo(slices.Concat(d.addrs...))
 	}
-	return nil
-}
-
-// findTopology learns the topology, and the address family of the nodes.
-func (d *discovery) findTopology(ctx context.Context) error {
-	if err := d.askServers(ctx); err != nil {
-		return err
-	}
-	d.family = d.findFamily(ctx)
 	return nil
 }
 
@@ -127,13 +138,18 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	return cmp.Or(last, d.noAnswer())
 }
 
+// topologyRequest returns the question of a client to a base port.
+func topologyRequest(nonce wire.View, proof wire.Op) wire.Frame {
+	return wire.Frame{
+		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Chosen: proof, Sender: wire.ClientSender},
+		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{}),
+	}
+}
+
 // send sends a request for the topology.
 func (d *discovery) send(servers []wire.Addr) error {
 	out := transport.NewOutbox(d.cfg.DatagramBytes)
-	f := wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: d.nonce, Chosen: d.proof, Sender: wire.ClientSender},
-		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{}),
-	}
+	f := topologyRequest(d.nonce, d.proof)
 	for _, to := range servers {
 		if err := out.Put(to, &f, d.keys.Client); err != nil {
 			return err
@@ -149,7 +165,7 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
 		switch {
 		case found:
-		case f.Kind == wire.KindTopologyReply && f.View == d.nonce && f.Incarnation != 0 && !d.unfounded:
+		case f.Kind == wire.KindTopologyReply && f.View == d.nonce && f.Incarnation != 0 && !d.monitor:
 			err = errOutvoted
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
 			err = d.accept(uint64(f.Op), f.Body)
@@ -173,7 +189,7 @@ var errUnfounded = errors.New("the cluster is new and does not serve yet: start 
 var errOutvoted = errors.New("the node that has answered has the data directory of another founding of the cluster than most nodes: ask another one; `anode status` says more")
 
 func (d *discovery) accept(founding uint64, body []byte) error {
-	if founding == 0 && !d.unfounded {
+	if founding == 0 && !d.monitor {
 		return errUnfounded
 	}
 	var r txn.TopologyReply
@@ -228,18 +244,10 @@ func (l *loop) completeAddrs(d *discovery) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		defer cancel()
-		select {
-		case <-l.stopped:
-		case <-ctx.Done():
-		}
+		wait.For(ctx, l.stopped)
+		cancel()
 	}()
-	for complete := false; !complete; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(resolveInterval):
-		}
+	for complete := false; !complete && wait.Sleep(ctx, resolveInterval); {
 		var addrs [][]wire.Addr
 		var err error
 		if addrs, complete, err = d.resolveReplicas(ctx); err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -105,7 +106,7 @@ func (d *discovery) findFamily(ctx context.Context) hosts.Family {
 func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) error {
 	race, end := context.WithCancel(ctx)
 	defer end()
-	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, unfounded: d.unfounded}
+	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, monitor: d.monitor}
 	scouted := make(chan error, 1)
 	go func() {
 		err := scout.askLater(race, other)
@@ -138,10 +139,8 @@ func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) err
 
 // askLater asks for the topology after the head start, on a connection that it closes again.
 func (d *discovery) askLater(ctx context.Context, servers []wire.Addr) (err error) {
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, otherFamilyAfter) {
 		return ctx.Err()
-	case <-time.After(otherFamilyAfter):
 	}
 	if d.conn, err = d.open(servers[0]); err != nil {
 		return err

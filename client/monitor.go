@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn"
 )
 
 const (
@@ -66,15 +66,9 @@ type NodeStatus struct {
 // OpenMonitor finds the nodes of a cluster. One of the servers must answer before the context ends,
 // or within 5 s if it has no deadline.
 func OpenMonitor(ctx context.Context, cfg Config) (*Monitor, error) {
-	ctx, cancel := withOpenTimeout(ctx)
-	defer cancel()
-	d, err := newDiscovery(ctx, &cfg)
-	if err != nil {
+	d := &discovery{cfg: &cfg, monitor: true}
+	if err := d.run(ctx); err != nil {
 		return nil, err
-	}
-	d.unfounded = true
-	if err := d.findTopology(ctx); err != nil {
-		return nil, d.fail(ctx, err)
 	}
 	m := &Monitor{d: d, nodes: make([]monitored, len(d.topology.Nodes)), nonce: d.nonce}
 	for i := range m.nodes {
@@ -100,7 +94,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	in := make([]transport.Datagram, recvBatch)
 	limit, askAt := time.Now().Add(silentAfter), time.Time{}
 	dialed := m.d.conn.Stats().Stream.Dialed
-	for first := true; m.waiting() && time.Now().Before(limit); {
+	for first := true; slices.ContainsFunc(m.nodes, monitored.awaited) && time.Now().Before(limit); {
 		if now := time.Now(); !now.Before(askAt) {
 			if err := m.ask(first); err != nil {
 				return ClusterStatus{}, err
@@ -143,15 +137,8 @@ func (n *monitored) result() NodeStatus {
 	return NodeStatus{Err: ErrSilent}
 }
 
-// waiting reports whether an answer can still come.
-func (m *Monitor) waiting() bool {
-	for i := range m.nodes {
-		if n := &m.nodes[i]; n.answer == nil && n.addr.IsValid() {
-			return true
-		}
-	}
-	return false
-}
+// awaited reports whether an answer can still come.
+func (n monitored) awaited() bool { return n.answer == nil && n.addr.IsValid() }
 
 // resolve resolves the names of hosts whose addresses are not known.
 func (m *Monitor) resolve(ctx context.Context) {
@@ -177,7 +164,7 @@ func (m *Monitor) ask(first bool) error {
 	out := transport.NewOutbox(m.d.cfg.DatagramBytes)
 	for i := range m.nodes {
 		n := &m.nodes[i]
-		if n.answer != nil || !n.addr.IsValid() {
+		if !n.awaited() {
 			continue
 		}
 		if err := n.put(out, m.nonce, m.d.keys.Client, !first); err != nil {
@@ -193,10 +180,8 @@ func (m *Monitor) ask(first bool) error {
 
 func (n *monitored) put(out *transport.Outbox, nonce wire.View, key wire.Key, topology bool) error {
 	n.parts[nonce] = &status.Collector{}
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindTopology, View: nonce, Chosen: n.proof,
-		Sender: wire.ClientSender}}
+	f := topologyRequest(nonce, n.proof)
 	if topology {
-		f.Body = txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{})
 		if err := out.Put(n.addr, &f, key); err != nil {
 			return err
 		}

@@ -189,10 +189,8 @@ func (l *loop) tickProbe(now wire.Time) {
 }
 
 func (l *loop) askNode(n *probed) {
-	f := wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: l.probe.nonce, Op: wire.Op(l.probe.founding), Chosen: n.proof, Sender: wire.ClientSender},
-		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{}),
-	}
+	f := topologyRequest(l.probe.nonce, n.proof)
+	f.Op = wire.Op(l.probe.founding)
 	if to := l.baseAddr(n); to.IsValid() {
 		_ = l.out.Put(to, &f, l.probe.keys.Client) // the next round asks again
 	}
