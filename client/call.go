@@ -102,9 +102,7 @@ func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
 		return c.loop.closed(op, key)
 	}
 	if err := ctx.Err(); err != nil {
-		e := newError(op, key, contextKind(err), errors.New("nothing was sent"))
-		e.Context = err
-		return e
+		return &Error{Op: op, Key: key, Shard: -1, Kind: contextKind(err), Cause: errors.New("nothing was sent"), Context: err}
 	}
 	if c.loop.tryDirect(k) {
 		c.loop.awaitDirect(k)
@@ -124,9 +122,8 @@ func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
 		select {
 		case <-full:
 		case <-ctx.Done():
-			e := newError(op, key, ErrOverloaded, fmt.Errorf("%d requests wait in this client", maxQueued))
-			e.Context = ctx.Err()
-			return e
+			cause := fmt.Errorf("%d requests wait in this client", maxQueued)
+			return &Error{Op: op, Key: key, Shard: -1, Kind: ErrOverloaded, Cause: cause, Context: ctx.Err()}
 		}
 	}
 }
@@ -165,9 +162,8 @@ func (c *Client) checkRead(keys []string) error {
 	}
 	for g := range c.Shards() {
 		if n := perShard[g]; n > txn.MaxReadKeys {
-			e := newError("get", "", ErrTooLarge, &txn.LimitError{What: "a read of one shard", Unit: "keys", Size: n, Limit: txn.MaxReadKeys})
-			e.Shard = int64(g)
-			return e
+			limit := &txn.LimitError{What: "a read of one shard", Unit: "keys", Size: n, Limit: txn.MaxReadKeys}
+			return &Error{Op: "get", Shard: int64(g), Kind: ErrTooLarge, Cause: limit}
 		}
 	}
 	return nil

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/shard"
@@ -112,13 +114,7 @@ func (e *Error) Error() string {
 
 // Unwrap returns Kind, Cause and Context, as far as they are set.
 func (e *Error) Unwrap() []error {
-	var all []error
-	for _, err := range []error{e.Kind, e.Cause, e.Context} {
-		if err != nil {
-			all = append(all, err)
-		}
-	}
-	return all
+	return slices.DeleteFunc([]error{e.Kind, e.Cause, e.Context}, func(err error) bool { return err == nil })
 }
 
 func newError(op, key string, kind, cause error) *Error {
@@ -159,9 +155,12 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 		e.Txn, e.Shard = done.ID, int64(done.Group)
 		return e
 	}
-	e := newError(op, key, errorKind(done, ctxErr), nil)
+	e := newError(op, key, cmp.Or(resultKinds[done.Result], contextKind(ctxErr)), nil)
 	e.Txn, e.Context = done.ID, ctxErr
-	if done.Result == coordinator.ResultForgotten {
+	switch done.Result {
+	case coordinator.ResultRejected: // for other reasons the topology has changed since Open
+		e.Kind = cmp.Or(rejectionKinds[done.Cause.Reason], ErrUnavailable)
+	case coordinator.ResultForgotten:
 		e.Cause = errForgotten
 	}
 	if done.Cause != (coordinator.Cause{}) {
@@ -174,38 +173,22 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	return e
 }
 
-func errorKind(done *coordinator.Completion, ctxErr error) error {
-	switch done.Result {
-	case coordinator.ResultConflict:
-		return ErrConflict
-	case coordinator.ResultUnsupported:
-		return errUnsupported
-	case coordinator.ResultUnknown, coordinator.ResultForgotten:
-		return ErrOutcomeUnknown
-	case coordinator.ResultOverloaded:
-		return ErrOverloaded
-	case coordinator.ResultMismatch:
-		return ErrInternal
-	case coordinator.ResultRejected:
-		return rejectionKind(done.Cause.Reason)
+// The kinds of errors for the results of calls, and for the reasons of rejections.
+var (
+	resultKinds = map[coordinator.Result]error{
+		coordinator.ResultConflict:    ErrConflict,
+		coordinator.ResultUnsupported: errUnsupported,
+		coordinator.ResultUnknown:     ErrOutcomeUnknown,
+		coordinator.ResultForgotten:   ErrOutcomeUnknown,
+		coordinator.ResultOverloaded:  ErrOverloaded,
+		coordinator.ResultMismatch:    ErrInternal,
 	}
-	return contextKind(ctxErr)
-}
-
-func rejectionKind(reason txn.Reason) error {
-	switch reason {
-	case txn.ReasonTooLarge:
-		return ErrTooLarge
-	case txn.ReasonMalformed:
-		return ErrInvalid
-	case txn.ReasonTooOld:
-		return ErrTooOld
-	case txn.ReasonClock:
-		return ErrClock
-	case txn.ReasonOutOfMemory:
-		return ErrOverloaded
-	case txn.ReasonDataLoss:
-		return ErrDataLoss
+	rejectionKinds = map[txn.Reason]error{
+		txn.ReasonTooLarge:    ErrTooLarge,
+		txn.ReasonMalformed:   ErrInvalid,
+		txn.ReasonTooOld:      ErrTooOld,
+		txn.ReasonClock:       ErrClock,
+		txn.ReasonOutOfMemory: ErrOverloaded,
+		txn.ReasonDataLoss:    ErrDataLoss,
 	}
-	return ErrUnavailable // the topology has changed since the client was opened
-}
+)

@@ -53,9 +53,7 @@ func (c *Client) Ping(ctx context.Context) error {
 	case <-l.stopped:
 		return l.closed("ping", "")
 	case <-ctx.Done():
-		e := newError("ping", "", contextKind(ctx.Err()), errNoAnswer)
-		e.Context = ctx.Err()
-		return e
+		return &Error{Op: "ping", Shard: -1, Kind: contextKind(ctx.Err()), Cause: errNoAnswer, Context: ctx.Err()}
 	}
 }
 

@@ -230,9 +230,7 @@ func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, grou
 	defer c.pool.putCall(k)
 	if k.result.Result == coordinator.ResultValues {
 		if lost, ok := errors.AsType[*watch.GenerationError](w.Add(k.result.Watch.Replies)); ok {
-			e := newError(op, "", ErrTooOld, lost)
-			e.Shard = int64(lost.Group)
-			return e
+			return &Error{Op: op, Shard: int64(lost.Group), Kind: ErrTooOld, Cause: lost}
 		}
 		return nil
 	}
