@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // pingEvery is how often a server asks whether the nodes are still those of its cluster.
@@ -28,10 +29,8 @@ func (s *server) watchCluster(ctx context.Context) error {
 		} else {
 			s.cutOff.Store(nil)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pingEvery) {
 			return nil
-		case <-time.After(pingEvery):
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -96,10 +97,7 @@ func (s *server) signalChanges(prefix string) context.CancelFunc {
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
 			s.signalUntilError(ctx, prefix)
-			select {
-			case <-ctx.Done():
-			case <-time.After(retryPause):
-			}
+			wait.Sleep(ctx, retryPause)
 		}
 	})
 	return cancel
@@ -110,7 +108,7 @@ func (s *server) signalUntilError(ctx context.Context, prefix string) {
 	if err != nil {
 		return
 	}
-	s.blocked.signalAll(prefix) // for the changes before the stamp
+	s.blocked.signal(prefix) // for the changes before the stamp
 	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Prefix: prefix, After: after, KeysOnly: true}) {
 		if err != nil {
 			return
@@ -123,19 +121,14 @@ func (s *server) signalUntilError(ctx context.Context, prefix string) {
 	}
 }
 
+// signal signals the queue of a key, or all queues if the key is empty.
 func (b *blocked) signal(key string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if q := b.queues[key]; q != nil {
 		q.signal()
-	}
-}
-
-func (b *blocked) signalAll(prefix string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for key, q := range b.queues {
-		if prefix == "" || key == prefix {
+	} else if key == "" {
+		for _, q := range b.queues {
 			q.signal()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -37,7 +38,7 @@ var errNotElected = errors.New("another server cleans up")
 // servers can delete its elements, at any later time.
 func (s *Store) CleanUp(ctx context.Context, log *slog.Logger) {
 	cl := newCleaner(s)
-	for failing := false; sleep(ctx, passPause) == nil; {
+	for failing := false; wait.Sleep(ctx, passPause); {
 		err := cl.pass(ctx)
 		failed := err != nil && !errors.Is(err, errNotElected) && ctx.Err() == nil
 		if failed && !failing {
@@ -100,7 +101,8 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		if err := workers.Wait(); err != nil {
 			return err
 		}
-		return sleep(ctx, time.Duration(len(owners)-len(orphans))*ownerPause)
+		wait.Sleep(ctx, time.Duration(len(owners)-len(orphans))*ownerPause)
+		return ctx.Err()
 	})
 }
 
@@ -160,13 +162,4 @@ func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []enco
 		ids, keys = ids[n:], keys[n:]
 	}
 	return orphans, nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
