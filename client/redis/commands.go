@@ -172,16 +172,12 @@ func (c *conn) command(args [][]byte) {
 // describe writes the reply of COMMAND INFO for one command.
 func (c *conn) describe(name []byte) {
 	var flags []string
-	cmd := command.Lookup(name)
-	switch own := serverCommands[lower(name)]; {
-	case cmd == nil && own == nil:
+	cl, cmd := newCall([][]byte{name})
+	switch {
+	case cmd.Name == "":
 		c.w.Null()
 		return
-	case cmd == nil:
-		cmd = &command.Command{Name: own.name, Arity: own.arity}
-		if own.flags&runsScript != 0 {
-			cmd.Positions = scriptKeys.Positions
-		}
+	case cl.data == nil:
 	case cmd.Flags&command.Write != 0:
 		flags = append(flags, "write")
 	default:
@@ -209,26 +205,18 @@ func (c *conn) describe(name []byte) {
 }
 
 func (c *conn) commandKeys(args [][]byte) {
-	cmd := command.Lookup(args[0])
-	var keys []string
-	switch {
-	case cmd == nil && serverCommands[lower(args[0])] == nil:
+	cl, cmd := newCall(args)
+	switch keys := cmd.AppendKeys(nil, args); {
+	case cmd.Name == "":
 		c.w.Error("ERR Invalid command specified")
-		return
-	case cmd != nil && !cmd.Accepts(len(args)):
+	case cl.data != nil && !cmd.Accepts(len(args)):
 		c.w.Error("ERR Invalid number of arguments specified for command")
-		return
-	case cmd != nil:
-		keys = cmd.AppendKeys(nil, args)
-	case serverCommands[lower(args[0])].flags&runsScript != 0:
-		keys = scriptKeys.AppendKeys(nil, args)
-	}
-	if len(keys) == 0 {
+	case len(keys) == 0:
 		c.w.Error("ERR The command has no key arguments")
-		return
+	default:
+		for i, key := range keys {
+			keys[i], _ = encoding.Name(key)
+		}
+		c.w.Strings(keys)
 	}
-	for i, key := range keys {
-		keys[i], _ = encoding.Name(key)
-	}
-	c.w.Strings(keys)
 }

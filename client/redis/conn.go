@@ -147,19 +147,14 @@ func (c *conn) handle(args [][]byte) {
 
 // lookUp finds a command, or returns why the client cannot use it.
 func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
-	cl = call{data: command.Lookup(args[0]), args: args}
-	entry := cl.data
-	if entry == nil {
-		if cl.own = serverCommands[lower(args[0])]; cl.own == nil {
-			// A web page can make a browser send commands in the body of an HTTP request.
-			if bytes.EqualFold(args[0], []byte("post")) || bytes.EqualFold(args[0], []byte("host:")) {
-				c.end()
-			}
-			return cl, unknownCommand(args)
-		}
-		entry = &command.Command{Name: cl.own.name, Arity: cl.own.arity}
-	}
+	cl, entry := newCall(args)
 	switch {
+	case entry.Name == "":
+		// A web page can make a browser send commands in the body of an HTTP request.
+		if bytes.EqualFold(args[0], []byte("post")) || bytes.EqualFold(args[0], []byte("host:")) {
+			c.end()
+		}
+		return cl, unknownCommand(args)
 	case !entry.Accepts(len(args)):
 		return cl, command.ArityError(entry.Name)
 	case !c.authenticated && !cl.has(beforeAuth):

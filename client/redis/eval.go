@@ -87,16 +87,9 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, e *evaluation, ar
 
 // runForScript runs a command of redis.call.
 func (s *server) runForScript(ctx context.Context, tx *client.Txn, readOnly bool, args [][]byte, w *resp.Writer) (err error) {
-	cl := call{data: command.Lookup(args[0])}
-	entry := cl.data
-	if entry == nil {
-		if cl.own = serverCommands[lower(args[0])]; cl.own == nil {
-			w.Error("ERR Unknown Redis command called from script")
-			return nil
-		}
-		entry = &command.Command{Arity: cl.own.arity}
-	}
-	switch {
+	switch cl, entry := newCall(args); {
+	case entry.Name == "":
+		w.Error("ERR Unknown Redis command called from script")
 	case !entry.Accepts(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
 	case entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts):

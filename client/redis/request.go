@@ -30,6 +30,21 @@ type call struct {
 	eval *evaluation // of EVAL and its variants
 }
 
+// newCall finds the command that arguments name. entry describes it, even if it is a command of the
+// server. Its name is empty if there is no such command.
+func newCall(args [][]byte) (cl call, entry command.Command) {
+	if cl = (call{data: command.Lookup(args[0]), args: args}); cl.data != nil {
+		return cl, *cl.data
+	}
+	if cl.own = serverCommands[lower(args[0])]; cl.has(runsScript) {
+		entry = scriptKeys
+	}
+	if cl.own != nil {
+		entry.Name, entry.Arity = cl.own.name, cl.own.arity
+	}
+	return cl, entry
+}
+
 func (cl *call) usesData() bool { return cl.data != nil || cl.own.run == nil }
 
 func (cl *call) has(flag serverFlags) bool { return cl.own != nil && cl.own.flags&flag != 0 }
