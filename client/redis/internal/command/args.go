@@ -67,6 +67,15 @@ func (c *call) either(i int, first, second string) bool {
 // option reports whether there is an argument i, which must then be a certain word.
 func (c *call) option(i int, word string) bool { return i < len(c.args) && c.either(i, word, word) }
 
+// flags sets the flags that the arguments from i on name. It returns the index of the first other
+// argument.
+func (c *call) flags(i int, flags map[string]*bool) int {
+	for ; i < len(c.args) && flags[c.word(i)] != nil; i++ {
+		*flags[c.word(i)] = true
+	}
+	return i
+}
+
 // atMost requires that there are at most n arguments.
 func (c *call) atMost(n int) {
 	if len(c.args) > n {

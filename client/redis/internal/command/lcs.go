@@ -22,20 +22,9 @@ func lcs(c *call) {
 	}
 	var length, indexes, withLengths bool
 	var least int64
-	for i := 3; i < len(c.args); i++ {
-		switch c.word(i) {
-		case "len":
-			length = true
-		case "idx":
-			indexes = true
-		case "withmatchlen":
-			withLengths = true
-		case "minmatchlen":
-			i++
-			least = c.int(i)
-		default:
-			fail(errSyntax)
-		}
+	flags := map[string]*bool{"len": &length, "idx": &indexes, "withmatchlen": &withLengths}
+	for i := c.flags(3, flags); c.option(i, "minmatchlen"); i = c.flags(i+2, flags) {
+		least = c.int(i + 1)
 	}
 	if length && indexes {
 		fail("ERR If you want both the length and indexes, please just use IDX.")

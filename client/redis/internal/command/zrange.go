@@ -174,21 +174,25 @@ func (o *rangeOptions) parse(c *call, i int) {
 	}
 }
 
+// find returns the members between the two bounds after the sorted set at argument i. lowest means
+// that the range begins with the first member.
+func (o *rangeOptions) find(c *call, i int) (z sortedSet, members []element, lowest bool) {
+	if o.by == byRank {
+		start, stop, z := c.int(i+1), c.int(i+2), c.sortedSet(i)
+		first, n := span(start, stop, z.Count)
+		return z, z.ranked(first, n, o.reverse), first == 0
+	}
+	z, in := c.interval(i, o.by, o.reverse)
+	return z, z.within(in, o.reverse, o.skip, o.limit), in.start <= z.floor()
+}
+
 func zrange(c *call, o rangeOptions) {
 	i := 1
 	if o.store {
 		i++
 	}
 	o.parse(c, i+3)
-	var members []element
-	if o.by == byRank {
-		start, stop, z := c.int(i+1), c.int(i+2), c.sortedSet(i)
-		first, n := span(start, stop, z.Count)
-		members = z.ranked(first, n, o.reverse)
-	} else {
-		z, in := c.interval(i, o.by, o.reverse)
-		members = z.within(in, o.reverse, o.skip, o.limit)
-	}
+	_, members, _ := o.find(c, i)
 	if o.store {
 		c.storeAll(c.key(1), encoding.SortedSet, members)
 	} else {
@@ -197,16 +201,8 @@ func zrange(c *call, o rangeOptions) {
 }
 
 func zremrange(c *call, by order) {
-	var members []element
-	if by == byRank {
-		start, stop, z := c.int(2), c.int(3), c.sortedSet(1)
-		first, n := span(start, stop, z.Count)
-		members = z.ranked(first, n, false)
-		z.removeRange(members, first == 0)
-	} else {
-		z, in := c.interval(1, by, false)
-		members = z.within(in, false, 0, -1)
-		z.removeRange(members, in.start <= z.floor())
-	}
+	o := rangeOptions{by: by, limit: -1}
+	z, members, lowest := o.find(c, 1)
+	z.removeRange(members, lowest)
 	c.w.Int(int64(len(members)))
 }

@@ -53,13 +53,9 @@ func (c *call) sortedSet(i int) sortedSet { return sortedSet{c.open(c.key(i), en
 type addOptions struct{ nx, xx, gt, lt, ch, incr bool }
 
 func (o *addOptions) parse(c *call) (members []element) {
-	flags := map[string]*bool{"nx": &o.nx, "xx": &o.xx, "gt": &o.gt, "lt": &o.lt, "ch": &o.ch, "incr": &o.incr}
-	i := 2
-	for ; flags[c.word(i)] != nil; i++ {
-		*flags[c.word(i)] = true
-	}
+	i := c.flags(2, map[string]*bool{"nx": &o.nx, "xx": &o.xx, "gt": &o.gt, "lt": &o.lt, "ch": &o.ch, "incr": &o.incr})
 	switch rest := len(c.args) - i; {
-	case rest%2 != 0:
+	case rest == 0 || rest%2 != 0:
 		fail(errSyntax)
 	case o.nx && o.xx:
 		fail("ERR XX and NX options at the same time are not compatible")

@@ -25,22 +25,10 @@ const (
 	SortedSet Type = 'z'
 )
 
+var typeNames = map[Type]string{None: "none", String: "string", Hash: "hash", Set: "set", List: "list", SortedSet: "zset"}
+
 // String returns the name that the command TYPE uses.
-func (t Type) String() string {
-	switch t {
-	case String:
-		return "string"
-	case Hash:
-		return "hash"
-	case Set:
-		return "set"
-	case List:
-		return "list"
-	case SortedSet:
-		return "zset"
-	}
-	return "none"
-}
+func (t Type) String() string { return typeNames[t] }
 
 func hasMagic(b []byte) bool { return len(b) > len(magic) && string(b[:len(magic)]) == magic }
 
