@@ -123,7 +123,7 @@ func (c *call) firstOf(keys []string, t encoding.Type, timeout time.Duration) *c
 		}
 	}
 	if timeout != noWait {
-		c.wait = &Wait{Keys: keys, Timeout: timeout}
+		c.wait = &Wait{Timeout: timeout}
 	}
 	return nil
 }

@@ -21,11 +21,10 @@ type Store struct {
 func New(db *client.Client) *Store { return &Store{db: db, cursors: newCursors()} }
 
 // Wait says that a blocking command has found nothing. The command has written the reply that it
-// gives inside MULTI. To block, take that reply back, and call [Store.Resume] whenever one of the
-// keys has changed. The reply at the timeout is a null array.
+// gives inside MULTI. To block, take that reply back, and call [Store.Resume] whenever one of its
+// keys has changed. Every change of a collection writes its key. The reply at the timeout is a null
+// array.
 type Wait struct {
-	// Keys are in their stored form. Every change of a collection writes its key.
-	Keys []string
 	// Timeout is zero if there is no limit.
 	Timeout time.Duration
 }
