@@ -169,7 +169,7 @@ func (c *Client) checkRead(keys []string) error {
 	return nil
 }
 
-// checkWrite validates a write, and gives it the expiry that options select.
+// checkWrite validates a write. If there are options, it sets the expiry that they select.
 func (c *Client) checkWrite(op, key string, w *txn.Write, opts []PutOption) error {
 	if err := tooLarge(op, key, cmp.Or(txn.CheckValue(w.Old), txn.CheckValue(w.Value))); err != nil {
 		return err

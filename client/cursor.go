@@ -244,22 +244,19 @@ func (c *cursor) close() {
 
 // pages requests pages of a scan.
 func (c *Client) pages(ctx context.Context, pages []coordinator.Page) ([]txn.ScanReply, error) {
-	return observe(ctx, c, Op{Name: "page"},
-		func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) { return c.readPages(ctx, pages) })
-}
-
-func (c *Client) readPages(ctx context.Context, pages []coordinator.Page) ([]txn.ScanReply, error) {
-	k := c.pool.getCall(callScan)
-	k.pages = pages
-	if err := c.do(ctx, k, "scan", ""); err != nil {
-		return nil, err
-	}
-	defer c.pool.putCall(k)
-	if k.result.Result != coordinator.ResultValues {
-		return nil, c.loop.explain(failure("scan", "", &k.result, ctx.Err()))
-	}
-	if len(k.result.Pages) != len(pages) {
-		return nil, newError("scan", "", ErrInternal, errors.New("a page is missing"))
-	}
-	return k.result.Pages, nil
+	return observe(ctx, c, Op{Name: "page"}, func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) {
+		k := c.pool.getCall(callScan)
+		k.pages = pages
+		if err := c.do(ctx, k, "scan", ""); err != nil {
+			return nil, err
+		}
+		defer c.pool.putCall(k)
+		if k.result.Result != coordinator.ResultValues {
+			return nil, c.loop.explain(failure("scan", "", &k.result, ctx.Err()))
+		}
+		if len(k.result.Pages) != len(pages) {
+			return nil, newError("scan", "", ErrInternal, errors.New("a page is missing"))
+		}
+		return k.result.Pages, nil
+	})
 }

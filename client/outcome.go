@@ -44,27 +44,24 @@ func (c *Client) Outcome(ctx context.Context, id txn.ID) (Outcome, error) {
 	if id == (txn.ID{}) {
 		return Pending, newError("outcome", "", ErrInvalid, errors.New("the ID is empty: take it from Error.Txn of an unknown outcome"))
 	}
-	return observe(ctx, c, Op{Name: "outcome"},
-		func(ctx context.Context, _ *Result) (Outcome, error) { return c.outcome(ctx, id) })
-}
-
-func (c *Client) outcome(ctx context.Context, id txn.ID) (Outcome, error) {
-	k := c.pool.getCall(callOutcome)
-	k.id = id
-	if err := c.do(ctx, k, "outcome", ""); err != nil {
-		return Pending, err
-	}
-	defer c.pool.putCall(k)
-	switch done := &k.result; {
-	case done.Result == coordinator.ResultCommitted:
-		return Committed, nil
-	case done.Result == coordinator.ResultConflict, done.Result == coordinator.ResultFailed, done.Result == coordinator.ResultRejected:
-		return Aborted, nil
-	case done.Result == coordinator.ResultForgotten:
-		return Forgotten, failure("outcome", "", done, nil)
-	case ctx.Err() != nil:
-		return Pending, nil
-	default:
-		return Pending, c.loop.blameFounding(failure("outcome", "", done, nil))
-	}
+	return observe(ctx, c, Op{Name: "outcome"}, func(ctx context.Context, _ *Result) (Outcome, error) {
+		k := c.pool.getCall(callOutcome)
+		k.id = id
+		if err := c.do(ctx, k, "outcome", ""); err != nil {
+			return Pending, err
+		}
+		defer c.pool.putCall(k)
+		switch done := &k.result; {
+		case done.Result == coordinator.ResultCommitted:
+			return Committed, nil
+		case done.Result == coordinator.ResultConflict, done.Result == coordinator.ResultFailed, done.Result == coordinator.ResultRejected:
+			return Aborted, nil
+		case done.Result == coordinator.ResultForgotten:
+			return Forgotten, failure("outcome", "", done, nil)
+		case ctx.Err() != nil:
+			return Pending, nil
+		default:
+			return Pending, c.loop.blameFounding(failure("outcome", "", done, nil))
+		}
+	})
 }

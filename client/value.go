@@ -7,25 +7,23 @@ import (
 // UpdateValue is [Client.Update] for functions with a result. It returns the result of the run that
 // was committed, or the zero value and an error.
 func UpdateValue[T any](ctx context.Context, c *Client, fn func(ctx context.Context, tx *Txn) (T, error), opts ...Option) (T, error) {
-	return withValue(ctx, c.Update, fn, opts)
+	return withValue(ctx, c, "update", false, fn, opts)
 }
 
 // ViewValue is [Client.View] for functions with a result.
 func ViewValue[T any](ctx context.Context, c *Client, fn func(ctx context.Context, tx *Txn) (T, error), opts ...Option) (T, error) {
-	return withValue(ctx, c.View, fn, opts)
+	return withValue(ctx, c, "view", true, fn, opts)
 }
 
-type runner func(context.Context, func(context.Context, *Txn) error, ...Option) error
-
-func withValue[T any](ctx context.Context, run runner, fn func(context.Context, *Txn) (T, error), opts []Option) (T, error) {
+func withValue[T any](ctx context.Context, c *Client, op string, readOnly bool, fn func(context.Context, *Txn) (T, error), opts []Option) (T, error) {
 	var v, zero T
 	if fn == nil {
-		return zero, run(ctx, nil, opts...)
+		return zero, c.run(ctx, op, readOnly, nil, opts)
 	}
-	err := run(ctx, func(ctx context.Context, tx *Txn) (err error) {
+	err := c.run(ctx, op, readOnly, func(ctx context.Context, tx *Txn) (err error) {
 		v, err = fn(ctx, tx)
 		return err
-	}, opts...)
+	}, opts)
 	if err != nil {
 		return zero, err
 	}
