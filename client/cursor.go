@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -65,8 +66,12 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	if opts.Limit > 0 {
 		request.Limit = uint32(min(opts.Limit, txn.MaxScanVisits))
 	}
-	for _, g := range c.groupsOf(opts.Prefix) {
-		cur.shards = append(cur.shards, shardCursor{more: true, next: coordinator.Page{Group: g, ScanRequest: request}})
+	first, end := uint32(0), c.Shards()
+	if owner, ok := c.topology.Map.OfPrefix([]byte(opts.Prefix)); ok {
+		first, end = uint32(owner), uint32(owner)+1
+	}
+	for g := first; g < end; g++ {
+		cur.shards = append(cur.shards, shardCursor{more: true, next: coordinator.Page{Group: wire.GroupID(g), ScanRequest: request}})
 	}
 	return cur, nil
 }
