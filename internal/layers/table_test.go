@@ -107,7 +107,7 @@ var table = []row{
 		may:   []string{"./internal/directory", "./internal/fsync", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 
@@ -116,7 +116,7 @@ var table = []row{
 		may:   []string{"./paxos", "./paxos/wire", "./shard", "./shard/journal", "./shard/offload", "./shard/replica", "./shard/server"},
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
-	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/..."}},
+	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/...", "./internal/wait"}},
 	{packages: []string{"./bench/internal/rounds"}, may: []string{"./bench/runner"}},
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
