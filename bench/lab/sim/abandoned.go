@@ -62,23 +62,14 @@ func (c *cluster) countSettled() {
 // expectNonePrepared fails the run if a transaction that is prepared now is not settled in time.
 func (c *cluster) expectNonePrepared() {
 	open := map[*hosted][]txn.ID{}
-	for _, group := range c.groups {
-		for _, s := range group {
-			if s.engine != nil {
-				open[s] = s.engine.Participant().Prepared()
-			}
-		}
+	for _, s := range running(c.groups...) {
+		open[s] = s.engine.Participant().Prepared()
 	}
 	c.w.after(settleBound, func() {
-		for _, group := range c.groups {
-			for _, s := range group {
-				if s.engine == nil {
-					continue
-				}
-				for _, id := range s.engine.Participant().Prepared() {
-					if slices.Contains(open[s], id) {
-						c.w.fail("%v: %v is still prepared %d s after the last fault", s, id, settleBound/wire.Second)
-					}
+		for _, s := range running(c.groups...) {
+			for _, id := range s.engine.Participant().Prepared() {
+				if slices.Contains(open[s], id) {
+					c.w.fail("%v: %v is still prepared %d s after the last fault", s, id, settleBound/wire.Second)
 				}
 			}
 		}
@@ -86,16 +77,11 @@ func (c *cluster) expectNonePrepared() {
 }
 
 // contradictions reports outcomes that contradict the log.
-func (c *cluster) contradictions() string {
-	for _, group := range c.groups {
-		for _, s := range group {
-			if s.engine == nil {
-				continue
-			}
-			if st := s.engine.Transactions(); st.Alarms+st.Unreadable > 0 {
-				return fmt.Sprintf("%v: %d outcomes contradict the log, %d commands are unreadable", s, st.Alarms, st.Unreadable)
-			}
+func (c *cluster) contradictions() error {
+	for _, s := range running(c.groups...) {
+		if st := s.engine.Transactions(); st.Alarms+st.Unreadable > 0 {
+			return fmt.Errorf("%v: %d outcomes contradict the log, %d commands are unreadable", s, st.Alarms, st.Unreadable)
 		}
 	}
-	return ""
+	return nil
 }

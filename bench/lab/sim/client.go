@@ -178,10 +178,7 @@ func (c *client) begin() *attempt {
 
 // read reads keys and then calls then. If the read fails, the transaction ends without effect.
 func (a *attempt) read(linearizable bool, then func(), keys ...string) {
-	raw := make([][]byte, len(keys))
-	for i, k := range keys {
-		raw[i] = []byte(k)
-	}
+	raw := bytesOf(keys)
 	token := a.c.await(func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)

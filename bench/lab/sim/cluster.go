@@ -139,10 +139,8 @@ func (h *host) lost() bool {
 func (c *cluster) atRest() (string, bool) {
 	for _, group := range c.groups {
 		var last wire.Op
-		for _, s := range group {
-			if s.engine != nil {
-				last = max(last, s.engine.State().Last)
-			}
+		for _, s := range running(group) {
+			last = max(last, s.engine.State().Last)
 		}
 		for _, s := range group {
 			if s.engine == nil {
@@ -154,4 +152,29 @@ func (c *cluster) atRest() (string, bool) {
 		}
 	}
 	return "", true
+}
+
+// running returns the replicas of some groups that are not down.
+func running(groups ...[]*hosted) []*hosted {
+	return slices.DeleteFunc(slices.Concat(groups...), func(s *hosted) bool { return s.engine == nil })
+}
+
+// groupIDs lists all groups.
+func (c *cluster) groupIDs() (all []wire.GroupID) {
+	for g := range c.groups {
+		all = append(all, wire.GroupID(g))
+	}
+	return all
+}
+
+func (c *cluster) groupOf(key []byte) wire.GroupID { return wire.GroupID(c.topology.Map.Of(key)) }
+
+func (c *cluster) anyHost() *host { return c.hosts[c.w.rand.Intn(len(c.hosts))] }
+
+// expendable draws a host. It returns nil unless the host runs and may lose its state.
+func (c *cluster) expendable() *host {
+	if h := c.anyHost(); !h.down && c.away() < wire.MaxFailures(c.plan.Replicas) {
+		return h
+	}
+	return nil
 }

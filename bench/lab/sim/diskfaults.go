@@ -23,7 +23,7 @@ const (
 // time they work for a while, because writes wait for them.
 func (n *nemesis) hangDisks() func() {
 	hangs := func(s *hosted) bool { return s.journal.hangs }
-	if slices.ContainsFunc(n.c.hosts, func(h *host) bool { return slices.ContainsFunc(h.hosted, hangs) }) {
+	if slices.ContainsFunc(slices.Concat(n.c.groups...), hangs) {
 		return nil
 	}
 	return n.onSomeHosts(func(s *hosted, hangs bool) { s.journal.hangs = hangs })
@@ -34,8 +34,8 @@ func (n *nemesis) cutPower() func() {
 	if n.c.plan.AwaitSync {
 		return n.crash()
 	}
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
-	if h.down || n.c.away() >= wire.MaxFailures(n.c.plan.Replicas) {
+	h := n.c.expendable()
+	if h == nil {
 		return nil
 	}
 	for _, s := range h.hosted {
@@ -43,18 +43,18 @@ func (n *nemesis) cutPower() func() {
 			s.journal.waiting, s.journal.size, s.lost = nil, 0, true
 		}
 	}
-	n.kill(h)
-	return func() { n.restart(h) }
+	n.c.kill(h)
+	return func() { n.c.start(h) }
 }
 
 // corruptDisk kills a host whose disk has lost or damaged a write, somewhere in the logs. The host
 // finds that when it starts, because the writes are chained.
 func (n *nemesis) corruptDisk() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
-	if h.down || n.c.away() >= wire.MaxFailures(n.c.plan.Replicas) {
+	h := n.c.expendable()
+	if h == nil {
 		return nil
 	}
-	n.kill(h)
+	n.c.kill(h)
 	for _, s := range h.hosted {
 		if log := &s.journal.disk; len(log.bodies) > 0 {
 			log.bodies = log.bodies[:n.c.w.rand.Intn(len(log.bodies))]
@@ -62,7 +62,7 @@ func (n *nemesis) corruptDisk() func() {
 			n.c.situations[diskCorrupt]++
 		}
 	}
-	return func() { n.restart(h) }
+	return func() { n.c.start(h) }
 }
 
 // killMany kills several hosts at once, and often all.
@@ -84,11 +84,11 @@ func (n *nemesis) killMany() func() {
 		}
 	}
 	for _, h := range victims {
-		n.kill(h)
+		n.c.kill(h)
 	}
 	return func() {
 		for _, h := range victims {
-			n.c.w.after(n.c.w.between(0, 100*wire.Millisecond), func() { n.restart(h) })
+			n.c.w.after(n.c.w.between(0, 100*wire.Millisecond), func() { n.c.start(h) })
 		}
 	}
 }

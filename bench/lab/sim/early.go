@@ -23,7 +23,7 @@ var earlyFaults = []fault{{"mute", (*nemesis).mute}, {"commit: log", (*nemesis).
 
 // commitByLog changes the configuration of a host: its leaders do not reply early for some time.
 func (n *nemesis) commitByLog() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
+	h := n.c.anyHost()
 	h.commitsByLog = true
 	return func() { h.commitsByLog = false }
 }

@@ -61,7 +61,7 @@ func (c *cluster) expectExpiry(key, value []byte, at, commit txn.Timestamp) {
 	if _, ok := e.byValue[string(value)]; !ok {
 		e.byValue[string(value)] = at
 	}
-	e.sightings = append(e.sightings, sighting{wire.GroupID(c.topology.Map.Of(key)), string(value), at, commit})
+	e.sightings = append(e.sightings, sighting{c.groupOf(key), string(value), at, commit})
 }
 
 // useExpiring creates expiring keys, or reads one together with a register. If the key exists, it

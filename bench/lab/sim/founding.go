@@ -35,8 +35,8 @@ func (c *cluster) powerUp() {
 }
 
 func (c *cluster) breakDisk() {
-	h := c.hosts[c.w.rand.Intn(len(c.hosts))]
-	if h.down || c.away() >= wire.MaxFailures(c.plan.Replicas) {
+	h := c.expendable()
+	if h == nil {
 		return
 	}
 	c.kill(h)

@@ -195,24 +195,30 @@ func (j *journal) sync() {
 	if !j.s.c.plan.AwaitSync {
 		delay += 25 * wire.Millisecond
 	}
-	n, life := len(j.waiting), j.s.starts
-	j.s.c.w.after(delay, func() { j.finish(n, life) })
-}
-
-// finish ends a write of the first n records, when the disk no longer hangs.
-func (j *journal) finish(n, life int) {
-	switch {
-	case life != j.s.starts:
-	case j.hangs:
-		j.s.c.w.after(wire.Millisecond, func() { j.finish(n, life) })
-	default:
+	n := len(j.waiting)
+	j.whenWritten(delay, func() {
 		j.syncing = false
 		j.write(min(n, len(j.waiting))) // a checkpoint may have made some needless
 		if j.s.c.plan.AwaitSync {
 			j.s.plan(0)
 		}
 		j.sync()
-	}
+	})
+}
+
+// whenWritten ends a write after a delay, when the disk no longer hangs, unless the process has
+// ended by then.
+func (j *journal) whenWritten(delay wire.Duration, finish func()) {
+	life := j.s.starts
+	j.s.c.w.after(delay, func() {
+		switch {
+		case life != j.s.starts:
+		case j.hangs:
+			j.whenWritten(wire.Millisecond, finish)
+		default:
+			finish()
+		}
+	})
 }
 
 func (j *journal) write(n int) {

@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -20,18 +19,9 @@ func (j *journal) WriteNow() {
 	if len(j.waiting) == 0 || j.s.c.plan.OnlyLevel != 0 {
 		return
 	}
-	last, life := j.waiting[len(j.waiting)-1].JournalRecords, j.s.starts
-	j.s.c.w.after(j.s.c.w.between(30*wire.Microsecond, 2*wire.Millisecond), func() { j.finishAsked(last, life) })
-}
-
-// finishAsked ends a write of the records up to last, when the disk no longer hangs.
-func (j *journal) finishAsked(last *paxos.JournalRecords, life int) {
-	switch {
-	case life != j.s.starts:
-	case j.hangs:
-		j.s.c.w.after(wire.Millisecond, func() { j.finishAsked(last, life) })
-	default:
+	last := j.waiting[len(j.waiting)-1].JournalRecords
+	j.whenWritten(j.s.c.w.between(30*wire.Microsecond, 2*wire.Millisecond), func() {
 		j.write(1 + slices.IndexFunc(j.waiting, func(w written) bool { return w.JournalRecords == last }))
 		j.s.plan(0)
-	}
+	})
 }

@@ -59,15 +59,13 @@ func newLedger(s *simulation) *ledger {
 	return &ledger{s: s, moments: make([][]moment, s.plan().Groups)}
 }
 
-func (l *ledger) groupOf(key []byte) wire.GroupID { return wire.GroupID(l.s.c.topology.Map.Of(key)) }
-
 // open adds a transaction that writes in some groups, and makes up its receipts.
 func (l *ledger) open(start wire.Time, groups ...wire.GroupID) *entry {
 	e := &entry{start: start, end: check.Never, outcome: check.Unknown, index: -1}
 	for _, g := range groups {
 		for !slices.Contains(e.groups, g) {
 			l.keys++
-			if key := strconv.AppendInt([]byte("w"), int64(l.keys), 10); l.groupOf(key) == g {
+			if key := strconv.AppendInt([]byte("w"), int64(l.keys), 10); l.s.c.groupOf(key) == g {
 				e.groups, e.writes = append(e.groups, g), append(e.writes, txn.Write{Key: key, Value: []byte("x")})
 			}
 		}
@@ -91,11 +89,11 @@ func (a *attempt) withReceipts() []txn.Write {
 	}
 	var groups []wire.GroupID
 	for _, w := range a.write {
-		groups = append(groups, l.groupOf(w.Key))
+		groups = append(groups, l.s.c.groupOf(w.Key))
 	}
 	a.entry = l.open(l.s.w.now, groups...)
 	for _, r := range a.reads {
-		groups = append(groups, l.groupOf(r.Key))
+		groups = append(groups, l.s.c.groupOf(r.Key))
 	}
 	for _, p := range a.scanned {
 		groups = append(groups, p.Group)
@@ -190,7 +188,7 @@ func (l *ledger) hasCommit() bool {
 func (l *ledger) judge(e *entry) (there bool, err error) {
 	var has, lacks []wire.GroupID
 	for _, w := range e.writes {
-		g := l.groupOf(w.Key)
+		g := l.s.c.groupOf(w.Key)
 		if _, ok := l.s.c.groups[g][0].engine.Participant().Store().Latest(w.Key); ok {
 			has = append(has, g)
 		} else {
@@ -237,7 +235,7 @@ func (l *ledger) forgetReads() {
 			continue
 		}
 		for _, op := range t.Ops {
-			g := l.groupOf([]byte(op.Key))
+			g := l.s.c.groupOf([]byte(op.Key))
 			if slices.ContainsFunc(l.moments[g], func(m moment) bool {
 				return l.s.c.epochs[g].Generation() > m.generation && t.Start <= int64(m.cut) && t.End >= int64(m.stale)
 			}) && !l.wrote(i) {

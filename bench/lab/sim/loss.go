@@ -74,11 +74,7 @@ func newLoss(seed int64) *loss {
 func (l *loss) run() (Report, error) { return l.finish(l.play()) }
 
 func (l *loss) play() error {
-	l.startWatcher()
-	for _, c := range l.clients {
-		l.w.after(l.w.between(0, 20*wire.Millisecond), c.next)
-	}
-	l.nemesis.start()
+	l.startLoad()
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
 	l.w.run(wire.Time(lossAfter+lossWithin), func() bool { return l.c.away() == 0 && l.prepared() })
 	l.nemesis.over = true
@@ -97,18 +93,14 @@ func (l *loss) play() error {
 	}
 	l.reopenedAt = l.w.now
 	l.w.run(l.w.now.Add(lossLasts), func() bool { return false })
-	l.nemesis.heal()
-	l.c.calmKernels()
-	l.healed, l.stopping = true, true
-	l.c.expectNonePrepared()
-	if !l.w.run(l.w.now.Add(healing), l.quiet) {
+	if !l.repair() {
 		return l.failed("no rest: " + l.unrest())
 	}
 	if err := l.kernelGoesOn(); err != nil {
 		return err
 	}
-	if what := l.c.contradictions(); what != "" {
-		return fmt.Errorf("%s", what)
+	if err := l.c.contradictions(); err != nil {
+		return err
 	}
 	if err := l.judge(); err != nil {
 		return err
@@ -135,25 +127,14 @@ func (l *loss) kernelGoesOn() error {
 	return nil
 }
 
-func (l *loss) failed(what string) error {
-	if l.w.failed != nil {
-		return l.w.failed
-	}
-	return fmt.Errorf("%s", what)
-}
-
 // prepared reports whether the group and another one have the same transaction prepared.
 func (l *loss) prepared() bool {
 	var here, elsewhere []txn.ID
-	for g, group := range l.c.groups {
-		for _, s := range group {
-			switch {
-			case s.engine == nil:
-			case wire.GroupID(g) == l.group:
-				here = append(here, s.engine.Participant().Prepared()...)
-			default:
-				elsewhere = append(elsewhere, s.engine.Participant().Prepared()...)
-			}
+	for _, s := range running(l.c.groups...) {
+		if s.group == l.group {
+			here = append(here, s.engine.Participant().Prepared()...)
+		} else {
+			elsewhere = append(elsewhere, s.engine.Participant().Prepared()...)
 		}
 	}
 	return slices.ContainsFunc(here, func(id txn.ID) bool { return slices.Contains(elsewhere, id) })
@@ -172,17 +153,13 @@ func (l *loss) loseState() {
 	order := l.w.rand.Perm(len(group))
 	// A founding member that has not joined yet has nothing to lose. It is among the survivors.
 	slices.SortStableFunc(order, func(a, b int) int { return joined(group[a]) - joined(group[b]) })
-	for i, index := range order {
+	for _, index := range order[l.survivors:] {
 		s := group[index]
-		if i < l.survivors {
-			continue
-		}
 		s.journal.lose()
+		s.forget()
 		if s.host.down {
-			s.forget()
 			continue
 		}
-		s.forget()
 		s.kill()
 		l.w.after(l.w.between(0, 200*wire.Millisecond), func() {
 			if s.replica == nil && !s.host.down {
@@ -206,7 +183,7 @@ func (l *loss) findUnsettled() map[int]bool {
 	unsettled, seen := map[int]bool{}, map[string]bool{}
 	for i, t := range slices.Backward(l.history) {
 		for _, op := range onlyWrites(t).Ops {
-			g := wire.GroupID(l.c.topology.Map.Of([]byte(op.Key)))
+			g := l.c.groupOf([]byte(op.Key))
 			if t.Outcome != check.Committed || g == l.group || seen[op.Key] {
 				continue
 			}
@@ -225,10 +202,8 @@ func (l *loss) findUnsettled() map[int]bool {
 // were killed. Followers do not apply the last entries of a leader until they have a new one.
 func newestEngines(group []*hosted) (engines []*multipaxos.Engine) {
 	var applied wire.Op
-	for _, s := range group {
-		if s.engine != nil {
-			engines, applied = append(engines, s.engine), max(applied, s.engine.State().Applied)
-		}
+	for _, s := range running(group) {
+		engines, applied = append(engines, s.engine), max(applied, s.engine.State().Applied)
 	}
 	for _, s := range group {
 		if s.killed != nil && s.killed.State().Applied > applied {
@@ -238,19 +213,16 @@ func newestEngines(group []*hosted) (engines []*multipaxos.Engine) {
 	return engines
 }
 
-func (l *loss) saidLost() bool {
-	return slices.ContainsFunc(l.c.groups[l.group], func(s *hosted) bool {
-		return s.engine != nil && s.engine.State().Lost
-	})
-}
+func (l *loss) saidLost() bool { return slices.ContainsFunc(l.c.groups[l.group], (*hosted).saysLost) }
+
+func (s *hosted) saysLost() bool { return s.engine != nil && s.engine.State().Lost }
 
 // accept accepts the loss at a replica that reports it. The replica refuses until all others have
 // confirmed that they have no state.
 func (l *loss) accept() (err error) {
 	for end := l.w.now.Add(acceptWithin); l.w.now < end && l.w.failed == nil; {
 		group := l.c.groups[l.group]
-		i := slices.IndexFunc(group, func(s *hosted) bool { return s.engine != nil && s.engine.State().Lost })
-		if i >= 0 {
+		if i := slices.IndexFunc(group, (*hosted).saysLost); i >= 0 {
 			s := group[i]
 			held := l.c.bestCopy(l.group)
 			next, _ := s.engine.State().Epoch.Next()
@@ -270,16 +242,8 @@ func (l *loss) judge() error {
 	var kept check.History
 	committed := 0
 	for i, t := range l.history {
-		touched := false
-		ops := t.Ops
-		t.Ops = nil
-		for _, op := range ops {
-			if wire.GroupID(l.c.topology.Map.Of([]byte(op.Key))) == l.group {
-				touched = true
-			} else {
-				t.Ops = append(t.Ops, op)
-			}
-		}
+		t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return l.c.groupOf([]byte(op.Key)) == l.group })
+		touched := len(t.Ops) < len(l.history[i].Ops)
 		recent := t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter)
 		if touched && t.Outcome == check.Committed && (recent || l.unsettled[i]) {
 			t.Outcome = check.Unknown // may have been given up
@@ -305,12 +269,6 @@ func (l *loss) judge() error {
 
 // onlyWrites returns a transaction without its reads.
 func onlyWrites(t check.Txn) check.Txn {
-	ops := t.Ops
-	t.Ops = nil
-	for _, op := range ops {
-		if op.Kind != check.KindRead {
-			t.Ops = append(t.Ops, op)
-		}
-	}
+	t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return op.Kind == check.KindRead })
 	return t
 }

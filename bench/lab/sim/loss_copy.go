@@ -23,8 +23,8 @@ type copied map[string]txn.Position
 // their state, or nil.
 func (c *cluster) bestCopy(g wire.GroupID) copied {
 	var best *hosted
-	for _, s := range c.groups[g] {
-		if s.engine == nil || !s.engine.State().Role.HasState {
+	for _, s := range running(c.groups[g]) {
+		if !s.engine.State().Role.HasState {
 			continue
 		}
 		if best == nil || s.engine.Participant().Applied() > best.engine.Participant().Applied() {
@@ -63,25 +63,19 @@ func (c *cluster) expectCopy(s *hosted) {
 
 // serves reports whether the lost group serves again.
 func (l *loss) serves() bool {
-	for _, s := range l.c.groups[l.group] {
-		if s.engine == nil {
-			continue
-		}
-		if now := s.engine.State(); now.Role.Serving && now.Epoch >= l.c.decided[l.group] {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(running(l.c.groups[l.group]), func(s *hosted) bool {
+		now := s.engine.State()
+		return now.Role.Serving && now.Epoch >= l.c.decided[l.group]
+	})
 }
 
 // judgeAfter checks the history of all groups since the lost group serves again. Each earlier write
 // may exist or be missing, because the loss may have removed a part of a transaction. A group
 // without a surviving copy must have none of the writes that were committed before the loss.
 func (l *loss) judgeAfter() error {
-	var final map[string]check.Value
-	l.clients[0].readAll(func(v map[string]check.Value) { final = v })
-	if !l.w.run(l.w.now.Add(healing), func() bool { return final != nil && !l.clients[0].busy }) {
-		return l.failed("no reply to the last read")
+	final, err := l.readFinal()
+	if err != nil {
+		return err
 	}
 	var after check.History
 	// A transaction with a vote from before the loss can still commit in the other groups, and
@@ -96,7 +90,7 @@ func (l *loss) judgeAfter() error {
 			continue
 		}
 		for _, op := range onlyWrites(t).Ops {
-			if wire.GroupID(l.c.topology.Map.Of([]byte(op.Key))) == l.group && t.Start <= int64(l.lossAt) {
+			if l.c.groupOf([]byte(op.Key)) == l.group && t.Start <= int64(l.lossAt) {
 				if t.End != check.Never { // an expiry has no end, and changes no account
 					lastTorn = max(lastTorn, t.End)
 				}
@@ -107,10 +101,9 @@ func (l *loss) judgeAfter() error {
 			after = append(after, check.Txn{Client: len(after) + len(l.clients), Start: t.Start, End: t.End, Outcome: check.Unknown, Ops: []check.Op{op}})
 		}
 	}
-	bank := check.Accounts{Balance: parseBalance}
-	for i := range l.plan().Accounts {
-		bank.Keys = append(bank.Keys, account(i))
-		bank.Total += balance(final[account(i)])
+	bank := check.Accounts{Keys: keysOf(l.plan().Accounts, account), Balance: parseBalance}
+	for _, key := range bank.Keys {
+		bank.Total += balance(final[key])
 	}
 	audits := slices.DeleteFunc(slices.Clone(after), func(t check.Txn) bool { return t.Start < lastTorn })
 	for name, v := range map[string]check.Verdict{

@@ -58,41 +58,39 @@ func (n *nemesis) inject() {
 	n.start()
 }
 
-func (n *nemesis) total() (sum int) {
-	for _, c := range n.count {
-		sum += c
+func (n *nemesis) total() int { return totalOf(n.count) }
+
+func totalOf(faults map[string]int) (sum int) {
+	for _, n := range faults {
+		sum += n
 	}
 	return sum
 }
 
 // crash kills a host.
 func (n *nemesis) crash() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
+	h := n.c.anyHost()
 	if h.down || !n.c.mayKill(h) {
 		return nil
 	}
-	n.kill(h)
-	return func() { n.restart(h) }
+	n.c.kill(h)
+	return func() { n.c.start(h) }
 }
-
-func (n *nemesis) kill(h *host) { n.c.kill(h) }
-
-func (n *nemesis) restart(h *host) { n.c.start(h) }
 
 // wipe kills a host and deletes its disks. It counts as crashed until its replicas have recovered.
 func (n *nemesis) wipe() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
-	if h.down || n.c.away() >= wire.MaxFailures(n.c.plan.Replicas) {
+	h := n.c.expendable()
+	if h == nil {
 		return nil
 	}
-	n.kill(h)
+	n.c.kill(h)
 	h.wipe()
-	return func() { n.restart(h) }
+	return func() { n.c.start(h) }
 }
 
 // pause stops a host as SIGSTOP does: its socket buffers fill up, and then it continues.
 func (n *nemesis) pause() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
+	h := n.c.anyHost()
 	if h.down || h.paused {
 		return nil
 	}
@@ -132,7 +130,7 @@ func (n *nemesis) lossBurst() func() {
 
 // clockJump changes a host's wall clock.
 func (n *nemesis) clockJump() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
+	h := n.c.anyHost()
 	by := int64(n.c.w.between(-2*wire.Second, 2*wire.Second))
 	h.clock.skew, h.clock.setBack = h.clock.skew+by, max(0, h.clock.setBack-by)
 	return func() {}
@@ -147,7 +145,7 @@ func (n *nemesis) heal() {
 		for _, s := range h.hosted {
 			s.journal.hangs = false
 		}
-		n.restart(h)
+		n.c.start(h)
 		n.resume(h)
 	}
 }

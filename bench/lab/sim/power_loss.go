@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"math/rand"
 	"slices"
@@ -164,7 +163,7 @@ func (p *powerLoss) work(d wire.Duration) {
 
 // some reports whether a replica has a status.
 func (p *powerLoss) some(status paxos.Status) bool {
-	return slices.ContainsFunc(slices.Concat(p.c.groups...), func(s *hosted) bool { return s.engine != nil && s.seen.Status == status })
+	return slices.ContainsFunc(running(p.c.groups...), func(s *hosted) bool { return s.seen.Status == status })
 }
 
 // serves reports whether each group has a leader that serves, and a majority with its state.
@@ -195,8 +194,8 @@ func (p *powerLoss) end() error {
 	if err := p.ledger.settle(); err != nil {
 		return err
 	}
-	if what := p.c.contradictions(); what != "" {
-		return errors.New(what)
+	if err := p.c.contradictions(); err != nil {
+		return err
 	}
 	if err := p.judge(); err != nil {
 		return err
@@ -222,11 +221,4 @@ func (p *powerLoss) judgeGroups() error {
 		p.c.situations[powerPartial] += cold
 	}
 	return nil
-}
-
-func (p *powerLoss) failed(what string) error {
-	if p.w.failed != nil {
-		return p.w.failed
-	}
-	return errors.New(what)
 }

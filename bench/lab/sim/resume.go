@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/bpf/model"
 	"github.com/anodekv/anode/shard/replica"
@@ -30,11 +31,9 @@ const (
 
 // countKernels reads the counters of the kernel programs at the end of a run.
 func (c *cluster) countKernels() {
-	for _, group := range c.groups {
-		for _, s := range group {
-			if s.offload != nil {
-				s.countKernel()
-			}
+	for _, s := range running(c.groups...) {
+		if s.offload != nil {
+			s.countKernel()
 		}
 	}
 }
@@ -76,10 +75,7 @@ func (s *simulation) goOn() error {
 	worked := s.w.run(s.w.now.Add(healing), func() bool { return s.report.Operations() >= target })
 	s.stopping = true
 	if !s.w.run(s.w.now.Add(healing), s.quiet) || !worked {
-		if s.w.failed != nil {
-			return s.w.failed
-		}
-		return fmt.Errorf("the cluster does not serve after all faults are repaired: %s", s.unrest())
+		return s.failed("the cluster does not serve after all faults are repaired: " + s.unrest())
 	}
 	did := offloadWorkOf(s.c.groups)
 	did.minus(before)
@@ -96,15 +92,13 @@ type offloadWork struct{ stored, other, counted, broadcast, unicast float64 }
 func (w *offloadWork) entries() float64 { return w.stored + w.other }
 
 func offloadWorkOf(groups [][]*hosted) (w offloadWork) {
-	for _, group := range groups {
-		for _, s := range group {
-			f := s.replica.Offload()
-			w.stored += float64(f.Offloaded)
-			w.other += float64(f.Claimed + f.Plain)
-			w.counted += float64(f.Counted)
-			w.broadcast += float64(f.Broadcasts)
-			w.unicast += float64(f.Unicasts)
-		}
+	for _, s := range slices.Concat(groups...) {
+		f := s.replica.Offload()
+		w.stored += float64(f.Offloaded)
+		w.other += float64(f.Claimed + f.Plain)
+		w.counted += float64(f.Counted)
+		w.broadcast += float64(f.Broadcasts)
+		w.unicast += float64(f.Unicasts)
 	}
 	return w
 }

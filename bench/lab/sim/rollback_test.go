@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 
@@ -104,8 +103,8 @@ func (p *blackout) play() error {
 	if !p.w.run(p.w.now.Add(healing), p.quiet) {
 		return p.failed("no rest: " + p.unrest())
 	}
-	if what := p.c.contradictions(); what != "" {
-		return fmt.Errorf("%s", what)
+	if err := p.c.contradictions(); err != nil {
+		return err
 	}
 	p.countRollbacks()
 	p.forgive()
@@ -143,13 +142,6 @@ func (p *blackout) forming() bool {
 		}
 	}
 	return false
-}
-
-func (p *blackout) failed(what string) error {
-	if p.w.failed != nil {
-		return p.w.failed
-	}
-	return fmt.Errorf("%s", what)
 }
 
 // separate cuts all hosts off from each other, but not from the clients, for longer than a power

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand"
@@ -158,12 +160,29 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	return s
 }
 
-func (s *simulation) play() error {
+// startLoad starts the watcher, the clients and the faults.
+func (s *simulation) startLoad() {
 	s.startWatcher()
 	for _, c := range s.clients {
 		s.w.after(s.w.between(0, 20*wire.Millisecond), c.next)
 	}
 	s.nemesis.start()
+}
+
+// repair ends the faults and the load, and reports whether the cluster converges.
+func (s *simulation) repair() bool {
+	s.nemesis.heal()
+	s.c.calmKernels()
+	s.healed, s.stopping = true, true
+	s.c.expectNonePrepared()
+	return s.w.run(s.w.now.Add(healing), s.quiet)
+}
+
+// failed returns the error for something that has not happened, unless a failure has ended the run.
+func (s *simulation) failed(what string) error { return cmp.Or(s.w.failed, errors.New(what)) }
+
+func (s *simulation) play() error {
+	s.startLoad()
 	// Overlapping faults can keep a cluster without a quorum nearly all the time. A run that still
 	// lacks operations after three times its planned length gets one fault at a time.
 	s.w.after(3*s.plan().Faults, func() { s.nemesis.gap = longestFault })
@@ -174,11 +193,7 @@ func (s *simulation) play() error {
 	if !met && s.w.failed == nil {
 		return fmt.Errorf("too few events: %d operations and %d faults in %d s", s.report.Operations(), s.nemesis.total(), s.w.now/wire.Time(wire.Second))
 	}
-	s.nemesis.heal()
-	s.c.calmKernels()
-	s.healed, s.stopping = true, true
-	s.c.expectNonePrepared()
-	if !s.w.run(s.w.now.Add(healing), s.quiet) && s.w.failed == nil {
+	if !s.repair() && s.w.failed == nil {
 		return fmt.Errorf("the cluster has not converged %d s after all faults were repaired: %s", healing/wire.Second, s.unrest())
 	}
 	if s.w.failed != nil {
@@ -187,8 +202,8 @@ func (s *simulation) play() error {
 	if err := s.goOn(); err != nil {
 		return err
 	}
-	if what := s.c.contradictions(); what != "" {
-		return fmt.Errorf("%s", what)
+	if err := s.c.contradictions(); err != nil {
+		return err
 	}
 	return s.judge()
 }
@@ -222,13 +237,13 @@ func (s *simulation) unrest() string {
 	return ""
 }
 
-// held returns the final values of all lists, including unused ones.
-func (s *simulation) held(final map[string]check.Value) map[string]check.Value {
-	all := map[string]check.Value{}
-	for i := range s.plan().Lists {
-		all[list(i)] = final[list(i)]
+// readFinal reads all keys of a cluster at rest.
+func (s *simulation) readFinal() (final map[string]check.Value, err error) {
+	s.clients[0].readAll(func(v map[string]check.Value) { final = v })
+	if !s.w.run(s.w.now.Add(healing), func() bool { return final != nil && !s.clients[0].busy }) {
+		return nil, s.failed("no reply to the last read")
 	}
-	return all
+	return final, nil
 }
 
 // judge reads all keys and checks the history.
@@ -236,22 +251,18 @@ func (s *simulation) judge() error {
 	if err := s.judgeExpiry(); err != nil {
 		return err
 	}
-	var final map[string]check.Value
-	s.clients[0].readAll(func(v map[string]check.Value) { final = v })
-	if !s.w.run(s.w.now.Add(healing), func() bool { return final != nil && !s.clients[0].busy }) {
-		if s.w.failed != nil {
-			return s.w.failed
-		}
-		return fmt.Errorf("no reply to the last read")
+	final, err := s.readFinal()
+	if err != nil {
+		return err
 	}
-	keys := make([]string, s.plan().Accounts)
-	for i := range keys {
-		keys[i] = account(i)
+	keys, lists := keysOf(s.plan().Accounts, account), map[string]check.Value{}
+	for _, key := range keysOf(s.plan().Lists, list) { // including unused ones
+		lists[key] = final[key]
 	}
 	verdicts := map[string]check.Verdict{
 		"registers":    check.Registers(s.history),
 		"transactions": check.Transactions(s.history),
-		"lists":        check.ExactlyOnce(s.history, s.held(final)),
+		"lists":        check.ExactlyOnce(s.history, lists),
 		"bank":         check.Bank(s.history, check.Accounts{Keys: keys, Total: int64(s.plan().Accounts) * opening, Balance: parseBalance}),
 	}
 	for i := range counters {

@@ -79,10 +79,7 @@ func (s *Shrunk) simpler() (cuts []Cut) {
 }
 
 func (s *Shrunk) calmer() (cuts []Cut) {
-	total := 0
-	for _, n := range s.Report.Faults {
-		total += n
-	}
+	total := totalOf(s.Report.Faults)
 	for _, n := range []int{1, total / 2, total - 1} {
 		if n > 0 && n < total {
 			c := s.Cut

@@ -72,10 +72,7 @@ func (c *client) recall() {
 
 // recallAccounts reads all accounts at a past time.
 func (c *client) recallAccounts(at txn.Timestamp) {
-	keys := make([][]byte, c.s.plan().Accounts)
-	for i := range keys {
-		keys[i] = []byte(account(i))
-	}
+	keys := bytesOf(keysOf(c.s.plan().Accounts, account))
 	c.readPast(at, keys, func(values []txn.Value) {
 		m, sum, all := &c.s.memory, int64(0), strings.Builder{}
 		for _, v := range values {
@@ -103,10 +100,6 @@ func (c *client) recallAccounts(at txn.Timestamp) {
 func (c *client) recallNow() {
 	c.busy = true
 	before := c.s.memory.newest
-	groups := make([]wire.GroupID, c.s.plan().Groups)
-	for g := range groups {
-		groups[g] = wire.GroupID(g)
-	}
 	c.coord.Moment(c.now(), c.await(func(done coordinator.Completion) {
 		switch {
 		case done.Result != coordinator.ResultCommitted:
@@ -120,7 +113,7 @@ func (c *client) recallNow() {
 			c.s.c.situations[pastMoment]++
 			c.recallAccounts(done.Time)
 		}
-	}), groups)
+	}), c.s.c.groupIDs())
 	c.plan()
 }
 
@@ -145,12 +138,10 @@ func (c *client) recallOwn() {
 func (c *client) readPast(at txn.Timestamp, keys [][]byte, then func([]txn.Value)) {
 	c.busy = true
 	token := c.await(func(done coordinator.Completion) {
-		if done.Result == coordinator.ResultValues {
-			if !c.s.memory.void {
-				then(done.Values)
-			}
-		} else {
+		if done.Result != coordinator.ResultValues {
 			c.missed(&done)
+		} else if !c.s.memory.void {
+			then(done.Values)
 		}
 		c.done()
 	})
@@ -180,10 +171,7 @@ func (c *client) recallMembers(at txn.Timestamp) {
 		if len(found) > maxMembers {
 			c.s.w.fail("client %d: %d members at %d", c.id, len(found), at)
 		}
-		keys := make([][]byte, candidates)
-		for i := range keys {
-			keys[i] = []byte(member(i))
-		}
+		keys := bytesOf(keysOf(candidates, member))
 		c.readPast(at, keys, func(values []txn.Value) {
 			for i, v := range values {
 				if data, in := found[member(i)]; in != v.Found || data != string(v.Value) {

@@ -51,18 +51,13 @@ func (n *nemesis) draw(r *rand.Rand) {
 
 // disturbs reports whether the mix has faults other than clock jumps, which alone have no effect.
 func (n *nemesis) disturbs() bool {
-	for _, f := range n.mix {
-		if f.name != "clock jump" && f.name != "boot clock leap" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.mix, func(f fault) bool { return f.name != "clock jump" && f.name != "boot clock leap" })
 }
 
 // stall pauses a host and cuts it off from the other servers, but not from the clients. When it
 // continues, it finds only requests of clients, and no message that shows how long it was paused.
 func (n *nemesis) stall() func() {
-	h := n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))]
+	h := n.c.anyHost()
 	if h.down || h.paused {
 		return nil
 	}
@@ -81,7 +76,7 @@ func (n *nemesis) leap() func() {
 	d := n.c.w.between(wire.Millisecond, 2*wire.Second)
 	n.c.expiries.leaps += d
 	if n.c.plan.Lease == 0 {
-		n.c.hosts[n.c.w.rand.Intn(len(n.c.hosts))].clock.offset += d
+		n.c.anyHost().clock.offset += d
 		return func() {}
 	}
 	for _, h := range n.c.hosts {

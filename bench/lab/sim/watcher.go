@@ -58,19 +58,12 @@ func (s *simulation) startWatcher() {
 	w := &watcher{client: newClient(s, s.plan().Clients+1), keys: map[string]string{}, seen: map[txn.Stamp]int{}, acknowledged: map[txn.Stamp]int{}}
 	w.tickEvery = 10 * wire.Millisecond
 	var shards []watch.Shard
-	for _, g := range w.groups() {
+	for _, g := range w.s.c.groupIDs() {
 		shards = append(shards, watch.Shard{Group: g, Known: true})
 	}
 	s.watcher = w
 	w.watchAfter(txn.EndOf(0), shards)
 	w.later(w.round)
-}
-
-func (w *watcher) groups() (all []wire.GroupID) {
-	for g := range w.s.plan().Groups {
-		all = append(all, wire.GroupID(g))
-	}
-	return all
 }
 
 func (w *watcher) watchAfter(stamp txn.Stamp, shards []watch.Shard) {
@@ -103,7 +96,7 @@ func (w *watcher) round() {
 }
 
 func (w *watcher) moment(then func(coordinator.Completion)) {
-	w.coord.Moment(w.now(), w.await(then), w.groups())
+	w.coord.Moment(w.now(), w.await(then), w.s.c.groupIDs())
 	w.plan()
 }
 
@@ -116,7 +109,7 @@ func (w *watcher) readSnapshot() {
 			return
 		}
 		var pages []coordinator.Page
-		for _, g := range w.groups() {
+		for _, g := range w.s.c.groupIDs() {
 			pages = append(pages, coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Time: moment.Time}})
 		}
 		clear(w.keys)
@@ -162,10 +155,7 @@ func (w *watcher) replay() {
 // compare compares a change with the store of a replica that has the versions of its time.
 func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 	at := c.Stamp.Time
-	for _, s := range w.s.c.groups[of.Group] {
-		if s.engine == nil {
-			continue
-		}
+	for _, s := range running(w.s.c.groups[of.Group]) {
 		state := s.engine.Participant()
 		if state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at {
 			continue

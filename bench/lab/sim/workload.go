@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/shard"
 )
 
 // Numbers of keys that do not depend on the plan. They are small so that transactions conflict.
@@ -21,6 +20,21 @@ func register(i int) string { return "r" + strconv.Itoa(i) }
 func list(i int) string     { return "l" + strconv.Itoa(i) }
 func account(i int) string  { return "a" + strconv.Itoa(i) }
 func counter(i int) string  { return "n" + strconv.Itoa(i) }
+
+// keysOf returns the first n keys of a kind.
+func keysOf(n int, key func(int) string) (keys []string) {
+	for i := range n {
+		keys = append(keys, key(i))
+	}
+	return keys
+}
+
+func bytesOf(keys []string) (raw [][]byte) {
+	for _, key := range keys {
+		raw = append(raw, []byte(key))
+	}
+	return raw
+}
 
 // next starts the client's next transaction.
 func (c *client) next() {
@@ -102,13 +116,7 @@ func parseBalance(v check.Value) (int64, error) {
 }
 
 // audit reads all accounts in one read-only transaction.
-func (c *client) audit() {
-	keys := make([]string, c.s.plan().Accounts)
-	for i := range keys {
-		keys[i] = account(i)
-	}
-	c.view(keys...)
-}
+func (c *client) audit() { c.view(keysOf(c.s.plan().Accounts, account)...) }
 
 // Situations of read-only transactions.
 const (
@@ -133,8 +141,8 @@ func (c *client) view(keys ...string) {
 }
 
 func (c *client) sameShard(keys []string) bool {
-	m := shard.NewMap(uint32(c.s.plan().Groups))
-	return !slices.ContainsFunc(keys, func(key string) bool { return m.Of([]byte(key)) != m.Of([]byte(keys[0])) })
+	g := c.s.c.groupOf([]byte(keys[0]))
+	return !slices.ContainsFunc(keys, func(key string) bool { return c.s.c.groupOf([]byte(key)) != g })
 }
 
 // appendLists appends a token to one or two lists.
@@ -186,10 +194,7 @@ func (c *client) increment() {
 	key := counter(c.s.w.rand.Intn(counters))
 	a := c.begin()
 	a.read(false, func() {
-		n := int64(0)
-		if v := a.value[key]; v.Present {
-			n, _ = strconv.ParseInt(v.Data, 10, 64)
-		}
+		n, _ := check.Decimal(a.value[key])
 		a.put(key, strconv.FormatInt(n+1, 10))
 		a.commit()
 	}, key)
@@ -197,17 +202,9 @@ func (c *client) increment() {
 
 // readAll reads every key of the workload with linearizable reads.
 func (c *client) readAll(then func(map[string]check.Value)) {
-	var keys []string
 	p := c.s.plan()
-	for _, group := range []struct {
-		n   int
-		key func(int) string
-	}{{p.Registers, register}, {p.Lists, list}, {p.Accounts, account}, {counters, counter}} {
-		for i := range group.n {
-			keys = append(keys, group.key(i))
-		}
-	}
-	keys = append(keys, sums...)
+	keys := slices.Concat(keysOf(p.Registers, register), keysOf(p.Lists, list), keysOf(p.Accounts, account),
+		keysOf(counters, counter), sums)
 	a := c.begin()
 	a.read(true, func() {
 		values := a.value
