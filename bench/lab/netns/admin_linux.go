@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -131,10 +132,8 @@ func (l *Lab) AwaitNode(ctx context.Context, i int) error {
 		if !n.Process.runs() {
 			return fmt.Errorf("%w: %s has ended: %s", ErrStopped, n.Name, l.lastWords(n.Name))
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("node %s does not serve: %w (%v); its last words: %s", n.Name, ctx.Err(), err, l.lastWords(n.Name))
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

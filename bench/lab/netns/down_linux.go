@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -94,11 +95,7 @@ func stop(ctx context.Context, all []Process) error {
 // gone waits until all processes have ended.
 func gone(ctx context.Context, all []Process, limit time.Duration) bool {
 	for until := time.Now().Add(limit); time.Now().Before(until) && ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
-		left := false
-		for _, p := range all {
-			left = left || p.runs()
-		}
-		if !left {
+		if !slices.ContainsFunc(all, func(p Process) bool { return p.runs() }) {
 			return true
 		}
 	}

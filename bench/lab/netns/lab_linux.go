@@ -245,9 +245,7 @@ func (l *Lab) ClientKey() ([]byte, error) {
 
 func (l *Lab) writeKeys() error {
 	var k [32]byte
-	if _, err := rand.Read(k[:]); err != nil {
-		return err
-	}
+	_, _ = rand.Read(k[:]) // never fails
 	client := fmt.Sprintf("client: %x\n", k[:16])
 	if err := os.WriteFile(l.KeyFile(), []byte(client), 0o600); err != nil {
 		return err
@@ -256,13 +254,8 @@ func (l *Lab) writeKeys() error {
 }
 
 // plainEnviron returns the environment without variables that configure nodes.
-func plainEnviron() (env []string) {
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "ANODE_") {
-			env = append(env, v)
-		}
-	}
-	return env
+func plainEnviron() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ANODE_") })
 }
 
 // Command returns a command that runs in the clients' namespace, with the cluster's address and key

@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,18 +41,14 @@ func HeldBy(pid int) ([]KernelObject, error) {
 	}
 	found := map[KernelObject]bool{}
 	for _, name := range files {
-		f, err := os.Open(name)
-		if err != nil {
-			continue // closed in the meantime
-		}
-		for lines := bufio.NewScanner(f); lines.Scan(); {
-			field, value, _ := strings.Cut(lines.Text(), ":")
+		info, _ := os.ReadFile(name) // it may be closed in the meantime
+		for line := range strings.Lines(string(info)) {
+			field, value, _ := strings.Cut(line, ":")
 			n, err := strconv.ParseUint(strings.TrimSpace(value), 10, 32)
 			if sort, ok := strings.CutSuffix(field, "_id"); ok && err == nil && slices.Contains([]string{"prog", "map", "link"}, sort) {
 				found[KernelObject{sort, uint32(n)}] = true
 			}
 		}
-		_ = f.Close() // opened for reading
 	}
 	return slices.Collect(maps.Keys(found)), nil
 }

@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -35,14 +34,9 @@ type hierarchy struct {
 
 // hierarchies parses a mountinfo file.
 func hierarchies(mountinfo string) (all []hierarchy, err error) {
-	f, err := os.Open(mountinfo)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		mount, system, _ := strings.Cut(lines.Text(), " - ")
+	b, err := os.ReadFile(mountinfo)
+	for line := range strings.Lines(string(b)) {
+		mount, system, _ := strings.Cut(line, " - ")
 		m, s := strings.Fields(mount), strings.Fields(system)
 		switch {
 		case len(m) < 5 || len(s) < 3:
@@ -52,7 +46,7 @@ func hierarchies(mountinfo string) (all []hierarchy, err error) {
 			all = append(all, hierarchy{2, m[4], m[3]})
 		}
 	}
-	return all, lines.Err()
+	return all, err
 }
 
 // limits finds the hierarchy with the cpu controller. In version 2 it enables the controller for

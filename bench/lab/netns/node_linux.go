@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -33,18 +32,12 @@ func (l *Lab) dataDir(node string) string {
 }
 
 // copyProgram copies the binary for restarts.
-func (l *Lab) copyProgram() (err error) {
-	from, err := os.Open(l.state.Config.Program)
+func (l *Lab) copyProgram() error {
+	b, err := os.ReadFile(l.state.Config.Program)
 	if err != nil {
 		return err
 	}
-	defer from.Close()
-	to, err := os.OpenFile(l.Program(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Close())
+	return os.WriteFile(l.Program(), b, 0o700) // #nosec G306: it is a program
 }
 
 func (l *Lab) writeConfig(i int) error {

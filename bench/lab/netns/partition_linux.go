@@ -38,12 +38,7 @@ func (l *Lab) Split(ctx context.Context, a, b []string) error {
 
 // CutOff cuts a member off from all others, including the clients.
 func (l *Lab) CutOff(ctx context.Context, member string) error {
-	var others []string
-	for _, m := range l.members() {
-		if m != member {
-			others = append(others, m)
-		}
-	}
+	others := slices.DeleteFunc(l.members(), func(m string) bool { return m == member })
 	return l.Split(ctx, []string{member}, others)
 }
 

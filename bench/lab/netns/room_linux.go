@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"container/heap"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,15 +32,14 @@ const (
 // hold packets. So the programs redirect them to a tap interface, and this process writes them back
 // when they are due.
 type room struct {
-	file         *os.File
-	index        uint32
-	done         sync.WaitGroup
-	wake, closed chan struct{}
+	file    *os.File
+	index   uint32
+	reading sync.WaitGroup
+	held    atomic.Int32 // packets that wait
 
 	mu    sync.Mutex
 	rand  *rand.Rand
 	waits []span
-	held  held
 }
 
 // openRoom creates the interface in the namespace of this thread. It disappears when its file is
@@ -50,10 +49,8 @@ func openRoom(seed uint64) (*room, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &room{file: file, index: uint32(index), rand: rand.New(rand.NewPCG(seed, 1)),
-		wake: make(chan struct{}, 1), closed: make(chan struct{})}
-	r.done.Go(r.read)
-	r.done.Go(r.write)
+	r := &room{file: file, index: uint32(index), rand: rand.New(rand.NewPCG(seed, 1))}
+	r.reading.Go(r.read)
 	return r, nil
 }
 
@@ -91,9 +88,8 @@ func makeTap(fd int, name string) (index int, err error) {
 }
 
 func (r *room) close() error {
-	close(r.closed)
 	err := r.file.Close()
-	r.done.Wait()
+	r.reading.Wait()
 	return err
 }
 
@@ -118,77 +114,18 @@ func (r *room) read() {
 	}
 }
 
+// take writes a packet back when it is due.
 func (r *room) take(packet []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	due := time.Now()
-	if wait := int(binary.BigEndian.Uint16(packet[tagAt:]) >> 6 & 63); wait < len(r.waits) && len(r.held) < maxHeld {
+	var delay time.Duration
+	if wait := int(binary.BigEndian.Uint16(packet[tagAt:]) >> 6 & 63); wait < len(r.waits) && r.held.Load() < maxHeld {
 		s := r.waits[wait]
-		due = due.Add(s.min + time.Duration(r.rand.Int64N(int64(s.max-s.min)+1)))
+		delay = s.min + time.Duration(r.rand.Int64N(int64(s.max-s.min)+1))
 	}
-	heap.Push(&r.held, late{due, packet})
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
-
-// write sends packets when they are due.
-func (r *room) write() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		packet, wait := r.next()
-		if packet != nil {
-			if _, err := r.file.Write(packet); errors.Is(err, os.ErrClosed) {
-				return
-			}
-			continue
-		}
-		timer.Reset(wait)
-		select {
-		case <-timer.C:
-		case <-r.wake:
-		case <-r.closed:
-			return
-		}
-	}
-}
-
-// next returns a packet that is due, or the time until there is one.
-func (r *room) next() ([]byte, time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.held) == 0 {
-		return nil, maxWait
-	}
-	if wait := time.Until(r.held[0].due); wait > 0 {
-		return nil, wait
-	}
-	return heap.Pop(&r.held).(late).packet, 0
-}
-
-// late is a delayed packet.
-type late struct {
-	due    time.Time
-	packet []byte
-}
-
-// held is a heap of delayed packets.
-type held []late
-
-func (h held) Len() int           { return len(h) }
-func (h held) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
-func (h held) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-
-// Push implements [heap.Interface].
-func (h *held) Push(x any) { *h = append(*h, x.(late)) }
-
-// Pop implements [heap.Interface].
-func (h *held) Pop() any {
-	last := len(*h) - 1
-	x := (*h)[last]
-	(*h)[last] = late{}
-	*h = (*h)[:last]
-	return x
+	r.held.Add(1)
+	time.AfterFunc(delay, func() {
+		r.held.Add(-1)
+		_, _ = r.file.Write(packet) // a closed room loses it
+	})
 }
