@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"sync"
 	"time"
 
@@ -82,14 +83,12 @@ type clients struct {
 	dir   string
 	spec  history.LoadSpec
 
-	mu       sync.Mutex
-	began    time.Time
-	steady   *process
-	killable []*process
-	started  int
-	killed   int
-	failures []string
-	stopped  bool
+	mu      sync.Mutex
+	began   time.Time
+	running []*process // the first one is never killed; empty after the round
+	started int
+	killed  int
+	failed  error
 }
 
 // process is a client process.
@@ -115,10 +114,10 @@ func clusterOf(l *netns.Lab) (history.Cluster, error) {
 const killableWorkers = 3
 
 // start starts the processes.
-func (c *clients) start(ctx context.Context) (err error) {
+func (c *clients) start(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.steady, err = c.launch(ctx, c.spec, false); err != nil {
+	if err := c.launch(ctx, c.spec, false); err != nil {
 		return err
 	}
 	return c.addKillable(ctx)
@@ -127,17 +126,17 @@ func (c *clients) start(ctx context.Context) (err error) {
 func (c *clients) addKillable(ctx context.Context) error {
 	spec := c.spec
 	spec.Workers, spec.Connections, spec.Crashing, spec.YCSB = killableWorkers, 1, 0, 0
-	p, err := c.launch(ctx, spec, true)
-	if err == nil {
-		c.killable = append(c.killable, p)
-	}
-	return err
+	return c.launch(ctx, spec, true)
 }
 
-func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe bool) (*process, error) {
+func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe bool) error {
 	c.started++
 	spec.Process, spec.Seed = c.started, c.plan.LoadSeed(c.round.Number, c.started)
-	return launch(ctx, c.lab, c.self, task{Load: &loadTask{spec, c.dir, crashSafe}})
+	p, err := launch(ctx, c.lab, c.self, task{Load: &loadTask{spec, c.dir, crashSafe}})
+	if p != nil {
+		c.running = append(c.running, p)
+	}
+	return err
 }
 
 // launch starts a client process in the clients' namespace. The process ends with its input. A
@@ -174,51 +173,35 @@ func (p *process) kill() {
 func (c *clients) killOne() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stopped || len(c.killable) == 0 {
+	if len(c.running) < 2 {
 		return
 	}
-	victim := c.killable[0]
-	c.killable = c.killable[1:]
-	victim.kill()
+	c.running[1].kill()
+	c.running = c.running[:1]
 	c.killed++
-	if err := c.addKillable(context.Background()); err != nil {
-		c.failures = append(c.failures, err.Error())
-	}
+	c.failed = errors.Join(c.failed, c.addKillable(context.Background()))
 }
 
 // stop ends all processes and adds up their tallies.
 func (c *clients) stop() (t history.Tally, lasted time.Duration, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stopped = true
 	lasted = time.Since(c.began)
-	for _, p := range append(c.killable, c.steady) {
-		if p == nil {
-			continue
-		}
+	for _, p := range slices.Backward(c.running) {
 		var some history.Tally
-		if e := p.finish(&some); e != nil {
-			err = errors.Join(err, e)
-		}
+		err = errors.Join(err, p.finish(&some))
 		t.Add(some)
 	}
-	for _, f := range c.failures {
-		err = errors.Join(err, errors.New(f))
-	}
-	return t, lasted, err
+	c.running = nil
+	return t, lasted, errors.Join(err, c.failed)
 }
 
 // abandon kills the processes if stop was not called.
 func (c *clients) abandon() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stopped {
-		return
+	for _, p := range c.running {
+		p.kill()
 	}
-	c.stopped = true
-	for _, p := range append(c.killable, c.steady) {
-		if p != nil {
-			p.kill()
-		}
-	}
+	c.running = nil
 }

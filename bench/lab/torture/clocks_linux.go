@@ -1,9 +1,7 @@
 package torture
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -69,13 +67,5 @@ func (c *clocks) change(l *netns.Lab, node int, by func(*clockError)) error {
 	e.Wall, e.Boot = e.Wall+past*e.WallDrift/1_000_000, e.Boot+past*e.BootDrift/1_000_000
 	e.Since = ts.Nano()
 	by(e)
-	b, err := json.Marshal(e)
-	if err != nil {
-		return err
-	}
-	path := filepath.Join(c.dir, fmt.Sprint(process.PID))
-	if err := os.WriteFile(path+".new", b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return writeWhole(filepath.Join(c.dir, fmt.Sprint(process.PID)), string(encode(e)))
 }

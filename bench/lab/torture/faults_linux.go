@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -46,7 +47,7 @@ func (n *nemesis) oneByOne(ctx context.Context, kind Kind, s Fault, nodes []int)
 		}
 		done = true
 		for until := time.Now().Add(5 * time.Second); n.isRecovering(node) && time.Now().Before(until) && ctx.Err() == nil; {
-			pause(ctx, 10*time.Millisecond)
+			wait.Sleep(ctx, 10*time.Millisecond)
 		}
 	}
 	return done, nil
@@ -55,7 +56,7 @@ func (n *nemesis) oneByOne(ctx context.Context, kind Kind, s Fault, nodes []int)
 // killAll kills all nodes at once, perhaps with a power cut, and restarts them.
 func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 	for _, node := range n.all() {
-		for until := time.Now().Add(claimTime); !n.claim(node, KillAll); pause(ctx, time.Millisecond) {
+		for until := time.Now().Add(claimTime); !n.claim(node, KillAll); wait.Sleep(ctx, time.Millisecond) {
 			if time.Now().After(until) || ctx.Err() != nil {
 				return false, nil
 			}
@@ -77,7 +78,7 @@ func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 	if err := killed.Wait(); err != nil {
 		return true, err
 	}
-	pause(ctx, s.For/4)
+	wait.Sleep(ctx, s.For/4)
 	for _, node := range n.all() {
 		if s.Kind == PowerCut {
 			if err := restorePower(n.lab.DataDir(node)); err != nil {
@@ -126,7 +127,7 @@ func (n *nemesis) pause(ctx context.Context, node int, d time.Duration) error {
 	if err := n.lab.Pause(node); err != nil {
 		return err
 	}
-	pause(ctx, d)
+	wait.Sleep(ctx, d)
 	return n.lab.Resume(node)
 }
 
@@ -138,7 +139,7 @@ func (n *nemesis) slow(ctx context.Context, node int, s Fault) error {
 		if err := n.pause(ctx, node, slice-runs); err != nil {
 			return err
 		}
-		pause(ctx, runs)
+		wait.Sleep(ctx, runs)
 	}
 	return nil
 }
@@ -148,7 +149,7 @@ func (n *nemesis) throttle(ctx context.Context, node int, s Fault) error {
 	if err := n.lab.Throttle(node, netns.LeastShare+0.6*s.Degree); err != nil {
 		return err
 	}
-	pause(ctx, 2*s.For)
+	wait.Sleep(ctx, 2*s.For)
 	return n.lab.Unthrottle(node)
 }
 
@@ -156,7 +157,7 @@ func (n *nemesis) throttle(ctx context.Context, node int, s Fault) error {
 func (n *nemesis) offload(ctx context.Context, node int, s Fault) error {
 	ways := []string{"none", "ack", "broadcast", "quorum", "ack,quorum", "ack,broadcast", "broadcast,quorum"}
 	n.switchTo(ctx, node, ways[s.Part%len(ways)])
-	pause(ctx, s.For)
+	wait.Sleep(ctx, s.For)
 	n.switchTo(ctx, node, netns.All)
 	return nil
 }
@@ -184,23 +185,23 @@ func (n *nemesis) disconnect(ctx context.Context, node int, s Fault) (err error)
 	case Flap:
 		for until := time.Now().Add(s.For); time.Now().Before(until) && ctx.Err() == nil && err == nil; {
 			err = n.lab.Split(ctx, self, others)
-			pause(ctx, 20*time.Millisecond+time.Duration(s.Degree*float64(150*time.Millisecond)))
+			wait.Sleep(ctx, 20*time.Millisecond+time.Duration(s.Degree*float64(150*time.Millisecond)))
 			err = errors.Join(err, n.lab.Join(forever, self, others))
-			pause(ctx, 50*time.Millisecond)
+			wait.Sleep(ctx, 50*time.Millisecond)
 		}
 		return err
 	case NoUDP:
 		err = n.lab.BlockUDP(ctx, self[0])
-		pause(ctx, s.For)
+		wait.Sleep(ctx, s.For)
 		return errors.Join(err, n.lab.Unblock(forever, self[0]))
 	case NoTCP:
 		err = n.lab.BlockTCP(ctx, self[0])
-		pause(ctx, s.For)
+		wait.Sleep(ctx, s.For)
 		return errors.Join(err, n.lab.Unblock(forever, self[0]))
 	default:
 		return fmt.Errorf("unknown kind of fault")
 	}
-	pause(ctx, s.For)
+	wait.Sleep(ctx, s.For)
 	return errors.Join(err, n.lab.Join(forever, self, others))
 }
 
@@ -279,7 +280,7 @@ func (n *nemesis) disturbPackets(ctx context.Context, node int, s Fault) error {
 	if err := n.faults.Set(members, ways, kinds, f); err != nil {
 		return err
 	}
-	pause(ctx, 300*time.Millisecond+3*s.For)
+	wait.Sleep(ctx, 300*time.Millisecond+3*s.For)
 	return n.faults.Set(members, ways, kinds, netns.Fault{})
 }
 
@@ -334,8 +335,8 @@ func (n *nemesis) fill(ctx context.Context, s Fault, node int) (done bool, err e
 	}
 	self, others := []string{n.lab.Nodes()[leader].Name}, n.others(leader)
 	err = errors.Join(err, n.lab.Split(ctx, self, others))
-	pause(ctx, 500*time.Millisecond)
+	wait.Sleep(ctx, 500*time.Millisecond)
 	err = errors.Join(err, n.lab.Join(forever, self, others))
-	pause(ctx, s.For)
+	wait.Sleep(ctx, s.For)
 	return true, err
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
@@ -70,7 +71,7 @@ func TestFaults(t *testing.T) {
 		t.Fatalf("as root: %v", err)
 	}
 	n := observedLab(t)
-	if seen := n.watched(t, func(ctx context.Context) error { pause(ctx, time.Second); return nil }); len(seen) != 0 {
+	if seen := n.watched(t, func(ctx context.Context) error { wait.Sleep(ctx, time.Second); return nil }); len(seen) != 0 {
 		t.Fatalf("in peace is seen: %q", seen)
 	}
 	for _, k := range Kinds() {
@@ -145,7 +146,7 @@ func (s *observer) awaitRecovery(t *testing.T, after Kind) {
 	t.Helper()
 	deadline := time.Now().Add(recoverTime)
 	for i := range s.lab.Nodes() {
-		for ; s.isRecovering(i); pause(t.Context(), 10*time.Millisecond) {
+		for ; s.isRecovering(i); wait.Sleep(t.Context(), 10*time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatalf("%s: n%d is not ready again", after, i)
 			}
@@ -198,7 +199,7 @@ func (s *observer) watched(t *testing.T, do func(context.Context) error) []strin
 	var eyes sync.WaitGroup
 	for every, look := range map[time.Duration]func(){3 * time.Millisecond: s.lookAtProcess, 15 * time.Millisecond: s.lookAtNetwork, 40 * time.Millisecond: s.lookAtOffload} {
 		eyes.Go(func() {
-			for ; looking.Err() == nil; pause(looking, every) {
+			for ; looking.Err() == nil; wait.Sleep(looking, every) {
 				look()
 			}
 		})
@@ -206,7 +207,7 @@ func (s *observer) watched(t *testing.T, do func(context.Context) error) []strin
 	if err := do(t.Context()); err != nil {
 		t.Error(err)
 	}
-	pause(t.Context(), 200*time.Millisecond) // clocks are read now and then
+	wait.Sleep(t.Context(), 200*time.Millisecond) // clocks are read now and then
 	s.lookAtProcess()
 	stop()
 	eyes.Wait()

@@ -10,15 +10,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/bench/history"
-	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/offload"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/offload"
 )
 
 // settleTimeout bounds how long the cluster may take to elect a leader or to answer, while no fault
@@ -95,23 +97,6 @@ func (f *figures) with(ctx context.Context, do func(context.Context) error) (err
 	return do(ctx)
 }
 
-// views returns the sum of the views of all groups. It rises with each election.
-func (f *figures) views(ctx context.Context) (sum uint64) {
-	views := map[int]uint64{}
-	for _, s := range look(ctx, f.lab) {
-		if s == nil {
-			continue
-		}
-		for i := range s.Replicas {
-			views[int(s.Replicas[i].Shard)] = max(views[int(s.Replicas[i].Shard)], s.Replicas[i].View)
-		}
-	}
-	for _, v := range views {
-		sum += v
-	}
-	return sum
-}
-
 // ops measures the throughput of puts under a full load.
 func (f *figures) ops(ctx context.Context, d time.Duration) (float64, error) {
 	w, err := workload.New(workload.Config{Name: "put", Keys: 10_000, Seed: f.Seed})
@@ -131,11 +116,11 @@ func (f *figures) ops(ctx context.Context, d time.Duration) (float64, error) {
 }
 
 func (f *figures) throughput(ctx context.Context) (err error) {
-	before := f.views(ctx)
+	before := viewsOf(look(ctx, f.lab))
 	if f.out.Undisturbed, err = f.ops(ctx, f.Load); err != nil {
 		return err
 	}
-	f.out.FalseElections, f.out.LoadSeconds = f.views(ctx)-before, f.Load.Seconds()
+	f.out.FalseElections, f.out.LoadSeconds = viewsOf(look(ctx, f.lab))-before, f.Load.Seconds()
 	faults, err := f.lab.Faults(f.Seed)
 	if err != nil {
 		return err
@@ -168,8 +153,20 @@ func (f *figures) roll(ctx context.Context, until time.Time) error {
 		if err := f.lab.AwaitNode(ctx, i); err != nil {
 			return err
 		}
-		pause(ctx, 200*time.Millisecond)
+		wait.Sleep(ctx, 200*time.Millisecond)
 	}
+	return nil
+}
+
+// repeat measures a time n times, and stores the distribution.
+func repeat(n int, into *Spread, measure func(i int) (time.Duration, error)) (err error) {
+	all := make([]time.Duration, n)
+	for i := range all {
+		if all[i], err = measure(i); err != nil {
+			return err
+		}
+	}
+	*into = spreadOf(all)
 	return nil
 }
 
@@ -197,28 +194,24 @@ func (f *figures) leaderLoss(ctx context.Context) error {
 			}
 		}
 	})
-	var gaps []time.Duration
-	for range f.Losses {
-		pause(ctx, 300*time.Millisecond)
+	return repeat(f.Losses, &f.out.LeaderLoss, func(int) (time.Duration, error) {
+		wait.Sleep(ctx, 300*time.Millisecond)
 		leader, err := f.leader(ctx)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		longest.Store(0)
 		if err := f.lab.Kill(ctx, leader); err != nil {
-			return err
+			return 0, err
 		}
-		pause(ctx, 1500*time.Millisecond)
-		gaps = append(gaps, time.Duration(max(longest.Load(), history.Now()-last.Load())))
+		wait.Sleep(ctx, 1500*time.Millisecond)
+		gap := time.Duration(max(longest.Load(), history.Now()-last.Load()))
 		if err := f.lab.Start(leader); err != nil {
-			return err
+			return 0, err
 		}
-		if _, err := f.normal(ctx, leader); err != nil {
-			return err
-		}
-	}
-	f.out.LeaderLoss = spreadOf(gaps)
-	return nil
+		_, err = f.normal(ctx, leader)
+		return gap, err
+	})
 }
 
 // probe is the key that the measuring client writes.
@@ -226,7 +219,7 @@ const probe = "probe"
 
 // leader waits until the group of the probe has a leader.
 func (f *figures) leader(ctx context.Context) (int, error) {
-	for until := time.Now().Add(settleTimeout); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, 20*time.Millisecond) {
+	for until := time.Now().Add(settleTimeout); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 20*time.Millisecond) {
 		if leader := leaderOf(look(ctx, f.lab), int(f.db.ShardOf(probe))); leader >= 0 {
 			return leader, nil
 		}
@@ -238,17 +231,7 @@ func (f *figures) leader(ctx context.Context) (int, error) {
 // can write its keys.
 func (f *figures) orphans(ctx context.Context) error {
 	r := rand.New(rand.NewPCG(f.Seed, sourceLoad))
-	var all []time.Duration
-	for i := range f.Orphans {
-		keys := f.apart(i)
-		took, err := f.orphan(ctx, r, keys)
-		if err != nil {
-			return err
-		}
-		all = append(all, took)
-	}
-	f.out.Orphan = spreadOf(all)
-	return nil
+	return repeat(f.Orphans, &f.out.Orphan, func(i int) (time.Duration, error) { return f.orphan(ctx, r, f.apart(i)) })
 }
 
 // apart returns two keys on different shards.
@@ -284,7 +267,7 @@ func (f *figures) orphan(ctx context.Context, r *rand.Rand, keys []string) (time
 		if gone.Err() != nil {
 			return 0, errors.New("a client did not reach its commit")
 		}
-		pause(ctx, 100*time.Microsecond)
+		wait.Sleep(ctx, 100*time.Microsecond)
 	}
 	began := time.Now()
 	for _, key := range keys {
@@ -300,35 +283,28 @@ func (f *figures) restarts(ctx context.Context) error {
 	if err := f.fill(ctx); err != nil {
 		return err
 	}
-	var all []time.Duration
-	for i := range f.Restarts {
+	err := repeat(f.Restarts, &f.out.Restart, func(i int) (time.Duration, error) {
 		node := i % len(f.lab.Nodes())
 		if err := f.lab.Kill(ctx, node); err != nil {
-			return err
+			return 0, err
 		}
 		began := time.Now()
 		if err := f.lab.Start(node); err != nil {
-			return err
+			return 0, err
 		}
 		s, err := f.normal(ctx, node)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		all = append(all, time.Since(began))
 		if held := s.Replicas[0].Store.Keys + s.Replicas[1].Store.Keys; held < f.Keys {
-			return fmt.Errorf("%s has recovered with %d of %d keys", s.Node, held, f.Keys)
+			return 0, fmt.Errorf("%s has recovered with %d of %d keys", s.Node, held, f.Keys)
 		}
+		return time.Since(began), nil
+	})
+	if err != nil {
+		return err
 	}
-	f.out.Restart, all = spreadOf(all), nil
-	for range f.Restarts {
-		took, err := f.restartAll(ctx)
-		if err != nil {
-			return err
-		}
-		all = append(all, took)
-	}
-	f.out.RestartAll = spreadOf(all)
-	return nil
+	return repeat(f.Restarts, &f.out.RestartAll, func(int) (time.Duration, error) { return f.restartAll(ctx) })
 }
 
 // restartAll kills all nodes and starts them again, and measures when they answer.
@@ -359,7 +335,7 @@ func (f *figures) restartAll(ctx context.Context) (time.Duration, error) {
 
 // normal waits until all replicas of a node have recovered. Its offloads may still be off.
 func (f *figures) normal(ctx context.Context, node int) (*admin.NodeStatus, error) {
-	for until := time.Now().Add(recoverTime); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, 5*time.Millisecond) {
+	for until := time.Now().Add(recoverTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 5*time.Millisecond) {
 		if s, err := f.lab.Status(ctx, node); err == nil && s.Normal {
 			return s, nil
 		}
@@ -370,32 +346,17 @@ func (f *figures) normal(ctx context.Context, node int) (*admin.NodeStatus, erro
 // fill writes all keys in large transactions.
 func (f *figures) fill(ctx context.Context) error {
 	const each, writers = 200, 8
-	var next atomic.Int64
-	failed := make(chan error, writers)
-	for range writers {
-		go func() {
-			for {
-				from := int(next.Add(each)) - each
-				if from >= f.Keys {
-					failed <- nil
-					return
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(writers)
+	for from := 0; from < f.Keys; from += each {
+		all.Go(func() error {
+			return f.db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+				for i := from; i < min(from+each, f.Keys); i++ {
+					err = errors.Join(err, tx.Put(ctx, fmt.Sprintf("%016d", i), make([]byte, 100)))
 				}
-				err := f.db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
-					for i := from; i < min(from+each, f.Keys); i++ {
-						err = errors.Join(err, tx.Put(ctx, fmt.Sprintf("%016d", i), make([]byte, 100)))
-					}
-					return err
-				})
-				if err != nil {
-					failed <- err
-					return
-				}
-			}
-		}()
+				return err
+			})
+		})
 	}
-	var err error
-	for range writers {
-		err = errors.Join(err, <-failed)
-	}
-	return err
+	return all.Wait()
 }

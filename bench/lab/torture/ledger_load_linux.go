@@ -16,6 +16,7 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -95,7 +96,7 @@ func (t *ledgerTask) load(ctx context.Context) ([]entry, error) {
 	for i := range workers {
 		r := rand.New(rand.NewPCG(t.Seed, uint64(i)))
 		all.Go(func() (err error) {
-			for ; ctx.Err() == nil && err == nil; pause(ctx, time.Duration(r.Int64N(int64(2*t.Pause)))) {
+			for ; ctx.Err() == nil && err == nil; wait.Sleep(ctx, time.Duration(r.Int64N(int64(2*t.Pause)))) {
 				one, cancel := context.WithTimeout(context.WithoutCancel(ctx), ledgerTimeout)
 				if i < t.Workers {
 					err = l.transfer(one, r)

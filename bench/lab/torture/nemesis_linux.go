@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"maps"
 	"os"
 	"slices"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
@@ -137,13 +138,13 @@ func (n *nemesis) play(ctx context.Context, round *Round) {
 	began := time.Now()
 	var all sync.WaitGroup
 	for _, s := range round.Faults {
-		pause(ctx, time.Until(began.Add(s.At)))
+		wait.Sleep(ctx, time.Until(began.Add(s.At)))
 		if ctx.Err() != nil || len(n.failures()) > 0 {
 			break
 		}
 		all.Go(func() { n.inject(ctx, s) })
 	}
-	pause(ctx, time.Until(began.Add(round.Length)))
+	wait.Sleep(ctx, time.Until(began.Add(round.Length)))
 	all.Wait()
 }
 
@@ -242,17 +243,37 @@ func look(ctx context.Context, l *netns.Lab) []*admin.NodeStatus {
 	return all
 }
 
+// replicasOf yields the replicas of the nodes that have replied, each with the index of its node.
+func replicasOf(all []*admin.NodeStatus) iter.Seq2[int, *admin.ReplicaStatus] {
+	return func(yield func(int, *admin.ReplicaStatus) bool) {
+		for node, s := range all {
+			for i := 0; s != nil && i < len(s.Replicas); i++ {
+				if !yield(node, &s.Replicas[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// viewsOf returns the sum of the views of all groups. It rises with each election.
+func viewsOf(all []*admin.NodeStatus) (sum uint64) {
+	views := map[int]uint64{}
+	for _, r := range replicasOf(all) {
+		views[int(r.Shard)] = max(views[int(r.Shard)], r.View)
+	}
+	for _, v := range views {
+		sum += v
+	}
+	return sum
+}
+
 // leaderOf returns the node that leads a group in the highest view, or -1.
 func leaderOf(all []*admin.NodeStatus, group int) int {
 	leader, view := -1, uint64(0)
-	for i, s := range all {
-		if s == nil {
-			continue
-		}
-		for _, r := range s.Replicas {
-			if int(r.Shard) == group && r.Leads && (leader < 0 || r.View > view) {
-				leader, view = i, r.View
-			}
+	for node, r := range replicasOf(all) {
+		if int(r.Shard) == group && r.Leads && (leader < 0 || r.View > view) {
+			leader, view = node, r.View
 		}
 	}
 	return leader
@@ -263,7 +284,7 @@ func (n *nemesis) restart(ctx context.Context, s Fault, node int) error {
 	if err := n.end(ctx, s.Kind, node); err != nil {
 		return err
 	}
-	pause(ctx, s.For)
+	wait.Sleep(ctx, s.For)
 	return n.start(context.WithoutCancel(ctx), node)
 }
 
@@ -292,7 +313,7 @@ func (n *nemesis) start(ctx context.Context, node int) error {
 
 // await waits until a restarted node has recovered, and would find its state again.
 func (n *nemesis) await(ctx context.Context, node, losses int) {
-	for ; n.isRecovering(node) && n.lab.Runs(node); pause(ctx, 20*time.Millisecond) {
+	for ; n.isRecovering(node) && n.lab.Runs(node); wait.Sleep(ctx, 20*time.Millisecond) {
 		ask, cancel := context.WithTimeout(ctx, lookTime)
 		s, err := n.lab.Status(ask, node)
 		cancel()
@@ -325,16 +346,11 @@ func (n *nemesis) heal(ctx context.Context) error {
 		if err := n.clocks.mend(n.lab, i); err != nil {
 			return err
 		}
-		n.switchBack(ctx, i)
+		if n.plan.Way == KernelToggled {
+			n.switchTo(ctx, i, netns.All)
+		}
 	}
 	return nil
-}
-
-// switchBack restores a node's offloads.
-func (n *nemesis) switchBack(ctx context.Context, node int) {
-	if n.plan.Way == KernelToggled {
-		n.switchTo(ctx, node, netns.All)
-	}
 }
 
 // note records the kernel objects of a node's process. They must be gone when the process has
@@ -369,7 +385,7 @@ func (n *nemesis) leftovers() []string {
 
 // watch reports nodes that end unexpectedly, until the context ends.
 func (n *nemesis) watch(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, watchEvery) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, watchEvery) {
 		for i := range n.lab.Nodes() {
 			n.mu.Lock()
 			if !n.claimed[i] && !n.lab.Runs(i) {
@@ -383,22 +399,10 @@ func (n *nemesis) watch(ctx context.Context) {
 
 // tailOf returns the end of a file.
 func tailOf(path string) string {
-	f, err := os.Open(path)
+	const most = 4 << 10
+	b, err := os.ReadFile(path)
 	if err != nil {
 		return err.Error()
 	}
-	defer f.Close()
-	const most = 4 << 10
-	if info, err := f.Stat(); err == nil && info.Size() > most {
-		_, _ = f.Seek(-most, io.SeekEnd) // if it fails, the whole file is read
-	}
-	b, _ := io.ReadAll(f)
-	return string(b)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	return string(b[max(0, len(b)-most):])
 }

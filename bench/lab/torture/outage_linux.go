@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -64,15 +65,11 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 		o.awaitWrites(ctx)
 	}
 	l := &ledger{Cuts: o.cuts, Window: server.DefaultLossWindow}
-	if err := steady.finish(&l.Entries); err != nil {
-		o.fail(err.Error())
-	}
+	o.failOn(steady.finish(&l.Entries))
 	if o.report.Rounds++; ctx.Err() != nil || o.failed() {
 		return ctx.Err()
 	}
-	if err := o.judge(ctx, &round, l, load.Prefix+"/"); err != nil {
-		o.fail(err.Error())
-	}
+	o.failOn(o.judge(ctx, &round, l, load.Prefix+"/"))
 	return ctx.Err()
 }
 
@@ -100,7 +97,7 @@ func (o *outages) begin(ctx context.Context) (err error) {
 func (o *outages) awaitWrites(ctx context.Context) {
 	const writes = 20
 	first, why := map[[2]int]uint64{}, ""
-	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, 50*time.Millisecond) {
+	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		why = ""
 		for i, s := range look(ctx, o.lab) {
 			if s == nil || len(s.Replicas) < len(o.before[i].Replicas) {
@@ -137,7 +134,7 @@ func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask
 	if !outage.Hasty {
 		o.awaitWrites(ctx)
 	}
-	pause(ctx, outage.After)
+	wait.Sleep(ctx, outage.After)
 	o.say("power cut: %v", outage.Cuts)
 	began := time.Now()
 	var all errgroup.Group
@@ -152,7 +149,7 @@ func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask
 // cut takes the power from a node for some time.
 func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 	n := o.nemesis
-	pause(ctx, time.Until(began.Add(c.From)))
+	wait.Sleep(ctx, time.Until(began.Add(c.From)))
 	if !n.claim(c.Node, PowerCut) {
 		return nil // it has ended unexpectedly, which is reported
 	}
@@ -167,7 +164,7 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 	n.mu.Lock()
 	n.count[PowerCut]++
 	n.mu.Unlock()
-	pause(ctx, time.Until(began.Add(c.Until)))
+	wait.Sleep(ctx, time.Until(began.Add(c.Until)))
 	if err := restorePower(o.lab.DataDir(c.Node)); err != nil {
 		return err
 	}
@@ -224,10 +221,8 @@ func (o *outages) judge(ctx context.Context, round *Round, l *ledger, prefix str
 // generations returns the generation of each shard.
 func generations(all []*admin.NodeStatus) map[int]int {
 	of := map[int]int{}
-	for _, s := range all {
-		for _, r := range s.Replicas {
-			of[int(r.Shard)] = max(of[int(r.Shard)], int(r.Generation))
-		}
+	for _, r := range replicasOf(all) {
+		of[int(r.Shard)] = max(of[int(r.Shard)], int(r.Generation))
 	}
 	return of
 }
@@ -269,7 +264,7 @@ func (o *outages) count(l *ledger, lost, anomalies int) {
 // logged a data loss.
 func (o *outages) unlogged(ctx context.Context, cold map[int]int) (failures []string) {
 	const patience = 15 * time.Second
-	for until := time.Now().Add(patience); ; pause(ctx, watchEvery) {
+	for until := time.Now().Add(patience); ; wait.Sleep(ctx, watchEvery) {
 		var logs []byte
 		for i, from := range o.logged {
 			log, err := os.ReadFile(o.lab.LogFile(i))

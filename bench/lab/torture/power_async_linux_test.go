@@ -17,6 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -100,7 +101,7 @@ func awaitCheckpoints(t *testing.T, l *netns.Lab) {
 	t.Helper()
 	deadline := time.Now().Add(restTime)
 	for i := range l.Nodes() {
-		for complete := false; !complete; pause(t.Context(), 20*time.Millisecond) {
+		for complete := false; !complete; wait.Sleep(t.Context(), 20*time.Millisecond) {
 			status, err := l.Status(t.Context(), i)
 			if err != nil || time.Now().After(deadline) {
 				t.Fatalf("node %d has no complete copy on disk: %v", i, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -21,7 +22,7 @@ const (
 // the same op.
 func rest(ctx context.Context, l *netns.Lab) error {
 	why := "no status yet"
-	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, 50*time.Millisecond) {
+	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		all, err := hashes(ctx, l)
 		if err != nil {
 			why = err.Error()
@@ -53,28 +54,25 @@ func hashes(ctx context.Context, l *netns.Lab) ([]*admin.NodeStatus, error) {
 // whyBusy says why the cluster has not converged, or returns "".
 func whyBusy(all []*admin.NodeStatus) string {
 	serving, first := map[int]bool{}, map[int]*admin.ReplicaStatus{}
-	for _, s := range all {
-		for i := range s.Replicas {
-			r := &s.Replicas[i]
-			g, t := int(r.Shard), &r.Transactions
-			name := fmt.Sprintf("node %s, shard %d", s.Node, g)
-			switch {
-			case r.Error != "":
-				return name + ": " + r.Error
-			case r.Status != "normal":
-				return name + ": status " + r.Status
-			case t.Prepared+t.Waiting+t.InFlight+t.Recovering+t.Undecidable > 0:
-				return fmt.Sprintf("%s: %d transactions are prepared, %d wait, %d are in flight, %d in recovery, %d undecidable",
-					name, t.Prepared, t.Waiting, t.InFlight, t.Recovering, t.Undecidable)
-			case first[g] == nil:
-				first[g] = r
-			case first[g].Log.Applied != r.Log.Applied:
-				return fmt.Sprintf("%s: applied op is %d, of another replica %d", name, r.Log.Applied, first[g].Log.Applied)
-			case first[g].Hash != r.Hash:
-				return fmt.Sprintf("%s: state hash at op %d is %s, of another replica %s", name, r.Log.Applied, r.Hash, first[g].Hash)
-			}
-			serving[g] = serving[g] || r.Serving
+	for node, r := range replicasOf(all) {
+		g, t := int(r.Shard), &r.Transactions
+		name := fmt.Sprintf("node %s, shard %d", all[node].Node, g)
+		switch {
+		case r.Error != "":
+			return name + ": " + r.Error
+		case r.Status != "normal":
+			return name + ": status " + r.Status
+		case t.Prepared+t.Waiting+t.InFlight+t.Recovering+t.Undecidable > 0:
+			return fmt.Sprintf("%s: %d transactions are prepared, %d wait, %d are in flight, %d in recovery, %d undecidable",
+				name, t.Prepared, t.Waiting, t.InFlight, t.Recovering, t.Undecidable)
+		case first[g] == nil:
+			first[g] = r
+		case first[g].Log.Applied != r.Log.Applied:
+			return fmt.Sprintf("%s: applied op is %d, of another replica %d", name, r.Log.Applied, first[g].Log.Applied)
+		case first[g].Hash != r.Hash:
+			return fmt.Sprintf("%s: state hash at op %d is %s, of another replica %s", name, r.Log.Applied, r.Hash, first[g].Hash)
 		}
+		serving[g] = serving[g] || r.Serving
 	}
 	for g := range first {
 		if !serving[g] {
@@ -86,21 +84,19 @@ func whyBusy(all []*admin.NodeStatus) string {
 
 // wrong returns errors that no fault may cause. With cold, shards may have started cold.
 func wrong(all []*admin.NodeStatus, cold bool) (failures []string) {
-	for _, s := range all {
-		for i := range s.Replicas {
-			r := &s.Replicas[i]
-			if r.Transactions.Alarms > 0 {
-				failures = append(failures, fmt.Sprintf("node %s, shard %d: %d outcomes contradict the log", s.Node, r.Shard, r.Transactions.Alarms))
-			}
-			if t := &r.Transactions; t.RolledBack+t.Split > 0 {
-				failures = append(failures, fmt.Sprintf("node %s, shard %d: %d writes were rolled back, %d transactions are split", s.Node, r.Shard, t.RolledBack, t.Split))
-			}
-			if r.Lost || r.Generation > 0 && !cold {
-				failures = append(failures, fmt.Sprintf("node %s, shard %d: data loss", s.Node, r.Shard))
-			}
-			if r.Snapshots.Wrong > 0 {
-				failures = append(failures, fmt.Sprintf("node %s, shard %d: %d wrong snapshots", s.Node, r.Shard, r.Snapshots.Wrong))
-			}
+	for node, r := range replicasOf(all) {
+		s := all[node]
+		if r.Transactions.Alarms > 0 {
+			failures = append(failures, fmt.Sprintf("node %s, shard %d: %d outcomes contradict the log", s.Node, r.Shard, r.Transactions.Alarms))
+		}
+		if t := &r.Transactions; t.RolledBack+t.Split > 0 {
+			failures = append(failures, fmt.Sprintf("node %s, shard %d: %d writes were rolled back, %d transactions are split", s.Node, r.Shard, t.RolledBack, t.Split))
+		}
+		if r.Lost || r.Generation > 0 && !cold {
+			failures = append(failures, fmt.Sprintf("node %s, shard %d: data loss", s.Node, r.Shard))
+		}
+		if r.Snapshots.Wrong > 0 {
+			failures = append(failures, fmt.Sprintf("node %s, shard %d: %d wrong snapshots", s.Node, r.Shard, r.Snapshots.Wrong))
 		}
 	}
 	return failures

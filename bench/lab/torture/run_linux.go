@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
-
-	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/bench/lab/netns"
 )
 
 // Config configures [Run].
@@ -149,6 +149,14 @@ func (r *run) fail(why ...string) {
 	r.report.fail(why...)
 }
 
+// failOn adds an error to the failures, and reports whether there is one.
+func (r *run) failOn(err error) bool {
+	if err != nil {
+		r.fail(err.Error())
+	}
+	return err != nil
+}
+
 func (r *run) failed() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -197,16 +205,14 @@ func (r *run) round(ctx context.Context, round Round) error {
 	if err := c.start(ctx); err != nil {
 		return err
 	}
-	r.nemesis.killClients = func() { c.killOne() }
+	r.nemesis.killClients = c.killOne
 	r.nemesis.play(ctx, &round)
 	if err := r.nemesis.heal(ctx); err != nil {
 		return err
 	}
-	pause(ctx, time.Second) // let the repaired cluster serve for a while
+	wait.Sleep(ctx, time.Second) // let the repaired cluster serve for a while
 	tally, lasted, err := c.stop()
-	if err != nil {
-		r.fail(err.Error())
-	}
+	r.failOn(err)
 	r.report.Tally.Add(tally)
 	r.report.Rounds++
 	r.report.ClientsKilled += c.killed
@@ -224,14 +230,12 @@ func (r *run) roundDir(number int) string {
 
 // settle waits until the cluster is idle, reads all keys, and starts the checks.
 func (r *run) settle(ctx context.Context, round Round, lasted time.Duration) error {
-	if err := rest(ctx, r.lab); err != nil {
-		r.fail(err.Error())
+	if r.failOn(rest(ctx, r.lab)) {
 		return ctx.Err()
 	}
 	last := history.LastRound{Number: round.Number, Lasted: lasted}
 	final, err := r.readLast(ctx, r.roundDir(round.Number), last)
-	if err != nil {
-		r.fail(err.Error())
+	if r.failOn(err) {
 		return ctx.Err()
 	}
 	maps.Copy(r.final, final)
@@ -253,8 +257,7 @@ func (r *run) readLast(ctx context.Context, dir string, rounds ...history.LastRo
 func (r *run) judge(number int) {
 	dir := r.roundDir(number)
 	h, complaints, err := history.ReadDir(dir)
-	if err != nil {
-		r.fail(err.Error())
+	if r.failOn(err) {
 		return
 	}
 	began := time.Now()
@@ -264,15 +267,11 @@ func (r *run) judge(number int) {
 	r.report.Checked, r.report.Operations, r.report.Anomalies = r.report.Checked+j.Checked, r.report.Operations+j.Operations, r.report.Anomalies+j.Anomalies()
 	r.mu.Unlock()
 	if j.OK() {
-		if err := os.RemoveAll(dir); err != nil {
-			r.fail(err.Error())
-		}
+		r.failOn(os.RemoveAll(dir))
 		return
 	}
 	r.fail(j.String())
-	if err := keepJudgement(dir, j, h); err != nil {
-		r.fail(err.Error())
-	}
+	r.failOn(keepJudgement(dir, j, h))
 }
 
 // again reads the keys of all rounds at the end. They must not have changed since their round.
@@ -282,8 +281,7 @@ func (r *run) again(ctx context.Context) error {
 		return err
 	}
 	now, err := r.readLast(ctx, dir, r.lasts...)
-	if err != nil {
-		r.fail(err.Error())
+	if r.failOn(err) {
 		return ctx.Err()
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.final)) {
@@ -324,21 +322,14 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 
 // lookAt adds the nodes' counters to the report.
 func (r *run) lookAt(all []*admin.NodeStatus) {
-	views := map[int]uint64{}
+	r.report.LeaderChanges = viewsOf(all)
 	var fast, entries uint64
-	for _, s := range all {
-		for i := range s.Replicas {
-			v := &s.Replicas[i]
-			views[int(v.Shard)] = max(views[int(v.Shard)], v.View)
-			fast, entries = fast+v.Offload.Offloaded, entries+v.Offload.Offloaded+v.Offload.Claimed+v.Offload.Plain
-			r.report.Early += v.Requests.Early
-			if v.Leads {
-				r.report.Settled += v.Transactions.SettledCommits + v.Transactions.SettledAborts
-			}
+	for _, v := range replicasOf(all) {
+		fast, entries = fast+v.Offload.Offloaded, entries+v.Offload.Offloaded+v.Offload.Claimed+v.Offload.Plain
+		r.report.Early += v.Requests.Early
+		if v.Leads {
+			r.report.Settled += v.Transactions.SettledCommits + v.Transactions.SettledAborts
 		}
-	}
-	for _, v := range views {
-		r.report.LeaderChanges += v
 	}
 	if entries > 0 {
 		r.report.FastShare = float64(fast) / float64(entries)
