@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -137,10 +138,5 @@ func increments(h History, key string) (acked, unknown int64) {
 }
 
 func (t *Txn) writes(key string) bool {
-	for _, op := range t.Ops {
-		if op.Key == key && op.Kind != KindRead {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Ops, func(op Op) bool { return op.Key == key && op.Kind != KindRead })
 }

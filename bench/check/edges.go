@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 )
 
 // graphOf builds the dependency graph of the committed transactions. Nodes below len(h) are
@@ -137,8 +138,5 @@ func (c *checker) byEnd(txns []int32) []int32 {
 // endedBefore returns how many of the transactions, which are sorted by their ends, had ended when
 // txn began.
 func (c *checker) endedBefore(ended []int32, txn int32) int {
-	n, _ := slices.BinarySearchFunc(ended, c.h[txn].Start, func(t int32, start int64) int {
-		return cmp.Compare(c.h[t].End, start)
-	})
-	return n
+	return sort.Search(len(ended), func(i int) bool { return c.h[ended[i]].End >= c.h[txn].Start })
 }

@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -115,12 +116,7 @@ type Txn struct {
 
 // readOnly reports whether the transaction wrote nothing.
 func (t *Txn) readOnly() bool {
-	for _, op := range t.Ops {
-		if op.Kind != KindRead {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(t.Ops, func(op Op) bool { return op.Kind != KindRead })
 }
 
 // History has the transactions of all clients, in any order. Reports identify a transaction by its

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -132,11 +133,7 @@ func parseLine(b []byte) (Txn, error) {
 	if line.End != nil {
 		t.End = *line.End
 	}
-	for i, name := range outcomeNames {
-		if name == line.Outcome {
-			t.Outcome = Outcome(i)
-		}
-	}
+	t.Outcome = Outcome(max(0, slices.Index(outcomeNames[:], line.Outcome)))
 	for _, o := range line.Ops {
 		op, err := parseOp(o)
 		if err != nil {

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -111,19 +112,8 @@ func (c *checker) registerOps(k *keyHistory) (ops []registerOp, blind int) {
 		}
 		ops = append(ops, op)
 	}
-	slices.SortStableFunc(ops, func(a, b registerOp) int { return compareSpans(a.start, b.start) })
+	slices.SortStableFunc(ops, func(a, b registerOp) int { return cmp.Compare(a.start, b.start) })
 	return boundUnknown(ops), blind
-}
-
-func compareSpans(a, b int64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	default:
-		return 0
-	}
 }
 
 // boundUnknown gives operations with an unknown outcome an end. Without it, each of them is

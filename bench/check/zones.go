@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 )
 
 // fragment is a chain of versions. Each version was written by a transaction that had read the one
@@ -165,13 +166,7 @@ func (o *order) sortedByMaxStart() []fragment {
 
 // firstAfter returns the index of the first fragment with a member that began after the instant.
 func firstAfter(sorted []fragment, instant int64) int {
-	n, _ := slices.BinarySearchFunc(sorted, instant, func(f fragment, t int64) int {
-		if f.maxStart > t {
-			return 1
-		}
-		return -1
-	})
-	return n
+	return sort.Search(len(sorted), func(i int) bool { return sorted[i].maxStart > instant })
 }
 
 // extremes keeps the best and the second best of several instants. So it can return the best one

@@ -23,10 +23,7 @@ func (w *worker) bank(ctx context.Context) {
 		two := w.some(accounts, 2, 2)
 		w.transfer(ctx, all[two[0]], all[two[1]], 1+w.rand.Int64N(9))
 	case n < 88:
-		w.view(ctx, func(ctx context.Context, t tx) error {
-			_, err := t.read(ctx, all...)
-			return err
-		})
+		w.viewKeys(ctx, all)
 	case n < 96:
 		w.view(ctx, func(ctx context.Context, t tx) error {
 			_, err := t.scan(ctx, client.ScanOptions{Prefix: w.load.keys.key("a") + "/"}, all)

@@ -58,9 +58,7 @@ func Judge(round int, h check.History, violations []string) *Judgement {
 }
 
 // OK reports whether all checks passed and no client recorded a violation.
-func (j *Judgement) OK() bool {
-	return len(j.Violations) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(j.Verdicts)), func(v check.Verdict) bool { return !v.OK })
-}
+func (j *Judgement) OK() bool { return j.Anomalies() == 0 }
 
 // Anomalies counts the anomalies that the checks list, and the violations.
 func (j *Judgement) Anomalies() int {
@@ -158,12 +156,8 @@ func (l *Load) ReadLast(ctx context.Context, rounds ...LastRound) (map[string]ch
 	for _, r := range rounds {
 		w := &worker{load: l, db: l.dbs[0], client: lastClient, timeout: lastTimeout}
 		for _, some := range r.keys() {
-			var values []check.Value
-			outcome := w.view(ctx, func(ctx context.Context, t tx) (err error) {
-				values, err = t.read(ctx, some...)
-				return err
-			})
-			if outcome != check.Committed {
+			values, ok := w.viewKeys(ctx, some)
+			if !ok {
 				return nil, fmt.Errorf("round %d: keys %q to %q cannot be read", r.Number, some[0], some[len(some)-1])
 			}
 			for i, key := range some {

@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -101,12 +99,9 @@ type Load struct {
 	dbs      []*client.Client
 	began    time.Time
 
-	committed, aborted, unknown, queried atomic.Int64
-
 	mu      sync.Mutex
 	clients int
-	crashed map[string]int
-	done    map[string]int64
+	tally   Tally
 }
 
 // RunLoad runs a load until the context ends, and records it in a file in dir. With crashSafe the
@@ -127,7 +122,7 @@ func RunLoad(ctx context.Context, spec LoadSpec, dir string, crashSafe bool) (t 
 
 // NewLoad connects the clients of a load.
 func NewLoad(ctx context.Context, spec LoadSpec, recorder *Recorder) (l *Load, err error) {
-	l = &Load{spec: spec, keys: keys{spec.Round}, recorder: recorder, began: time.Now(), crashed: map[string]int{}, done: map[string]int64{}}
+	l = &Load{spec: spec, keys: keys{spec.Round}, recorder: recorder, began: time.Now()}
 	for _, name := range spec.Mix {
 		for _, w := range Workloads() {
 			if w.Name == name {
@@ -197,7 +192,7 @@ func (l *Load) worker(db *client.Client) *worker {
 func (l *Load) work(ctx context.Context, w *worker) {
 	for ctx.Err() == nil {
 		l.step(ctx, w)
-		pause(ctx, time.Duration(w.rand.ExpFloat64()*float64(l.spec.Pause)))
+		wait.Sleep(ctx, time.Duration(w.rand.ExpFloat64()*float64(l.spec.Pause)))
 	}
 }
 
@@ -208,9 +203,7 @@ func (l *Load) step(ctx context.Context, w *worker) {
 		if n -= m.Share; n < 0 {
 			before := w.commits
 			m.do(w, ctx)
-			l.mu.Lock()
-			l.done[m.Name] += w.commits - before
-			l.mu.Unlock()
+			l.count(Tally{Done: map[string]int64{m.Name: w.commits - before}})
 			return
 		}
 	}
@@ -248,9 +241,7 @@ func (l *Load) crash(ctx context.Context, w *worker, conn *CrashConn) {
 		l.step(ctx, w)
 	}
 	if conn.Crashed() {
-		l.mu.Lock()
-		l.crashed[point.Name]++
-		l.mu.Unlock()
+		l.count(Tally{Crashed: map[string]int{point.Name: 1}})
 	}
 }
 
@@ -267,37 +258,23 @@ func (l *Load) ycsb(ctx context.Context) {
 	for ctx.Err() == nil {
 		report, err := runner.Run(ctx, runner.Config{Workload: w, Stores: stores, Rate: l.spec.YCSB, For: 2 * time.Second, Timeout: txnTimeout})
 		if err != nil {
-			pause(ctx, 100*time.Millisecond) // under faults, no operation may have succeeded
+			wait.Sleep(ctx, 100*time.Millisecond) // under faults, no operation may have succeeded
 			continue
 		}
-		l.mu.Lock()
-		l.done["ycsb"] += int64(report.OpsPerSecond * report.Seconds)
-		l.mu.Unlock()
+		l.count(Tally{Done: map[string]int64{"ycsb": int64(report.OpsPerSecond * report.Seconds)}})
 	}
 }
 
-func (l *Load) count(o check.Outcome) {
-	switch o {
-	case check.Committed:
-		l.committed.Add(1)
-	case check.Aborted:
-		l.aborted.Add(1)
-	default:
-		l.unknown.Add(1)
-	}
+func (l *Load) count(t Tally) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tally.Add(t)
 }
 
 // Tally returns the counts so far. It may be called while the load runs.
-func (l *Load) Tally() Tally {
+func (l *Load) Tally() (t Tally) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return Tally{Committed: l.committed.Load(), Aborted: l.aborted.Load(), Unknown: l.unknown.Load(), Queried: l.queried.Load(),
-		Crashed: maps.Clone(l.crashed), Done: maps.Clone(l.done)}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	t.Add(l.tally) // copies the maps
+	return t
 }

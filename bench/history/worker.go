@@ -76,9 +76,14 @@ func (w *worker) run(ctx context.Context, do func(context.Context, *Record) erro
 	}
 	outcome := w.outcome(ctx, err)
 	t.End(outcome)
-	w.load.count(outcome)
-	if outcome == check.Committed {
+	switch outcome {
+	case check.Committed:
 		w.commits++
+		w.load.count(Tally{Committed: 1})
+	case check.Aborted:
+		w.load.count(Tally{Aborted: 1})
+	default:
+		w.load.count(Tally{Unknown: 1})
 	}
 	return outcome
 }
@@ -100,7 +105,7 @@ func (w *worker) outcome(ctx context.Context, err error) check.Outcome {
 	}
 	query, cancel := context.WithTimeout(context.WithoutCancel(ctx), queryTimeout)
 	defer cancel()
-	w.load.queried.Add(1)
+	w.load.count(Tally{Queried: 1})
 	switch known, err := w.db.Outcome(query, failed.Txn); {
 	case err != nil || known == client.Pending:
 		return check.Unknown
@@ -147,6 +152,15 @@ func (w *worker) view(ctx context.Context, do func(context.Context, tx) error) c
 	})
 }
 
+// viewKeys reads keys in one read-only transaction.
+func (w *worker) viewKeys(ctx context.Context, keys []string) (values []check.Value, ok bool) {
+	outcome := w.view(ctx, func(ctx context.Context, t tx) (err error) {
+		values, err = t.read(ctx, keys...)
+		return err
+	})
+	return values, outcome == check.Committed
+}
+
 // read reads several keys at once.
 func (t tx) read(ctx context.Context, keys ...string) ([]check.Value, error) {
 	raw, err := t.GetAll(ctx, keys...)
@@ -189,9 +203,7 @@ func (t tx) scan(ctx context.Context, o client.ScanOptions, universe []string) (
 	}
 	cut := o.Limit > 0 && len(seen) == o.Limit
 	for _, key := range universe {
-		switch behind := key > last && !o.Reverse || key < last && o.Reverse; {
-		case cut && behind:
-		default:
+		if behind := key > last && !o.Reverse || key < last && o.Reverse; !cut || !behind {
 			t.record.Op(check.Read(key, seen[key]))
 		}
 	}

@@ -89,13 +89,7 @@ func (w *worker) register(ctx context.Context) {
 	key := w.load.keys.key("r", w.rand.IntN(registers))
 	switch n := w.rand.IntN(100); {
 	case n < 35:
-		w.run(ctx, func(ctx context.Context, r *Record) error {
-			value, err := w.get(ctx, key)
-			if err == nil {
-				r.Op(check.Read(key, value))
-			}
-			return err
-		})
+		w.get(ctx, key)
 	case n < 75:
 		w.run(ctx, func(ctx context.Context, r *Record) error {
 			value := w.unique()
@@ -104,15 +98,8 @@ func (w *worker) register(ctx context.Context) {
 			return w.db.Put(ctx, key, w.padded(value))
 		})
 	case n < 78:
-		w.run(ctx, func(ctx context.Context, r *Record) error {
-			value := w.unique()
-			r.Op(check.Read(key, check.Absent), check.Write(key, value))
-			r.Sync()
-			stored, err := w.db.PutIfAbsent(ctx, key, []byte(value))
-			if err == nil && !stored {
-				r.Reset() // the value that it found is unknown
-			}
-			return err
+		w.putIf(ctx, key, nil, func(ctx context.Context, value []byte) (bool, error) {
+			return w.db.PutIfAbsent(ctx, key, value)
 		})
 	case n < 86:
 		w.run(ctx, func(ctx context.Context, r *Record) error {
@@ -125,40 +112,41 @@ func (w *worker) register(ctx context.Context) {
 	}
 }
 
-func (w *worker) get(ctx context.Context, key string) (check.Value, error) {
-	b, err := w.db.Get(ctx, key)
-	switch {
-	case errors.Is(err, client.ErrNotFound):
-		return check.Absent, nil
-	case err != nil:
-		return check.Absent, err
-	case b == nil:
-		b = []byte{}
-	}
-	return valueOf(b), nil
+// get reads one key. The value is nil if the key is absent.
+func (w *worker) get(ctx context.Context, key string) (value []byte, ok bool) {
+	outcome := w.run(ctx, func(ctx context.Context, r *Record) (err error) {
+		switch value, err = w.db.Get(ctx, key); {
+		case errors.Is(err, client.ErrNotFound):
+			value = nil
+		case err != nil:
+			return err
+		case value == nil:
+			value = []byte{}
+		}
+		r.Op(check.Read(key, valueOf(value)))
+		return nil
+	})
+	return value, outcome == check.Committed
 }
 
 // swap reads a key and then compares and swaps it. It fails if the value is padded.
 func (w *worker) swap(ctx context.Context, key string) {
-	var old []byte
-	if w.run(ctx, func(ctx context.Context, r *Record) (err error) {
-		if old, err = w.db.Get(ctx, key); errors.Is(err, client.ErrNotFound) {
-			err = nil
-		}
-		if err == nil {
-			r.Op(check.Read(key, valueOf(old)))
-		}
-		return err
-	}) != check.Committed {
-		return
+	if old, ok := w.get(ctx, key); ok {
+		w.putIf(ctx, key, old, func(ctx context.Context, value []byte) (bool, error) {
+			return w.db.CompareAndSwap(ctx, key, old, value)
+		})
 	}
+}
+
+// putIf runs an operation that stores a value only if the key has the old one.
+func (w *worker) putIf(ctx context.Context, key string, old []byte, put func(context.Context, []byte) (bool, error)) {
 	w.run(ctx, func(ctx context.Context, r *Record) error {
 		value := w.unique()
 		r.Op(check.Read(key, valueOf(old)), check.Write(key, value))
 		r.Sync()
-		swapped, err := w.db.CompareAndSwap(ctx, key, old, []byte(value))
-		if err == nil && !swapped {
-			r.Reset() // the value that it read is unknown
+		stored, err := put(ctx, []byte(value))
+		if err == nil && !stored {
+			r.Reset() // the value that it found is unknown
 		}
 		return err
 	})
@@ -167,22 +155,21 @@ func (w *worker) swap(ctx context.Context, key string) {
 // cells reads some keys and writes some others, usually on several shards.
 func (w *worker) cells(ctx context.Context) {
 	all := w.load.keys.many("c", cells)
-	if w.chance(0.25) {
-		w.view(ctx, func(ctx context.Context, t tx) error {
-			for _, i := range w.some(cells, 2, 4) {
-				if _, err := t.read(ctx, all[i]); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		return
-	}
-	w.update(ctx, func(ctx context.Context, t tx) error {
-		for _, i := range w.some(cells, 0, 3) {
+	read := func(ctx context.Context, t tx, least, most int) error {
+		for _, i := range w.some(cells, least, most) {
 			if _, err := t.read(ctx, all[i]); err != nil {
 				return err
 			}
+		}
+		return nil
+	}
+	if w.chance(0.25) {
+		w.view(ctx, func(ctx context.Context, t tx) error { return read(ctx, t, 2, 4) })
+		return
+	}
+	w.update(ctx, func(ctx context.Context, t tx) error {
+		if err := read(ctx, t, 0, 3); err != nil {
+			return err
 		}
 		for _, i := range w.some(cells, 1, 3) {
 			if w.chance(0.1) {
@@ -205,10 +192,7 @@ func (w *worker) lists(ctx context.Context) {
 		names = append(names, w.load.keys.key("l", generation, i))
 	}
 	if w.chance(0.3) {
-		w.view(ctx, func(ctx context.Context, t tx) error {
-			_, err := t.read(ctx, names...)
-			return err
-		})
+		w.viewKeys(ctx, names)
 		return
 	}
 	if w.chance(0.5) {

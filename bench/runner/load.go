@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -58,7 +59,7 @@ func insert(ctx context.Context, s Store, op *workload.Op, l *limit) error {
 		if err == nil || ctx.Err() != nil || try == loadTries {
 			return err
 		}
-		pause(ctx, pauseAfterError)
+		wait.Sleep(ctx, pauseAfterError)
 	}
 }
 
@@ -94,37 +95,21 @@ func (l *limit) end() {
 	}
 }
 
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-}
-
 // every writes a line each second, replacing the one before, until stop is called. A nil writer is
 // allowed. Seconds are counted from 1.
 func every(w io.Writer, line func(second int) string) (stop func()) {
 	if w == nil {
 		return func() {}
 	}
-	quit, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		second := time.NewTicker(time.Second)
-		defer second.Stop()
-		for n := 1; ; n++ {
-			select {
-			case <-quit:
-				_, _ = io.WriteString(w, "\r\x1b[K") // clear the line
-				return
-			case <-second.C:
-				_, _ = fmt.Fprintf(w, "\r\x1b[K%s", line(n))
-			}
+	ctx, cancel := context.WithCancel(context.Background())
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for n, second := 1, time.Tick(time.Second); wait.For(ctx, second); n++ {
+			_, _ = fmt.Fprintf(w, "\r\x1b[K%s", line(n))
 		}
-	}()
-	return func() { close(quit); <-ended }
+		_, _ = io.WriteString(w, "\r\x1b[K") // clear the line
+	})
+	return func() { cancel(); writing.Wait() }
 }
 
 // errNothing says that a run has no result.

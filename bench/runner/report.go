@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,7 +56,7 @@ type Report struct {
 
 func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
 	if r.commits == 0 {
-		return nil, fmt.Errorf("%w: %d aborted, %d errors, the first: %w", errNothing, r.aborted, r.errors, orNone(r.first))
+		return nil, fmt.Errorf("%w: %d aborted, %d errors, the first: %w", errNothing, r.aborted, r.errors, cmp.Or(r.first, errors.New("none")))
 	}
 	commits, w := float64(r.commits), cfg.Workload.Config()
 	quantile := func(q float64) float64 {
@@ -71,13 +72,6 @@ func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
 		Distribution: w.Distribution, Keys: w.Keys, ValueBytes: w.ValueBytes,
 		Rate: cfg.Rate, Seconds: cfg.For.Seconds(), FirstError: r.first,
 	}, nil
-}
-
-func orNone(err error) error {
-	if err == nil {
-		return errors.New("none")
-	}
-	return err
 }
 
 // round rounds to one decimal place.

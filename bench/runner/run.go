@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // Config configures a run.
@@ -107,12 +108,12 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 
 // watch returns the CPU time during the measurement.
 func (r *run) watch(ctx context.Context) (spent cpuTimes, err error) {
-	pause(ctx, time.Until(r.from))
+	wait.Sleep(ctx, time.Until(r.from))
 	before, err := readCPU()
 	if err != nil {
 		return spent, err
 	}
-	pause(ctx, time.Until(r.end))
+	wait.Sleep(ctx, time.Until(r.end))
 	after, err := readCPU()
 	return after.minus(before), err
 }
@@ -146,7 +147,7 @@ func (l *loop) turns(ctx context.Context) {
 			l.record.take(took, &out)
 		}
 		if out.Err != nil && l.due == nil {
-			pause(ctx, pauseAfterError)
+			wait.Sleep(ctx, pauseAfterError)
 		}
 	}
 }
