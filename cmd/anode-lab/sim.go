@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,17 +54,17 @@ run that fails is printed with the command that repeats it.`,
 			if seeds < 1 || parallel < 1 {
 				return errors.New("--seeds and --parallel must be at least 1")
 			}
-			t := newTotals(cmd.OutOrStdout(), sim.Run, loss)
-			t.verbose = verbose
+			t := newTotals(cmd.OutOrStdout(), sim.Run, sim.Situations(loss))
 			switch {
 			case swarm:
 				t.play, t.flags = sim.RunSwarm, " --swarm"
 			case loss:
 				t.play, t.flags = sim.RunLoss, " --loss"
 			case power:
-				t = newTotalsOf(cmd.OutOrStdout(), sim.RunPowerLoss, sim.PowerSituations())
-				t.verbose, t.flags = verbose, " --power"
+				t = newTotals(cmd.OutOrStdout(), sim.RunPowerLoss, sim.PowerSituations())
+				t.flags = " --power"
 			}
+			t.verbose = verbose
 			cut, err := less.cut()
 			if err != nil {
 				return err
@@ -118,21 +119,12 @@ type totals struct {
 }
 
 // newTotals returns totals that list every situation, even if it does not occur.
-func newTotals(out io.Writer, play func(int64) (sim.Report, error), loss bool) *totals {
-	return newTotalsOf(out, play, sim.Situations(loss))
-}
-
-func newTotalsOf(out io.Writer, play func(int64) (sim.Report, error), expected []sim.Situation) *totals {
+func newTotals(out io.Writer, play func(int64) (sim.Report, error), expected []sim.Situation) *totals {
 	t := &totals{out: out, play: play, faults: map[string]int{}, situations: map[string]int{}, expected: expected}
 	for _, s := range t.expected {
 		t.situations[s.Name] = 0
 	}
 	return t
-}
-
-type result struct {
-	report sim.Report
-	err    error
 }
 
 // deadline returns the time after which no run starts; zero is no deadline.
@@ -145,50 +137,43 @@ func deadline(limit time.Duration) time.Time {
 
 // run plays the seeds that start before the deadline.
 func (t *totals) run(first int64, seeds, parallel int, deadline time.Time) {
-	results := make(chan result, parallel)
+	var adding sync.Mutex
 	var group errgroup.Group
 	group.SetLimit(parallel)
-	go func() {
-		for i := range seeds {
-			if !deadline.IsZero() && time.Now().After(deadline) {
-				break
-			}
-			group.Go(func() error {
-				report, err := t.play(first + int64(i))
-				results <- result{report, err}
-				return nil
-			})
-		}
-		_ = group.Wait() // errors are in the results
-		close(results)
-	}()
-	for r := range results {
-		t.add(r)
+	for i := 0; i < seeds && (deadline.IsZero() || time.Now().Before(deadline)); i++ {
+		group.Go(func() error {
+			report, err := t.play(first + int64(i))
+			adding.Lock()
+			defer adding.Unlock()
+			t.add(&report, err)
+			return nil
+		})
 	}
+	_ = group.Wait() // errors are in the totals
 }
 
-func (t *totals) add(r result) {
+func (t *totals) add(r *sim.Report, err error) {
 	t.seeds++
-	t.seconds += float64(r.report.Simulated) / 1e9
-	t.messages += r.report.Messages
-	t.committed += r.report.Committed
-	t.aborted += r.report.Aborted
-	t.unknown += r.report.Unknown
-	t.views += r.report.ViewChanges
-	for name, n := range r.report.Faults {
+	t.seconds += float64(r.Simulated) / 1e9
+	t.messages += r.Messages
+	t.committed += r.Committed
+	t.aborted += r.Aborted
+	t.unknown += r.Unknown
+	t.views += r.ViewChanges
+	for name, n := range r.Faults {
 		t.faults[name] += n
 	}
-	t.longestPrepared = max(t.longestPrepared, r.report.LongestPrepared)
-	for name, n := range r.report.Situations {
+	t.longestPrepared = max(t.longestPrepared, r.LongestPrepared)
+	for name, n := range r.Situations {
 		t.situations[name] += n
 	}
-	if r.err != nil {
-		if t.failures++; t.failures == 1 || r.report.Seed < t.failed {
-			t.failed = r.report.Seed
+	if err != nil {
+		if t.failures++; t.failures == 1 || r.Seed < t.failed {
+			t.failed = r.Seed
 		}
-		fmt.Fprintf(t.out, "FAIL %v\n  repeat it with: go run ./cmd/anode-lab sim --seeds 1 --seed %d%s\n", r.err, r.report.Seed, t.flags)
+		fmt.Fprintf(t.out, "FAIL %v\n  repeat it with: go run ./cmd/anode-lab sim --seeds 1 --seed %d%s\n", err, r.Seed, t.flags)
 	} else if t.verbose {
-		fmt.Fprintf(t.out, "ok   %+v\n", r.report)
+		fmt.Fprintf(t.out, "ok   %+v\n", *r)
 	}
 }
 

@@ -20,7 +20,7 @@ func played(seeds int, failing int64, expected ...sim.Situation) (said string, e
 			return sim.Report{Seed: seed}, fmt.Errorf("seed %d: at 1.5 s: two leaders", seed)
 		}
 		return sim.Report{Seed: seed, Committed: 500, Faults: map[string]int{"crash": 3}, Situations: map[string]int{"met": 2}}, nil
-	}, false)
+	}, sim.Situations(false))
 	t.flags = " --swarm"
 	if expected != nil {
 		t.expected = expected
@@ -75,7 +75,7 @@ func testTimeLimit(t *testing.T) {
 	totals := newTotals(&out, func(seed int64) (sim.Report, error) {
 		time.Sleep(time.Millisecond)
 		return sim.Report{Seed: seed}, nil
-	}, false)
+	}, sim.Situations(false))
 	totals.run(1, 1_000_000, 2, time.Now().Add(20*time.Millisecond))
 	if err := totals.summary(); err != nil || totals.seeds == 0 || totals.seeds > 1000 {
 		t.Error(totals.seeds, err)

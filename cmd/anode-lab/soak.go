@@ -14,12 +14,11 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
 	soakWorkers = 16
-	// soakHeld limits the number of samples per server.
-	soakHeld = 4096
 	// soakAllowance is the memory that a server may use beyond twice the live data: for the log,
 	// buffers and the runtime.
 	soakAllowance = 64 << 20
@@ -37,8 +36,6 @@ type soak struct {
 	writes           atomic.Int64
 	// looks has the samples of each server.
 	looks [launch.Nodes][]holding
-	every int // samples between two that are kept
-	seen  int
 }
 
 func soakCommand() *cobra.Command {
@@ -79,13 +76,8 @@ func (s *soak) run(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = db.Close() }()
-	for first := range s.keys { // insert every key before memory is checked
-		if first%64 != 0 {
-			continue
-		}
-		if err := s.fill(ctx, db, first, min(first+64, s.keys)); err != nil {
-			return err
-		}
+	if err := s.fill(ctx, db); err != nil {
+		return err
 	}
 	group, load := errgroup.WithContext(ctx)
 	load, cancel := context.WithTimeout(load, s.length)
@@ -97,9 +89,11 @@ func (s *soak) run(ctx context.Context) error {
 	return group.Wait()
 }
 
-func (s *soak) fill(ctx context.Context, db *client.Client, from, to int) error {
-	var group errgroup.Group
-	for i := from; i < to; i++ {
+// fill inserts every key, before memory is checked.
+func (s *soak) fill(ctx context.Context, db *client.Client) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(64)
+	for i := range s.keys {
 		group.Go(func() error { return db.Put(ctx, s.key(i), make([]byte, s.valueBytes)) })
 	}
 	return group.Wait()
@@ -111,20 +105,14 @@ func (s *soak) key(i int) string { return fmt.Sprintf("%016d", i) }
 func (s *soak) write(ctx context.Context, db *client.Client, seed uint64) error {
 	r := rand.New(rand.NewPCG(seed, 1))
 	value := make([]byte, s.valueBytes)
-	pace := time.NewTicker(time.Second * soakWorkers / time.Duration(s.rate))
-	defer pace.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-pace.C:
-		}
+	for pace := time.Tick(time.Second * soakWorkers / time.Duration(s.rate)); wait.For(ctx, pace); {
 		value[0]++
 		if err := db.Put(context.WithoutCancel(ctx), s.key(r.IntN(s.keys)), value); err != nil {
 			return err
 		}
 		s.writes.Add(1)
 	}
+	return nil
 }
 
 // watch checks the servers' memory until the load ends.
@@ -133,19 +121,7 @@ func (s *soak) watch(ctx context.Context) error {
 	limit := 2*live + soakAllowance
 	var highest int64
 	began := time.Now()
-	tick := time.NewTicker(soakSample)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			if err := s.grew(); err != nil {
-				return err
-			}
-			fmt.Printf("%v, %d writes of %d keys: %d MB live, at most %d MB resident in a server, limit %d MB\n",
-				time.Since(began).Round(time.Second), s.writes.Load(), s.keys, live>>20, highest>>20, limit>>20)
-			return nil
-		case <-tick.C:
-		}
+	for tick := time.Tick(soakSample); wait.For(ctx, tick); {
 		now, most, err := s.resident()
 		if err != nil {
 			return err
@@ -159,26 +135,22 @@ func (s *soak) watch(ctx context.Context) error {
 			return fmt.Errorf("a server held %d MB, more than twice the %d MB of live data plus 64", highest>>20, live>>20)
 		}
 	}
+	if err := s.grew(); err != nil {
+		return err
+	}
+	fmt.Printf("%v, %d writes of %d keys: %d MB live, at most %d MB resident in a server, limit %d MB\n",
+		time.Since(began).Round(time.Second), s.writes.Load(), s.keys, live>>20, highest>>20, limit>>20)
+	return nil
 }
 
 // look adds a sample for each server.
 func (s *soak) look(ctx context.Context) error {
-	s.seen++
-	if s.seen%max(s.every, 1) != 0 {
-		return nil
-	}
 	for i, p := range s.Processes {
 		f, err := lookAt(ctx, p.PID(), s.AdminOf(i))
 		if err != nil {
 			return err
 		}
 		s.looks[i] = append(s.looks[i], f)
-	}
-	if len(s.looks[0]) >= soakHeld {
-		for i := range s.looks {
-			s.looks[i] = sparse(s.looks[i], soakHeld)
-		}
-		s.every = 2 * max(s.every, 1)
 	}
 	fmt.Fprintf(os.Stderr, "          server 0: %+v\n", s.looks[0][len(s.looks[0])-1])
 	return nil

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,27 +109,10 @@ func goroutines(ctx context.Context, admin string) (int64, error) {
 		return 0, fmt.Errorf("ask a server for its metrics: %w", err)
 	}
 	defer answer.Body.Close()
-	return goroutinesIn(answer.Body)
-}
-
-func goroutinesIn(metrics io.Reader) (int64, error) {
-	lines := bufio.NewScanner(metrics)
-	for lines.Scan() {
-		if n, ok := strings.CutPrefix(lines.Text(), "go_goroutines "); ok {
-			return strconv.ParseInt(n, 10, 64)
-		}
+	metrics, err := io.ReadAll(answer.Body)
+	n, missing := numberAfter(string(metrics), "\ngo_goroutines ")
+	if err != nil || missing != nil {
+		return 0, fmt.Errorf("the metrics do not tell the goroutines: %v", err)
 	}
-	return 0, fmt.Errorf("the metrics do not tell the goroutines: %v", lines.Err())
-}
-
-// sparse drops every other sample if there are too many.
-func sparse(samples []holding, limit int) []holding {
-	if len(samples) < limit {
-		return samples
-	}
-	var kept []holding
-	for pair := range slices.Chunk(samples, 2) {
-		kept = append(kept, pair[0])
-	}
-	return kept
+	return n, nil
 }

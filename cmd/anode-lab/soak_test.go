@@ -37,12 +37,6 @@ func TestWhatGrowsIsTold(t *testing.T) {
 		if err := grown(s); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
-		for len(s) >= 16 {
-			s = sparse(s, len(s))
-		}
-		if err := grown(s); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s, of fewer samples: %v", want, err)
-		}
 	}
 }
 
