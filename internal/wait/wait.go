@@ -1,4 +1,4 @@
-// Package wait has pauses that end with a context.
+// Package wait has pauses that end with a context, and signals that never wait.
 package wait
 
 import (
@@ -17,5 +17,23 @@ func For[T any](ctx context.Context, c <-chan T) bool {
 		return false
 	case <-c:
 		return true
+	}
+}
+
+// Wake sends a signal to a channel that has room for one, unless it has a signal already.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Closed reports whether a channel is closed to which nothing is ever sent.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }

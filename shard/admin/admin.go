@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // DefaultAddr is the default address of the admin endpoint, for a node that has its machine for
@@ -103,9 +105,7 @@ func (e *Endpoint) Open() { close(e.opened) }
 // Run serves until the context ends. When it returns, the port is free and no request is being
 // answered.
 func (e *Endpoint) Run(ctx context.Context) {
-	select {
-	case <-e.opened:
-	case <-ctx.Done():
+	if !wait.For(ctx, e.opened) {
 		_ = e.listener.Close()
 		return
 	}

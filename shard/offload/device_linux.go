@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
@@ -154,7 +155,7 @@ func (d *Device) addPaths(self netip.Addr, peers []netip.Addr) {
 	for _, peer := range append([]netip.Addr{{}}, peers...) {
 		if p := (path{self.Unmap(), peer.Unmap()}); !known[p] {
 			d.paths, known[p] = append(d.paths, p), true
-			d.wakeKeeper()
+			wait.Wake(d.wake)
 		}
 	}
 	d.ipsec.apply(d.paths)
@@ -165,13 +166,6 @@ func (d *Device) allPaths() []path {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clip(d.paths)
-}
-
-func (d *Device) wakeKeeper() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
 }
 
 // Tried is closed when all attach modes were tried once.
@@ -207,14 +201,7 @@ func (d *Device) Leave() {
 }
 
 // left reports whether nobody uses the device any more.
-func (d *Device) left() bool {
-	select {
-	case <-d.gone:
-		return true
-	default:
-		return false
-	}
-}
+func (d *Device) left() bool { return wait.Closed(d.gone) }
 
 // set records what is attached.
 func (d *Device) set(k *bpf.Kernel, works replica.Offloads, s State) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
@@ -57,7 +58,7 @@ func (d *Device) note(result fault, passed bool) {
 		return
 	case i < 0:
 		f.open = append(f.open, result)
-		d.wakeKeeper() // a route or a hardware address may have changed
+		wait.Wake(d.wake) // a route or a hardware address may have changed
 	case result.why == "":
 		f.open = slices.Delete(f.open, i, i+1)
 	default:

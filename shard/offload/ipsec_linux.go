@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -63,10 +64,8 @@ type guard struct {
 
 // ensure begins to watch, unless the guard does so already.
 func (g *guard) ensure() {
-	select {
-	case <-g.done: // after an error
+	if wait.Closed(g.done) { // after an error
 		g.stop()
-	default:
 	}
 	if g.watch != nil || g.absent && !hostnet.IPsecLoaded() {
 		return
@@ -75,37 +74,29 @@ func (g *guard) ensure() {
 	if g.absent = errors.Is(err, hostnet.ErrNoIPsec); g.absent {
 		return
 	}
-	if err == nil {
-		err = g.read()
-	}
 	if err != nil {
 		g.device.restrict(nil, err)
-		if watch != nil {
-			watch.Close()
-		}
+		return
+	}
+	if !g.read() {
+		watch.Close()
 		return
 	}
 	done := make(chan struct{})
 	g.watch, g.done = watch, done
 	go func() {
 		defer close(done)
-		for watch.Wait() == nil {
-			err := g.read()
-			if err != nil {
-				g.device.restrict(nil, err)
-				return
-			}
-			g.device.wakeKeeper()
+		for watch.Wait() == nil && g.read() {
+			wait.Wake(g.device.wake)
 		}
 	}()
 }
 
-func (g *guard) read() error {
+// read passes the policies to the device, or why they are not known. It reports whether they are.
+func (g *guard) read() bool {
 	policies, err := hostnet.Policies()
-	if err == nil {
-		g.device.restrict(policies, nil)
-	}
-	return err
+	g.device.restrict(policies, err)
+	return err == nil
 }
 
 func (g *guard) stop() {

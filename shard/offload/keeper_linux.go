@@ -82,14 +82,13 @@ func (k *keeper) run(before chan struct{}) {
 	k.look()
 	k.modes.asked = false // from now on the node may be ready
 	close(d.tried)
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
+	tick := time.Tick(lookEvery)
 	for {
 		select {
 		case <-d.gone:
 			return
 		case <-d.wake:
-		case <-tick.C:
+		case <-tick:
 		}
 		k.look()
 	}

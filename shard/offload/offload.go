@@ -10,6 +10,7 @@ package offload
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/bpf"
@@ -41,10 +42,8 @@ func (m Mode) String() string {
 
 // ParseMode reads auto, on or off.
 func ParseMode(s string) (Mode, error) {
-	for m, name := range modes {
-		if s == name {
-			return Mode(m), nil
-		}
+	if m := slices.Index(modes, s); m >= 0 {
+		return Mode(m), nil
 	}
 	return Off, fmt.Errorf("offload is %q: choose auto, on or off", s)
 }

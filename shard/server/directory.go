@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -47,16 +48,9 @@ func (f *facts) update(change func(*directory.Directory) bool) (news bool) {
 	defer f.mu.Unlock()
 	if news = change(&f.known); news {
 		f.digest = f.known.Digest()
-		f.signal()
+		wait.Wake(f.changed)
 	}
 	return news
-}
-
-func (f *facts) signal() {
-	select {
-	case f.changed <- struct{}{}:
-	default: // it has a signal already
-	}
 }
 
 // read calls look, which must not keep the directory.
@@ -206,15 +200,14 @@ type told struct {
 // keepDirectory passes news on to the replicas and to the file, until the node stops.
 func (n *Node) keepDirectory(run context.Context, d *discovery) {
 	defer n.saveDirectory()
-	tick := time.NewTicker(comparedEvery)
-	defer tick.Stop()
+	tick := time.Tick(comparedEvery)
 	last := make([]*told, len(n.hosted))
 	for {
 		select {
 		case <-run.Done():
 			return
 		case <-n.facts.changed:
-		case <-tick.C:
+		case <-tick:
 		}
 		n.saveDirectory()
 		shunned := fmt.Sprint(d.shunned())

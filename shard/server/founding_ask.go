@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -135,7 +136,7 @@ func (d *discovery) learn(reply *wire.Frame) {
 	if d.foreign(who) {
 		p.foreignAt = p.answeredAt
 	}
-	d.facts.signal() // the replicas may have to know
+	wait.Wake(d.facts.changed) // the replicas may have to know
 	d.report(d)
 	if f.founds && f.number == 0 && theirs == 0 || f.number != 0 && !d.published {
 		d.askAt = time.Time{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/journal"
@@ -53,10 +54,8 @@ func engineOf(r *replica.Replica) *multipaxos.Engine { return r.Engine().(*multi
 
 // failure returns why the replica's loop has ended, or nil while it runs.
 func (s *hosted) failure() error {
-	select {
-	case <-s.done:
+	if wait.Closed(s.done) {
 		return s.err
-	default:
-		return nil
 	}
+	return nil
 }

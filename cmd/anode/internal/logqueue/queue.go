@@ -11,6 +11,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -53,7 +55,7 @@ func (w *Writer) Write(line []byte) (int, error) {
 		w.pop()
 		w.dropped, w.why = w.dropped+1, errBlocked
 	}
-	w.rouse()
+	wait.Wake(w.wake)
 	return len(line), nil
 }
 
@@ -63,17 +65,10 @@ func (w *Writer) Flush(limit time.Duration) {
 	w.mu.Lock()
 	w.flushed = append(w.flushed, done)
 	w.mu.Unlock()
-	w.rouse()
+	wait.Wake(w.wake)
 	select {
 	case <-done:
 	case <-time.After(limit):
-	}
-}
-
-func (w *Writer) rouse() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
 	}
 }
 

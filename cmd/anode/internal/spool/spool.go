@@ -9,6 +9,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // DefaultLimit is how many bytes may wait in memory.
@@ -103,8 +105,5 @@ func (w *Writer) change(wake chan struct{}, fn func()) {
 	w.mu.Lock()
 	fn()
 	w.mu.Unlock()
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(wake)
 }
