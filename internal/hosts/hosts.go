@@ -7,6 +7,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,12 +103,8 @@ func (r *Resolver) Resolve(ctx context.Context, hosts []string) []Result {
 	if r.family == 0 {
 		r.family, _ = Written(hosts)
 	}
-	family := r.family
-	if family == 0 {
-		family = IPv4
-	}
 	results := make([]Result, len(hosts))
-	r.fill(ctx, family, hosts, results)
+	r.fill(ctx, cmp.Or(r.family, IPv4), hosts, results)
 	if r.family == 0 {
 		if r.family = choose(results); r.family == IPv6 {
 			r.fill(ctx, IPv6, hosts, results)

@@ -1,6 +1,7 @@
 package mutant
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -41,10 +42,7 @@ func note(path, line string) error {
 		return err
 	}
 	_, err = f.WriteString(line)
-	if failed := f.Close(); err == nil {
-		err = failed
-	}
-	return err
+	return errors.Join(err, f.Close())
 }
 
 // Seeds runs the seeds 1 to n until one notices something, and returns what it was.

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 )
 
 // Health is the answer of /livez and /readyz: with code 200 if all is well, and with 503 if not.
@@ -21,13 +22,7 @@ type Health struct {
 // with durability: memory a restart costs the node its data, so whatever restarts nodes should wait
 // for several failures in a row.
 func (e *Endpoint) livez(r *http.Request) (int, any) {
-	var stuck []Problem
-	for _, p := range e.problems(r) {
-		if p.Cause == CauseStuck {
-			stuck = append(stuck, p)
-		}
-	}
-	return e.answerHealth(stuck)
+	return e.answerHealth(slices.DeleteFunc(slices.Clone(e.problems(r)), func(p Problem) bool { return p.Cause != CauseStuck }))
 }
 
 // readyz answers whether every replica of the node takes part in its shard, and the shard has a

@@ -1,9 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,10 +55,8 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, latencyDesc} {
 		out <- d
 	}
-	for _, fields := range [][]field{nodeFields, replicaFields} {
-		for i := range fields {
-			out <- fields[i].desc
-		}
+	for _, f := range slices.Concat(nodeFields, replicaFields) {
+		out <- f.desc
 	}
 }
 
@@ -69,10 +70,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	for i := range s.Replicas {
 		collectReplica(out, &s.Replicas[i])
 	}
-	mode := "none"
-	if s.Offload.AttachMode != "" {
-		mode = Label(s.Offload.AttachMode)
-	}
+	mode := cmp.Or(Label(s.Offload.AttachMode), "none")
 	out <- prometheus.MustNewConstMetric(attachModeDesc, prometheus.GaugeValue, 1, mode, s.Offload.Device)
 	out <- prometheus.MustNewConstMetric(durabilityDesc, prometheus.GaugeValue, 1, s.Durability)
 	type kind struct {
@@ -119,16 +117,11 @@ func collectLatencies(out chan<- prometheus.Metric, t *leader.Traffic, id string
 
 func seconds(d wire.Duration) float64 { return float64(d) / float64(wire.Second) }
 
+var innerCapital = regexp.MustCompile(`\B[A-Z]`)
+
 // kindLabel turns the name of a kind, such as OpenSession, into a label's value: open_session.
 func kindLabel(name string) string {
-	var b strings.Builder
-	for i, c := range name {
-		if i > 0 && c >= 'A' && c <= 'Z' {
-			b.WriteByte('_')
-		}
-		b.WriteRune(c)
-	}
-	return strings.ToLower(b.String())
+	return strings.ToLower(innerCapital.ReplaceAllString(name, "_$0"))
 }
 
 // Label makes a label's value from a few words.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/shard"
@@ -108,10 +109,5 @@ type Problem struct {
 
 // Ready reports whether there are only warnings.
 func Ready(all []Problem) bool {
-	for i := range all {
-		if all[i].Severity != Warning {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(all, func(p Problem) bool { return p.Severity != Warning })
 }

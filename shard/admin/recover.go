@@ -40,9 +40,15 @@ func (e *Endpoint) losses(r *http.Request) (int, any) {
 // decide accepts the loss of a shard. The shard then serves again by itself. The answer is a
 // [Loss].
 func (e *Endpoint) decide(r *http.Request) (int, any) {
-	q, code, err := readRecover(r)
-	if err != nil {
+	const expected = `{"shard":N,"accept_data_loss":true}`
+	var q RecoverRequest
+	switch code, err := readCommand(r, &q, "anode recover", expected); {
+	case err != nil:
 		return code, complain("%v", err)
+	case q.Shard == nil:
+		return http.StatusBadRequest, complain("expected %s", expected)
+	case !q.AcceptDataLoss:
+		return http.StatusBadRequest, complain("accept_data_loss is not true: the request discards for good all data that the remaining copy does not have; GET /losses describes that copy")
 	}
 	loss, err := e.node.AcceptLoss(r.Context(), *q.Shard, q.From)
 	if err != nil {
@@ -54,20 +60,6 @@ func (e *Endpoint) decide(r *http.Request) (int, any) {
 		return code, complain("%v", err)
 	}
 	return http.StatusOK, loss
-}
-
-func readRecover(r *http.Request) (q RecoverRequest, code int, err error) {
-	const expected = `{"shard":N,"accept_data_loss":true}`
-	if code, err := readCommand(r, &q, "anode recover", expected); err != nil {
-		return q, code, err
-	}
-	if q.Shard == nil {
-		return q, http.StatusBadRequest, errors.New("expected " + expected)
-	}
-	if !q.AcceptDataLoss {
-		return q, http.StatusBadRequest, errors.New("accept_data_loss is not true: the request discards for good all data that the remaining copy does not have; GET /losses describes that copy")
-	}
-	return q, 0, nil
 }
 
 // readCommand reads a command, and rejects those from browsers. A page in a browser on this machine

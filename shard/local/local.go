@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -86,8 +87,9 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.Host == "" {
 		cfg.Host = loopback()
 	}
-	if err := cfg.drawKeys(); err != nil {
-		return nil, err
+	if !cfg.Open && cfg.Keys == (Keys{}) {
+		_, _ = rand.Read(cfg.Keys.Replica[:]) // it never fails
+		_, _ = rand.Read(cfg.Keys.Client[:])
 	}
 	for try := 0; ; try++ {
 		c := &Cluster{cfg: cfg, Topology: cfg.layOut(), disks: map[shard.ReplicaRef]*replica.MemoryDisk{}, founding: mrand.Uint64() | 1}
@@ -109,18 +111,6 @@ func loopback() string {
 		return "127.0.0.1" // the only one
 	}
 	return fmt.Sprintf("127.%d.%d.%d", 1+mrand.IntN(254), mrand.IntN(256), 1+mrand.IntN(254))
-}
-
-func (cfg *Config) drawKeys() error {
-	if cfg.Open || cfg.Keys != (Keys{}) {
-		return nil
-	}
-	for _, key := range []*[wire.KeySize]byte{&cfg.Keys.Replica, &cfg.Keys.Client} {
-		if _, err := rand.Read(key[:]); err != nil {
-			return fmt.Errorf("draw keys: %w", err)
-		}
-	}
-	return nil
 }
 
 // Ports returns the number of consecutive ports that the cluster uses.
@@ -266,16 +256,21 @@ func (c *Cluster) ClientKey() []byte {
 	return append([]byte(nil), c.cfg.Keys.Client[:]...)
 }
 
+// replicas returns the states of the replicas of all nodes that run.
+func (c *Cluster) replicas(ctx context.Context) (all []server.ReplicaState) {
+	for _, n := range c.nodes {
+		if n != nil {
+			all = append(all, n.Status(ctx)...)
+		}
+	}
+	return all
+}
+
 // Views returns the sum of the views of all shards. Each change of a leader increases it.
 func (c *Cluster) Views(ctx context.Context) (sum uint64) {
 	highest := make([]wire.View, len(c.Topology.Groups))
-	for _, n := range c.nodes {
-		if n == nil {
-			continue
-		}
-		for _, s := range n.Status(ctx) {
-			highest[s.Group] = max(highest[s.Group], s.LastNormal)
-		}
+	for _, s := range c.replicas(ctx) {
+		highest[s.Group] = max(highest[s.Group], s.LastNormal)
 	}
 	for _, v := range highest {
 		sum += uint64(v)
@@ -285,28 +280,16 @@ func (c *Cluster) Views(ctx context.Context) (sum uint64) {
 
 // Recovered reports whether a node runs and takes part in all its groups.
 func (c *Cluster) Recovered(ctx context.Context, i int) bool {
-	if c.nodes[i] == nil {
-		return false
-	}
-	for _, s := range c.nodes[i].Status(ctx) {
-		if s.Err != nil || !s.Normal() {
-			return false
-		}
-	}
-	return true
+	n := c.nodes[i]
+	return n != nil && !slices.ContainsFunc(n.Status(ctx), func(s server.ReplicaState) bool { return !s.Normal() })
 }
 
 // Serves reports whether each shard has a leader that executes requests.
 func (c *Cluster) Serves(ctx context.Context) bool {
 	serving := map[shard.ID]bool{}
-	for _, n := range c.nodes {
-		if n == nil {
-			continue
-		}
-		for _, s := range n.Status(ctx) {
-			if s.Role.Serving {
-				serving[s.Group] = true
-			}
+	for _, s := range c.replicas(ctx) {
+		if s.Role.Serving {
+			serving[s.Group] = true
 		}
 	}
 	return len(serving) == len(c.Topology.Groups)

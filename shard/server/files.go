@@ -77,14 +77,13 @@ func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
 
 // watchFiles checks and repairs the files until the node stops.
 func (n *Node) watchFiles(run context.Context) {
-	tick := time.NewTicker(filesEvery)
-	defer tick.Stop()
+	tick := time.Tick(filesEvery)
 	for {
 		var answer chan bool
 		select {
 		case <-run.Done():
 			return
-		case <-tick.C:
+		case <-tick:
 		case answer = <-n.files.asked:
 		}
 		found := n.repairFiles()

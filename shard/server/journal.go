@@ -64,10 +64,8 @@ func (n *Node) coldStart() wire.Duration {
 
 // ParseDurability returns the durability with a name.
 func ParseDurability(name string) (Durability, error) {
-	for d, known := range durabilities {
-		if name == known {
-			return Durability(d), nil
-		}
+	if d := slices.Index(durabilities, name); d >= 0 {
+		return Durability(d), nil
 	}
 	return 0, fmt.Errorf("durability is %q: choose memory, async or sync", name)
 }
@@ -271,16 +269,14 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 			snapshot.Release()
 		}
 	})
-	if err != nil { // the function may still run, so its results must not be read
-		if errors.Is(err, health.ErrNotStarted) {
-			return nil // later
-		}
+	switch {
+	case errors.Is(err, health.ErrNotStarted):
+		return nil // later
+	case err != nil: // the function may still run, so its results must not be read
 		return err
-	}
-	if failed != nil || file == nil {
-		if errors.Is(failed, journal.ErrFull) {
-			return nil // later
-		}
+	case errors.Is(failed, journal.ErrFull):
+		return nil // later
+	case failed != nil || file == nil:
 		return failed
 	}
 	if err = n.writeSnapshot(run, s, file, state, rest); err == nil {

@@ -52,7 +52,7 @@ type Node struct {
 	wg       sync.WaitGroup
 	failed   error // why the replicas could not start; set before wg is done
 
-	clockLogged clockLogged
+	clockLogged atomic.Pointer[time.Time] // when a change of the wall clock was last logged
 	problems    health.Reported
 	summary     atomic.Pointer[summary] // the latest status for clients
 	blocked     blockedPorts

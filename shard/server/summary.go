@@ -102,10 +102,8 @@ func summarizeTraffic(s *health.Replica) (out status.Traffic) {
 			continue
 		}
 		for i, n := range t.Of(k).Buckets {
-			for n > 0 && len(*to) <= i {
-				*to = append(*to, 0)
-			}
 			if n > 0 {
+				*to = append(*to, make([]uint64, max(0, i+1-len(*to)))...)
 				(*to)[i] += n
 			}
 		}

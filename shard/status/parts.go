@@ -3,6 +3,7 @@ package status
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -72,10 +73,6 @@ func (c *Collector) Add(r *Reply) (*Node, error) {
 	if c.missing--; c.missing > 0 {
 		return nil, nil
 	}
-	var all []byte
-	for _, b := range c.parts {
-		all = append(all, b...)
-	}
 	n := new(Node)
-	return n, wire.DecodeValue(all, n)
+	return n, wire.DecodeValue(slices.Concat(c.parts...), n)
 }

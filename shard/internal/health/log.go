@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -62,12 +63,10 @@ func (w *Log) Changes(now time.Time, n *Node, problems []admin.Problem) {
 }
 
 // lines collects what is to be logged. What several shards have in common becomes one line.
-type lines struct {
-	order []string
-	all   map[string]*line
-}
+type lines []*line
 
 type line struct {
+	key    string // the text and the attributes
 	level  slog.Level
 	text   string
 	attrs  []slog.Attr
@@ -78,15 +77,11 @@ type line struct {
 
 func (l *lines) add(level slog.Level, of *shard.ID, text string, attrs ...slog.Attr) *line {
 	key := fmt.Sprint(text, attrs)
-	one := l.all[key]
-	if one == nil {
-		one = &line{level: level, text: text, attrs: attrs}
-		if l.all == nil {
-			l.all = map[string]*line{}
-		}
-		l.all[key] = one
-		l.order = append(l.order, key)
+	i := slices.IndexFunc(*l, func(one *line) bool { return one.key == key })
+	if i < 0 {
+		i, *l = len(*l), append(*l, &line{key: key, level: level, text: text, attrs: attrs})
 	}
+	one := (*l)[i]
 	if of != nil {
 		one.shards = append(one.shards, fmt.Sprint(uint32(*of)))
 	}
@@ -107,8 +102,7 @@ func (l *lines) problem(p *admin.Problem) {
 }
 
 func (l *lines) write(log *slog.Logger) {
-	for _, key := range l.order {
-		one := l.all[key]
+	for _, one := range *l {
 		attrs := one.attrs
 		if len(one.shards) > 0 {
 			attrs = append([]slog.Attr{slog.String("shard", strings.Join(one.shards, ","))}, attrs...)
@@ -166,10 +160,7 @@ func (l *lines) rollback(of *shard.ID, before, now *leader.RollbackState) {
 func (w *Log) logProblems(now time.Time, all []admin.Problem, replicas []Replica) {
 	open := map[subject]*openProblem{}
 	for _, p := range all {
-		o := w.open[subjectOf(&p)]
-		if o == nil {
-			o = &openProblem{}
-		}
+		o := cmp.Or(w.open[subjectOf(&p)], &openProblem{})
 		o.Problem = p
 		open[subjectOf(&p)] = o
 	}

@@ -26,10 +26,7 @@ func limitIn(root fs.FS, processes int) int64 {
 
 // machineMemory is the memory of the machine in bytes, or 0.
 func machineMemory(root fs.FS) int64 {
-	b, err := fs.ReadFile(root, "proc/meminfo")
-	if err != nil {
-		return 0
-	}
+	b, _ := fs.ReadFile(root, "proc/meminfo")
 	var kilobytes int64
 	if _, err := fmt.Sscanf(string(b), "MemTotal: %d kB", &kilobytes); err != nil {
 		return 0
