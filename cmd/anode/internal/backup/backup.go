@@ -39,13 +39,12 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 	for _, s := range node.Topology.ReplicasOn(node.Name) {
 		from := server.JournalDir(node.DataDir, s.Group)
 		h, err := journal.OpenHistory(from)
-		if errors.Is(err, journal.ErrNone) {
+		switch {
+		case errors.Is(err, journal.ErrNone):
 			return nil, fmt.Errorf("%w: check the data-dir, and whether the node has ever run with it", err)
-		}
-		if errors.Is(err, journal.ErrNewer) {
+		case errors.Is(err, journal.ErrNewer):
 			return nil, isNewer(from)
-		}
-		if err != nil {
+		case err != nil:
 			return nil, err
 		}
 		b.info = info{formatVersion, node.Topology.Cluster, h.Owner.Founding, node.Topology.Map.Shards, node.Topology.Map.Version}

@@ -181,12 +181,10 @@ func (f *File) server(found *findings) (server.Config, error) {
 	c.Timing.Lease, c.Timing.DriftPPM = wire.Duration(f.Lease), int(f.Drift)
 	c.Limits.BatchBytes, c.Limits.BatchCommands, c.Limits.Window = int(f.BatchBytes), f.BatchCommands, f.Window
 	var err error
-	if c.Offload, err = offload.ParseMode(string(f.Offload)); err != nil {
-		m.join(err)
-	}
-	if c.Durability, err = server.ParseDurability(string(f.Durability)); err != nil {
-		m.join(err)
-	}
+	c.Offload, err = offload.ParseMode(string(f.Offload))
+	m.join(err)
+	c.Durability, err = server.ParseDurability(string(f.Durability))
+	m.join(err)
 	if f.KeyFile != "" {
 		keys, err := access.ReadKeys(string(f.KeyFile))
 		if c.Keys = keys.Wire(); err != nil {

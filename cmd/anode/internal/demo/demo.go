@@ -42,7 +42,6 @@ type Config struct {
 // Run runs the demo. It returns an error if the demo could not run to its end. The report says
 // whether all checks passed.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
-	cfg.Events, cfg.Progress = &locked{w: cfg.Events}, &locked{w: cfg.Progress}
 	c, err := cfg.start(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("start the cluster: %w", err)

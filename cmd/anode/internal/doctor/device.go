@@ -110,7 +110,8 @@ func (m *Machine) queues(d Device) Finding {
 	if d.Loopback {
 		return ok(check, "none, as always on loopback")
 	}
-	n := m.count("sys/class/net/"+d.Name+"/queues", "rx-")
+	all, _ := fs.ReadDir(m.Root, "sys/class/net/"+d.Name+"/queues")
+	n := len(slices.DeleteFunc(all, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), "rx-") }))
 	if n == 0 {
 		return ok(check, "unknown")
 	}
@@ -122,19 +123,6 @@ func (m *Machine) queues(d Device) Finding {
 				d.Name, cpus, uint64(1)<<min(cpus, 32)-1))
 	}
 	return f
-}
-
-func (m *Machine) count(dir, prefix string) (n int) {
-	entries, err := fs.ReadDir(m.Root, dir)
-	if err != nil {
-		return 0 // unknown
-	}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
-			n++
-		}
-	}
-	return n
 }
 
 // cpus counts the CPUs that are online.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
 	"github.com/anodekv/anode/shard/server"
@@ -85,10 +86,7 @@ type Node struct {
 // Examine runs all checks. It returns an error only if the interface does not exist.
 func Examine(m *Machine, t Target) (Report, error) {
 	r := Report{Interface: t.Device}
-	r.Findings = m.system()
-	r.Findings = append(append(r.Findings, m.service(t)...), m.disk(t)...)
-	r.Findings = append(append(r.Findings, m.ports(t)), m.paths(t)...)
-	r.Findings = append(r.Findings, m.loopback(t)...)
+	r.Findings = slices.Concat(m.system(), m.service(t), m.disk(t), []Finding{m.ports(t)}, m.paths(t), m.loopback(t))
 	if t.Device != "" {
 		d, err := m.Device(t.Device)
 		if err != nil {

@@ -82,10 +82,7 @@ func bind(at netip.AddrPort) error {
 }
 
 func devices() (names []string) {
-	all, err := net.Interfaces()
-	if err != nil {
-		return nil // looking up one interface fails as well, and reports the error
-	}
+	all, _ := net.Interfaces() // if that fails, looking up one interface reports the error
 	for i := range all {
 		names = append(names, all[i].Name)
 	}
@@ -120,4 +117,11 @@ func (m *Machine) read(path string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(b))
+}
+
+// field returns the first word after a name at the start of a line of a file, or nothing.
+func (m *Machine) field(path, name string) (word string) {
+	_, rest, _ := strings.Cut("\n"+m.read(path), "\n"+name)
+	_, _ = fmt.Sscanln(rest, &word) // it complains of further words
+	return word
 }

@@ -1,8 +1,10 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
+	"syscall"
 )
 
 // ports checks whether the ports of the node are free: its base port, and one for each replica.
@@ -21,7 +23,7 @@ func (m *Machine) ports(t Target) Finding {
 			continue
 		}
 		f := ok(check, "%v: %v", at, err)
-		if addressInUse(err) {
+		if errors.Is(err, syscall.EADDRINUSE) {
 			return f.fail("another program uses the port", fmt.Sprintf("find it with ss -ltunp 'sport = :%d' and stop it, or change the port of the node", at.Port()))
 		}
 		return f.fail("the node cannot use this address on this machine", "compare with ip -brief address; ANODE_NODE or --node says which node this is")

@@ -1,12 +1,12 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/anodekv/anode/bpf"
@@ -56,13 +56,7 @@ const (
 // capabilities checks the capabilities of this process.
 func (m *Machine) capabilities() Finding {
 	const check = "capabilities"
-	mask, found := "", false
-	for line := range strings.Lines(m.read("proc/thread-self/status")) {
-		if mask, found = strings.CutPrefix(line, "CapEff:"); found {
-			break
-		}
-	}
-	has, err := strconv.ParseUint(strings.TrimSpace(mask), 16, 64)
+	has, err := strconv.ParseUint(m.field("proc/thread-self/status", "CapEff:"), 16, 64)
 	if err != nil {
 		return ok(check, "unknown").warn("cannot read /proc/thread-self/status", "mount -t proc proc /proc")
 	}
@@ -86,7 +80,7 @@ func (m *Machine) capabilities() Finding {
 // has fewer rights than root.
 func (m *Machine) service(t Target) []Finding {
 	const unit = "etc/systemd/system/anode.service"
-	if _, err := fs.Stat(m.Root, unit); err != nil || t.Service || !strings.Contains("\n"+m.read("proc/thread-self/status"), "\nUid:\t0\t") {
+	if _, err := fs.Stat(m.Root, unit); err != nil || t.Service || m.field("proc/thread-self/status", "Uid:") != "0" {
 		return nil
 	}
 	return []Finding{ok("service", "/%s", unit).warn("the checks ran as root, and the service has fewer rights", "anode doctor --unit anode")}
@@ -96,12 +90,7 @@ func (m *Machine) service(t Target) []Finding {
 // It is shown anyway, because error messages still mention it.
 func (m *Machine) lockedMemory() Finding {
 	const check = "memlock"
-	limit := "unknown"
-	for line := range strings.Lines(m.read("proc/thread-self/limits")) {
-		if rest, found := strings.CutPrefix(line, "Max locked memory"); found && len(strings.Fields(rest)) > 0 {
-			limit = strings.Fields(rest)[0]
-		}
-	}
+	limit := cmp.Or(m.field("proc/thread-self/limits", "Max locked memory"), "unknown")
 	if _, err := strconv.ParseUint(limit, 10, 64); err == nil {
 		limit += " bytes"
 	}
@@ -133,10 +122,8 @@ func (m *Machine) programs() Finding {
 
 func (m *Machine) restrictions() string {
 	var about []string
-	for line := range strings.Lines(m.read("proc/thread-self/status")) {
-		if mode, found := strings.CutPrefix(line, "Seccomp:"); found && strings.TrimSpace(mode) != "0" {
-			about = append(about, "seccomp: allow the system call bpf (in a unit: SystemCallFilter=bpf; for Docker: --security-opt seccomp=FILE)")
-		}
+	if mode := m.field("proc/thread-self/status", "Seccomp:"); mode != "" && mode != "0" {
+		about = append(about, "seccomp: allow the system call bpf (in a unit: SystemCallFilter=bpf; for Docker: --security-opt seccomp=FILE)")
 	}
 	if how := m.read("sys/kernel/security/lockdown"); strings.Contains(how, "[") && !strings.Contains(how, "[none]") {
 		about = append(about, "kernel lockdown is "+how+": boot with lockdown=none or without Secure Boot")
@@ -217,6 +204,3 @@ func (m *Machine) bootClock() Finding {
 func (m *Machine) clocksShifted() bool {
 	return strings.ContainsAny(m.read("proc/self/timens_offsets"), "123456789")
 }
-
-// addressInUse reports whether another socket has the port.
-func addressInUse(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }

@@ -141,9 +141,8 @@ func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) e
 // interrupted says how to continue.
 func (r *Restore) interrupted(ctx context.Context, err error) error {
 	progress := fmt.Sprintf("the restore was interrupted after %d of %d keys", r.counts.total(), r.Whole.Pairs)
-	var conflict conflictError
-	switch {
-	case errors.As(err, &conflict):
+	switch conflict, conflicts := errors.AsType[conflictError](err); {
+	case conflicts:
 		return fmt.Errorf("%s: %w\nHint: another client writes to the cluster, or the cluster was never restored from this dump", progress, conflict)
 	case ctx.Err() != nil:
 		err = ctx.Err()

@@ -33,9 +33,6 @@ func (c *Cluster) problems() []Problem {
 	all := c.silentNodes()
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		if n.report.Node == nil {
-			continue
-		}
 		for _, p := range n.report.Problems {
 			if c.silent(p.Member) &&
 				(p.Cause == string(admin.CauseSilent) || p.Cause == string(admin.CauseWrongKey)) {
@@ -120,9 +117,6 @@ func (c *Cluster) silentNode(name string) Problem {
 		Text: name + " does not answer: start it, or look at the network"}
 	var rejecting []string
 	for _, n := range c.Nodes {
-		if n.report.Node == nil {
-			continue
-		}
 		for _, s := range n.report.Silences {
 			if s.Member == name {
 				p.Seconds = max(p.Seconds, seconds(s.For))
@@ -152,8 +146,7 @@ var ofShards = []admin.Cause{
 func (p *Problem) String() string {
 	text := p.Text
 	if len(p.Shards) > 0 {
-		text = fmt.Sprintf("%s %s: %s",
-			plural(len(p.Shards), "shard", "shards"), ranges(p.Shards), text)
+		text = shardList(p.Shards) + ": " + text
 	}
 	if len(p.Nodes) > 0 && p.Member == "" && !slices.Contains(ofShards, p.Cause) {
 		text = strings.Join(p.Nodes, ",") + ": " + text
@@ -193,6 +186,9 @@ func list(names []string) string {
 	last := len(names) - 1
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
+
+// shardList names sorted shards: shards 0-3,5.
+func shardList(ids []uint32) string { return plural(len(ids), "shard ", "shards ") + ranges(ids) }
 
 // ranges formats sorted numbers: 0-3,5.
 func ranges(numbers []uint32) string {

@@ -62,10 +62,8 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 	rows := []string{"SHARD\tLEADER\tKEYS\tREADS/S\tP99\tWRITES/S\tP99\tCONFL/S\tSTATE"}
 	for i := range shards {
 		s := &shards[i]
-		leader, keys, t := "-", "-", "-\t-\t-\t-\t-"
-		if s.leading != nil {
-			leader, keys = s.Leader, thousands(s.Keys)
-		}
+		leader, keys := s.leaderAndKeys()
+		t := "-\t-\t-\t-\t-"
 		if r := s.Traffic; r != nil {
 			t = fmt.Sprintf("%s\t%s\t%s\t%s\t%s",
 				thousands(int64(r.Reads)), latency(r.ReadP99), thousands(int64(r.Writes)),

@@ -40,22 +40,23 @@ func (c *Cluster) Table(paint Paint) []string {
 	rows := []string{"SHARD\tLEADER\tREPLICAS\tKEYS\tSTATE"}
 	for i := range c.Shards {
 		s := &c.Shards[i]
-		leader, keys := "-", "-"
-		if s.leading != nil {
-			leader, keys = s.Leader, thousands(s.Keys)
-		}
+		leader, keys := s.leaderAndKeys()
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
 			s.Shard, leader, s.replicas(), keys, s.Words()))
 	}
-	return c.paint(paint, align(rows))
-}
-
-// paint colours the rows of shards, which follow a header.
-func (c *Cluster) paint(paint Paint, rows []string) []string {
+	rows = align(rows)
 	for i := range c.Shards {
 		rows[i+1] = paint.in(colours[c.Shards[i].State], rows[i+1])
 	}
 	return rows
+}
+
+// leaderAndKeys returns these columns of a table.
+func (s *Shard) leaderAndKeys() (leader, keys string) {
+	if s.leading == nil {
+		return "-", "-"
+	}
+	return s.Leader, thousands(s.Keys)
 }
 
 // align aligns the columns of rows, which tabs separate.
@@ -140,26 +141,21 @@ func (c *Cluster) Verdict() string {
 		}
 	}
 	var all []string
+	say := func(nodes []string, one, more, what string) {
+		if len(nodes) > 0 {
+			all = append(all, fmt.Sprintf("%s %s not %s", list(nodes), plural(len(nodes), one, more), what))
+		}
+	}
 	if len(down) > 0 {
-		all = append(all, fmt.Sprintf("%s %s of %d %s not serve",
-			plural(len(down), "shard", "shards"), ranges(down), len(c.Shards),
-			plural(len(down), "does", "do")))
+		all = append(all, fmt.Sprintf("%s of %d %s not serve", shardList(down), len(c.Shards), plural(len(down), "does", "do")))
 	}
-	if len(silent) > 0 {
-		all = append(all, fmt.Sprintf("%s %s not answer",
-			list(silent), plural(len(silent), "does", "do")))
-	}
-	if len(unreported) > 0 {
-		all = append(all, fmt.Sprintf("%s %s not report",
-			list(unreported), plural(len(unreported), "does", "do")))
-	}
-	if len(unready) > 0 && len(down) == 0 {
-		all = append(all, fmt.Sprintf("%s %s not ready",
-			list(unready), plural(len(unready), "is", "are")))
+	say(silent, "does", "do", "answer")
+	say(unreported, "does", "do", "report")
+	if len(down) == 0 {
+		say(unready, "is", "are", "ready")
 	}
 	if len(critical) > 0 {
-		all = append(all, fmt.Sprintf("1 more failure stops %s %s",
-			plural(len(critical), "shard", "shards"), ranges(critical)))
+		all = append(all, "1 more failure stops "+shardList(critical))
 	}
 	if len(all) > 0 {
 		return strings.Join(all, "; ")

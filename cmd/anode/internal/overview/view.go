@@ -74,6 +74,7 @@ type Node struct {
 	Data       int64  `json:"data_bytes"`
 	DataLimit  int64  `json:"data_limit_bytes"`
 
+	// report has an empty Node if there is none.
 	report client.NodeStatus
 }
 
@@ -105,6 +106,7 @@ func New(s *client.ClusterStatus) *Cluster {
 }
 
 func newNode(name string, r client.NodeStatus) Node {
+	r.Node = cmp.Or(r.Node, &status.Node{})
 	n := Node{Node: name, report: r}
 	if r.Err != nil {
 		n.Error = r.Err.Error()
@@ -123,9 +125,6 @@ func (c *Cluster) node(name string) *Node {
 
 // replica returns what a node reports about its replica of a shard, or nil.
 func (n *Node) replica(g shard.ID) *status.Replica {
-	if n.report.Node == nil {
-		return nil
-	}
 	i := slices.IndexFunc(n.report.Replicas, func(r status.Replica) bool {
 		return r.Shard == uint32(g)
 	})
@@ -143,7 +142,7 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 		r := n.replica(g)
 		s.Replicas = append(s.Replicas, Replica{name, n.statusOf(r)})
 		switch {
-		case n.report.Node != nil && n.report.Starting:
+		case n.report.Starting:
 			s.State, s.Cause = Down, "starts"
 			continue
 		case r == nil:
@@ -245,9 +244,6 @@ func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
 	}
 	for _, name := range members {
 		n := c.node(name)
-		if n.report.Node == nil {
-			continue
-		}
 		for i := range n.report.Problems {
 			p := &n.report.Problems[i]
 			if p.Severity == string(admin.Warning) || p.Shard != int64(g) && p.Shard >= 0 {

@@ -108,17 +108,12 @@ func (s *scanner) next() ([]word, error) {
 
 // comment skips a comment, and returns it.
 func (s *scanner) comment() string {
-	text := s.line()
+	text := s.rest
+	if end := strings.IndexAny(text, "\r\n"); end >= 0 {
+		text = text[:end]
+	}
 	s.advance(len(text))
 	return text
-}
-
-// line returns the rest of the line.
-func (s *scanner) line() string {
-	if end := strings.IndexAny(s.rest, "\r\n"); end >= 0 {
-		return s.rest[:end]
-	}
-	return s.rest
 }
 
 // typographic are the quotes that word processors put in place of " and '.
