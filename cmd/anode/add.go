@@ -13,7 +13,6 @@ import (
 )
 
 func addCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "add KEY NUMBER",
 		Short: "Add to a number",
@@ -35,8 +34,8 @@ conflicts. Write "--" before a negative number.` + recordHelp + fmt.Sprintf(writ
 				if err != nil {
 					return err
 				}
-				if output == "json" {
-					return printRecords(os.Stdout, output, record{key: args[0], result: "stored", value: txn.Number(sum)})
+				if outputOf(cmd) == "json" {
+					return printRecords(os.Stdout, outputOf(cmd), record{key: args[0], result: "stored", value: txn.Number(sum)})
 				}
 				_, err = fmt.Println(sum)
 				return err
@@ -44,12 +43,10 @@ conflicts. Write "--" before a negative number.` + recordHelp + fmt.Sprintf(writ
 		},
 	}
 	clientFlags(cmd, totalTimeout)
-	outputFlag(cmd, &output)
 	return cmd
 }
 
 func appendCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "append KEY VALUE",
 		Short: "Append to a value",
@@ -60,9 +57,8 @@ begins with a dash.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
 		Example: `  anode append names ann,
   date | anode append log -`,
 		Args: cobra.ExactArgs(2),
-		RunE: storeValue(&output, (*client.Client).Append),
+		RunE: func(cmd *cobra.Command, args []string) error { return storeValue(cmd, args, (*client.Client).Append) },
 	}
 	clientFlags(cmd, totalTimeout)
-	outputFlag(cmd, &output)
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -52,31 +54,32 @@ func adminAddress(cmd *cobra.Command) (string, error) {
 	return addrs[0], nil
 }
 
+// askNodes calls ask for one node after the other, and returns all errors.
+func askNodes(addrs []string, ask func(*adminclient.Client) error) (failed error) {
+	for _, addr := range addrs {
+		failed = errors.Join(failed, ask(adminclient.New(addr)))
+	}
+	return failed
+}
+
 // problemLines formats problems, in their order. A problem that several shards have in common is
 // one line, with the time at which the first of them had it.
 func problemLines(all []admin.Problem) (lines []string) {
-	printed := map[string]bool{}
-	for i := range all {
-		text := all[i].Text
-		if printed[text] {
+	for i, first := range all {
+		same := func(p admin.Problem) bool { return p.Text == first.Text }
+		if slices.ContainsFunc(all[:i], same) {
 			continue
 		}
-		printed[text] = true
 		var shards []string
-		since := all[i].Since
-		for j := range all[i:] {
-			p := &all[i+j]
-			if p.Text != text {
-				continue
-			}
-			if p.Shard != nil {
+		line, since := first.Text, first.Since
+		for _, p := range all[i:] {
+			if same(p) && p.Shard != nil {
 				shards = append(shards, fmt.Sprint(uint32(*p.Shard)))
 			}
-			if p.Since.Before(since) {
+			if same(p) && p.Since.Before(since) {
 				since = p.Since
 			}
 		}
-		line := text
 		if len(shards) > 0 {
 			line = "shard " + strings.Join(shards, ",") + ": " + line
 		}

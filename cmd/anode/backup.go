@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,7 +34,6 @@ const (
 func backupCommand() *cobra.Command {
 	var follow bool
 	var keep time.Duration
-	var output string
 	cmd := &cobra.Command{
 		Use:   "backup --config FILE DIR",
 		Short: "Back up the data of a node, to restore any time",
@@ -74,13 +72,13 @@ Exit codes:
 			if into == "-" {
 				return errors.New("a backup is a directory, and cannot go to standard output: name one, or use 'anode dump'")
 			}
-			r := backupRun{cmd: cmd, into: into, keep: keep, output: output, began: time.Now()}
+			r := backupRun{cmd: cmd, into: into, keep: keep, began: time.Now()}
 			defer r.close()
 			if err := r.begin(cmd); err != nil {
 				return explainBackup(err)
 			}
 			if follow && shellOf(cmd) == nil {
-				ctx, stop, _ := asDaemon(cmd, output)
+				ctx, stop, _ := asDaemon(cmd)
 				defer stop()
 				return r.follow(ctx)
 			}
@@ -97,30 +95,25 @@ Exit codes:
 	f.BoolVar(&follow, "follow", false, "continue until the command is interrupted")
 	f.DurationVar(&keep, "keep", 0, "delete what is only needed for times that are longer ago than this `duration`")
 	f.Duration("timeout", config.DefaultTimeout, "time limit for answers of the cluster [$ANODE_TIMEOUT]")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
 // backupRun is one run of the command.
 type backupRun struct {
 	*backup.Backup
-	cmd    *cobra.Command // for its outputs
-	node   *server.Config
-	reach  config.Client
-	db     *client.Client
-	into   string
-	keep   time.Duration
-	output string
-	began  time.Time
-	clock  keepClock
+	cmd   *cobra.Command // for its outputs
+	node  *server.Config
+	reach config.Client
+	db    *client.Client
+	into  string
+	keep  time.Duration
+	began time.Time
+	clock keepClock
 }
 
 // begin reads the configuration, and opens the backup.
 func (r *backupRun) begin(cmd *cobra.Command) error {
-	path, err := cmd.Flags().GetString("config")
-	if err != nil {
-		return err
-	}
+	path := cmd.Flag("config").Value.String()
 	node, err := config.Load(path, changed(cmd, "node", "data-dir", "key-file"))
 	if err != nil {
 		return err
@@ -245,14 +238,10 @@ func (r *backupRun) print(begin, end time.Time) error {
 	if time.Until(end) > silence {
 		fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup is complete, but its end is no time of day: the clocks of the shards are ahead; see `anode status`")
 	}
-	if r.output == "json" {
-		return json.NewEncoder(r.cmd.OutOrStdout()).Encode(map[string]any{
-			"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": r.node.Topology.Map.Shards, "from": begin, "to": end,
-		})
-	}
-	_, err := fmt.Fprintf(r.cmd.OutOrStdout(), "backed up: %d of %d shards, as of any time from %s to %s\n", r.Shards(), r.node.Topology.Map.Shards,
+	shards := r.node.Topology.Map.Shards
+	result := map[string]any{"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": shards, "from": begin, "to": end}
+	return printResult(r.cmd, result, "backed up: %d of %d shards, as of any time from %s to %s\n", r.Shards(), shards,
 		begin.Format(time.RFC3339Nano), end.Format(time.RFC3339Nano))
-	return err
 }
 
 // follow continues the backup until the context ends. Failures are reported and tried again,

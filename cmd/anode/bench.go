@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"strings"
@@ -151,10 +150,7 @@ func (b *bench) check() error {
 }
 
 func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client) (*runner.Report, error) {
-	var progress io.Writer // nil for none
-	if isTerminal(os.Stderr) {
-		progress = os.Stderr
-	}
+	progress := progressWriter()
 	dbs := make([]*client.Client, b.connections)
 	for i := range dbs {
 		db, err := openClient(ctx, c)

@@ -13,7 +13,6 @@ import (
 
 func casCommand() *cobra.Command {
 	var absent, remove bool
-	var output string
 	cmd := &cobra.Command{
 		Use: `cas KEY OLD NEW
   anode cas --absent KEY NEW
@@ -51,11 +50,11 @@ if its value is OLD.` + ttlHelp + recordHelp + fmt.Sprintf(writeExitCodes, "  2 
 				})
 				switch {
 				case err == nil:
-					return printRecords(os.Stdout, output, record{key: args[0], result: "swapped"})
+					return printRecords(os.Stdout, outputOf(cmd), record{key: args[0], result: "swapped"})
 				case !errors.Is(err, client.ErrConditionFailed):
 					return err
 				}
-				return errors.Join(printRecords(os.Stdout, output, record{key: args[0], result: "differs"}), unexpected(args[0], absent))
+				return errors.Join(printRecords(os.Stdout, outputOf(cmd), record{key: args[0], result: "differs"}), unexpected(args[0], absent))
 			})
 		},
 	}
@@ -65,7 +64,6 @@ if its value is OLD.` + ttlHelp + recordHelp + fmt.Sprintf(writeExitCodes, "  2 
 	cmd.MarkFlagsMutuallyExclusive("absent", "delete")
 	ttlFlag(cmd)
 	cmd.MarkFlagsMutuallyExclusive("ttl", "delete")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -81,36 +81,29 @@ func unchanged(err error) error {
 	return err
 }
 
+// clientTask is the work of a command. It applies the time limit to each of its steps.
+type clientTask func(ctx context.Context, db *client.Client, timeout time.Duration) error
+
 // withLongClient is withClient for commands that may run for long. --timeout limits the search for
-// the cluster, and fn applies it to each of its steps.
-func withLongClient(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
-	ctx, stop := untilSignal(cmd)
-	defer stop()
-	c, err := loadClient(cmd)
-	if err != nil {
-		return err
-	}
-	if s := shellOf(cmd); s != nil {
-		return explain(fn(ctx, s.db, c.Timeout), c.Timeout)
-	}
-	return withNewClient(ctx, &c, fn)
-}
+// the cluster.
+func withLongClient(cmd *cobra.Command, fn clientTask) error { return runTask(cmd, false, fn) }
 
 // withAllKeys is withLongClient with a client that may use reserved keys. The client of a shell may
 // not, so this one is always new.
-func withAllKeys(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
+func withAllKeys(cmd *cobra.Command, fn clientTask) error { return runTask(cmd, true, fn) }
+
+func runTask(cmd *cobra.Command, reservedKeys bool, fn clientTask) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	c, err := loadClient(cmd)
 	if err != nil {
 		return err
 	}
-	c.ReservedKeys = true
-	return withNewClient(ctx, &c, fn)
-}
-
-func withNewClient(ctx context.Context, c *config.Client, fn func(ctx context.Context, db *client.Client, timeout time.Duration) error) error {
-	db, err := openClient(ctx, c)
+	if s := shellOf(cmd); s != nil && !reservedKeys {
+		return explain(fn(ctx, s.db, c.Timeout), c.Timeout)
+	}
+	c.ReservedKeys = reservedKeys
+	db, err := openClient(ctx, &c)
 	if err != nil {
 		return err
 	}
@@ -206,8 +199,7 @@ func explain(err error, timeout time.Duration) error {
 		return fmt.Errorf("%w\nHint: the change may have been made; check before you repeat the command", err)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("%w (--timeout is %v)", err, timeout)
-		var why client.Obstacle
-		if errors.As(err, &why) && (why.Reason == txn.ReasonNotLeader || why.Silent) {
+		if why, ok := errors.AsType[client.Obstacle](err); ok && (why.Reason == txn.ReasonNotLeader || why.Silent) {
 			err = fmt.Errorf("%w\nHint: shard %d has no leader; see 'anode status'", err, uint32(why.Group))
 		}
 	}

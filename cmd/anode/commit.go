@@ -1,9 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
@@ -11,7 +8,6 @@ import (
 )
 
 func commitCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "commit tapir|log",
 		Short: "Choose how running nodes commit transactions",
@@ -36,26 +32,14 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			var failed error
-			for _, addr := range addrs {
-				err := adminclient.New(addr).SetCommit(cmd.Context(), args[0])
-				if err == nil {
-					err = printCommit(addr, args[0], output)
+			return askNodes(addrs, func(node *adminclient.Client) error {
+				if err := node.SetCommit(cmd.Context(), args[0]); err != nil {
+					return err
 				}
-				failed = errors.Join(failed, err)
-			}
-			return failed
+				return printResult(cmd, map[string]string{"admin": node.Addr, "commit": args[0]}, "node at %s: commit: %s\n", node.Addr, args[0])
+			})
 		},
 	}
 	adminFlags(cmd)
-	outputFlag(cmd, &output)
 	return cmd
-}
-
-func printCommit(addr, commit, output string) error {
-	if output == "json" {
-		return printJSON(map[string]string{"admin": addr, "commit": commit})
-	}
-	_, err := fmt.Printf("node at %s: commit: %s\n", addr, commit)
-	return err
 }

@@ -24,7 +24,6 @@ func configCommand() *cobra.Command {
 }
 
 func configCheckCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check a configuration file",
@@ -48,7 +47,7 @@ Exit codes:
 			}
 			c := &s.Server
 			printWarnings(s.Warnings)
-			if output == "json" {
+			if outputOf(cmd) == "json" {
 				return printJSON(map[string]any{
 					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
 				})
@@ -61,14 +60,12 @@ Exit codes:
 		},
 	}
 	cmd.Flags().String("node", "", "`name` of the node that reads the file [$ANODE_NODE]")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
 func configExampleCommand() *cobra.Command {
 	var hosts []string
 	var shards int
-	var output string
 	cmd := &cobra.Command{
 		Use:   "example",
 		Short: "Print a configuration file",
@@ -84,9 +81,9 @@ Exit codes:
 		Example: `  anode config example > anode.yaml
   anode config example --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 8`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			file, err := config.Example(hosts, shards)
-			if err == nil && output == "json" {
+			if err == nil && outputOf(cmd) == "json" {
 				file, err = config.JSON(file)
 			}
 			if err != nil {
@@ -98,12 +95,10 @@ Exit codes:
 	}
 	cmd.Flags().StringSliceVar(&hosts, "hosts", []string{"127.0.0.1", "127.0.0.1", "127.0.0.1"}, "`host` of each node, separated by commas")
 	cmd.Flags().IntVar(&shards, "shards", 4, "number of shards; cannot be changed later")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
 func configKeysCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "keys",
 		Short: "Print new keys for a cluster",
@@ -120,23 +115,19 @@ Exit codes:
 		Example: `  anode config keys > keys
   (umask 077; grep ^client: keys > client-keys)`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			keys, err := access.NewKeys()
-			if err != nil {
-				return err
-			}
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			keys := access.NewKeys()
 			format := "replica: %x\nclient: %x\n"
-			if output == "json" {
+			if outputOf(cmd) == "json" {
 				format = `{"replica":"%x","client":"%x"}` + "\n"
 			}
 			if err := makePrivate(os.Stdout); err != nil {
 				printWarnings([]string{fmt.Sprintf("other users can read the keys: %v; run chmod 0600 on the file", err)})
 			}
-			_, err = fmt.Printf(format, keys.Replica, keys.Client)
+			_, err := fmt.Printf(format, keys.Replica, keys.Client)
 			return err
 		},
 	}
-	outputFlag(cmd, &output)
 	return cmd
 }
 

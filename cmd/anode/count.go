@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -10,7 +9,6 @@ import (
 )
 
 func countCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "count [PREFIX]",
 		Short: "Count keys",
@@ -39,16 +37,10 @@ Exit codes:
 				if n == 0 {
 					hintAtPattern(prefix)
 				}
-				format := "%d\n"
-				if output == "json" {
-					format = `{"keys":%d}` + "\n"
-				}
-				_, err = fmt.Printf(format, n)
-				return err
+				return printResult(cmd, map[string]any{"keys": n}, "%d\n", n)
 			})
 		},
 	}
 	clientFlags(cmd, totalTimeout)
-	outputFlag(cmd, &output)
 	return cmd
 }

@@ -22,9 +22,10 @@ const flushWait = 2 * time.Second
 // asDaemon makes a command that runs until it is stopped independent of its terminal and its log.
 // Writes to the outputs of cmd never wait from now on. It returns a log in the format of --output,
 // and a context that ends with SIGINT or SIGTERM.
-func asDaemon(cmd *cobra.Command, output string) (context.Context, context.CancelFunc, *slog.Logger) {
+func asDaemon(cmd *cobra.Command) (context.Context, context.CancelFunc, *slog.Logger) {
 	// Without these signals a write to a closed pipe fails, and one from the background succeeds.
 	signal.Ignore(syscall.SIGPIPE, syscall.SIGTTOU)
+	output := outputOf(cmd)
 	note := func(dropped int, why error) []byte {
 		var line bytes.Buffer
 		newLog(&line, output).Warn("lines of the log were dropped", "count", dropped, "error", why)

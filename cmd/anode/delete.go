@@ -12,7 +12,6 @@ import (
 )
 
 func deleteCommand() *cobra.Command {
-	var output string
 	var prefix prefixFlag
 	cmd := &cobra.Command{
 		Use:   "delete KEY...",
@@ -39,7 +38,7 @@ repeat the command. Keys that others write meanwhile can stay.` + recordHelp + f
 			if cmd.Flags().Changed("prefix") {
 				prefixes, _ := prefix.prefixes(keys) // Args has checked them
 				return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
-					return deletePrefixes(ctx, db, timeout, prefixes, output)
+					return deletePrefixes(ctx, cmd, db, timeout, prefixes)
 				})
 			}
 			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
@@ -52,7 +51,7 @@ repeat the command. Keys that others write meanwhile can stay.` + recordHelp + f
 					return err
 				}
 				for _, key := range keys {
-					if err := printRecords(os.Stdout, output, record{key: key, result: "deleted"}); err != nil {
+					if err := printRecords(os.Stdout, outputOf(cmd), record{key: key, result: "deleted"}); err != nil {
 						return err
 					}
 				}
@@ -62,7 +61,6 @@ repeat the command. Keys that others write meanwhile can stay.` + recordHelp + f
 	}
 	clientFlags(cmd, totalTimeout)
 	cmd.Flags().VarPF(&prefix, "prefix", "", "delete all keys that begin with the argument").NoOptDefVal = "true"
-	outputFlag(cmd, &output)
 	return cmd
 }
 

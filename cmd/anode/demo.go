@@ -30,7 +30,7 @@ const (
 func demoCommand() *cobra.Command {
 	var cfg demo.Config
 	var l demo.Listener
-	var output, mode string
+	var mode string
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a cluster in one process, to test it or to try it",
@@ -73,7 +73,7 @@ Exit codes:
 				}
 				l.Nodes, l.Shards, l.Offload, l.Log = cfg.Nodes, cfg.Shards, offloads, log
 				return explainStart(l.Run(ctx, func(at demo.Endpoints, c *local.Cluster) error {
-					return serveDemo(ctx, cmd, &l, at, c, output)
+					return serveDemo(ctx, cmd, &l, at, c)
 				}))
 			}
 			cfg.Offload, cfg.Log, cfg.Events, cfg.Progress = offloads, log, os.Stderr, progressWriter()
@@ -81,7 +81,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			return printDemo(report, output)
+			return printDemo(report, outputOf(cmd))
 		},
 	}
 	f := cmd.Flags()
@@ -97,7 +97,6 @@ Exit codes:
 	cmd.MarkFlagsMutuallyExclusive("listen", "for")
 	cmd.MarkFlagsMutuallyExclusive("listen", "seed")
 	offloadFlag(cmd, &mode, offload.Auto.String(), "")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -119,7 +118,7 @@ func checkDemo(cmd *cobra.Command, cfg *demo.Config) error {
 }
 
 // serveDemo prints the addresses of a cluster that is ready, and serves the Redis protocol for it.
-func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at demo.Endpoints, cluster *local.Cluster, output string) (err error) {
+func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at demo.Endpoints, cluster *local.Cluster) (err error) {
 	c := config.Client{Servers: at.Servers, Timeout: config.DefaultTimeout}
 	if l.KeyFile != "" {
 		if err := c.ReadKeys(l.KeyFile); err != nil {
@@ -138,7 +137,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 			fmt.Fprintf(progressWriter(), "The Redis protocol is off: %v\n", err)
 		}
 	}
-	if err := printEndpoints(l, at, output); err != nil {
+	if err := printEndpoints(cmd, l, at); err != nil {
 		return err
 	}
 	fmt.Fprintf(progressWriter(), "offloads: %s\n", cluster.Offload(ctx))
@@ -149,13 +148,9 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 }
 
 // printEndpoints prints where the cluster serves and, on a terminal, how to use it.
-func printEndpoints(l *demo.Listener, at demo.Endpoints, output string) error {
+func printEndpoints(cmd *cobra.Command, l *demo.Listener, at demo.Endpoints) error {
 	servers := strings.Join(at.Servers, ",")
-	if output == "json" {
-		if err := printJSON(at); err != nil {
-			return err
-		}
-	} else if _, err := fmt.Println(servers); err != nil {
+	if err := printResult(cmd, at, "%s\n", servers); err != nil {
 		return err
 	}
 	keys := ""

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +14,7 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var device, file, unit, output string
+	var device, file, unit string
 	var prove bool
 	cmd := &cobra.Command{
 		Use:   "doctor",
@@ -48,7 +46,7 @@ Exit codes:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if unit != "" {
-				return doctor.ExamineUnit(cmd.Context(), unit, "--output="+output, fmt.Sprintf("--prove=%t", prove))
+				return doctor.ExamineUnit(cmd.Context(), unit, "--output="+outputOf(cmd), fmt.Sprintf("--prove=%t", prove))
 			}
 			t := doctor.Target{Device: device}
 			if cmd.Flags().Changed("config") {
@@ -69,7 +67,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			if err := printReport(os.Stdout, &r, output); err != nil {
+			if err := printResult(cmd, deprecated.WithFields(deprecated.DoctorCommand, &r), "%s", reportText(&r)); err != nil {
 				return err
 			}
 			if n := r.Failed(); n > 0 {
@@ -87,18 +85,11 @@ Exit codes:
 	f.BoolVar(&prove, "prove", false, "attach the programs to the interface for a moment")
 	cmd.MarkFlagsMutuallyExclusive("interface", "config", "unit")
 	cmd.MarkFlagsMutuallyExclusive("node", "unit")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
-func printReport(w io.Writer, r *doctor.Report, output string) error {
-	out := bufio.NewWriter(w)
-	if output == "json" {
-		if err := json.NewEncoder(out).Encode(deprecated.WithFields(deprecated.DoctorCommand, r)); err != nil {
-			return err
-		}
-		return out.Flush()
-	}
+func reportText(r *doctor.Report) string {
+	out := new(strings.Builder)
 	for _, f := range r.Findings {
 		fmt.Fprintf(out, "%-5s %-17s %s\n", f.State, f.Check, f.Found)
 		if f.Problem != "" {
@@ -108,5 +99,5 @@ func printReport(w io.Writer, r *doctor.Report, output string) error {
 			fmt.Fprintf(out, "      fix:     %s\n", f.Fix)
 		}
 	}
-	return out.Flush()
+	return out.String()
 }

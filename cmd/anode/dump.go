@@ -19,7 +19,6 @@ import (
 
 func dumpCommand() *cobra.Command {
 	var incomplete bool
-	var output string
 	cmd := &cobra.Command{
 		Use:   "dump [FILE]",
 		Short: "Save all keys to a file",
@@ -68,19 +67,18 @@ Exit codes:
 					if err != nil {
 						return err
 					}
-					return printSummary(os.Stderr, output, "dumped", &s)
+					return printSummary(os.Stderr, outputOf(cmd), "dumped", &s)
 				}
 				s, err := d.ToFile(ctx, args[0])
 				if err != nil {
 					return err
 				}
-				return printSummary(os.Stdout, output, "dumped", &s)
+				return printSummary(os.Stdout, outputOf(cmd), "dumped", &s)
 			})
 		},
 	}
 	clientFlags(cmd, "how long the dump may go without progress")
 	cmd.Flags().BoolVar(&incomplete, "incomplete", false, "include shards without a leader, as far as a node has their data")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -102,9 +102,28 @@ func choiceFlag(cmd *cobra.Command, value *string, name, short, preset, usage st
 	complete(cmd, name, cobra.ShellCompDirectiveNoFileComp, allowed...)
 }
 
-// outputFlag adds --output, for commands that print text or JSON.
-func outputFlag(cmd *cobra.Command, output *string) {
-	choiceFlag(cmd, output, "output", "o", "text", "output format", "text", "json")
+// addOutputFlags adds --output to the commands below a parent. Those with other formats than text
+// and JSON have their own.
+func addOutputFlags(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		if cmd.HasSubCommands() {
+			addOutputFlags(cmd)
+		} else if cmd.Flags().Lookup("output") == nil {
+			choiceFlag(cmd, new(string), "output", "o", "text", "output format", "text", "json")
+		}
+	}
+}
+
+// outputOf returns the value of --output.
+func outputOf(cmd *cobra.Command) string { return cmd.Flag("output").Value.String() }
+
+// printResult prints the result of a command: a value as one line of JSON, or else a text.
+func printResult(cmd *cobra.Command, v any, format string, args ...any) error {
+	if outputOf(cmd) == "json" {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), format, args...)
+	return err
 }
 
 // printJSON prints a value as one line of JSON.
@@ -176,11 +195,6 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		words = append(words, names[len(words):]...)
 	}
 	return fmt.Errorf("%w\nHint: write -- before keys and values that begin with a dash: anode %s -- %s", err, cmd.Name(), strings.Join(words, " "))
-}
-
-// wrapFlags changes cobra's usage template so that the descriptions of flags fit a terminal.
-func wrapFlags(template string) string {
-	return strings.ReplaceAll(template, "Flags.FlagUsages", "Flags.FlagUsagesWrapped 80")
 }
 
 // progressWriter returns where to print the progress of a command: standard error if it is a

@@ -18,7 +18,6 @@ const staleUsage = "read the state of this long ago, up to about 30s; never conf
 func getCommand() *cobra.Command {
 	var stale time.Duration
 	var raw bool
-	var output string
 	cmd := &cobra.Command{
 		Use:   "get KEY...",
 		Short: "Read keys",
@@ -39,7 +38,7 @@ Exit codes:
   anode get --stale 5s greeting`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, keys []string) error {
-			if raw && (len(keys) > 1 || output == "json") {
+			if raw && (len(keys) > 1 || outputOf(cmd) == "json") {
 				return errors.New("--raw prints the value of one key: give one key, and no -o json")
 			}
 			return withClient(cmd, func(ctx context.Context, db *client.Client) error {
@@ -47,14 +46,13 @@ Exit codes:
 				if err != nil {
 					return err
 				}
-				return printGet(keys, values, output, raw)
+				return printGet(keys, values, outputOf(cmd), raw)
 			})
 		},
 	}
 	clientFlags(cmd, totalTimeout)
 	cmd.Flags().DurationVar(&stale, "stale", 0, staleUsage)
 	cmd.Flags().BoolVar(&raw, "raw", false, "print only the value, without a newline")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

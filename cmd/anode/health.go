@@ -10,7 +10,6 @@ import (
 )
 
 func healthCommand() *cobra.Command {
-	var output string
 	var live bool
 	cmd := &cobra.Command{
 		Use:   "health",
@@ -45,7 +44,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			if output == "json" {
+			if outputOf(cmd) == "json" {
 				if err := printJSON(h); err != nil {
 					return err
 				}
@@ -53,7 +52,7 @@ Exit codes:
 			if !h.OK {
 				return fmt.Errorf("the node at %s is not ready: %s", addr, strings.Join(unreadyLines(h.Problems), "; "))
 			}
-			if output == "text" {
+			if outputOf(cmd) == "text" {
 				fmt.Println("ok")
 				for _, line := range problemLines(h.Problems) {
 					fmt.Println("warning:", line)
@@ -64,6 +63,5 @@ Exit codes:
 	}
 	adminFlags(cmd)
 	cmd.Flags().BoolVar(&live, "live", false, "check only whether the node runs")
-	outputFlag(cmd, &output)
 	return cmd
 }

@@ -74,13 +74,9 @@ Exit codes:
   1  failure
   2  the answer is no, for example because a key does not exist
   3  outcome unknown: a change may have been made`,
-		Version:       readBuild().String(),
-		SilenceUsage:  true,
-		SilenceErrors: true,
+		Version: readBuild().String(),
 	}
 	root.SetVersionTemplate("anode {{.Version}}\n")
-	root.SetUsageTemplate(wrapFlags(root.UsageTemplate()))
-	root.SetFlagErrorFunc(explainFlag)
 	root.DisableSuggestions = true // see suggest
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	addGroup(root, "keys", "Keys:", append(keyCommands(), shellCommand())...)
@@ -89,6 +85,16 @@ Exit codes:
 		commitCommand(), recoverCommand())
 	root.AddCommand(benchCommand(), versionCommand())
 	addDeprecatedFlags(root)
+	return finishRoot(root)
+}
+
+// finishRoot adds what the command line and the shell have in common to a root with its commands.
+func finishRoot(root *cobra.Command) *cobra.Command {
+	root.SilenceUsage, root.SilenceErrors = true, true
+	// The descriptions of flags must fit a terminal.
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages", "Flags.FlagUsagesWrapped 80"))
+	root.SetFlagErrorFunc(explainFlag)
+	addOutputFlags(root)
 	flagvalue.Wrap(root)
 	return root
 }

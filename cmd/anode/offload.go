@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ import (
 func offloadCommand() *cobra.Command {
 	var shardID uint32
 	var only []string
-	var output string
 	cmd := &cobra.Command{
 		Use:   "offload on|off",
 		Short: "Switch the kernel offloads of running nodes",
@@ -61,22 +59,19 @@ Exit codes:
 				id := shard.ID(shardID)
 				request.Shard = &id
 			}
-			var failed error
-			for _, addr := range addrs {
-				reply, err := adminclient.New(addr).SwitchOffloads(cmd.Context(), request)
-				if err == nil {
-					err = printOffloads(&reply, output)
+			return askNodes(addrs, func(node *adminclient.Client) error {
+				reply, err := node.SwitchOffloads(cmd.Context(), request)
+				if err != nil {
+					return err
 				}
-				failed = errors.Join(failed, err)
-			}
-			return failed
+				return printOffloads(&reply, outputOf(cmd))
+			})
 		},
 	}
 	adminFlags(cmd)
 	cmd.Flags().Uint32Var(&shardID, "shard", 0, "`number` of the only shard to switch; the default is all")
 	cmd.Flags().StringSliceVar(&only, "only", nil, "only these `offloads`: ack, broadcast, quorum")
 	complete(cmd, "only", cobra.ShellCompDirectiveNoFileComp, "ack", "broadcast", "quorum")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/txn"
@@ -55,7 +57,7 @@ func (p *prefixFlag) prefixes(args []string) ([]string, error) {
 }
 
 // deletePrefixes deletes all keys that begin with one of the prefixes, and prints how many.
-func deletePrefixes(ctx context.Context, db *client.Client, timeout time.Duration, prefixes []string, output string) error {
+func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, timeout time.Duration, prefixes []string) error {
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
@@ -75,7 +77,8 @@ func deletePrefixes(ctx context.Context, db *client.Client, timeout time.Duratio
 		if total == before {
 			hintAtPattern(prefix)
 		}
-		if err := printDeleted(prefix, total-before, output); err != nil {
+		result := map[string]any{"prefix": prefix, "result": "deleted", "keys": total - before}
+		if err := printResult(cmd, result, "deleted: %d keys that begin with %s\n", total-before, statement.Quote(prefix)); err != nil {
 			return err
 		}
 	}
@@ -105,14 +108,6 @@ func deleteBatch(ctx context.Context, db *client.Client, timeout time.Duration, 
 		return nil, nil
 	}
 	return keys, deleteKeys(ctx, db, keys)
-}
-
-func printDeleted(prefix string, keys int, output string) error {
-	if output == "json" {
-		return printJSON(map[string]any{"prefix": prefix, "result": "deleted", "keys": keys})
-	}
-	_, err := fmt.Printf("deleted: %d keys that begin with %s\n", keys, statement.Quote(prefix))
-	return err
 }
 
 // hintAtPattern explains why no key begins with a prefix, if the prefix looks like a pattern.

@@ -13,7 +13,6 @@ import (
 )
 
 func putCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "put KEY VALUE",
 		Short: "Set a key",
@@ -31,14 +30,13 @@ value that begins with a dash. To set several keys at once, use 'anode txn'.` + 
 			if err != nil {
 				return err
 			}
-			return storeValue(&output, func(db *client.Client, ctx context.Context, key string, value []byte) error {
+			return storeValue(cmd, args, func(db *client.Client, ctx context.Context, key string, value []byte) error {
 				return db.Put(ctx, key, value, expiry)
-			})(cmd, args)
+			})
 		},
 	}
 	clientFlags(cmd, totalTimeout)
 	ttlFlag(cmd)
-	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -63,20 +61,18 @@ func ttlOption(cmd *cobra.Command) (never client.PutOption, err error) {
 	return client.WithTTL(ttl), nil
 }
 
-// storeValue returns what a command does that stores its second argument under its first one.
-func storeValue(output *string, store func(*client.Client, context.Context, string, []byte) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		value, err := readValue(cmd, args[1])
-		if err != nil {
+// storeValue stores the second argument of a command under its first one.
+func storeValue(cmd *cobra.Command, args []string, store func(*client.Client, context.Context, string, []byte) error) error {
+	value, err := readValue(cmd, args[1])
+	if err != nil {
+		return err
+	}
+	return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+		if err := store(db, ctx, args[0], value); err != nil {
 			return err
 		}
-		return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
-			if err := store(db, ctx, args[0], value); err != nil {
-				return err
-			}
-			return printRecords(os.Stdout, *output, record{key: args[0], result: "stored"})
-		})
-	}
+		return printRecords(os.Stdout, outputOf(cmd), record{key: args[0], result: "stored"})
+	})
 }
 
 // readValue returns the argument, or standard input for "-". After "--" a dash is a value.

@@ -49,7 +49,6 @@ func recoverCommand() *cobra.Command {
 	var shardID uint32
 	var accept bool
 	var wait time.Duration
-	var output string
 	cmd := &cobra.Command{
 		Use:   "recover [--accept-data-loss]",
 		Short: "Recover shards after data loss",
@@ -84,12 +83,12 @@ func recoverCommand() *cobra.Command {
 			warnOfSplit(lost)
 			switch {
 			case len(lost) == 0:
-				if output == "text" {
+				if outputOf(cmd) == "text" {
 					fmt.Printf("no shard of the node at %s has lost data; if a shard does not serve, 'anode health' says why\n", addr)
 				}
 				return nil
 			case !accept:
-				return printLosses(lost, output)
+				return printLosses(lost, outputOf(cmd))
 			}
 			refused := node.AcceptLoss(ctx, lost)
 			printAccepted(progressWriter(), lost)
@@ -98,7 +97,7 @@ func recoverCommand() *cobra.Command {
 				defer cancel()
 				node.AwaitShards(ctx, lost)
 			}
-			return errors.Join(printRecovered(lost, addr, output), refused)
+			return errors.Join(printRecovered(lost, addr, outputOf(cmd)), refused)
 		},
 	}
 	f := cmd.Flags()
@@ -106,7 +105,6 @@ func recoverCommand() *cobra.Command {
 	f.Uint32Var(&shardID, "shard", 0, "`number` of the only shard to recover; the default is all")
 	f.BoolVar(&accept, "accept-data-loss", false, "let the shards serve again from the copies that are left")
 	f.DurationVar(&wait, "wait", 10*time.Second, "how long to wait until the shards serve; 0 does not wait")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 func redisCommand() *cobra.Command {
-	var listen, output, parent string
+	var listen, parent string
 	cmd := &cobra.Command{
 		Use:   "redis",
 		Short: "Serve the Redis protocol",
@@ -42,7 +42,7 @@ Exit codes:
   anode redis --listen 10.0.0.5:6379 --servers 10.0.0.1:7000 --key-file keys`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop, log := asDaemon(cmd, output)
+			ctx, stop, log := asDaemon(cmd)
 			defer stop()
 			adaptToRedis()
 			if parent != "" {
@@ -63,7 +63,6 @@ Exit codes:
 	cmd.Flags().StringVar(&parent, "child-of", "", "`name` of the node that has started this process")
 	_ = cmd.Flags().MarkHidden("child-of")
 	clientFlags(cmd, "time limit of each Redis command")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

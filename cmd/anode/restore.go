@@ -75,14 +75,13 @@ Exit codes:
 	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "restore a backup although it is known to lack writes")
 	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard")
 	cmd.MarkFlagsMutuallyExclusive("check", "incomplete")
-	outputFlag(cmd, &r.output)
 	return cmd
 }
 
 // restoreRun is one run of the command.
 type restoreRun struct {
 	cmd           *cobra.Command
-	at, output    string
+	at            string
 	resume, check bool
 	incomplete    bool
 	shard         uint32
@@ -100,7 +99,7 @@ func (r *restoreRun) dump(path string) error {
 		fmt.Fprintln(os.Stderr, warning)
 	}
 	if r.check {
-		return printSummary(os.Stdout, r.output, "ok", &whole)
+		return printSummary(os.Stdout, outputOf(r.cmd), "ok", &whole)
 	}
 	for _, i := range incompleteShards(&whole.Head) {
 		fmt.Fprintln(os.Stderr, &i)
@@ -114,7 +113,7 @@ func (r *restoreRun) dump(path string) error {
 		if err != nil {
 			return err
 		}
-		return printRestored(r.output, whole.Pairs, counts)
+		return printRestored(r.cmd, whole.Pairs, counts)
 	})
 }
 
@@ -159,12 +158,10 @@ func (r *restoreRun) backup(dir string) error {
 	if !r.check {
 		fmt.Fprintf(os.Stderr, "restoring %d keys as of %s\n", s.Pairs, time.Unix(0, s.Time).UTC().Format(time.RFC3339Nano))
 	}
-	if err := r.dump(path); err != nil && !r.check {
+	if err = r.dump(path); err != nil && !r.check {
 		return err
-	} else if err != nil {
-		return errors.Join(err, os.Remove(path))
 	}
-	return os.Remove(path)
+	return errors.Join(err, os.Remove(path))
 }
 
 // lacking reports that a backup lacks writes. It returns nil if the restore is to go on.
@@ -175,7 +172,7 @@ func (r *restoreRun) lacking(s *dump.Summary, lacks error) error {
 	}
 	err := fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, s.Pairs)
 	if r.check {
-		return errors.Join(err, printSummary(os.Stdout, r.output, "incomplete", s))
+		return errors.Join(err, printSummary(os.Stdout, outputOf(r.cmd), "incomplete", s))
 	}
 	return err
 }
@@ -191,18 +188,15 @@ func parseTime(text string) (t time.Time, err error) {
 	return t, nil
 }
 
-func printRestored(output string, keys uint64, c dump.Counts) error {
-	if output == "json" {
-		return printJSON(struct {
-			Result string `json:"result"`
-			Keys   uint64 `json:"keys"`
-			dump.Counts
-		}{"restored", keys, c})
-	}
-	_, err := fmt.Printf("restored: %d of %d keys written; %d existed already, %d exist with another value and were not changed\n",
+func printRestored(cmd *cobra.Command, keys uint64, c dump.Counts) error {
+	text := fmt.Sprintf("restored: %d of %d keys written; %d existed already, %d exist with another value and were not changed\n",
 		c.Written, keys, c.Same, c.Left)
-	if err == nil && c.Expired > 0 {
-		_, err = fmt.Printf("%d keys have expired and were not written\n", c.Expired)
+	if c.Expired > 0 {
+		text += fmt.Sprintf("%d keys have expired and were not written\n", c.Expired)
 	}
-	return err
+	return printResult(cmd, struct {
+		Result string `json:"result"`
+		Keys   uint64 `json:"keys"`
+		dump.Counts
+	}{"restored", keys, c}, "%s", text)
 }

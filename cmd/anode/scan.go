@@ -57,6 +57,7 @@ Exit codes:
 			case s.stale < 0:
 				return fmt.Errorf("--stale is %v: it must not be negative", s.stale)
 			}
+			s.output = outputOf(cmd)
 			began := time.Now()
 			return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 				return s.spooled(ctx, db, began.Add(timeout))
@@ -71,7 +72,6 @@ Exit codes:
 	f.BoolVar(&s.opts.Reverse, "reverse", false, "list keys in descending order")
 	f.BoolVar(&s.keysOnly, "keys-only", false, "do not print values")
 	f.DurationVar(&s.stale, "stale", 0, staleUsage)
-	outputFlag(cmd, &s.output)
 	return cmd
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 func serveCommand() *cobra.Command {
-	var output, offload string
+	var offload string
 	cmd := &cobra.Command{
 		Use:   "serve --config FILE",
 		Short: "Run a node",
@@ -62,16 +62,13 @@ Exit codes:
 		DisableFlagsInUseLine: true,
 		Args:                  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			path, err := cmd.Flags().GetString("config")
-			if err != nil {
-				return err
-			}
+			path := cmd.Flag("config").Value.String()
 			settings, err := config.LoadNode(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp"))
 			if err != nil {
 				return err
 			}
 			c, redis := settings.Server, settings.Redis
-			signaled, release, log := asDaemon(cmd, output)
+			signaled, release, log := asDaemon(cmd)
 			defer release()
 			c.Log = log.With("node", c.Name)
 			for _, warning := range settings.Warnings {
@@ -79,7 +76,7 @@ Exit codes:
 			}
 			var process *child.Process
 			if redis.Listen != "" {
-				if process, err = redisChild(&redis, c.Name, output, c.Log); err != nil {
+				if process, err = redisChild(&redis, c.Name, outputOf(cmd), c.Log); err != nil {
 					return err
 				}
 			}
@@ -90,7 +87,6 @@ Exit codes:
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
 	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
 	cmd.Flags().Bool("native-xdp", false, "try native XDP, even if that resets the link [$ANODE_NATIVE_XDP]")
-	outputFlag(cmd, &output)
 	return cmd
 }
 

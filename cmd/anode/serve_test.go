@@ -20,8 +20,8 @@ func TestServeIsStoppedWhileItStarts(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	cmd := serveCommand()
-	cmd.SetArgs([]string{"--config", path})
+	cmd := newRoot()
+	cmd.SetArgs([]string{"serve", "--config", path})
 	if err := cmd.ExecuteContext(ctx); err != nil {
 		t.Errorf("%v", err)
 	}

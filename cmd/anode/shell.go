@@ -17,12 +17,10 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/input"
 )
 
 func shellCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "shell",
 		Short: "Enter commands one after the other",
@@ -68,7 +66,7 @@ Exit codes:
 				return err
 			}
 			defer db.Close()
-			s := &shell{client: c, db: db, output: output}
+			s := &shell{client: c, db: db, output: outputOf(cmd)}
 			if isTerminal(os.Stdin) && isTerminal(os.Stdout) {
 				return s.interact()
 			}
@@ -76,7 +74,6 @@ Exit codes:
 		},
 	}
 	clientFlags(cmd, "time limit of each command")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -242,16 +239,11 @@ func shellRoot() *cobra.Command {
 		Short: "Commands of the shell",
 		Long: `Enter one of these commands, or begin, commit, rollback or exit.
 'help COMMAND' shows more about a command.`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
 	}
-	root.SetUsageTemplate(wrapFlags(root.UsageTemplate()))
-	root.SetFlagErrorFunc(explainFlag)
 	root.CompletionOptions.DisableDefaultCmd = true
 	addGroup(root, "keys", "Keys:", keyCommands()...)
 	root.AddCommand(statusCommand())
-	flagvalue.Wrap(root)
-	return root
+	return finishRoot(root)
 }
 
 // noInput is the standard input of commands in a shell.
@@ -309,8 +301,7 @@ func (s *shell) commit() error {
 	defer cancel()
 	err := s.tx.Commit(ctx)
 	s.tx = nil
-	var e *client.Error
-	if errors.Is(err, client.ErrConflict) && errors.As(err, &e) {
+	if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, client.ErrConflict) {
 		what := "what this transaction has read"
 		if e.Key != "" {
 			what = statement.Quote(e.Key) + " since this transaction read it"
@@ -350,8 +341,7 @@ func (s *shell) runInTxn(command statement.Command) error {
 
 // plainMistake returns a syntax error without its position, which one line does not need.
 func plainMistake(err error) error {
-	var e *statement.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*statement.Error](err); ok {
 		return errors.New(e.Why)
 	}
 	return err

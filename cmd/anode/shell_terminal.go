@@ -133,7 +133,7 @@ func (s *shell) complete(out io.Writer, line string, at int) (string, int, bool)
 }
 
 // commands returns the commands that begin with a prefix.
-func (s *shell) commands(prefix string) (found []string) {
+func (s *shell) commands(prefix string) []string {
 	all := []string{"begin", "commit", "rollback", "exit", "help", "status"}
 	if s.tx == nil {
 		for _, c := range shellRoot().Commands() {
@@ -143,12 +143,7 @@ func (s *shell) commands(prefix string) (found []string) {
 		all = append(all, statement.Verbs...)
 	}
 	slices.Sort(all)
-	for _, name := range slices.Compact(all) {
-		if strings.HasPrefix(name, strings.ToLower(prefix)) {
-			found = append(found, name)
-		}
-	}
-	return found
+	return slices.DeleteFunc(slices.Compact(all), func(name string) bool { return !strings.HasPrefix(name, strings.ToLower(prefix)) })
 }
 
 // keys returns some keys that begin with a prefix. They are read outside of the transaction, so

@@ -30,7 +30,6 @@ import (
 )
 
 func statusCommand() *cobra.Command {
-	var output string
 	var nodes []string
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -71,7 +70,7 @@ Exit codes:
 				if err != nil {
 					return err
 				}
-				return nodeStatus(cmd.Context(), addrs, output)
+				return nodeStatus(cmd.Context(), addrs, outputOf(cmd))
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
@@ -80,14 +79,13 @@ Exit codes:
 				if err != nil {
 					return err
 				}
-				return printCluster(overview.New(&s), output)
+				return printCluster(cmd, overview.New(&s))
 			})
 		},
 	}
 	searchFlags(cmd)
 	cmd.Flags().StringSliceVar(&nodes, "admin", nil,
 		"show single nodes in detail: their admin `addresses`, as host:port,host:port")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -119,22 +117,13 @@ func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monito
 }
 
 // printCluster prints the state of a cluster. It returns what is wrong, if the cluster is not OK.
-func printCluster(c *overview.Cluster, output string) error {
-	if output == "json" {
-		if err := printJSON(c); err != nil {
-			return err
-		}
-	} else {
-		text := strings.Join(c.Table(colour()), "\n") + "\n\n"
-		for _, line := range c.Lines(colour(), terminalWidth()) {
-			text += line + "\n"
-		}
-		if c.OK {
-			text += c.Verdict() + "\n"
-		}
-		if _, err := fmt.Print(text); err != nil {
-			return err
-		}
+func printCluster(cmd *cobra.Command, c *overview.Cluster) error {
+	lines := slices.Concat(c.Table(colour()), []string{""}, c.Lines(colour(), terminalWidth()))
+	if c.OK {
+		lines = append(lines, c.Verdict())
+	}
+	if err := printResult(cmd, c, "%s\n", strings.Join(lines, "\n")); err != nil {
+		return err
 	}
 	if !c.OK {
 		return errors.New(c.Verdict())
@@ -146,18 +135,16 @@ func printCluster(c *overview.Cluster, output string) error {
 // error if a node does not answer or is not ready.
 func nodeStatus(ctx context.Context, addrs []string, output string) error {
 	var nodes []admin.NodeStatus
-	var failed error
-	for _, addr := range addrs {
-		s, err := adminclient.New(addr).Status(ctx)
+	failed := askNodes(addrs, func(node *adminclient.Client) error {
+		s, err := node.Status(ctx)
 		if err != nil {
-			failed = errors.Join(failed, err)
-			continue
+			return err
 		}
-		if !s.Normal {
-			failed = errors.Join(failed, fmt.Errorf("node %s is not ready", s.Node))
+		if nodes = append(nodes, s); !s.Normal {
+			return fmt.Errorf("node %s is not ready", s.Node)
 		}
-		nodes = append(nodes, s)
-	}
+		return nil
+	})
 	return errors.Join(printStatus(os.Stdout, nodes, output), failed)
 }
 

@@ -21,7 +21,6 @@ import (
 const minInterval = 500 * time.Millisecond
 
 func topCommand() *cobra.Command {
-	var output string
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "top",
@@ -49,13 +48,13 @@ Exit codes:
 			switch {
 			case interval < minInterval:
 				return fmt.Errorf("--interval is %v: must be at least %v", interval, minInterval)
-			case output == "text" && (!isTerminal(os.Stdout) || !isTerminal(os.Stdin)):
+			case outputOf(cmd) == "text" && (!isTerminal(os.Stdout) || !isTerminal(os.Stdin)):
 				return errors.New("this is no terminal: use 'anode status', or 'anode top -o json'")
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
-				if output == "json" {
+				if outputOf(cmd) == "json" {
 					return watch(ctx, m, interval, func(c *overview.Cluster) error { return printJSON(c) })
 				}
 				return watchOnTerminal(ctx, m, interval)
@@ -64,7 +63,6 @@ Exit codes:
 	}
 	searchFlags(cmd)
 	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between two updates")
-	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -150,10 +148,7 @@ func awaitQuit(in io.Reader) {
 
 // terminalWidth returns the columns of the terminal, or 0 if the output is none.
 func terminalWidth() int {
-	width, _, err := term.GetSize(int(os.Stdout.Fd()))
-	if err != nil {
-		return 0
-	}
+	width, _, _ := term.GetSize(int(os.Stdout.Fd()))
 	return width
 }
 

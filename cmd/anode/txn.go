@@ -32,7 +32,6 @@ const statementHelp = `  get KEY                 print a key and its value
 
 func txnCommand() *cobra.Command {
 	var attempts uint
-	var output string
 	cmd := &cobra.Command{
 		Use:   "txn [STATEMENT...]",
 		Short: "Run statements as one transaction",
@@ -69,13 +68,12 @@ meet no conflicts.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  a check fai
 				if err != nil {
 					return err
 				}
-				return printResults(results, output)
+				return printResults(results, outputOf(cmd))
 			})
 		},
 	}
 	clientFlags(cmd, totalTimeout)
 	cmd.Flags().UintVar(&attempts, "attempts", 0, attemptsUsage)
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -24,7 +24,6 @@ type build struct {
 }
 
 func versionCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Show the version",
@@ -35,16 +34,15 @@ Exit codes:
 		Example: `  anode version
   anode version -o json`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			b := readBuild()
-			if output == "json" {
+			if outputOf(cmd) == "json" {
 				return printJSON(b)
 			}
 			fmt.Printf("anode %s\n", b)
 			return nil
 		},
 	}
-	outputFlag(cmd, &output)
 	return cmd
 }
 

@@ -70,6 +70,7 @@ Exit codes:
 			if strings.HasSuffix(w.opts.Prefix, "*") {
 				hintAtPattern(w.opts.Prefix)
 			}
+			w.output = outputOf(cmd)
 			return withLongClient(cmd, w.run)
 		},
 	}
@@ -79,7 +80,6 @@ Exit codes:
 	f.BoolVar(&w.follow, "follow", false, "print all keys first, and again if changes are missing")
 	f.BoolVar(&w.opts.KeysOnly, "keys-only", false, "do not print values")
 	f.IntVar(&w.limit, "limit", 0, "stop after this many commits; 0 is no limit")
-	outputFlag(cmd, &w.output)
 	return cmd
 }
 

@@ -26,13 +26,10 @@ type Keys struct {
 const minPassword, maxPassword = 16, 512
 
 // NewKeys returns a random replica key and a random client key.
-func NewKeys() (k Keys, err error) {
-	for _, key := range []*[wire.KeySize]byte{&k.Replica, &k.Client} {
-		if _, err := rand.Read(key[:]); err != nil {
-			return k, fmt.Errorf("generate keys: %w", err)
-		}
-	}
-	return k, nil
+func NewKeys() (k Keys) {
+	_, _ = rand.Read(k.Replica[:]) // it never fails
+	_, _ = rand.Read(k.Client[:])
+	return k
 }
 
 // Wire returns the keys in the form that a node uses.
