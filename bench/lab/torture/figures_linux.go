@@ -21,6 +21,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/server"
 )
 
 // settleTimeout bounds how long the cluster may take to elect a leader or to answer, while no fault
@@ -80,7 +81,7 @@ func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
 // with runs one part on a new cluster.
 func (f *figures) with(ctx context.Context, do func(context.Context) error) (err error) {
 	f.lab, err = netns.Up(ctx, netns.Config{Name: f.Name, Replicas: 3, Shards: 2, Program: f.Program, Owned: true, Here: true,
-		Offload: offload.On})
+		Offload: offload.On, Durability: server.Async})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,25 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+
+	"github.com/anodekv/anode/bench/lab/torture"
+)
+
+// All nodes are killed in this part, so it works only with the default durability.
+func TestFiguresOfRestarts(t *testing.T) {
+	c := command(t, "figures", "--name", name(t), "--program", program(t), "--parts", "restarts", "--keys", "1000", "--restarts", "1")
+	var log bytes.Buffer
+	c.Stderr = &log
+	out, err := c.Output()
+	if err != nil {
+		t.Fatalf("%v: %s%s", err, out, log.Bytes())
+	}
+	out = bytes.TrimSpace(out)
+	var got torture.Figures
+	if err := json.Unmarshal(out[bytes.LastIndexByte(out, '\n')+1:], &got); err != nil || got.RestartKeys != 1000 {
+		t.Errorf("%v: %s", err, out)
+	}
+}
