@@ -56,7 +56,7 @@ ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
 
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
-test: ## run all tests but the slow ones; takes a few minutes
+test: ## run all tests but the slow ones; under three minutes with a warm build cache
 	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip '$(LONG_TESTS)|$(ROOT_TESTS)' $(SLOWEST) \
 	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$')
 

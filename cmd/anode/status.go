@@ -48,7 +48,7 @@ replicas, disks and offloads in detail:
               forming, changing, recovering: this passes
               no_quorum, no_leader, rolling_back: the shard does not serve
               lost: the shard has lost data, see 'anode recover'
-  LEVEL       feature level of the shard, see docs/operations.md
+  LEVEL       feature level of the shard, see docs/upgrading.md
   APPLIED     log entries that the replica has executed
   BEHIND      log entries that it has not executed yet
   UNRESOLVED  transactions of silent clients that have no outcome yet

@@ -31,9 +31,9 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without early decisions.
 	LogOnly func() bool
 
-	// FinalFirst is how many transactions over several shards, from the first one on, are reported
-	// only from final votes. Their Commits have left by then. So a short program that ends without
-	// waiting for the coordinator leaves no locks behind.
+	// FinalFirst is how many transactions over several shards, from the first one on, ask for no
+	// provisional votes. Unless one is decided early, its Commits have left when it is reported. So
+	// a short program that ends without waiting for the coordinator leaves no locks behind.
 	FinalFirst int
 
 	// Retry and RetryMax are those of [route.Config].
