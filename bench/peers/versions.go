@@ -54,7 +54,7 @@ type versions struct {
 	cluster        launch.Cluster
 
 	// measure starts a cluster of the binary and measures all cells. Tests replace it.
-	measure func(ctx context.Context, program string) ([]runner.Report, error)
+	measure func(ctx context.Context, program, durability string) ([]runner.Report, error)
 }
 
 func versionsCommand() *cobra.Command {
@@ -116,8 +116,12 @@ func (v *versions) run(ctx context.Context, out, progress io.Writer) error {
 // try measures with a second cluster if the first fails, so that one failure does not waste the
 // rounds before.
 func (v *versions) try(ctx context.Context, role, program string, progress io.Writer) (all []runner.Report, err error) {
+	durability := v.baseDurability
+	if role == roleProgram {
+		durability = ""
+	}
 	for range versionTries {
-		if all, err = v.measure(ctx, program); err == nil || ctx.Err() != nil {
+		if all, err = v.measure(ctx, program, durability); err == nil || ctx.Err() != nil {
 			return all, err
 		}
 		fmt.Fprintf(progress, "a cluster of %s failed: %v\n", program, err)
@@ -127,12 +131,10 @@ func (v *versions) try(ctx context.Context, role, program string, progress io.Wr
 
 // measureCluster starts a cluster, measures every workload with every number of clients, and stops
 // the cluster.
-func (v *versions) measureCluster(ctx context.Context, program string) (all []runner.Report, err error) {
+func (v *versions) measureCluster(ctx context.Context, program, durability string) (all []runner.Report, err error) {
 	c := v.cluster
 	c.Parent = cmp.Or(c.Parent, memoryDir())
-	if c.Program = program; program == v.base {
-		c.Durability = v.baseDurability
-	}
+	c.Program, c.Durability = program, durability
 	defer c.Remove()
 	if err := c.Start(ctx); err != nil {
 		return nil, err

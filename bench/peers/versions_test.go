@@ -17,7 +17,7 @@ import (
 func TestVersions(t *testing.T) {
 	speed, runs := 100.0, 0
 	v := versions{base: "old", program: "new", control: true, rounds: 5, length: time.Second, output: "text"}
-	v.measure = func(_ context.Context, program string) ([]runner.Report, error) {
+	v.measure = func(_ context.Context, program, _ string) ([]runner.Report, error) {
 		r := runner.Report{Workload: "put", Clients: 7, OpsPerSecond: speed, CPUMicrosPerOp: 1000 / speed, StealPercent: float64(runs), P50Micros: 100}
 		if program == "new" {
 			r.P50Micros = 125
@@ -41,16 +41,28 @@ func TestVersions(t *testing.T) {
 	// are still printed.
 	runs, speed, v.output = 0, 100, "json"
 	whole := v.measure
-	v.measure = func(ctx context.Context, program string) ([]runner.Report, error) {
+	v.measure = func(ctx context.Context, program, durability string) ([]runner.Report, error) {
 		if runs >= 6 {
 			return nil, errors.New("no quorum")
 		}
-		return whole(ctx, program)
+		return whole(ctx, program, durability)
 	}
 	out.Reset()
 	err := v.run(t.Context(), &out, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "round 3") || !strings.Contains(out.String(), `"rounds":2,"ops_ratio":{"median":1.5,`) ||
 		!strings.Contains(out.String(), `"p50_ratio":{"median":1.25,`) {
 		t.Errorf("after a failure in round 3: %v, %s", err, out.String())
+	}
+}
+
+func TestOneBinaryIsComparedInTwoModes(t *testing.T) {
+	v := versions{base: "anode", program: "anode", baseDurability: "sync", control: true, rounds: 1, length: time.Second, output: "text"}
+	modes := map[string]int{}
+	v.measure = func(_ context.Context, _, durability string) ([]runner.Report, error) {
+		modes[durability]++
+		return []runner.Report{{Workload: "put", OpsPerSecond: 1}}, nil
+	}
+	if err := v.run(t.Context(), io.Discard, io.Discard); err != nil || modes["sync"] != 2 || modes[""] != 1 {
+		t.Errorf("clusters by durability: %v, %v", modes, err)
 	}
 }
