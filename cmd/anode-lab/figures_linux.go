@@ -65,7 +65,7 @@ and the seed. Run it on an idle machine. It needs root, ip and nft.`,
 	f := cmd.Flags()
 	f.StringSliceVar(&cfg.Parts, "parts", torture.FigureParts(), "parts to measure")
 	f.IntVar(&cfg.Losses, "losses", 30, "number of leader crashes")
-	f.IntVar(&cfg.Orphans, "orphans", 50, "number of client crashes")
+	f.IntVar(&cfg.Orphans, "orphans", 10, "number of client crashes")
 	f.IntVar(&cfg.Keys, "keys", 1_000_000, "number of keys in a restarted node")
 	f.IntVar(&cfg.Restarts, "restarts", 3, "number of node restarts")
 	f.DurationVar(&cfg.Load, "load", 10*time.Second, "duration of each throughput measurement")

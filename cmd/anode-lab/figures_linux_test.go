@@ -8,9 +8,10 @@ import (
 	"github.com/anodekv/anode/bench/lab/torture"
 )
 
-// All nodes are killed in this part, so it works only with the default durability.
-func TestFiguresOfRestarts(t *testing.T) {
-	c := command(t, "figures", "--name", name(t), "--program", program(t), "--parts", "restarts", "--keys", "1000", "--restarts", "1")
+// More clients crash than the shards allow one host in a row, and all nodes are killed at once.
+func TestFiguresOfCrashes(t *testing.T) {
+	c := command(t, "figures", "--name", name(t), "--program", program(t), "--parts", "orphans,restarts",
+		"--orphans", "6", "--keys", "1000", "--restarts", "1")
 	var log bytes.Buffer
 	c.Stderr = &log
 	out, err := c.Output()

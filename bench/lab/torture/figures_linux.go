@@ -261,9 +261,14 @@ func (f *figures) orphan(ctx context.Context, r *rand.Rand, keys []string) (time
 	write := func(ctx context.Context, tx *client.Txn) error {
 		return errors.Join(tx.Put(ctx, keys[0], []byte("orphan")), tx.Put(ctx, keys[1], []byte("orphan")))
 	}
-	gone, cancel := context.WithTimeout(ctx, time.Second)
+	// After four such crashes, the shards refuse this host for some seconds before each further one.
+	gone, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	go func() { _ = doomed.Update(gone, write) }() // the result does not matter, because the client has crashed
+	go func() {
+		for !conn.Crashed() && wait.Sleep(gone, 50*time.Millisecond) {
+			_ = doomed.Update(gone, write) // it is refused, or the client crashes
+		}
+	}()
 	for !conn.Crashed() {
 		if gone.Err() != nil {
 			return 0, errors.New("a client did not reach its commit")
