@@ -261,7 +261,7 @@ func (f *figures) orphan(ctx context.Context, r *rand.Rand, keys []string) (time
 	write := func(ctx context.Context, tx *client.Txn) error {
 		return errors.Join(tx.Put(ctx, keys[0], []byte("orphan")), tx.Put(ctx, keys[1], []byte("orphan")))
 	}
-	// After four such crashes, the shards refuse this host for some seconds before each further one.
+	// After four such crashes, the shards refuse this host for some seconds before the next one.
 	gone, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	go func() {
