@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -111,8 +112,8 @@ func goroutines(ctx context.Context, admin string) (int64, error) {
 	defer answer.Body.Close()
 	metrics, err := io.ReadAll(answer.Body)
 	n, missing := numberAfter(string(metrics), "\ngo_goroutines ")
-	if err != nil || missing != nil {
-		return 0, fmt.Errorf("the metrics do not tell the goroutines: %v", err)
+	if err := errors.Join(err, missing); err != nil {
+		return 0, fmt.Errorf("the metrics do not tell the goroutines: %w", err)
 	}
 	return n, nil
 }

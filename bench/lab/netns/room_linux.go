@@ -114,7 +114,7 @@ func (r *room) read() {
 	}
 }
 
-// take writes a packet back when it is due.
+// take writes a packet back when it is due. Packets that are due together can swap places.
 func (r *room) take(packet []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
