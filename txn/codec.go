@@ -71,7 +71,7 @@ func (w *Work) fields(c coder.Coder) []byte {
 }
 
 func (s *Submit) fields(c coder.Coder) []byte {
-	c.Struct(7)
+	c.StructWithTail(7, s.Parts)
 	c.Nested(s.ID.fields)
 	coder.Uint(&c, &s.Session)
 	coder.Uint(&c, &s.LowWater)
@@ -79,6 +79,7 @@ func (s *Submit) fields(c coder.Coder) []byte {
 	coder.Int(&c, &s.After)
 	c.Bool(&s.Stamped)
 	c.Bool(&s.FullQuorum)
+	c.Tail((*[]byte)(&s.Parts))
 	return c.End()
 }
 

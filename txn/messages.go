@@ -120,6 +120,8 @@ type Submit struct {
 	Stamped bool
 	// FullQuorum: before an early decision the client waits for [wire.FastFollowers] followers.
 	FullQuorum bool
+	// Parts are those of a merged transaction. They are not encoded if they are empty.
+	Parts Parts
 }
 
 // Status is the state of a transaction at a shard.

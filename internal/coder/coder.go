@@ -58,6 +58,22 @@ func (c *Coder) Struct(n int) {
 	}
 }
 
+// StructWithTail begins a struct of n fields and a last one, which [Coder.Tail] codes.
+func (c *Coder) StructWithTail(n int, tail []byte) {
+	if len(tail) > 0 {
+		n++
+	}
+	c.Struct(n)
+}
+
+// Tail codes the last field of a struct, a byte slice. Unlike [wire.AppendValue], it leaves the
+// field out if it is empty. So a value that does not use the field has the bytes of older senders.
+func (c *Coder) Tail(p *[]byte) {
+	if c.in != nil || len(*p) > 0 {
+		c.Bytes(p)
+	}
+}
+
 // End ends the struct. It returns the extended dst of [To], or nil when decoding.
 func (c *Coder) End() []byte {
 	if c.left > 0 {

@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	c.Struct(8)
+	c.StructWithTail(8, p.Parts)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -33,6 +33,7 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	coder.Int(&c, &p.After)
 	c.Bool(&p.Stamped)
 	c.Bool(&p.Provisional)
+	c.Tail((*[]byte)(&p.Parts))
 	return c.End()
 }
 

@@ -17,6 +17,10 @@ const OperationsLevel wire.Level = 4
 // older versions skip a command that has one.
 const ExpiryLevel wire.Level = 5
 
+// PartsLevel is the feature level from which on shards give each part of a merged transaction a
+// stamp of its own. Below it they ignore [txn.Parts]. So a client must not merge then.
+const PartsLevel wire.Level = 8
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

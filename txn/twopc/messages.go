@@ -32,6 +32,8 @@ type Prepare struct {
 	// Provisional asks for the vote before it is on disk, see [txn.TxnReply]. It implies
 	// [txn.Submit.FullQuorum].
 	Provisional bool
+	// Parts are those of [txn.Submit].
+	Parts txn.Parts
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.

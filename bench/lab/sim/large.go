@@ -44,7 +44,7 @@ func (p Plan) firstLevel() wire.Level {
 		return p.OnlyLevel
 	}
 	if p.OlderLevel {
-		return participant.NewestLevel - 1
+		return participant.DiskLevel - 1 // that of the last release
 	}
 	return participant.NewestLevel
 }

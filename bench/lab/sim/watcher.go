@@ -192,6 +192,11 @@ func (w *watcher) checkAccounts() {
 
 // expect records a commit that a client has made, if the client knows its time.
 func (w *watcher) expect(done *coordinator.Completion, writes []txn.Write) {
+	w.expectPart(done, 0, writes)
+}
+
+// expectPart does the same for one part of a merged transaction, which is a commit of its own.
+func (w *watcher) expectPart(done *coordinator.Completion, part int, writes []txn.Write) {
 	if w == nil || done.Time == 0 {
 		return
 	}
@@ -199,7 +204,7 @@ func (w *watcher) expect(done *coordinator.Completion, writes []txn.Write) {
 	for i := range writes {
 		keys[string(writes[i].Key)] = true
 	}
-	w.acknowledged[txn.StampOf(done.ID, done.Time)] = len(keys)
+	w.acknowledged[txn.StampOf(done.ID, done.Time).OfPart(uint8(part))] = len(keys)
 }
 
 // judge waits until the watcher has all commits of a cluster without faults and writers.

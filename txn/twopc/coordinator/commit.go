@@ -66,17 +66,26 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 
 // begin starts a transaction that was admitted.
 func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool) {
+	if t := c.newOperation(token, parts, deletesOnly); t != nil {
+		t.stamped = stamped
+		c.proceed(now, t)
+	}
+}
+
+// newOperation returns the transaction of a token. If too many are unfinished, it completes the
+// operation and returns nil.
+func (c *Coordinator) newOperation(token uint64, parts []Part, deletesOnly bool) *transaction {
 	if len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open {
 		c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.oldestCause()})
-		return
+		return nil
 	}
 	t := c.pool.getTransaction(token, len(parts))
-	t.deletesOnly, t.stamped = deletesOnly, stamped
+	t.deletesOnly = deletesOnly
 	for i := range parts {
 		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work}
 	}
 	c.operations[token] = operation{transaction: t}
-	c.proceed(now, t)
+	return t
 }
 
 // oldestCause returns what delays the oldest unfinished transaction, because all others wait for
@@ -129,9 +138,13 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 	}
 }
 
-// unsupported reports whether a transaction has operations for a shard that does not evaluate them.
+// unsupported reports whether a transaction has operations for a shard that does not evaluate them,
+// or is merged for a shard that would not keep its parts.
 func (t *transaction) unsupported() bool {
 	return slices.ContainsFunc(t.participants, func(p participant) bool {
+		if t.merged && p.group.level < twopc.PartsLevel {
+			return true
+		}
 		return p.group.level < twopc.OperationsLevel && p.work.HasOperations()
 	})
 }
@@ -209,7 +222,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 	if len(t.participants) == 1 {
 		p, req := &t.participants[0], requests[0]
 		p.session, p.additions = p.group.session, p.work.Additions()
-		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work}
+		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
 		c.pool.submit.FullQuorum = true
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
@@ -227,7 +240,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
-		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes}
+		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts}
 		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
@@ -243,6 +256,12 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	t := p.transaction
 	if len(t.participants) > 1 || p.tally != nil || t.resubmitted || t.cancelled || c.operations[t.token].transaction != t || !c.hadNoEffect(now, p.request) {
 		return false
+	}
+	if t.merged { // a caller may have left with this ID, so the owner decides what is sent again
+		c.dropRequest(p)
+		c.setOutcome(t, Completion{Result: ResultConflict, Group: p.group.id})
+		c.retire(t)
+		return true
 	}
 	var s txn.Submit
 	if err := txn.SubmitBody.Decode(p.request.Body, &s); err != nil {

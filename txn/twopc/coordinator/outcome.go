@@ -127,6 +127,7 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 		done.Watch = &Watched{Shards: t.generations()}
 	}
 	t.outcome = done
+	missed := t.left // by a caller
 	if t.reported != 0 {
 		if done.Result != ResultUnknown && (t.reported == ResultCommitted) != (done.Result == ResultCommitted) {
 			c.ignore(IgnoredContradiction)
@@ -134,7 +135,10 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 	} else if c.operations[t.token].transaction == t {
 		done.Token = t.token
 		c.complete(done)
-	} else if done.Result != ResultUnknown {
+	} else {
+		missed = true
+	}
+	if missed && done.Result != ResultUnknown {
 		c.outcomes.put(t.seq, done.Result)
 	}
 	if done.Result == ResultUnknown { // no participant has a record or ever will

@@ -39,8 +39,8 @@ const (
 	// ResultFailed means that an operation could not be executed, see Failure. The transaction is
 	// aborted.
 	ResultFailed
-	// ResultUnsupported means that a shard has a feature level without operations. Nothing was
-	// sent.
+	// ResultUnsupported means that a shard has a feature level without operations, or without
+	// merged transactions. Nothing was sent.
 	ResultUnsupported
 	// ResultUnknown means that the transaction may have committed or may still commit.
 	ResultUnknown

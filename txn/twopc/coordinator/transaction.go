@@ -66,7 +66,8 @@ type participant struct {
 	transaction *transaction
 	group       *group
 	session     wire.Op
-	work        txn.Work // until it is sent
+	work        txn.Work  // until it is sent
+	parts       txn.Parts // of the work
 	vote        vote
 	additions   int      // in the work
 	sums        []int64  // their results, see [txn.TxnReply]
@@ -112,6 +113,8 @@ type transaction struct {
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.
 	cancelled bool
+	// merged means that it has the parts of several callers, and left that one of them is gone.
+	merged, left bool
 	// rejected is the final refusal of a request, after which a participant was asked to abort.
 	rejected   Cause
 	cause      Cause

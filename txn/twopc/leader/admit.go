@@ -116,10 +116,16 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 	}
 	switch c := command.(type) {
 	case *participant.Submit:
+		if bad := l.checkParts(c.Message.Parts, c.Work()); bad != nil {
+			return bad
+		}
 		if c.Message.Stamped {
 			return l.checkStamp(c.Message.After)
 		}
 	case *participant.Prepare:
+		if bad := l.checkParts(c.Message.Parts, c.Work()); bad != nil {
+			return bad
+		}
 		if c.Message.Stamped {
 			if bad := l.checkStamp(c.Message.After); bad != nil {
 				return bad
@@ -130,6 +136,18 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 		if c.Message.Freeze && !from.replica {
 			return participant.Malformed("only a participant may freeze a transaction")
 		}
+	}
+	return nil
+}
+
+// checkParts refuses parts that the log would ignore.
+func (l *Leader) checkParts(parts txn.Parts, work *txn.Work) *txn.Refusal {
+	switch {
+	case len(parts) == 0:
+	case l.state.Level() < twopc.PartsLevel:
+		return participant.Malformed("the shard takes no merged transactions before feature level %d", twopc.PartsLevel)
+	case !parts.Fit(len(work.Writes)):
+		return participant.Malformed("a merged transaction needs one part number for each write, in ascending order")
 	}
 	return nil
 }

@@ -7,11 +7,15 @@ import (
 )
 
 // write applies the writes of a commit to the store, and adds them to the history. vote is the time
-// of this shard's vote. expired means that they delete keys whose time has come.
-func (s *State) write(writes []txn.Write, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
+// of this shard's vote. expired means that they delete keys whose time has come. parts are the
+// result of [Reader.partsOf].
+func (s *State) write(writes []txn.Write, parts txn.Parts, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
 	for i := range writes {
 		w := &writes[i]
 		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
+		if len(parts) > 0 {
+			c.Stamp = stamp.OfPart(parts[i])
+		}
 		switch {
 		case w.Delete:
 			s.store.Delete(w.Key, at, stamp.Time)
@@ -28,6 +32,16 @@ func (s *State) write(writes []txn.Write, at txn.Position, vote txn.Timestamp, s
 		s.history.Add(at.Op, &c)
 	}
 	s.store.Retain(s.history.FirstShared())
+}
+
+// partsOf returns the parts of a command if they count, and otherwise nil. Leaders refuse the other
+// ones, but a new leader logs recorded proposals unchecked. The level at the vote decides, because
+// a replica of an older version has not kept the parts for the commit.
+func (r *Reader) partsOf(parts txn.Parts, writes []txn.Write) txn.Parts {
+	if len(parts) == 0 || r.level < partsLevel || !parts.Fit(len(writes)) {
+		return nil
+	}
+	return parts
 }
 
 // follow moves the clock past a time that a client has seen, and returns the clock. It ignores a

@@ -39,7 +39,16 @@ func newOne(t failer) *one {
 	return o
 }
 
-func enc(v any) []byte { return wire.AppendValue(nil, v) }
+// enc encodes a body as clients and leaders do.
+func enc(v any) []byte {
+	switch m := v.(type) {
+	case *txn.Submit:
+		return txn.SubmitBody.Append(nil, m)
+	case *twopc.Prepare:
+		return twopc.PrepareBody.Append(nil, m)
+	}
+	return wire.AppendValue(nil, v)
+}
 
 // log applies one entry.
 func (o *one) log(commands ...[]byte) []Result { return o.Apply(o.Applied()+1, 0, commands, nil) }

@@ -26,8 +26,10 @@ const (
 	xxh3Level wire.Level = 6
 	// DiskLevel is the level from which on all members report what their disks hold.
 	DiskLevel wire.Level = 7
+	// partsLevel is the level from which on each part of a merged transaction has its own stamp.
+	partsLevel = twopc.PartsLevel
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 7
+	NewestLevel wire.Level = 8
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new

@@ -118,6 +118,7 @@ func (s *State) getPrepared(m *twopc.Prepare, writes []txn.Write) *prepared {
 		x.Key, x.Value, x.Old = p.hold(x.Key), p.hold(x.Value), p.hold(x.Old)
 		w.Writes = append(w.Writes, x)
 	}
+	p.Parts = p.hold(s.partsOf(m.Parts, writes))
 	return p
 }
 

@@ -167,6 +167,9 @@ func (i *snapshotRecord) record(client txn.ClientID) (*record, error) {
 	if err := twopc.PrepareBody.Decode(i.Prepare, &r.prepare.Prepare); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
+	if p := r.prepare; len(p.Parts) > 0 && !p.Parts.Fit(len(p.Work.Writes)) {
+		return nil, fmt.Errorf("%w: the parts of %v do not fit its writes", ErrSnapshot, r.id)
+	}
 	r.members = r.prepare.Members
 	return r, nil
 }

@@ -54,7 +54,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	} else {
 		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
-		s.write(e.writes, at, time, txn.StampOf(m.ID, time), false)
+		s.write(e.writes, s.partsOf(m.Parts, e.writes), at, time, txn.StampOf(m.ID, time), false)
 	}
 	s.addRecord(open, r)
 	return r.result()

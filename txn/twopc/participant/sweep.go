@@ -30,7 +30,7 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 			deletes = append(deletes, txn.Write{Key: key, Delete: true})
 		}
 	}
-	s.write(deletes, at, time, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
+	s.write(deletes, nil, at, time, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
 }

@@ -1,0 +1,24 @@
+package txn
+
+import (
+	"math"
+	"slices"
+)
+
+// MaxParts bounds the parts of a merged transaction.
+const MaxParts = math.MaxUint8 + 1
+
+// Parts has, for each write of a [Work], the number of the part that it belongs to.
+//
+// A client may merge the transactions of several callers into one. Each is a part of it, and has
+// the same number at all shards. The parts commit together, at one time, but each gets a stamp of
+// its own. So a watch shows each as a commit. Parts is empty if a transaction is not merged.
+type Parts []byte
+
+// Fit reports whether the numbers are those of so many writes, in ascending order. The order of the
+// stamps is then that of the writes, so a watch and the store agree on which write is the last.
+func (p Parts) Fit(writes int) bool { return len(p) == writes && slices.IsSorted(p) }
+
+// OfPart returns the stamp of one part of a merged transaction. s is the result of [StampOf], which
+// leaves room for all parts. The first part has s itself.
+func (s Stamp) OfPart(part uint8) Stamp { return Stamp{s.Time, s.Tie + uint32(part)} }

@@ -1,0 +1,117 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// CanMerge reports whether a group, by its last answer, takes merged transactions.
+func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= twopc.PartsLevel }
+
+// CommitMerged commits the transactions of several callers as one, see [txn.Parts]. The index in
+// works is the number of the part. There must be a write, no range, and no key that two parts have
+// in common. It does not keep the list works.
+//
+// The result is [ResultUnsupported] if a participant takes no merged transactions. A
+// [ResultConflict] without a key is the fault of no part.
+func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work) {
+	defer c.check()
+	if len(works) > txn.MaxParts {
+		panic(fmt.Sprintf("coordinator: a merged transaction of %d parts", len(works)))
+	}
+	if !c.admit(token, c.limitFor(false).callers) {
+		return
+	}
+	parts, numbers := c.splitMerged(works)
+	t := c.newOperation(token, parts, false)
+	if t == nil {
+		return
+	}
+	t.merged = true
+	for i := range t.participants {
+		t.participants[i].parts = numbers[i]
+	}
+	c.proceed(now, t)
+}
+
+// splitMerged returns the union of works by shard, in ascending order of group, and the numbers of
+// the writes at each. The lists of all shards share one allocation for each type.
+func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
+	type share struct {
+		group         wire.GroupID
+		reads, writes int
+	}
+	shares, total := make([]share, 0, 8), share{}
+	find := func(key []byte) int {
+		g := c.owner(key)
+		i, found := slices.BinarySearchFunc(shares, g, func(s share, g wire.GroupID) int { return cmp.Compare(s.group, g) })
+		if !found {
+			shares = slices.Insert(shares, i, share{group: g})
+		}
+		return i
+	}
+	for i := range works {
+		w := &works[i]
+		if len(w.Ranges) > 0 {
+			panic("coordinator: a transaction with ranges cannot be merged")
+		}
+		for j := range w.Reads {
+			at := find(w.Reads[j].Key)
+			shares[at].reads++
+		}
+		for j := range w.Writes {
+			at := find(w.Writes[j].Key)
+			shares[at].writes++
+		}
+		total.reads, total.writes = total.reads+len(w.Reads), total.writes+len(w.Writes)
+	}
+	parts, numbers := make([]Part, len(shares)), make([]txn.Parts, len(shares))
+	reads, writes, all := make([]txn.Read, total.reads), make([]txn.Write, total.writes), make(txn.Parts, total.writes)
+	for i, s := range shares {
+		parts[i] = Part{s.group, txn.Work{Reads: carve(&reads, s.reads), Writes: carve(&writes, s.writes)}}
+		numbers[i] = carve(&all, s.writes)
+	}
+	for i := range works {
+		for _, r := range works[i].Reads {
+			w := &parts[find(r.Key)].Work
+			w.Reads = append(w.Reads, r)
+		}
+		for _, x := range works[i].Writes {
+			at := find(x.Key)
+			parts[at].Work.Writes, numbers[at] = append(parts[at].Work.Writes, x), append(numbers[at], uint8(i))
+		}
+	}
+	return parts, numbers
+}
+
+// carve removes n elements from memory, and returns them as an empty list with that capacity.
+func carve[S ~[]T, T any](memory *S, n int) S {
+	list := (*memory)[:0:n]
+	*memory = (*memory)[n:]
+	return list
+}
+
+// Leave lets one caller of a merged transaction stop waiting. The operation goes on for the others.
+//
+// If the transaction was sent, done is that caller's [ResultUnknown], and [Coordinator.Outcome]
+// answers for its ID. The caller's part must never be sent again. Otherwise done is
+// [ResultCancelled], and the owner must cancel the operation, because it still has that part.
+func (c *Coordinator) Leave(token uint64) (done Completion, sent bool) {
+	t := c.operations[token].transaction
+	if t == nil {
+		return Completion{Token: token, Result: ResultCancelled}, false
+	}
+	cause := t.lastCause()
+	done = Completion{Token: token, Result: ResultCancelled, Group: cause.Group, Cause: cause}
+	if t.stage == stageNew {
+		return done, false
+	}
+	t.left = true
+	done.ID, done.Result = c.id(t), ResultUnknown
+	return done, true
+}
