@@ -153,8 +153,8 @@ func measureOffloads(ctx context.Context, spec netns.Spec, out, log io.Writer) e
 }
 
 // writeCSV writes a header and a line for each row.
-func writeCSV(out io.Writer, rows []netns.Row) error {
-	err := csvrow.WriteHeader(out, &netns.Row{})
+func writeCSV[Row any](out io.Writer, rows []Row) error {
+	err := csvrow.WriteHeader(out, new(Row))
 	for i := range rows {
 		err = cmp.Or(err, csvrow.Write(out, &rows[i]))
 	}

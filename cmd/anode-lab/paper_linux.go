@@ -115,17 +115,10 @@ func (p *paperRun) run(ctx context.Context, out io.Writer) error {
 }
 
 // measure measures one cluster after another, each in a process in the clients' namespace.
-func (p *paperRun) measure(ctx context.Context, file *os.File) error {
-	machine, err := torture.Machine()
-	if err != nil {
+func (p *paperRun) measure(ctx context.Context, file *os.File) (err error) {
+	if p.plan.Setting, err = setting(ctx, p.cfg.Program); err != nil {
 		return err
 	}
-	version, err := torture.Version(ctx, p.cfg.Program)
-	if err != nil {
-		return err
-	}
-	p.plan.Setting = paper.Setting{Date: time.Now().Format(time.DateOnly), Version: version,
-		Machine: cpuModel() + machine}
 	p.cfg.Owned, p.cfg.Offload, p.cfg.BatchCommands, p.plan.Lab = true, offload.On, 1, p.cfg.Name
 	for _, p.plan.Cluster = range paper.Clusters() {
 		p.cfg.Replicas, p.cfg.Shards = p.plan.Replicas, p.plan.Shards
@@ -134,6 +127,16 @@ func (p *paperRun) measure(ctx context.Context, file *os.File) error {
 		}
 	}
 	return nil
+}
+
+// setting describes a measurement that begins now.
+func setting(ctx context.Context, program string) (paper.Setting, error) {
+	machine, err := torture.Machine()
+	if err != nil {
+		return paper.Setting{}, err
+	}
+	version, err := torture.Version(ctx, program)
+	return paper.Setting{Date: time.Now().Format(time.DateOnly), Version: version, Machine: cpuModel() + machine}, err
 }
 
 // cpuModel returns the name of the CPU and a comma, or nothing where the kernel does not tell it.

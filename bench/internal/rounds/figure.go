@@ -24,7 +24,7 @@ func (f Figure) Of(runs ...[]*runner.Report) Spread {
 	for _, r := range slices.Concat(runs...) {
 		values = append(values, f(r))
 	}
-	return spreadOf(values)
+	return SpreadOf(values)
 }
 
 // Ratios returns the spread of the ratios of each run to the base's run of the same round.
@@ -33,7 +33,7 @@ func (f Figure) Ratios(runs, base []*runner.Report) Spread {
 	for round, r := range runs {
 		ratios = append(ratios, f(r)/f(base[round]))
 	}
-	return spreadOf(ratios)
+	return SpreadOf(ratios)
 }
 
 // Failed counts the operations of all runs that failed or were aborted.
@@ -47,8 +47,8 @@ func Failed(runs ...[]*runner.Report) (n int64) {
 // Spread is the range and the quartiles of some values. They are zero if there is no value.
 type Spread struct{ Min, Q1, Median, Q3, Max float64 }
 
-// spreadOf sorts the values. Quartiles interpolate between the two nearest ones.
-func spreadOf(values []float64) Spread {
+// SpreadOf sorts the values. Quartiles interpolate between the two nearest ones.
+func SpreadOf(values []float64) Spread {
 	if len(values) == 0 {
 		return Spread{}
 	}

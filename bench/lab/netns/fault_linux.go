@@ -70,6 +70,9 @@ type span struct{ min, max time.Duration }
 // link has the same fault under the same rule. [Lab.Heal] does not remove them.
 func (l *Lab) Faults(seed uint64) (*Faults, error) {
 	f := &Faults{members: l.members()}
+	if most := int(faultLimitLIMIT_PORTS); len(f.members) > most {
+		return nil, fmt.Errorf("%w: faults of packets need a lab with at most %d nodes", ErrConfig, most-1)
+	}
 	err := inside(l.hub(), func() error { return f.attach(seed) })
 	if err != nil {
 		return nil, errors.Join(err, f.Close())

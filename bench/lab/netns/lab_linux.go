@@ -27,7 +27,7 @@ const (
 	// programs.
 	startTime = 2 * time.Minute
 	maxShards = 64
-	maxNodes  = 9
+	maxNodes  = 64
 )
 
 // Config configures a lab.

@@ -1,10 +1,11 @@
-// Plot draws the figures of "anode-lab paper", which runs it:
+// Plot draws the figures of "anode-lab paper" and "anode-lab scale", which run it:
 //
 //	go run ./plot DIR
+//	go run ./plot DIR/scale.json
 //
-// It reads DIR/runs.csv, and writes an SVG and a PNG for each figure and a page with all of them to
-// the same directory. The drawing library is not a dependency of anode, so the program is in this
-// module.
+// It writes an SVG and a PNG for each figure to DIR. The first form reads DIR/runs.csv, and also
+// writes a page with all figures. The drawing library is not a dependency of anode, so the program
+// is in this module.
 package main
 
 import (
@@ -14,18 +15,24 @@ import (
 	"path/filepath"
 
 	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/lab/scale"
 )
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: plot DIR")
+		fmt.Fprintln(os.Stderr, "usage: plot DIR, or plot DIR/"+scale.File)
 		os.Exit(2)
 	}
-	if err := drawAll(os.Args[1]); err != nil {
+	var err error
+	if name := os.Args[1]; filepath.Base(name) == scale.File {
+		err = drawScale(name)
+	} else if err = drawAll(name); err == nil {
+		fmt.Println(filepath.Join(name, pageFile))
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "plot:", err)
 		os.Exit(1)
 	}
-	fmt.Println(filepath.Join(os.Args[1], pageFile))
 }
 
 func drawAll(dir string) error {
