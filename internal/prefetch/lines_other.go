@@ -1,8 +1,8 @@
-//go:build !amd64
+//go:build !amd64 && !arm64
 
 package prefetch
 
 import "unsafe"
 
-// lines does nothing on processors on which no gain has been measured.
+// lines does nothing on other processors.
 func lines(unsafe.Pointer, uintptr) {}

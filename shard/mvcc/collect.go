@@ -31,27 +31,6 @@ func (s *Store) CollectSome(below txn.Timestamp, limit int) (removed int) {
 	return removed
 }
 
-// prefetch brings what is read to remove the first candidates into the processor's cache, in the
-// same way as the function [prefetchChains].
-//
-//go:noinline
-func (q *queue) prefetch(below txn.Timestamp, limit int) (sum uint64) {
-	const most = 512
-	list, n := q.list[q.first:], 0
-	for ; n < min(len(list), limit, most) && list[n].time <= below; n++ {
-		sum += list[n].chain.fixed
-	}
-	for _, c := range list[:n] {
-		sum += uint64(c.chain.len())
-	}
-	for _, c := range list[:n] {
-		if before := c.chain.before(); len(before) > 0 {
-			sum += before[0].digest()
-		}
-	}
-	return sum
-}
-
 // Garbage counts the versions that [Store.Collect] would remove, up to limit. It also returns the
 // time of the last one counted.
 func (s *Store) Garbage(below txn.Timestamp, limit int) (n int, upTo txn.Timestamp) {

@@ -32,23 +32,6 @@ func (r *Reader) ChainsFrom(start []byte) iter.Seq2[[]byte, []Version] {
 	}
 }
 
-// prefetchChains brings chains and their short values into the processor's cache. Adjacent keys lie
-// anywhere in memory. In loops this short the processor waits for many cache misses at once. The
-// result only keeps the compiler from removing them.
-//
-//go:noinline
-func prefetchChains(chains []*chain) (sum byte) {
-	for _, c := range chains {
-		sum += byte(c.fixed)
-	}
-	for _, c := range chains {
-		if b := c.newest.value(); len(b) > 0 {
-			sum += b[0] + b[len(b)/2] + b[len(b)-1]
-		}
-	}
-	return sum
-}
-
 // maxReserved bounds the keys for which Reserve makes room, because corrupt data can claim any
 // number.
 const maxReserved = 1 << 22

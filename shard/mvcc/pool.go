@@ -1,5 +1,10 @@
 package mvcc
 
+import "github.com/anodekv/anode/internal/prefetch"
+
+// ahead is how many writes before its use a free value is prefetched.
+const ahead = 3
+
 // The number of free values and histories that a pool keeps. Versions are removed some time after
 // they were replaced, so the pool must even out a rate of writes that varies. keptValueBytes bounds
 // the values together.
@@ -24,6 +29,10 @@ type pool struct {
 // getValue returns an empty slice with room for n bytes.
 func (p *pool) getValue(n int) []byte {
 	if free := len(p.values); free > 0 && n > 0 {
+		if free > ahead {
+			next := p.values[free-1-ahead]
+			prefetch.Bytes(next[:cap(next)])
+		}
 		value := p.values[free-1]
 		p.values[free-1] = nil
 		p.values = p.values[:free-1]

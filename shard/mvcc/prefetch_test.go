@@ -27,6 +27,7 @@ func TestPrefetch(t *testing.T) {
 	}
 	before := s.Hash()
 	s.Prefetch(keys)
+	s.PrefetchVersions(keys)
 	s.Snapshot().Prefetch(keys)
 	if s.Hash() != before {
 		t.Error("the store has changed")

@@ -28,7 +28,9 @@ func (c candidate) compare(d candidate) int {
 func candidateLess(a, b candidate) bool { return a.compare(b) < 0 }
 
 // near is the distance from the end of the list within which a new candidate is inserted in order.
-const near = 32
+// Transactions over several shards commit out of the order of their times, by about as many writes
+// as are prepared.
+const near = 256
 
 // queue is an ordered set of candidates. The log's clock advances, so nearly all candidates are
 // added at the end or close to it, and are kept in a list. The others belong to transactions that

@@ -15,7 +15,11 @@ func TestQueueAgainstASet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q, now := newQueue(), 0
 		var model []candidate
-		latest := rapid.SampledFrom([]int{9, 200}).Draw(t, "latest") // near the end, or far from it
+		latest := rapid.SampledFrom([]int{9, 4 * near}).Draw(t, "latest") // near the end, or far from it
+		for ; latest > near && now < near; now++ {                        // so that the list gets longer than near
+			model = append(model, candidate{time: txn.Timestamp(now), chain: newChain([]byte("k0"), 0)})
+			q.add(model[now])
+		}
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
 			now += rapid.IntRange(0, 2).Draw(t, "tick")
 			c := candidate{time: txn.Timestamp(now), chain: newChain(fmt.Appendf(nil, "k%d", rapid.IntRange(0, 2).Draw(t, "key")), 0)}

@@ -83,6 +83,7 @@ type pool struct {
 	prepared freeList[prepared]
 	// ended are the prepared transactions that the last entry has ended. Its results refer to them.
 	ended []*prepared
+	ahead lookahead
 }
 
 func (p *pool) getRecord() *record { return p.records.get() }

@@ -159,14 +159,19 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 	s.pool.nextEntry()
 	clear(s.results)
 	s.results = s.results[:0]
+	var ahead []Command
 	for i, b := range commands {
+		if len(ahead) == 0 {
+			ahead = s.lookAhead(i, commands, decoded)
+		}
+		c := ahead[0]
+		ahead[0], ahead = nil, ahead[1:]
 		at, time := txn.Position{Op: op, Index: uint32(i)}, s.tick(proposed)
 		if decoded != nil && decoded[i] != nil {
-			s.results = append(s.results, s.apply(decoded[i], wire.Kind(b[0]), at, time))
+			s.results = append(s.results, s.apply(c, wire.Kind(b[0]), at, time))
 			continue
 		}
-		c, bad := s.decoder.Decode(b)
-		if bad != nil || s.TooOldFor(c) {
+		if c == nil || s.TooOldFor(c) {
 			s.unreadable++
 			s.results = append(s.results, Result{})
 			continue
