@@ -85,7 +85,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordinator.Page) (txn.ScanReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	replies, err := c.pages(ctx, []coordinator.Page{page})
+	replies, _, err := c.pages(ctx, []coordinator.Page{page})
 	if err != nil {
 		return txn.ScanReply{}, err
 	}

@@ -45,7 +45,7 @@ func (c *Client) countPages(ctx context.Context, prefix string) (int64, error) {
 	}
 	var n int64
 	for len(pages) > 0 {
-		replies, err := c.pages(ctx, pages)
+		replies, _, err := c.pages(ctx, pages)
 		if err != nil {
 			return 0, err
 		}

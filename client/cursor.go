@@ -36,6 +36,10 @@ type cursor struct {
 	last    string
 	started bool
 	ended   bool // there is no key after last
+	// rounds counts the requests for pages. consistent means that there was a single one, and that
+	// its pages show one moment within it.
+	rounds     int
+	consistent bool
 }
 
 // shardCursor is one shard's part of a cursor.
@@ -74,6 +78,13 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 		cur.shards = append(cur.shards, shardCursor{more: true, next: coordinator.Page{Group: wire.GroupID(g), ScanRequest: request}})
 	}
 	return cur, nil
+}
+
+// linearize makes the first pages linearizable, so that they can be consistent.
+func (c *cursor) linearize() {
+	for i := range c.shards {
+		c.shards[i].next.Linearizable = true
+	}
 }
 
 // bounds returns the intersection of Prefix, Start and End. It contains reserved keys only if they
@@ -138,10 +149,12 @@ func (c *cursor) fetch(ctx context.Context) error {
 		if len(pages) == 0 {
 			return nil
 		}
-		replies, err := c.c.pages(ctx, pages)
+		replies, consistent, err := c.c.pages(ctx, pages)
 		if err != nil {
 			return err
 		}
+		c.rounds++
+		c.consistent = consistent
 		for i, s := range of {
 			if err := s.checkCopy(&replies[i]); err != nil {
 				return err
@@ -247,9 +260,9 @@ func (c *cursor) close() {
 	}
 }
 
-// pages requests pages of a scan.
-func (c *Client) pages(ctx context.Context, pages []coordinator.Page) ([]txn.ScanReply, error) {
-	return observe(ctx, c, Op{Name: "page"}, func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) {
+// pages requests pages of a scan. consistent is [coordinator.Completion.Consistent].
+func (c *Client) pages(ctx context.Context, pages []coordinator.Page) (replies []txn.ScanReply, consistent bool, err error) {
+	replies, err = observe(ctx, c, Op{Name: "page"}, func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) {
 		k := c.pool.getCall(callScan)
 		k.pages = pages
 		if err := c.do(ctx, k, "scan", ""); err != nil {
@@ -262,6 +275,8 @@ func (c *Client) pages(ctx context.Context, pages []coordinator.Page) ([]txn.Sca
 		if len(k.result.Pages) != len(pages) {
 			return nil, newError("scan", "", ErrInternal, errors.New("a page is missing"))
 		}
+		consistent = k.result.Consistent
 		return k.result.Pages, nil
 	})
+	return replies, consistent, err
 }

@@ -70,6 +70,10 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 	defer cur.close()
 	cur.readCopies(copies)
 	if t.at == 0 {
+		// If the transaction reads nothing else, the first pages can make a validation unnecessary.
+		if t.readOnly && len(t.entries) == 0 && len(t.cursors) == 0 {
+			cur.linearize()
+		}
 		t.cursors = append(t.cursors, cur)
 	}
 	for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
@@ -87,10 +91,14 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		if err := t.check("scan", ""); err != nil {
 			return Pair{}, false, err
 		}
+		rounds := cur.rounds
 		stored, err := cur.peek(ctx)
 		if err != nil {
 			t.failed = err
 			return Pair{}, false, err
+		}
+		if cur.rounds > rounds { // otherwise the loop may have read something else since
+			t.valid = cur.consistent
 		}
 		own, hasOwn := cur.nextOf(t.sortedKeys())
 		switch {
@@ -132,6 +140,10 @@ func (t *Txn) scanned() []coordinator.Part {
 
 // Scan returns the keys of a range in order, with their values at one moment. It is a transaction
 // of its own and keeps all pairs in memory. For large ranges, set a Limit or use [Client.Snapshot].
+//
+// A scan that needs one page of each shard usually takes a single round trip. Like [Client.View] it
+// needs a second one if it asks several shards, and one of the pages has changed since this client
+// last read from its shard.
 func (c *Client) Scan(ctx context.Context, opts ScanOptions) ([]Pair, error) {
 	var pairs []Pair
 	err := c.run(ctx, "scan", true, func(ctx context.Context, tx *Txn) error {

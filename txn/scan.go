@@ -35,6 +35,9 @@ type ScanRequest struct {
 	Copy bool
 	// CountOnly asks for the number of keys in place of the pairs. Limit has no effect then.
 	CountOnly bool
+	// Linearizable asks the leader to confirm that it still leads, see [ReadRequest]. It has no
+	// effect with Time or Copy.
+	Linearizable bool
 }
 
 // Pair is a key with its value.
@@ -59,6 +62,11 @@ type ScanReply struct {
 	Time Timestamp
 	// Count is the number of keys in the page if the request was CountOnly.
 	Count uint64
+	// Linearizable means that the page was current at some moment after the request had arrived.
+	// Then no key in the part that it covers was written or deleted after the op Changed. Older
+	// servers set neither.
+	Linearizable bool
+	Changed      wire.Op
 }
 
 // Covered returns the part of the requested range that the page covers, for validation.
@@ -74,8 +82,10 @@ func (r *ScanReply) Covered(q *ScanRequest) Range {
 	return covered
 }
 
-// Rest returns the request for the next page. It is valid only with More.
+// Rest returns the request for the next page. It is valid only with More. Two pages show two
+// moments and must be validated, so the request is not linearizable.
 func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
+	q.Linearizable = false
 	if q.Reverse {
 		q.End = r.Next
 	} else {

@@ -23,10 +23,14 @@ func member(i int) string { return "m" + strconv.Itoa(i) }
 // allMembers is the range of all possible members.
 var allMembers = txn.ScanRequest{Start: []byte("m"), End: []byte("n")}
 
-// changeSet adds a member if there is room, removes one, or only scans.
+// scanOneRound is a situation, see [Situations].
+const scanOneRound = "scan of several shards in one round"
+
+// changeSet adds a member if there is room, removes one, or only scans, like the SDK's Scan.
 func (c *client) changeSet() {
 	a := c.begin()
-	a.scan(func() {
+	looks := c.s.w.rand.Intn(4) == 0
+	a.scan(looks, func() {
 		var in, out []string
 		for i := range candidates {
 			if a.value[member(i)].Present {
@@ -39,21 +43,31 @@ func (c *client) changeSet() {
 		switch {
 		case len(in) > maxMembers:
 			a.forbidden = "a transaction that scanned too many members"
-		case r.Intn(4) == 0: // only looks
+		case looks:
 		case len(in) == maxMembers || len(in) > 0 && r.Intn(3) == 0:
 			a.delete(in[r.Intn(len(in))])
 		default:
 			a.put(out[r.Intn(len(out))], c.unique())
 		}
-		a.commit()
+		if !a.consistent {
+			a.commit()
+			return
+		}
+		if c.s.plan().Groups > 1 {
+			c.s.c.situations[scanOneRound]++
+		}
+		a.end(check.Committed)
 	})
 }
 
 // scan scans the set and then calls then, unless the scan fails. The history has a read of every
 // possible member.
-func (a *attempt) scan(then func()) {
-	found := map[string]string{}
-	a.c.scanPages(a.c.membersAt(0), found, a.note, func(done coordinator.Completion) {
+func (a *attempt) scan(linearizable bool, then func()) {
+	found, pages := map[string]string{}, a.c.membersAt(0)
+	for i := range pages {
+		pages[i].Linearizable = linearizable
+	}
+	a.c.scanPages(pages, found, a.note, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
@@ -64,6 +78,7 @@ func (a *attempt) scan(then func()) {
 			a.value[member(i)] = value
 			a.txn.Ops = append(a.txn.Ops, check.Read(member(i), value))
 		}
+		a.consistent = done.Consistent // of the last round; only a first one can be
 		then()
 	})
 }

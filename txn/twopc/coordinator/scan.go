@@ -17,12 +17,15 @@ type Page struct {
 // Scan requests pages, at most one from each group. The completion contains them in the same order.
 // All groups hold keys of every range. So the caller asks all of them, merges the pages, and
 // requests the next page of a group when it has reached the end of the last one.
+//
+// If all pages are linearizable, the completion may be [Completion.Consistent]. A transaction that
+// reads nothing but these pages then needs no validation, see pageIsCurrent.
 func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token}
+	rd := &read{token: token, consistent: true}
 	rd.pages = make([]txn.ScanReply, len(pages))
 	for i := range pages {
 		req := c.addRequest(rd, wire.KindScan, pages[i].Group)
@@ -43,8 +46,32 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	if req := c.requestOf(wire.KindScan, r.Nonce, from); req != nil {
-		req.read.pages[req.slots[0]] = r
-		c.answered(now, req, from, ResultValues)
+	req := c.requestOf(wire.KindScan, r.Nonce, from)
+	if req == nil {
+		return
 	}
+	rd := req.read
+	rd.pages[req.slots[0]] = r
+	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
+	if g := c.group(from.Group); req.Group == g.route { // a copy may still await a rollback
+		g.applied = max(g.applied, r.At.Op)
+	}
+	c.answered(now, req, from, ResultValues)
+}
+
+// pageIsCurrent reports whether a page shows the moment that all pages of its call share. known is
+// an op that its shard had applied before the call began.
+//
+// A linearizable page has all writes that were acknowledged before the call, whoever leads. If it
+// is alone, that is enough. Several pages share the moment at which the call began, if the part
+// that each one covers has not changed between known and its answer:
+//
+//   - No key was added, written or deleted. Changed includes the tombstones in that part, which
+//     expired keys leave too, and the last tombstone that the shard has removed anywhere.
+//   - No transaction is seen in part. If one page shows it, it was committed before the call, so it
+//     had voted at all of its shards. Each of them has either applied it, or still holds its locks,
+//     and a page ends before the first key that is locked for writing.
+func pageIsCurrent(page *txn.ScanReply, known wire.Op, alone bool) bool {
+	changes := txn.ReadReply{Applied: page.At.Op, Changed: page.Changed}
+	return page.Linearizable && (alone || unchangedSince(known, &changes))
 }

@@ -27,11 +27,12 @@ func (l *Leader) scan(now wire.Time, from wire.Addr, body []byte) {
 	if err := txn.CheckBounds(m.Start, m.End); err != nil {
 		bad = participant.RefusalOf(err)
 	}
+	m.Linearizable = m.Linearizable && m.Time == 0 && !m.Copy
 	if m.Copy && bad == nil {
 		l.answerScan(r, nil)
 		return
 	}
-	l.admitRead(r, bad, false)
+	l.admitRead(r, bad, m.Linearizable)
 }
 
 // answerScan answers with a page. If a prepared transaction writes the very first key, so that the
@@ -61,6 +62,10 @@ func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
 		page.Time = l.state.Clock()
 		l.fill(&page, s, start, end)
 		return page, nil
+	}
+	if s.Linearizable {
+		// A key whose tombstone was removed has left no trace, and may have been in any range.
+		page.Linearizable, page.Changed = true, l.state.Store().Floor().Op
 	}
 	lock, locked := l.firstPrepared(s)
 	if locked {
@@ -99,6 +104,9 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 			return true
 		}
 		visits++
+		if page.Linearizable {
+			page.Changed = max(page.Changed, v.At.Op) // also of a tombstone
+		}
 		switch {
 		case v.Deleted:
 		case s.CountOnly:

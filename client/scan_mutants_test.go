@@ -1,0 +1,15 @@
+//go:build mutants
+
+package client_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestScanMutants(t *testing.T) {
+	for _, name := range []string{"second-page-is-consistent", "scan-forgets-reads", "update-ends-with-scan", "page-outlasts-read"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return misplacedValidation(t) })
+	}
+}

@@ -1,0 +1,89 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+func TestAScanOfOnePageIsValidatedOnlyAfterAChange(t *testing.T) {
+	f := newFake(t, 2)
+	db, other, ctx, seen := f.open(), f.open(), within(t, patience), f.requests(0)
+	first, second := f.keyAt(0, "ka"), f.keyAt(1, "kb")
+	put(t, other, first)
+	for _, step := range []struct {
+		name              string
+		change            func() error
+		keys, validations int
+	}{
+		{"the first scan", func() error { return nil }, 1, 1},
+		{"no change", func() error { return nil }, 1, 0},
+		{"a key outside", func() error { return other.Put(ctx, "z", nil) }, 1, 0},
+		{"a new key", func() error { return other.Put(ctx, second, nil) }, 2, 1},
+		{"a new leader", func() error { f.elect(1); return nil }, 2, 0},
+		{"a delete", func() error { return other.Delete(ctx, second) }, 1, 1},
+		{"no change again", func() error { return nil }, 1, 0},
+	} {
+		if err := step.change(); err != nil {
+			t.Fatal(err)
+		}
+		before := seen()[wire.KindValidate]
+		pairs, err := db.Scan(ctx, client.ScanOptions{Prefix: "k", Limit: 10})
+		if n := seen()[wire.KindValidate] - before; err != nil || len(pairs) != step.keys || min(n, 1) != step.validations {
+			t.Errorf("%s: %d keys and %d validations, %v", step.name, len(pairs), n, err)
+		}
+	}
+}
+
+// misplacedValidation returns a transaction with a scan of one shard that is validated without
+// need, or that lacks its validation.
+func misplacedValidation(t *testing.T) string {
+	scan := func(ctx context.Context, tx *client.Txn, prefix string, each func()) {
+		for range tx.Scan(ctx, client.ScanOptions{Prefix: prefix}) {
+			each()
+		}
+	}
+	f := newFake(t, 1)
+	db, ctx := f.open(), within(t, patience)
+	keys := []string{"a1", "a2"}
+	for i := range 200 {
+		keys = append(keys, fmt.Sprint("b", i))
+	}
+	put(t, db, keys...)
+	for _, c := range []struct {
+		name      string
+		view      func(*client.Txn)
+		validated bool
+	}{
+		{"one page", func(tx *client.Txn) { scan(ctx, tx, "a", func() {}) }, false},
+		{"an empty page", func(tx *client.Txn) { scan(ctx, tx, "c", func() {}) }, false},
+		{"two pages", func(tx *client.Txn) { scan(ctx, tx, "b", func() {}) }, true},
+		{"two scans", func(tx *client.Txn) { scan(ctx, tx, "a", func() {}); scan(ctx, tx, "c", func() {}) }, true},
+		{"a read before", func(tx *client.Txn) { _, _ = tx.Get(ctx, "b1"); scan(ctx, tx, "a", func() {}) }, true},
+		{"a read in the loop", func(tx *client.Txn) { scan(ctx, tx, "a", func() { _, _ = tx.Get(ctx, "b1") }) }, true},
+	} {
+		seen := f.requests(0)
+		err := db.View(ctx, func(_ context.Context, tx *client.Txn) error { c.view(tx); return nil })
+		if got := seen(); err != nil || got[wire.KindValidate] > 0 != c.validated {
+			return fmt.Sprintf("%s: asked %v, %v", c.name, got, err)
+		}
+	}
+	err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		var err error
+		scan(ctx, tx, "a", func() { err = tx.Put(ctx, "a3", nil) })
+		return err
+	})
+	if _, missing := db.Get(ctx, "a3"); err != nil || missing != nil {
+		return fmt.Sprintf("an update that scans one page: %v, %v", err, missing)
+	}
+	return ""
+}
+
+func TestOnlyASinglePageNeedsNoValidation(t *testing.T) {
+	if wrong := misplacedValidation(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
