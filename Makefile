@@ -40,7 +40,7 @@ PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n :
 SLOWEST = ./cmd/anode ./shard/server
 
 # These tests compute for many seconds each. `make slow` runs them.
-LONG := Explore StrangeMessages TheThrottleEndsAlthoughAFollowerIsLate AFutileThrottleEnds TwoColdStartsAtOnce \
+LONG := Explore StrangeMessages TheThrottleEndsAlthoughAFollowerIsLate TwoColdStartsAtOnce \
 	EveryIgnoredMessageIsCounted AFollowerCatchesUpUnderHeavyLoad HandKnowsTheLibrarysBytes \
 	Swarm Rollback CutRuns AGroupIsLost AllDownAtOnce ContentionCostsLessThanOneRetryPerCommit PowerLoss \
 	SameSeedSameTrace ARunThatMeetsNothingFails TwoPowerCuts StateWordIsExhausted AThousandClientsVanish \

@@ -247,11 +247,11 @@ func (t *tracker) snapshotBurst(r ReplicaID, f *Fetch, log *oplog) (bytes int, l
 	return bytes, false
 }
 
-// sentSnapshot records that a replica was sent bytes of the snapshot at op, from an offset on. The
-// log after the snapshot is kept for it.
-func (t *tracker) sentSnapshot(now Time, r ReplicaID, op Op, offset uint64, bytes int, long bool) {
+// sentSnapshot records that a replica was sent bytes of a snapshot, from an offset on. The log
+// after the snapshot is kept for it.
+func (t *tracker) sentSnapshot(now Time, r ReplicaID, piece *SnapshotPiece, offset uint64, bytes int, long bool) {
 	p := &t.all[r]
-	p.pin.set(now, op, t.timing)
+	p.pin.sent(now, piece, int(min(offset, maxOffset)), bytes, t.timing)
 	if long {
 		p.snapshotEnd = offset + uint64(bytes)
 	} else if offset == 0 {

@@ -33,6 +33,9 @@ type group struct {
 	watch func(h *host, f *wire.Frame, step func())
 	// leaseOf, if set, returns the lease length of a replica that starts.
 	leaseOf func(*host) Duration
+	// ballast precedes each snapshot, to make it large. room is that of its pieces.
+	ballast []byte
+	room    int
 }
 
 // host runs one replica. Only its disk survives a crash.
@@ -325,6 +328,7 @@ func (g *group) carryOutImages(h *host, r *Ready) {
 	for _, s := range r.Stage {
 		h.stage(s)
 		if s.Last {
+			h.staged = h.staged[len(g.ballast):]
 			ok := h.complete()
 			g.say("%d holds a snapshot of op %d", h.id, opName(s.Op))
 			g.auditor.demand(ok, "replica %d: staged something else than the snapshot of op %d", h.id, s.Op)
@@ -333,9 +337,16 @@ func (g *group) carryOutImages(h *host, r *Ready) {
 		}
 	}
 	for _, want := range r.Snapshots {
-		p := h.gallery.find(&h.toy, want.At, h.core.State().Base)
+		at := want.At
+		if n := len(h.gallery); n > 0 && g.ballast != nil {
+			at = h.gallery[n-1].op // all requests share a large snapshot, as in a node
+		}
+		p := h.gallery.find(&h.toy, at, h.core.State().Base)
 		g.auditor.images++
-		h.core.SendSnapshot(h.clock(g.now), want, pieceOf(p.op, p.stream, want))
+		stream := append(g.ballast, p.stream...) //nolint:gocritic // the ballast is not copied
+		piece := pieceOf(p.op, stream, want)
+		piece.Size, piece.Room = len(stream), g.room
+		h.core.SendSnapshot(h.clock(g.now), want, piece)
 	}
 }
 

@@ -72,16 +72,29 @@ func (l *oplog) deliver() Entry {
 	return Entry{l.delivered, body}
 }
 
-// tooLong reports whether the applied part of the log exceeds factor times its limits. It may
-// always take the given number of bytes.
-func (l *oplog) tooLong(limits *Limits, factor, bytes int) bool {
-	return l.kept > max(factor*limits.KeepBytes, bytes) || int(l.delivered-l.base) > factor*limits.KeepEntries
+// bytesAfter estimates the memory of the delivered entries after an op, from their number.
+func (l *oplog) bytesAfter(op Op) int {
+	if op >= l.delivered {
+		return 0
+	}
+	return int(l.delivered-op) * (l.kept / int(l.delivered-l.base))
+}
+
+// tooLong reports whether the applied part of the log exceeds factor times its limits.
+func (l *oplog) tooLong(limits *Limits, factor int) bool {
+	return l.kept > factor*limits.KeepBytes || int(l.delivered-l.base) > factor*limits.KeepEntries
+}
+
+// overBudget reports whether the applied part of the log exceeds a budget of bytes. Its entries may
+// exceed their limit by the same factor as its bytes.
+func (l *oplog) overBudget(limits *Limits, budget int) bool {
+	return l.kept > budget || (int(l.delivered-l.base)-1)/limits.KeepEntries >= budget/limits.KeepBytes
 }
 
 // trim drops the oldest applied entries, which are part of the state, until the log is short
-// enough. Those after the op pinned are dropped only from a much longer log.
-func (l *oplog) trim(limits *Limits, pinned Op) {
-	for l.base < l.delivered && l.tooLong(limits, 1, 0) && (l.base < pinned || l.tooLong(limits, pinFactor, limits.PinBytes)) {
+// enough. Those after the op pinned are dropped only from a log that exceeds the budget.
+func (l *oplog) trim(limits *Limits, pinned Op, budget int) {
+	for l.base < l.delivered && l.tooLong(limits, 1) && (l.base < pinned || l.overBudget(limits, budget)) {
 		l.kept -= len(l.bodies[0]) + entryOverhead
 		l.bodies[0] = nil
 		l.base, l.bodies = l.base+1, l.bodies[1:]

@@ -205,8 +205,6 @@ func TestMutantThrottle(t *testing.T) {
 		mutant.Catch(t, name, "a heavy load in paxos", func() string { return distantFollower(t) })
 	}
 	mutant.Catch(t, "throttled-by-latency", "a heavy load in paxos", func() string { return lateFollower(t) })
-	mutant.Catch(t, "throttled-in-vain", "a heavy load in paxos", func() string { return slowSnapshot(t) })
-	mutant.Catch(t, "crash-ends-throttle", "a heavy load in paxos", func() string { return slowSnapshot(t) })
 	mutant.Catch(t, "small-entries-kept", "a heavy load in paxos", func() string { return smallEntries(t) })
 }
 

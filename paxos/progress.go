@@ -8,17 +8,17 @@ import (
 // The progress of followers. A leader sends each new entry to all followers, once. The tracker
 // decides what a follower gets besides, and what the leader does for it in the meantime:
 //
-//	state              it is sent                         a leader whose log has become long
-//	inStep             entries that are overdue           runs at full speed
-//	repairing          entries, a burst for each request  is throttled
-//	receivingSnapshot  a snapshot, in the same way        is throttled
+//	state        it is sent                         a leader whose log has become long
+//	in step      entries that are overdue           runs at full speed
+//	repairing    entries, a burst for each request  is throttled
+//	with a pin   a snapshot, in the same way        keeps the log within a budget
 //
-// Unlike in Raft, the follower asks for what it lacks, and new entries never stop. So the state is
-// not stored: [tracker.state] derives it from what the follower has asked for recently. It counts
-// a follower that lacks less than a burst as in step.
+// Unlike in Raft, the follower asks for what it lacks, and new entries never stop. So
+// [tracker.repairing] derives the state from what the follower has asked for recently. It counts a
+// follower that lacks less than a burst as in step.
 //
-// This file has what followers report, catchup.go what they are sent, and throttle.go what is kept
-// for them. No safety property depends on the last two.
+// This file has what followers report, catchup.go what they are sent, and throttle.go and pin.go
+// what is kept for them. No safety property depends on the last three.
 
 // tracker has the progress of all other replicas in one view. A voter uses it, too, when it sends
 // its log to a new leader.
@@ -89,6 +89,7 @@ func (t *tracker) ack(now Time, r ReplicaID, op Op, log *oplog) bool {
 	p.known, p.acked = true, op
 	t.resendAfter(now, p, t.timing.Retransmit)
 	t.arrived(now, p, log)
+	t.followPin(now, p, log)
 	return true
 }
 

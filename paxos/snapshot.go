@@ -39,6 +39,9 @@ type SnapshotPiece struct {
 	Data []byte
 	Next []byte // the cursor after Data
 	Last bool
+	// Size is about how many bytes the whole snapshot has. Room is how many bytes of log may be
+	// kept for its receiver in addition to [Limits.PinBytes]; both ends must have that much memory.
+	Size, Room int
 }
 
 // Staging is a part of a snapshot that the owner keeps beside its state until Restore.
@@ -84,7 +87,7 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 	if p.Op == r.At {
 		data, offset = data[min(r.Skip, len(data)):], r.Offset
 	}
-	c.followers.sentSnapshot(now, r.To, p.Op, offset, len(data), r.long)
+	c.followers.sentSnapshot(now, r.To, &p, offset, len(data), r.long)
 	size, from := c.cfg.Limits.chunkBytes(), offset
 	if r.long {
 		size = r.Bytes

@@ -125,41 +125,6 @@ func lateFollower(t *testing.T) string {
 	return ""
 }
 
-func TestAFutileThrottleEnds(t *testing.T) {
-	if wrong := slowSnapshot(t); wrong != "" {
-		t.Error(wrong)
-	}
-}
-
-// slowSnapshot keeps the log for one snapshot after another, none of which arrives in time. The
-// leader slows down for the first one, and for one more after a long time. A snapshot before them,
-// whose receiver has crashed, changes nothing.
-func slowSnapshot(t *testing.T) string {
-	l := newHeavyLoad(t)
-	core := l.hosts[0].core
-	core.cfg.Limits.KeepBytes, core.cfg.Limits.PinBytes = 1<<20, 8<<20
-	l.run(600, true)
-	core.followers.all[2].pin.set(core.now, core.log.delivered, &core.cfg.Timing)
-	l.run(400, true)
-	attempt := func() (throttled bool) {
-		before, op := core.Throttled(), core.log.delivered
-		for ; op >= core.log.base; l.run(1, true) {
-			core.followers.all[2].pin.set(core.now, op, &core.cfg.Timing)
-		}
-		throttled = core.Throttled() > before
-		l.run(50, true)
-		return throttled
-	}
-	first, second := attempt(), attempt()
-	l.bytes = 1
-	l.run(int(futileElections*core.cfg.Timing.Election/wire.Millisecond), true)
-	l.bytes = heavyBytes
-	if third := attempt(); !first || second || !third {
-		return fmt.Sprintf("throttled: %v, %v, and later %v", first, second, third)
-	}
-	return ""
-}
-
 func TestSmallEntriesAreNotKeptForAFollower(t *testing.T) {
 	if wrong := smallEntries(t); wrong != "" {
 		t.Error(wrong)

@@ -61,7 +61,7 @@ func (c *Core) stepFetch(m *Message, f *Fetch) {
 		c.ignore(IgnoredWrongStatus)
 	default:
 		c.followers.hear(c.now, m.Sender) // a replica that copies the log counts as a follower
-		c.followers.repin(c.now, m.Sender)
+		c.followers.fetched(c.now, m.Sender, m.Op, &c.log)
 		if f.At != 0 || m.Op < c.log.base {
 			c.requestSnapshot(m.Sender, f.Purpose, f)
 		} else {

@@ -108,7 +108,8 @@ type Limits struct {
 	// default. While a snapshot is being sent, and for some time after, a multiple of this is kept.
 	// A leader also keeps more bytes for a follower that lacks large entries and still answers.
 	KeepBytes, KeepEntries int
-	// PinBytes is what may always be kept in these cases; zero is the default.
+	// PinBytes is what may always be kept in these cases; zero is the default. A [SnapshotPiece]
+	// can allow more.
 	PinBytes int
 }
 

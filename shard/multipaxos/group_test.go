@@ -48,8 +48,9 @@ type group struct {
 	now     wire.Time
 	members [members]*member
 	levels  [members]paxos.Levels // with which the members start
-	answers []transport.Datagram  // to addresses that are no member's
-	early   bool                  // leaders reply early
+	limits  paxos.Limits
+	answers []transport.Datagram // to addresses that are no member's
+	early   bool                 // leaders reply early
 	tap     func(to *member, d transport.Datagram)
 	// skew is how wrong the wall clocks of the members are, and proofSkew that of the client's
 	// proofs.
@@ -67,7 +68,11 @@ type member struct {
 }
 
 func newGroup(tb testing.TB, keys wire.Keys) *group {
-	g := &group{tb: tb, keys: keys, now: 1}
+	return newGroupWithin(tb, keys, paxos.DefaultLimits())
+}
+
+func newGroupWithin(tb testing.TB, keys wire.Keys, limits paxos.Limits) *group {
+	g := &group{tb: tb, keys: keys, now: 1, limits: limits}
 	for r := range g.levels {
 		g.levels[r] = paxos.Levels{Known: participant.NewestLevel, Allowed: participant.NewestLevel}
 	}
@@ -107,7 +112,7 @@ func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 func (g *group) newEngine(self wire.ReplicaID, promise paxos.Promise) (*multipaxos.Engine, error) {
 	core, err := paxos.New(paxos.Config{
 		Cluster: theCluster, Group: theGroup, Self: self, Replicas: members,
-		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Levels: g.levels[self], Rand: rand.New(rand.NewSource(int64(self))),
+		Timing: paxos.DefaultTiming(), Limits: g.limits, Levels: g.levels[self], Rand: rand.New(rand.NewSource(int64(self))),
 	}, promise, g.now)
 	if err != nil {
 		return nil, err

@@ -22,5 +22,6 @@ func TestMutants(t *testing.T) {
 		}
 		return ""
 	})
+	mutant.Catch(t, "room-beyond-limit", "a snapshot that never arrives", func() string { return wrongLogRoom(t) })
 	mutant.Catch(t, "cells-believed", "proposals of the offload", func() string { return recordsFalse(t) })
 }

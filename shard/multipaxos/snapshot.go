@@ -17,6 +17,8 @@ type transfers struct {
 	// at most one.
 	held   *participant.Snapshot
 	usedAt wire.Time
+	// size and room are those of its pieces, see [paxos.SnapshotPiece].
+	size, room int
 	// staging is the snapshot that this replica receives, or nil.
 	staging *participant.Staging
 	// deferred are parts of it from the core's last Ready. They are staged before its next one,
@@ -109,7 +111,9 @@ func (e *Engine) send(t replica.Instant, r paxos.SnapshotRequest) {
 		return // the cursor is invalid; its sender gets no answer and starts again
 	}
 	e.transfers.counts.BytesOut += uint64(len(data))
-	e.core.SendSnapshot(t.Now, r, paxos.SnapshotPiece{Op: snapshot.Op(), Data: data, Next: next, Last: last})
+	e.core.SendSnapshot(t.Now, r, paxos.SnapshotPiece{
+		Op: snapshot.Op(), Data: data, Next: next, Last: last, Size: e.transfers.size, Room: e.transfers.room,
+	})
 }
 
 // hold returns the snapshot to send. All receivers copy the same one, as long as the log still has
@@ -118,10 +122,23 @@ func (e *Engine) hold(t replica.Instant) *participant.Snapshot {
 	e.release(t)
 	if e.transfers.held == nil {
 		e.transfers.held = e.state.Snapshot()
+		e.transfers.size, e.transfers.room = int(e.state.SnapshotBytes()), int(e.logRoom())
 		e.transfers.counts.Taken++
 	}
 	e.transfers.usedAt = t.Now
 	return e.transfers.held
+}
+
+// logRoom returns how much more log may be kept for a new snapshot: as much as the state takes, so
+// that a larger state does not mean slower writes, but only what the data leaves of the lowest
+// limit in the group. A node has room for its limit twice. One half holds the state, which may grow
+// up to the limit. The other one holds the snapshot, which does not grow, and this log.
+func (e *Engine) logRoom() int64 {
+	taken := e.state.Memory()
+	if limit, _ := e.core.MemoryLimit(); limit > 0 {
+		return max(min(taken, limit-taken), 0)
+	}
+	return taken
 }
 
 // release drops the snapshot when no replica copies it any more, or when the log no longer has the

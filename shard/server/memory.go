@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/txn/history"
@@ -46,7 +47,7 @@ func (c *Config) shareMemory() *process.Memory {
 		c.WatchHistory = min(cmp.Or(c.WatchHistory, history.DefaultBytes), c.MemoryLimit/historyShare/int64(replicas))
 	}
 	lower(&c.Limits.KeepBytes, m.Keep)
-	lower(&c.Limits.PinBytes, m.Pin)
+	c.Limits.PinBytes = min(cmp.Or(c.Limits.PinBytes, paxos.DefaultLimits().PinBytes), m.Pin)
 	return m
 }
 

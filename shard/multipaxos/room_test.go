@@ -1,0 +1,50 @@
+package multipaxos_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// wrongLogRoom measures how long a leader's log becomes for a snapshot that never arrives. That
+// follows the size of the state, as far as every member has room.
+func wrongLogRoom(t *testing.T) string {
+	const keys, pinBytes, slack = 2000, 128 << 10, 16 << 10
+	limits := paxos.DefaultLimits()
+	limits.KeepBytes, limits.PinBytes = pinBytes/8, pinBytes
+	for _, free := range []int64{100 << 10, 1 << 30} {
+		g := newGroupWithin(t, bothKeys, limits)
+		w, leader, names := newWriter(g), g.leader(), []string{"a", "b", "c"}
+		w.write(100, 20, keys)
+		g.settled()
+		state := leader.engine.Participant().Memory()
+		leader.engine.SetMemory(func(int64) int64 { return 1 << 40 }, names)
+		g.members[1].engine.SetMemory(func(taken int64) int64 { return taken + free }, names)
+		g.run(50 * turn)
+		g.members[2] = g.boot(2, g.members[2].disk, replica.UserSpace{})
+		g.tap = func(to *member, _ transport.Datagram) {
+			if to == g.members[2] && leader.engine.State().Snapshots.Taken > 0 {
+				to.inbox = nil
+			}
+		}
+		g.run(25 * turn)
+		longest, base := 0, leader.engine.State().Applied
+		for n := 0; leader.engine.State().Base <= base && n < 300; n++ {
+			w.write(5, 20, keys)
+			longest = max(longest, leader.engine.State().LogBytes)
+		}
+		if want := pinBytes + int(min(state, free)); longest > want || longest < want-slack {
+			return fmt.Sprintf("with a state of %d bytes and %d free, the log takes %d, want %d", state, free, longest, want)
+		}
+	}
+	return ""
+}
+
+func TestTheLogForASnapshotGrowsWithTheState(t *testing.T) {
+	if wrong := wrongLogRoom(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
