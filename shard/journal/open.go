@@ -206,7 +206,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 	j.writer = &writer{ring: j.ring, segments: s, shared: shared, wrote: j.cfg.Wrote,
 		wake: make(chan struct{}, 1), closing: make(chan struct{}), killed: make(chan struct{}), ended: make(chan struct{})}
 	if shared {
-		j.writer.delay = j.cfg.Delay
+		j.writer.beat = beat{origin: j.cfg.Beat, delay: j.cfg.Delay}
 	}
 	j.writer.synced.Store(s.position)
 	j.writer.stats = Stats{Position: s.position, SinceCheckpoint: d.read, Checkpoint: j.loaded}

@@ -31,7 +31,7 @@ type writer struct {
 	ring     *ring
 	segments *segments
 	shared   bool // the ring
-	delay    time.Duration
+	beat     beat
 	wrote    func()
 
 	// synced is the position up to which the stream is on disk.
@@ -117,7 +117,8 @@ func (w *writer) copyStream() (err error) {
 			w.oldest.Store(&w.sights[0].at)
 			w.sights = w.sights[1:]
 		}
-		if w.wrote != nil && (!w.shared || w.asked.Load() > from) {
+		w.beat.asked = w.asked.Load() > from
+		if w.wrote != nil && (!w.shared || w.beat.asked) {
 			w.wrote()
 		}
 		w.busy.Unlock()
@@ -178,7 +179,7 @@ func (w *writer) await() bool {
 			continue
 		}
 		half := synced + uint64(len(w.ring.data)/2)
-		wait := w.delay - time.Since(*oldest)
+		wait := time.Until(w.beat.due(*oldest))
 		if wait <= 0 || end >= half || w.asked.Load() > synced {
 			return true
 		}

@@ -142,6 +142,7 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 		Owner:       journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: promise.Replica},
 		Incarnation: promise.Incarnation,
 		Delay:       n.cfg.LossWindow / windowShare, LossWindow: n.cfg.LossWindow, RingBytes: RingBytes,
+		Beat:             n.startedAt,
 		CheckpointOffset: float64(s.Replica) / float64(n.cfg.Topology.Replicas(s.Group)),
 	}
 	if n.cfg.Durability == Async {
