@@ -9,8 +9,8 @@ import "time"
 type beat struct {
 	origin time.Time // see Config.Beat
 	delay  time.Duration
-	// asked means that the last write was asked for. The next one probably is, too, before the delay
-	// has passed. A write on the beat would be an extra one.
+	// asked means that the last write was asked for. The next one probably is, too, before the
+	// delay has passed. A write on the beat would be an extra one.
 	asked bool
 }
 

@@ -25,8 +25,8 @@ type Config struct {
 	Incarnation wire.Incarnation
 	// Delay is how long records may wait in a shared ring before they are written to disk.
 	Delay time.Duration
-	// Beat, if not zero, is a time in the past. Records are then written at multiples of Delay after
-	// it, together with those of other journals that have the same Beat.
+	// Beat, if not zero, is a time in the past. Records are then written at multiples of Delay
+	// after it, together with those of other journals that have the same Beat.
 	Beat time.Time
 	// LossWindow is how old a record may be that is not on disk, see [Journal.Lags].
 	LossWindow time.Duration
