@@ -90,7 +90,7 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 	case <-ctx.Done():
 	}
 	k.cancelled = true
-	if first, _, _ := c.loop.queue.put(queued{call: k, cancel: true}); first {
+	if wake, _, _ := c.loop.queue.put(queued{call: k, cancel: true}); wake {
 		c.loop.wake()
 	}
 	<-k.done // the loop completes every call that was submitted, also when it ends
@@ -109,9 +109,9 @@ func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
 		return nil
 	}
 	for {
-		first, full, ok := c.loop.queue.put(queued{call: k})
+		wake, full, ok := c.loop.queue.put(queued{call: k})
 		switch {
-		case first:
+		case wake:
 			c.loop.wake()
 			return nil
 		case ok:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -110,11 +111,11 @@ func readKey(b []byte) (wire.Key, error) {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1.
-func newCoordinator(d *discovery) *coordinator.Coordinator {
+func newCoordinator(d *discovery) *share.Coordinator {
 	var b [24 + 32]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
-	return coordinator.New(coordinator.Config{
+	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
 		Client:   txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
 		Map:      d.topology.Map,
 		Replicas: func(g wire.GroupID) int { return d.topology.Replicas(shard.ID(g)) },
@@ -124,7 +125,7 @@ func newCoordinator(d *discovery) *coordinator.Coordinator {
 		LogOnly:  func() bool { return tunneled(d.conn) },
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,
-	})
+	}})
 }
 
 var errNoAnswer = errors.New("no server answered: check the addresses, that the servers run, and that the key is theirs")

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -60,7 +61,7 @@ type loop struct {
 
 	// mu is held during a turn, and protects the fields below.
 	mu      sync.Mutex
-	coord   *coordinator.Coordinator
+	coord   *share.Coordinator
 	addrs   [][]wire.Addr // by group and replica
 	out     *transport.Outbox
 	token   uint64
@@ -244,9 +245,12 @@ func (l *loop) tryDirect(k *call) bool {
 	if l.over || l.closing.Load() || l.incomplete() > 0 || l.queue.len() > 0 {
 		return false
 	}
+	now := l.now()
+	if l.coord.Busy(now) {
+		return false
+	}
 	l.batcher = batcher{}
 	l.single.Add(1)
-	now := l.now()
 	l.begin(now, k)
 	l.coord.Tick(now)
 	l.flush()
@@ -282,7 +286,7 @@ func (l *loop) now() wire.Time { return wire.Time(time.Since(l.epoch)) }
 
 // sleepTime returns for how long nothing is due.
 func (l *loop) sleepTime(now wire.Time, received bool) time.Duration {
-	if l.queue.len() > 0 {
+	if l.queue.await(l.coord.Awaited()) {
 		return 0
 	}
 	longest := l.idle
@@ -342,6 +346,7 @@ func (l *loop) begin(now wire.Time, k *call) {
 func (l *loop) flush() {
 	completed := l.carryOut()
 	for l.startWaiting() {
+		l.coord.Tick(l.now())
 		completed += l.carryOut()
 	}
 	l.batcher.answered(completed)

@@ -99,7 +99,7 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	c.Struct(7)
+	c.Struct(8)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -107,6 +107,7 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	c.Bool(&r.TimeOfDay)
 	c.Bool(&r.ForUpdate)
 	coder.Int(&c, &r.Age)
+	c.Bool(&r.Shared)
 	return c.End()
 }
 
@@ -120,10 +121,11 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	c.Struct(4)
+	c.Struct(5)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
 	coder.Uint(&c, &r.Changed)
+	coder.Uint(&c, &r.Skipped)
 	return c.End()
 }

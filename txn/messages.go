@@ -31,6 +31,9 @@ type ReadRequest struct {
 	// the time since the first attempt of the transaction began.
 	ForUpdate bool
 	Age       wire.Duration
+	// Shared: the keys belong to several callers. The leader skips those that are locked or too
+	// large, and, unless the read is linearizable, those that are contended. Older servers do not.
+	Shared bool
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -49,6 +52,8 @@ type ReadReply struct {
 	// Applied is the last op that the leader has applied. No op after Changed has written or
 	// deleted one of the keys. Both are 0 for reads of the past, and from older servers.
 	Applied, Changed wire.Op
+	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
+	Skipped uint64
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still

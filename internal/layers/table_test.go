@@ -107,7 +107,7 @@ var table = []row{
 		may:   []string{"./internal/directory", "./internal/fsync", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 
@@ -121,6 +121,9 @@ var table = []row{
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},
 	{packages: []string{"./internal/access"}, may: []string{"./internal/input", "./paxos/wire"}},
+	{packages: []string{"./internal/share"},
+		may:   []string{"./internal/rtt", "./paxos/wire", "./txn", "./txn/twopc/coordinator"},
+		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/hostnet"}},
 	{packages: []string{"./internal/directory", "./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/coder", "./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},

@@ -36,8 +36,8 @@ type Pace struct {
 // slower reports whether early decisions have lost half of the trials.
 func (p *Pace) slower() bool { return bits.OnesCount8(p.lost) >= 4 }
 
-// proposes reports whether commits ask for early decisions now.
-func (p *Pace) proposes() bool { return p.trial == p.slower() }
+// Proposes reports whether commits ask for early decisions now.
+func (p *Pace) Proposes() bool { return p.trial == p.slower() }
 
 // Propose reports whether the next commit should ask for an early decision. underway is the number
 // of commits that are not complete.
@@ -58,7 +58,7 @@ func (p *Pace) Propose(underway int) bool {
 		}
 	}
 	p.left--
-	return p.proposes()
+	return p.Proposes()
 }
 
 // compare ends a trial. Early decisions take more messages, so they must save an eighth of the
@@ -86,7 +86,7 @@ func (p *Pace) compare() (gain bool) {
 
 // Took records how long a commit took that had asked for an early decision, or that had not.
 func (p *Pace) Took(proposed bool, d wire.Duration) {
-	if proposed == p.proposes() {
+	if proposed == p.Proposes() {
 		p.now.sum += d
 		p.now.n++
 	}

@@ -7,41 +7,55 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// client is a client process: a coordinator, its port, and a script. The script is a chain of
-// callbacks that runs one transaction at a time.
-type client struct {
+// process is a client process: a coordinator, its port, and its callers.
+type process struct {
 	s       *simulation
-	id      int
+	callers []*client
 	port    *port
 	clock   clock
-	coord   *coordinator.Coordinator
+	coord   *share.Coordinator
+	shared  share.Stats // that the situations have
 	token   uint64
 	wait    map[uint64]func(coordinator.Completion)
 	planned bool
 	inbox   []transport.Datagram
 	out     *transport.Outbox
-	busy    bool
-	attempt *attempt // in progress, or nil
-	torn    int      // if not 0, the process crashes before it sends this many more requests
-	rests   int      // counts the pauses that were cut short
-	written int      // makes values unique
-	proof   proof
+	torn    int // if not 0, the process crashes before it sends this many more requests
 	// tickEvery is the time between two turns without messages.
 	tickEvery wire.Duration
 }
+
+// client is a caller in a process. Its script is a chain of callbacks that runs one transaction at
+// a time.
+type client struct {
+	*process
+	id      int
+	busy    bool
+	attempt *attempt // in progress, or nil
+	rests   int      // counts the pauses that were cut short
+	written int      // makes values unique
+	proof   proof
+	// inCrowd means that it works in bursts, and has left transactions in the present one.
+	inCrowd bool
+	left    int
+}
+
+// datagramBytes is the size of the datagrams of clients.
+const datagramBytes = 1400
 
 // endEvery is how often a client closes its sessions, in transactions.
 const endEvery = 8
 
 func newClient(s *simulation, id int) *client {
-	c := &client{s: s, id: id, clock: s.c.drawClock(), tickEvery: 2 * wire.Millisecond}
-	c.out = transport.NewOutbox(1400)
+	c := &client{process: &process{s: s, clock: s.c.drawClock(), tickEvery: 2 * wire.Millisecond}, id: id}
+	c.callers, c.out = []*client{c}, transport.NewOutbox(datagramBytes)
 	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(id + 1)}), 9000)
 	c.port = &port{addr: addr, host: len(s.c.hosts) + id, receive: c.receive}
 	s.c.net.ports[addr] = c.port
@@ -96,13 +110,22 @@ func (c *client) turn() {
 	c.coord.Tick(c.now())
 	c.checkEarly()
 	c.flush()
+	c.countShared()
+}
+
+func (c *client) due() bool {
+	at, ok := c.coord.NextDeadline()
+	return ok && at <= c.now()
 }
 
 func (c *client) flush() {
 	dead := false
 	for !dead {
+		if c.due() { // a call has arrived, or is free to go
+			c.coord.Tick(c.now())
+		}
 		r := c.coord.Ready()
-		if len(r.Done)+len(r.Send) == 0 {
+		if len(r.Done)+len(r.Send) == 0 && !c.due() {
 			break
 		}
 		for _, m := range r.Send {
@@ -140,7 +163,11 @@ func (c *client) await(then func(coordinator.Completion)) uint64 {
 	token := c.token
 	c.wait[token] = then
 	if !c.s.healed {
-		c.s.w.after(c.s.w.between(300*wire.Millisecond, 3*wire.Second), func() {
+		patience := c.s.w.between(300*wire.Millisecond, 3*wire.Second)
+		if c.inCrowd && c.s.w.chance(impatientShare) {
+			patience = c.s.w.between(0, impatience)
+		}
+		c.s.w.after(patience, func() {
 			if c.wait[token] != nil {
 				c.coord.Cancel(c.now(), token)
 				c.plan()
@@ -201,6 +228,8 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 	})
 	if linearizable || len(a.reads) > 0 {
 		a.c.coord.Read(a.c.now(), token, raw, linearizable)
+	} else if a.c.inCrowd { // a first attempt, whose read can be shared
+		a.c.coord.ReadForUpdate(a.c.now(), token, raw, 0)
 	} else { // these clients do not retry, so they make up an age
 		a.c.coord.ReadForUpdate(a.c.now(), token, raw, wire.Duration(token%8)*wire.Millisecond)
 	}
@@ -231,12 +260,14 @@ func (a *attempt) append(key, token string) {
 // commit commits the transaction.
 func (a *attempt) commit() {
 	token := a.c.await(func(done coordinator.Completion) {
+		a.checkConflict(&done)
 		switch done.Result {
 		case coordinator.ResultCommitted:
+			a.countMerged(&done)
 			if len(a.write) > 0 && done.Time == 0 { // the logs have not answered
 				a.c.s.c.situations[earlyCommit]++
 			}
-			a.c.s.watcher.expect(&done, slices.Concat(a.write, a.entry.receipts()))
+			a.c.s.watcher.expectPart(&done, done.Part, slices.Concat(a.write, a.entry.receipts()))
 			if work := (txn.Work{Writes: a.write}); work.HasOperations() {
 				a.c.operated(a, &done)
 			} else {
@@ -245,7 +276,7 @@ func (a *attempt) commit() {
 			a.c.s.c.recordExpiring(a, done.Time)
 			a.end(check.Committed)
 		case coordinator.ResultUnknown:
-			a.end(check.Unknown)
+			a.endUnknown(done.ID)
 		case coordinator.ResultMismatch:
 			a.c.s.w.fail("client %d: an ID was used twice: %v", a.c.id, done.Cause)
 		default:
@@ -253,11 +284,15 @@ func (a *attempt) commit() {
 		}
 	})
 	a.sent = true
-	if a.c.id%2 == 1 && len(a.write) > 1 {
+	if a.c.id%2 == 1 && !a.c.inCrowd && len(a.write) > 1 {
 		a.readBeside(besideReads)
 	}
 	a.c.planCrash()
-	a.c.coord.CommitScanned(a.c.now(), token, txn.Work{Reads: a.reads, Writes: a.withReceipts()}, a.scanned)
+	if work := (txn.Work{Reads: a.reads, Writes: a.withReceipts()}); len(a.scanned) > 0 {
+		a.c.coord.CommitScanned(a.c.now(), token, work, a.scanned)
+	} else {
+		a.c.coord.Commit(a.c.now(), token, work)
+	}
 	a.c.plan()
 }
 
@@ -281,7 +316,11 @@ func (a *attempt) end(outcome check.Outcome) {
 // done schedules the client's next transaction.
 func (c *client) done() {
 	c.busy, c.attempt = false, nil
-	if c.token%endEvery == 0 { // like a program that opens a new client for a few transactions
+	if c.inCrowd {
+		c.s.w.after(c.s.w.between(0, 10*wire.Microsecond), c.nextOfBurst)
+		return
+	}
+	if c.token%uint64(endEvery*len(c.callers)) == 0 { // like a program that opens a new client for a few transactions
 		c.coord.End(c.now())
 		c.plan()
 	}

@@ -20,20 +20,20 @@ const (
 // newCoordinator gives the client a new coordinator with a new name.
 func (c *client) newCoordinator() {
 	id := c.s.w.rand.Uint64()
-	c.coord = coordinator.New(coordinator.Config{
+	c.coord = c.newShared(coordinator.Config{
 		Client: txn.ClientID(id), Map: c.s.c.topology.Map,
 		Replicas: func(wire.GroupID) int { return c.s.c.plan.Replicas },
 		Rand:     rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: sessionBound / 4,
 		Secret: [32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), id)), // the simulator does not guess secrets
 	})
-	c.wait, c.inbox, c.attempt, c.torn = map[uint64]func(coordinator.Completion){}, nil, nil, 0
+	c.wait, c.inbox, c.torn = map[uint64]func(coordinator.Completion){}, nil, 0
 }
 
 // planCrash decides at the start of a commit whether the client will crash during it.
 func (c *client) planCrash() {
 	w := c.s.w
 	switch {
-	case c.s.healed || !w.chance(c.s.mortality):
+	case c.s.healed || !w.chance(c.s.mortality/float64(len(c.callers))):
 	case w.chance(tornShare):
 		c.torn = 1 + w.rand.Intn(4)
 	default:
@@ -67,14 +67,16 @@ func (c *client) crashesNow() bool {
 // crash crashes the process. Another one takes its place. It does not know the transactions of the
 // first one, whose outcome stays unknown.
 func (c *client) crash() {
-	a := c.attempt
+	c.countShared()
 	c.newCoordinator()
-	switch {
-	case a != nil && a.sent:
-		a.end(check.Unknown)
-	case a != nil:
-		a.end(check.Aborted)
-	case c.busy: // with a read of the past
-		c.done()
+	for _, caller := range c.callers {
+		switch a := caller.attempt; {
+		case a != nil && a.sent:
+			a.end(check.Unknown)
+		case a != nil:
+			a.end(check.Aborted)
+		case caller.busy: // with a read of the past
+			caller.done()
+		}
 	}
 }

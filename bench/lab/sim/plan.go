@@ -37,6 +37,10 @@ type Plan struct {
 	// OnlyLevel, if not 0, is the feature level at which the groups stay. Like the release of that
 	// level, their leaders do not wait for disks.
 	OnlyLevel wire.Level
+	// Crowd is the number of further callers of the first client. With Stubborn they share requests
+	// whatever their conflicts.
+	Crowd    int
+	Stubborn bool
 	// Kernel has the offloads of the hosts.
 	Kernel KernelPlan
 }

@@ -100,6 +100,7 @@ func (p *powerLoss) begin() error {
 	for _, c := range p.clients {
 		p.w.after(p.w.between(0, 100*wire.Millisecond), c.next)
 	}
+	p.startCrowd()
 	for g := range p.c.groups {
 		p.ledger.put(writer, wire.GroupID(g))
 	}
@@ -155,6 +156,9 @@ func (p *powerLoss) work(d wire.Duration) {
 			c.rests++
 			c.next()
 		}
+	}
+	if p.plan().Crowd > 0 {
+		p.w.after(max(0, min(d, busyFor)-p.w.between(0, 15*wire.Millisecond)), p.burst)
 	}
 	p.wait(min(d, busyFor))
 	p.lull = lull

@@ -132,6 +132,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	plan.drawJournal(seed)
 	plan.drawEarly(seed)
 	plan.drawLarge(seed)
+	plan.drawCrowd(seed)
 	if swarm {
 		plan.drawSizes(seed)
 	}
@@ -166,6 +167,7 @@ func (s *simulation) startLoad() {
 	for _, c := range s.clients {
 		s.w.after(s.w.between(0, 20*wire.Millisecond), c.next)
 	}
+	s.startCrowd()
 	s.nemesis.start()
 }
 
@@ -216,8 +218,8 @@ func (s *simulation) quiet() bool { return s.unrest() == "" }
 // unrest says why the cluster has not converged, or returns "".
 func (s *simulation) unrest() string {
 	for _, c := range s.clients {
-		if c.busy || c.coord.Unfinished() > 0 {
-			return fmt.Sprintf("client %d: busy %v, %d transactions unfinished", c.id, c.busy, c.coord.Unfinished())
+		if c.working() || c.coord.Unfinished() > 0 {
+			return fmt.Sprintf("client %d: busy %v, %d transactions unfinished", c.id, c.working(), c.coord.Unfinished())
 		}
 	}
 	if what, rest := s.c.atRest(); !rest {

@@ -49,6 +49,7 @@ func Situations(loss bool) (all []Situation) {
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		readOnlyOneRound, readOnlyValidated,
+		sharedRead, sharedSkipped, sharedOverdue, sharedHeld, mergedCommit, mergedAcross, mergedResent, mergedLeft, mergedAsked,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
@@ -59,7 +60,8 @@ func Situations(loss bool) (all []Situation) {
 func PowerSituations() []Situation {
 	return append(within(always, sawLoss, coldStart, powerPartial, powerApart, writeLost, wholeKept),
 		within(soon, coldWithout, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
-			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored)...)
+			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored,
+			sharedRead, mergedCommit, mergedAcross, mergedResent)...)
 }
 
 func within(seeds int, names ...string) (all []Situation) {

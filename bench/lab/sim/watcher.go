@@ -190,12 +190,8 @@ func (w *watcher) checkAccounts() {
 	}
 }
 
-// expect records a commit that a client has made, if the client knows its time.
-func (w *watcher) expect(done *coordinator.Completion, writes []txn.Write) {
-	w.expectPart(done, 0, writes)
-}
-
-// expectPart does the same for one part of a merged transaction, which is a commit of its own.
+// expectPart records a commit that a client has made, if the client knows its time. Each part of a
+// merged transaction is a commit of its own.
 func (w *watcher) expectPart(done *coordinator.Completion, part int, writes []txn.Write) {
 	if w == nil || done.Time == 0 {
 		return

@@ -102,6 +102,8 @@ type Coordinator struct {
 	across acrossShards
 	// delaying are the groups with delayed Commits, in the order of their deadlines.
 	delaying []*group
+	// commitDelay is that of [Coordinator.SetCommitDelay].
+	commitDelay wire.Duration
 	// Whether transactions at one group are decided early, and those at several.
 	paceOfOne, paceOfMany tapir.Pace
 
@@ -255,7 +257,7 @@ func (c *Coordinator) check() {
 		panic("coordinator: the low-water mark is above the next sequence number")
 	case c.launched.len() > 0 && c.launched.first().stage == stageFinished:
 		panic("coordinator: a finished transaction holds the low-water mark back")
-	case len(c.delaying) > 0 && c.callers() == 0:
+	case len(c.delaying) > 0 && !c.expectsMore():
 		panic("coordinator: a Commit is delayed although no caller is left")
 	case c.across.reported < 0 || c.across.reported > len(c.unfinished):
 		panic("coordinator: the count of transactions that wait for final votes is wrong")

@@ -15,15 +15,16 @@ import (
 //
 //   - the leader reports that a request waits for the transaction,
 //   - this client reads a key that the transaction writes, or
-//   - no caller is left, because the program may end then.
+//   - no caller is left and none is expected, because the program may end then.
 
-// maxCommitDelay bounds how long a Commit waits for a later request.
+// maxCommitDelay bounds how long a Commit waits for a later request, unless the owner of the
+// coordinator sets a longer time.
 const maxCommitDelay = 300 * wire.Microsecond
 
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
 // early decisions does not delay them, because a proposal shares its datagram with nothing.
 func (c *Coordinator) mayDelay(t *transaction) bool {
-	return c.callers() > 0 && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
+	return c.expectsMore() && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
 }
 
 // delayCommits delays the Commits of a transaction, except those that somebody waits for.
@@ -33,7 +34,10 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 		p := &t.participants[i]
 		g := p.group
 		if len(g.delayed) == 0 {
-			g.delayedUntil = now.Add(maxCommitDelay)
+			g.delayedUntil = now.Add(max(maxCommitDelay, c.commitDelay))
+			if n := len(c.delaying); n > 0 { // the delay may have become shorter
+				g.delayedUntil = max(g.delayedUntil, c.delaying[n-1].delayedUntil)
+			}
 			c.delaying = append(c.delaying, g)
 		}
 		g.delayed = append(g.delayed, p)
@@ -60,7 +64,7 @@ func (c *Coordinator) sendDelayed(now wire.Time, g *group) {
 
 // sendDue sends the Commits whose time has come, and all if no caller is left.
 func (c *Coordinator) sendDue(now wire.Time) {
-	for len(c.delaying) > 0 && (c.delaying[0].delayedUntil <= now || c.callers() == 0) {
+	for len(c.delaying) > 0 && (c.delaying[0].delayedUntil <= now || !c.expectsMore()) {
 		c.sendDelayed(now, c.delaying[0])
 	}
 }

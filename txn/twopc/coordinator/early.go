@@ -15,7 +15,7 @@ import (
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
 func (c *Coordinator) wantsEarly(t *transaction) bool {
-	if t.stamped || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
+	if t.stamped || t.merged || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
 		return false
 	}
 	for i := range t.participants {
@@ -31,8 +31,10 @@ func (c *Coordinator) wantsEarly(t *transaction) bool {
 }
 
 // pace returns what is known about transactions at one group, or at several.
-func (c *Coordinator) pace(t *transaction) *tapir.Pace {
-	if len(t.participants) > 1 {
+func (c *Coordinator) pace(t *transaction) *tapir.Pace { return c.paceAt(len(t.participants)) }
+
+func (c *Coordinator) paceAt(groups int) *tapir.Pace {
+	if groups > 1 {
 		return &c.paceOfMany
 	}
 	return &c.paceOfOne

@@ -33,6 +33,7 @@ func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work
 		return
 	}
 	t.merged = true
+	c.countMerged(t, len(works))
 	for i := range t.participants {
 		t.participants[i].parts = numbers[i]
 	}

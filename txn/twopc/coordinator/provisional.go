@@ -47,6 +47,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 		c.sender.AwaitDisks(now, &p.request.Request)
 	}
 	switch {
+	case r.Status == txn.StatusNo && t.merged: // its parts are sent again, which needs a final no
 	case r.Status == txn.StatusNo:
 		c.reportEarly(now, t, conflict(p, r))
 	case r.Status != txn.StatusYes:

@@ -17,6 +17,10 @@ type read struct {
 	requests []*request      // unanswered, in the order in which they were sent
 	// consistent is [Completion.Consistent] for the answers so far.
 	consistent bool
+	// shared is for [Coordinator.ReadShared]. skipped and known are for its completion.
+	shared  bool
+	skipped uint64
+	known   wire.Op
 
 	// Most reads have one key.
 	oneValue   [1]txn.Value
@@ -55,6 +59,7 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	rd := &read{token: token}
 	parts, body := c.splitKeys(keys), &c.pool.readRequest
 	body.ForUpdate = body.ForUpdate && len(parts) == 1
+	rd.shared = body.Shared
 	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
 	if len(keys) != 1 {
 		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
@@ -64,7 +69,9 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 		body.Nonce, body.Keys = req.nonce, part.keys
 		req.Body = txn.ReadRequestBody.Append(req.Body, body)
 		req.slots = append(req.slots, part.slots...)
-		c.sendBeforeRead(now, c.group(part.group), part.keys)
+		if !rd.shared { // it waits for no lock
+			c.sendBeforeRead(now, c.group(part.group), part.keys)
+		}
 		clear(part.keys)
 	}
 	body.Keys = nil
@@ -123,7 +130,7 @@ func (c *Coordinator) endRead(rd *read, done Completion) {
 
 // completeRead completes a read that has no unanswered request.
 func (c *Coordinator) completeRead(rd *read, done Completion) {
-	done.Token, done.Watch = rd.token, rd.round
+	done.Token, done.Watch, done.Skipped, done.Known = rd.token, rd.round, rd.skipped, rd.known
 	if rd.round != nil {
 		c.watching--
 	}
@@ -182,6 +189,9 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 	g := c.group(from.Group)
 	if several := len(req.slots) < len(req.read.values); several && !unchangedSince(req.known, r) {
 		req.read.consistent = false
+	}
+	if req.read.shared {
+		req.read.sharedValues(req.known, r)
 	}
 	g.applied = max(g.applied, r.Applied)
 	c.answered(now, req, from, ResultValues)

@@ -84,6 +84,12 @@ type Completion struct {
 	// Consistent means that all Values were current at one moment during a linearizable read. A
 	// transaction that does nothing else needs no validation.
 	Consistent bool
+	// Skipped and Known are for [Coordinator.ReadShared]. Skipped has the bit 1<<i if value i is
+	// missing. A version of the op Known or an earlier one was current when the read began.
+	Skipped uint64
+	Known   wire.Op
+	// Part is the number of the caller's part in a merged transaction. Its owner sets it.
+	Part int
 	// Pages is the result of a scan, in the order of the requested pages.
 	Pages []txn.ScanReply
 	// Key and Group say where a conflict was found, if that is known, or which operation failed.

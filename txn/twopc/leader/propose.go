@@ -34,9 +34,10 @@ func (l *Leader) canSucceed(w *waiter, work *txn.Work) bool {
 
 // lockTimeout returns how long a command may wait for a lock. A Prepare may hold locks at other
 // shards, so that it waits briefly. A Submit holds none. It waits until transaction recovery has
-// settled the other transaction, unless so much is in flight that other requests are refused.
+// settled the other transaction, unless so much is in flight that other requests are refused. A
+// merged one waits briefly, too, because most of its callers do not need the locked key.
 func (l *Leader) lockTimeout(r *request) wire.Duration {
-	if r.kind == wire.KindSubmit && l.inFlight.bytes <= maxInFlightBytes/2 {
+	if r.kind == wire.KindSubmit && l.inFlight.bytes <= maxInFlightBytes/2 && !r.merged() {
 		return l.cfg.ReadTimeout
 	}
 	return l.prepareWait()

@@ -22,6 +22,9 @@ type read struct {
 	// forUpdate means that the read takes turns with others. began is when its transaction did.
 	forUpdate bool
 	began     wire.Time
+	// shared means that the keys belong to several callers, and mayWrite that they are in
+	// transactions.
+	shared, mayWrite bool
 }
 
 // readID is equal for the copies of one read.
@@ -61,6 +64,7 @@ func (l *Leader) read(now wire.Time, from wire.Addr, body []byte) {
 	}
 	r.keys, r.time, r.ofDay = m.Keys, m.Time, m.TimeOfDay
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
+	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	l.admitRead(r, l.decoder.CheckKeys(r.keys), m.Linearizable && m.Time == 0)
 }
 
@@ -114,10 +118,15 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 	case r.time != 0 && !l.canReadAt(r, w): // it waits or was refused
 	case r.scan != nil:
 		l.answerScan(r, w)
+	case r.shared:
+		l.answerShared(r, w)
 	default:
 		l.answerKeys(r, w)
 	}
 }
+
+// bytesPerValue is what the position and the encoding add to a value.
+const bytesPerValue = 32
 
 // answerKeys answers a read of keys. If a prepared transaction writes one of them, the read waits
 // for the outcome. The client may know already that the transaction committed, so that neither the
@@ -132,7 +141,6 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 			return
 		}
 	}
-	const bytesPerValue = 32 // for the position and the encoding
 	reply, size := l.pool.getReadReply(), 0
 	defer l.pool.putReadReply()
 	reply.Nonce = r.nonce
@@ -151,6 +159,11 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("%d keys hold %d bytes, one answer takes %d: ask for fewer", len(r.keys), size, txn.MaxReplyBytes)})
 		return
 	}
+	l.sendValues(r, w, reply, size)
+}
+
+// sendValues sends the answer to a read of keys, or lets the read wait until the answer fits.
+func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) {
 	if !l.admitAnswer(r, w, size) {
 		return
 	}

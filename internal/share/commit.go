@@ -1,0 +1,251 @@
+package share
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/cespare/xxhash/v2"
+)
+
+// Merged transactions. The commits of a wave that have the same participants become one
+// transaction, whose parts they are. All their callers wait during the whole commit, and no two
+// have a key in common. So every order among them is serial, and fits real time.
+//
+// With different participants, a shard that is down would block callers that do not need it.
+
+const (
+	// maxMergedEntries bounds the reads and writes of a transaction that is merged.
+	maxMergedEntries = 32
+	// maxMergedBytes bounds a request however large datagrams are. More would save little, and one
+	// conflict would cost many.
+	maxMergedBytes = 4 << 10
+	// These are the most that the encoding adds to a key that is read, to one that is written, to a
+	// request in its log entry, and to that for each participant.
+	readOverhead, writeOverhead = 20, 20
+	requestOverhead             = wire.HeaderSize + 144
+	participantOverhead         = 20
+)
+
+// merger is the memory for merging the commits of a wave.
+type merger struct {
+	open []*batch
+	// used has the hashes of the keys in open, with their calls. A collision only makes a
+	// transaction go alone.
+	used  map[uint64]*call
+	works []txn.Work
+}
+
+// Commit is [coordinator.Coordinator.Commit].
+func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
+	k := c.newCall(now, token)
+	k.commits, k.work = true, work
+	if c.mergeable(k) && !c.load.contended() && c.MayMerge(now, k.groups, &k.work) {
+		c.enqueue(now, &c.commits, k)
+		return
+	}
+	c.load.begin(k)
+	c.sendAlone(now, k)
+}
+
+// mergeable reports whether a transaction is of a kind that is merged, and finds its participants.
+// Operations can fail and have results, and deletes may use a reserve that is not for others.
+func (c *Coordinator) mergeable(k *call) bool {
+	w := &k.work
+	if len(w.Reads)+len(w.Writes) > maxMergedEntries || len(w.Ranges) > 0 || w.HasOperations() ||
+		c.ClassOf(w, nil) != coordinator.ClassWrite {
+		return false
+	}
+	add := func(key []byte, bytes int) {
+		g := c.owner(key)
+		i, found := slices.BinarySearch(k.groups, g)
+		if !found {
+			k.groups, k.bytes = slices.Insert(k.groups, i, g), slices.Insert(k.bytes, i, 0)
+		}
+		k.bytes[i] += len(key) + bytes
+	}
+	for i := range w.Reads {
+		add(w.Reads[i].Key, readOverhead)
+	}
+	for i := range w.Writes {
+		add(w.Writes[i].Key, writeOverhead+len(w.Writes[i].Value))
+	}
+	return 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
+}
+
+// requestRoom returns the bytes of work that a merged transaction may have at each participant. Its
+// log entry must fit into a datagram, so that the kernels of followers can store it.
+func (c *Coordinator) requestRoom(participants int) int {
+	room := min(c.cfg.DatagramBytes, maxMergedBytes) - requestOverhead
+	return room - participants*participantOverhead
+}
+
+// sendCommits sends the commits in the queue. Those that go alone follow the merged ones, so that
+// they are the ones to lose a common key.
+func (c *Coordinator) sendCommits(now wire.Time) {
+	m, calls, limit := &c.merger, c.commits.calls, c.load.maxParts()
+	for _, k := range calls {
+		c.load.begin(k)
+		if len(calls) == 1 && len(k.failed) == 0 || !m.claimKeys(k) {
+			k.sent = now
+			c.separate(k)
+			continue
+		}
+		c.commitBatch(k, limit).join(k, 0)
+	}
+	for _, b := range m.open {
+		c.sendMerged(now, b)
+	}
+	if len(m.open) > 0 {
+		clear(m.used)
+	}
+	m.open = m.open[:0]
+	c.commits.clear()
+}
+
+// claimKeys reports whether no other transaction of the wave has a key of this one. Otherwise two
+// increments could be validated against one version.
+func (m *merger) claimKeys(k *call) bool {
+	claim := func(key []byte) bool {
+		hash := xxhash.Sum64(key)
+		if other := m.used[hash]; other != nil {
+			return other == k
+		}
+		m.used[hash] = k
+		return true
+	}
+	for i := range k.work.Reads {
+		if !claim(k.work.Reads[i].Key) {
+			return false
+		}
+	}
+	for i := range k.work.Writes {
+		if !claim(k.work.Writes[i].Key) {
+			return false
+		}
+	}
+	return true
+}
+
+// commitBatch returns a batch of this wave with room for a transaction, and takes the room.
+func (c *Coordinator) commitBatch(k *call, limit int) *batch {
+	m, room := &c.merger, c.requestRoom(len(k.groups))
+	for _, b := range slices.Backward(m.open) {
+		if !slices.Equal(b.groups, k.groups) {
+			continue
+		}
+		fits := len(b.members) < limit
+		for i := range k.bytes {
+			fits = fits && b.bytes[i]+k.bytes[i] <= room
+		}
+		if !fits {
+			break
+		}
+		for i := range k.bytes {
+			b.bytes[i] += k.bytes[i]
+		}
+		return b
+	}
+	b := c.pool.getBatch()
+	b.commits, b.groups, b.bytes = true, append(b.groups, k.groups...), append(b.bytes, k.bytes...)
+	m.open = append(m.open, b)
+	return b
+}
+
+// sendMerged sends a batch, or lets its members go alone. The coordinator encodes it at once, so
+// the memory of a caller that leaves is not needed any more.
+//
+// A single transaction that has failed for another one is still sent as a batch. It may meet the
+// locks of its first attempt, and only the result of a batch can be taken back.
+func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
+	m, first := &c.merger, b.members[0].call
+	single := len(b.members) == 1 && len(first.failed) == 0
+	if single || !c.HasRoom(now, coordinator.ClassWrite) || !c.MayMerge(now, b.groups, &first.work) {
+		for _, member := range b.members {
+			member.call.batches, member.call.sent = member.call.batches[:0], now
+			c.separate(member.call)
+		}
+		c.pool.putBatch(b)
+		return
+	}
+	for _, member := range b.members {
+		m.works = append(m.works, member.call.work)
+	}
+	c.register(now, b)
+	c.CommitMerged(now, b.token, m.works)
+	clear(m.works)
+	m.works = m.works[:0]
+}
+
+// leaveCommit cancels one member of a merged transaction. It is never sent again, so the outcome of
+// that transaction is its own.
+func (c *Coordinator) leaveCommit(now wire.Time, k *call) {
+	b := k.batches[0]
+	done, sent := c.Leave(b.token)
+	if !sent {
+		k.cancelled = true
+		return
+	}
+	c.stats.Left++
+	k.leaveBatches()
+	c.complete(k, &done)
+	if b.left == 0 {
+		c.Coordinator.Cancel(now, b.token)
+	}
+}
+
+// endCommits gives the members of a merged transaction their results, or sends them again.
+func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
+	for part, m := range b.members {
+		k := m.call
+		if k == nil {
+			continue
+		}
+		k.batches, done.Part = k.batches[:0], part
+		switch done.Result {
+		case coordinator.ResultCommitted:
+			if len(b.members) > 1 {
+				c.stats.Commits++
+			}
+			c.load.conflicts.add(false)
+			c.complete(k, done)
+		case coordinator.ResultConflict, coordinator.ResultRejected, coordinator.ResultFailed, coordinator.ResultOverloaded,
+			coordinator.ResultUnsupported, coordinator.ResultNoExpiry, coordinator.ResultCancelled:
+			c.retry(k, done)
+		default: // it may be committed, so nobody is sent again
+			c.complete(k, done)
+		}
+	}
+}
+
+// retry handles a member of a merged transaction that certainly has no effect.
+//
+// A conflict is its own if it has read the key. If it only writes the key, it may be able to wait
+// for the lock, which a merged transaction does not. After a second failure it goes alone in any
+// case, because the locks of its first attempt may have been the cause.
+func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
+	named := done.Result == coordinator.ResultConflict && len(done.Key) > 0 && len(k.failed) == 0
+	reads := slices.ContainsFunc(k.work.Reads, func(r txn.Read) bool { return bytes.Equal(r.Key, done.Key) })
+	writes := slices.ContainsFunc(k.work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, done.Key) })
+	if named && (reads || writes) {
+		c.load.conflicts.add(true)
+	}
+	switch {
+	case named && reads:
+		c.complete(k, done)
+		return
+	case k.cancelled:
+		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Group: done.Cause.Group, Cause: done.Cause})
+		return
+	}
+	c.stats.Resent++
+	c.load.end(k)
+	k.failed, k.cause = append(k.failed, done.ID), done.Cause
+	if named && !writes {
+		c.enqueue(c.now, &c.commits, k)
+	} else {
+		c.separate(k)
+	}
+}

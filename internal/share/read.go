@@ -1,0 +1,208 @@
+package share
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// Shared reads. Each key is read within the call that asks for it, by a request of the same kind:
+// a read joins only a batch that has not left, and a linearizable one only a linearizable batch.
+//
+// No key delays the others. The leader skips a key that is locked or contended, and its read is
+// sent again alone. Older leaders wait instead, so all reads of a late batch are sent again alone.
+
+const (
+	// maxSharedKeys bounds the keys of a read that is shared. A larger one fills requests alone.
+	maxSharedKeys = 16
+	// valueOverhead is about what an answer adds to each value, and answerOverhead to all of them.
+	valueOverhead  = 24
+	answerOverhead = wire.HeaderSize + 48
+	// overdueAfter is by how much the answer to a batch may exceed the round trip.
+	overdueAfter = 10 * wire.Millisecond
+)
+
+// reader is the state of shared reads.
+type reader struct {
+	open []*batch // of the wave that is being sent
+	sent []*batch // unanswered, the oldest first
+	keys [][]byte // memory for a request
+	// valueBytes is the recent size of a value.
+	valueBytes int
+}
+
+func (r *reader) measure(values []txn.Value) {
+	for i := range values[:min(len(values), maxSharedKeys)] {
+		r.valueBytes += (len(values[i].Value) - r.valueBytes) / 8
+	}
+}
+
+// Read is [coordinator.Coordinator.Read]. The keys must not change until the read is complete.
+func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
+	k := c.newCall(now, token)
+	k.keys, k.linearizable = keys, linearizable
+	c.addRead(now, k)
+}
+
+// ReadForUpdate is [coordinator.Coordinator.ReadForUpdate]. The keys must not change until the read
+// is complete. A read after a conflict goes alone, because it waits for its turn at the leader.
+func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration) {
+	k := c.newCall(now, token)
+	k.keys, k.forUpdate, k.age = keys, true, age
+	if age > 0 {
+		c.sendAlone(now, k)
+		return
+	}
+	c.addRead(now, k)
+}
+
+func (c *Coordinator) addRead(now wire.Time, k *call) {
+	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > c.answerRoom()
+	if len(k.keys) == 0 || large || c.load.contended() {
+		c.load.skips.fade()
+		c.load.begin(k)
+		c.sendAlone(now, k)
+		return
+	}
+	c.enqueue(now, &c.reads, k)
+}
+
+// answerRoom returns the bytes of values that an answer to a batch should have at most.
+func (c *Coordinator) answerRoom() int {
+	return min(c.cfg.DatagramBytes, txn.MaxSharedBytes/2) - answerOverhead
+}
+
+// sendReads sends the reads in the queue. All their requests leave together. So what the
+// coordinator knows about the shards now, it has known before the first request of each read.
+func (c *Coordinator) sendReads(now wire.Time) {
+	r, calls := &c.reader, c.reads.calls
+	// A busy client shares even a single read, to learn whether its keys are contended.
+	single := len(calls) == 1 && !c.busy()
+	for _, k := range calls {
+		if c.load.begin(k); single {
+			c.separate(k)
+			continue
+		}
+		k.values = slices.Grow(k.values, len(k.keys))[:len(k.keys)]
+		k.consistent = k.linearizable
+		for i, key := range k.keys {
+			c.readBatch(c.owner(key), k.linearizable, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
+		}
+	}
+	for _, b := range r.open {
+		for _, m := range b.members {
+			r.keys = append(r.keys, m.call.keys[m.key])
+			m.call.shared = m.call.shared || b.members[0].call != b.members[len(b.members)-1].call
+		}
+		c.register(now, b)
+		c.ReadShared(now, b.token, r.keys, b.linearizable)
+		clear(r.keys)
+		r.keys = r.keys[:0]
+	}
+	r.sent, r.open = append(r.sent, r.open...), r.open[:0]
+	c.reads.clear()
+}
+
+// readBatch returns a batch of this wave with room for one more key, and takes the room.
+func (c *Coordinator) readBatch(g wire.GroupID, linearizable bool, bytes int) *batch {
+	r := &c.reader
+	i := slices.IndexFunc(r.open, func(b *batch) bool {
+		return b.groups[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
+			b.bytes[0]+bytes <= c.answerRoom()
+	})
+	if i < 0 {
+		b := c.pool.getBatch()
+		b.groups, b.bytes, b.linearizable = append(b.groups, g), append(b.bytes, 0), linearizable
+		i, r.open = len(r.open), append(r.open, b)
+	}
+	r.open[i].bytes[0] += bytes
+	return r.open[i]
+}
+
+// endReads gives the members of a batch their values.
+func (c *Coordinator) endReads(b *batch, done *coordinator.Completion) {
+	r := &c.reader
+	r.sent = slices.DeleteFunc(r.sent, func(other *batch) bool { return other == b })
+	if done.Result != coordinator.ResultValues {
+		c.separateReads(b)
+		return
+	}
+	for i := range b.members {
+		if k := b.members[i].call; k != nil && done.Skipped&(1<<i) != 0 {
+			c.stats.Skipped++
+			c.load.skips.add(true)
+			c.separateRead(k)
+		}
+	}
+	for i := 0; i < len(b.members); {
+		k, n := b.members[i].call, 1
+		for i+n < len(b.members) && b.members[i+n].call == k { // the keys of a call are neighbours
+			n++
+		}
+		if k != nil {
+			c.takeValues(k, b, i, n, done)
+		}
+		i += n
+	}
+}
+
+// takeValues gives a read the values of the n members of a batch that begin at first.
+func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordinator.Completion) {
+	for i := first; i < first+n; i++ {
+		v := &done.Values[i]
+		k.values[b.members[i].key] = *v
+		// Each answer shows another moment, also two of one shard. Then a value counts only if it
+		// was current when the read began.
+		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.keys) && !unchanged {
+			k.consistent = false
+		}
+	}
+	if k.batches = slices.DeleteFunc(k.batches, func(other *batch) bool { return other == b }); len(k.batches) > 0 {
+		return
+	}
+	if k.shared {
+		c.stats.Reads++
+	}
+	c.load.skips.add(false)
+	c.reader.measure(k.values)
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, Values: k.values, Consistent: k.consistent, Cause: done.Cause})
+}
+
+// separateRead lets a read begin again, alone. It will probably wait, so no wave waits for it.
+func (c *Coordinator) separateRead(k *call) {
+	k.leaveBatches()
+	c.load.end(k)
+	c.separate(k)
+}
+
+// separateReads separates all members of a batch, and returns their number.
+func (c *Coordinator) separateReads(b *batch) (n uint64) {
+	for i := range b.members {
+		if k := b.members[i].call; k != nil {
+			k.sent = c.now // or a far shard would never be given enough time
+			c.separateRead(k)
+			n++
+		}
+	}
+	return n
+}
+
+func (c *Coordinator) overdueAt(b *batch) wire.Time {
+	return b.sent.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(overdueAfter))
+}
+
+// separateOverdue gives up the batches whose answers are late.
+func (c *Coordinator) separateOverdue(now wire.Time) {
+	r := &c.reader
+	for len(r.sent) > 0 && c.overdueAt(r.sent[0]) <= now {
+		b := r.sent[0]
+		r.sent = slices.Delete(r.sent, 0, 1)
+		if c.IsComplete(b.token) {
+			continue // the next Ready has its answer
+		}
+		c.stats.Overdue += c.separateReads(b)
+		c.Coordinator.Cancel(now, b.token)
+	}
+}

@@ -1,0 +1,86 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/tapir"
+)
+
+// These functions are for an owner that lets its callers share requests.
+
+// ReadShared is [Coordinator.Read] for at most [txn.MaxSharedKeys] keys of one shard, which belong
+// to several callers. The leader may skip keys, see [Completion.Skipped].
+//
+// [Completion.Consistent] means here that no value has changed since the read began.
+func (c *Coordinator) ReadShared(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
+	c.pool.readRequest = txn.ReadRequest{Linearizable: linearizable, Shared: true}
+	c.read(now, token, keys)
+}
+
+// sharedValues records what the answer to a shared read says about its values.
+func (rd *read) sharedValues(known wire.Op, r *txn.ReadReply) {
+	rd.skipped = r.Skipped
+	rd.consistent = rd.consistent && unchangedSince(known, r)
+	if r.Applied != 0 && r.Applied.Generation() == known.Generation() {
+		rd.known = known
+	}
+}
+
+// CauseOfRead returns the last obstacle that an incomplete read has met.
+func (c *Coordinator) CauseOfRead(token uint64) Cause {
+	if rd := c.operations[token].read; rd != nil {
+		return firstCause(rd.requests)
+	}
+	return Cause{}
+}
+
+// IsComplete reports whether nobody waits under a token any more. Its completion may still be in
+// the next [Ready].
+func (c *Coordinator) IsComplete(token uint64) bool { return c.operations[token] == operation{} }
+
+// IsUnfinished reports whether a participant may still hold a transaction of this client open.
+func (c *Coordinator) IsUnfinished(id txn.ID) bool { return c.unfinished[id.Seq] != nil }
+
+// MayMerge reports whether work, whose participants are groups, should be merged with others now.
+// All groups must take merged transactions, and have a session, so that it is sent at once. Work
+// that would be decided early stays alone: a merged transaction always waits for the logs.
+func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.Work) bool {
+	early := c.cfg.LogOnly == nil || !c.cfg.LogOnly()
+	for _, id := range groups {
+		g := c.group(id)
+		if !c.CanMerge(id) || !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
+			return false
+		}
+		early = early && g.repliesEarly
+	}
+	if !early || !c.paceAt(len(groups)).Proposes() {
+		return true
+	}
+	return slices.ContainsFunc(c.split(work), func(p Part) bool {
+		_, ok := tapir.Cells(txn.ID{Client: c.cfg.Client, Seq: c.nextSeq}, &p.Work)
+		return !ok
+	})
+}
+
+// countMerged counts the parts of a merged transaction as commits that wait for the logs. So the
+// client tries early decisions again after as many commits as without merging.
+func (c *Coordinator) countMerged(t *transaction, parts int) {
+	if slices.ContainsFunc(t.participants, func(p participant) bool { return !p.group.repliesEarly }) {
+		return
+	}
+	for pace, left := c.pace(t), parts; left > 0 && !pace.Proposes(); left-- {
+		pace.Propose(c.callers() * parts)
+	}
+}
+
+// SetCommitDelay says that the owner expects more transactions within some time, even if no caller
+// waits now. Commits wait so long for them. 0 ends this.
+func (c *Coordinator) SetCommitDelay(now wire.Time, d wire.Duration) {
+	c.commitDelay = d
+	c.sendDue(now)
+}
+
+// expectsMore reports whether a later request may take delayed Commits along.
+func (c *Coordinator) expectsMore() bool { return c.callers() > 0 || c.commitDelay > 0 }
