@@ -1,6 +1,7 @@
 package client
 
 import (
+	"runtime"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -22,6 +23,15 @@ func (c *Client) Sleeps(d time.Duration) bool {
 
 // Parked reports whether the loop leaves the receiving to the callers.
 func (c *Client) Parked() bool { return c.loop.parked.Load() }
+
+// WhileInTurn runs start, and lets the loop make no turn until n calls are queued.
+func (c *Client) WhileInTurn(n int, start func()) {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	for start(); c.loop.queue.len() < n; {
+		runtime.Gosched()
+	}
+}
 
 // WindowCalls is the size of the window.
 const WindowCalls = windowCalls

@@ -49,6 +49,8 @@ type LoadSpec struct {
 	Pause   time.Duration `json:"pause"`
 	// Connections is the number of SDK clients that the workers share.
 	Connections int `json:"connections"`
+	// Crowd is the number of additional workers that share one SDK client and work in bursts.
+	Crowd int `json:"crowd,omitempty"`
 	// Crashing is the number of additional workers that crash at a random [CrashPoint], again and
 	// again.
 	Crashing int `json:"crashing"`
@@ -155,6 +157,9 @@ func (l *Load) Run(ctx context.Context) {
 	}
 	for range l.spec.Crashing {
 		all.Go(func() { l.crashClients(ctx) })
+	}
+	if l.spec.Crowd > 0 {
+		all.Go(func() { l.crowd(ctx) })
 	}
 	if l.spec.YCSB > 0 {
 		all.Go(func() { l.ycsb(ctx) })

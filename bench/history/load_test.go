@@ -55,7 +55,7 @@ func TestLoadIsRecordedAndJudged(t *testing.T) {
 		var err error
 		tally, err = RunLoad(ctx,
 			LoadSpec{Cluster: c, Round: round, Process: 1, Seed: 1, Workers: 8, Mix: allWorkloads(),
-				Pause: 2 * time.Millisecond, Connections: 2, Crashing: 3, YCSB: 100}, dir, false)
+				Pause: 2 * time.Millisecond, Connections: 2, Crowd: 16, Crashing: 3, YCSB: 100}, dir, false)
 		lasted = time.Since(began)
 		if cancel(); err != nil {
 			t.Fatal(err)

@@ -61,7 +61,9 @@ func readsJoinNoRequestThatHasLeft() {
 	late := []uint64{p.read(true, key), p.read(true, key)}
 	p.settle()
 	p.expect(coordinator.ResultValues, late...)
-	expect(string(p.done[late[0]].Values[0].Value) == "new", "a read has missed a write that was acknowledged before")
+	for _, token := range late {
+		expect(string(p.done[token].Values[0].Value) == "new", "a read has missed a write that was acknowledged before")
+	}
 }
 
 // A view is consistent if its own keys are unchanged, whatever became of the keys of others.

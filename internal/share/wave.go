@@ -46,8 +46,8 @@ func (q *queue) clear() {
 type load struct {
 	period uint64
 	endsAt wire.Time
-	// underway and callers are for this period and for the one before. callers is the highest number
-	// of calls that were under way or in a queue at once.
+	// underway and callers are for this period and for the one before. callers is the highest
+	// number of calls that were under way or in a queue at once.
 	underway, callers [2]int
 
 	roundTrip rtt.Estimate

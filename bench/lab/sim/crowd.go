@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand"
 	"slices"
 
@@ -30,8 +31,8 @@ const (
 const (
 	// firstOfCrowd is the number of the first caller of a crowd in the history.
 	firstOfCrowd = 50_000
-	// burstLength is the number of transactions of each caller in a burst, and burstPause the longest
-	// time between two bursts.
+	// burstLength is the number of transactions of each caller in a burst, and burstPause the
+	// longest time between two bursts.
 	burstLength = 3
 	burstPause  = 500 * wire.Millisecond
 	// impatientShare is the share of a crowd's calls that are cancelled within impatience.
@@ -81,8 +82,8 @@ func (s *simulation) burst() {
 	}
 }
 
-// nextOfBurst starts the next transaction of a caller of the crowd. Half of them are of kinds that
-// can be merged.
+// nextOfBurst starts the next transaction of a caller of the crowd. Most are of kinds that can be
+// merged.
 func (c *client) nextOfBurst() {
 	if c.left == 0 || c.s.stopping || c.busy {
 		return
@@ -98,17 +99,22 @@ func (c *client) nextOfBurst() {
 		c.transfer()
 	case 2:
 		c.view(account(r.Intn(c.s.plan().Accounts)), register(r.Intn(registers)))
-	case 3:
+	case 3, 4, 5:
 		c.writeOwn()
 	default:
 		c.next()
 	}
 }
 
-// writeOwn reads and writes two keys that no other caller uses. So it must never meet a conflict
-// that names a key of another transaction.
+// writeOwn reads and writes two keys that no other caller uses. They are in the first and the last
+// group, so that all such transactions have the same participants.
 func (c *client) writeOwn() {
-	keys := []string{"o" + register(c.id), "o" + list(c.id)}
+	var keys []string
+	for i, groups := 0, []int{0, c.s.plan().Groups - 1}; len(keys) < len(groups); i++ {
+		if key := fmt.Sprintf("o%d-%d", c.id, i); int(c.s.c.groupOf([]byte(key))) == groups[len(keys)] {
+			keys = append(keys, key)
+		}
+	}
 	a := c.begin()
 	a.read(false, func() {
 		for _, key := range keys {

@@ -101,7 +101,7 @@ type process struct {
 func newClients(l *netns.Lab, cluster history.Cluster, self string, p *Plan, r *Round, dir string) *clients {
 	return &clients{lab: l, self: self, plan: p, round: r, dir: dir, began: time.Now(), spec: history.LoadSpec{
 		Cluster: cluster, Round: r.Number, Workers: r.Workers, Mix: r.Mix, Pause: r.Pause,
-		Connections: 3, Crashing: r.Crashing, YCSB: r.YCSB,
+		Connections: 3, Crowd: r.Crowd, Crashing: r.Crashing, YCSB: r.YCSB,
 	}}
 }
 
@@ -126,6 +126,7 @@ func (c *clients) start(ctx context.Context) error {
 func (c *clients) addKillable(ctx context.Context) error {
 	spec := c.spec
 	spec.Workers, spec.Connections, spec.Crashing, spec.YCSB = killableWorkers, 1, 0, 0
+	spec.Crowd /= 2
 	return c.launch(ctx, spec, true)
 }
 

@@ -120,6 +120,7 @@ type Round struct {
 	Mix      []string      `json:"mix"`
 	Workers  int           `json:"workers"`
 	Pause    time.Duration `json:"pause"`
+	Crowd    int           `json:"crowd,omitempty"`
 	Crashing int           `json:"crashing"`
 	YCSB     float64       `json:"ycsb"`
 	Kinds    []Kind        `json:"kinds"`
@@ -224,6 +225,7 @@ func (p *Plan) Round(number int) Round {
 	for at := faultInterval; at < round.Length; at += time.Duration(r.ExpFloat64() * float64(faultInterval)) {
 		round.Faults = append(round.Faults, p.drawFault(r, round.Kinds, at))
 	}
+	round.Crowd = []int{0, 16, 32}[r.IntN(3)]
 	return round
 }
 

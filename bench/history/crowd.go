@@ -1,0 +1,75 @@
+package history
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/anodekv/anode/internal/wait"
+)
+
+// A crowd is many workers of one SDK client that begin at the same moment, so that they share
+// requests. A client shares nothing while its keys are contended, so most transactions of a burst
+// have a pair of keys to themselves. In the next burst it belongs to another worker.
+
+const (
+	crowdPairs = 100
+	// burstLength is the number of transactions of each worker in a burst, and burstPause the time
+	// between two bursts.
+	burstLength = 3
+	burstPause  = 200 * time.Millisecond
+	// mixShare is the share of a crowd's transactions that come from the mix of workloads, and
+	// strayShare that of those that use the pair of another worker.
+	mixShare, strayShare = 0.05, 0.05
+)
+
+// crowd runs bursts until the context ends.
+func (l *Load) crowd(ctx context.Context) {
+	db, err := l.open(ctx, nil)
+	for ; err != nil; db, err = l.open(ctx, nil) { // the cluster may be under faults
+		if !wait.Sleep(ctx, burstPause) {
+			return
+		}
+	}
+	defer db.Close()
+	var all sync.WaitGroup
+	for n := range l.spec.Crowd {
+		w := l.worker(db)
+		all.Go(func() {
+			for wait.Sleep(ctx, burstPause-time.Since(l.began)%burstPause) {
+				first := n*burstLength + int(time.Since(l.began)/burstPause)
+				for i := 0; i < burstLength && ctx.Err() == nil; i++ {
+					l.stepOfCrowd(ctx, w, (first+i)%crowdPairs)
+				}
+			}
+		})
+	}
+	all.Wait()
+}
+
+// stepOfCrowd reads a pair of keys, and usually writes them.
+func (l *Load) stepOfCrowd(ctx context.Context, w *worker, pair int) {
+	if w.chance(mixShare) {
+		l.step(ctx, w)
+		return
+	}
+	if w.chance(strayShare) {
+		pair = w.rand.IntN(crowdPairs)
+	}
+	keys := []string{l.keys.key("w", 2*pair), l.keys.key("w", 2*pair+1)}
+	if w.chance(0.25) {
+		w.viewKeys(ctx, keys)
+		return
+	}
+	w.update(ctx, func(ctx context.Context, t tx) error {
+		if _, err := t.read(ctx, keys...); err != nil {
+			return err
+		}
+		for _, key := range keys {
+			if err := t.write(ctx, key, w.unique()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
