@@ -17,5 +17,5 @@ func (a *attempt) readBeside(left int) {
 			a.readBeside(left - 1)
 		}
 	})
-	c.coord.Read(c.now(), token, [][]byte{[]byte("beside")}, false)
+	c.calls().Read(c.now(), token, [][]byte{[]byte("beside")}, false)
 }

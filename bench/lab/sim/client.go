@@ -227,11 +227,11 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 		then()
 	})
 	if linearizable || len(a.reads) > 0 {
-		a.c.coord.Read(a.c.now(), token, raw, linearizable)
+		a.c.calls().Read(a.c.now(), token, raw, linearizable)
 	} else if a.c.inCrowd { // a first attempt, whose read can be shared
-		a.c.coord.ReadForUpdate(a.c.now(), token, raw, 0)
+		a.c.calls().ReadForUpdate(a.c.now(), token, raw, 0)
 	} else { // these clients do not retry, so they make up an age
-		a.c.coord.ReadForUpdate(a.c.now(), token, raw, wire.Duration(token%8)*wire.Millisecond)
+		a.c.calls().ReadForUpdate(a.c.now(), token, raw, wire.Duration(token%8)*wire.Millisecond)
 	}
 	a.c.plan()
 }
@@ -291,7 +291,7 @@ func (a *attempt) commit() {
 	if work := (txn.Work{Reads: a.reads, Writes: a.withReceipts()}); len(a.scanned) > 0 {
 		a.c.coord.CommitScanned(a.c.now(), token, work, a.scanned)
 	} else {
-		a.c.coord.Commit(a.c.now(), token, work)
+		a.c.calls().Commit(a.c.now(), token, work)
 	}
 	a.c.plan()
 }

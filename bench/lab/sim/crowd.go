@@ -192,6 +192,22 @@ func (p *process) newShared(cfg coordinator.Config) *share.Coordinator {
 	return share.New(share.Config{Config: cfg, DatagramBytes: datagramBytes, MaxConflicts: p.s.plan().maxConflicts()})
 }
 
+// calls are the operations that can share requests.
+type calls interface {
+	Read(now wire.Time, token uint64, keys [][]byte, linearizable bool)
+	ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration)
+	Commit(now wire.Time, token uint64, work txn.Work)
+}
+
+// calls returns where the calls of a process go. Without a crowd they go straight to the
+// coordinator, as those of older clients do.
+func (p *process) calls() calls {
+	if len(p.callers) == 1 {
+		return p.coord.Coordinator
+	}
+	return p.coord
+}
+
 // working reports whether a caller of the process has a transaction in progress.
 func (p *process) working() bool {
 	return slices.ContainsFunc(p.callers, func(c *client) bool { return c.busy })

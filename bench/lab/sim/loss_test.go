@@ -234,6 +234,11 @@ func (d *disaster) idle() string {
 // read must be of the second too. If its outcome is not known it may have written in either.
 func (d *disaster) judgeGenerations() error {
 	first, second := append(check.History{}, d.firstLife...), check.History{}
+	for _, t := range d.firstLife {
+		if t.Client > firstSweeper { // the key that expires may be created in the second generation
+			second = append(second, t)
+		}
+	}
 	committed := 0
 	for _, t := range d.history[len(d.firstLife):] {
 		within := t.Start >= int64(d.accepted)
