@@ -42,7 +42,10 @@ func TestAScanOfOnePageIsValidatedOnlyAfterAChange(t *testing.T) {
 // need, or that lacks its validation.
 func misplacedValidation(t *testing.T) string {
 	scan := func(ctx context.Context, tx *client.Txn, prefix string, each func()) {
-		for range tx.Scan(ctx, client.ScanOptions{Prefix: prefix}) {
+		for _, err := range tx.Scan(ctx, client.ScanOptions{Prefix: prefix}) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			each()
 		}
 	}

@@ -343,7 +343,7 @@ func (g *group) carryOutImages(h *host, r *Ready) {
 		}
 		p := h.gallery.find(&h.toy, at, h.core.State().Base)
 		g.auditor.images++
-		stream := append(g.ballast, p.stream...) //nolint:gocritic // the ballast is not copied
+		stream := append(g.ballast, p.stream...) // the ballast is not copied
 		piece := pieceOf(p.op, stream, want)
 		piece.Size, piece.Room = len(stream), g.room
 		h.core.SendSnapshot(h.clock(g.now), want, piece)

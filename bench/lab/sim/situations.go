@@ -48,7 +48,7 @@ func Situations(loss bool) (all []Situation) {
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
-		readOnlyOneRound, readOnlyValidated,
+		readOnlyOneRound, readOnlyValidated, scanOneRound,
 		sharedRead, sharedSkipped, sharedOverdue, sharedHeld, mergedCommit, mergedAcross, mergedResent, mergedLeft, mergedAsked,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,

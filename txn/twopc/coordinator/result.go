@@ -81,8 +81,8 @@ type Completion struct {
 	// Values is the result of a read, one per key, in the order of the keys. The list is reused
 	// after the next call of Ready.
 	Values []txn.Value
-	// Consistent means that all Values were current at one moment during a linearizable read. A
-	// transaction that does nothing else needs no validation.
+	// Consistent means that all Values or Pages were current at one moment during a linearizable
+	// read. A transaction that does nothing else needs no validation.
 	Consistent bool
 	// Skipped and Known are for [Coordinator.ReadShared]. Skipped has the bit 1<<i if value i is
 	// missing. A version of the op Known or an earlier one was current when the read began.

@@ -40,6 +40,10 @@ func (r *read) size() int {
 	if r.work != nil {
 		size.Add(r.work)
 	}
+	if r.scan != nil {
+		size.Entries++
+		size.KeyBytes += len(r.scan.Start) + len(r.scan.End)
+	}
 	for _, key := range r.keys {
 		size.Entries++
 		size.KeyBytes += len(key)
