@@ -86,7 +86,7 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 			})
 		}, []string{"view", "view/get", "view/commit"}},
 		{"scan", func() error { _, err := db.Scan(ctx, client.ScanOptions{}); return err },
-			[]string{"scan", "scan/page", "scan/commit"}},
+			[]string{"scan", "scan/page"}}, // nothing has changed since the view
 		{"count", func() error { _, err := db.Count(ctx, ""); return err },
 			[]string{"count", "count/snapshot", "count/page"}},
 		{"snapshot", func() error { _, err := db.Snapshot(ctx); return err }, []string{"snapshot"}},
