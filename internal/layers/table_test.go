@@ -67,6 +67,10 @@ var table = []row{
 	{packages: []string{"./shard/mvcc"},
 		may:   with(transactions, "./internal/prefetch"),
 		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
+	// So has the table of locks.
+	{packages: []string{"./txn/occ"},
+		may:   transactions,
+		never: without(with(world, "./paxos"), "hash/maphash"), pure: true},
 	{packages: []string{"./txn/..."},
 		may:   with(transactions, "./internal/coder"),
 		never: with(world, "./paxos"), pure: true},

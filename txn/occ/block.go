@@ -34,7 +34,7 @@ func (s *Set) Blocker(id txn.ID, work *txn.Work) (key []byte, blocked bool) {
 }
 
 // Locked reports whether a prepared transaction has read or scanned key, or writes it.
-func (s *Set) Locked(key []byte) bool { return s.keys[string(key)] != nil || s.ranged(key, txn.ID{}) }
+func (s *Set) Locked(key []byte) bool { return s.keys.get(key) != nil || s.ranged(key, txn.ID{}) }
 
 // Writing reports whether a prepared transaction writes key. A read of the key must then wait for
 // the outcome.
@@ -48,7 +48,7 @@ func (s *Set) WritingIn(start, end []byte) (key []byte, ok bool) {
 
 // written reports whether another transaction than the one with the work own writes key.
 func (s *Set) written(key []byte, own *txn.Work) bool {
-	l := s.keys[string(key)]
+	l := s.keys.get(key)
 	return l != nil && int(l.writes) > ownWrites(own, key)
 }
 
@@ -63,7 +63,7 @@ func (s *Set) writtenIn(r *txn.Range, own *txn.Work) (key []byte, ok bool) {
 
 // read reports whether another transaction than the one with the work own has read key.
 func (s *Set) read(key []byte, own *txn.Work) bool {
-	l := s.keys[string(key)]
+	l := s.keys.get(key)
 	if l == nil {
 		return false
 	}

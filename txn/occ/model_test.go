@@ -67,7 +67,7 @@ func TestBlockerIsTheConflictRelation(t *testing.T) {
 		for n := range held {
 			s.Unlock(id(n))
 		}
-		if s.Len() != 0 || s.ordered != nil || len(s.keys) != 0 || len(s.scans) != 0 {
+		if s.Len() != 0 || s.ordered != nil || s.keys.len != 0 || len(s.scans) != 0 {
 			t.Fatalf("locks are left: %+v", s)
 		}
 	})

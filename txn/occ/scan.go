@@ -10,7 +10,7 @@ import (
 // Writer returns the prepared transaction that writes key. A shard never prepares two that write
 // the same key. If the set contains such, Writer returns the last one.
 func (s *Set) Writer(key []byte) (id txn.ID, ok bool) {
-	if l := s.keys[string(key)]; l != nil && l.writes > 0 {
+	if l := s.keys.get(key); l != nil && l.writes > 0 {
 		return l.writer, true
 	}
 	return id, false
@@ -46,9 +46,9 @@ func (s *Set) Writes(start, end []byte, reverse bool) iter.Seq2[[]byte, txn.ID] 
 func (s *Set) orderedWrites() *btree.Map[string, *lock] {
 	if s.ordered == nil {
 		s.ordered = new(btree.Map[string, *lock])
-		for key, l := range s.keys {
+		for l := range s.keys.all() {
 			if l.writes > 0 {
-				s.ordered.Set(key, l)
+				s.ordered.Set(string(l.key), l)
 			}
 		}
 	}

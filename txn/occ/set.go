@@ -15,7 +15,7 @@ import (
 // every key in it, present or absent.
 type Set struct {
 	held map[txn.ID]*txn.Work
-	keys map[string]*lock
+	keys table
 	// ordered has the keys that are written, so that those within a range are found without a full
 	// scan. It costs more than all the rest. So it is nil until somebody asks for a range, and
 	// again when the set is empty.
@@ -26,7 +26,9 @@ type Set struct {
 
 // lock counts the reads and writes of one key by prepared transactions.
 type lock struct {
-	key           string
+	key           []byte
+	hash          uint64 // of key
+	next          *lock  // in its bucket
 	reads, writes int32
 	writer        txn.ID // the last one that locked it
 }
@@ -39,7 +41,7 @@ type scan struct {
 }
 
 // NewSet returns an empty set.
-func NewSet() *Set { return &Set{held: map[txn.ID]*txn.Work{}, keys: map[string]*lock{}} }
+func NewSet() *Set { return &Set{held: map[txn.ID]*txn.Work{}, keys: newTable()} }
 
 // Len returns the number of transactions in the set.
 func (s *Set) Len() int { return len(s.held) }
@@ -83,12 +85,12 @@ func (s *Set) Unlock(id txn.ID) *txn.Work {
 
 func (s *Set) count(id txn.ID, work *txn.Work, sign int32) {
 	for i := range work.Reads {
-		l := s.lockOf(work.Reads[i].Key)
+		l := s.keys.getOrAdd(work.Reads[i].Key)
 		l.reads += sign
 		s.dropIfFree(l)
 	}
 	for i := range work.Writes {
-		s.countWrite(id, s.lockOf(work.Writes[i].Key), sign)
+		s.countWrite(id, s.keys.getOrAdd(work.Writes[i].Key), sign)
 	}
 	switch {
 	case len(work.Ranges) == 0:
@@ -106,25 +108,15 @@ func (s *Set) countWrite(id txn.ID, l *lock, sign int32) {
 	switch {
 	case s.ordered == nil:
 	case l.writes == 0:
-		s.ordered.Delete(l.key)
+		s.ordered.Delete(string(l.key))
 	default:
-		s.ordered.Set(l.key, l)
+		s.ordered.Set(string(l.key), l)
 	}
 	s.dropIfFree(l)
 }
 
-// lockOf returns the lock of a key, and adds it if there is none.
-func (s *Set) lockOf(key []byte) *lock {
-	l := s.keys[string(key)]
-	if l == nil {
-		l = &lock{key: string(key)}
-		s.keys[l.key] = l
-	}
-	return l
-}
-
 func (s *Set) dropIfFree(l *lock) {
 	if l.reads == 0 && l.writes == 0 {
-		delete(s.keys, l.key)
+		s.keys.remove(l)
 	}
 }
