@@ -103,6 +103,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case l.waiting.reads[r.readID] != nil: // a copy of a read that waits
 	case r.forUpdate && l.waitsForTurn(r):
 	case !confirm:
+		l.state.Prefetch(r.keys)
 		l.answerOrWait(r, nil)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
 	case l.confirm.len >= maxConfirming || l.tooManyWait(&usualLimits):
