@@ -46,6 +46,7 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 		c.enqueue(now, &c.commits, k)
 		return
 	}
+	c.load.fade()
 	c.load.begin(k)
 	c.sendAlone(now, k)
 }

@@ -61,7 +61,7 @@ func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, 
 func (c *Coordinator) addRead(now wire.Time, k *call) {
 	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > c.answerRoom()
 	if len(k.keys) == 0 || large || c.load.contended() {
-		c.load.skips.fade()
+		c.load.fade()
 		c.load.begin(k)
 		c.sendAlone(now, k)
 		return

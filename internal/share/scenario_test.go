@@ -45,6 +45,7 @@ var scenarios = []struct {
 	{"few callers do not wait", fewCallersDoNotWait, []string{"few-callers-wait"}},
 	{"contention ends sharing", contentionEndsSharing, []string{"conflicts-ignored"}},
 	{"skipped keys show contention", skippedKeysShowContention, []string{"skips-ignored"}},
+	{"contention is forgotten", contentionIsForgotten, nil},
 	{"waits are short", waitsAreShort, []string{"fixed-wait"}},
 	{"slow calls are not under way", slowCallsAreNotUnderWay, []string{"slow-is-under-way"}},
 	{"commits wait for the next prepare", commitsWaitForTheNextPrepare, nil},

@@ -77,9 +77,13 @@ func (r *skipRate) add(skipped bool) {
 	}
 }
 
-// fade is for a read that was not shared. Under contention, about one in a hundred is shared, to
-// see whether the contention has ended.
-func (r *skipRate) fade() { *r *= 1 - 1.0/1024 }
+// fade is for a call that is not shared. Only shared reads show skipped keys, and only commits show
+// conflicts. So a rate could stay high for ever, whatever became of the contention. While that
+// lasts, about one call in a hundred is shared.
+func (l *load) fade() {
+	l.skips *= 1 - 1.0/2048
+	l.conflicts *= 1 - 1.0/8192
+}
 
 // contended reports whether sharing costs more than it saves. A skipped key costs less than a
 // conflict.

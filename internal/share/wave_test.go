@@ -107,11 +107,31 @@ func skippedKeysShowContention() {
 	p.reading(20)
 	p.sendsAtOnce()
 	q.settle()
-	for range 100 {
+	for range 200 {
 		p.settle()
 		p.reading(20)
 	}
 	expect(len(p.flying) == 1, "20 reads still take %d requests", len(p.flying))
+}
+
+// Contention is forgotten also if the program goes on with calls of the other kind.
+func contentionIsForgotten() {
+	c, p := start()
+	p.load.conflicts = 2 * defaultMaxConflicts
+	for range 300 {
+		p.settle()
+		p.reading(20)
+	}
+	expect(len(p.flying) == 1, "20 reads still take %d requests", len(p.flying))
+	p.load.skips = 4 * defaultMaxConflicts
+	for range 150 {
+		p.settle()
+		for i := range 10 {
+			p.put("v", c.key(0, i))
+		}
+		p.turn()
+	}
+	expect(len(p.flying) == 1, "10 puts still take %d requests", len(p.flying))
 }
 
 // A call waits for one round trip at most.
