@@ -22,9 +22,10 @@ const (
 	// maxMergedBytes bounds a request however large datagrams are. More would save little, and one
 	// conflict would cost many.
 	maxMergedBytes = 4 << 10
-	// These are the most that the encoding adds to a key that is read, to one that is written, to a
-	// request in its log entry, and to that for each participant.
-	readOverhead, writeOverhead = 20, 20
+	// These are what the encoding adds to a key that is read, to one that is written, to an expiry,
+	// to a request in its log entry, and to that for each participant.
+	readOverhead, writeOverhead = 19, 11
+	expiryOverhead              = 8
 	requestOverhead             = wire.HeaderSize + 144
 	participantOverhead         = 20
 )
@@ -71,7 +72,11 @@ func (c *Coordinator) mergeable(k *call) bool {
 		add(w.Reads[i].Key, readOverhead)
 	}
 	for i := range w.Writes {
-		add(w.Writes[i].Key, writeOverhead+len(w.Writes[i].Value))
+		bytes := writeOverhead + len(w.Writes[i].Value)
+		if w.Writes[i].Expiry != 0 {
+			bytes += expiryOverhead
+		}
+		add(w.Writes[i].Key, bytes)
 	}
 	return 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
 }
