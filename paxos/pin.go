@@ -112,11 +112,12 @@ func (p *pin) earn(now Time, bytes int, t *Timing) {
 	p.paceUntil = min(p.paceUntil.Add(timeFor(bytes, leastSpeed)), now.Add(pinElections*t.Election))
 }
 
-// awaitSave gives the receiver time to apply and save what it has received.
+// awaitSave gives the receiver time to apply and save what it has received. The log is kept far
+// longer than the leader slows down, because that costs only memory within the budget.
 func (p *pin) awaitSave(now Time, t *Timing) {
 	wait := timeFor(p.received, saveSpeed)
 	p.grace = max(p.grace, wait)
-	p.extend(now.Add(wait), t)
+	p.extend(now.Add(timeFor(p.received, leastSpeed)), t)
 }
 
 // advance frees the entries up to op, which the receiver has, and returns their size.

@@ -173,6 +173,7 @@ var catchUpCases = map[string]struct {
 	"a follower":          {catchUpCase{load: 2000, value: 1000, speed: 8000, keepsState: true}, 10},
 	"a slow checkpoint":   {catchUpCase{load: 2000, value: 1000, speed: 8000, save: 2300, durability: journaled}, 50},
 	"a silent checkpoint": {catchUpCase{load: 2000, value: 1000, speed: 8000, save: 2300, durability: journalOnDisk}, 5},
+	"a very slow disk":    {catchUpCase{load: 500, value: 4000, speed: 8000, room: stateBytes, save: 4000, durability: journalOnDisk}, 99},
 	"room for the load":   {catchUpCase{load: 2000, value: 4000, speed: 8000, room: stateBytes}, 99},
 	"room for a part":     {catchUpCase{load: 4000, value: 4000, speed: 8000, room: stateBytes / 4}, 30},
 }
