@@ -79,7 +79,7 @@ cpu controller of control groups, Go and the source tree.`,
 	f.IntVar(&p.Shards, "shards", 0, "number of shards; 0 is one for each node")
 	f.Float64Var(&p.Share, "share", 0.06, "share of a core for each node; 0 is no quota")
 	f.StringSliceVar(&p.Workloads, "workload", slices.Clone(scaleWorkloads), "workloads")
-	f.IntVar(&p.Callers, "callers", 192, "number of concurrent operations for every three nodes")
+	f.IntVar(&p.Callers, "callers", 96, "number of concurrent operations for every three nodes")
 	f.IntVar(&p.Keys, "keys", 100_000, "number of keys for every three nodes")
 	f.IntVar(&p.Processes, "processes", 3, "number of client processes, which divide the callers")
 	f.IntVar(&p.Rounds, "rounds", 5, "number of runs of each cluster and workload")

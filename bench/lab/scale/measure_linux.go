@@ -132,17 +132,9 @@ func (p *Plan) prepare(ctx context.Context, l *netns.Lab) (Row, error) {
 			return row, err
 		}
 	}
-	var before, after sample
-	var err, later error
-	began := time.Now()
-	before.nodes, _, err = l.Usage()
-	wait.Sleep(ctx, idleTime)
-	if after.nodes, _, later = l.Usage(); err != nil || later != nil {
-		return row, cmp.Or(err, later)
-	}
-	_, cpu := after.busiest(&before)
-	row.IdlePercent = 100 * cpu.Seconds() / time.Since(began).Seconds()
-	return row, nil
+	var err error
+	row.IdlePercent, _, err = watch(ctx, l, idleTime)
+	return row, err
 }
 
 // run runs the row's workload in all client processes at once. They have no warm-up, so that they
@@ -160,16 +152,21 @@ func (p *Plan) run(ctx context.Context, l *netns.Lab, row *Row) error {
 				row.Workload, (row.Callers+i)/p.Processes, 1+i, p.For))
 		})
 	}
+	wait.Sleep(ctx, p.For/4) // the clients start
+	row.BusiestPercent, row.ThrottledPercent, err = watch(ctx, l, p.For*3/4)
 	all.Wait()
-	if err := cmp.Or(failed...); err != nil {
+	if err := cmp.Or(err, cmp.Or(failed...)); err != nil {
 		return err
 	}
 	wait.Sleep(ctx, restTime)
 	after, err := takeSample(ctx, l)
-	if err == nil {
-		row.compute(&before, &after, clients)
+	if err != nil {
+		return err
 	}
-	return err
+	if row.compute(&before, &after, clients); row.Ops <= 0 {
+		return fmt.Errorf("hardly an operation ended within %v: raise --for, or lower --callers", p.For)
+	}
+	return nil
 }
 
 // bench runs "anode bench" in the clients' namespace.

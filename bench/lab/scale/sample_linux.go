@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // sample has the counters of a cluster at one moment.
@@ -48,14 +49,29 @@ func takeSample(ctx context.Context, l *netns.Lab) (s sample, err error) {
 	return s, err
 }
 
-// busiest returns the node that has used the most CPU time since an earlier sample, and that time.
-func (s *sample) busiest(before *sample) (node int, cpu time.Duration) {
-	for i, u := range s.nodes {
-		if used := u.CPU - before.nodes[i].CPU; used > cpu {
-			node, cpu = i, used
+// watch waits, and returns the load of the node that is the busiest meanwhile.
+func watch(ctx context.Context, l *netns.Lab, length time.Duration) (percent, throttled float64, err error) {
+	began := time.Now()
+	before, _, err := l.Usage()
+	if err != nil {
+		return 0, 0, err
+	}
+	wait.Sleep(ctx, length)
+	after, _, err := l.Usage()
+	percent, throttled = busiest(before, after, time.Since(began))
+	return percent, throttled, err
+}
+
+// busiest returns two percentages of the busiest node: its use of a core, and the periods in which
+// it used up its quota.
+func busiest(before, after []netns.Usage, took time.Duration) (percent, throttled float64) {
+	for i, u := range after {
+		if was := before[i]; 100*float64(u.CPU-was.CPU)/float64(took) > percent {
+			percent = 100 * float64(u.CPU-was.CPU) / float64(took)
+			throttled = 100 * float64(u.Throttled-was.Throttled) / float64(max(1, u.Periods-was.Periods))
 		}
 	}
-	return node, cpu
+	return percent, throttled
 }
 
 // client is the result of one client process.
@@ -69,7 +85,9 @@ func (r *Row) compute(before, after *sample, clients []client) {
 	var ops, cores float64
 	var nodesCPU, clientsCPU time.Duration
 	for _, c := range clients {
-		ops, r.Ops, r.Errors = ops+c.OpsPerSecond*c.Seconds, r.Ops+c.OpsPerSecond, r.Errors+c.Errors+c.Aborted
+		ops, r.Errors = ops+c.OpsPerSecond*c.Seconds, r.Errors+c.Errors+c.Aborted
+		// The last operation of each caller ends after the run. With quotas these are many.
+		r.Ops += c.OpsPerSecond - float64(c.Clients)/c.Seconds
 		r.P99, r.StealPercent = max(r.P99, c.P99Micros), max(r.StealPercent, c.StealPercent)
 		// Each process divides the CPU time of the whole machine by its own operations.
 		cores, clientsCPU = max(cores, c.CPUMicrosPerOp*c.OpsPerSecond/1e6), clientsCPU+c.cpu
@@ -79,14 +97,11 @@ func (r *Row) compute(before, after *sample, clients []client) {
 	for i, u := range after.nodes {
 		was := before.nodes[i]
 		nodesCPU, packets = nodesCPU+u.CPU-was.CPU, packets+u.Sent-was.Sent
+		r.BusiestCPU = max(r.BusiestCPU, per((u.CPU - was.CPU).Microseconds()))
 		r.BusiestPackets = max(r.BusiestPackets, per(u.Sent-was.Sent+u.Received-was.Received))
 	}
-	node, cpu := after.busiest(before)
-	now, was := after.nodes[node], before.nodes[node]
-	r.BusiestCPU, r.NodesCPU, r.ClientsCPU = per(cpu.Microseconds()), per(nodesCPU.Microseconds()), per(clientsCPU.Microseconds())
-	r.Implied = 1e6 / r.BusiestCPU
-	r.BusiestPercent, r.MachinePercent = 100*r.Ops/r.Implied, 100*cores/float64(runtime.NumCPU())
-	r.ThrottledPercent = 100 * float64(now.Throttled-was.Throttled) / float64(max(1, now.Periods-was.Periods))
+	r.NodesCPU, r.ClientsCPU = per(nodesCPU.Microseconds()), per(clientsCPU.Microseconds())
+	r.Implied, r.MachinePercent = 1e6/r.BusiestCPU, 100*cores/float64(runtime.NumCPU())
 	r.Commands, r.Entries = per(after.commands-before.commands)/(replicas-1), per(after.entries-before.entries)
 	r.Packets, r.Elections, r.MostLed = per(packets), after.views-before.views, max(before.mostLed, after.mostLed)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,10 +40,18 @@ func drawScale(name string) error {
 	}
 	slices.SortStableFunc(r.Rows, func(a, b scale.Row) int { return a.Nodes - b.Nodes })
 	over := func(unit string, value func(scale.Row) float64) *plot.Plot { return nodesPlot(r.Rows, unit, value) }
+	// Workloads differ by a factor of twenty. On a logarithmic axis, equal gains are parallel lines.
+	throughput := func(unit string, value func(scale.Row) float64) *plot.Plot {
+		p := over(unit, value)
+		least := slices.MinFunc(r.Rows, func(a, b scale.Row) int { return cmp.Compare(value(a), value(b)) })
+		p.Y.Scale, p.Y.Tick.Marker = plot.LogScale{}, logSteps{}
+		p.Y.Min, p.Y.Max = max(value(least)/1.3, 1e-6), 4*p.Y.Max
+		return p
+	}
 	for _, f := range []figure{
 		{Name: "throughput", plots: [2]*plot.Plot{
-			over("measured throughput (thousand ops/s)", func(r scale.Row) float64 { return r.Ops / 1e3 }),
-			over("implied by a core each (thousand ops/s)", func(r scale.Row) float64 { return r.Implied / 1e3 })}},
+			throughput("measured throughput (thousand ops/s)", func(r scale.Row) float64 { return r.Ops / 1e3 }),
+			throughput("implied throughput (thousand ops/s)", func(r scale.Row) float64 { return r.Implied / 1e3 })}},
 		{Name: "busiest", plots: [2]*plot.Plot{
 			over("busiest node: CPU time per op (µs)", func(r scale.Row) float64 { return r.BusiestCPU }),
 			over("busiest node: packets per op", func(r scale.Row) float64 { return r.BusiestPackets })}},
