@@ -47,6 +47,8 @@ func batch(ctx context.Context, program, in, commands string) error {
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stdin = strings.NewReader(commands)
+	// Only the context ends it. An interrupt of the caller's process group must not end a clean-up.
+	cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s in %q: %w: %s", program, in, err, bytes.TrimSpace(out))
 	}
