@@ -45,7 +45,7 @@ func numbered(o *Outgoing) string {
 	for _, w := range work.Writes {
 		text = append(text, string(w.Key))
 	}
-	return fmt.Sprint(strings.Join(text, " "), " ", parts)
+	return fmt.Sprintf("%s %d", strings.Join(text, " "), parts)
 }
 
 func numbersWrongly(t *testing.T) string {
