@@ -338,7 +338,7 @@ func (w *twins) counted() (n uint64) {
 // original packet can be compared.
 func (w *twins) leave(p *pair) string {
 	f := w.acceptFrame(p, p.lead)
-	f.Sender, f.Incarnation, f.Flags = p.self, p.lead.Members[p.self].Incarnation, wire.FlagBroadcast
+	f.Sender, f.Incarnation, f.Flags = p.self, p.lead.Members[p.self].Incarnation, f.Flags|wire.FlagBroadcast
 	in := packet(p.key.Addr, replicaAddr(2), seal(p.lead, f))
 	if w.rng.IntN(2) == 0 {
 		in = w.damage(in)
@@ -403,6 +403,7 @@ func (w *twins) acceptFrame(p *pair, c Config) wire.Frame {
 	return wire.Frame{Header: wire.Header{
 		Kind: wire.KindAccept, Cluster: c.Cluster, Group: p.key.Group, View: c.View, Op: op,
 		Chosen: wire.Op(w.rng.IntN(40)), Sender: c.Leader, Incarnation: c.Members[c.Leader].Incarnation,
+		Flags: wire.FlagSilent * wire.Flags(w.rng.IntN(3)/2),
 	}, Body: body}
 }
 
@@ -467,6 +468,8 @@ func (w *twins) mistake(f wire.Frame, c Config) wire.Frame {
 		f.Flags = wire.FlagBroadcast
 	case 8:
 		f.Kind = []wire.Kind{wire.KindHeartbeat, wire.KindReadIndexProbe, wire.KindReadIndexReply, wire.KindAccept}[w.rng.IntN(4)]
+	case 9:
+		f.Flags = wire.FlagSilent
 	}
 	return f
 }

@@ -73,6 +73,9 @@ var noticing = map[string]string{
 
 	"c-overflow-overrun": "TestLargeEntries",
 
+	"c-silent-duplicate": "TestSilentEntries",
+	"c-silent-cleared":   twinned,
+
 	"c-half-address":  hostile6,
 	"c-no-checksum":   hostile6,
 	"c-pseudo-header": "TestVeth",

@@ -226,9 +226,10 @@ func (w *wired) testCopies(t *testing.T) {
 		t.Fatalf("missing %v: %v", missing, err)
 	}
 	for op := wire.Op(2); op <= 40; op++ {
-		w.send(t, 1+int(op)%2, op, wire.FlagBroadcast)
+		flags := wire.FlagSilent * wire.Flags(op%3/2)
+		w.send(t, 1+int(op)%2, op, flags|wire.FlagBroadcast)
 		for i := 1; i < 3; i++ {
-			if f := w.receive(t, i); f.Op != op || f.Flags != 0 || string(f.Body) != string(bodyOf(op)) {
+			if f := w.receive(t, i); f.Op != op || f.Flags != flags || string(f.Body) != string(bodyOf(op)) {
 				t.Errorf("follower %d received op %d, flags %d", i, f.Op, f.Flags)
 			}
 		}

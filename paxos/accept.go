@@ -26,7 +26,9 @@ func (c *Core) stepAccept(m *Message) {
 			return
 		}
 		c.appendReordered(false)
-		c.acknowledge()
+		if c.wantsAnswer(m) {
+			c.acknowledge()
+		}
 	}
 	c.learnChosen(m.Chosen)
 }

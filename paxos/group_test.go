@@ -452,13 +452,16 @@ func (g *group) offerToFastPath(h *host, f wire.Frame) bool {
 	if f.Op > k.last+1 || !k.willing() {
 		return false
 	}
+	silent := f.Op == k.last+1 && f.Flags&wire.FlagSilent != 0
 	if f.Op == k.last+1 {
 		k.last++
 		k.slots = append(k.slots, f)
 		g.auditor.taken++
 		g.say("%d takes op %d in the offload", h.id, opName(f.Op))
 	}
-	k.acknowledged = h.clock(g.now)
+	if k.acknowledged = h.clock(g.now); silent {
+		return true
+	}
 	answer := frame(wire.KindAccepted, f.View, f.Op, 0, nil)
 	answer.Cluster, answer.Group, answer.Sender, answer.Incarnation = 1, 1, h.id, h.disk.Incarnation
 	g.send(h, Envelope{f.Sender, answer})

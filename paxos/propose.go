@@ -60,6 +60,7 @@ func (c *Core) proposeQueued() {
 	}
 	l := &c.lead
 	c.followers.adjustThrottle(c.now, &c.log)
+	before := len(c.out.Send)
 	c.proposeStep()
 	for l.queue.len() > 0 && c.windowOpen() && c.now >= c.followers.nextEntryAt() {
 		n, size := c.cut(l.queue.front(l.queue.len()))
@@ -71,6 +72,7 @@ func (c *Core) proposeQueued() {
 		c.appendEntry(body)
 		c.followers.delayNext(c.now, len(body))
 	}
+	c.markBurst(c.out.Send[before:])
 	c.startReadRound()
 }
 

@@ -238,6 +238,9 @@ func (a *Attacker) anotherKind() []byte {
 		b[4] += 1 + byte(a.rng.IntN(255))
 	case 2:
 		b[6] = 1 + byte(a.rng.IntN(255)) // the code does not cover the flag of the broadcast
+		if b[6] == byte(wire.FlagSilent) {
+			b[7] = 1 // alone, this flag is valid in an entry
+		}
 	case 3:
 		b[50] = 1 + byte(a.rng.IntN(255))
 	}

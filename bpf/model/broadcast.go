@@ -10,7 +10,7 @@ import (
 // original packet.
 func (m *Machine) Egress(packet []byte) [][]byte {
 	d, reason := parsePacket(packet)
-	if reason != ReasonNone || d.flags != uint16(wire.FlagBroadcast) {
+	if reason != ReasonNone || d.flags&^silent != broadcast {
 		return [][]byte{packet}
 	}
 	s := m.find(Key{d.from, d.Group})
@@ -73,7 +73,7 @@ func (s *Slot) spread(packet []byte, c *Config) (out [][]byte) {
 func headedFor(packet []byte, to wire.Addr, hardware Hardware) []byte {
 	p, l := slices.Clone(packet), layoutOf(packet)
 	var d differences
-	d.put(p[l.frame()+6:], []byte{0, 0})
+	d.put(p[l.frame()+6:], []byte{p[l.frame()+6] &^ byte(broadcast), 0})
 	d.put(p[l.udp+2:], be.AppendUint16(nil, to.Port()))
 	ports := d
 	d.put(l.to(p), to.Addr().AsSlice())
@@ -106,7 +106,7 @@ func (m *Machine) Broadcast(from wire.Addr, payload []byte) (to []wire.Addr, fra
 	}
 	d := datagram{from: from, exact: true, frame: payload, header: parseHeader(payload)}
 	s := m.find(Key{from, d.Group})
-	if s == nil || d.flags != uint16(wire.FlagBroadcast) {
+	if s == nil || d.flags&^silent != broadcast {
 		return nil, nil
 	}
 	c := &s.lead[s.LeadState.Generation()&1]
@@ -121,6 +121,6 @@ func (m *Machine) Broadcast(from wire.Addr, payload []byte) (to []wire.Addr, fra
 	}
 	s.Counts[ReasonBroadcast]++
 	frame = slices.Clone(payload)
-	frame[6], frame[7] = 0, 0
+	frame[6] &^= byte(broadcast)
 	return to, frame
 }

@@ -35,6 +35,9 @@ func (s *Slot) followed(d *datagram) (Reason, []byte) {
 		return reason, nil
 	}
 	s.machine.behind()
+	if reason == ReasonAcked && d.flags == silent {
+		return reason, nil
+	}
 	return reason, answer
 }
 

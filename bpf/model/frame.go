@@ -39,6 +39,8 @@ const (
 	probe, propose   = uint8(wire.KindReadIndexProbe), uint8(wire.KindPropose)
 )
 
+const broadcast, silent = uint16(wire.FlagBroadcast), uint16(wire.FlagSilent)
+
 func parseHeader(b []byte) header {
 	le := binary.LittleEndian
 	return header{
@@ -83,6 +85,9 @@ func (m *Machine) handle(d *datagram) (Verdict, []byte) {
 	}
 	reason, answer := s.decide(d)
 	s.Counts[reason]++
+	if reason == ReasonAcked && answer == nil {
+		return Consume, nil // a silent entry
+	}
 	return reason.verdict(), answer
 }
 
@@ -90,7 +95,7 @@ func (s *Slot) decide(d *datagram) (Reason, []byte) {
 	switch {
 	case !d.exact || uint64(d.length) != uint64(len(d.frame)-wire.HeaderSize):
 		return ReasonLength, nil
-	case d.version != wire.Version || d.flags != 0 || d.reserved != 0:
+	case d.version != wire.Version || d.reserved != 0, d.flags != 0 && (d.flags != silent || d.kind != accept):
 		return ReasonMalformed, nil
 	case d.kind == accept:
 		return s.followed(d)

@@ -15,7 +15,7 @@
 char terms[] SEC("license") = "Dual BSD/GPL";
 
 /* Handles an incoming packet. *slot becomes the slot under which the packet is counted. */
-static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 length, __u32 *slot)
+static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 length, __u32 *slot, int *silent)
 {
 	struct scratch *s = scratch();
 	struct control *control;
@@ -39,7 +39,7 @@ static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 lengt
 		return reason;
 	switch (s->in.frame.kind) {
 	case KIND_ACCEPT:
-		return follow(ctx, hook, length, s, *slot, control);
+		return follow(ctx, hook, length, s, *slot, control, silent);
 	case KIND_ACCEPTED:
 		return lead(s, *slot, control);
 	case KIND_READ_INDEX_PROBE:
@@ -56,12 +56,14 @@ enum verdict {
 	VERDICT_CONSUME,
 };
 
-/* The reason alone decides what happens to a packet. User space treats a packet that is passed up
- * like any other; it never implies that an op was acknowledged or chosen. */
-static __always_inline enum verdict verdict(enum reason reason)
+/* The reason decides what happens to a packet, except that a silent entry has no reply. User space
+ * treats a packet that is passed up like any other; it never implies that an op was acknowledged or
+ * chosen. */
+static __always_inline enum verdict verdict(enum reason reason, int silent)
 {
 	switch (reason) {
 	case REASON_ACKED:
+		return silent ? VERDICT_CONSUME : VERDICT_ANSWER;
 	case REASON_REACKED:
 	case REASON_READ_INDEX:
 	case REASON_RECORDED:
@@ -79,10 +81,11 @@ static __always_inline enum verdict verdict(enum reason reason)
 static __always_inline enum verdict ingress(void *ctx, enum hook hook, __u32 length)
 {
 	__u32 slot = ELSEWHERE;
-	enum reason reason = handle(ctx, hook, length, &slot);
+	int silent = 0;
+	enum reason reason = handle(ctx, hook, length, &slot, &silent);
 
 	count(slot, reason);
-	return verdict(reason);
+	return verdict(reason, silent);
 }
 
 SEC("xdp")

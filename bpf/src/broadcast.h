@@ -33,12 +33,12 @@ struct heading {
 
 static __always_inline long clear_flag(struct __sk_buff *skb, const struct heading *h, __u16 flags)
 {
-	__u16 none = 0;
+	__u16 rest = flags & ~FLAG_BROADCAST;
 
 	skb->tc_index = COPY;
-	if (bpf_skb_store_bytes(skb, FLAGS + h->more, &none, sizeof(none), 0))
+	if (bpf_skb_store_bytes(skb, FLAGS + h->more, &rest, sizeof(rest), 0))
 		return -1;
-	return bpf_l4_csum_replace(skb, UDP_CHECK + h->more, flags, none, BPF_F_MARK_MANGLED_0 | sizeof(none));
+	return bpf_l4_csum_replace(skb, UDP_CHECK + h->more, flags, rest, BPF_F_MARK_MANGLED_0 | sizeof(rest));
 }
 
 static __always_inline long set_addr(struct __sk_buff *skb, struct heading *h, __be32 addr)
@@ -166,7 +166,7 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	if (!s)
 		return REASON_NONE;
 	p = &s->in;
-	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE || p->frame.flags != FLAG_BROADCAST)
+	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE || (p->frame.flags & ~FLAG_SILENT) != FLAG_BROADCAST)
 		return REASON_NONE;
 	reason = find_slot(p, SOURCE, slot);
 	if (reason != REASON_NONE)

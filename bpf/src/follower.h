@@ -143,8 +143,10 @@ static __always_inline enum reason store(struct control *control, void *log, str
 	return REASON_ACKED;
 }
 
+/* *silent is set if the entry is stored without a reply. An op that was stored before is always
+ * answered. */
 static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 slot,
-					  struct control *control)
+					  struct control *control, int *silent)
 {
 	__u64 state = READ_ONCE(control->state);
 	struct config *config = config_of(slot, 0, state_generation(state));
@@ -175,7 +177,9 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 	record = bpf_map_lookup_elem(log, &index);
 	if (!record)
 		return REASON_NO_LOG;
-	make_answer(s, KIND_ACCEPTED, config, config->key);
+	*silent = op > state_op(state) && s->in.frame.flags == FLAG_SILENT;
+	if (!*silent)
+		make_answer(s, KIND_ACCEPTED, config, config->key);
 
 	reason = note_time(control);
 	if (reason != REASON_NONE)
@@ -184,7 +188,7 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 		reason = still_armed(control, state) ? REASON_REACKED : REASON_RACED;
 	else
 		reason = store(control, log, record, s, state, op);
-	if (reason == REASON_RACED)
+	if (reason == REASON_RACED || *silent)
 		return reason;
 	return send_answer(ctx, hook, length, s, KIND_ACCEPTED) ? REASON_UNANSWERED : reason;
 }

@@ -32,6 +32,7 @@ enum kind {
 #define CLIENT_SENDER 0xffff /* the sender in the frames of clients */
 
 #define FLAG_BROADCAST 1
+#define FLAG_SILENT    4 /* in an Accept: the acknowledgement of a later entry covers this one */
 
 /* In the second word of a key, it says that the first one is a label; as in wire/mac.go. */
 #define LABEL_MARK 0x6c6562616c0df09dULL

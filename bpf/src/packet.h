@@ -220,7 +220,9 @@ static __always_inline enum reason check_lengths(const struct packet *p, __u32 l
 
 static __always_inline enum reason check_form(const struct frame *f)
 {
-	if (f->version != FRAME_VERSION || f->flags != 0 || f->reserved != 0)
+	if (f->version != FRAME_VERSION || f->reserved != 0)
+		return REASON_MALFORMED;
+	if (f->flags != 0 && (f->flags != FLAG_SILENT || f->kind != KIND_ACCEPT))
 		return REASON_MALFORMED;
 	return REASON_NONE;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* The result of a program for a packet, counted per slot. The reason alone decides what happens to
+/* The result of a program for a packet, counted per slot. The reason decides what happens to
  * the packet, see verdict() in anode.bpf.c. Package bpf names the reasons for metrics; a test
  * compares names and numbers. */
 #pragma once
@@ -38,7 +38,7 @@ enum reason {
 	REASON_CONFLICT,  /* a recorded proposal has one of the cells */
 
 	/* A follower replied, or tried to. */
-	REASON_ACKED,
+	REASON_ACKED,      /* stored; the reply to a later entry stands for that to a silent one */
 	REASON_REACKED,    /* the op was stored before */
 	REASON_READ_INDEX, /* a read-index probe */
 	REASON_RECORDED,   /* a proposal */

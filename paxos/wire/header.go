@@ -70,6 +70,11 @@ const FlagBroadcast Flags = 1 << 0
 // [Key.SealHashed]. Only frames of more than HashedAbove bytes may have it.
 const FlagHashed Flags = 1 << 1
 
+// FlagSilent says that another entry follows this Accept at once. A follower stores it without an
+// answer, because the acknowledgement of the later entry covers it. No other kind may have the
+// flag.
+const FlagSilent Flags = 1 << 2
+
 // Header is the fixed part of a frame. Fields that a kind does not use are zero.
 //
 // Between the replicas of a group, Op is the number of a log entry, and Chosen is the last chosen
@@ -177,6 +182,9 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 	allowed := FlagBroadcast
 	if size > HashedAbove {
 		allowed |= FlagHashed
+	}
+	if f.Kind == KindAccept {
+		allowed |= FlagSilent
 	}
 	if f.Flags&^allowed != 0 || le.Uint16(b[offReserved:]) != 0 {
 		return f, nil, nil, ErrReserved

@@ -169,6 +169,10 @@ func TestParseRefuses(t *testing.T) {
 		{"kind 0", put(offKind, 0), ErrKind},
 		{"an unused kind", put(offKind, 255), ErrKind},
 		{"the lowest unused flag", put(offFlags, 2), ErrReserved},
+		{"a silent frame that is no entry", func(b []byte) []byte {
+			b[offKind], b[offFlags] = byte(KindAccepted), byte(FlagSilent)
+			return b
+		}, ErrReserved},
 		{"the highest unused flag", put(offFlags+1, 0x80), ErrReserved},
 		{"the reserved word, low", put(offReserved, 1), ErrReserved},
 		{"the reserved word, high", put(offReserved+1, 1), ErrReserved},
