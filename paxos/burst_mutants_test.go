@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/mutant"
 )
 
-func TestMutantBursts(t *testing.T) {
+func TestMutantSilentEntries(t *testing.T) {
 	for name, story := range map[string]string{
 		"silent-too-early":  "an older member",
 		"silent-last":       "a burst",
