@@ -121,11 +121,12 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	c.Struct(5)
+	c.Struct(6)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
 	coder.Uint(&c, &r.Changed)
 	coder.Uint(&c, &r.Skipped)
+	c.Bool(&r.Skips)
 	return c.End()
 }

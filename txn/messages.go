@@ -54,6 +54,8 @@ type ReadReply struct {
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
+	// Skips: this leader knows shared reads, so none of them waits for a lock.
+	Skips bool
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still

@@ -13,6 +13,9 @@ const MaxParts = math.MaxUint8 + 1
 // A client may merge the transactions of several callers into one. Each is a part of it, and has
 // the same number at all shards. The parts commit together, at one time, but each gets a stamp of
 // its own. So a watch shows each as a commit. Parts is empty if a transaction is not merged.
+//
+// A request with parts names a key only once, so that more parts fit into a datagram: its n-th
+// write without a key has the key of its n-th read.
 type Parts []byte
 
 // Fit reports whether the numbers are those of so many writes, in ascending order. The order of the

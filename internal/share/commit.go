@@ -22,11 +22,11 @@ const (
 	// maxMergedBytes bounds a request however large datagrams are. More would save little, and one
 	// conflict would cost many.
 	maxMergedBytes = 4 << 10
-	// These are what the encoding adds to a key that is read, to one that is written, to an expiry,
-	// to a request in its log entry, and to that for each participant.
-	readOverhead, writeOverhead = 19, 11
+	// These are what the encoding adds to a key that is read, without its position, to one that is
+	// written, to an expiry, to a request in its log entry, and to that for each participant.
+	readOverhead, writeOverhead = 6, 10
 	expiryOverhead              = 8
-	requestOverhead             = wire.HeaderSize + 144
+	requestOverhead             = wire.HeaderSize + 116
 	participantOverhead         = 20
 )
 
@@ -60,25 +60,47 @@ func (c *Coordinator) mergeable(k *call) bool {
 		c.ClassOf(w, nil) != coordinator.ClassWrite {
 		return false
 	}
-	add := func(key []byte, bytes int) {
+	add := func(key []byte, size int) {
 		g := c.owner(key)
 		i, found := slices.BinarySearch(k.groups, g)
 		if !found {
 			k.groups, k.bytes = slices.Insert(k.groups, i, g), slices.Insert(k.bytes, i, 0)
 		}
-		k.bytes[i] += len(key) + bytes
+		k.bytes[i] += size
 	}
 	for i := range w.Reads {
-		add(w.Reads[i].Key, readOverhead)
+		r := &w.Reads[i]
+		add(r.Key, readOverhead+len(r.Key)+uintBytes(uint64(r.At.Op))+uintBytes(uint64(r.At.Index)))
 	}
 	for i := range w.Writes {
-		bytes := writeOverhead + len(w.Writes[i].Value)
-		if w.Writes[i].Expiry != 0 {
-			bytes += expiryOverhead
+		x := &w.Writes[i]
+		if len(x.Key) == 0 { // it would stand for the key of a read
+			return false
 		}
-		add(w.Writes[i].Key, bytes)
+		size := writeOverhead + len(x.Value)
+		if !k.reads(x.Key) {
+			size += len(x.Key) + 1
+		}
+		if x.Expiry != 0 {
+			size += expiryOverhead
+		}
+		add(x.Key, size)
 	}
 	return 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
+}
+
+// uintBytes returns the size of an encoded number.
+func uintBytes(n uint64) int {
+	var memory [9]byte
+	return len(wire.AppendUint(memory[:0], n))
+}
+
+func (k *call) reads(key []byte) bool {
+	return slices.ContainsFunc(k.work.Reads, func(r txn.Read) bool { return bytes.Equal(r.Key, key) })
+}
+
+func (k *call) writes(key []byte) bool {
+	return slices.ContainsFunc(k.work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, key) })
 }
 
 // requestRoom returns the bytes of work that a merged transaction may have at each participant. Its
@@ -101,6 +123,8 @@ func (c *Coordinator) sendCommits(now wire.Time) {
 		}
 		c.commitBatch(k, limit).join(k, 0)
 	}
+	// Datagrams and log entries are filled in order, and only small requests fit together.
+	slices.SortStableFunc(m.open, func(a, b *batch) int { return slices.Max(a.bytes) - slices.Max(b.bytes) })
 	for _, b := range m.open {
 		c.sendMerged(now, b)
 	}
@@ -228,28 +252,33 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 
 // retry handles a member of a merged transaction that certainly has no effect.
 //
-// A conflict is its own if it has read the key. If it only writes the key, it may be able to wait
-// for the lock, which a merged transaction does not. After a second failure it goes alone in any
-// case, because the locks of its first attempt may have been the cause.
+// A conflict is its own if it has read the key. But the key may only be locked. So a member goes
+// alone if it could wait for that, which a merged transaction does not: if it only writes the key,
+// or has one participant. After a second failure it goes alone in any case, because the locks of
+// its first attempt may have been the cause.
 func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 	named := done.Result == coordinator.ResultConflict && len(done.Key) > 0 && len(k.failed) == 0
-	reads := slices.ContainsFunc(k.work.Reads, func(r txn.Read) bool { return bytes.Equal(r.Key, done.Key) })
-	writes := slices.ContainsFunc(k.work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, done.Key) })
-	if named && (reads || writes) {
+	reads := k.reads(done.Key)
+	own := named && (reads || k.writes(done.Key))
+	if own {
 		c.load.conflicts.add(true)
 	}
+	k.cause = done.Cause
+	if done.Result == coordinator.ResultRejected { // the cause may be that of another caller
+		k.cause = coordinator.Cause{}
+	}
 	switch {
-	case named && reads:
+	case named && reads && len(k.groups) > 1:
 		c.complete(k, done)
 		return
 	case k.cancelled:
-		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Group: done.Cause.Group, Cause: done.Cause})
+		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Group: k.cause.Group, Cause: k.cause})
 		return
 	}
 	c.stats.Resent++
 	c.load.end(k)
-	k.failed, k.cause = append(k.failed, done.ID), done.Cause
-	if named && !writes {
+	k.failed = append(k.failed, done.ID)
+	if named && !own {
 		c.enqueue(c.now, &c.commits, k)
 	} else {
 		c.separate(k)

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -136,6 +137,71 @@ func locksDelayOnlyTheirWriters() {
 	p.settle()
 	p.expect(coordinator.ResultCommitted, waits)
 	expect(c.value(locked) == "mine", "the key has %q", c.value(locked))
+}
+
+// A key that another transaction has only read is locked, but not changed. That is no conflict.
+func readLocksAreNoConflict() {
+	c, p := start()
+	q, keys := c.newClient(), c.pair("a")
+	mine, reader := p.updating("mine", keys[0]), q.updating("v", keys...)
+	reader.Writes = reader.Writes[1:]
+	q.commit(reader)
+	q.deliver(ofKind(wire.KindPrepare))
+	waits, free := p.commit(mine), p.put("v", c.key(0, "b"))
+	p.deliver(to(0))
+	c.wait(15 * wire.Millisecond)
+	p.deliver(to(0))
+	p.expect(coordinator.ResultCommitted, free)
+	p.expect(0, waits)
+	q.settle()
+	p.settle()
+	p.expect(coordinator.ResultCommitted, waits)
+}
+
+// A part that waits for the end of its first attempt learns why that does not come.
+func partsLearnOfAShardThatIsGone() {
+	for _, lost := range []bool{false, true} {
+		c, p := start()
+		q, keys := c.newClient(), c.pair("a")
+		q.put("locked", keys[0], c.key(2, "a"))
+		q.deliver(ofKind(wire.KindPrepare))
+		token := p.put("v", keys...)
+		p.put("v", c.pair("b")...)
+		p.deliver(to(0))
+		c.wait(15 * wire.Millisecond)
+		p.deliver(to(0))
+		expect(p.calls[token].state == lone, "the part does not wait")
+		if !lost {
+			p.Cancel(c.now, token)
+			p.turn()
+			expect(p.done[token].Cause.Silent && p.done[token].Group == 1, "the result is %+v", p.done[token])
+			continue
+		}
+		refusal := txn.Refusal{Kind: wire.KindAbort, ID: p.calls[token].failed[0], Reason: txn.ReasonDataLoss}
+		p.Step(c.now, coordinator.Target{Group: 1}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
+		p.turn()
+		expect(p.calls[token] == nil || p.calls[token].state != lone, "the part waits for a shard that has lost its data")
+	}
+}
+
+// A key that is read and written is sent once, and each write still goes to its own key.
+func keysAreSentOnce() {
+	c, p := start()
+	first, second := p.updating("1", c.key(0, "seen"), c.key(0, "a"), c.key(0, "b")), p.updating("2", c.key(0, "c"))
+	first.Writes = slices.Concat(first.Writes[2:], writing("blind", c.key(0, "d")).Writes, writing("0", c.key(0, "a")).Writes)
+	tokens := []uint64{p.commit(first), p.commit(second)}
+	nameless := p.put("stray", "")
+	p.settle()
+	p.expect(coordinator.ResultCommitted, tokens...)
+	p.expect(coordinator.ResultRejected, nameless)
+	for name, want := range map[string]string{"seen": "", "a": "0", "b": "1", "c": "2", "d": "blind"} {
+		key, sent := c.key(0, name), 0
+		for _, m := range p.requests(wire.KindSubmit) {
+			sent += bytes.Count(m.Body, []byte(key))
+		}
+		expect(sent == 1 && c.value(key) == want, "%s was sent %d times, and has %q", key, sent, c.value(key))
+	}
+	expect(string(second.Writes[0].Key) == c.key(0, "c"), "the work of a caller was changed")
 }
 
 // After a refusal each transaction goes alone, so only the one that has caused it fails.

@@ -43,6 +43,8 @@ type testShard struct {
 	state *participant.State
 	// old makes the leader ignore that a read is shared, as older versions do.
 	old bool
+	// edit changes its answers to reads.
+	edit func(*txn.ReadReply)
 }
 
 func newCluster(level wire.Level) *cluster {
@@ -78,6 +80,11 @@ func (c *cluster) work(g wire.GroupID) {
 	for {
 		r := s.Ready()
 		for _, m := range r.Replies {
+			if reply := new(txn.ReadReply); m.Kind == wire.KindReadReply && s.edit != nil {
+				expect(txn.ReadReplyBody.Decode(m.Body, reply) == nil, "this is not the answer to a read")
+				s.edit(reply)
+				m.Body = txn.ReadReplyBody.Append(nil, reply)
+			}
 			c.clients[m.To.Port()].Step(c.now, coordinator.Target{Group: g}, m.Kind, m.Body)
 		}
 		s.Confirmed(r.Confirm.Number)
@@ -127,7 +134,8 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 		p.put("v", c.key(g, "first"))
 		p.settle()
 	}
-	p.load.took(trip)
+	p.took(false, trip)
+	p.took(true, trip)
 	p.forget()
 	return p
 }
@@ -219,6 +227,11 @@ func bytesOf(keys []string) (raw [][]byte) {
 		raw = append(raw, []byte(key))
 	}
 	return raw
+}
+
+func (p *client) newToken() uint64 {
+	p.tokens++
+	return p.tokens
 }
 
 func (p *client) read(linearizable bool, keys ...string) uint64 {

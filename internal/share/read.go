@@ -12,7 +12,8 @@ import (
 // a read joins only a batch that has not left, and a linearizable one only a linearizable batch.
 //
 // No key delays the others. The leader skips a key that is locked or contended, and its read is
-// sent again alone. Older leaders wait instead, so all reads of a late batch are sent again alone.
+// sent again alone. Older leaders wait instead, so all reads of a batch that is late at one of
+// them are sent again alone.
 
 const (
 	// maxSharedKeys bounds the keys of a read that is shared. A larger one fills requests alone.
@@ -27,7 +28,7 @@ const (
 // reader is the state of shared reads.
 type reader struct {
 	open []*batch // of the wave that is being sent
-	sent []*batch // unanswered, the oldest first
+	sent []*batch // unanswered, in the order in which they are overdue
 	keys [][]byte // memory for a request
 	// valueBytes is the recent size of a value.
 	valueBytes int
@@ -190,10 +191,11 @@ func (c *Coordinator) separateReads(b *batch) (n uint64) {
 }
 
 func (c *Coordinator) overdueAt(b *batch) wire.Time {
-	return b.sent.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(overdueAfter))
+	return b.checked.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(overdueAfter))
 }
 
-// separateOverdue gives up the batches whose answers are late.
+// separateOverdue gives up the late batches that may wait for a lock, or whose callers have left.
+// Others are late because their shard is far or busy, and more requests would not help.
 func (c *Coordinator) separateOverdue(now wire.Time) {
 	r := &c.reader
 	for len(r.sent) > 0 && c.overdueAt(r.sent[0]) <= now {
@@ -201,6 +203,10 @@ func (c *Coordinator) separateOverdue(now wire.Time) {
 		r.sent = slices.Delete(r.sent, 0, 1)
 		if c.IsComplete(b.token) {
 			continue // the next Ready has its answer
+		}
+		if b.left > 0 && c.Skips(b.groups[0]) {
+			b.checked, r.sent = now, append(r.sent, b)
+			continue
 		}
 		c.stats.Overdue += c.separateReads(b)
 		c.Coordinator.Cancel(now, b.token)

@@ -129,7 +129,9 @@ func lockedKeysDelayOnlyTheirCallers() {
 func lateBatchesAreGivenUp() {
 	c, p := start()
 	q, locked := c.newClient(), c.key(0, "locked")
-	c.shards[0].old = true
+	c.shards[0].old, c.shards[0].edit = true, func(r *txn.ReadReply) { r.Skips = false }
+	p.read(true, c.key(0, "a"))
+	p.settle()
 	q.lock(locked)
 	free, waits := p.read(true, c.key(0, "a")), p.read(true, locked)
 	p.settle()
@@ -143,6 +145,62 @@ func lateBatchesAreGivenUp() {
 	q.settle()
 	p.settle()
 	p.expect(coordinator.ResultValues, waits)
+}
+
+// A shard that is far or busy gets no further requests. A batch without callers ends.
+func slowShardsKeepTheirBatches() {
+	c, p := start()
+	p.read(true, c.key(0, "a"))
+	p.settle()
+	tokens := []uint64{p.read(true, c.key(0, "a")), p.read(true, c.key(0, "b"))}
+	left := []uint64{p.read(false, c.key(0, "a")), p.read(false, c.key(0, "b"))}
+	p.turn()
+	c.wait(overdueAfter + 2*trip)
+	expect(p.Shared().Overdue == 0, "%d reads were sent again alone", p.Shared().Overdue)
+	p.Cancel(c.now, left[0])
+	p.Cancel(c.now, left[1])
+	c.wait(overdueAfter + 2*trip)
+	expect(len(p.batches) == 1, "%d batches are under way", len(p.batches))
+	p.settle()
+	p.expect(coordinator.ResultValues, tokens...)
+}
+
+// What the client learns about a shard while a view is under way says nothing about that view.
+func viewsRelyOnWhatWasKnownBefore() {
+	c, p := start()
+	q, keys := c.newClient(), c.pair("a")
+	q.put("old", keys...)
+	q.settle()
+	p.read(true, keys...)
+	p.settle()
+	p.read(true, c.key(0, "other"))
+	view := p.read(true, keys...)
+	p.deliver(to(0))
+	q.put("new", keys...)
+	q.settle()
+	p.Coordinator.Coordinator.Read(c.now, p.newToken(), bytesOf(keys[1:]), true)
+	p.turn()
+	p.arrive(len(p.flying) - 1)
+	p.settle()
+	done := p.done[view]
+	expect(string(done.Values[0].Value)+string(done.Values[1].Value) == "oldnew", "the view has %+v", done.Values)
+	expect(!done.Consistent, "a view with one half of a transaction counts as consistent")
+}
+
+// After a loss of data, an old version may be the newest one again. It has not always been.
+func viewsDistrustAnotherGeneration() {
+	c, p := start()
+	keys := c.pair("a")
+	p.put("v", keys...)
+	p.settle()
+	p.read(true, keys...)
+	p.settle()
+	c.shards[1].edit = func(r *txn.ReadReply) { r.Applied += wire.Generation(1).Base() }
+	p.read(true, c.key(0, "other"))
+	view := p.read(true, keys...)
+	p.settle()
+	p.expect(coordinator.ResultValues, view)
+	expect(!p.done[view].Consistent, "a view over a loss of data counts as consistent")
 }
 
 // Reads of a contended key take turns at the leader, also the first ones of their transactions.

@@ -113,6 +113,7 @@ const (
 type batch struct {
 	token   uint64
 	sent    wire.Time
+	checked wire.Time // when a read was sent, or was last found late and left alone
 	members []member
 	left    int // members that are still there
 
@@ -181,7 +182,7 @@ func (k *call) leaveBatches() {
 
 // register gives a batch the token with which it is sent now.
 func (c *Coordinator) register(now wire.Time, b *batch) {
-	b.token, b.sent = c.token, now
+	b.token, b.sent, b.checked = c.token, now, now
 	c.token++
 	c.batches[b.token] = b
 }
@@ -209,7 +210,7 @@ func (c *Coordinator) separate(k *call) {
 // it is not refused because it has waited here, and while its own earlier attempts hold locks.
 func (c *Coordinator) sendLone(now wire.Time) {
 	c.lone = slices.DeleteFunc(c.lone, func(k *call) bool {
-		if !c.HasRoom(now, k.class()) || slices.ContainsFunc(k.failed, c.IsUnfinished) {
+		if !c.HasRoom(now, k.class()) || slices.ContainsFunc(k.failed, c.IsFinishing) {
 			return false
 		}
 		c.sendAlone(now, k)
@@ -282,6 +283,9 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		c.lone = slices.DeleteFunc(c.lone, is)
 		if k.commits && !c.HasRoom(now, k.class()) {
 			done = coordinator.Completion{Result: coordinator.ResultOverloaded, Cause: c.Obstacle()}
+		} else if i := slices.IndexFunc(k.failed, c.IsFinishing); i >= 0 {
+			done.Cause = c.CauseOfTransaction(k.failed[i])
+			done.Group = done.Cause.Group
 		}
 	case k.commits:
 		c.commits.calls = slices.DeleteFunc(c.commits.calls, is)
@@ -332,7 +336,7 @@ func (c *Coordinator) distribute(done *coordinator.Completion) {
 	b := c.batches[done.Token]
 	delete(c.batches, done.Token)
 	if succeeded(done) {
-		c.load.took(c.now.Sub(b.sent))
+		c.took(b.commits, c.now.Sub(b.sent))
 	}
 	if b.commits {
 		c.endCommits(b, done)
@@ -348,11 +352,11 @@ func succeeded(done *coordinator.Completion) bool {
 
 // endAlone completes a call that was sent alone.
 func (c *Coordinator) endAlone(k *call, done *coordinator.Completion) {
-	if k.commits {
+	if k.commits && len(k.failed) == 0 {
 		c.load.conflicts.add(done.Result == coordinator.ResultConflict)
 	}
 	if k.sent != 0 && succeeded(done) {
-		c.load.took(c.now.Sub(k.sent))
+		c.took(k.commits, c.now.Sub(k.sent))
 	}
 	c.reader.measure(done.Values)
 	c.complete(k, done)

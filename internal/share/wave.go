@@ -11,14 +11,15 @@ import (
 // protocol tolerates every delay.
 //
 // Nothing waits if nothing is under way, if there are few callers, or under contention, where a
-// transaction that waits keeps others waiting. No call waits for longer than a round trip.
+// transaction that waits keeps others waiting. No call waits for longer than the round trip of
+// its kind, so its time doubles at most.
 
 const (
 	// busyCallers is the number of callers from which on calls wait.
 	busyCallers = 8
 	// Reads leave when readsPercent of the callers are in the queues, and commits when
 	// commitsPercent want to commit.
-	readsPercent, commitsPercent = 50, 60
+	readsPercent, commitsPercent = 50, 75
 	// maxWait bounds the wait where the round trip is long because of the distance. Processors are
 	// not scarce then.
 	maxWait = 5 * wire.Millisecond
@@ -33,7 +34,23 @@ type queue struct {
 	calls []*call
 	until wire.Time // when the first of them has waited long enough
 	held  int       // calls that a Tick has left here
+	// roundTrip is that of the calls of this kind.
+	roundTrip roundTrip
 }
+
+// roundTrip estimates how long the answer to a request takes.
+type roundTrip struct{ rtt.Estimate }
+
+// add adds a sample. One slow call changes little.
+func (r *roundTrip) add(d wire.Duration) {
+	if usual := r.Smoothed(); usual > 0 {
+		d = min(d, 4*usual)
+	}
+	r.Add(d)
+}
+
+// wait returns for how long a call may wait.
+func (q *queue) wait() wire.Duration { return min(q.roundTrip.Smoothed(), maxWait) }
 
 func (q *queue) clear() {
 	clear(q.calls)
@@ -50,7 +67,7 @@ type load struct {
 	// number of calls that were under way or in a queue at once.
 	underway, callers [2]int
 
-	roundTrip rtt.Estimate
+	roundTrip roundTrip // of all calls
 	conflicts conflictRate
 	skips     skipRate
 	// maxConflicts is that of the Config.
@@ -131,16 +148,15 @@ func (l *load) end(k *call) {
 
 func (l *load) active() int { return l.underway[0] + l.underway[1] }
 
-// took adds a sample of the round trip. One slow call changes little.
-func (l *load) took(d wire.Duration) {
-	if usual := l.roundTrip.Smoothed(); usual > 0 {
-		d = min(d, 4*usual)
+// took records the round trip of a read or of a commit.
+func (c *Coordinator) took(commits bool, d wire.Duration) {
+	c.load.roundTrip.add(d)
+	if commits {
+		c.commits.roundTrip.add(d)
+	} else {
+		c.reads.roundTrip.add(d)
 	}
-	l.roundTrip.Add(d)
 }
-
-// wait returns for how long a call may wait.
-func (l *load) wait() wire.Duration { return min(l.roundTrip.Smoothed(), maxWait) }
 
 // callers returns the recent number of callers.
 func (c *Coordinator) callers() int {
@@ -164,7 +180,7 @@ func (c *Coordinator) enqueue(now wire.Time, q *queue, k *call) {
 		if c.reads.held+c.commits.held > 0 { // the owner may have kept it back, see Awaited
 			now = c.now
 		}
-		q.until = now.Add(c.load.wait())
+		q.until = now.Add(q.wait())
 	}
 	k.state, c.due = queued, true
 	q.calls = append(q.calls, k)
@@ -229,5 +245,5 @@ func (c *Coordinator) commitDelay() wire.Duration {
 	if !c.busy() {
 		return 0
 	}
-	return min(2*c.load.wait(), maxWait)
+	return min(2*c.load.roundTrip.Smoothed(), maxWait)
 }

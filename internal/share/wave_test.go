@@ -16,7 +16,7 @@ func (p *client) reading(n int) {
 	p.forget()
 }
 
-// While calls are under way, reads wait for half of the callers, and commits for 60 %.
+// While calls are under way, reads wait for half of the callers, and commits for 75 %.
 func callsWaitForEachOther() {
 	c, p := start()
 	p.reading(20)
@@ -30,7 +30,7 @@ func callsWaitForEachOther() {
 	}
 	p.expectSent(1, wire.KindRead)
 	p.deliver(to(0))
-	for i := range 12 {
+	for i := range 15 {
 		p.expectSent(0, wire.KindSubmit)
 		p.put("v", c.key(0, i))
 		p.turn()
@@ -146,6 +146,21 @@ func waitsAreShort() {
 	expect(due == c.now.Add(trip), "the next deadline is in %d ns", due.Sub(c.now))
 	c.wait(trip)
 	p.expectSent(2, wire.KindRead, wire.KindSubmit)
+}
+
+// A read does not wait longer because commits are slow.
+func eachKindHasItsRoundTrip() {
+	c, p := start()
+	for range 100 {
+		p.took(true, 3*trip)
+	}
+	p.reading(20)
+	p.read(true, c.key(0, "a"))
+	p.put("v", c.key(0, "b"))
+	p.turn()
+	c.wait(trip)
+	p.expectSent(1, wire.KindRead)
+	p.expectSent(0, wire.KindSubmit)
 }
 
 // Nobody waits for a shard that is down, or for a watch.

@@ -222,6 +222,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 	if len(t.participants) == 1 {
 		p, req := &t.participants[0], requests[0]
 		p.session, p.additions = p.group.session, p.work.Additions()
+		p.omitReadKeys()
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
 		c.pool.submit.FullQuorum = true
@@ -240,6 +241,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
+		p.omitReadKeys()
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts}
 		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
 		body.Provisional, req.Held = provisional, !provisional

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -14,8 +15,8 @@ import (
 func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= twopc.PartsLevel }
 
 // CommitMerged commits the transactions of several callers as one, see [txn.Parts]. The index in
-// works is the number of the part. There must be a write, no range, and no key that two parts have
-// in common. It does not keep the list works.
+// works is the number of the part. There must be a write, no range, no empty key, and no key that
+// two parts have in common. It does not keep the list works.
 //
 // The result is [ResultUnsupported] if a participant takes no merged transactions. A
 // [ResultConflict] without a key is the fault of no part.
@@ -88,6 +89,22 @@ func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
 		}
 	}
 	return parts, numbers
+}
+
+// omitReadKeys removes the keys of the writes that a merged transaction also reads, and moves those
+// reads to the front, see [txn.Parts]. The lists are the coordinator's own.
+func (p *participant) omitReadKeys() {
+	if len(p.parts) == 0 {
+		return
+	}
+	reads := p.work.Reads
+	for i := range p.work.Writes {
+		w := &p.work.Writes[i]
+		if at := slices.IndexFunc(reads, func(r txn.Read) bool { return bytes.Equal(r.Key, w.Key) }); at >= 0 {
+			reads[0], reads[at] = reads[at], reads[0]
+			reads, w.Key = reads[1:], nil
+		}
+	}
 }
 
 // carve removes n elements from memory, and returns them as an empty list with that capacity.

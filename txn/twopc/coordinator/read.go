@@ -193,6 +193,7 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 	if req.read.shared {
 		req.read.sharedValues(req.known, r)
 	}
+	g.skips = r.Skips
 	g.applied = max(g.applied, r.Applied)
 	c.answered(now, req, from, ResultValues)
 }

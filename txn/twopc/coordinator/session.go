@@ -31,6 +31,7 @@ type group struct {
 	waiting         []*transaction // for the session
 
 	repliesEarly bool // the leader's last answer has said so
+	skips        bool // see [Coordinator.Skips]
 
 	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
 	delayed      []*participant

@@ -40,8 +40,27 @@ func (c *Coordinator) CauseOfRead(token uint64) Cause {
 // the next [Ready].
 func (c *Coordinator) IsComplete(token uint64) bool { return c.operations[token] == operation{} }
 
-// IsUnfinished reports whether a participant may still hold a transaction of this client open.
-func (c *Coordinator) IsUnfinished(id txn.ID) bool { return c.unfinished[id.Seq] != nil }
+// IsFinishing reports whether a participant may still hold a transaction of this client open, and
+// whether that can end without an operator: no participant has lost its data.
+func (c *Coordinator) IsFinishing(id txn.ID) bool {
+	t := c.unfinished[id.Seq]
+	if t == nil {
+		return false
+	}
+	for i := range t.participants {
+		if t.participants[i].group.route.Lost() {
+			return false
+		}
+	}
+	return true
+}
+
+// CauseOfTransaction returns the last obstacle of a transaction that [Coordinator.IsFinishing].
+func (c *Coordinator) CauseOfTransaction(id txn.ID) Cause { return c.unfinished[id.Seq].lastCause() }
+
+// Skips reports whether the leader of a group, by its last answer, skips the keys of a shared read
+// that would make it wait.
+func (c *Coordinator) Skips(g wire.GroupID) bool { return c.group(g).skips }
 
 // MayMerge reports whether work, whose participants are groups, should be merged with others now.
 // All groups must take merged transactions, and have a session, so that it is sent at once. Work

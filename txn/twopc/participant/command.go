@@ -144,7 +144,10 @@ func checkClient(id txn.ID) *txn.Refusal {
 	return nil
 }
 
-func (d *Decoder) checkTransaction(t Transaction) *txn.Refusal {
+func (d *Decoder) checkTransaction(t Transaction, parts txn.Parts) *txn.Refusal {
+	if len(parts) > 0 {
+		restoreKeys(t.Work())
+	}
 	id := t.ID()
 	if bad := checkClient(id); bad != nil {
 		return bad
@@ -153,6 +156,17 @@ func (d *Decoder) checkTransaction(t Transaction) *txn.Refusal {
 		return Malformed("the low-water mark %d is higher than the number of %v", t.LowWater(), id)
 	}
 	return d.CheckWork(t.Work())
+}
+
+// restoreKeys gives the writes of a merged transaction the keys that only its reads name, see
+// [txn.Parts]. A write for which no read is left stays without a key, and is refused.
+func restoreKeys(w *txn.Work) {
+	reads := w.Reads
+	for i := 0; i < len(w.Writes) && len(reads) > 0; i++ {
+		if len(w.Writes[i].Key) == 0 {
+			w.Writes[i].Key, reads = reads[0].Key, reads[1:]
+		}
+	}
 }
 
 // checkMembers requires that the participants are in ascending order, so that none appears twice,

@@ -41,7 +41,7 @@ func (c *Prepare) check(d *Decoder) *txn.Refusal {
 	if bad := d.checkMembers(c.Message.Members); bad != nil {
 		return bad
 	}
-	return d.checkTransaction(c)
+	return d.checkTransaction(c, c.Message.Parts)
 }
 
 func (c *Prepare) known(r *Reader) (Result, bool) {

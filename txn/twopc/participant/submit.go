@@ -32,7 +32,7 @@ func (c *Submit) LowWater() uint64 { return c.Message.LowWater }
 // DeletesOnly reports whether the transaction may use what is reserved for deletes.
 func (c *Submit) DeletesOnly() bool { return twopc.DeletesOnly(&c.Message.Work) }
 
-func (c *Submit) check(d *Decoder) *txn.Refusal { return d.checkTransaction(c) }
+func (c *Submit) check(d *Decoder) *txn.Refusal { return d.checkTransaction(c, c.Message.Parts) }
 
 func (c *Submit) known(r *Reader) (Result, bool) { return r.repeated(c.Message.ID, c.hash, nil) }
 
