@@ -121,9 +121,12 @@ func (c *Core) claim(kind wire.Kind, body []byte) {
 // askForGap asks the leader for the entries that follow this replica's log. It asks once per
 // interval, because otherwise every packet behind a gap would cause a request. While the disk lags
 // it does not ask: the entries would not count, and the leader takes the last op that does for the
-// end of the log.
+// end of the log. Nor does it ask for what a snapshot has replaced that is not saved yet.
 func (c *Core) askForGap() {
 	if c.now < c.detector.gapAt || c.xfer.active() || c.journal.lags {
+		return
+	}
+	if last, _ := c.durable(); last < c.log.base {
 		return
 	}
 	c.detector.gapAt = c.now.Add(c.cfg.Timing.Retransmit / 4)
@@ -192,6 +195,8 @@ func (c *Core) stepGap(m *Message) {
 	switch {
 	case c.lead.silent:
 		c.ignore(IgnoredSilent)
+	case c.followers.lateGap(c.now, m.Sender, m.Op, &c.log):
+		c.ignore(IgnoredDuplicate)
 	case !c.followers.reportGap(c.now, m.Sender, m.Op):
 		c.ignore(IgnoredArriving)
 	case m.Op < c.log.base:

@@ -53,6 +53,7 @@ type sending struct {
 	repairBy, repairingUntil Time
 	// fetched is the op after which the last burst of a log transfer began.
 	fetched Op
+	copied  copyMark
 	// burstEnd is the highest op in a burst of entries, and snapshotEnd the end of the last long
 	// part of a snapshot. A request for something before may have been sent while that was on its
 	// way. It gets a usual burst, so that the extra part is not spent on duplicates.
@@ -208,6 +209,7 @@ func (t *tracker) resendBurst(now Time, p *progress, op Op, log *oplog) Op {
 // the answer to the same request is on its way.
 func (t *tracker) fetchBurst(now Time, r ReplicaID, op Op, log *oplog) (burst []Entries, ok bool) {
 	p, bytes := &t.all[r], 0
+	p.copied.note(now, op)
 	if p.arriving(now) && op == p.fetched {
 		return nil, false
 	}
@@ -249,9 +251,13 @@ func (t *tracker) snapshotBurst(r ReplicaID, f *Fetch, log *oplog) (bytes int, l
 
 // sentSnapshot records that a replica was sent bytes of a snapshot, from an offset on. The log
 // after the snapshot is kept for it.
-func (t *tracker) sentSnapshot(now Time, r ReplicaID, piece *SnapshotPiece, offset uint64, bytes int, long bool) {
+func (t *tracker) sentSnapshot(now Time, r ReplicaID, piece *SnapshotPiece, offset uint64, bytes int, long bool, log *oplog) {
 	p := &t.all[r]
-	p.pin.sent(now, piece, int(min(offset, maxOffset)), bytes, t.timing)
+	if offset == 0 && p.pin.covers(now, piece.Op, log) {
+		p.pin.extend(now, t.timing)
+	} else {
+		p.pin.sent(now, piece, int(min(offset, maxOffset)), bytes, t.timing)
+	}
 	if long {
 		p.snapshotEnd = offset + uint64(bytes)
 	} else if offset == 0 {

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,7 +50,7 @@ func (d *distant) post(p packet) {
 	if d.sent[p.frame.Kind]++; d.drop != nil && d.drop(p) {
 		return
 	}
-	due := d.now.Add(Duration(max(d.roundTrip[p.from], d.roundTrip[p.to])) * wire.Millisecond / 2)
+	due := d.now.Add(Duration(max(d.roundTrip[min(p.from, 2)], d.roundTrip[min(p.to, 2)])) * wire.Millisecond / 2)
 	if d.slow != nil {
 		due = due.Add(Duration(d.slow(p)) * wire.Millisecond)
 	}
@@ -90,10 +91,11 @@ func (d *distant) until(what string, each func(int), ok func() bool) (ms int) {
 
 func (d *distant) put(bytes int) {
 	d.commands++
-	if err := d.propose(d.hosts[0], fmt.Sprint(d.commands, strings.Repeat("x", bytes))); err != nil {
+	leader := cmp.Or(d.serving(), d.hosts[0])
+	if err := d.propose(leader, fmt.Sprint(d.commands, strings.Repeat("x", bytes))); err != nil {
 		d.t.Fatal(err)
 	}
-	d.carryOut(d.hosts[0])
+	d.carryOut(leader)
 }
 
 // every returns a load of one entry in so many milliseconds.

@@ -77,7 +77,7 @@ func (l *oplog) bytesAfter(op Op) int {
 	if op >= l.delivered {
 		return 0
 	}
-	return int(l.delivered-op) * (l.kept / int(l.delivered-l.base))
+	return int(float64(l.kept) * float64(l.delivered-op) / float64(l.delivered-l.base))
 }
 
 // tooLong reports whether the applied part of the log exceeds factor times its limits.

@@ -22,6 +22,9 @@ import (
 // A load that would fit into the budget is below that rate, and is not slowed down. Neither is any
 // load for a receiver that is gone, stuck, or slower than leastSpeed. If the log outgrows the
 // budget then, it is trimmed, and the receiver begins again.
+//
+// A receiver that is slower than the load falls behind again. So its pin follows it for some time
+// after it has caught up, and the same rule spares it the next snapshot.
 
 const (
 	// pinFactor is how many times longer than usual a log may become for others. In bytes, it may
@@ -85,6 +88,12 @@ func (p *pin) holds(now Time, log *oplog) bool { return now < p.until && p.op >=
 
 func (p *pin) extend(now Time, t *Timing) { p.until = max(p.until, now.Add(pinElections*t.Election)) }
 
+// covers reports whether the pin stays as it is when the beginning of the snapshot at op is sent.
+// The request may be a late one. If it is not, the next one shows that.
+func (p *pin) covers(now Time, op Op, log *oplog) bool {
+	return p.snapshot != 0 && p.op <= op && p.holds(now, log) && (op == p.snapshot || p.stage != receiving)
+}
+
 // sent records that the receiver has the bytes before an offset, and is sent some more.
 func (p *pin) sent(now Time, piece *SnapshotPiece, offset, bytes int, t *Timing) {
 	if offset == 0 || piece.Op != p.snapshot {
@@ -112,10 +121,11 @@ func (p *pin) earn(now Time, bytes int, t *Timing) {
 	p.paceUntil = min(p.paceUntil.Add(timeFor(bytes, leastSpeed)), now.Add(pinElections*t.Election))
 }
 
-// awaitSave gives the receiver time to apply and save what it has received. The log is kept far
-// longer than the leader slows down, because that costs only memory within the budget.
+// awaitSave gives the receiver time to apply and save what it has received: at least as long as it
+// took to receive it, because its node may be slow, or do the same for many shards. The log is kept
+// far longer than the leader slows down, because that costs only memory within the budget.
 func (p *pin) awaitSave(now Time, t *Timing) {
-	wait := timeFor(p.received, saveSpeed)
+	wait := max(timeFor(p.received, saveSpeed), min(now.Sub(p.began), timeFor(p.received, leastSpeed)))
 	p.grace = max(p.grace, wait)
 	p.extend(now.Add(timeFor(p.received, leastSpeed)), t)
 }
@@ -155,12 +165,36 @@ func (t *tracker) followPin(now Time, f *progress, log *oplog) {
 	lacks := log.bytesAfter(f.acked)
 	switch {
 	case p.stage == caughtUp:
+		t.watchPin(now, p, lacks, log)
 	case p.stage != following, lacks > t.limits.KeepBytes, lacks >= burstBytes && now < f.repairingUntil:
-		p.stage, p.behindAt, p.grace = following, now, 0
-		p.extend(now, t.timing)
+		p.follow(now, t.timing)
 	case now.Sub(p.behindAt) > t.throttleTime():
 		p.stage, p.until = caughtUp, min(p.until, now.Add(pinElections*t.timing.Election))
 	}
+}
+
+// watchPin keeps the pin of a follower that has caught up, until the usual log has been enough for
+// as long as its snapshot might take. If it falls far behind, the leader slows down again.
+func (t *tracker) watchPin(now Time, p *pin, lacks int, log *oplog) {
+	if lacks > t.limits.KeepBytes {
+		if p.behindAt = now; lacks > t.budget(now, log)/unpacedShare {
+			p.began = now
+			p.follow(now, t.timing)
+		}
+	}
+	if now.Sub(p.behindAt) < timeFor(p.size, leastSpeed) {
+		p.extend(now, t.timing)
+	}
+}
+
+// follow records that the receiver acknowledges entries, and has not caught up. Its speed counts
+// from the first time on: it owes nothing for the time in which it saved the snapshot.
+func (p *pin) follow(now Time, t *Timing) {
+	if p.stage != following {
+		p.paceUntil = max(p.paceUntil, now.Add(t.Election))
+	}
+	p.stage, p.behindAt, p.grace = following, now, 0
+	p.extend(now, t)
 }
 
 // budget returns how many bytes the log may take for others.
@@ -196,8 +230,10 @@ func (t *tracker) pace(now Time, log *oplog) (pace float64) {
 		if !p.paces(now, log) {
 			continue
 		}
-		if budget := t.budget(now, log); p.stage != receiving || log.kept > budget/unpacedShare {
-			pace = max(pace, p.horizon(now)/float64(max(budget-log.kept, budget/leastShare)))
+		// What is kept only for another receiver does not count, because it would be trimmed first.
+		budget, used := t.budget(now, log), log.bytesAfter(p.op)
+		if p.stage != receiving || used > budget/unpacedShare {
+			pace = max(pace, p.horizon(now)/float64(max(budget-used, budget/leastShare)))
 		}
 	}
 	return pace

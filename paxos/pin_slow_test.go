@@ -2,7 +2,10 @@
 
 package paxos
 
-import "testing"
+import (
+	"maps"
+	"testing"
+)
 
 func TestSlowReceiversOfLargeSnapshots(t *testing.T) {
 	stories := map[string]func(*testing.T) string{
@@ -10,6 +13,7 @@ func TestSlowReceiversOfLargeSnapshots(t *testing.T) {
 		"a crawling receiver": crawlingReceiver, "a restarting receiver": restartingReceiver,
 		"a spent budget": spentBudget,
 	}
+	maps.Copy(stories, disturbedStories)
 	for name := range catchUpCases {
 		stories[name] = catchUpStory(name)
 	}

@@ -27,6 +27,10 @@ type catchUpCase struct {
 	link int
 	// keepsState: it was only cut off, and has not lost its state.
 	keepsState bool
+	// firstView: the group is in view 0, where a follower counts nothing while it saves a snapshot.
+	firstView bool
+	// five: the group has five replicas.
+	five bool
 }
 
 // catchingUp is a group in that situation.
@@ -48,22 +52,35 @@ type catchingUp struct {
 func newCatchingUp(t *testing.T, c catchUpCase) *catchingUp {
 	u := &catchingUp{catchUpCase: c, snapshots: map[Op]bool{}}
 	u.distant = newDistant(t, 2, max(c.roundTrip, 2), func(g *group) {
+		if c.five {
+			*g = *newGroup(5, g.seed, g.timing, g.limits)
+			g.auditor = newAuditor(g)
+		}
 		g.limits.KeepBytes, g.limits.PinBytes = pinBytes/pinFactor, pinBytes
 		g.ballast, g.room = make([]byte, stateBytes, stateBytes+1<<10), c.room
 	})
-	u.hosts[0].core.leaveView(3) // in view 0, a follower counts nothing while it saves a snapshot
-	u.run(100, nil)
+	if !c.firstView {
+		u.hosts[0].core.leaveView(View(u.n))
+	}
+	if u.run(100, nil); c.keepsState && c.durability != inMemory {
+		u.wipeReceiver()
+		u.run(100, func(int) { u.runDisk(u.hosts[2]) })
+	}
 	u.drop = func(p packet) bool { return p.to == 2 || p.from == 2 }
 	for u.hosts[0].core.log.base == 0 {
 		u.pass(10)
 	}
 	if u.pass(600); !c.keepsState {
-		u.crash(u.hosts[2])
-		u.group.durability = c.durability
-		u.start(u.hosts[2])
+		u.wipeReceiver()
 	}
 	u.drop, u.slow, u.taken, u.longest = u.overflows, u.transferTime, 0, 0
 	return u
+}
+
+func (u *catchingUp) wipeReceiver() {
+	u.crash(u.hosts[2])
+	u.group.durability = u.catchUpCase.durability
+	u.start(u.hosts[2])
 }
 
 // overflows reports whether the link to the receiver loses a packet.
@@ -92,8 +109,12 @@ func (u *catchingUp) transferTime(p packet) int {
 
 // pass passes some milliseconds, and returns the percentage of the load that the leader has taken.
 func (u *catchingUp) pass(ms int) int {
-	leader, before := u.hosts[0].core, u.taken
+	before := u.taken
 	u.run(ms, func(int) {
+		if u.serving() == nil {
+			return
+		}
+		leader := u.serving().core
 		u.offered = min(u.offered+u.load, max(u.load, u.value))
 		for empty := leader.lead.queue.len() == 0; empty && u.offered >= u.value; u.offered -= u.value {
 			u.put(u.value)
@@ -120,7 +141,12 @@ func (u *catchingUp) runDisk(h *host) {
 
 // inStep reports whether the receiver has acknowledged what was chosen a moment ago.
 func (u *catchingUp) inStep() bool {
-	return u.saving == 0 && u.hosts[0].core.followers.acked(2) >= u.chosen[len(u.chosen)-u.catchUpCase.roundTrip-20]
+	return u.saving == 0 && u.follows(2)
+}
+
+func (u *catchingUp) follows(r ReplicaID) bool {
+	h := u.serving()
+	return h != nil && h.core.followers.acked(r) >= u.chosen[len(u.chosen)-u.catchUpCase.roundTrip-20]
 }
 
 // untilReceived passes time until the receiver has some bytes of the snapshot.
@@ -174,6 +200,10 @@ var catchUpCases = map[string]struct {
 	"a slow checkpoint":   {catchUpCase{load: 2000, value: 1000, speed: 8000, save: 2300, durability: journaled}, 50},
 	"a silent checkpoint": {catchUpCase{load: 2000, value: 1000, speed: 8000, save: 2300, durability: journalOnDisk}, 5},
 	"a very slow disk":    {catchUpCase{load: 500, value: 4000, speed: 8000, room: stateBytes, save: 4000, durability: journalOnDisk}, 99},
+	"a busy node":         {catchUpCase{load: 2000, value: 2000, speed: 2000, save: 4500, durability: journalOnDisk}, 1},
+	"slow after saving":   {catchUpCase{load: 2600, value: 1300, speed: 8000, link: 900, save: 2900, durability: journalOnDisk}, 1},
+	"async in view 0":     {catchUpCase{load: 2000, value: 2000, speed: 8000, save: 500, durability: journaled, firstView: true}, 5},
+	"sync in view 0":      {catchUpCase{load: 2000, value: 2000, speed: 8000, save: 500, durability: journalOnDisk, firstView: true}, 5},
 	"room for the load":   {catchUpCase{load: 2000, value: 4000, speed: 8000, room: stateBytes}, 99},
 	"room for a part":     {catchUpCase{load: 4000, value: 4000, speed: 8000, room: stateBytes / 4}, 30},
 }

@@ -69,6 +69,7 @@ func (t *tracker) reset(heard Time) {
 // forget removes what an earlier incarnation of a replica has acknowledged.
 func (t *tracker) forget(r ReplicaID) {
 	p := &t.all[r]
+	p.pin.snapshot = 0 // it has lost what it has received
 	*p = progress{heard: p.heard, memoryLimit: p.memoryLimit, roundTrip: p.roundTrip, pin: p.pin}
 }
 

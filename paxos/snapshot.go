@@ -87,7 +87,7 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 	if p.Op == r.At {
 		data, offset = data[min(r.Skip, len(data)):], r.Offset
 	}
-	c.followers.sentSnapshot(now, r.To, &p, offset, len(data), r.long)
+	c.followers.sentSnapshot(now, r.To, &p, offset, len(data), r.long, &c.log)
 	size, from := c.cfg.Limits.chunkBytes(), offset
 	if r.long {
 		size = r.Bytes

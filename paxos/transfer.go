@@ -62,11 +62,18 @@ func (c *Core) stepFetch(m *Message, f *Fetch) {
 	default:
 		c.followers.hear(c.now, m.Sender) // a replica that copies the log counts as a follower
 		c.followers.fetched(c.now, m.Sender, m.Op, &c.log)
-		if f.At != 0 || m.Op < c.log.base {
-			c.requestSnapshot(m.Sender, f.Purpose, f)
-		} else {
-			c.sendEntries(m.Sender, f.Purpose, m.Op)
-		}
+		c.answerFetch(m.Sender, m.Op, f)
+	}
+}
+
+func (c *Core) answerFetch(to ReplicaID, op Op, f *Fetch) {
+	switch {
+	case f.At == 0 && op >= c.log.base:
+		c.sendEntries(to, f.Purpose, op)
+	case c.followers.lateFetch(c.now, to, op, f, &c.log):
+		c.ignore(IgnoredDuplicate)
+	default:
+		c.requestSnapshot(to, f.Purpose, f)
 	}
 }
 
