@@ -29,15 +29,17 @@ func TestLargeEntriesAreOffloaded(t *testing.T) {
 	c := start(t, local.Config{Nodes: 3, Shards: 1, HostOf: own, Offload: offload.On})
 	c.putOffloaded(100) // now followers are armed
 	db := c.open()
-	inKernel := func() (n uint64) {
+	count := func() (entries, inKernel, inProcess uint64) {
 		for _, s := range c.status() {
-			n += s.Offload.KernelCommands
+			entries += s.Offload.Offloaded
+			inKernel += s.Offload.KernelCommands
+			inProcess += s.Offload.ProcessCommands
 		}
-		return n
+		return entries, inKernel, inProcess
 	}
 	for size, puts := range map[int]uint64{300: 256, 16_200: 16} {
 		c.eventually(fmt.Sprint("kernels acknowledge nearly all puts of size ", size), func() bool {
-			before := inKernel()
+			entries0, inKernel0, inProcess0 := count()
 			var all sync.WaitGroup
 			for i := range puts {
 				all.Go(func() {
@@ -47,7 +49,11 @@ func TestLargeEntriesAreOffloaded(t *testing.T) {
 				})
 			}
 			all.Wait()
-			return inKernel()-before >= 2*puts*9/10
+			entries, inKernel, inProcess := count()
+			entries, inKernel, inProcess = entries-entries0, inKernel-inKernel0, inProcess-inProcess0
+			// The client merges small puts into commands of up to 4 KiB, and those share entries.
+			least := 2 * puts / uint64(max(1, 4096/size))
+			return inKernel >= least*9/10 && inKernel >= 9*inProcess && (size > 4096 || inKernel > entries)
 		})
 	}
 }
