@@ -15,6 +15,8 @@ type Stats struct {
 	// UnknownOutcomes counts commits that may or may not have taken effect; see
 	// [ErrOutcomeUnknown].
 	UnknownOutcomes uint64
+	// Merged counts transactions that were committed together with those of other callers.
+	Merged uint64
 }
 
 // Stats returns the counters of the client.
@@ -23,6 +25,7 @@ func (c *Client) Stats() Stats {
 	defer c.loop.mu.Unlock()
 	s := c.loop.stats
 	s.InFlight, s.Retries = c.loop.incomplete(), c.retries.Load()
+	s.Merged = c.loop.coord.Shared().Commits
 	return s
 }
 

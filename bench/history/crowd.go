@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/internal/wait"
 )
 
@@ -45,6 +46,7 @@ func (l *Load) crowd(ctx context.Context) {
 		})
 	}
 	all.Wait()
+	l.count(Tally{Merged: int64(db.Stats().Merged)})
 }
 
 // stepOfCrowd reads a pair of keys, and usually writes them.
@@ -61,7 +63,7 @@ func (l *Load) stepOfCrowd(ctx context.Context, w *worker, pair int) {
 		w.viewKeys(ctx, keys)
 		return
 	}
-	w.update(ctx, func(ctx context.Context, t tx) error {
+	outcome := w.update(ctx, func(ctx context.Context, t tx) error {
 		if _, err := t.read(ctx, keys...); err != nil {
 			return err
 		}
@@ -72,4 +74,7 @@ func (l *Load) stepOfCrowd(ctx context.Context, w *worker, pair int) {
 		}
 		return nil
 	})
+	if outcome == check.Committed {
+		l.count(Tally{Done: map[string]int64{"crowd": 1}})
+	}
 }

@@ -68,15 +68,19 @@ type Tally struct {
 	Unknown   int64 `json:"unknown"`
 	// Queried counts transactions with an unknown outcome whose outcome the client asked for.
 	Queried int64 `json:"queried"`
+	// Merged counts the transactions that were committed together with those of other workers.
+	Merged int64 `json:"merged"`
 	// Crashed counts crashed clients by crash point.
 	Crashed map[string]int `json:"crashed,omitempty"`
-	// Done counts committed transactions by workload, and successful YCSB operations.
+	// Done counts committed transactions by workload, successful YCSB operations, and as "crowd"
+	// the commits of a crowd that may be merged.
 	Done map[string]int64 `json:"done"`
 }
 
 // Add adds another tally.
 func (t *Tally) Add(o Tally) {
 	t.Committed, t.Aborted, t.Unknown, t.Queried = t.Committed+o.Committed, t.Aborted+o.Aborted, t.Unknown+o.Unknown, t.Queried+o.Queried
+	t.Merged += o.Merged
 	if t.Crashed == nil {
 		t.Crashed = map[string]int{}
 	}
@@ -276,10 +280,14 @@ func (l *Load) count(t Tally) {
 	l.tally.Add(t)
 }
 
-// Tally returns the counts so far. It may be called while the load runs.
+// Tally returns the counts so far. It may be called while the load runs. What a crowd has merged
+// counts when it has ended.
 func (l *Load) Tally() (t Tally) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.Add(l.tally) // copies the maps
+	for _, db := range l.dbs {
+		t.Merged += int64(db.Stats().Merged)
+	}
 	return t
 }

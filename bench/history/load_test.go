@@ -30,14 +30,15 @@ func allWorkloads() (names []string) {
 	return names
 }
 
-// complete reports whether every workload has committed something, and a client has crashed.
+// complete reports whether every workload has committed something, a client has crashed, and
+// transactions were merged.
 func complete(tally Tally) bool {
 	for _, name := range append(allWorkloads(), "ycsb") {
 		if tally.Done[name] == 0 {
 			return false
 		}
 	}
-	return len(tally.Crashed) > 0
+	return len(tally.Crashed) > 0 && tally.Merged > 0
 }
 
 // A round without faults: every workload commits, clients crash, and the checks pass.
@@ -62,7 +63,7 @@ func TestLoadIsRecordedAndJudged(t *testing.T) {
 		}
 	}
 	if !complete(tally) {
-		t.Errorf("a workload did nothing, or no client crashed: %+v", tally)
+		t.Errorf("a workload did nothing, no client crashed, or nothing was merged: %+v", tally)
 	}
 	final, err := ReadLast(t.Context(), c, dir, LastRound{Number: round, Lasted: lasted})
 	if err != nil {

@@ -39,6 +39,14 @@ type ledgerTask struct {
 	Pause   time.Duration `json:"pause"`
 	// Puts adds a worker for each shard that writes only there.
 	Puts bool `json:"puts"`
+	// Crowd is the number of additional workers whose transactions are merged.
+	Crowd int `json:"crowd"`
+}
+
+// ledgerResult is what the load of a process has done.
+type ledgerResult struct {
+	Entries []entry `json:"entries"`
+	Merged  int64   `json:"merged"`
 }
 
 func (t *ledgerTask) open(ctx context.Context) (*client.Client, error) {
@@ -81,10 +89,10 @@ type ledgerLoad struct {
 }
 
 // load runs transactions until the context ends, and returns them.
-func (t *ledgerTask) load(ctx context.Context) ([]entry, error) {
+func (t *ledgerTask) load(ctx context.Context) (done ledgerResult, err error) {
 	db, err := t.open(ctx)
 	if err != nil {
-		return nil, err
+		return done, err
 	}
 	defer db.Close()
 	l := &ledgerLoad{ledgerTask: t, db: db}
@@ -108,8 +116,12 @@ func (t *ledgerTask) load(ctx context.Context) ([]entry, error) {
 			return err
 		})
 	}
+	all.Go(func() (err error) {
+		done.Merged, err = l.crowd(ctx)
+		return err
+	})
 	err = all.Wait()
-	return l.entries, err
+	return ledgerResult{l.entries, done.Merged + int64(db.Stats().Merged)}, err
 }
 
 // newReceipt makes up a key in each of some shards.

@@ -50,12 +50,15 @@ const (
 	longOutage = 7 * time.Second
 	// recoveryTime is a usual time from the end of an outage until all shards serve.
 	recoveryTime = 2 * time.Second
+	// powerCrowd is the size of the crowd in each round.
+	powerCrowd = 16
 )
 
 // powerRound draws a round of outages, and sometimes faults of the network beside them. The first
 // round has the two most telling outages: of three nodes at once, and of all, seconds apart.
 func (p *Plan) powerRound(r *rand.Rand, number int) Round {
-	round := Round{Number: number, Workers: 6 + r.IntN(10), Pause: time.Duration(2+r.IntN(8)) * time.Millisecond}
+	round := Round{Number: number, Workers: 6 + r.IntN(10), Pause: time.Duration(2+r.IntN(8)) * time.Millisecond,
+		Crowd: powerCrowd}
 	for i := range 2 + r.IntN(2) {
 		o := p.drawOutage(r)
 		if number == 1 && i < 2 {

@@ -44,7 +44,7 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 		return err
 	}
 	load := ledgerTask{Cluster: o.cluster, Prefix: fmt.Sprint(roundsPrefix, round.Number), Seed: o.Plan.LoadSeed(round.Number, 0),
-		Workers: round.Workers, Pause: round.Pause, Puts: true}
+		Workers: round.Workers, Pause: round.Pause, Puts: true, Crowd: round.Crowd}
 	steady, err := launch(ctx, o.lab, o.Self, task{Ledger: &load})
 	if err != nil {
 		return err
@@ -54,6 +54,7 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	for i := 0; i < len(round.Outages) && err == nil && !o.failed(); i++ {
 		doomed := load
 		doomed.Process, doomed.Seed, doomed.Workers, doomed.Puts = i+1, o.Plan.LoadSeed(round.Number, i+1), killableWorkers, false
+		doomed.Crowd /= 2
 		err = o.outage(ctx, &round.Outages[i], &doomed)
 	}
 	network.Wait()
@@ -64,8 +65,10 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	if o.fail(o.nemesis.failures()...); !o.failed() {
 		o.awaitWrites(ctx)
 	}
-	l := &ledger{Cuts: o.cuts, Window: server.DefaultLossWindow}
-	o.failOn(steady.finish(&l.Entries))
+	var done ledgerResult
+	o.failOn(steady.finish(&done))
+	o.report.Merged += done.Merged
+	l := &ledger{Entries: done.Entries, Cuts: o.cuts, Window: server.DefaultLossWindow}
 	if o.report.Rounds++; ctx.Err() != nil || o.failed() {
 		return ctx.Err()
 	}

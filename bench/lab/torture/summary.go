@@ -69,8 +69,8 @@ func SumUp(runs []*Report) Sums {
 	return s
 }
 
-// Never lists what the runs did not cover: kinds of faults, crash points, workloads, kinds of
-// clusters and networks.
+// Never lists what the runs did not cover: kinds of faults, crash points, workloads, merged
+// transactions, kinds of clusters and networks.
 func (a *Summary) Never() (never []string) {
 	s := SumUp(a.Runs)
 	for _, k := range Kinds() {
@@ -87,6 +87,9 @@ func (a *Summary) Never() (never []string) {
 		if s.Done[w.Name] == 0 {
 			never = append(never, "workload: "+w.Name)
 		}
+	}
+	if s.Merged == 0 {
+		never = append(never, "merged transactions")
 	}
 	for _, c := range []struct {
 		name string
@@ -162,8 +165,8 @@ acknowledged, and _early_ the commits that leaders replied to before they were c
 by the processes that ran at the end.
 
 `)
-	table(&b, []string{"seed", "network", "replicas", "shards", "commit", "offload", "leases", "commands per entry", "seconds", "rounds", "faults", "committed", "checked",
-		"operations", "leader changes", "by kernels", "early", "verdict"}, a.seeds())
+	table(&b, []string{"seed", "network", "replicas", "shards", "commit", "offload", "leases", "commands per entry", "seconds", "rounds", "faults", "committed", "merged",
+		"checked", "operations", "leader changes", "by kernels", "early", "verdict"}, a.seeds())
 	var bySeed [][]string
 	for _, r := range a.Runs {
 		bySeed = append(bySeed, []string{fmt.Sprint(r.Plan.Seed), strings.Join(r.faultCounts(), ", ")})
@@ -195,6 +198,7 @@ func (s *Sums) rows() [][]string {
 		{"rounds", n(s.Rounds)},
 		{"faults injected; skipped, because they were impossible or would have lost data", n(s.Injected) + "; " + n(s.Skipped)},
 		{"transactions committed; aborted; with an unknown outcome", n(s.Committed) + "; " + n(s.Aborted) + "; " + n(s.Unknown)},
+		{"transactions committed together with those of other callers", count(int(s.Merged))},
 		{"transactions checked; operations of the committed ones", n(s.Checked) + "; " + n(s.Operations)},
 		{"anomalies", n(s.Anomalies)},
 		{"leader changes", n(s.LeaderChanges)},
@@ -249,7 +253,7 @@ func (a *Summary) seeds() (rows [][]string) {
 			verdict = "**FAILED**"
 		}
 		row := []any{r.Plan.Seed, r.Plan.Network, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, lease, batch, fmt.Sprintf("%.0f", r.Seconds), r.Rounds, r.injected(),
-			r.Committed, r.Checked, r.Operations, r.LeaderChanges, kernels, r.Early, verdict}
+			r.Committed, r.Merged, r.Checked, r.Operations, r.LeaderChanges, kernels, r.Early, verdict}
 		cells := make([]string, len(row))
 		for i, v := range row {
 			cells[i] = fmt.Sprint(v)

@@ -23,7 +23,7 @@ func whole() *Summary {
 		for _, k := range Kinds() {
 			r.Faults[k] = 2
 		}
-		r.Tally = history.Tally{Committed: 90, Aborted: 8, Unknown: 2, Crashed: map[string]int{}, Done: map[string]int64{}}
+		r.Tally = history.Tally{Committed: 90, Aborted: 8, Unknown: 2, Merged: 30, Crashed: map[string]int{}, Done: map[string]int64{}}
 		for _, s := range history.CrashPoints() {
 			r.Crashed[s.Name] = 1
 		}
@@ -41,7 +41,7 @@ func TestRunsAreSummedUp(t *testing.T) {
 	s := SumUp(a.Runs)
 	if s.Seeds != 2 || s.Failed != 1 || s.Hours != 1 || s.Rounds != 6 || s.Injected != 4*len(Kinds()) || s.Faults[Wipe] != 4 || s.Skipped != 2 ||
 		s.Packets != (Packets{2, 4, 6, 8}) || s.Committed != 180 || s.Crashed[history.CrashPoints()[0].Name] != 2 || s.ClientsKilled != 4 ||
-		s.LeaderChanges != 10 || s.Checked != 200 || s.Operations != 600 || s.Settled != 14 || s.Anomalies != 3 {
+		s.LeaderChanges != 10 || s.Checked != 200 || s.Operations != 600 || s.Settled != 14 || s.Anomalies != 3 || s.Merged != 60 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -62,6 +62,7 @@ func TestSummaryListsMissingCoverage(t *testing.T) {
 		"fault: full disk":           func(r *Report) { delete(r.Faults, Full) },
 		"client crash before a subm": func(r *Report) { delete(r.Crashed, "before a submit") },
 		"workload: bank":             func(r *Report) { r.Done["bank"] = 0 },
+		"merged transactions":        func(r *Report) { r.Merged = 0 },
 		"5 replicas":                 func(r *Report) { r.Plan.Replicas = 3 },
 		"3 replicas":                 func(r *Report) { r.Plan.Replicas = 5 },
 		"offload on":                 func(r *Report) { r.Plan.Way = KernelOff },
@@ -87,7 +88,7 @@ func TestSummaryPage(t *testing.T) {
 	text := a.Markdown()
 	for _, want := range []string{"**All checks passed** with 2 of 2 seeds.", "| version | anode 1234, go1 |", "| machine | 2 cores |", "| command | `torture it` |", "| CPU time is limited by | control groups |",
 		"| hours | 1.00 |", "| cut off | 4 | 2 |", "| between prepares | 2 |", "| 11 | plain | 5 | 2 | tapir | toggling | 80ms | many | 1800 | 3 |", "| 50 % | 40 | ok |",
-		"| 10 | clients 2,", "operations of the committed ones | 200; 600 |", "| anomalies | 0 |"} {
+		"| 10 | clients 2,", "operations of the committed ones | 200; 600 |", "| anomalies | 0 |", "other callers | 60 |", "| 90 | 30 | 100 |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("missing: %q", want)
 		}
