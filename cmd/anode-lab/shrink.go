@@ -18,12 +18,13 @@ import (
 const shrinkRuns = 100
 
 // cutFlagNames are the flags of [cutFlags].
-var cutFlagNames = []string{"without", "max-faults", "clients", "faults-for"}
+var cutFlagNames = []string{"without", "max-faults", "clients", "no-crowd", "faults-for"}
 
 // cutFlags limits the runs by hand.
 type cutFlags struct {
 	without            []string
 	maxFaults, clients int
+	noCrowd            bool
 	faults             time.Duration
 }
 
@@ -32,6 +33,7 @@ func (c *cutFlags) register(flags *pflag.FlagSet) {
 	flagvalue.Phrases(flags, "without")
 	flags.IntVar(&c.maxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
 	flags.IntVar(&c.clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
+	flags.BoolVar(&c.noCrowd, "no-crowd", false, "leave out the callers that share the first client")
 	flags.DurationVar(&c.faults, "faults-for", 0, "maximum time with faults; 0 lets the seed choose")
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(deprecated.FlagName("anode-lab sim", name))
@@ -47,7 +49,7 @@ func (c *cutFlags) cut() (sim.Cut, error) {
 	if c.maxFaults < 0 || c.clients < 0 || c.faults < 0 {
 		return sim.Cut{}, fmt.Errorf("--max-faults, --clients and --faults-for must not be negative")
 	}
-	return sim.Cut{Without: c.without, MaxFaults: c.maxFaults, Clients: c.clients, Faults: wire.Duration(c.faults)}, nil
+	return sim.Cut{Without: c.without, MaxFaults: c.maxFaults, Clients: c.clients, NoCrowd: c.noCrowd, Faults: wire.Duration(c.faults)}, nil
 }
 
 // flags returns the flags for a cut.
@@ -58,6 +60,9 @@ func (*cutFlags) flags(cut sim.Cut) string {
 	}
 	if cut.Clients > 0 {
 		fmt.Fprintf(&b, " --clients %d", cut.Clients)
+	}
+	if cut.NoCrowd {
+		b.WriteString(" --no-crowd")
 	}
 	if cut.MaxFaults > 0 {
 		fmt.Fprintf(&b, " --max-faults %d", cut.MaxFaults)
@@ -71,6 +76,6 @@ func (*cutFlags) flags(cut sim.Cut) string {
 // shrink reduces the first failed run and prints the command that repeats the smallest one.
 func (t *totals) shrink(swarm bool) {
 	s := sim.Shrink(t.failed, swarm, shrinkRuns)
-	fmt.Fprintf(t.out, "SMALLEST of %d runs of seed %d: %d clients, faults for %v: %v\n  %v\n  repeat it with: go run ./cmd/anode-lab sim --seeds 1 --seed %d%s%s\n",
-		s.Runs, t.failed, s.Report.Plan.Clients, time.Duration(s.Report.Plan.Faults), s.Report.Faults, s.Err, t.failed, t.flags, (*cutFlags)(nil).flags(s.Cut))
+	fmt.Fprintf(t.out, "SMALLEST of %d runs of seed %d: %d clients, a crowd of %d, faults for %v: %v\n  %v\n  repeat it with: go run ./cmd/anode-lab sim --seeds 1 --seed %d%s%s\n",
+		s.Runs, t.failed, s.Report.Plan.Clients, s.Report.Plan.Crowd, time.Duration(s.Report.Plan.Faults), s.Report.Faults, s.Err, t.failed, t.flags, (*cutFlags)(nil).flags(s.Cut))
 }

@@ -46,7 +46,7 @@ is accepted. With --power, any hosts lose power, at once or seconds apart and se
 in a cluster of five hosts and five shards. These runs are shorter. Each transaction must be there as
 a whole or not at all, and no shard may lose more than the loss window.
 
-With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, fewer clients and fewer faults. The smallest
+With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that repeats it.`,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
 		Args:    cobra.NoArgs,

@@ -15,6 +15,8 @@ type Cut struct {
 	MaxFaults int
 	// Clients is the maximum number of clients; 0 lets the seed choose.
 	Clients int
+	// NoCrowd leaves out the further callers of the first client.
+	NoCrowd bool
 	// Faults is the maximum time with faults; 0 lets the seed choose.
 	Faults wire.Duration
 }
@@ -22,13 +24,16 @@ type Cut struct {
 // some reports whether the cut has an effect. Such a run ends after its time, even if little has
 // happened.
 func (c *Cut) some() bool {
-	return len(c.Without) > 0 || c.MaxFaults > 0 || c.Clients > 0 || c.Faults > 0
+	return len(c.Without) > 0 || c.MaxFaults > 0 || c.Clients > 0 || c.NoCrowd || c.Faults > 0
 }
 
 // plan applies the cut to a plan.
 func (c *Cut) plan(p *Plan) {
 	if c.Clients > 0 {
 		p.Clients = min(p.Clients, c.Clients)
+	}
+	if c.NoCrowd {
+		p.Crowd, p.Stubborn = 0, false
 	}
 	if c.Faults > 0 {
 		p.Faults = min(p.Faults, c.Faults)

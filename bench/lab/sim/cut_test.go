@@ -43,3 +43,20 @@ func TestNothingCut(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+// Shrinking tries a run without its crowd, and only once.
+func TestShrinkingRemovesACrowd(t *testing.T) {
+	seed := int64(1)
+	for ; newSimulation(seed).plan().Crowd == 0; seed++ {
+	}
+	s := Shrunk{Cut: Cut{Faults: shortest, Clients: 1}}
+	s.Report = newCutSimulation(seed, false, s.Cut).report
+	cuts := s.lonelier()
+	if len(cuts) != 1 {
+		t.Fatalf("with a crowd, the candidates are %+v", cuts)
+	}
+	s.Cut = cuts[0]
+	if s.Report, s.Err = RunCut(seed, false, s.Cut); s.Err != nil || s.Report.Plan.Crowd != 0 || len(s.lonelier()) != 0 {
+		t.Errorf("%+v", s)
+	}
+}

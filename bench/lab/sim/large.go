@@ -25,8 +25,8 @@ const (
 // use something else: another hash, overflow records, pooled buffers, or shared entries.
 var paddings = []int{1000, 1400, 4 << 10, 16 << 10}
 
-// drawLarge gives some runs large values. Half of them begin one feature level below the newest, so
-// that the hash of such values changes during the run.
+// drawLarge gives some runs large values. Half of them begin at the feature level of the last
+// release, and reach the newest one when all replicas have restarted.
 func (p *Plan) drawLarge(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x6c61726765))
 	p.Large = r.Float64() < largeRuns

@@ -19,9 +19,9 @@ type Shrunk struct {
 	Runs int
 }
 
-// Shrink reduces a failing run while it still fails: less time, fewer clients, fewer kinds of
-// faults, fewer faults. It runs the seed at most the given number of times. Err is nil if the
-// original run does not fail. The result is deterministic.
+// Shrink reduces a failing run while it still fails: less time, no crowd, fewer clients, fewer
+// kinds of faults, fewer faults. It runs the seed at most the given number of times. Err is nil if
+// the original run does not fail. The result is deterministic.
 func Shrink(seed int64, swarm bool, runs int) Shrunk {
 	s := Shrunk{Runs: 1}
 	s.Report, s.Err = RunCut(seed, swarm, Cut{})
@@ -59,6 +59,11 @@ func (s *Shrunk) shorter() (cuts []Cut) {
 }
 
 func (s *Shrunk) lonelier() (cuts []Cut) {
+	if s.Report.Plan.Crowd > 0 {
+		c := s.Cut
+		c.NoCrowd = true
+		cuts = append(cuts, c)
+	}
 	for n := 1; n < s.Report.Plan.Clients; n++ {
 		c := s.Cut
 		c.Clients = n
