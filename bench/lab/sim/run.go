@@ -73,6 +73,9 @@ type simulation struct {
 	lull wire.Duration
 	// torn says that a group continued from an old copy, and so lost a part of some transactions.
 	torn bool
+	// undecidable says that the history has too many writes of unknown outcome for check.Registers,
+	// whose search doubles with each. The other checkers need no search.
+	undecidable bool
 }
 
 // Run runs one seed. After an error, the report covers the run until then.
@@ -262,10 +265,12 @@ func (s *simulation) judge() error {
 		lists[key] = final[key]
 	}
 	verdicts := map[string]check.Verdict{
-		"registers":    check.Registers(s.history),
 		"transactions": check.Transactions(s.history),
 		"lists":        check.ExactlyOnce(s.history, lists),
 		"bank":         check.Bank(s.history, check.Accounts{Keys: keys, Total: int64(s.plan().Accounts) * opening, Balance: parseBalance}),
+	}
+	if !s.undecidable {
+		verdicts["registers"] = check.Registers(s.history)
 	}
 	for i := range counters {
 		verdicts[counter(i)] = check.Counter(s.history, counter(i), final[counter(i)])

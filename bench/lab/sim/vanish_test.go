@@ -11,13 +11,11 @@ import (
 // need.
 func TestAThousandClientsVanish(t *testing.T) {
 	const dead = 1000
-	// The dead leave many writes of unknown outcome. With about half of all seeds, check.Registers
-	// cannot decide within seconds whether they fit. With this one it can.
-	seed := int64(18)
+	seed := int64(9)
 	for ; newSimulation(seed).plan().Groups < 2; seed++ {
 	}
-	s := newCutSimulation(seed, false, Cut{Clients: 6})
-	s.mortality = 0.9
+	s := newCutSimulation(seed, false, Cut{Clients: 6, NoCrowd: true})
+	s.mortality, s.undecidable = 0.9, true
 	for _, c := range s.clients {
 		s.w.after(0, c.next)
 	}
@@ -37,12 +35,13 @@ func TestAThousandClientsVanish(t *testing.T) {
 	}
 	left := s.holding()
 	t.Logf("%d clients died; at most %+v, then %+v", died(), most, left)
-	if most.sessions < 50 {
-		t.Errorf("the dead left only %d sessions", most.sessions)
-	}
 	// A client opens a session anew now and then, and each may have some transactions that are not
 	// forgotten yet.
-	if perGroup := 8 * len(s.clients); left.sessions > perGroup || left.records > 40*perGroup {
+	perGroup := 8 * len(s.clients)
+	if most.sessions <= perGroup {
+		t.Errorf("the dead left only %d sessions, and the living may have %d", most.sessions, perGroup)
+	}
+	if left.sessions > perGroup || left.records > 40*perGroup {
 		t.Errorf("%d sessions and %d records are left in one group, of %d clients", left.sessions, left.records, len(s.clients))
 	}
 	if err := s.judge(); err != nil {
