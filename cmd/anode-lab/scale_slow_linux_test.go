@@ -23,8 +23,8 @@ import (
 // nothing behind.
 func TestSlowScale(t *testing.T) {
 	p, n, dir := program(t), name(t), t.TempDir()
-	c := command(t, "scale", "--name", n, "--program", p, "--nodes", "4", "--workload", "rmw2", "--share", "0.1",
-		"--keys", "1000", "--callers", "12", "--processes", "2", "--for", "2s", "--rounds", "1000", "-o", "json", dir)
+	c := command(t, "scale", "--name", n, "--program", p, "--nodes", "4", "--workload", "rmw2", "--share", "0.5",
+		"--keys", "300", "--callers", "12", "--processes", "2", "--for", "1s", "--rounds", "1000", "-o", "json", dir)
 	var out, said bytes.Buffer
 	c.Stdout = &out
 	log, err := c.StderrPipe()
