@@ -27,10 +27,14 @@ func topCommand() *cobra.Command {
 		Short: "Watch the cluster",
 		Long: `Show the state and the traffic of all shards, again and again. Press q to quit.
 
-  P99           99 % of the requests were answered within this time, from their
-                arrival at the leader
-  CONFL/S       transactions that were voted down, because another one had
-                changed what they had read
+  READS/S       reads and pages of scans; if the callers of a busy client share
+                a read, each of its keys counts
+  WRITES/S      transactions with writes, in each of their shards; those that a
+                client has merged count one by one
+  P99           99 % of them were answered within this time, from their arrival
+                at the leader
+  CONFL/S       requests to commit that were voted down, because another one had
+                changed what they had read; merged transactions count as one
 
 Below the shards are the keys for which transactions conflict or wait, and the
 problems, as in 'anode status'.

@@ -41,7 +41,7 @@ var (
 	attachModeDesc = describe("offload_attach_mode", "1 for the way in which the kernel programs are attached; none if they are not.", "mode", "device")
 	problemsDesc   = describe("problems", "Problems of the node, as in /readyz: with severity failure or passing the node is not ready, with warning it is.", "cause", "severity")
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
-	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request.", "shard", "kind")
+	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
 
 var statuses = []paxos.Status{paxos.Normal, paxos.Changing, paxos.Recovering, paxos.Forming}

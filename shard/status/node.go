@@ -70,7 +70,8 @@ type Member struct {
 type Traffic struct {
 	// Reads and Writes count reads and transactions with writes, by how long the answer took. The
 	// bounds of the buckets are those of the metric anode_request_duration_seconds. Empty buckets
-	// at the end are left out.
+	// at the end are left out. A merged transaction counts once for each part, and a shared read
+	// once for each key.
 	Reads, Writes []uint64
 	// Conflicts counts transactions that were voted down, and Waited the requests that waited for a
 	// lock.

@@ -173,7 +173,7 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 		return
 	}
 	reply.Skips = true
-	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
+	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(reply))
 	l.reply(r.from, wire.KindReadReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, reply) }))
 }
 

@@ -29,18 +29,22 @@ type Latencies struct {
 	Sum     wire.Duration
 }
 
-func (l *Latencies) add(d wire.Duration) {
+func (l *Latencies) add(d wire.Duration) { l.addCalls(d, 1) }
+
+// addCalls counts a request once for each call that it stands for.
+func (l *Latencies) addCalls(d wire.Duration, calls int) {
 	d = max(d, 0)
 	above := max(d-1, 0) / firstBucket // a bound belongs to the lower bucket
-	l.Buckets[min(bits.Len64(uint64(above)), LatencyBuckets-1)]++
-	l.Sum += d
+	l.Buckets[min(bits.Len64(uint64(above)), LatencyBuckets-1)] += uint64(calls)
+	l.Sum += d * wire.Duration(calls)
 }
 
 // Traffic counts the requests of clients since the replica started, and the answers.
 type Traffic struct {
 	// Answered counts the requests that were processed, by kind. See [Traffic.Of]. The time is from
 	// the turn of the replica in which a request arrived to the one in which it was answered. A
-	// request that is answered in the same turn takes no time.
+	// request that is answered in the same turn takes no time. A merged transaction counts once for
+	// each part, and a shared read once for each key.
 	Answered [requestKinds]Latencies `json:"-"`
 	// Refused counts the requests that were not processed, by reason.
 	Refused [txn.Reasons]uint64 `json:"-"`
@@ -85,10 +89,35 @@ func (l *Leader) countResult(r *request, result *participant.Result) {
 	if len(r.senders) == 0 || !r.kind.FromClient() {
 		return
 	}
-	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
+	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(result))
 	if r.work() != nil && result.Status == txn.StatusNo && result.Failure == 0 {
 		l.countConflict(result.Key)
 	}
+}
+
+// calls returns how many transactions of callers a command has served. After a no, the parts of a
+// merged one come again. Parts only names those that write here, so the last ones may be missed.
+func (r *request) calls(result *participant.Result) int {
+	var parts txn.Parts
+	switch c := r.command.(type) {
+	case *participant.Submit:
+		parts = c.Message.Parts
+	case *participant.Prepare:
+		parts = c.Message.Parts
+	}
+	if len(parts) == 0 || result.Status == txn.StatusNo {
+		return 1
+	}
+	return int(parts[len(parts)-1]) + 1
+}
+
+// calls returns how many reads of callers an answer serves. A shared read does not tell whose its
+// keys are, so each counts. Those that were skipped come again.
+func (r *read) calls(reply *txn.ReadReply) int {
+	if !r.shared {
+		return 1
+	}
+	return len(r.keys) - bits.OnesCount64(reply.Skipped)
 }
 
 // countConflict counts a transaction that was voted down because of a key.

@@ -14,7 +14,7 @@ const sameReport = 100 * time.Millisecond
 
 // Traffic is the traffic of a shard between two reports of its leader.
 type Traffic struct {
-	// Reads and Writes are requests in a second.
+	// Reads and Writes are calls in a second, see [status.Traffic].
 	Reads  float64 `json:"reads_per_s"`
 	Writes float64 `json:"writes_per_s"`
 	// The times are from the arrival at the leader to the answer, in microseconds. 99 % of the
