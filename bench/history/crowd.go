@@ -2,11 +2,13 @@ package history
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // A crowd is many workers of one SDK client that begin at the same moment, so that they share
@@ -22,6 +24,9 @@ const (
 	// mixShare is the share of a crowd's transactions that come from the mix of workloads, and
 	// strayShare that of those that use the pair of another worker.
 	mixShare, strayShare = 0.05, 0.05
+	// wideShare is the share of a crowd's updates that read too many keys to be decided early. They
+	// are merged also while the client prefers early decisions.
+	wideShare = 0.7
 )
 
 // crowd runs bursts until the context ends.
@@ -63,8 +68,17 @@ func (l *Load) stepOfCrowd(ctx context.Context, w *worker, pair int) {
 		w.viewKeys(ctx, keys)
 		return
 	}
+	var unused []string // nobody writes them, and they are in the shard of the first key
+	if w.chance(wideShare) {
+		for i := range wire.ProposalCells - 1 {
+			unused = append(unused, fmt.Sprintf("{%s}%d", keys[0], i))
+		}
+	}
 	outcome := w.update(ctx, func(ctx context.Context, t tx) error {
 		if _, err := t.read(ctx, keys...); err != nil {
+			return err
+		}
+		if _, err := t.GetAll(ctx, unused...); err != nil {
 			return err
 		}
 		for _, key := range keys {

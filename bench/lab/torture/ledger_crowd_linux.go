@@ -5,12 +5,14 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // crowdPause is the average time between two bursts of a crowd.
@@ -48,7 +50,7 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, shards []int
 	keys := slices.DeleteFunc(slices.Clone(last.Keys), func(key string) bool {
 		return !slices.Contains(shards, int(db.ShardOf(key)))
 	})
-	values, err := tx.GetAll(ctx, keys...)
+	values, err := tx.GetAll(ctx, append(keys, l.unusedKeys(shards[0])...)...)
 	if err != nil {
 		return unexpected(err)
 	}
@@ -63,4 +65,15 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, shards []int
 	}
 	*last = r
 	return l.enter(r, shards, func() error { return tx.Commit(ctx) })
+}
+
+// unusedKeys makes up keys of a shard that nobody writes. A transaction that reads so many is not
+// decided early, which would keep it from being merged.
+func (l *ledgerLoad) unusedKeys(shard int) (keys []string) {
+	for len(keys) < wire.ProposalCells-1 {
+		if key := strconv.FormatInt(l.keys.Add(1), 36); int(l.db.ShardOf(key)) == shard {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
