@@ -61,6 +61,9 @@ func newExplorer(seed int64) *explorer {
 	}
 	e := &explorer{group: newGroup(n, seed, timing, limits), rng: rng}
 	e.carry = e.transmit
+	if seed%4 != 0 {
+		e.watch = answerLateGaps
+	}
 	e.inboxes, e.paused = make([][]packet, n), make([]Time, n)
 	e.heldTil, e.downTil = make([]Time, n), make([]Time, n)
 	e.weather = weather{

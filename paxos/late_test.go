@@ -32,6 +32,20 @@ var (
 	followerCase = catchUpCase{load: 4000, value: 4000, speed: 8000, room: stateBytes / 4, keepsState: true}
 )
 
+// answerLateGaps lets a leader answer a late gap with a snapshot, as an older version does. So
+// followers get snapshots that they do not need, which must be safe.
+func answerLateGaps(h *host, f *wire.Frame, step func()) {
+	c := h.core
+	before := len(c.out.Snapshots)
+	if step(); f.Kind != wire.KindGap || !c.leads() || c.lead.silent || len(c.out.Snapshots) > before {
+		return
+	}
+	current := f.View == c.promised && f.Incarnation == c.vector[f.Sender]
+	if current && f.Op < c.log.base && c.followers.reportGap(c.now, f.Sender, f.Op) {
+		c.requestSnapshot(f.Sender, Extend, &Fetch{})
+	}
+}
+
 // repeat delivers a packet once more, some milliseconds later.
 func (u *catchingUp) repeat(p packet, ms int) {
 	u.underway = append(u.underway, timedPacket{p, u.now.Add(Duration(ms) * wire.Millisecond)})
