@@ -13,7 +13,8 @@ type Core struct {
 	// Messages of older incarnations are ignored. Invariant: vector[self] == incarnation.
 	vector []Incarnation
 
-	memoryLimit int64 // see SetMemoryLimit
+	memoryLimit int64                   // see SetMemoryLimit
+	rooms       [wire.MaxReplicas]int64 // see RoomOf
 
 	// formation identifies the disk and the generation of the group. Invariant: formation.Epoch ==
 	// promised.Epoch().
@@ -161,7 +162,7 @@ var handlers = map[wire.Kind]func(*Core, *Message){
 	wire.KindSuspect:        withBody(suspectBody.Decode, (*Core).stepSuspect),
 	wire.KindViewChange:     withBody(viewChangeBody.Decode, (*Core).stepViewChange),
 	wire.KindNewView:        withBody(newViewBody.Decode, (*Core).stepNewView),
-	wire.KindFetch:          withBody(fetchBody.Decode, (*Core).stepFetch),
+	wire.KindFetch:          withBody(fetchBody.Decode, (*Core).stepFetchWithRoom),
 	wire.KindEntries:        withBody(entriesBody.Decode, (*Core).stepEntries),
 	wire.KindSnapshot:       withBody(snapshotBody.DecodeShared, (*Core).stepSnapshot),
 	wire.KindRecover:        withBody(recoverBody.Decode, (*Core).stepRecover),

@@ -20,3 +20,16 @@ func (c *Core) MemoryLimit() (limit int64, of ReplicaID) {
 	}
 	return limit, of
 }
+
+// SetRoom sets how many bytes this replica's node has for a snapshot and the entries after it; 0 is
+// no limit. Requests for the log report it, because a replica that copies a log sends no echoes.
+// Unlike the memory limit, it does not restrict the group's data.
+func (c *Core) SetRoom(room int64) { c.xfer.setRoom(room) }
+
+// RoomOf returns the room that a replica has reported last, or 0.
+func (c *Core) RoomOf(r ReplicaID) int64 { return c.rooms[r] }
+
+func (c *Core) stepFetchWithRoom(m *Message, f *Fetch) {
+	c.rooms[m.Sender] = f.Room
+	c.stepFetch(m, f)
+}

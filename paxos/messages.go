@@ -118,6 +118,8 @@ type Fetch struct {
 	Offset uint64
 	Cursor []byte
 	Skip   int
+	// Room is that of the sender, see [Core.SetRoom]. Older versions report none.
+	Room int64
 }
 
 // Entries carries the entries that follow Header.Op.

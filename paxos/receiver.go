@@ -16,6 +16,7 @@ type receiver struct {
 	// stage and unstage are for the next Ready.
 	stage   []Staging
 	unstage bool
+	room    int64 // see Core.SetRoom
 }
 
 // transfer is one attempt to copy the log of a source.
@@ -121,6 +122,8 @@ func (r *receiver) reset() {
 	r.dropSnapshot()
 }
 
+func (r *receiver) setRoom(room int64) { r.room = room }
+
 // request returns the next Fetch message and its receiver. There is none while the owner is still
 // verifying the snapshot.
 func (r *receiver) request(now Time, chosen Op, t *Timing) (e Envelope, ok bool) {
@@ -129,7 +132,7 @@ func (r *receiver) request(now Time, chosen Op, t *Timing) (e Envelope, ok bool)
 		return e, false
 	}
 	r.timer.asked(now)
-	f := Fetch{Purpose: r.purpose}
+	f := Fetch{Purpose: r.purpose, Room: r.room}
 	if s.op != 0 && !s.staged {
 		f.At, f.Offset, f.Cursor, f.Skip = s.op, s.offset, s.cursor, s.skip
 		s.asked = s.offset

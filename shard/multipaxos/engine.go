@@ -115,7 +115,10 @@ func (e *Engine) measure() {
 	if e.share == nil {
 		return
 	}
-	e.core.SetMemoryLimit(e.share(e.state.Memory()))
+	taken := e.state.Memory()
+	own := e.share(taken)
+	e.core.SetMemoryLimit(own)
+	e.core.SetRoom(receiverRoom(own, taken))
 	limit, of := e.core.MemoryLimit()
 	e.leader.SetMemory(limit, e.nodes[of])
 }

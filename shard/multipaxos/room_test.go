@@ -10,21 +10,31 @@ import (
 )
 
 // wrongLogRoom measures how long a leader's log becomes for a snapshot that never arrives. That
-// follows the size of the state, as far as every member has room.
+// follows the size of the state, as far as every member has room. The small member is a follower,
+// or the receiver, whose limit no echo has told.
 func wrongLogRoom(t *testing.T) string {
 	const keys, pinBytes, slack = 2000, 128 << 10, 16 << 10
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes, limits.PinBytes = pinBytes/8, pinBytes
-	for _, free := range []int64{100 << 10, 1 << 30} {
+	for _, c := range []struct {
+		small int
+		free  int64
+	}{{1, 100 << 10}, {1, 1 << 30}, {2, 100 << 10}} {
+		free := c.free
 		g := newGroupWithin(t, bothKeys, limits)
 		w, leader, names := newWriter(g), g.leader(), []string{"a", "b", "c"}
 		w.write(100, 20, keys)
 		g.settled()
 		state := leader.engine.Participant().Memory()
 		leader.engine.SetMemory(func(int64) int64 { return 1 << 40 }, names)
-		g.members[1].engine.SetMemory(func(taken int64) int64 { return taken + free }, names)
+		if c.small == 1 {
+			g.members[1].engine.SetMemory(func(taken int64) int64 { return taken + free }, names)
+		}
 		g.run(50 * turn)
 		g.members[2] = g.boot(2, g.members[2].disk, replica.UserSpace{})
+		if c.small == 2 { // it has room for its limit twice
+			g.members[2].engine.SetMemory(func(int64) int64 { return (state + free) / 2 }, names)
+		}
 		g.tap = func(to *member, _ transport.Datagram) {
 			if to == g.members[2] && leader.engine.State().Snapshots.Taken > 0 {
 				to.inbox = nil
@@ -37,7 +47,8 @@ func wrongLogRoom(t *testing.T) string {
 			longest = max(longest, leader.engine.State().LogBytes)
 		}
 		if want := pinBytes + int(min(state, free)); longest > want || longest < want-slack {
-			return fmt.Sprintf("with a state of %d bytes and %d free, the log takes %d, want %d", state, free, longest, want)
+			return fmt.Sprintf("with a state of %d bytes and %d free at member %d, the log takes %d, want %d",
+				state, free, c.small, longest, want)
 		}
 	}
 	return ""

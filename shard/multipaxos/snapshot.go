@@ -1,6 +1,8 @@
 package multipaxos
 
 import (
+	"math"
+
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -19,6 +21,8 @@ type transfers struct {
 	usedAt wire.Time
 	// size and room are those of its pieces, see [paxos.SnapshotPiece].
 	size, room int
+	// taken is the memory of the state in it.
+	taken int64
 	// staging is the snapshot that this replica receives, or nil.
 	staging *participant.Staging
 	// deferred are parts of it from the core's last Ready. They are staged before its next one,
@@ -112,7 +116,7 @@ func (e *Engine) send(t replica.Instant, r paxos.SnapshotRequest) {
 	}
 	e.transfers.counts.BytesOut += uint64(len(data))
 	e.core.SendSnapshot(t.Now, r, paxos.SnapshotPiece{
-		Op: snapshot.Op(), Data: data, Next: next, Last: last, Size: e.transfers.size, Room: e.transfers.room,
+		Op: snapshot.Op(), Data: data, Next: next, Last: last, Size: e.transfers.size, Room: e.logRoomFor(r.To),
 	})
 }
 
@@ -123,6 +127,7 @@ func (e *Engine) hold(t replica.Instant) *participant.Snapshot {
 	if e.transfers.held == nil {
 		e.transfers.held = e.state.Snapshot()
 		e.transfers.size, e.transfers.room = int(e.state.SnapshotBytes()), int(e.logRoom())
+		e.transfers.taken = e.state.Memory()
 		e.transfers.counts.Taken++
 	}
 	e.transfers.usedAt = t.Now
@@ -139,6 +144,25 @@ func (e *Engine) logRoom() int64 {
 		return max(min(taken, limit-taken), 0)
 	}
 	return taken
+}
+
+// logRoomFor returns how much more log may be kept for one receiver of the held snapshot. The
+// leader may not know its limit, but its requests tell its room.
+func (e *Engine) logRoomFor(r paxos.ReplicaID) int {
+	room := int64(e.transfers.room)
+	if its := e.core.RoomOf(r); its > 0 {
+		room = max(min(room, its-e.transfers.taken), 0)
+	}
+	return int(room)
+}
+
+// receiverRoom returns what a replica has for a snapshot and the entries after it: its limit twice,
+// without its own state, which it keeps until the copy is complete.
+func receiverRoom(limit, taken int64) int64 {
+	if limit == 0 {
+		return 0
+	}
+	return max(2*min(limit, math.MaxInt64/2)-taken, 1)
 }
 
 // release drops the snapshot when no replica copies it any more, or when the log no longer has the
