@@ -72,7 +72,7 @@ func (c *Core) appendAcked(m *Message) {
 	c.offload.tail = m.Op
 	c.log.append(m.Body)
 	if m.Incarnation == c.vector[m.Sender] {
-		c.detector.heardLeader(c.now, &c.cfg)
+		c.heardLeader()
 	}
 	c.learnChosen(m.Chosen)
 }
@@ -93,7 +93,7 @@ func (c *Core) fromLeader(m *Message) bool {
 	case c.status != Normal:
 		c.ignore(IgnoredWrongStatus)
 	default:
-		c.detector.heardLeader(c.now, &c.cfg)
+		c.heardLeader()
 		return true
 	}
 	return false
@@ -152,7 +152,7 @@ func (c *Core) fromFollower(m *Message) bool {
 	case m.Op > c.log.last():
 		c.ignore(IgnoredAboveLast)
 	default:
-		c.followers.hear(c.now, m.Sender)
+		c.heardFollower(m.Sender)
 		return true
 	}
 	return false

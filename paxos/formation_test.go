@@ -118,7 +118,7 @@ func (e *explorer) loseAll() error {
 	// has noticed that they are gone.
 	silent := e.now.Add(2*e.timing.Election + 45*e.weather.delay)
 	for end := e.now.Add(patienceFor / 2); e.now < end; e.advance() {
-		if h := e.serving(); h != nil && e.now > silent {
+		if h := e.serving(); h != nil && e.now > silent.Add(h.core.Strain()) {
 			return fmt.Errorf("at %d µs: replica %d serves a group that has lost its memory", e.micros(), h.id)
 		}
 	}

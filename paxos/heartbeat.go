@@ -56,7 +56,7 @@ func (c *Core) tickLeading() {
 	if c.lead.silent {
 		return
 	}
-	if !c.members.majorityWithSelf(c.reachable) {
+	if !c.members.majorityWithSelf(c.present) {
 		c.lead.silent, c.lead.queue = true, queue{}
 		c.reads.drop()
 		return

@@ -70,6 +70,8 @@ type presence struct {
 	heard [wire.MaxReplicas]Time
 	// followed is when each member last answered a heartbeat of this replica.
 	followed [wire.MaxReplicas]Time
+	// strain decides for how long a silent member still counts as present.
+	strain strain
 	// outdatedSince is when each member began to send messages of an earlier incarnation, or 0.
 	// outdatedAt is when it last did.
 	outdatedSince, outdatedAt [wire.MaxReplicas]Time
@@ -114,7 +116,7 @@ func (c *Core) led() bool {
 	if c.leads() {
 		return c.serving()
 	}
-	return c.follows() && c.now.Sub(c.detector.heard) <= c.detector.timeout
+	return c.follows() && !c.missed(c.detector.heard, c.detector.timeout)
 }
 
 // Presence returns what is known now.

@@ -76,6 +76,8 @@ func (t *tracker) forget(r ReplicaID) {
 // hear records that a follower is alive.
 func (t *tracker) hear(now Time, r ReplicaID) { t.all[r].heard = now }
 
+func (t *tracker) heard(r ReplicaID) Time { return t.all[r].heard }
+
 // reachable reports whether a follower was heard within an election timeout.
 func (t *tracker) reachable(now Time, r ReplicaID) bool {
 	return now.Sub(t.all[r].heard) <= t.timing.Election

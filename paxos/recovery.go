@@ -105,7 +105,7 @@ func (c *Core) stepRecover(m *Message, r *Recover) {
 	}
 	if m.Sender == c.members.leader(c.promised) {
 		// The leader has lost its state, so this replica need not wait for it any longer.
-		c.detector.heard = c.now - Time(c.detector.timeout) - 1
+		c.detector.heard = c.now.Add(-2 * maxElections * c.cfg.Timing.Election)
 	}
 	reply := RecoverReply{Nonce: r.Nonce, Vector: c.vector, Level: c.level.applied}
 	c.tell(m.Sender, wire.KindRecoverReply, recoverReplyBody.Append(nil, &reply))

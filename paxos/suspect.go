@@ -38,13 +38,13 @@ func (c *Core) hasLeader() bool {
 	if c.leads() {
 		return !c.lead.silent
 	}
-	return c.installing() || c.follows() && c.now.Sub(c.detector.heard) <= c.cfg.Timing.Election
+	return c.installing() || c.follows() && !c.missed(c.detector.heard, c.cfg.Timing.Election)
 }
 
 // tickDetector asks the others after the timeout. A silent leader asks, too.
 func (c *Core) tickDetector() {
 	h := &c.detector
-	waits := c.leads() && !c.lead.silent || c.follows() && c.now.Sub(h.heard) <= h.timeout
+	waits := c.leads() && !c.lead.silent || c.follows() && !c.missed(h.heard, h.timeout)
 	if waits || c.now < h.askAt {
 		return
 	}

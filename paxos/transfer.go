@@ -32,7 +32,7 @@ func (c *Core) proceed() {
 // installing reports whether this replica is copying a leader's log and has recently received a
 // part of it. Until the copy is complete, or nothing more arrives, it need not send anything else.
 func (c *Core) installing() bool {
-	return c.xfer.runs(Install) && c.now.Sub(c.detector.heard) <= c.cfg.Timing.Election
+	return c.xfer.runs(Install) && !c.missed(c.detector.heard, c.cfg.Timing.Election)
 }
 
 func (c *Core) fetch() {

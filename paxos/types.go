@@ -58,7 +58,8 @@ type Timing struct {
 	Heartbeat Duration
 	// Election is how long a follower waits for its leader before it asks the others. Each timeout
 	// is random, between once and one and a half times this value. A leader that has heard from
-	// fewer than f followers for this time stops serving.
+	// fewer than f followers for this time stops serving. On busy machines both wait up to ten
+	// times as long.
 	Election Duration
 	// Retransmit is the first delay before entries are sent again, in addition to the measured
 	// round trip. It doubles, and the sum is at most RetransmitMax.

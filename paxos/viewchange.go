@@ -109,7 +109,7 @@ const maxAttemptFactor = 8
 // extendDeadline gives the view change more time, and each further attempt more than the one
 // before.
 func (c *Core) extendDeadline() {
-	e := int64(c.cfg.Timing.Election) * int64(min(c.change.attempts, maxAttemptFactor))
+	e := int64(c.cfg.Timing.Election)*int64(min(c.change.attempts, maxAttemptFactor)) + int64(c.Strain())
 	c.change.deadline = c.leases.voteTime(c.now).Add(Duration(e + c.cfg.Rand.Int63n(e)))
 }
 

@@ -370,6 +370,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if !r.lags { // nobody reports that the disk has caught up
 		until = max(until, min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.due))
 	}
+	r.dueAt = until
 	return until.Sub(now)
 }
 

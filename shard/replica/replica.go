@@ -111,6 +111,7 @@ type Replica struct {
 	proofs  wire.AddressProofs
 
 	tickAt, pathsAt wire.Time
+	dueAt           wire.Time // when the next turn should begin, or 0
 	// withheld is set while the disk fails to save the promise. The engine is not called then.
 	withheld *withheld
 	lags     bool // the disk is behind by more than the loss window
@@ -147,6 +148,7 @@ func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender
 		r.counters.Dropped += uint64(len(in))
 		return err
 	}
+	r.reportLate(t)
 	r.readOffload(t, len(in))
 	r.reportSynced(t)
 	for i := range in {

@@ -1,0 +1,49 @@
+package replica_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+type lenient interface {
+	Late(replica.Instant, wire.Duration)
+}
+
+var _ lenient = (*multipaxos.Engine)(nil)
+
+type punctual struct {
+	listener
+	late []wire.Duration
+}
+
+func (e *punctual) Late(_ replica.Instant, by wire.Duration) { e.late = append(e.late, by) }
+
+// lateTurn makes turns on time and a late one. It returns what the engine has learned, if that is
+// wrong.
+func lateTurn(t *testing.T) string {
+	e := &punctual{}
+	r := replica.New(replica.Config{DatagramBytes: 1400}, e, &replica.MemoryDisk{}, replica.UserSpace{})
+	now := wire.Time(wire.Second)
+	for _, by := range []wire.Duration{0, 0, 70 * wire.Millisecond, 0} {
+		now = now.Add(by)
+		if err := r.Step(replica.Instant{Now: now}, nil, &post{}); err != nil {
+			t.Fatal(err)
+		}
+		now = now.Add(r.BeforeWait(now))
+	}
+	if !slices.Equal(e.late, []wire.Duration{70 * wire.Millisecond}) {
+		return fmt.Sprint("late by ", e.late)
+	}
+	return ""
+}
+
+func TestTheEngineLearnsOfALateTurn(t *testing.T) {
+	if wrong := lateTurn(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
