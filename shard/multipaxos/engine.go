@@ -89,6 +89,7 @@ func (e *Engine) Tick(t replica.Instant) {
 	e.core.SetLevel(e.state.Level())
 	e.leader.SetLevel(e.core.CommonLevel())
 	e.leader.SetRoundTrip(e.core.RoundTrip())
+	e.leader.SetStrain(e.core.Strain())
 	e.leader.Tick(t.Now)
 	e.release(t)
 	e.measure()

@@ -41,7 +41,25 @@ type stopwatch struct {
 // expected returns how much longer than Retry the answer to a request may take.
 func (s *Sender) expected(r *Request) wire.Duration {
 	l := r.latency()
-	return min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax)
+	usual := min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax)
+	if r.Held {
+		return max(usual, s.diskTime(r.Group))
+	}
+	return usual
+}
+
+// diskTime returns how long a request may take whose answer waits for the disks of a group. On a
+// busy machine that is long, and a copy of each such request would make it busier.
+func (s *Sender) diskTime(g *Group) wire.Duration { return min(2*g.disks.Smoothed(), s.cfg.RetryMax) }
+
+// measureDisks records the time that an answer took which has waited for disks. Copies do not speed
+// it up, so it does not matter which one is answered.
+func (r *Request) measureDisks(now wire.Time) {
+	// A held answer that is fast waits unnoticed.
+	if took := now.Sub(r.begun); r.awaitsDisks || r.Held && took < r.Group.disks.Smoothed() {
+		r.awaitsDisks = false
+		r.Group.disks.Add(min(took, DefaultRetryMax))
+	}
 }
 
 // timeOut records that no answer has come in time.

@@ -1,6 +1,9 @@
 package route
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Group is what a [Sender] knows about one group: which replica leads it, and which requests it has
 // not answered.
@@ -25,6 +28,8 @@ type Group struct {
 	reads, commands, watches progress
 	// held is the latency of requests whose answers wait for disks.
 	held latency
+	// disks is how long requests took that have waited for disks.
+	disks rtt.Estimate
 	// requests are the unanswered ones. Their order has no meaning, but is the same in each replay.
 	requests []*Request
 	// proofs are the latest address proofs from the replicas; 0 is none.

@@ -41,8 +41,10 @@ type Request struct {
 	// postponed means that the sender delays the next copy on purpose. The last one was refused.
 	postponed bool
 	// excused means that a copy of a held request has timed out.
-	excused   bool
-	stopwatch stopwatch
+	excused bool
+	// awaitsDisks means that the leader has the request, and the answer waits for disks.
+	awaitsDisks bool
+	stopwatch   stopwatch
 }
 
 // SentTo returns the replica that received the last copy.
@@ -66,6 +68,7 @@ func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 		p.answered, p.answeredAt = r.rank, now
 	}
 	r.measure(now)
+	r.measureDisks(now)
 	r.Group.heard(now, by)
 	r.Group.lost, r.Group.refuses, r.Group.denied = false, false, 0
 }

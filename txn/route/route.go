@@ -183,12 +183,23 @@ func (s *Sender) BackOff(now wire.Time, r *Request) {
 // each time.
 func (s *Sender) AwaitDisks(now wire.Time, r *Request) {
 	r.tries++
-	s.delay(now, r, s.backoff(r.tries)+r.carryTime())
+	r.awaitsDisks = true
+	s.delay(now, r, max(s.backoff(r.tries), r.begun.Add(s.diskTime(r.Group)).Sub(now))+r.carryTime())
 }
 
 // Tell sends a message once, to the replica that has received the last copy of a request.
 func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
 	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body})
+}
+
+// TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
+// because it may only be slow.
+func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {
+	to := g.leader
+	if g.suspect {
+		to = g.leaderOf(g.view)
+	}
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
 }
 
 func (s *Sender) delay(now wire.Time, r *Request, d wire.Duration) {
@@ -283,7 +294,7 @@ func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
 	}
 	g.view, g.leader, g.suspect, g.heardAt = v, g.leaderOf(v), false, now
 	for _, r := range g.requests {
-		r.tries, r.stopwatch.running = 0, false
+		r.tries, r.stopwatch.running, r.awaitsDisks = 0, false, false
 		if r.sentTo != g.leader {
 			s.resend(now, r)
 		}

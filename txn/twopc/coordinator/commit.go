@@ -178,6 +178,9 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	t.enter(stageVoting)
 	t.begun = now
+	if len(t.participants) > 1 && c.remindAt == 0 {
+		c.remindAt = now.Add(remindEvery)
+	}
 	if early {
 		c.stats.Proposed++
 	}

@@ -104,6 +104,8 @@ type Coordinator struct {
 	delaying []*group
 	// commitDelay is that of [Coordinator.SetCommitDelay].
 	commitDelay wire.Duration
+	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
+	remindAt wire.Time
 	// Whether transactions at one group are decided early, and those at several.
 	paceOfOne, paceOfMany tapir.Pace
 
@@ -195,6 +197,7 @@ func (c *Coordinator) Proved(now wire.Time, from Target, kind wire.Kind, proof w
 // [Coordinator.NextDeadline].
 func (c *Coordinator) Tick(now wire.Time) {
 	c.sendDue(now)
+	c.remind(now)
 	c.sender.Tick(now)
 	c.check()
 }
@@ -202,6 +205,9 @@ func (c *Coordinator) Tick(now wire.Time) {
 // NextDeadline returns when [Coordinator.Tick] must be called next, and false if nothing is due.
 func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 	due, ok := c.sender.NextDeadline()
+	if ok && c.remindAt != 0 && len(c.unfinished) > 0 {
+		due = min(due, c.remindAt)
+	}
 	if len(c.delaying) > 0 && (!ok || c.delaying[0].delayedUntil < due) {
 		return c.delaying[0].delayedUntil, true
 	}

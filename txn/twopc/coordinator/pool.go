@@ -158,6 +158,7 @@ type txnQueue struct {
 }
 
 func (q *txnQueue) len() int            { return len(q.list) - q.popped }
+func (q *txnQueue) all() []*transaction { return q.list[q.popped:] }
 func (q *txnQueue) first() *transaction { return q.list[q.popped] }
 
 func (q *txnQueue) push(t *transaction) {

@@ -33,6 +33,8 @@ type group struct {
 	repliesEarly bool // the leader's last answer has said so
 	skips        bool // see [Coordinator.Skips]
 
+	remindedAt wire.Time // see remind
+
 	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
 	delayed      []*participant
 	delayedUntil wire.Time

@@ -103,3 +103,22 @@ func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
 	return parts
 }
+
+// Participants returns how many groups own the keys of the work.
+func (c *Coordinator) Participants(work *txn.Work) (n int) {
+	var seen [4]uint64 // more groups share bits, and are counted too low
+	count := func(key []byte) {
+		g := c.owner(key)
+		if word, bit := &seen[g/64%4], uint64(1)<<(g%64); *word&bit == 0 {
+			*word |= bit
+			n++
+		}
+	}
+	for i := range work.Reads {
+		count(work.Reads[i].Key)
+	}
+	for i := range work.Writes {
+		count(work.Writes[i].Key)
+	}
+	return n
+}

@@ -72,10 +72,8 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
+	l.recovery.coordinators.hear(now, from.addr, r.kind, r.id())
 	if result, ok := l.state.Known(command); ok {
-		if r.kind == wire.KindPrepare && result.Status == txn.StatusYes {
-			l.recovery.coordinatorSeen(r.id(), now)
-		}
 		l.traffic.Repeated++
 		l.answer(from, r, &result)
 		if r.acrossShards() && !r.takesProvisional() {

@@ -13,6 +13,7 @@ import (
 // reportAwaited tells the coordinator of the prepared transaction that writes a key that a request
 // waits for it.
 func (l *Leader) reportAwaited(key []byte) {
+	l.recovery.coordinators.contended = l.now
 	if id, ok := l.state.Writer(key); ok {
 		l.repeatVote(id)
 	} else {

@@ -12,9 +12,9 @@ import (
 // transaction recovery settles them, after a quarter of a second. A client could abandon one such
 // transaction after the other, each with a lock on everything, and so stop all other clients.
 //
-// Therefore each host has a debt: the time for which its abandoned transactions held locks. A small
-// debt is allowed, because clients crash. A host with a larger debt can prepare nothing until
-// enough of the debt has expired.
+// Therefore each host has a debt: the time for which its abandoned transactions held locks while
+// requests waited at the shard. A small debt is allowed, because clients crash. A host with a
+// larger debt can prepare nothing until enough of the debt has expired.
 
 const (
 	// maxDebt is the debt that a host may have: the locks of four clients that crash one after the
@@ -76,8 +76,9 @@ func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if !h.host.IsValid() || !silent || inquiry == nil || inquiry.late || l.now.Sub(inquiry.begun) > promptRecovery {
 		return
 	}
-	// No coordinator can delay the inquiry for longer. Beyond it, an outage is to blame.
-	if l.now.Sub(h.since) <= (patienceFactor+2)*l.cfg.RecoverAfter+promptRecovery {
+	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
+	// blame.
+	if l.recovery.coordinators.harmed(h.since) && l.now.Sub(h.since) <= (patienceFactor+2)*l.silence()+promptRecovery {
 		l.debts.add(l.now, h)
 	}
 }

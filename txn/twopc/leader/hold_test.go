@@ -247,6 +247,7 @@ func TestSlowDisksAreNoDebtOfTheClient(t *testing.T) {
 			o.said(o.s.Applied())
 		}
 		o.askedBy(twopc.Inquiry{Generation: 2, Session: opened, ID: tid(1)})
+		o.recovery.coordinators.contended = o.now
 		o.pass(defaultRecoverAfter)
 		o.SetDiskOp(o.s.Applied())
 		o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes, Late: c.otherLate})

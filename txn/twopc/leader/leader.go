@@ -17,7 +17,7 @@ type Config struct {
 	Replicas func(wire.GroupID) int
 	// Rand spreads the requests that are repeated to other groups.
 	Rand *rand.Rand
-	// RecoverAfter is how long a transaction stays prepared before the leader asks the other
+	// RecoverAfter is how long a coordinator may be silent before the leader asks the other
 	// participants about it. The default is 250 ms.
 	RecoverAfter wire.Duration
 	// SessionTimeout is how long a client's session may be idle before it expires. It must be much

@@ -21,9 +21,6 @@ const (
 	// that is down does not answer.
 	maxInquiries = 256
 	inquiryTime  = wire.Second
-	// patienceFactor is for how many times RecoverAfter a coordinator that repeats its Prepare may
-	// hold locks.
-	patienceFactor = 4
 )
 
 // recovery is the state of transaction recovery in one term.
@@ -33,9 +30,8 @@ type recovery struct {
 	sender *route.Sender
 	// supervised are the transactions that were prepared in this term, in the order in which they
 	// are due. Those that have ended are removed when they are due.
-	supervised []supervised
-	// repeated is when the coordinators last repeated their Prepares.
-	repeated map[txn.ID]wire.Time
+	supervised   []supervised
+	coordinators coordinators
 	// inquiries are in the order in which they began. Invariant: at most maxInquiries.
 	inquiries []*inquiry
 	byID      map[txn.ID]*inquiry
@@ -80,8 +76,9 @@ type asked struct {
 // resetRecovery forgets everything but the statistics.
 func (l *Leader) resetRecovery() {
 	l.recovery = recovery{
-		sender:   route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask}),
-		repeated: map[txn.ID]wire.Time{}, byID: map[txn.ID]*inquiry{}, undecidable: map[txn.ID]bool{},
+		sender:       route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask}),
+		coordinators: coordinators{byClient: map[txn.ClientID]*coordinator{}},
+		byID:         map[txn.ID]*inquiry{}, undecidable: map[txn.ID]bool{},
 		cleanup: cleanup{sessionsAt: l.now.Add(l.cfg.SessionTimeout / idleChecks)},
 		longest: l.recovery.longest, started: l.recovery.started,
 	}
@@ -103,11 +100,8 @@ func (l *Leader) supervise(from wire.Time, id txn.ID, since wire.Time) {
 		i, _ = slices.BinarySearchFunc(r.supervised, s.due+1, func(o supervised, due wire.Time) int { return cmp.Compare(o.due, due) })
 	}
 	r.supervised = slices.Insert(r.supervised, i, s)
+	r.coordinators.add(id, l.debts.holders[id].coordinator)
 }
-
-// coordinatorSeen records that a coordinator has repeated its Prepare. It is alive and waits for
-// others.
-func (r *recovery) coordinatorSeen(id txn.ID, now wire.Time) { r.repeated[id] = now }
 
 // countPrepared counts the prepared transactions that others are asked about. It includes those
 // that are undecidable and wait for their next inquiry.
@@ -157,14 +151,15 @@ func (l *Leader) recoveryDeadline() (wire.Time, bool) {
 // recoverIfSilent starts an inquiry about a transaction that is due, if it is still prepared and
 // its coordinator is silent.
 func (l *Leader) recoverIfSilent(now wire.Time, s supervised) {
-	repeated := l.recovery.repeated[s.id]
-	delete(l.recovery.repeated, s.id)
+	all := &l.recovery.coordinators
+	defer all.remove(s.id) // afterwards, so that the coordinator is not forgotten in between
 	r, ok := l.state.Find(s.id)
 	if !ok || r.Status != txn.StatusYes || l.recovery.byID[s.id] != nil {
 		return
 	}
-	if repeated > s.since && repeated.Sub(l.debts.holders[s.id].since) < patienceFactor*l.cfg.RecoverAfter {
-		l.supervise(repeated, s.id, repeated)
+	if until := l.waitsUntil(s); until > now {
+		// It is looked at again within RecoverAfter, because a request may begin to wait meanwhile.
+		l.supervise(min(now, until.Add(-l.cfg.RecoverAfter)), s.id, max(s.since, all.lastHeard(s.id)))
 		return
 	}
 	if !l.makeRoomForInquiry(now) {

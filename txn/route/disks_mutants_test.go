@@ -1,0 +1,13 @@
+//go:build mutants
+
+package route
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantSlowDisks(t *testing.T) {
+	mutant.Catch(t, "disks-unmeasured", "slow disks in txn/route", repeatedForDisks)
+}

@@ -1,0 +1,33 @@
+package coordinator
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// remindEvery is about a third of the time after which a participant takes a silent coordinator for
+// dead.
+const remindEvery = 80 * wire.Millisecond
+
+// remind shows that this coordinator is alive to the groups that have voted yes for a transaction
+// that still waits for other votes. Each group gets one Resolve, which changes nothing where there
+// is a vote.
+func (c *Coordinator) remind(now wire.Time) {
+	if c.remindAt == 0 || now < c.remindAt {
+		return
+	}
+	c.remindAt = 0
+	for _, t := range c.launched.all() {
+		if t.stage != stageVoting || len(t.participants) == 1 {
+			continue
+		}
+		c.remindAt = now.Add(remindEvery)
+		for i := range t.participants {
+			p := &t.participants[i]
+			if g := p.group; (p.vote == voteYes || p.provisional) && now.Sub(t.begun) >= remindEvery/2 && g.remindedAt != now {
+				g.remindedAt = now
+				c.sender.TellLeader(g.route, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: c.id(t), Session: p.session}))
+			}
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Signs of life. On a busy machine a transaction can take longer than RecoverAfter although its
+// coordinator runs. Transaction recovery would abort it, and each participant would ask each other
+// one, which makes the machine busier still. So a coordinator counts as silent only if none of its
+// commands has arrived for RecoverAfter. One that has nothing to send repeats a question.
+//
+// A coordinator that runs may still be cut off from another participant, so its time is limited.
+
+const (
+	// patienceFactor is for how many times RecoverAfter a coordinator that is heard may hold locks
+	// at a shard where requests wait for locks. calmFactor is the same at any other shard.
+	patienceFactor = 4
+	calmFactor     = 16
+)
+
+// SetStrain sets how much later than usual messages may come because the machines are busy. A
+// coordinator may be silent for that much longer.
+func (l *Leader) SetStrain(d wire.Duration) { l.recovery.coordinators.strain = d }
+
+// silence returns after how long a coordinator counts as silent.
+func (l *Leader) silence() wire.Duration { return l.cfg.RecoverAfter + l.recovery.coordinators.strain }
+
+// waitsUntil returns until when a supervised transaction is left to its coordinator.
+func (l *Leader) waitsUntil(s supervised) wire.Time {
+	all, locked := &l.recovery.coordinators, l.debts.holders[s.id].since
+	heard := max(s.since, all.lastHeard(s.id))
+	return min(heard, locked.Add(all.patience(locked)*l.silence())).Add(l.silence())
+}
+
+// coordinators records when the coordinators of supervised transactions were last heard.
+type coordinators struct {
+	byClient map[txn.ClientID]*coordinator
+	// contended is when a request last waited for a lock.
+	contended wire.Time
+	strain    wire.Duration
+}
+
+type coordinator struct {
+	supervised int       // its transactions
+	addr       wire.Addr // of its last Prepare or Submit; invalid if there was none
+	heard      wire.Time
+}
+
+// add counts a transaction that is supervised. from is its coordinator's address, if that is known.
+func (all *coordinators) add(id txn.ID, from wire.Addr) {
+	c := all.byClient[id.Client]
+	if c == nil {
+		c = &coordinator{}
+		all.byClient[id.Client] = c
+	}
+	if c.supervised++; from.IsValid() {
+		c.addr = from
+	}
+}
+
+// remove undoes add.
+func (all *coordinators) remove(id txn.ID) {
+	c := all.byClient[id.Client]
+	if c.supervised--; c.supervised == 0 {
+		delete(all.byClient, id.Client)
+	}
+}
+
+// lastHeard returns when the coordinator of a supervised transaction was last heard, or 0.
+func (all *coordinators) lastHeard(id txn.ID) wire.Time { return all.byClient[id.Client].heard }
+
+// hear records a command about a transaction. Other clients and shards ask about it, too, so a
+// question counts only if it comes from the coordinator's address.
+func (all *coordinators) hear(now wire.Time, from wire.Addr, kind wire.Kind, id txn.ID) {
+	c := all.byClient[id.Client]
+	switch {
+	case c == nil:
+	case kind == wire.KindPrepare, kind == wire.KindSubmit:
+		c.addr, c.heard = from, now
+	case from == c.addr:
+		c.heard = now
+	}
+}
+
+// harmed reports whether locks that were taken at a time may have delayed a request.
+func (all *coordinators) harmed(since wire.Time) bool { return all.contended >= since }
+
+// patience returns for how many times RecoverAfter locks that were taken at a time may be held.
+func (all *coordinators) patience(since wire.Time) wire.Duration {
+	if all.harmed(since) {
+		return patienceFactor
+	}
+	return calmFactor
+}

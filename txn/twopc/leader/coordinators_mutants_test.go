@@ -1,0 +1,16 @@
+//go:build mutants
+
+package leader
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantCoordinators(t *testing.T) {
+	for _, name := range []string{"heard-is-silent", "anybody-vouches", "patient-while-awaited", "strain-ignored"} {
+		mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return misjudgedSilence(t) })
+	}
+	mutant.Catch(t, "harmless-locks-owed", "a scenario of txn/twopc/leader", func() string { return owesForNothing(t) })
+}

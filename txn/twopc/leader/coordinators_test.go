@@ -1,0 +1,90 @@
+package leader
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// inquiryAfter prepares a transaction, calls each every 50 ms, and returns when the leader first
+// asks the other participant.
+func inquiryAfter(t *testing.T, each func(*one)) wire.Duration {
+	o := newPeer(t)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	const step = 50 * wire.Millisecond
+	for passed := step; passed < wire.Second*20; passed += step {
+		if len(o.pass(step)) > 0 {
+			return passed
+		}
+		each(o)
+	}
+	return 0
+}
+
+func misjudgedSilence(t *testing.T) string {
+	const ms = wire.Millisecond
+	seq := uint64(10)
+	for _, c := range []struct {
+		name        string
+		each        func(*one)
+		least, most wire.Duration
+	}{
+		{"it sends nothing", func(*one) {}, 250 * ms, 250 * ms},
+		{"the machines are busy", func(o *one) { o.SetStrain(500 * ms) }, 750 * ms, 750 * ms},
+		{"it commits other transactions", func(o *one) {
+			seq++
+			o.status(wire.KindSubmit, submitHere(seq, writes("other")))
+		}, 4000 * ms, 4250 * ms},
+		{"it asks about the transaction", func(o *one) { o.status(wire.KindResolve, resolveHere(2)) }, 4000 * ms, 4250 * ms},
+		{"another client asks about it", func(o *one) {
+			o.Request(o.now, peer, wire.KindResolve, resolveHere(2))
+			o.takeReady()
+		}, 250 * ms, 250 * ms},
+		{"it is heard, and requests wait for its locks", func(o *one) {
+			seq++
+			o.send(wire.KindSubmit, submitHere(seq, writes("k")))
+		}, 1000 * ms, 1250 * ms},
+	} {
+		if got := inquiryAfter(t, c.each); got < c.least || got > c.most {
+			return fmt.Sprintf("%s: the inquiry began after %d ms, want %d to %d", c.name, got/ms, c.least/ms, c.most/ms)
+		}
+	}
+	return ""
+}
+
+func TestWhenACoordinatorCountsAsSilent(t *testing.T) {
+	if wrong := misjudgedSilence(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// owesForNothing lets transaction recovery settle a transaction for which nobody has waited.
+func owesForNothing(t *testing.T) string {
+	o := newPeer(t)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	o.pass(defaultRecoverAfter)
+	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
+	o.flush()
+	if status := o.record(2).Status; status != txn.StatusCommitted || len(o.debts.byHost) > 0 {
+		return fmt.Sprintf("%v, and %d hosts are in debt", status, len(o.debts.byHost))
+	}
+	return ""
+}
+
+func TestLocksThatDelayNobodyAreNoDebt(t *testing.T) {
+	if wrong := owesForNothing(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func TestCoordinatorsAreForgotten(t *testing.T) {
+	o := newPeer(t)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	o.pass(wire.Second)
+	if n := len(o.recovery.coordinators.byClient); n != 0 {
+		t.Errorf("%d coordinators are recorded, and no transaction is supervised", n)
+	}
+}
