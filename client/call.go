@@ -51,6 +51,7 @@ type call struct {
 	prev, next *call     // in its queue, while it waits
 	started    wire.Time // when it was passed to the coordinator
 	inWindow   bool
+	width      int // with how many participants it counts in the wideWindow
 }
 
 // readOptions say which version of the keys to read.

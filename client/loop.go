@@ -374,6 +374,9 @@ func (l *loop) carryOut() int {
 func (l *loop) complete(done *coordinator.Completion) {
 	k := l.pending[done.Token]
 	delete(l.pending, done.Token)
+	if k.width > 0 {
+		l.window.wide.complete(l.now(), k, done.Result == coordinator.ResultCommitted)
+	}
 	if k.inWindow {
 		k.inWindow = false
 		l.window.calls--

@@ -29,18 +29,25 @@ type window struct {
 	// calls counts the incomplete calls that have started at the time since, or later.
 	calls int
 	since wire.Time
-	// waiting has a queue for each class, so that reads and deletes go on while writes have no
-	// room. The second half is for commits of transactions that have read. They go first: they have
-	// waited before, and what they have read becomes outdated.
-	waiting [2 * coordinator.Classes]callList
+	wide  wideWindow
+	// waiting has a queue for each class and one for wide commits, so that reads and deletes go on
+	// while writes have no room. The second half is for commits of transactions that have read.
+	// They go first: they have waited before, and what they have read becomes outdated.
+	waiting [2 * queues]callList
 	len     int // of all queues
 }
 
+const queues = coordinator.Classes + 1
+
 func (w *window) queueOf(k *call) *callList {
-	if k.hasRead() {
-		return &w.waiting[coordinator.Classes+k.class]
+	i := k.class
+	if k.width > 0 {
+		i = coordinator.Classes
 	}
-	return &w.waiting[k.class]
+	if k.hasRead() {
+		i += queues
+	}
+	return &w.waiting[i]
 }
 
 // stopWaiting removes a call from its queue.
@@ -68,8 +75,9 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	if k.class = l.coord.ClassOf(&k.work, k.scanned); k.kind == callMoment {
 		k.class = coordinator.ClassDelete
 	}
+	k.width = l.widthOf(k)
 	switch {
-	case w.len == 0 && w.calls < windowCalls && l.coord.HasRoom(now, k.class):
+	case w.len == 0 && w.calls < windowCalls && w.wide.admits(k) && l.coord.HasRoom(now, k.class):
 		l.start(now, k)
 	case w.queueOf(k).len < maxWaiting:
 		w.queueOf(k).push(k)
@@ -85,6 +93,7 @@ func (l *loop) start(now wire.Time, k *call) {
 	if k.kind != callWatch { // it would keep its place while nothing changes
 		k.started, k.inWindow = now, true
 		l.window.calls++
+		l.window.wide.used += k.width
 	}
 	switch k.kind {
 	case callRead:
@@ -125,6 +134,7 @@ func (l *loop) startWaiting() (started bool) {
 	if now >= w.recountAt() {
 		w.calls, w.since = 0, now.Add(-slowCall)
 		for _, k := range l.pending {
+			w.wide.recount(now, k)
 			if k.inWindow = k.inWindow && k.started >= w.since; k.inWindow {
 				w.calls++
 			}
@@ -145,7 +155,7 @@ func (l *loop) startWaiting() (started bool) {
 // nextWaiting returns the first waiting call for which the coordinator has room, or nil.
 func (l *loop) nextWaiting(now wire.Time) (next *call) {
 	for i := range l.window.waiting {
-		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.coord.HasRoom(now, k.class) {
+		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.window.wide.admits(k) && l.coord.HasRoom(now, k.class) {
 			next = k
 		}
 	}

@@ -1,0 +1,15 @@
+//go:build mutants
+
+package client
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestWideMutants(t *testing.T) {
+	for name, play := range wideScenarios {
+		mutant.Catch(t, name, "the window of client", play)
+	}
+}
