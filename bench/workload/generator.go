@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 )
 
 // Generator generates the operations of one client. It is not safe for concurrent use.
@@ -20,7 +21,7 @@ type Generator struct {
 	value  []byte
 	short  [128]byte // holds a short value
 	drawn  [maxTimeline]uint64
-	names  [maxTimeline]string
+	names  [maxWrites]string
 }
 
 // Generator returns the generator of a client. Generators with the same number generate the same
@@ -70,7 +71,11 @@ func (d *Generator) newOp(kind Kind) Op {
 	case Read:
 		op.Reads = d.draw(1)
 	case Update:
-		op.Writes = d.draw(1)
+		if n := d.w.shape.keys; n > 1 {
+			op.Writes = d.invent(n)
+		} else {
+			op.Writes = d.draw(1)
+		}
 	case Insert:
 		n, ok := d.w.space.claim()
 		if !ok { // too many inserts are in progress
@@ -156,4 +161,12 @@ func (d *Generator) fillLarge() []byte {
 	}
 	d.stream.XORKeyStream(d.value, d.value)
 	return d.value
+}
+
+// invent returns n keys outside of the key space. They are random, so no two operations share one.
+func (d *Generator) invent(n int) []string {
+	for i := range n {
+		d.names[i] = "usernew" + strconv.FormatUint(d.source.Uint64(), 10)
+	}
+	return d.names[:n]
 }

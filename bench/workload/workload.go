@@ -82,7 +82,7 @@ type shape struct {
 	distribution Distribution
 	valueBytes   int
 	mix          []share
-	keys         int // of a read-modify-write, and of an Add
+	keys         int // of a read-modify-write, an Add and an Update
 }
 
 const (
@@ -93,6 +93,7 @@ const (
 	maxScanKeys    = 100 // YCSB's maxscanlength
 	minKeys        = 10  // the maximum of Retwis
 	maxTimeline    = 10
+	maxWrites      = 32
 
 	// MaxKeys limits the number of keys.
 	MaxKeys = 1 << 31
@@ -107,6 +108,7 @@ var shapes = []shape{
 	{"get", Uniform, valueBytes, []share{{100, Read}}, 1},
 	{"rmw2", Uniform, valueBytes, []share{{100, ReadModifyWrite}}, 2},
 	{"add2", Uniform, valueBytes, []share{{100, Add}}, 2},
+	{"put32", Uniform, valueBytes, []share{{100, Update}}, maxWrites},
 	{"retwis", Uniform, valueBytes, []share{{5, AddUser}, {15, Follow}, {30, PostTweet}, {50, Timeline}}, 0},
 	{"ycsb-a", Zipfian, ycsbValueBytes, []share{{50, Read}, {50, UpdateField}}, 1},
 	{"ycsb-a-blind", Zipfian, ycsbValueBytes, []share{{50, Read}, {50, Update}}, 1},

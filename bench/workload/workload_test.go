@@ -29,6 +29,7 @@ func TestMixes(t *testing.T) {
 		keys
 	}{
 		"put":          {Update: {100, keys{0, 1}}},
+		"put32":        {Update: {100, keys{0, 32}}},
 		"get":          {Read: {100, keys{1, 0}}},
 		"rmw2":         {ReadModifyWrite: {100, keys{2, 2}}},
 		"add2":         {Add: {100, keys{0, 2}}},
@@ -74,7 +75,7 @@ func TestMixes(t *testing.T) {
 			}
 		})
 	}
-	if len(Names()) != 12 {
+	if len(Names()) != 13 {
 		t.Errorf("a workload is not tested: %v", Names())
 	}
 }

@@ -51,6 +51,7 @@ Workloads:
   put, get            one key
   rmw2                read two keys and write both, in one transaction
   add2                add to two numbers in one transaction, without reading
+  put32               write 32 new keys in one transaction
   ycsb-a ... ycsb-f   the core workloads of YCSB, with records of 1,000 bytes
   ycsb-a-blind        ycsb-a, but an update writes a whole record unread
   retwis              transactions of 1 to 10 keys: 5 % add user, 15 % follow,
