@@ -272,6 +272,7 @@ func (g *group) carryOut(h *host) {
 }
 
 func (g *group) carryOutRest(h *host, r *Ready) {
+	g.auditor.demand(r.Restore == 0 || h.offload.now == nil, "replica %d restores a snapshot while its offload acts", h.id)
 	if r.Begin != 0 {
 		for _, e := range r.Chosen { // the end of its copy
 			h.apply(e.Body)
