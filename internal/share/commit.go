@@ -43,9 +43,12 @@ type merger struct {
 func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 	k := c.newCall(now, token)
 	k.commits, k.work = true, work
-	if c.mergeable(k) && !c.load.contended() && c.MayMerge(now, k.groups, &k.work) {
-		c.enqueue(now, &c.commits, k)
-		return
+	if c.mergeable(k) && !c.load.contended() {
+		if c.MayMerge(now, k.groups, &k.work) {
+			c.enqueue(now, &c.commits, k)
+			return
+		}
+		k.sent = now
 	}
 	c.load.fade()
 	c.load.begin(k)

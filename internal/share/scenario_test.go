@@ -54,6 +54,7 @@ var scenarios = []struct {
 	{"contention is forgotten", contentionIsForgotten, nil},
 	{"waits are short", waitsAreShort, []string{"fixed-wait"}},
 	{"each kind has its round trip", eachKindHasItsRoundTrip, nil},
+	{"congestion ends early decisions", congestionEndsEarlyDecisions, nil},
 	{"slow calls are not under way", slowCallsAreNotUnderWay, []string{"slow-is-under-way"}},
 	{"commits wait for the next prepare", commitsWaitForTheNextPrepare, nil},
 }

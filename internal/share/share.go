@@ -132,11 +132,15 @@ type member struct {
 
 // New returns a coordinator that has not sent anything yet.
 func New(cfg Config) *Coordinator {
-	return &Coordinator{
-		Coordinator: coordinator.New(cfg.Config), cfg: cfg, token: firstBatchToken,
+	c := &Coordinator{
+		cfg: cfg, token: firstBatchToken,
 		calls: map[uint64]*call{}, batches: map[uint64]*batch{},
 		merger: merger{used: map[uint64]*call{}}, load: load{period: 2, maxConflicts: cmp.Or(cfg.MaxConflicts, defaultMaxConflicts)},
 	}
+	inner := cfg.Config
+	inner.LogOnly = func() bool { return c.congested() || cfg.LogOnly != nil && cfg.LogOnly() }
+	c.Coordinator = coordinator.New(inner)
+	return c
 }
 
 // Shared returns what the coordinator has shared.
@@ -234,6 +238,7 @@ func (c *Coordinator) Tick(now wire.Time) {
 	c.sendWaves(now)
 	c.sendLone(now)
 	c.due = false
+	c.SetCallers(c.callers())
 	c.SetCommitDelay(now, c.commitDelay())
 	c.Coordinator.Tick(now)
 }

@@ -23,6 +23,8 @@ const (
 	// maxWait bounds the wait where the round trip is long because of the distance. Processors are
 	// not scarce then.
 	maxWait = 5 * wire.Millisecond
+	// congestedFactor is how many times slower than the fastest one commits are in a congestion.
+	congestedFactor = 3
 	// minPeriod is the shortest period of a load.
 	minPeriod = 100 * wire.Microsecond
 	// defaultMaxConflicts is the default of [Config.MaxConflicts].
@@ -39,10 +41,17 @@ type queue struct {
 }
 
 // roundTrip estimates how long the answer to a request takes.
-type roundTrip struct{ rtt.Estimate }
+type roundTrip struct {
+	rtt.Estimate
+	// fastest is the shortest sample. It grows slowly, because the network may change.
+	fastest wire.Duration
+}
 
 // add adds a sample. One slow call changes little.
 func (r *roundTrip) add(d wire.Duration) {
+	if r.fastest += r.fastest>>16 + 1; r.Smoothed() == 0 || d < r.fastest {
+		r.fastest = d
+	}
 	if usual := r.Smoothed(); usual > 0 {
 		d = min(d, 4*usual)
 	}
@@ -166,6 +175,14 @@ func (c *Coordinator) callers() int {
 }
 
 func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load.contended() }
+
+// congested reports whether the commits of a busy client spend most of their time in queues. Then
+// it does not try early decisions. They shorten only the way, and they lengthen the queues, because
+// they take more messages and are not merged.
+func (c *Coordinator) congested() bool {
+	r := &c.commits.roundTrip
+	return c.busy() && r.Smoothed() > congestedFactor*r.fastest
+}
 
 // Busy reports whether there have been many callers lately. Then a new call is probably one of
 // many, even if it is the only one now.

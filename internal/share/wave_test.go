@@ -163,6 +163,23 @@ func eachKindHasItsRoundTrip() {
 	p.expectSent(0, wire.KindSubmit)
 }
 
+// A busy client asks for early decisions where commits are slow because of the distance, and not
+// where they wait in queues.
+func congestionEndsEarlyDecisions() {
+	for _, s := range []struct {
+		callers   int
+		usual     wire.Duration
+		congested bool
+	}{{20, 2 * trip, false}, {20, 4 * trip, true}, {2, 4 * trip, false}} {
+		_, p := start()
+		for range 100 {
+			p.took(true, s.usual)
+		}
+		p.reading(s.callers)
+		expect(p.congested() == s.congested, "%+v: the client sees it otherwise", s)
+	}
+}
+
 // Nobody waits for a shard that is down, or for a watch.
 func slowCallsAreNotUnderWay() {
 	c, p := start()

@@ -104,6 +104,8 @@ type Coordinator struct {
 	delaying []*group
 	// commitDelay is that of [Coordinator.SetCommitDelay].
 	commitDelay wire.Duration
+	// ownersCallers is that of [Coordinator.SetCallers].
+	ownersCallers int
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	// Whether transactions at one group are decided early, and those at several.

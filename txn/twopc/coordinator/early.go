@@ -27,7 +27,7 @@ func (c *Coordinator) wantsEarly(t *transaction) bool {
 			return false
 		}
 	}
-	return c.pace(t).Propose(c.callers())
+	return c.pace(t).Propose(c.underway())
 }
 
 // pace returns what is known about transactions at one group, or at several.

@@ -90,9 +90,16 @@ func (c *Coordinator) countMerged(t *transaction, parts int) {
 		return
 	}
 	for pace, left := c.pace(t), parts; left > 0 && !pace.Proposes(); left-- {
-		pace.Propose(c.callers() * parts)
+		pace.Propose(c.underway())
 	}
 }
+
+// SetCallers says how many callers the owner has had lately. The operations under way do not show
+// that, because one stands for many calls, and calls wait for each other.
+func (c *Coordinator) SetCallers(n int) { c.ownersCallers = n }
+
+// underway returns the number of commits that are usually under way at once.
+func (c *Coordinator) underway() int { return max(c.callers(), c.ownersCallers) }
 
 // SetCommitDelay says that the owner expects more transactions within some time, even if no caller
 // waits now. Commits wait so long for them. 0 ends this.
