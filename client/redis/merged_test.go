@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/paxos/transport"
@@ -15,7 +16,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// mergedConn counts the requests of merged transactions that write a key with some text in it.
+// mergedConn counts the requests of merged transactions that use a key with some text in it.
 type mergedConn struct {
 	transport.Conn
 	text  []byte
@@ -48,8 +49,9 @@ func (c *mergedConn) look(f *wire.Frame) {
 }
 
 func (c *mergedConn) add(work *txn.Work, parts txn.Parts) {
-	hasText := func(w txn.Write) bool { return bytes.Contains(w.Key, c.text) }
-	if len(parts) > 0 && slices.Min(parts) < slices.Max(parts) && slices.ContainsFunc(work.Writes, hasText) {
+	hasText := slices.ContainsFunc(work.Reads, func(r txn.Read) bool { return bytes.Contains(r.Key, c.text) }) ||
+		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return bytes.Contains(w.Key, c.text) })
+	if len(parts) > 0 && slices.Min(parts) < slices.Max(parts) && hasText {
 		c.count.Add(1)
 	}
 }
@@ -78,15 +80,14 @@ func startCrowd(t *testing.T, text string) *crowd {
 }
 
 // untilMerged repeats a round until keys with the text have been in several merged transactions.
-// Whether the SDK merges depends on timing, so the rounds are bounded. Each checks its replies.
+// Each round checks its replies.
 func (c *crowd) untilMerged(round func(n int)) {
 	c.t.Helper()
-	const rounds = 60
-	for n := 1; n <= rounds && c.merged.count.Load() < 4; n++ {
+	for n, began := 1, time.Now(); c.merged.count.Load() < 4; n++ {
+		if time.Since(began) > 2*time.Minute {
+			c.t.Fatalf("the SDK has merged %d transactions in %d rounds", c.merged.count.Load(), n)
+		}
 		round(n)
-	}
-	if c.merged.count.Load() == 0 {
-		c.t.Skipf("all replies were right, but the SDK has merged nothing in %d rounds", rounds)
 	}
 }
 

@@ -357,7 +357,7 @@ func succeeded(done *coordinator.Completion) bool {
 
 // endAlone completes a call that was sent alone.
 func (c *Coordinator) endAlone(k *call, done *coordinator.Completion) {
-	if k.commits && len(k.failed) == 0 {
+	if len(k.work.Writes) > 0 && len(k.failed) == 0 {
 		c.load.conflicts.add(done.Result == coordinator.ResultConflict)
 	}
 	if k.sent != 0 && succeeded(done) {
