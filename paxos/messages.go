@@ -179,8 +179,8 @@ type RecoverReply struct {
 // Message bodies. Accepted, Gap, ReadIndexProbe and ReadIndexReply have none.
 var (
 	batchBody        = coder.Define(wire.KindAccept, (*Batch).fields)
-	heartbeatBody    = wire.Define[Heartbeat](wire.KindHeartbeat)
-	echoBody         = wire.Define[Echo](wire.KindEcho)
+	heartbeatBody    = coder.Define(wire.KindHeartbeat, (*Heartbeat).fields)
+	echoBody         = coder.Define(wire.KindEcho, (*Echo).fields)
 	askBody          = wire.Define[Ask](wire.KindAsk)
 	answerBody       = wire.Define[Answer](wire.KindAnswer)
 	suspectBody      = wire.Define[Suspect](wire.KindSuspect)

@@ -184,3 +184,12 @@ func (c *Coder) IntList(p *[]int64) {
 		*p = wire.DecodeList(c.in, *p, func(d *wire.Decoder, n *int64) { *n = d.Int() })
 	}
 }
+
+// UintList codes a list of unsigned integers that are wider than a byte.
+func UintList[T ~uint16 | ~uint32 | ~uint64](c *Coder, p *[]T) {
+	if c.in == nil {
+		c.out = wire.AppendList(c.out, *p, func(dst []byte, n *T) []byte { return wire.AppendUint(dst, uint64(*n)) })
+	} else if c.next() {
+		*p = wire.DecodeList(c.in, *p, func(d *wire.Decoder, n *T) { *n = T(d.Uint(8 * int(unsafe.Sizeof(*n)))) })
+	}
+}
