@@ -24,6 +24,7 @@ const (
 	// not scarce then.
 	maxWait = 5 * wire.Millisecond
 	// congestedFactor is how many times slower than the fastest one commits are in a congestion.
+	// Distance alone makes a commit through the log at most three times as slow as an early one.
 	congestedFactor = 3
 	// minPeriod is the shortest period of a load.
 	minPeriod = 100 * wire.Microsecond
@@ -176,12 +177,12 @@ func (c *Coordinator) callers() int {
 
 func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load.contended() }
 
-// congested reports whether the commits of a busy client spend most of their time in queues. Then
-// it does not try early decisions. They shorten only the way, and they lengthen the queues, because
-// they take more messages and are not merged.
+// congested reports whether the commits of several callers spend most of their time in queues. Then
+// the client does not try early decisions. They shorten only the way, and they lengthen the queues,
+// because they take more messages and are not merged.
 func (c *Coordinator) congested() bool {
 	r := &c.commits.roundTrip
-	return c.busy() && r.Smoothed() > congestedFactor*r.fastest
+	return c.callers() > 1 && r.Smoothed() > congestedFactor*r.fastest
 }
 
 // Busy reports whether there have been many callers lately. Then a new call is probably one of

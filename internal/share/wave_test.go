@@ -163,14 +163,14 @@ func eachKindHasItsRoundTrip() {
 	p.expectSent(0, wire.KindSubmit)
 }
 
-// A busy client asks for early decisions where commits are slow because of the distance, and not
-// where they wait in queues.
+// A client asks for early decisions where commits are slow because of the distance, and not where
+// they wait in queues. A single caller causes no queue.
 func congestionEndsEarlyDecisions() {
 	for _, s := range []struct {
 		callers   int
 		usual     wire.Duration
 		congested bool
-	}{{20, 2 * trip, false}, {20, 4 * trip, true}, {2, 4 * trip, false}} {
+	}{{20, 2 * trip, false}, {20, 4 * trip, true}, {2, 4 * trip, true}, {1, 4 * trip, false}} {
 		_, p := start()
 		for range 100 {
 			p.took(true, s.usual)
