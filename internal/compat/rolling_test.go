@@ -117,13 +117,14 @@ type bank struct {
 	*cluster
 	db      *client.Client
 	tellers map[string]*atomic.Int64 // acknowledged transfers
+	bursts  atomic.Int64             // of the readers
 	stop    func()
 }
 
 func account(i int) string { return fmt.Sprint("account/", i) }
 
 // startBank starts a teller for the commands and one for the Redis server of the old build, one for
-// the SDK of this tree, and an auditor.
+// the SDK of this tree, an auditor, and readers.
 func (c *cluster) startBank(old build) *bank {
 	b := &bank{cluster: c, db: c.open(), tellers: map[string]*atomic.Int64{}}
 	server, stopServer := c.redis(old)
@@ -168,6 +169,11 @@ func (c *cluster) startBank(old build) *bank {
 		})
 	}
 	repeat("auditor", func(ctx context.Context) error { time.Sleep(50 * time.Millisecond); return b.audit(ctx) })
+	readers := c.open() // conflicts keep a client from sharing
+	repeat("readers", func(ctx context.Context) error {
+		time.Sleep(30 * time.Millisecond)
+		return b.readTogether(ctx, readers)
+	})
 	b.stop = sync.OnceFunc(func() { stopped.Store(true); running.Wait(); stopServer() })
 	c.t.Cleanup(b.stop)
 	return b
@@ -201,9 +207,10 @@ func (b *bank) audit(ctx context.Context) error {
 	return err
 }
 
-// awaitProgress waits until each teller has made more transfers.
+// awaitProgress waits until each teller has made more transfers, and the readers have read.
 func (b *bank) awaitProgress() {
 	b.t.Helper()
+	bursts := b.bursts.Load() + 3
 	for name, done := range b.tellers {
 		goal := done.Load() + 20
 		b.await("teller "+name+" goes on", func() error {
@@ -212,6 +219,9 @@ func (b *bank) awaitProgress() {
 			}
 			if n := done.Load(); n < goal {
 				return fmt.Errorf("%d of %d transfers", n, goal)
+			}
+			if n := b.bursts.Load(); n < bursts {
+				return fmt.Errorf("%d of %d bursts of readers", n, bursts)
 			}
 			return nil
 		})
