@@ -16,14 +16,15 @@ import (
 // have a pair of keys to themselves. In the next burst it belongs to another worker.
 
 const (
-	crowdPairs = 100
+	// The crowd of the first process has ownPairs of the crowdPairs, and later ones have the rest.
+	crowdPairs, ownPairs = 150, 100
 	// burstLength is the number of transactions of each worker in a burst, and burstPause the time
 	// between two bursts.
 	burstLength = 3
 	burstPause  = 200 * time.Millisecond
 	// mixShare is the share of a crowd's transactions that come from the mix of workloads, and
 	// strayShare that of those that use the pair of another worker.
-	mixShare, strayShare = 0.05, 0.05
+	mixShare, strayShare = 0.01, 0.02
 	// wideShare is the share of a crowd's updates that read too many keys to be decided early. They
 	// are merged also while the client prefers early decisions.
 	wideShare = 0.7
@@ -38,6 +39,10 @@ func (l *Load) crowd(ctx context.Context) {
 		}
 	}
 	defer db.Close()
+	from, pairs := 0, ownPairs
+	if l.spec.Process > 1 {
+		from, pairs = ownPairs, crowdPairs-ownPairs
+	}
 	var all sync.WaitGroup
 	for n := range l.spec.Crowd {
 		w := l.worker(db)
@@ -45,7 +50,7 @@ func (l *Load) crowd(ctx context.Context) {
 			for wait.Sleep(ctx, burstPause-time.Since(l.began)%burstPause) {
 				first := n*burstLength + int(time.Since(l.began)/burstPause)
 				for i := 0; i < burstLength && ctx.Err() == nil; i++ {
-					l.stepOfCrowd(ctx, w, (first+i)%crowdPairs)
+					l.stepOfCrowd(ctx, w, from+(first+i)%pairs)
 				}
 			}
 		})
