@@ -15,6 +15,9 @@ const (
 	slowWide = 400 * wire.Millisecond
 	// stuckWide is the time after which a wide commit leaves the window in any case.
 	stuckWide = 2 * wire.Second
+	// downAfter is the time without any answer after which a shard counts as down. Commits that need
+	// it cause no load, and must not keep others waiting.
+	downAfter = wire.Second
 	// wideGrowth is the part by which the limit grows in a round trip.
 	wideGrowth = 4
 )
@@ -42,6 +45,16 @@ func (l *loop) widthOf(k *call) int {
 	return 0
 }
 
+// exempt reports whether a call needs no place in the window, because one of its shards is down.
+func (l *loop) exempt(now wire.Time, k *call) bool {
+	return k.width > 0 && l.coord.Stuck(now, &k.work) >= downAfter
+}
+
+// admitsWide reports whether the window lets a call start.
+func (l *loop) admitsWide(now wire.Time, k *call) bool {
+	return l.window.wide.admits(k) || l.exempt(now, k)
+}
+
 func (w *wideWindow) limit() int { return firstWide + w.grown }
 
 func (w *wideWindow) setLimit(n int) { w.grown = min(max(n, minWide), maxWide) - firstWide }
@@ -60,8 +73,10 @@ func (w *wideWindow) complete(now wire.Time, k *call, committed bool) {
 }
 
 // recount removes a call that is under way if it seems to wait for a shard that is down.
-func (w *wideWindow) recount(now wire.Time, k *call) {
-	if took := now.Sub(k.started); k.width > 0 && (took >= stuckWide || took >= slowCall && k.started < w.overtaker) {
+func (w *wideWindow) recount(now wire.Time, k *call, down bool) {
+	if took := now.Sub(k.started); down {
+		w.used, k.width = w.used-k.width, 0
+	} else if k.width > 0 && (took >= stuckWide || took >= slowCall && k.started < w.overtaker) {
 		w.leave(now, k)
 	}
 }

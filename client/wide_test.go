@@ -47,7 +47,7 @@ var wideScenarios = map[string]func() string{
 		stuck[0].started++
 		w.complete(3, stuck[0], true)
 		for _, k := range stuck[1:] {
-			w.recount(wire.Time(wire.Second), k)
+			w.recount(wire.Time(wire.Second), k, false)
 		}
 		return wantWide(len(fillWide(&w, 0)), firstWide/16+1)
 	},

@@ -49,3 +49,30 @@ func TestWideCommitsWaitInTheClient(t *testing.T) {
 		must(t, update(within(t, 5*time.Second), "later"))
 	})
 }
+
+// Commits that need a shard that is down keep those at other shards waiting only for a moment.
+func TestWideCommitsPassAShardThatIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const width = 8
+		f := newFake(t, width+1)
+		db := f.open()
+		f.lose(0, wire.KindOpenSession)
+		update := func(ctx context.Context, first int, name string) error {
+			return db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+				for g := range width {
+					must(t, tx.Put(ctx, f.keyAt(first+g, name), nil))
+				}
+				return nil
+			})
+		}
+		var all sync.WaitGroup
+		for i := range 100 {
+			ctx := within(t, 5*time.Second)
+			all.Go(func() { _ = update(ctx, 0, fmt.Sprint(i, "k")) })
+			synctest.Wait()
+		}
+		must(t, update(within(t, 1500*time.Millisecond), 1, "healthy"))
+		all.Wait()
+		f.found(0)
+	})
+}

@@ -77,7 +77,7 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 	}
 	k.width = l.widthOf(k)
 	switch {
-	case w.len == 0 && w.calls < windowCalls && w.wide.admits(k) && l.coord.HasRoom(now, k.class):
+	case w.len == 0 && w.calls < windowCalls && l.admitsWide(now, k) && l.coord.HasRoom(now, k.class):
 		l.start(now, k)
 	case w.queueOf(k).len < maxWaiting:
 		w.queueOf(k).push(k)
@@ -93,6 +93,9 @@ func (l *loop) start(now wire.Time, k *call) {
 	if k.kind != callWatch { // it would keep its place while nothing changes
 		k.started, k.inWindow = now, true
 		l.window.calls++
+		if l.exempt(now, k) {
+			k.width = 0
+		}
 		l.window.wide.used += k.width
 	}
 	switch k.kind {
@@ -134,7 +137,7 @@ func (l *loop) startWaiting() (started bool) {
 	if now >= w.recountAt() {
 		w.calls, w.since = 0, now.Add(-slowCall)
 		for _, k := range l.pending {
-			w.wide.recount(now, k)
+			w.wide.recount(now, k, l.exempt(now, k))
 			if k.inWindow = k.inWindow && k.started >= w.since; k.inWindow {
 				w.calls++
 			}
@@ -155,7 +158,7 @@ func (l *loop) startWaiting() (started bool) {
 // nextWaiting returns the first waiting call for which the coordinator has room, or nil.
 func (l *loop) nextWaiting(now wire.Time) (next *call) {
 	for i := range l.window.waiting {
-		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.window.wide.admits(k) && l.coord.HasRoom(now, k.class) {
+		if k := l.window.waiting[i].first; k != nil && (next == nil || k.before(next)) && l.admitsWide(now, k) && l.coord.HasRoom(now, k.class) {
 			next = k
 		}
 	}

@@ -21,6 +21,8 @@ type Group struct {
 	refuses bool      // the last answer was that a replica does not lead, or not yet
 	lost    bool      // the last answer was that the group has lost its data
 	heardAt wire.Time // when leader last sent anything
+	// stuckSince is when the group last answered a request, or got one while it had none.
+	stuckSince wire.Time
 	// denied is the last view whose leader has named an older one, until a request is answered. Up
 	// to that view replicas may name each other, so their hints are followed only after a pause.
 	denied wire.View
@@ -44,6 +46,14 @@ func OnlyReplica(t Target) *Group {
 // Lost reports whether the group has lost its data, as far as is known. Somebody must still be
 // asking, because a replica that has the data may come back.
 func (g *Group) Lost() bool { return g.lost && len(g.requests) > 0 }
+
+// Stuck returns for how long the group has had requests and has answered none.
+func (g *Group) Stuck(now wire.Time) wire.Duration {
+	if len(g.requests) == 0 {
+		return 0
+	}
+	return now.Sub(g.stuckSince)
+}
 
 func (g *Group) leaderOf(v wire.View) wire.ReplicaID {
 	if g.onlyLeader {

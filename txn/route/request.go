@@ -59,6 +59,7 @@ func (r *Request) Outstanding() int { return r.outstanding }
 
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
+	r.Group.stuckSince = now
 	// A late answer from a replica that the request has left says nothing about the leader of
 	// today, except that a leader under suspicion was only slow.
 	if g := r.Group; (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) {

@@ -116,7 +116,9 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	p := r.progress()
 	p.sent++
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
-	r.inGroup = len(r.Group.requests)
+	if r.inGroup = len(r.Group.requests); r.inGroup == 0 {
+		r.Group.stuckSince = now
+	}
 	r.Group.requests = append(r.Group.requests, r)
 	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true}
 	s.Stats.Sent++

@@ -122,3 +122,14 @@ func (c *Coordinator) Participants(work *txn.Work) (n int) {
 	}
 	return n
 }
+
+// Stuck returns the longest [route.Group.Stuck] of the groups that own the keys of the work.
+func (c *Coordinator) Stuck(now wire.Time, work *txn.Work) (longest wire.Duration) {
+	for i := range work.Reads {
+		longest = max(longest, c.group(c.owner(work.Reads[i].Key)).route.Stuck(now))
+	}
+	for i := range work.Writes {
+		longest = max(longest, c.group(c.owner(work.Writes[i].Key)).route.Stuck(now))
+	}
+	return longest
+}
