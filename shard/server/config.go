@@ -49,8 +49,8 @@ type Config struct {
 	// BatchBytes is 0, an entry fills one datagram. KeepBytes is lowered if the logs of all
 	// replicas would need too much memory together.
 	Limits paxos.Limits
-	// RecoverAfter is how long a transaction may stay prepared before its participants start
-	// transaction recovery; 0 means 250 ms.
+	// RecoverAfter is how long the client of a prepared transaction may be silent before its
+	// participants start transaction recovery; 0 means 250 ms.
 	RecoverAfter time.Duration
 	// SessionTimeout is how long a client may stay silent before its session expires, with the
 	// results that are kept for its retries; 0 means 10 minutes. Clients open a new session after

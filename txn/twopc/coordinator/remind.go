@@ -5,9 +5,14 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// remindEvery is about a third of the time after which a participant takes a silent coordinator for
-// dead.
-const remindEvery = 80 * wire.Millisecond
+const (
+	// remindEvery is about a third of the time after which a participant takes a silent coordinator
+	// for dead.
+	remindEvery = 80 * wire.Millisecond
+	// remindFor is the longest time for which a participant leaves a transaction to its coordinator.
+	// Later reminders would only make it write to its disks.
+	remindFor = 20 * wire.Second
+)
 
 // remind shows that this coordinator is alive to the groups that have voted yes for a transaction
 // that still waits for other votes. Each group gets one Resolve, which changes nothing where there
@@ -19,6 +24,9 @@ func (c *Coordinator) remind(now wire.Time) {
 	c.remindAt = 0
 	for _, t := range c.launched.all() {
 		if t.stage != stageVoting || len(t.participants) == 1 {
+			continue
+		}
+		if now.Sub(t.begun) > remindFor {
 			continue
 		}
 		c.remindAt = now.Add(remindEvery)

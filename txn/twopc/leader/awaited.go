@@ -24,6 +24,7 @@ func (l *Leader) reportAwaited(key []byte) {
 // reportIfAwaited does the same after a yes-vote, if requests have waited for its claims.
 func (l *Leader) reportIfAwaited(r *request) {
 	if l.waiting.byKey.Len() > 0 && len(l.waiting.waitersFor([]*txn.Work{r.work()})) > 0 {
+		l.recovery.coordinators.contended = l.now
 		l.repeatVote(r.id())
 	}
 }

@@ -47,6 +47,11 @@ func misjudgedSilence(t *testing.T) string {
 			seq++
 			o.send(wire.KindSubmit, submitHere(seq, writes("k")))
 		}, 1000 * ms, 1250 * ms},
+		{"it is heard, and validations fail for its locks", func(o *one) {
+			o.status(wire.KindResolve, resolveHere(2))
+			o.answerValidation(&read{readID: readID{from: peer, kind: wire.KindValidate}, work: &txn.Work{Reads: []txn.Read{{Key: []byte("k")}}}})
+			o.takeReady()
+		}, 1000 * ms, 1250 * ms},
 	} {
 		if got := inquiryAfter(t, c.each); got < c.least || got > c.most {
 			return fmt.Sprintf("%s: the inquiry began after %d ms, want %d to %d", c.name, got/ms, c.least/ms, c.most/ms)
@@ -77,6 +82,27 @@ func owesForNothing(t *testing.T) string {
 func TestLocksThatDelayNobodyAreNoDebt(t *testing.T) {
 	if wrong := owesForNothing(t); wrong != "" {
 		t.Error(wrong)
+	}
+}
+
+// A client that crashes owes no more because the shard is busy.
+func TestStrainIsNoDebt(t *testing.T) {
+	const strain = 900 * wire.Millisecond
+	o := newPeer(t)
+	o.SetStrain(strain)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	o.recovery.coordinators.contended = o.now
+	for passed := wire.Duration(0); passed < defaultRecoverAfter+strain; passed += 50 * wire.Millisecond {
+		o.pass(50 * wire.Millisecond)
+	}
+	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
+	o.flush()
+	var owed wire.Duration
+	for _, d := range o.debts.byHost {
+		owed += d.owed
+	}
+	if owed == 0 || owed > defaultRecoverAfter+promptRecovery {
+		t.Errorf("the host owes %d ms", owed/wire.Millisecond)
 	}
 }
 

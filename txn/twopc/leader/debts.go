@@ -79,13 +79,13 @@ func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
 	// blame.
 	if l.recovery.coordinators.harmed(h.since) && l.now.Sub(h.since) <= (patienceFactor+2)*l.silence()+promptRecovery {
-		l.debts.add(l.now, h)
+		l.debts.add(l.now, h, float64(l.cfg.RecoverAfter)/float64(l.silence()))
 	}
 }
 
-// add adds the time for which a host has held locks. Locks that it held at the same time count
-// once.
-func (d *debts) add(now wire.Time, h lockHolder) {
+// add adds a share of the time for which a host has held locks. The rest is what a busy shard has
+// waited longer than usual. Locks that the host held at the same time count once.
+func (d *debts) add(now wire.Time, h lockHolder, share float64) {
 	of := d.byHost[h.host]
 	if of == nil {
 		if !d.makeRoom(now) {
@@ -94,7 +94,7 @@ func (d *debts) add(now wire.Time, h lockHolder) {
 		of = &debt{at: h.since}
 		d.byHost[h.host] = of
 	}
-	held := now.Sub(max(h.since, of.at))
+	held := wire.Duration(share * float64(now.Sub(max(h.since, of.at))))
 	of.owed, of.at = of.left(now)+max(0, held), now
 }
 

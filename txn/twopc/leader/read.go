@@ -215,6 +215,9 @@ func (l *Leader) answerValidation(r *read) {
 	l.endReservations(r.work, ok)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	if !ok {
+		if _, locked := l.state.Writer(key); locked {
+			l.recovery.coordinators.contended = l.now
+		}
 		l.countConflict(key)
 	}
 	l.reply(r.from, wire.KindValidateReply, txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key}))
