@@ -147,6 +147,21 @@ func (a *auditor) stepped(h *host) {
 	a.compare(h, s.LastNormal, max(from, s.Base), s.Last)
 }
 
+// trimmed checks what a Ready has dropped from a log that began after base and kept so many bytes.
+// Only applied entries go, and only those beyond the limits: entries that wait do not count.
+func (a *auditor) trimmed(h *host, base Op, kept int, applied []Entry) {
+	log, limits := &h.core.log, &h.core.cfg.Limits
+	if log.base == base {
+		return
+	}
+	for _, e := range applied {
+		kept += len(e.Body) + entryOverhead
+	}
+	a.demand(log.base <= log.delivered, "replica %d: drops op %d, and has applied op %d", h.id, log.base, log.delivered)
+	a.demand(kept > limits.KeepBytes || log.base+Op(limits.KeepEntries) <= log.delivered,
+		"replica %d: drops op %d with op %d applied, and is to keep %d entries", h.id, log.base, log.delivered, limits.KeepEntries)
+}
+
 // checkEpoch checks the epoch of a replica that takes part in its group. A later epoch begins
 // empty, and nobody continues the earlier one.
 func (a *auditor) checkEpoch(h *host, s State) {

@@ -227,7 +227,9 @@ func (g *group) read(h *host, ticket uint64) error {
 func (g *group) carryOut(h *host) {
 	for {
 		h.core.SetWall(h.clock(g.now), h.wall(g.now))
+		base, kept := h.core.log.base, h.core.log.kept
 		r := h.core.Ready()
+		g.auditor.trimmed(h, base, kept, r.Chosen)
 		if r.Empty() {
 			return
 		}
