@@ -40,7 +40,7 @@ func (c *cluster) layOut() {
 	for g := range c.groups {
 		c.groups[g] = make([]*hosted, c.plan.Replicas)
 		c.chosen = append(c.chosen, map[wire.Op]uint64{})
-		c.hashes = append(c.hashes, map[wire.Op]uint64{})
+		c.hashes = append(c.hashes, map[wire.Op]reached{})
 	}
 	for i, h := range c.hosts {
 		for _, place := range c.topology.ReplicasOn(nodes[i].Name) {
@@ -82,6 +82,7 @@ func (c *cluster) inspect(s *hosted) {
 		c.countNewLeader(s, &now)
 		c.views[s.group] = now.LastNormal
 	}
+	s.entered = max(s.entered, now.LastNormal)
 	c.compareEntries(s, now.State)
 	if now.Applied%4 == 0 && now.Applied != s.seen.Chosen {
 		c.compareStates(s, now.Applied)
@@ -108,15 +109,6 @@ func (c *cluster) compareEntries(s *hosted, now paxos.State) {
 		c.chosen[s.group][op] = sum
 	}
 	s.checked = max(s.checked, now.Chosen)
-}
-
-// compareStates checks that replicas that have applied the same op have the same state.
-func (c *cluster) compareStates(s *hosted, op wire.Op) {
-	sum := s.engine.Hash()
-	if other, ok := c.hashes[s.group][op]; ok && other != sum {
-		c.w.fail("%v: the state after op %d differs from another replica's", s, op)
-	}
-	c.hashes[s.group][op] = sum
 }
 
 // away counts the hosts that have lost their state and have not recovered yet. Without journals,

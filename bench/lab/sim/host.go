@@ -73,6 +73,8 @@ type hosted struct {
 	// promised and served are the view on disk and the latest view in which the replica served, at
 	// the start of this incarnation.
 	promised, served wire.View
+	// entered is the latest view whose log the replica has had, in any incarnation.
+	entered wire.View
 }
 
 // inboxLimit is the size of a socket buffer.
@@ -273,7 +275,7 @@ type cluster struct {
 	hosts    []*host
 	groups   [][]*hosted // by group, by replica index
 	chosen   []map[wire.Op]uint64
-	hashes   []map[wire.Op]uint64
+	hashes   []map[wire.Op]reached
 	views    []wire.View
 	// epochs are the current epochs of the groups, and decided the latest that an operator has
 	// opened.
