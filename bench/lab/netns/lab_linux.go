@@ -40,7 +40,8 @@ type Config struct {
 	Offload                 offload.Mode
 	// Durability is that of the nodes; the zero value is Memory.
 	Durability server.Durability
-	// BatchCommands is the maximum number of commands per log entry; 0 is no limit.
+	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
+	// is batched: at the nodes' feature level, clients merge nothing and each entry is acknowledged.
 	BatchCommands int
 	// Settings has additional keys of the nodes' configuration file, for example "lease": "0s".
 	Settings map[string]string

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Program is the path of the command anode that the nodes run.
@@ -45,6 +47,9 @@ func (l *Lab) writeConfig(i int) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: 1\nnode: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\nshards: %d\nreplicas: %d\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
 		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Shards, cfg.Replicas, cfg.Durability, cfg.Offload, cfg.BatchCommands)
+	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
+		fmt.Fprintf(&b, "feature-level: %d\n", twopc.PartsLevel-1)
+	}
 	if cfg.keepsEntries() {
 		fmt.Fprintf(&b, "bpf-dir: %s\n", bpfDir(cfg.Name))
 	}
