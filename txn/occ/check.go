@@ -17,7 +17,7 @@ func (s *Set) Check(store *mvcc.Store, id txn.ID, work *txn.Work) (ok bool, key 
 }
 
 // Holds reports whether everything that work has read is still valid in the store. Once it has
-// failed it fails for ever, whatever happens to the locks.
+// failed it fails for ever, whatever happens to the locks, unless the store is older than a read.
 func Holds(store *mvcc.Store, work *txn.Work) (ok bool, key []byte) {
 	for i := range work.Reads {
 		if r := &work.Reads[i]; !readHolds(store, r) {

@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"slices"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -9,8 +11,8 @@ import (
 // Foresee returns the status that a transaction would get if it were applied to the present state.
 // After StatusNo, key is the key that has changed since the transaction has read it, and later
 // entries cannot change the result. Foresee returns false if there is a result already, if the
-// transaction would get no record, if another one has locked its keys, or if an operation fails or
-// returns a result.
+// transaction would get no record, if it has read a later state than this one, if another one has
+// locked its keys, or if an operation fails or returns a result.
 func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool) {
 	if _, known := t.known(r); known {
 		return 0, nil, false
@@ -26,7 +28,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 		}
 		status, op = txn.StatusYes, own.Session
 	}
-	if !r.admits(t, op) {
+	if !r.admits(t, op) || r.isBehind(t.Work()) {
 		return 0, nil, false
 	}
 	if ok, key := occ.Holds(r.store, t.Work()); !ok {
@@ -36,6 +38,14 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 		return 0, nil, false
 	}
 	return status, nil, r.evaluate(t.Work()).why == 0
+}
+
+// isBehind reports whether work has read something after an op that is not applied here. A leader
+// that was replaced without knowing it would take such a read for outdated, and nobody confirms an
+// early no.
+func (r *Reader) isBehind(work *txn.Work) bool {
+	return slices.ContainsFunc(work.Reads, func(read txn.Read) bool { return read.At.Op > r.applied }) ||
+		slices.ContainsFunc(work.Ranges, func(read txn.Range) bool { return read.At.Op > r.applied })
 }
 
 // admits reports whether [State.admit] would admit a transaction.

@@ -39,6 +39,7 @@ var commandMistakes = []struct {
 		o.do(wire.KindRollback, cutAt(300))
 		return len(o.Prepared()) != 1
 	}},
+	{"replaced-leader-says-no", foreseesFromBehind},
 	{"prepared-reused-early", preparedChanges},
 	{"prepared-in-log", preparedChanges},
 	{"sum-not-recorded", repeatedSumDiffers},
