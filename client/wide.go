@@ -15,8 +15,8 @@ const (
 	slowWide = 400 * wire.Millisecond
 	// stuckWide is the time after which a wide commit leaves the window in any case.
 	stuckWide = 2 * wire.Second
-	// downAfter is the time without any answer after which a shard counts as down. Commits that need
-	// it cause no load, and must not keep others waiting.
+	// downAfter is the time without any answer after which a shard counts as down. Commits that
+	// need it cause no load, and must not keep others waiting.
 	downAfter = wire.Second
 	// wideGrowth is the part by which the limit grows in a round trip.
 	wideGrowth = 4

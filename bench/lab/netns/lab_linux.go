@@ -41,7 +41,7 @@ type Config struct {
 	// Durability is that of the nodes; the zero value is Memory.
 	Durability server.Durability
 	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
-	// is batched: at the nodes' feature level, clients merge nothing and each entry is acknowledged.
+	// is batched: the nodes stay at a feature level without merged transactions and silent entries.
 	BatchCommands int
 	// Settings has additional keys of the nodes' configuration file, for example "lease": "0s".
 	Settings map[string]string

@@ -9,7 +9,7 @@ const (
 	// remindEvery is about a third of the time after which a participant takes a silent coordinator
 	// for dead.
 	remindEvery = 80 * wire.Millisecond
-	// remindFor is the longest time for which a participant leaves a transaction to its coordinator.
+	// remindFor is the longest time for which participants leave a transaction to its coordinator.
 	// Later reminders would only make it write to its disks.
 	remindFor = 20 * wire.Second
 )
