@@ -122,7 +122,8 @@ func (l *Lab) end(ctx context.Context, i int, signal syscall.Signal) error {
 	if err := l.Signal(i, signal); err != nil {
 		return err
 	}
-	if !gone(ctx, []Process{*n.Process}, endTime) {
+	// The signal is sent. A caller that is told of a failure would not start the node again.
+	if !gone(context.WithoutCancel(ctx), []Process{*n.Process}, endTime) {
 		return fmt.Errorf("%w: %s, after %v", ErrRuns, n.Name, signal)
 	}
 	return nil
