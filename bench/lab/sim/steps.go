@@ -76,7 +76,10 @@ func (c *cluster) readSteps(h *hosted) {
 	}
 	record := func(op wire.Op, shift txn.Timestamp) {
 		if shift != s.shiftAt(op) {
-			s.list, s.undated = append(s.list, step{op, shift}), max(s.undated, state.Clock()+participant.MaxAhead)
+			// A vote from before the step can get its commit time from a group that has stepped
+			// already. So the bound is above the clocks before the step, and above those after it.
+			steady, ahead := state.Steady()
+			s.list, s.undated = append(s.list, step{op, shift}), max(s.undated, max(state.Clock(), steady+ahead)+participant.MaxAhead)
 			slices.SortStableFunc(s.list, func(a, b step) int { return cmp.Compare(a.op, b.op) })
 			c.situations[stepLogged]++
 		}
