@@ -247,7 +247,11 @@ func large(ctx context.Context, l *netns.Lab, db *client.Client) error {
 // A follower is stopped for seconds while the other one is cut off: what it acknowledges meanwhile,
 // the kernel does, until its log is full. Then the leader dies, and what was acknowledged is
 // nowhere but in that log. Nothing of it is lost.
-func TestWhatTheKernelAcknowledgedIsThere(t *testing.T) { holds(t, netns.Config{}, stopped) }
+func TestWhatTheKernelAcknowledgedIsThere(t *testing.T) {
+	// No kernel answers heartbeats, so the leader serves only while the puts follow each other
+	// within the election timeout.
+	holds(t, netns.Config{Settings: map[string]string{"election-timeout": "1s"}}, stopped)
+}
 
 func stopped(ctx context.Context, l *netns.Lab) error {
 	s, err := enter(ctx, l, 5)
