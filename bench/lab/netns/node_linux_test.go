@@ -26,9 +26,9 @@ func TestANodeIsHurt(t *testing.T) {
 	if err := c.Wipe(f); !errors.Is(err, ErrRuns) {
 		t.Errorf("the disk of a node that runs: %v", err)
 	}
-	ended, cancel := context.WithCancel(t.Context())
+	over, cancel := context.WithCancel(t.Context())
 	cancel() // as at the end of a round of torture
-	c.must(c.Kill(ended, f))
+	c.must(c.Kill(over, f))
 	if first.runs() || c.Runs(f) {
 		t.Error("the process runs after it was killed")
 	}
