@@ -34,6 +34,13 @@ type NodeStatus struct {
 	Offload   offload.State   `json:"offload"`
 	Memory    MemoryStatus    `json:"memory"`
 	Replicas  []ReplicaStatus `json:"replicas"`
+	// Learners are the replicas that copy a shard, and are no members yet.
+	Learners []LearnerStatus `json:"learners,omitempty"`
+	Zone     string          `json:"zone,omitempty"`
+	// Drained: the plan gives the node no replicas.
+	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the plan gives the node no replicas."`
+	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
+	DiskFree int64 `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
 }
 
 // MemoryStatus describes how the node's memory is used, in bytes.
@@ -114,6 +121,10 @@ type ReplicaStatus struct {
 	Offload      offload.ReplicaState   `json:"offload"`
 	// Ignored counts messages of the shard that changed nothing, by reason.
 	Ignored map[string]uint64 `json:"ignored,omitempty" metric:"messages_ignored_total" label:"reason" help:"Messages of the shard that changed nothing."`
+	// Members are the nodes of the shard, by replica number. Configuration counts their changes.
+	Members       []string     `json:"members,omitempty" metric:"members" help:"Members of the shard."`
+	Configuration uint32       `json:"configuration" metric:"configuration" help:"Number of the shard's list of members; it rises with every change."`
+	Change        ChangeStatus `json:"change,omitzero"`
 }
 
 // LossTimes says when a shard has lost data since the node started. A zero time is never.

@@ -16,6 +16,18 @@ type Node struct {
 	Problems        []Problem // the worst first
 	Silences        []Silence // of all other nodes
 	Replicas        []Replica
+	// Level is the newest feature level that the node's version of anode knows, and AllowedLevel the
+	// newest that its config file allows. Both are 0 if that version cannot change members. It then
+	// reports nothing below.
+	Level, AllowedLevel uint32
+	Zone                string
+	// Drained: the plan gives the node no replicas.
+	Drained bool
+	// MemoryLimit is what the node may take, or 0 for no limit.
+	MemoryLimit int64
+	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
+	DiskFree int64
+	Learners []Learner
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has
@@ -57,6 +69,13 @@ type Replica struct {
 	Keys    int64
 	Bytes   int64 // of the keys and their newest values
 	Traffic Traffic
+	// Level is the feature level of the shard.
+	Level uint32
+	// Members are the nodes of the replica's configuration, to which Leader and Missing refer.
+	Members []string
+	// Memory is what the data of the replica takes. It counts towards [Node.Data].
+	Memory int64
+	Change Change
 }
 
 // Member is another member of a shard that does not take part.

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
@@ -32,6 +33,8 @@ type Node struct {
 	Reported []admin.Problem
 	Peers    []Peer
 	Replicas []Replica
+	// Learners are the replicas that copy a shard, and are no members yet. They are not in Replicas.
+	Learners []status.Learner
 }
 
 // Peer is what the discovery endpoint knows of another node.
@@ -70,6 +73,8 @@ type Replica struct {
 	shard.ReplicaRef
 	// Members are the names of the shard's nodes.
 	Members []string
+	// Change is the change of the members that is under way, if any.
+	Change status.Change
 	// Err is why the replica has stopped or has not answered, if so. Then all below is empty.
 	Err error
 
