@@ -53,7 +53,7 @@ func TestALoopThatHangs(t *testing.T) {
 	hangs, release := make(chan struct{}), make(chan struct{})
 	done := make(chan error)
 	go func() {
-		done <- n.hosted[0].do(context.Background(), func(*replica.Replica) { close(hangs); <-release })
+		done <- n.hosted.all()[0].do(context.Background(), func(*replica.Replica) { close(hangs); <-release })
 	}()
 	<-hangs
 	defer func() {

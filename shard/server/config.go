@@ -12,7 +12,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -35,7 +34,8 @@ type Config struct {
 	// [DefaultLossWindow]. If the disk is slower, the node's replicas acknowledge no writes until
 	// it has caught up.
 	LossWindow time.Duration
-	// Disks, if set, replaces the promise files. A demo stores its promises in memory.
+	// Disks, if set, replaces the promise files. A demo stores its promises in memory. It is called
+	// once for each shard. The replica number is shard.MaxReplicas if the node is no member then.
 	Disks func(shard.ReplicaRef) replica.Disk
 	// Clock, if set, replaces the clocks of this machine.
 	Clock replica.Clock
@@ -126,9 +126,6 @@ func (c *Config) setDefaults() error {
 	}
 	if c.FeatureLevel == 0 {
 		c.FeatureLevel = participant.NewestLevel
-	}
-	if c.MemoryLimit == 0 {
-		c.MemoryLimit = process.Limit(c.nodesHere())
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -35,7 +35,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 		Node: n.cfg.Name, Cluster: n.cfg.Topology.Cluster, Durability: state.Durability,
 		Commit: n.commit(), Problems: problems, Replicas: []admin.ReplicaStatus{},
 		Discovery: n.Discovery(), Offload: state.Offload,
-		Memory: admin.MemoryStatus{Limit: n.memory.Limit, Data: n.memory.Taken(), DataLimit: n.memory.Data},
+		Memory: admin.MemoryStatus{Limit: n.memory.Plan().Limit, Data: n.memory.Taken(), DataLimit: n.memory.Plan().Data},
 	}
 	out.Normal = admin.Ready(out.Problems)
 	if number := n.Founding(); number != 0 {
@@ -44,7 +44,9 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	for i := range state.Replicas {
 		s := &state.Replicas[i]
 		one := n.describe(s)
-		one.Losses = n.hosted[i].losses.describe()
+		if h := n.hosted.find(s.Group); h != nil {
+			one.Losses = h.losses.describe()
+		}
 		for i := range out.Problems {
 			if p := &out.Problems[i]; (p.Cause == admin.CauseNoQuorum || p.Cause == admin.CauseNoLeader || p.Cause == admin.CauseRollingBack) && *p.Shard == s.Group {
 				one.Status = string(p.Cause)

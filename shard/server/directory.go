@@ -65,13 +65,13 @@ func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
 func (n *Node) recall() (number uint64, err error) {
 	promised := directory.Directory{Layout: n.cfg.Topology.Digest()}
 	f, witness, kept := &n.facts, true, keptLayout{top: &n.cfg.Topology}
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		p, written, err := s.disk.Load()
 		if err != nil {
 			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
 		}
 		if written {
-			kept.add(s.ReplicaRef, &p, promised.Layout)
+			kept.add(n.place(s.Group), &p, promised.Layout)
 		}
 		// No replica writes incarnation 0: with it, the owner of the disks founds the cluster.
 		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
@@ -201,7 +201,7 @@ type told struct {
 func (n *Node) keepDirectory(run context.Context, d *discovery) {
 	defer n.saveDirectory()
 	tick := time.Tick(comparedEvery)
-	last := make([]*told, len(n.hosted))
+	last := map[*hosted]*told{}
 	for {
 		select {
 		case <-run.Done():
@@ -211,12 +211,12 @@ func (n *Node) keepDirectory(run context.Context, d *discovery) {
 		}
 		n.saveDirectory()
 		shunned := fmt.Sprint(d.shunned())
-		for i, s := range n.hosted {
+		for _, s := range n.hosted.all() {
 			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), shunned}
-			if last[i] == nil || *last[i] != now {
-				last[i] = nil
+			if last[s] == nil || *last[s] != now {
+				last[s] = nil
 				if n.tell(run, s, now.past) == nil {
-					last[i] = &now
+					last[s] = &now
 				}
 			}
 		}

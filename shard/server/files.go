@@ -107,7 +107,7 @@ func (n *Node) repairFiles() (f findings) {
 		}
 		f.add(lost, away)
 	}
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		loop := s.loop.Load()
 		if loop == nil {
 			continue

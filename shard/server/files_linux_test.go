@@ -91,7 +91,7 @@ func TestSlowAStopAwaitsARepairWhileAnotherIsStuck(t *testing.T) {
 	n.block(0)
 	n.loseSegments(1)
 	n.AwaitStop(n.ctx, nil)
-	if !n.hosted[1].journal.Repaired() {
+	if !n.hosted.all()[1].journal.Repaired() {
 		t.Error("the node stops before its repair has ended")
 	}
 	if n.ctx.Err() != nil {
@@ -127,7 +127,7 @@ func TestSlowACheckpointHurriesForARepair(t *testing.T) {
 	t.Parallel()
 	n := startLoneNode(t, t.TempDir(), 2, 1)
 	n.block(1)
-	s := n.hosted[0]
+	s := n.hosted.all()[0]
 	var file *journal.Checkpoint
 	var state *participant.Snapshot
 	for file == nil {

@@ -107,15 +107,15 @@ func JournalDir(dataDir string, id shard.ID) string {
 // the process has processors.
 func (n *Node) loadReplicas(run context.Context) error {
 	n.memory.Loading.Store(true)
-	saved := int64(0)
-	for _, s := range n.hosted {
+	saved, replicas := int64(0), n.hosted.all()
+	for _, s := range replicas {
 		saved += journal.CheckpointBytes(JournalDir(n.cfg.DataDir, s.Group))
 	}
 	process.GrowHeap(int(saved * heapPerSaved))
-	errs := make([]error, len(n.hosted))
+	errs := make([]error, len(replicas))
 	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
 	var all sync.WaitGroup
-	for i, s := range n.hosted {
+	for i, s := range replicas {
 		processors <- struct{}{}
 		all.Go(func() {
 			if err := n.startReplica(run, s); err != nil {
@@ -131,7 +131,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 
 // openJournal opens the journal of a replica, and returns what the replica continues from.
 func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState, *multipaxos.Saved, error) {
-	state := multipaxos.NewSaved(n.shardConfig(s.ReplicaRef), participant.NewestLevel)
+	state := multipaxos.NewSaved(n.shardConfig(s.Group), participant.NewestLevel)
 	dir := JournalDir(n.cfg.DataDir, s.Group)
 	if n.cfg.Durability == Memory {
 		return nil, state, n.setAside(dir)
@@ -143,7 +143,7 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 		Incarnation: promise.Incarnation,
 		Delay:       n.cfg.LossWindow / windowShare, LossWindow: n.cfg.LossWindow, RingBytes: RingBytes,
 		Beat:             n.startedAt,
-		CheckpointOffset: float64(s.Replica) / float64(n.cfg.Topology.Replicas(s.Group)),
+		CheckpointOffset: float64(promise.Replica) / float64(n.topology().Replicas(s.Group)),
 	}
 	if n.cfg.Durability == Async {
 		cfg.Ring = filepath.Join(RingDir, fmt.Sprintf("anode-%x-%s-%d", promise.Founding, n.cfg.Name, s.Group))
@@ -154,7 +154,7 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 		}
 	}
 	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (*paxos.JournalRecords, error) {
-		return offload.ReadPinned(n.pinDir(s.ReplicaRef), number, view, last, state.CheckProposal)
+		return offload.ReadPinned(n.pinDir(n.place(s.Group)), number, view, last, state.CheckProposal)
 	}
 	var saved *paxos.SavedState
 	var err error
@@ -163,7 +163,7 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	} else if err != nil {
 		return nil, nil, err
 	}
-	_ = os.RemoveAll(n.pinDir(s.ReplicaRef)) // the journal has the entries
+	_ = os.RemoveAll(n.pinDir(n.place(s.Group))) // the journal has the entries
 	switch why := s.journal.Incomplete(); {
 	case why != nil:
 		n.cfg.Log.Warn("the saved data is not complete, and the replica copies the rest from the other members", "shard", uint32(s.Group), "reason", why)
@@ -227,15 +227,15 @@ func (s *hosted) describeJournal() admin.JournalStatus {
 }
 
 // shardConfig returns the configuration of a replica's state.
-func (n *Node) shardConfig(place shard.ReplicaRef) participant.Config {
-	return participant.Config{Group: wire.GroupID(place.Group), Map: n.cfg.Topology.Map, HistoryBytes: n.cfg.WatchHistory}
+func (n *Node) shardConfig(id shard.ID) participant.Config {
+	return participant.Config{Group: wire.GroupID(id), Map: n.topology().Map, HistoryBytes: n.historyBytes()}
 }
 
 // writeCheckpoints writes checkpoints, one at a time, until the context ends. Those that repair a
 // journal come first.
 func (n *Node) writeCheckpoints(run context.Context) {
 	for tick := time.Tick(checkpointEvery); wait.For(run, tick); {
-		for rest := slices.Clone(n.hosted); len(rest) > 0; {
+		for rest := slices.Clone(n.hosted.all()); len(rest) > 0; {
 			i := max(0, slices.IndexFunc(rest, (*hosted).needsRepair))
 			s := rest[i]
 			rest = slices.Delete(rest, i, i+1)
@@ -306,7 +306,7 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 			return err
 		}
 		cursor, last = next, end
-		if file.Behind() || slices.ContainsFunc(n.hosted, (*hosted).needsRepair) {
+		if file.Behind() || slices.ContainsFunc(n.hosted.all(), (*hosted).needsRepair) {
 			continue
 		}
 		if !wait.Sleep(run, rest*time.Since(began)) {

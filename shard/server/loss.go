@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -43,7 +42,7 @@ func (n *Node) deciding() string {
 
 // Losses returns the lost shards that have a replica on this node.
 func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		loss, lost, askErr := n.askLoss(ctx, s, nil)
 		switch {
 		case errors.Is(askErr, paxos.ErrNotLost):
@@ -64,11 +63,11 @@ func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
 // them are without memory to recover. from, if not nil, is the node whose copy the operator has
 // agreed to, or empty for no copy. AcceptLoss also fails if another copy is the best one by now.
 func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin.Loss, error) {
-	i := slices.IndexFunc(n.hosted, func(s *hosted) bool { return s.Group == id })
-	if i < 0 {
+	s := n.hosted.find(id)
+	if s == nil {
 		return admin.Loss{}, n.notHere(id)
 	}
-	loss, _, err := n.askLoss(ctx, n.hosted[i], func(e *multipaxos.Engine, loss *admin.Loss) error {
+	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
 		if from != nil && *from != loss.From {
 			return fmt.Errorf("%w: the decision was for %s, but the best copy has changed; look at the losses again", paxos.ErrNotLost, copyOf(*from))
 		}
@@ -80,7 +79,7 @@ func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin
 	n.cfg.Log.Warn("the data loss of a shard was accepted; the shard serves again when all of its nodes know it",
 		"shard", uint32(id), "from", copyOf(loss.From), "keys", loss.Keys)
 	if loss.MaySplit {
-		n.hosted[i].losses.maySplit(time.Now())
+		s.losses.maySplit(time.Now())
 		n.cfg.Log.Error("data loss: transactions over several shards can be split: the other shards keep their parts of what this one has lost", "shard", uint32(id))
 	}
 	return loss, nil
@@ -95,7 +94,7 @@ func copyOf(node string) string {
 
 // notHere tells where to ask instead.
 func (n *Node) notHere(id shard.ID) error {
-	groups := n.cfg.Topology.Groups
+	groups := n.topology().Groups
 	if int64(id) >= int64(len(groups)) {
 		return fmt.Errorf("shard %d: %w: the cluster has the shards 0 to %d", id, admin.ErrNotHere, len(groups)-1)
 	}
@@ -112,7 +111,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 	}
 	a, err := ask(ctx, s, func(r *replica.Replica) (a answer) {
 		e := engineOf(r)
-		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.cfg.Topology.Groups) > 1}, e.State().Lost
+		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.topology().Groups) > 1}, e.State().Lost
 		var best paxos.BestCopy
 		if best, a.err = e.BestCopy(); a.err == nil {
 			take(&a.loss, &best, n.members(s.Group))

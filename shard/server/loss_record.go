@@ -63,8 +63,9 @@ func (l *lossRecord) describe() admin.LossTimes {
 // logLosses logs the shards that have gone on after a loss of data. The answers are those of all
 // replicas.
 func (n *Node) logLosses(replicas []health.Replica) {
-	for i, s := range n.hosted {
-		if r := &replicas[i]; r.Err == nil && s.losses.observe(time.Now(), &r.State) {
+	for i := range replicas {
+		r := &replicas[i]
+		if s := n.hosted.find(r.Group); s != nil && r.Err == nil && s.losses.observe(time.Now(), &r.State) {
 			n.cfg.Log.Error(n.lostWritesText(), "shard", uint32(s.Group), "generation", r.Epoch.Generation())
 		}
 	}

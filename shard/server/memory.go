@@ -28,27 +28,45 @@ const (
 func ProcessMemory() int64 { return process.Limit(1) }
 
 // nodesHere returns how many nodes run on the machine of this one, itself included.
-func (c *Config) nodesHere() int {
-	self, _ := c.Topology.Node(c.Name)
+func (n *Node) nodesHere() int {
+	top := n.topology()
+	self, _ := top.Node(n.cfg.Name)
 	here := 0
-	for i := range c.Topology.Nodes {
-		if c.Topology.Nodes[i].Host == self.Host {
+	for i := range top.Nodes {
+		if top.Nodes[i].Host == self.Host {
 			here++
 		}
 	}
 	return max(here, 1)
 }
 
-// shareMemory divides the memory of a node, and limits the logs and histories of its replicas.
-func (c *Config) shareMemory() *process.Memory {
-	replicas := max(len(c.Topology.ReplicasOn(c.Name)), 1)
-	m := process.NewMemory(c.MemoryLimit, replicas)
-	if c.MemoryLimit != 0 {
-		c.WatchHistory = min(cmp.Or(c.WatchHistory, history.DefaultBytes), c.MemoryLimit/historyShare/int64(replicas))
+// divideMemory divides the memory of the node among its present replicas. Without a configured
+// limit, the nodes of a machine divide its memory first.
+func (n *Node) divideMemory() {
+	limit := n.cfg.MemoryLimit
+	if limit == 0 {
+		limit = process.Limit(n.nodesHere())
 	}
-	lower(&c.Limits.KeepBytes, m.Keep)
-	c.Limits.PinBytes = min(cmp.Or(c.Limits.PinBytes, paxos.DefaultLimits().PinBytes), m.Pin)
-	return m
+	if n.memory.Divide(limit, len(n.hosted.all())) && limit > 0 {
+		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", n.memory.Plan().Data/1e6)
+	}
+}
+
+// limits returns the present limits of each replica's log.
+func (n *Node) limits() paxos.Limits {
+	l, p := n.cfg.Limits, n.memory.Plan()
+	lower(&l.KeepBytes, p.Keep)
+	l.PinBytes = min(cmp.Or(l.PinBytes, paxos.DefaultLimits().PinBytes), p.Pin)
+	return l
+}
+
+// historyBytes returns the present limit of each replica's history for watches.
+func (n *Node) historyBytes() int64 {
+	limit := cmp.Or(n.cfg.WatchHistory, history.DefaultBytes)
+	if p := n.memory.Plan(); p.Limit != 0 {
+		limit = min(limit, p.Limit/historyShare/p.Replicas)
+	}
+	return limit
 }
 
 // lower replaces a limit that is not set, or higher.
@@ -60,18 +78,19 @@ func lower(limit *int, to int) {
 
 // watchMemory warns before writes are refused.
 func (n *Node) watchMemory(ctx context.Context) {
-	if n.memory.Limit == 0 {
+	if n.memory.Plan().Limit == 0 {
 		return
 	}
 	for tick := time.Tick(memoryWatch); wait.For(ctx, tick); {
 		about := admin.Problem{Cause: admin.CauseMemory, Severity: admin.Warning}
-		taken, room := n.memory.Taken(), n.memory.Data
+		plan := n.memory.Plan()
+		taken, room := n.memory.Taken(), plan.Data
 		if taken < room/100*warnShare {
 			n.Solved(about)
 			continue
 		}
 		about.Text = fmt.Sprintf("the data takes %d MB of the %d MB for which this node has room; beyond that its shards refuse all writes but "+
-			"deletes. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, n.memory.Limit>>20)
+			"deletes. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, plan.Limit>>20)
 		about.Resolved = "there is room for more data again"
 		n.Report(about)
 	}

@@ -128,7 +128,7 @@ func (n *Node) awaitNames(run context.Context) {
 			return
 		}
 		all = n.resolve(run)
-		for _, s := range n.hosted {
+		for _, s := range n.hosted.all() {
 			err := s.do(run, func(r *replica.Replica) { r.Locate(n.partners()) })
 			all = all && err == nil // a replica that has not started gets the addresses later
 		}

@@ -5,24 +5,17 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"math/rand"
-	randv2 "math/rand/v2"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/internal/process"
-	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
-	"github.com/anodekv/anode/shard/replica"
-	"github.com/anodekv/anode/txn/twopc/leader"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Node is a running server process, or the part of one that a demo or a test runs.
@@ -35,7 +28,8 @@ type Node struct {
 	names     names
 	// proofKey is for the proofs of clients' addresses.
 	proofKey wire.Key
-	hosted   []*hosted
+	hosted   hostedSet
+	disks    sync.Map // the replica.Disk of each shard, by its ID
 	// memory records how much memory the node's data takes.
 	memory *process.Memory
 	// founding is the founding number of the cluster, or 0 while it is not known.
@@ -71,7 +65,6 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
 	}
-	memory := cfg.shareMemory()
 	if cfg.Keys.Open() {
 		cfg.Log.Warn("no keys are configured: anyone who reaches the ports of this node can read, write and damage all data")
 	}
@@ -84,18 +77,16 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		cfg.Disks = data.disk
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
-	n := &Node{cfg: cfg, data: data, memory: memory, stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
+	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.names = names{resolver: cfg.resolver(), ips: map[string]netip.Addr{}}
-	if memory.Limit > 0 {
-		cfg.Log.Info("memory", "limit_mb", memory.Limit/1e6, "for_data_mb", memory.Data/1e6)
-	}
 	for _, place := range cfg.Topology.ReplicasOn(cfg.Name) {
-		n.hosted = append(n.hosted, &hosted{ReplicaRef: place, disk: cfg.Disks(place), done: make(chan struct{})})
+		n.host(place.Group)
 	}
+	n.divideMemory()
 	if cfg.OwnProcess {
-		process.Adapt(run, process.Node{Memory: memory, Nodes: cfg.nodesHere(), Rings: ringPrefix, LiveBytes: n.LiveBytes})
+		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix, LiveBytes: n.LiveBytes})
 	}
 	n.checkPins()
 	n.removeAbandoned()
@@ -203,7 +194,7 @@ func (n *Node) startReplicas(run context.Context) error {
 }
 
 // members returns the names of a shard's nodes.
-func (n *Node) members(g shard.ID) []string { return n.cfg.Topology.Groups[g].Members }
+func (n *Node) members(g shard.ID) []string { return n.topology().Groups[g].Members }
 
 // keys returns the keys of frames in this cluster.
 func (n *Node) keys() wire.Keys { return n.cfg.Keys.Founded(n.founding.Load()) }
@@ -218,113 +209,6 @@ func proofKey(keys wire.Keys) wire.Key {
 	var b [wire.KeySize]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	return wire.NewKey(b)
-}
-
-// startReplica opens the port of a replica and starts its loop.
-func (n *Node) startReplica(run context.Context, s *hosted) error {
-	conn, err := n.listen(n.replicas()[s.Group][s.Replica])
-	if err != nil {
-		return err
-	}
-	r, err := n.newReplica(s)
-	if err != nil {
-		_ = conn.Close()
-		return err
-	}
-	loop := replica.NewLoop(r, conn, n.cfg.Clock)
-	s.loop.Store(loop)
-	n.wg.Go(func() {
-		defer close(s.done)
-		s.err = loop.Run(run)
-		n.closeJournal(s)
-		if s.err != nil {
-			// The whole node stops, so that the operator or the service manager notices.
-			n.cfg.Log.Error("a replica has failed, and the node stops", "shard", uint32(s.Group), "replica", int(s.Replica), "error", s.err)
-			n.stop()
-		}
-	})
-	return nil
-}
-
-// newReplica begins a new incarnation of a replica.
-func (n *Node) newReplica(s *hosted) (*replica.Replica, error) {
-	place, share := s.ReplicaRef, n.memory.Share()
-	newEngine := func(p paxos.Promise) (replica.Engine, error) {
-		return n.newEngine(place, p, share, nil, multipaxos.NewSaved(n.shardConfig(place), participant.NewestLevel))
-	}
-	promise, err := replica.Boot(s.disk, paxos.Promise{
-		Cluster: wire.ClusterID(n.cfg.Topology.Cluster), Group: wire.GroupID(place.Group), Replica: wire.ReplicaID(place.Replica),
-		Founding: n.founding.Load(),
-	})
-	if err != nil {
-		return nil, err
-	}
-	s.losses.begin(&promise.Formation)
-	saved, state, err := n.openJournal(s, &promise)
-	if err != nil {
-		return nil, err
-	}
-	engine, err := n.newEngine(place, promise, share, saved, state)
-	if err != nil {
-		return nil, err
-	}
-	addrs := n.replicas()
-	cfg := replica.Config{
-		Cluster: wire.ClusterID(n.cfg.Topology.Cluster), Group: wire.GroupID(place.Group), Self: wire.ReplicaID(place.Replica),
-		Peers: addrs[place.Group], Groups: addrs, Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
-		NewEngine: newEngine, Lost: func(s replica.State) { n.lost(place, s) },
-		Forgot:      func() { n.forgot(place) },
-		OtherLayout: func(other wire.ReplicaID) { n.disagrees(place, other) },
-		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(place, who, from) },
-		DiskFails:   func(err error) { n.diskFails(place, err) },
-		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
-		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock,
-	}
-	if s.journal != nil {
-		cfg.Journal = s.journal
-	}
-	if n.cfg.Durability == Async && n.noAck == "" {
-		cfg.PinDir, cfg.LossWindow = n.pinDir(place), wire.Duration(n.cfg.LossWindow)
-	}
-	kernel, err := n.offloadReplica(s, cfg)
-	if err != nil {
-		return nil, err
-	}
-	r := replica.New(cfg, engine, tellingDisk{s.disk, n.discovery.Load()}, kernel)
-	r.Locate(n.partners())
-	return r, nil
-}
-
-// newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
-// state.
-func (n *Node) newEngine(place shard.ReplicaRef, promise paxos.Promise, share func(taken int64) (limit int64),
-	saved *paxos.SavedState, state *multipaxos.Saved) (replica.Engine, error) {
-	cluster, group, self := wire.ClusterID(n.cfg.Topology.Cluster), wire.GroupID(place.Group), wire.ReplicaID(place.Replica)
-	seed := drawNumber()
-	core, err := paxos.New(paxos.Config{
-		Cluster: cluster, Group: group, Self: self, Replicas: n.cfg.Topology.Replicas(place.Group), Timing: n.cfg.Timing, Limits: n.cfg.Limits,
-		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, Saved: saved,
-		ColdStart: n.coldStart(), Past: n.discovery.Load().past(group, n.members(place.Group)),
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
-		Layout: n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(seed))),
-	}, promise, n.cfg.Clock.Now().Now)
-	if err != nil {
-		return nil, err
-	}
-	message := "replica starts"
-	if core.State().Status == paxos.Recovering {
-		message = "recovery starts: the replica copies its data from the other members"
-	}
-	n.cfg.Log.Info(message, "shard", uint32(place.Group), "replica", int(place.Replica),
-		"incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())
-	engine := multipaxos.Resume(core, state, leader.Config{
-		Replicas:     func(g wire.GroupID) int { return n.cfg.Topology.Replicas(shard.ID(g)) },
-		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
-		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
-		Early: n.earlyCommits.Load,
-	})
-	engine.SetMemory(share, n.cfg.Topology.Groups[place.Group].Members)
-	return engine, nil
 }
 
 // openAdmin opens the port of the admin endpoint.
@@ -354,9 +238,7 @@ func (n *Node) Stop() {
 	n.stopping.Do(func() {
 		now := time.Now()
 		n.stopAt.Store(&now)
-		if len(n.hosted) > 0 { // otherwise Start has failed early
-			n.cfg.Log.Info("the node stops: the shards that it leads elect another leader")
-		}
+		n.cfg.Log.Info("the node stops: the shards that it leads elect another leader")
 	})
 	n.stop()
 	n.ended()
@@ -375,7 +257,7 @@ func (n *Node) ended() {
 	n.wg.Wait()
 	n.stopped.Do(func() {
 		n.data.close()
-		if at := n.stopAt.Load(); at != nil && len(n.hosted) > 0 {
+		if at := n.stopAt.Load(); at != nil {
 			n.cfg.Log.Info("the node has stopped", "took", time.Since(*at).Round(time.Millisecond))
 		}
 	})
@@ -385,7 +267,7 @@ func (n *Node) ended() {
 func (n *Node) Wait() error {
 	n.ended()
 	errs := []error{n.failed}
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		errs = append(errs, s.err)
 	}
 	return errors.Join(errs...)

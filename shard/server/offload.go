@@ -29,7 +29,7 @@ func (n *Node) setNoDevice(why string) {
 // waits, because the link may be down meanwhile.
 func (n *Node) openOffload(ctx, run context.Context, native bool) error {
 	n.setNoDevice("offload is off")
-	replicas := n.cfg.Topology.ReplicasOn(n.cfg.Name)
+	replicas := n.topology().ReplicasOn(n.cfg.Name)
 	if n.cfg.Offload == offload.Off || len(replicas) == 0 {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (n *Node) attachOffload(run context.Context) {
 	if n.device.Load() == nil {
 		return
 	}
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		_ = s.do(run, func(r *replica.Replica) { // a replica that has ended needs none
 			r.AttachOffload(func(cfg replica.Config) replica.Offload {
 				o, err := n.offloadReplica(s, cfg)
@@ -221,7 +221,7 @@ func (n *Node) switchOffloads(ctx context.Context, id *shard.ID, change func(rep
 	found := false
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		if id != nil && s.Group != *id {
 			continue
 		}

@@ -6,8 +6,10 @@ import "github.com/anodekv/anode/shard"
 // among the members of each. It does not ask the replicas.
 func (n *Node) ReplicaNumbers() map[shard.ID]uint16 {
 	numbers := map[shard.ID]uint16{}
-	for _, s := range n.hosted {
-		numbers[s.Group] = s.Replica
+	for _, s := range n.hosted.all() {
+		if r := n.place(s.Group).Replica; r < shard.MaxReplicas {
+			numbers[s.Group] = r
+		}
 	}
 	return numbers
 }

@@ -39,8 +39,9 @@ func (s *ReplicaState) Normal() bool { return s.Err == nil && s.Status == paxos.
 // Status asks all replicas at the same time, so that one that does not answer does not delay the
 // others.
 func (n *Node) Status(ctx context.Context) []ReplicaState {
-	out := make([]ReplicaState, len(n.hosted))
-	for i, s := range n.askAll(ctx) {
+	all := n.askAll(ctx)
+	out := make([]ReplicaState, len(all))
+	for i, s := range all {
 		out[i] = ReplicaState{
 			ReplicaRef: s.ReplicaRef, State: s.State, Hash: s.Hash, Counters: s.Counters, Transactions: s.Transactions, Traffic: s.Traffic,
 			Transport: s.Transport, Offload: s.Offload, Presence: s.Presence, Journal: s.Journal, Err: s.Err,
@@ -55,14 +56,15 @@ func (n *Node) LiveBytes(ctx context.Context) (replicas int, sum int64) {
 	for _, s := range n.askAll(ctx) {
 		sum += s.Transactions.Store.Live + s.Transactions.HistoryBytes
 	}
-	return len(n.hosted), sum
+	return len(n.hosted.all()), sum
 }
 
 // askAll asks all replicas for their state, at the same time.
 func (n *Node) askAll(ctx context.Context) []health.Replica {
-	out := make([]health.Replica, len(n.hosted))
+	all := n.hosted.all()
+	out := make([]health.Replica, len(all))
 	var wg sync.WaitGroup
-	for i, s := range n.hosted {
+	for i, s := range all {
 		wg.Go(func() {
 			seen, err := ask(ctx, s, s.state)
 			if err != nil {
@@ -70,7 +72,7 @@ func (n *Node) askAll(ctx context.Context) []health.Replica {
 			} else {
 				seen.Transport = s.loop.Load().Transport()
 			}
-			seen.ReplicaRef, seen.Members = s.ReplicaRef, n.members(s.Group)
+			seen.ReplicaRef, seen.Members = n.place(s.Group), n.members(s.Group)
 			out[i] = seen
 		})
 	}

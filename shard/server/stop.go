@@ -62,9 +62,9 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 // missing asks the replicas whether they may stop, and returns the nodes that must be back first.
 // It is empty if all may stop.
 func (n *Node) missing(ctx context.Context, decided bool) string {
-	turn := uint32(slices.IndexFunc(n.cfg.Topology.Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
+	turn := uint32(slices.IndexFunc(n.topology().Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
 	byNodes := map[string][]string{} // shards, by the nodes that they lack
-	for _, s := range n.hosted {
+	for _, s := range n.hosted.all() {
 		needed, err := ask(ctx, s, func(r *replica.Replica) []wire.ReplicaID {
 			return engineOf(r).Stop(replica.SystemClock{}.Now().Now, turn, decided)
 		})

@@ -33,7 +33,7 @@ func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 	now := time.Now()
 	s := &summary{at: now, Node: status.Node{
 		Name: n.cfg.Name, Durability: state.Durability, Data: n.memory.Taken(),
-		DataLimit: n.memory.Data,
+		DataLimit: n.memory.Plan().Data,
 	}}
 	for i := range problems {
 		p := &problems[i]

@@ -38,73 +38,87 @@ const (
 	maxPinBytes = 64 << 20
 )
 
-// plan is how the memory of a node is divided; 0 is no limit.
-type plan struct {
+// Plan is how the memory of a node is divided; 0 is no limit.
+type Plan struct {
 	Limit int64 // of the process
 	Data  int64 // for the data of all replicas, as participant.Reader.Memory counts it
 	Keep  int   // of the log of each replica, see paxos.Limits
 	Pin   int
+	// Replicas is the number of replicas among which it is divided, at least 1.
+	Replicas int64
 }
 
-func planMemory(limit int64, replicas int) plan {
+func planMemory(limit int64, replicas int) Plan {
 	n := int64(max(replicas, 1))
 	if limit == 0 {
-		return plan{Keep: int(max(nodeLogBytes/n, minLogBytes)), Pin: math.MaxInt}
+		return Plan{Keep: int(max(nodeLogBytes/n, minLogBytes)), Pin: math.MaxInt, Replicas: n}
 	}
 	keep := max(min(nodeLogBytes, limit/leastData/pinnedLogs)/n, minLogBytes)
 	pin := min(limit/leastData/n, maxPinBytes)
 	data := (limit - limit/garbageRoom - processBytes - n*(replicaBytes+max(pinnedLogs*keep, pin))) / stateCopies
-	return plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin)}
+	return Plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin), Replicas: n}
 }
 
 // Memory records how the memory of a node is used. The replicas write to it, each in its own
 // goroutine.
 type Memory struct {
-	plan
 	// Loading is set while the replicas load their data, and until they can have elected a leader.
 	Loading atomic.Bool
 
-	replicas int64
-	taken    atomic.Int64 // by the data of all replicas
-	spare    atomic.Int64 // what the process could take beyond what it has, as it was last measured
+	plan  atomic.Pointer[Plan]
+	taken atomic.Int64 // by the data of all replicas
+	spare atomic.Int64 // what the process could take beyond what it has, as it was last measured
 }
 
 // NewMemory returns the memory of a node with some replicas. A limit of 0 is none.
 func NewMemory(limit int64, replicas int) *Memory {
-	m := &Memory{plan: planMemory(limit, replicas), replicas: int64(max(replicas, 1))}
+	m := &Memory{}
+	m.Divide(limit, replicas)
 	m.spare.Store(math.MaxInt64)
 	return m
 }
+
+// Divide sets the limit and the number of replicas, and reports whether that is a change.
+func (m *Memory) Divide(limit int64, replicas int) (changed bool) {
+	p := planMemory(limit, replicas)
+	before := m.plan.Swap(&p)
+	return before == nil || *before != p
+}
+
+// Plan returns how the memory is divided at present.
+func (m *Memory) Plan() Plan { return *m.plan.Load() }
 
 // Taken returns how much memory the data of all replicas takes.
 func (m *Memory) Taken() int64 { return m.taken.Load() }
 
 // Share returns a function for one replica. The replica passes the memory that its data takes, and
-// gets its limit: what it has, and an equal part of what is free.
+// gets its limit: what it has, and an equal part of what is free. One that has ended passes 0.
 func (m *Memory) Share() func(taken int64) (limit int64) {
-	if m.Limit == 0 {
-		return func(int64) int64 { return 0 }
-	}
 	var before int64
 	return func(taken int64) int64 {
+		p := m.plan.Load()
+		if p.Limit == 0 {
+			return 0
+		}
 		all := m.taken.Add(taken - before)
 		before = taken
-		return max(taken+min(m.Data-all, m.spare.Load())/m.replicas, 1)
+		return max(taken+min(p.Data-all, m.spare.Load())/p.Replicas, 1)
 	}
 }
 
 // measured records how much memory the process uses.
 func (m *Memory) measured(used int64) {
-	if m.Limit != 0 {
-		m.spare.Store(m.Limit/100*fullShare - used)
+	if limit := m.Plan().Limit; limit != 0 {
+		m.spare.Store(limit/100*fullShare - used)
 	}
 }
 
 // within keeps the limit of Go's runtime below that of the node, because the kernel uses memory for
 // a process, too.
 func (m *Memory) within(limit int64) int64 {
-	if m.Limit == 0 {
+	own := m.Plan().Limit
+	if own == 0 {
 		return limit
 	}
-	return min(limit, m.Limit-m.Limit/(2*garbageRoom))
+	return min(limit, own-own/(2*garbageRoom))
 }

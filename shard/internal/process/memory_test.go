@@ -89,7 +89,7 @@ func TestTheMemoryPlanAddsUp(t *testing.T) {
 // get its memory.
 func TestReplicasShareTheMemory(t *testing.T) {
 	m, none := NewMemory(1000, 2), NewMemory(0, 2)
-	m.Data = 400
+	m.plan.Load().Data = 400
 	a, b := m.Share(), m.Share()
 	var taken [2]int64
 	for range 20 {

@@ -38,8 +38,8 @@ const (
 // Node is the node that a process runs.
 type Node struct {
 	Memory *Memory
-	// Nodes is how many nodes run on the machine, this one included.
-	Nodes int
+	// Nodes returns how many nodes run on the machine, this one included.
+	Nodes func() int
 	// Rings is how the paths of the journals' files in shared memory begin.
 	Rings string
 	// LiveBytes returns the number of replicas, and the size of their data.
@@ -60,11 +60,27 @@ type Node struct {
 // Nodes on the same machine divide its processors. With more threads than processors, they would
 // spend much of their time on switching between them. GOMAXPROCS in the environment overrides that.
 func Adapt(ctx context.Context, n Node) {
-	if n.Nodes > 1 && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(processorsOf(runtime.GOMAXPROCS(0), n.Nodes))
+	if os.Getenv("GOMAXPROCS") == "" {
+		p := processors{all: runtime.GOMAXPROCS(0), nodes: 1}
+		p.divide(n.Nodes())
+		go func() {
+			for tick := time.Tick(memoryCheck); wait.For(ctx, tick); {
+				p.divide(n.Nodes())
+			}
+		}()
 	}
 	go useHugePages(ctx, n.Rings, n.Memory.Loading.Load)
 	go n.holdMemory(ctx)
+}
+
+// processors are those of a machine, and the number of nodes that divide them.
+type processors struct{ all, nodes int }
+
+func (p *processors) divide(nodes int) {
+	if nodes != p.nodes {
+		p.nodes = nodes
+		runtime.GOMAXPROCS(processorsOf(p.all, nodes))
+	}
 }
 
 // processorsOf returns how many of a machine's processors one of its nodes uses.
@@ -85,10 +101,10 @@ func (n *Node) holdMemory(ctx context.Context) {
 		n.Memory.measured(heap)
 		nextPercent, nextLimit := garbagePercent, memoryLimit(replicas, live, heap, unused)
 		switch {
-		case loading && n.Memory.Limit > 0:
+		case loading && n.Memory.Plan().Limit > 0:
 			// Nothing is collected before this limit. Data takes less than half of the node's
 			// memory.
-			nextPercent, nextLimit = -1, n.Memory.Limit/4*3
+			nextPercent, nextLimit = -1, n.Memory.Plan().Limit/4*3
 		case loading:
 			nextLimit = math.MaxInt64
 		}
