@@ -29,6 +29,9 @@ type Node struct {
 // replicaPort may return a number above maxPort. A valid topology has no such node.
 func (n Node) replicaPort(g ID) int { return int(n.Port) + 1 + int(g) }
 
+// ReplicaPort returns the port at which the node has its replica of a group, if it has one.
+func (n Node) ReplicaPort(g ID) uint16 { return uint16(n.replicaPort(g)) }
+
 // Group lists the names of the nodes that have the group's replicas, in the order of their replica
 // IDs. The first one leads view 0.
 type Group struct {
@@ -86,7 +89,7 @@ func (t *Topology) Endpoint(s ReplicaRef) (host string, port uint16, ok bool) {
 		return "", 0, false
 	}
 	n, ok := t.Node(t.Groups[s.Group].Members[s.Replica])
-	return n.Host, uint16(n.replicaPort(s.Group)), ok
+	return n.Host, n.ReplicaPort(s.Group), ok
 }
 
 // Digest returns a digest of what all nodes must agree on: the shard of each key, and the members

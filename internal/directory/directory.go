@@ -7,61 +7,83 @@ package directory
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 )
 
-// Directory is the set of facts about one founding of a cluster.
+// Directory is the set of facts about one founding of a cluster. The lists inside of a fact never
+// change, so copies share them.
 type Directory struct {
 	// Founding is the founding number, or 0 if it is not known.
 	Founding uint64
-	// Layout is the digest of the layout to which the facts about shards refer.
+	// Layout is the digest of the layout with which the cluster was founded. It stays when members
+	// change.
 	Layout uint64
 	// Founders are the IDs of the data directories with which the cluster was founded, in ascending
-	// order. Any other data directory replaces a lost one.
+	// order. Any other data directory replaces a lost one, or has joined.
 	Founders []uint64
-	// Shards are those about which something is known, in ascending order of ID.
+	// Shards are in ascending order of ID. A directory that is [Directory.Complete] has all.
 	Shards []Shard
+	// Cluster and Map are those of the topology. Earlier versions lack them, and all that follows.
+	Cluster uint64
+	Map     shard.Map
+	// Nodes are in ascending order of name. Removed ones stay.
+	Nodes []Node
+	Plan  Plan
 }
 
-// Shard is the fact about one shard. Its version is the epoch.
-type Shard struct {
-	ID    wire.GroupID
-	Epoch wire.Epoch
-	// Served: the shard has served in the epoch.
-	Served bool
-}
-
-// Shard returns the fact about a shard. It is zero if nothing is known.
-func (d *Directory) Shard(id wire.GroupID) Shard {
-	if i, found := d.find(id); found {
-		return d.Shards[i]
+// New returns the directory of a cluster that is founded with a topology. It has no founding number
+// yet, and no name is taken.
+func New(top *shard.Topology) Directory {
+	d := Directory{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
+	for g, group := range top.Groups {
+		d.Shards = append(d.Shards, Shard{ID: wire.GroupID(g), Members: slices.Clone(group.Members)})
 	}
-	return Shard{}
+	for _, n := range top.Nodes {
+		d.AddNode(Node{Name: n.Name, Host: n.Host, Port: n.Port})
+	}
+	return d
 }
 
-func (d *Directory) find(id wire.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.GroupID) int { return cmp.Compare(s.ID, id) })
-}
-
-// AddShard adds a fact, and reports whether it is news.
-func (d *Directory) AddShard(s Shard) bool {
-	i, found := d.find(s.ID)
-	switch {
-	case !found:
-		d.Shards = slices.Insert(d.Shards, i, s)
-	case s.Epoch > d.Shards[i].Epoch, s.Epoch == d.Shards[i].Epoch && s.Served && !d.Shards[i].Served:
-		d.Shards[i] = s
-	default:
+// Complete reports whether the directory describes a cluster. That of an earlier version does not.
+func (d *Directory) Complete() bool {
+	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards) {
 		return false
 	}
+	for g, s := range d.Shards {
+		if int64(s.ID) != int64(g) || len(s.Members) == 0 {
+			return false
+		}
+	}
 	return true
+}
+
+// Clone returns a copy that does not change with d.
+func (d *Directory) Clone() Directory {
+	c := *d
+	c.Founders, c.Shards, c.Nodes = slices.Clone(d.Founders), slices.Clone(d.Shards), slices.Clone(d.Nodes)
+	return c
+}
+
+// Topology returns the present layout. A removed node is part of it only while it is a member.
+func (d *Directory) Topology() shard.Topology {
+	top := shard.Topology{Cluster: d.Cluster, Map: d.Map}
+	for _, s := range d.Shards {
+		top.Groups = append(top.Groups, shard.Group{Members: s.Members})
+	}
+	for _, n := range d.Nodes {
+		if !n.Removed || len(top.ReplicasOn(n.Name)) > 0 {
+			top.Nodes = append(top.Nodes, n.Node())
+		}
+	}
+	return top
 }
 
 // Founder reports whether the cluster was founded with a data directory.
@@ -81,7 +103,7 @@ func (d *Directory) AddFounder(disk uint64) bool {
 }
 
 // Merge adds the facts of another directory, and reports whether any is news. It ignores the
-// directory of another founding, and the shards of another layout.
+// directory of another founding, and all but the founders of another layout.
 func (d *Directory) Merge(other *Directory) (news bool) {
 	if other.Founding != d.Founding || d.Founding == 0 {
 		return false
@@ -92,16 +114,38 @@ func (d *Directory) Merge(other *Directory) (news bool) {
 	if other.Layout != d.Layout {
 		return news
 	}
+	for _, n := range other.Nodes {
+		news = d.AddNode(n) || news
+	}
 	for _, s := range other.Shards {
 		news = d.AddShard(s) || news
 	}
-	return news
+	return d.AddPlan(other.Plan) || news
 }
 
 // Digest is the same for directories with the same facts. It is never 0.
 func (d *Directory) Digest() uint64 {
-	same := Directory{d.Founding, d.Layout, append([]uint64{}, d.Founders...), append([]Shard{}, d.Shards...)} // nil is encoded in another way
-	return max(1, xxhash.Sum64(wire.AppendValue(nil, &same)))
+	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
+}
+
+// EarlierDigest is the digest that a version without facts about nodes computes.
+func (d *Directory) EarlierDigest() uint64 {
+	type fact struct {
+		ID     wire.GroupID
+		Epoch  wire.Epoch
+		Served bool
+	}
+	earlier := struct {
+		Founding, Layout uint64
+		Founders         []uint64
+		Shards           []fact
+	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []fact{}}
+	for _, s := range d.Shards {
+		if s.Served {
+			earlier.Shards = append(earlier.Shards, fact{s.ID, s.Epoch, true})
+		}
+	}
+	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
 }
 
 // File is what a node stores.
@@ -109,6 +153,8 @@ type File struct {
 	// Disk is the ID of the node's data directory, a random number.
 	Disk      uint64
 	Directory Directory
+	// Name is the node whose data directory this is. Earlier versions lack it.
+	Name string
 }
 
 // The file begins with magic, which ends in the version of the layout, and a checksum of the rest.

@@ -3,20 +3,33 @@ package directory
 import (
 	"encoding/hex"
 	"math/rand/v2"
+	"net/netip"
 	"reflect"
 	"testing"
 )
 
 func TestTheOrderOfFactsDoesNotMatter(t *testing.T) {
+	abc, abd := []string{"a", "b", "c"}, []string{"a", "b", "d"}
+	moved := Node{Name: "a", Disks: 2, Disk: 3, Starts: 2, Host: "y", IP: netip.MustParseAddr("192.0.2.1")}
+	removed := Node{Name: "c", Disks: 1, Disk: 8, Starts: 5}.Removal()
+	plan := Plan{Counter: 2, ID: 1, Members: [][]string{abd}}
 	parts := []Directory{
-		{7, 1, []uint64{5, 9}, nil},
-		{7, 1, []uint64{2}, []Shard{{3, 0, true}}},
-		{7, 1, nil, []Shard{{0, 1 << 16, true}, {3, 0, false}}},
-		{7, 1, nil, []Shard{{0, 0, true}}},
-		{8, 1, []uint64{1}, []Shard{{0, 9 << 16, true}}}, // of another founding
-		{7, 2, nil, []Shard{{1, 0, true}}},               // of another layout
+		{Founding: 7, Layout: 1, Founders: []uint64{5, 9}, Plan: Plan{Counter: 1, ID: 9, Drained: abc}},
+		{Founding: 7, Layout: 1, Founders: []uint64{2}, Shards: []Shard{{ID: 3, Served: true}}},
+		{Founding: 7, Layout: 1, Shards: []Shard{{0, 1<<16 + 1, true, abd}, {3, 0, false, abc}}},
+		{Founding: 7, Layout: 1, Shards: []Shard{{0, 0, true, abc}}, Plan: plan},
+		{Founding: 7, Layout: 1, Shards: []Shard{{ID: 0, Epoch: 1<<16 + 2, Served: true}}}, // an earlier version has dropped the members
+		{Founding: 7, Layout: 1, Nodes: []Node{{Name: "a", Disks: 1, Disk: 9, Starts: 7}, removed}},
+		{Founding: 7, Layout: 1, Nodes: []Node{{Name: "a", Disks: 2, Disk: 2, Starts: 9}, {Name: "c", Disks: 1, Disk: 8, Starts: 6}}},
+		{Founding: 7, Layout: 1, Nodes: []Node{{Name: "a", Disks: 2, Disk: 3, Starts: 1}, {Name: "b", Host: "x"}}},
+		{Founding: 7, Layout: 1, Nodes: []Node{moved, {Name: "b", Host: "y"}}},
+		{Founding: 8, Layout: 1, Founders: []uint64{1}, Shards: []Shard{{0, 9 << 16, true, abc}}}, // of another founding
+		{Founding: 7, Layout: 2, Shards: []Shard{{1, 0, true, abc}}},                              // of another layout
 	}
-	want := Directory{7, 1, []uint64{2, 5, 9}, []Shard{{0, 1 << 16, true}, {3, 0, true}}}
+	want := Directory{
+		Founding: 7, Layout: 1, Founders: []uint64{2, 5, 9}, Shards: []Shard{{0, 1<<16 + 1, true, abd}, {3, 0, true, abc}},
+		Nodes: []Node{moved, {Name: "b", Host: "y"}, removed}, Plan: plan,
+	}
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 50 {
 		d := Directory{Founding: 7, Layout: 1}
@@ -36,9 +49,11 @@ func TestTheOrderOfFactsDoesNotMatter(t *testing.T) {
 const stored = "616e6f6465647231b4bf64012599ace29205940701920509919303ce00010000c3"
 
 func TestTheFileIsReadWholeOrNotAtAll(t *testing.T) {
-	want := File{5, Directory{7, 1, []uint64{5, 9}, []Shard{{3, 1 << 16, true}}}}
-	if got := hex.EncodeToString(want.Encode()); got != stored {
-		t.Errorf("the layout has changed: %s", got)
+	want := File{Disk: 5, Directory: Directory{Founding: 7, Layout: 1, Founders: []uint64{5, 9}, Shards: []Shard{{ID: 3, Epoch: 1 << 16, Served: true}}}}
+	full := want
+	full.Directory.Nodes = []Node{{Name: "a"}, {Name: "b", IP: netip.MustParseAddr("192.0.2.1")}}
+	if got, err := Decode(full.Encode()); err != nil || !reflect.DeepEqual(got, full) {
+		t.Errorf("%v, %v", got, err)
 	}
 	b, _ := hex.DecodeString(stored)
 	if got, err := Decode(b); err != nil || !reflect.DeepEqual(got, want) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
@@ -31,6 +32,8 @@ type facts struct {
 	unnumbered bool
 	// changed gets a signal when the file or the replicas may be out of date.
 	changed chan struct{}
+
+	latest atomic.Pointer[view]
 
 	mu     sync.Mutex
 	known  directory.Directory
@@ -63,7 +66,7 @@ func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
 // recall reads the directory and the promises of the node. It returns the founding number, or 0 if
 // there is none.
 func (n *Node) recall() (number uint64, err error) {
-	promised := directory.Directory{Layout: n.cfg.Topology.Digest()}
+	promised := directory.New(&n.cfg.Topology)
 	f, witness, kept := &n.facts, true, keptLayout{top: &n.cfg.Topology}
 	for _, s := range n.hosted.all() {
 		p, written, err := s.disk.Load()
@@ -103,9 +106,14 @@ func (n *Node) recall() (number uint64, err error) {
 		}
 	}
 	file.Directory.Merge(&promised)
+	whole := directory.New(&n.cfg.Topology)
+	whole.Founding = file.Directory.Founding
+	whole.Merge(&file.Directory)
+	file.Directory = whole
 	f.disk, f.known, f.digest = file.Disk, file.Directory, file.Directory.Digest()
 	f.recalled = file.Directory.Founding != 0
 	n.saveDirectory() // before any other node learns the ID
+	n.renewView()
 	return file.Directory.Founding, nil
 }
 
@@ -210,6 +218,7 @@ func (n *Node) keepDirectory(run context.Context, d *discovery) {
 		case <-tick:
 		}
 		n.saveDirectory()
+		n.renewView()
 		shunned := fmt.Sprint(d.shunned())
 		for _, s := range n.hosted.all() {
 			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), shunned}

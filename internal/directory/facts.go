@@ -1,0 +1,168 @@
+package directory
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+)
+
+// Node is the fact about one name. Its version is Disks, Disk and Starts, in this order. The node
+// itself writes it, except for a removal.
+type Node struct {
+	Name string
+	// Disks counts the data directories that have taken the name. While it is 0 the fact comes from
+	// a configuration file: the node has not started yet, or runs an earlier version.
+	Disks uint32
+	// Disk is the ID of the data directory that holds the name, or 0.
+	Disk uint64
+	// Starts counts the starts of this data directory with another address or zone than before.
+	Starts uint64
+	// Host is what the operator has written, and IP is where the node listens.
+	Host string
+	IP   netip.Addr
+	// Port is the base port.
+	Port uint16
+	// Zone is empty if the node names none.
+	Zone    string
+	Removed bool
+}
+
+// Node returns the node as a topology has it.
+func (n Node) Node() shard.Node { return shard.Node{Name: n.Name, Host: n.Host, Port: n.Port} }
+
+// Addr returns the address of the base port. It is not valid until the node has taken its name.
+func (n Node) Addr() wire.Addr { return netip.AddrPortFrom(n.IP, n.Port) }
+
+// Removal returns the fact that removes the node. It wins over all that its data directory may
+// still say. An empty one can take the name again.
+func (n Node) Removal() Node {
+	if !n.Removed {
+		n.Disks, n.Disk, n.Starts, n.Removed = n.Disks+1, 0, 0, true
+	}
+	return n
+}
+
+// compare orders the versions. The content decides between equal ones, so that all nodes agree.
+func (n Node) compare(o Node) int {
+	return cmp.Or(cmp.Compare(n.Disks, o.Disks), cmp.Compare(n.Disk, o.Disk), cmp.Compare(n.Starts, o.Starts), compareBool(n.Removed, o.Removed),
+		strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone))
+}
+
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// Node returns the fact about a name, which may be a removal.
+func (d *Directory) Node(name string) (Node, bool) {
+	if i, found := d.findNode(name); found {
+		return d.Nodes[i], true
+	}
+	return Node{}, false
+}
+
+func (d *Directory) findNode(name string) (int, bool) {
+	return slices.BinarySearchFunc(d.Nodes, name, func(n Node, name string) int { return strings.Compare(n.Name, name) })
+}
+
+// AddNode adds a fact, and reports whether it is news.
+func (d *Directory) AddNode(n Node) bool {
+	i, found := d.findNode(n.Name)
+	switch {
+	case !found:
+		d.Nodes = slices.Insert(d.Nodes, i, n)
+	case n.compare(d.Nodes[i]) > 0:
+		d.Nodes[i] = n
+	default:
+		return false
+	}
+	return true
+}
+
+// Shard is the fact about one shard. Its version is the epoch. A member writes it.
+type Shard struct {
+	ID    wire.GroupID
+	Epoch wire.Epoch
+	// Served: the shard has served in the epoch.
+	Served bool
+	// Members are the names of the nodes in this epoch, by replica number. Earlier versions lack
+	// them. A fact without them counts only while the shard has the members of its founding.
+	Members []string
+}
+
+// founding reports whether the members are those of the founding: the lower half of an epoch counts
+// their changes.
+func (s Shard) founding() bool { return uint16(s.Epoch) == 0 }
+
+// Shard returns the fact about a shard. It is zero if nothing is known.
+func (d *Directory) Shard(id wire.GroupID) Shard {
+	if i, found := d.findShard(id); found {
+		return d.Shards[i]
+	}
+	return Shard{}
+}
+
+func (d *Directory) findShard(id wire.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.GroupID) int { return cmp.Compare(s.ID, id) })
+}
+
+// AddShard adds a fact, and reports whether it is news.
+func (d *Directory) AddShard(s Shard) bool {
+	i, found := d.findShard(s.ID)
+	if len(s.Members) == 0 && (!s.founding() || found && !d.Shards[i].founding()) {
+		return false
+	}
+	if !found {
+		d.Shards = slices.Insert(d.Shards, i, s)
+		return true
+	}
+	known := &d.Shards[i]
+	completed := len(known.Members) == 0 && len(s.Members) > 0 && s.founding()
+	if completed {
+		known.Members = s.Members
+	}
+	if len(s.Members) == 0 {
+		s.Members = known.Members
+	}
+	if cmp.Or(cmp.Compare(s.Epoch, known.Epoch), compareBool(s.Served, known.Served), slices.Compare(s.Members, known.Members)) <= 0 {
+		return completed
+	}
+	*known = s
+	return true
+}
+
+// Plan says where the operator wants the replicas. Its version is Counter and ID. A command writes
+// it, with the next counter and a random ID.
+type Plan struct {
+	Counter, ID uint64
+	// Members are the wanted members, by shard. A shard without a list is to stay as it is.
+	Members [][]string
+	// Drained are the nodes to which no later plan is to give replicas.
+	Drained []string
+}
+
+// AddPlan adds a plan, and reports whether it is news.
+func (d *Directory) AddPlan(p Plan) bool {
+	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID)) <= 0 {
+		return false
+	}
+	d.Plan = p
+	return true
+}
+
+// Wanted returns the members that the plan gives to a shard, or else the present ones.
+func (d *Directory) Wanted(id wire.GroupID) []string {
+	if int64(id) < int64(len(d.Plan.Members)) && len(d.Plan.Members[id]) > 0 {
+		return d.Plan.Members[id]
+	}
+	return d.Shard(id).Members
+}
