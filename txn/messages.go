@@ -5,7 +5,6 @@ import (
 
 	"github.com/anodekv/anode/internal/coder"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 )
 
 // ReadRequest asks a leader for the newest committed value of each key. If a prepared transaction
@@ -270,13 +269,6 @@ type Refusal struct {
 	Shard  uint32
 	Detail string
 }
-
-// TopologyRequest asks a node for the layout of its cluster. It is the only request that needs no
-// cluster ID.
-type TopologyRequest struct{}
-
-// TopologyReply answers a [TopologyRequest].
-type TopologyReply struct{ Topology shard.Topology }
 
 // Message bodies.
 var (

@@ -325,7 +325,7 @@ func (c *Coordinator) Ready() coordinator.Ready {
 	clear(c.last.calls)
 	clear(c.last.done)
 	c.out, c.last = completions{c.last.done[:0], c.last.calls[:0]}, c.out
-	return coordinator.Ready{Done: c.last.done, Send: r.Send}
+	return coordinator.Ready{Done: c.last.done, Send: r.Send, AskDirectory: r.AskDirectory}
 }
 
 // distribute passes the result of an operation on to the calls that it has served.

@@ -10,6 +10,10 @@ import (
 type Group struct {
 	ID       wire.GroupID
 	replicas int
+	// epoch is that of the known members, and later the highest view of a later configuration, or 0.
+	epoch   wire.Epoch
+	later   wire.View
+	silence silence
 	// onlyLeader means that requests go to leader even if it does not lead.
 	onlyLeader bool
 	// view is the highest known view, unless its leader has since named an older one. leader is the
@@ -61,6 +65,9 @@ func (g *Group) leaderOf(v wire.View) wire.ReplicaID {
 	}
 	return wire.ReplicaID(uint64(v) % uint64(g.replicas))
 }
+
+// has reports whether requests can go to a replica. One of a later configuration may answer.
+func (g *Group) has(replica wire.ReplicaID) bool { return g.onlyLeader || int(replica) < g.replicas }
 
 // suspects reports whether a replica should lead but does not answer, and others can be asked.
 func (g *Group) suspects(replica wire.ReplicaID) bool {

@@ -59,10 +59,10 @@ func (r *Request) Outstanding() int { return r.outstanding }
 
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
-	r.Group.stuckSince = now
+	r.Group.stuckSince, r.Group.silence.lasts = now, false
 	// A late answer from a replica that the request has left says nothing about the leader of
 	// today, except that a leader under suspicion was only slow.
-	if g := r.Group; (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) {
+	if g := r.Group; (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) && g.has(by) {
 		g.leader, g.suspect = by, false
 	}
 	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {

@@ -33,8 +33,12 @@ const (
 
 // Config configures a [Sender]. Replicas, Rand and Out must be set.
 type Config struct {
-	// Replicas returns the number of replicas of a group.
+	// Replicas returns the present number of replicas of a group. The sender calls it again when a
+	// request is overdue or refused, and in [Sender.Relocate].
 	Replicas func(wire.GroupID) int
+	// Epoch returns the epoch of those replicas. Set it if the owner asks for the directory when
+	// [Sender.AskDirectory] says so. Without it every view counts as one of the known members.
+	Epoch func(wire.GroupID) wire.Epoch
 	// Rand spreads the back-off.
 	Rand *rand.Rand
 	// Retry is how much longer than usual the sender waits for an answer before it sends a request
@@ -63,6 +67,7 @@ type Sender struct {
 	number uint64 // of the last request
 	timers timers
 	proof  wire.Op // the latest address proof from any replica
+	asking asking
 }
 
 // New returns a sender without requests.
@@ -78,7 +83,7 @@ func New(cfg Config) *Sender {
 
 // Reset forgets all requests and what is known about the groups. The statistics remain.
 func (s *Sender) Reset() {
-	s.groups, s.timers = map[wire.GroupID]*Group{}, nil
+	s.groups, s.timers, s.asking = map[wire.GroupID]*Group{}, nil, asking{}
 }
 
 // Group returns the group with that ID. The sender keeps it, so that all requests to the group
@@ -87,6 +92,7 @@ func (s *Sender) Group(id wire.GroupID) *Group {
 	g := s.groups[id]
 	if g == nil {
 		g = &Group{ID: id, replicas: max(s.cfg.Replicas(id), 1)}
+		s.reread(g)
 		s.groups[id] = g
 	}
 	return g
@@ -239,17 +245,23 @@ func (s *Sender) Tick(now wire.Time) {
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
 			r.tries++
 			r.timeOut(now)
-			r.Group.timedOut(r)
+			s.unanswered(r.Group, r.sentAt.Add(r.Wait))
+			if !s.reread(r.Group) {
+				r.Group.timedOut(r)
+			}
 		}
 		s.resend(now, r)
 	}
+	s.tickAsking(now)
 }
 
-// NextDeadline returns when [Sender.Tick] must be called next, and false if no request is
-// unanswered.
+// NextDeadline returns when [Sender.Tick] must be called next, and false if nothing is due.
 func (s *Sender) NextDeadline() (wire.Time, bool) {
 	if len(s.timers) == 0 {
-		return 0, false
+		return s.asking.at, s.asking.planned
+	}
+	if s.asking.planned {
+		return min(s.asking.at, s.timers[0].due), true
 	}
 	return s.timers[0].due, true
 }
@@ -259,18 +271,18 @@ func (s *Sender) NextDeadline() (wire.Time, bool) {
 // the request. The caller decides then.
 func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.Refusal) bool {
 	r.countRefusal(by)
-	r.setCause(Cause{Group: r.Group.ID, Reason: why.Reason, Detail: why.Detail})
+	cause := Cause{Group: r.Group.ID, Reason: why.Reason, Detail: why.Detail}
+	if s.cfg.Epoch != nil && cause.Detail == txn.MembersChanged {
+		cause.Detail = ""
+	}
+	r.setCause(cause)
 	if why.Reason != txn.ReasonNotLeader { // a follower may not know yet
 		r.Group.lost = why.Reason == txn.ReasonDataLoss
 		r.stopwatch.running = false
 	}
 	switch why.Reason {
-	case txn.ReasonNotLeader, txn.ReasonDataLoss: // another replica may have the data
-		s.notLeader(now, r, by, why.View)
-		r.Group.refuses = true
-	case txn.ReasonNotReady:
-		s.notReady(now, r, by, why.View)
-		r.Group.refuses = true
+	case txn.ReasonNotLeader, txn.ReasonDataLoss, txn.ReasonNotReady:
+		s.findLeader(now, r, by, why)
 	case txn.ReasonWaited:
 		r.Group.heard(now, by)
 		if r.Held {
@@ -286,6 +298,22 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 		s.BackOff(now, r)
 	}
 	return true
+}
+
+// findLeader handles the refusal of a replica that does not serve.
+func (s *Sender) findLeader(now wire.Time, r *Request, by wire.ReplicaID, why *txn.Refusal) {
+	g := r.Group
+	s.reread(g)
+	switch {
+	case s.sawLater(now, g, why.View):
+		s.refusedLater(now, r, why.Reason)
+	case why.Reason == txn.ReasonNotReady:
+		s.notReady(now, r, by, why.View)
+	default: // after a loss of data another replica may have it
+		s.notLeader(now, r, by, why.View)
+	}
+	g.refuses = true
+	s.unanswered(g, now)
 }
 
 // newView records a view. If it is new, it sends all unanswered requests to its leader, except
@@ -325,7 +353,7 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 		}
 		return
 	}
-	if from == g.leaderOf(g.view) && v < g.view {
+	if from == g.leaderOf(g.view) && v < g.view && (!s.follows(g) || g.numbers(v)) {
 		// The hint may be of a view that never began, from a replica that has since lost its disk.
 		// It would hide all true hints. If the view does begin, the next refusal names it again.
 		g.denied, g.view = g.view, v

@@ -20,9 +20,12 @@ type Config struct {
 	// client.
 	First uint64
 	Map   shard.Map
-	// Replicas returns the number of replicas of a group.
+	// Replicas returns the present number of replicas of a group.
 	Replicas func(wire.GroupID) int
-	Rand     *rand.Rand
+	// Epoch returns the epoch of those replicas. An owner that follows changes of the members sets
+	// it, obeys [Ready.AskDirectory], and calls [Coordinator.Saw] and [Coordinator.Relocate].
+	Epoch func(wire.GroupID) wire.Epoch
+	Rand  *rand.Rand
 	// Proof is a proof of the client's address from a server; 0 is none.
 	Proof wire.Op
 	// Secret must be 32 random bytes that nobody else knows. The secrets of transactions are
@@ -137,7 +140,7 @@ func New(cfg Config) *Coordinator {
 		outcomes:   outcomes{bySeq: map[uint64]Result{}},
 	}
 	c.sender = route.New(route.Config{
-		Replicas: cfg.Replicas, Rand: cfg.Rand, Retry: cfg.Retry, RetryMax: cfg.RetryMax, Proof: cfg.Proof, Out: &c.ready.Send,
+		Replicas: cfg.Replicas, Epoch: cfg.Epoch, Rand: cfg.Rand, Retry: cfg.Retry, RetryMax: cfg.RetryMax, Proof: cfg.Proof, Out: &c.ready.Send,
 	})
 	return c
 }
@@ -195,6 +198,13 @@ func (c *Coordinator) Proved(now wire.Time, from Target, kind wire.Kind, proof w
 	c.sender.Proved(now, from, kind, proof)
 }
 
+// Saw takes the view in the header of an answer. It may show that the members have changed.
+func (c *Coordinator) Saw(now wire.Time, g wire.GroupID, view wire.View) { c.sender.Saw(now, g, view) }
+
+// Relocate must be called when the members of a group have changed, or the address of one. Messages
+// for replicas that no longer exist may still be in the next [Ready]. The owner drops them.
+func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocate(now, g) }
+
 // Tick sends delayed Commits, and repeats overdue requests. It has no effect before
 // [Coordinator.NextDeadline].
 func (c *Coordinator) Tick(now wire.Time) {
@@ -221,6 +231,7 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 // belong to the caller.
 func (c *Coordinator) Ready() Ready {
 	r := c.ready
+	r.AskDirectory = c.sender.AskDirectory()
 	for i := range c.last.Done {
 		clear(c.last.Done[i].Values) // so that the values can be freed
 	}

@@ -12,8 +12,8 @@ import (
 
 // Config configures a [Leader]. The zero value is valid.
 type Config struct {
-	// Replicas returns the number of replicas of a group, and 0 if there is no such group. If it is
-	// nil, every group has one.
+	// Replicas returns the present number of replicas of a group, and 0 if there is no such group.
+	// If it is nil, every group has one.
 	Replicas func(wire.GroupID) int
 	// Rand spreads the requests that are repeated to other groups.
 	Rand *rand.Rand

@@ -64,6 +64,8 @@ func (l *Leader) notLeading() *txn.Refusal {
 		why.Reason = txn.ReasonDataLoss
 	case l.role == rollingBack:
 		why.Detail = "the shard finds out which transactions other shards have lost"
+	case l.role == following && l.view.Epoch().Configuration() > 0:
+		why.Detail = txn.MembersChanged
 	}
 	return why
 }

@@ -1,0 +1,106 @@
+package txn
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+)
+
+// MembersChanged is the detail with which followers refuse requests once the members of their shard
+// have changed. It is for clients that keep the members with which they were opened. The others
+// drop it.
+const MembersChanged = "the members have changed: restart the program"
+
+// TopologyRequest asks a node for the layout of its cluster. It is the only request that needs no
+// cluster ID.
+type TopologyRequest struct {
+	// Known is the [TopologyDigest] of an earlier reply, or 0. A client that names the founding
+	// number gets a reply without a body, unless Known is set and the body has another digest.
+	Known uint64
+}
+
+// TopologyDigest returns the digest of an encoded [TopologyReply]. It is never 0.
+func TopologyDigest(body []byte) uint64 { return max(1, xxhash.Sum64(body)) }
+
+// TopologyReply answers a [TopologyRequest] with the present nodes and members, as far as the node
+// knows them. Older nodes send no epochs and no versions, which then count as zero.
+type TopologyReply struct {
+	Topology shard.Topology
+	// Epochs has the epoch in which each of Topology.Groups has these members.
+	Epochs []wire.Epoch
+	// Versions has the version of the address of each of Topology.Nodes.
+	Versions []NodeVersion
+}
+
+// NodeVersion orders the addresses that a node has had. Its fields are compared in their order.
+type NodeVersion struct {
+	// Disks counts the node's data directories, Disk is the ID of the present one, and Starts counts
+	// the starts with it.
+	Disks, Disk, Starts uint64
+}
+
+func (v NodeVersion) compare(w NodeVersion) int {
+	return cmp.Or(cmp.Compare(v.Disks, w.Disks), cmp.Compare(v.Disk, w.Disk), cmp.Compare(v.Starts, w.Starts))
+}
+
+// Epoch returns the epoch of the members of a group.
+func (r *TopologyReply) Epoch(g wire.GroupID) wire.Epoch {
+	if int64(g) >= int64(len(r.Epochs)) {
+		return 0
+	}
+	return r.Epochs[g]
+}
+
+// node returns a node and its version.
+func (r *TopologyReply) node(name string) (n shard.Node, v NodeVersion, ok bool) {
+	i := slices.IndexFunc(r.Topology.Nodes, func(n shard.Node) bool { return n.Name == name })
+	if i < 0 {
+		return n, v, false
+	}
+	if i < len(r.Versions) {
+		v = r.Versions[i]
+	}
+	return r.Topology.Nodes[i], v, true
+}
+
+// Merge returns what is known after another reply of the same founding. The members of each group
+// are those of the later epoch, and each address is that of the higher version. So a node that is
+// behind takes nothing back. A node that the other reply lacks is dropped, unless it is a member or
+// that reply is behind. A reply with other shards is ignored. Merge changes neither reply.
+func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
+	t, o := &r.Topology, &other.Topology
+	if o.Cluster != t.Cluster || o.Map != t.Map || len(o.Groups) != len(t.Groups) {
+		return *r
+	}
+	out, behind := TopologyReply{Topology: shard.Topology{Cluster: t.Cluster, Map: t.Map}}, false
+	for i := range t.Groups {
+		from, g := r, wire.GroupID(i)
+		if other.Epoch(g) > r.Epoch(g) {
+			from = other
+		}
+		behind = behind || other.Epoch(g) < r.Epoch(g)
+		out.Topology.Groups, out.Epochs = append(out.Topology.Groups, from.Topology.Groups[g]), append(out.Epochs, from.Epoch(g))
+	}
+	add := func(n shard.Node, v NodeVersion) {
+		out.Topology.Nodes, out.Versions = append(out.Topology.Nodes, n), append(out.Versions, v)
+	}
+	for _, listed := range o.Nodes {
+		n, v, _ := other.node(listed.Name)
+		// Without versions the address comes from the config file of the node that has answered.
+		if known, own, ok := r.node(n.Name); ok && own.compare(v) > 0 {
+			n, v, behind = known, own, true
+		}
+		add(n, v)
+	}
+	for _, known := range t.Nodes {
+		if _, listed := o.Node(known.Name); !listed && (behind || len(out.Topology.ReplicasOn(known.Name)) > 0) {
+			n, v, _ := r.node(known.Name)
+			add(n, v)
+		}
+	}
+	return out
+}
