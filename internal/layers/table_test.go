@@ -105,7 +105,7 @@ var table = []row{
 		may:   []string{"./internal/deprecated", "./internal/wait", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/internal/health"},
-		may: []string{"./paxos/...", "./shard", "./shard/admin", "./shard/offload", "./shard/replica", "./txn/..."}},
+		may: []string{"./paxos/...", "./shard", "./shard/admin", "./shard/offload", "./shard/replica", "./shard/status", "./txn/..."}},
 	{packages: []string{"./shard/internal/process"}, may: []string{"./internal/wait"}},
 	{packages: []string{"./shard/server"},
 		may:   []string{"./internal/directory", "./internal/fsync", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
