@@ -11,7 +11,7 @@ import (
 )
 
 // Node is the fact about one name. Its version is Disks, Disk and Starts, in this order. The node
-// itself writes it, except for a removal.
+// itself writes it, except that it is removed or displaced.
 type Node struct {
 	Name string
 	// Disks counts the data directories that have taken the name. While it is 0 the fact comes from
@@ -29,10 +29,19 @@ type Node struct {
 	// Zone is empty if the node names none.
 	Zone    string
 	Removed bool
+	// Displaced: another node has got this address, and has written that. The next start of this
+	// node ends it.
+	Displaced bool
 }
 
-// Node returns the node as a topology has it.
-func (n Node) Node() shard.Node { return shard.Node{Name: n.Name, Host: n.Host, Port: n.Port} }
+// Node returns the node as a topology has it. The host of a displaced node cannot be resolved, and
+// is that of no other node.
+func (n Node) Node() shard.Node {
+	if n.Displaced {
+		n.Host = "(no address: " + n.Name + ")"
+	}
+	return shard.Node{Name: n.Name, Host: n.Host, Port: n.Port}
+}
 
 // Addr returns the address of the base port. It is not valid until the node has taken its name.
 func (n Node) Addr() wire.Addr { return netip.AddrPortFrom(n.IP, n.Port) }
@@ -41,15 +50,19 @@ func (n Node) Addr() wire.Addr { return netip.AddrPortFrom(n.IP, n.Port) }
 // still say. An empty one can take the name again.
 func (n Node) Removal() Node {
 	if !n.Removed {
-		n.Disks, n.Disk, n.Starts, n.Removed = n.Disks+1, 0, 0, true
+		n.Disks, n.Disk, n.Starts, n.Removed = n.nextDisks(), 0, 0, true
 	}
 	return n
 }
 
+// nextDisks returns the count of whatever follows the fact. 1 is for the data directory of the
+// founding, which may not have written its fact yet.
+func (n Node) nextDisks() uint32 { return max(n.Disks, 1) + 1 }
+
 // compare orders the versions. The content decides between equal ones, so that all nodes agree.
 func (n Node) compare(o Node) int {
 	return cmp.Or(cmp.Compare(n.Disks, o.Disks), cmp.Compare(n.Disk, o.Disk), cmp.Compare(n.Starts, o.Starts), compareBool(n.Removed, o.Removed),
-		strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone))
+		compareBool(n.Displaced, o.Displaced), strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone))
 }
 
 func compareBool(a, b bool) int {
