@@ -178,6 +178,7 @@ func survey(dir string) (*disk, error) {
 			continue
 		}
 		if err == nil {
+			h.Owner.Replica = AnyReplica
 			d, err = readSegments(dir, h.Owner)
 		}
 		if errors.Is(err, fs.ErrNotExist) {

@@ -14,7 +14,20 @@ type Owner struct {
 	Cluster  wire.ClusterID
 	Founding uint64
 	Group    wire.GroupID
-	Replica  wire.ReplicaID
+	// Replica is the number of the replica among the members, or [AnyReplica].
+	Replica wire.ReplicaID
+}
+
+// AnyReplica is the number of a replica whose shard changes its members, or has done so. Its
+// journal may have been written under other numbers.
+const AnyReplica wire.ReplicaID = 0xFFFF
+
+// owns reports whether a file that names another owner may be used.
+func (o Owner) owns(file Owner) bool {
+	if o.Replica == AnyReplica || file.Replica == AnyReplica {
+		file.Replica = o.Replica
+	}
+	return o == file
 }
 
 // header is the beginning of a batch. In all later versions, the first four fields are the same.

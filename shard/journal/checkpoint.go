@@ -299,7 +299,7 @@ func (j *Journal) readCheckpoint(number uint64, d *disk, r *replay) error {
 	switch {
 	case h.Version > version:
 		return ErrNewer
-	case h.Owner != j.cfg.Owner || h.Position != number || d.journal != 0 && h.Journal != d.journal:
+	case !j.cfg.Owner.owns(h.Owner) || h.Position != number || d.journal != 0 && h.Journal != d.journal:
 		return errDamaged
 	}
 	err = r.state.Load(h.Op, content)

@@ -79,6 +79,7 @@ func (h *History) Replay(checkpoint uint64, state Loader, done func() bool) erro
 	r := &replay{state: state}
 	if checkpoint > 0 {
 		j := &Journal{cfg: Config{Dir: h.dir, Owner: h.Owner}}
+		j.cfg.Owner.Replica = AnyReplica
 		if err := j.readCheckpoint(checkpoint, h.disk, r); err != nil {
 			return fmt.Errorf("%s: %w", numbered(h.dir, checkpointPrefix, checkpoint), err)
 		}

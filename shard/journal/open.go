@@ -245,6 +245,25 @@ func Remove(dir string) error {
 	return os.RemoveAll(dir)
 }
 
+// leftSuffix ends the name of a journal's directory while [Discard] deletes it.
+const leftSuffix = ".left"
+
+// Discard is like [Remove], but after a crash the journal is either whole or gone. One that lacked
+// its newest files could pass for complete. Discard also deletes what an earlier call has left.
+func Discard(dir string) error {
+	left := dir + leftSuffix
+	if err := Remove(left); err != nil {
+		return err
+	}
+	if err := os.Rename(dir, left); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := fsync.Dir(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	return Remove(left)
+}
+
 // replaceRing makes the ring of this process, and removes that of the one before.
 func (j *Journal) replaceRing(position uint64) (err error) {
 	link := filepath.Join(j.cfg.Dir, ringLink)

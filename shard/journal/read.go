@@ -89,7 +89,7 @@ func readSegments(dir string, owner Owner) (*disk, error) {
 		switch {
 		case errors.Is(err, ErrNewer) || err != nil && !errors.Is(err, errDamaged):
 			return d, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)
-		case err == nil && h.Owner != owner:
+		case err == nil && !owner.owns(h.Owner):
 			return nil, fmt.Errorf("%s: %w: it is of replica %d of shard %d in cluster %d, founded as %d, and this is replica %d of shard %d in cluster %d, founded as %d: give every node its own data directory",
 				dir, ErrForeign, h.Owner.Replica, h.Owner.Group, uint64(h.Owner.Cluster), h.Owner.Founding, owner.Replica, owner.Group, uint64(owner.Cluster), owner.Founding)
 		case err != nil || h.Segment != n:

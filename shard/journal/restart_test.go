@@ -361,6 +361,61 @@ func TestStatesOfANewerVersionAreRefused(t *testing.T) {
 	h.restart(18)
 }
 
+// A replica can get another number when the members of its shard change.
+func TestAJournalOutlastsTheNumberOfItsReplica(t *testing.T) {
+	h := newHost(t, false)
+	h.enter(0, 0, 0, paxos.Empty)
+	h.extend(9, 100)
+	if err := h.checkpoint(10); err != nil {
+		t.Fatal(err)
+	}
+	h.awaitDurable()
+	h.cfg.Owner.Replica = AnyReplica
+	h.restart(9)
+	h.extend(3, 100)
+	h.awaitDurable()
+	h.restart(12)
+	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding)
+	if err := b.Update(); err != nil {
+		t.Fatal(err)
+	}
+	past, err := OpenHistory(b.Dir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := &machine{}
+	if err := past.Replay(past.Checkpoints[0], state, func() bool { return false }); err != nil || state.Op < 9 {
+		t.Errorf("the backup ends at op %d: %v", state.Op, err)
+	}
+	h.Abandon()
+	h.cfg.Owner.Group++
+	if _, _, err := h.open(); !errors.Is(err, ErrForeign) {
+		t.Errorf("the journal of another shard: %v", err)
+	}
+}
+
+// Discard finishes what a crash has interrupted, and takes the ring, too.
+func TestDiscardLeavesNothing(t *testing.T) {
+	for _, interrupted := range []bool{false, true} {
+		h := newHost(t, true)
+		h.enter(0, 0, 0, paxos.Empty)
+		h.Abandon()
+		if interrupted {
+			if err := os.Rename(h.cfg.Dir, h.cfg.Dir+leftSuffix); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := Discard(h.cfg.Dir); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{h.cfg.Dir, h.cfg.Dir + leftSuffix, h.cfg.Ring} {
+			if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("interrupted %v: %s: %v", interrupted, path, err)
+			}
+		}
+	}
+}
+
 func TestForeignAndNewerFilesAreRefused(t *testing.T) {
 	h := newHost(t, false)
 	h.enter(0, 0, 0, paxos.Empty)

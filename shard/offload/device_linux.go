@@ -86,9 +86,10 @@ type Device struct {
 	network atomic.Pointer[network]
 
 	mu      sync.Mutex
-	kernel  *bpf.Kernel // nil until the programs were attached
-	paths   []path
-	works   replica.Offloads // those whose programs are attached
+	kernel  *bpf.Kernel                // nil until the programs were attached
+	peers   map[wire.Addr][]netip.Addr // of the users, by their addresses
+	paths   []path                     // follow from peers
+	works   replica.Offloads           // those whose programs are attached
 	ipsec   restriction
 	faults  faults
 	state   State // without ipsec and faults
@@ -132,11 +133,11 @@ func use(addr wire.Addr, peers []netip.Addr, native bool) (*Device, error) {
 	if !known {
 		d = &Device{
 			home: at, gone: make(chan struct{}), over: make(chan struct{}), tried: make(chan struct{}), attached: make(chan struct{}),
-			wake: make(chan struct{}, 1), changed: make(chan struct{}), state: State{Device: ifi.Name},
+			wake: make(chan struct{}, 1), changed: make(chan struct{}), state: State{Device: ifi.Name}, peers: map[wire.Addr][]netip.Addr{},
 		}
 		d.network.Store(&network{})
 	}
-	d.addPaths(addr.Addr(), peers)
+	d.SetPeers(addr, peers)
 	if !known {
 		go newKeeper(d, native).run(shared.ends[at])
 		shared.devices[at], shared.ends[at] = d, d.over
@@ -145,19 +146,23 @@ func use(addr wire.Addr, peers []netip.Addr, native bool) (*Device, error) {
 	return d, nil
 }
 
-func (d *Device) addPaths(self netip.Addr, peers []netip.Addr) {
+// SetPeers replaces the peers that [Use] has got with an address.
+func (d *Device) SetPeers(self wire.Addr, peers []netip.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	known := make(map[path]bool, len(d.paths))
-	for _, p := range d.paths {
-		known[p] = true
-	}
-	for _, peer := range append([]netip.Addr{{}}, peers...) {
-		if p := (path{self.Unmap(), peer.Unmap()}); !known[p] {
-			d.paths, known[p] = append(d.paths, p), true
-			wait.Wake(d.wake)
+	d.peers[self] = peers
+	var paths []path
+	for self, peers := range d.peers {
+		for _, peer := range append([]netip.Addr{{}}, peers...) {
+			paths = append(paths, path{self.Addr().Unmap(), peer.Unmap()})
 		}
 	}
+	slices.SortFunc(paths, func(a, b path) int { return cmp.Or(a.self.Compare(b.self), a.peer.Compare(b.peer)) })
+	if paths = slices.Compact(paths); slices.Equal(paths, d.paths) {
+		return
+	}
+	d.paths = paths
+	wait.Wake(d.wake)
 	d.ipsec.apply(d.paths)
 	d.publish()
 }

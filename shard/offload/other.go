@@ -37,8 +37,14 @@ func (*Device) Changed() <-chan struct{} { return nil }
 // State is empty.
 func (*Device) State() State { return State{} }
 
+// SetPeers has no effect.
+func (*Device) SetPeers(wire.Addr, []netip.Addr) {}
+
 // Leave has no effect.
 func (*Device) Leave() {}
+
+// Regroup has no effect.
+func (*Replica) Regroup(wire.ReplicaID, []wire.Addr) {}
 
 // Describe has no effect.
 func (*Replica) Describe(*ReplicaState) {}

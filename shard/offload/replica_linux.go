@@ -18,7 +18,7 @@ const headersIPv4, headersIPv6 = 20 + 8, 40 + 8
 type Replica struct {
 	device *Device
 	peers  []wire.Addr
-	// fixed is the part of the configuration that never changes.
+	// fixed is the part of the configuration that is the same in all views.
 	fixed bpf.Config
 	key   bpf.Key
 	// With a journal, the slot is pinned in a directory while it acknowledges.
@@ -27,8 +27,8 @@ type Replica struct {
 	pinned  bool
 
 	slot *bpf.Slot // nil until it is needed
-	// closed: no slot is opened any more. why is the reason if the kernel can never serve this
-	// replica.
+	// closed: no slot is opened any more. why is the reason if the kernel cannot serve this
+	// replica with these members.
 	closed bool
 	why    error
 	// acked is when one of the earlier slots acknowledged last.
@@ -55,18 +55,27 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 	if err := CheckKeys(c.Keys, self); err != nil {
 		return nil, err
 	}
-	l := &Replica{device: d, peers: c.Peers, key: bpf.Key{Addr: self, Group: c.Group}, wake: bpf.WakeOnChosen,
+	l := &Replica{device: d, key: bpf.Key{Addr: self, Group: c.Group}, wake: bpf.WakeOnChosen,
 		journal: c.Journal, pinDir: c.PinDir, headers: headersIPv4}
 	if self.Addr().Unmap().Is6() {
 		l.headers = headersIPv6
 	}
-	l.fixed = bpf.Config{Cluster: c.Cluster, Self: c.Self, Key: c.Keys.Replica.Bytes(), ClientKey: c.Keys.Client.Bytes()}
-	for i, a := range c.Peers {
-		if wire.ReplicaID(i) != c.Self && !l.via.IsValid() {
+	l.fixed = bpf.Config{Cluster: c.Cluster, Key: c.Keys.Replica.Bytes(), ClientKey: c.Keys.Client.Bytes()}
+	l.Regroup(c.Self, c.Peers)
+	return l, nil
+}
+
+// Regroup sets the members and their addresses. The offload must be fenced and retired. The slot
+// stays: each arm generation has its own list of members, and to replace a slot would hold up the
+// replica while the kernel waits for all processors.
+func (l *Replica) Regroup(self wire.ReplicaID, peers []wire.Addr) {
+	l.fixed.Self, l.peers, l.via, l.why = self, peers, wire.Addr{}, nil
+	for i, a := range peers {
+		if wire.ReplicaID(i) != self && !l.via.IsValid() {
 			l.via = a
 		}
 	}
-	return l, nil
+	l.device.forget(l)
 }
 
 // Offers returns what the interface offers at present.

@@ -26,6 +26,8 @@ type offloadState struct {
 	term         paxos.Arm
 	// rearm: the offload is to be armed when the journal has what the last fence has found.
 	rearm bool
+	// moved: the members or their addresses have changed, and the kernel does not know it.
+	moved bool
 	// entered holds, by replica, the last acknowledged op that both the kernel and the engine know.
 	entered []wire.Op
 	// extended is the last op that the kernel knows.
@@ -118,6 +120,8 @@ func (r *Replica) readOffload(t Instant, arrived int) {
 	}
 	if on := r.usable(); on != o.offered || o.armed && o.kernel.Exhausted() {
 		o.offered = on
+		r.armOffload(t)
+	} else if o.moved {
 		r.armOffload(t)
 	}
 	r.drainOffload(t)
@@ -243,6 +247,7 @@ func (r *Replica) armOffload(t Instant) {
 		r.readAcks(t)
 		o.leads = false
 	}
+	r.regroupOffload()
 	if o.engine == nil {
 		return
 	}

@@ -168,9 +168,13 @@ func (r *Replica) chooseTests() {
 	case p.testing != OffloadAck || r.engine.State().Role.Leads:
 		now = NoOffloads
 	}
-	if now &= o.wanted; now == p.testing {
-		return
+	if now &= o.wanted; now != p.testing {
+		p.test(now)
 	}
+}
+
+// test forgets all results, and sets the offloads that are tested from now on.
+func (p *proof) test(now Offloads) {
 	for _, ended := range []Offloads{OffloadAck, OffloadBroadcast, OffloadQuorum} {
 		p.kernel.Passed(ended, false)
 	}

@@ -127,12 +127,8 @@ func New(cfg Config, engine Engine, disk Disk, offload Offload) *Replica {
 	r := &Replica{cfg: cfg, disk: disk, out: transport.NewOutbox(cfg.DatagramBytes), proofs: wire.NewAddressProofs(cfg.ProofKey)}
 	r.offload = offloadState{kernel: offload}
 	r.SetOffloads(cfg.Offloads)
+	r.setPeers(cfg.Self, cfg.Peers)
 	r.use(engine)
-	for i, a := range cfg.Peers {
-		if wire.ReplicaID(i) != cfg.Self && a.IsValid() {
-			r.others = append(r.others, a)
-		}
-	}
 	return r
 }
 
@@ -247,18 +243,6 @@ func (r *Replica) address(g wire.GroupID, i wire.ReplicaID) (wire.Addr, bool) {
 		return wire.Addr{}, false
 	}
 	return r.cfg.Groups[g][i], r.cfg.Groups[g][i].IsValid()
-}
-
-// Locate sets the addresses of all replicas, by group and index. An address that is not known is
-// invalid. It is called in the replica's goroutine.
-func (r *Replica) Locate(groups [][]wire.Addr) {
-	r.cfg.Groups, r.cfg.Peers = groups, groups[r.cfg.Group]
-	r.others = r.others[:0]
-	for i, a := range r.cfg.Peers {
-		if wire.ReplicaID(i) != r.cfg.Self && a.IsValid() {
-			r.others = append(r.others, a)
-		}
-	}
 }
 
 // work carries out the engine's duties until it has no more.

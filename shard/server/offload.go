@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/internal/wait"
@@ -29,11 +28,11 @@ func (n *Node) setNoDevice(why string) {
 // waits, because the link may be down meanwhile.
 func (n *Node) openOffload(ctx, run context.Context, native bool) error {
 	n.setNoDevice("offload is off")
-	replicas := n.topology().ReplicasOn(n.cfg.Name)
-	if n.cfg.Offload == offload.Off || len(replicas) == 0 {
+	if n.cfg.Offload == offload.Off {
 		return nil
 	}
-	d, err := n.useDevice(n.replicas()[replicas[0].Group][replicas[0].Replica], native)
+	self, peers := n.hosts()
+	d, err := n.useDevice(self, peers, native)
 	if err != nil {
 		n.setNoDevice(err.Error())
 		if n.cfg.Offload == offload.On {
@@ -94,18 +93,24 @@ func (n *Node) attachOffload(run context.Context) {
 	}
 }
 
+// hosts returns the address of the node's base port, and the known addresses of the other nodes.
+func (n *Node) hosts() (self wire.Addr, peers []netip.Addr) {
+	top := n.topology()
+	for _, node := range top.Nodes {
+		switch ip := n.replicaAddr(node.Name, 0).Addr(); {
+		case node.Name == n.cfg.Name:
+			self = netip.AddrPortFrom(ip, node.Port)
+		case ip.IsValid():
+			peers = append(peers, ip)
+		}
+	}
+	return self, peers
+}
+
 // useDevice finds the interface that leads from an address to the other nodes.
-func (n *Node) useDevice(self wire.Addr, native bool) (*offload.Device, error) {
+func (n *Node) useDevice(self wire.Addr, peers []netip.Addr, native bool) (*offload.Device, error) {
 	if err := offload.CheckKeys(n.cfg.Keys, self); err != nil {
 		return nil, err
-	}
-	var peers []netip.Addr
-	for g, group := range n.replicas() {
-		for r, a := range group {
-			if n.members(shard.ID(g))[r] != n.cfg.Name && !slices.Contains(peers, a.Addr()) {
-				peers = append(peers, a.Addr())
-			}
-		}
 	}
 	if native {
 		return offload.UseNative(self, peers)
@@ -118,7 +123,7 @@ func (n *Node) offloadReplica(s *hosted, cfg replica.Config) (replica.Offload, e
 	if n.device.Load() == nil {
 		return replica.UserSpace{}, nil
 	}
-	d, err := n.useDevice(cfg.Peers[cfg.Self], false)
+	d, err := n.useDevice(n.replicaAddr(n.cfg.Name, s.Group), nil, false)
 	if err == nil {
 		if s.offload, err = offload.Open(d, cfg); err == nil {
 			return s.offload, nil

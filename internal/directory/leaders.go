@@ -1,0 +1,51 @@
+package directory
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Leaders returns, by shard, the wanted member that is to lead it. No other choice spreads the
+// leaders more evenly. The result depends only on the wanted members, so that all nodes agree on
+// it. Where it can, a shard gets the first of its list.
+func (d *Directory) Leaders() []string {
+	l := leadership{leaders: make([]string, len(d.Shards)), led: map[string][]int{}}
+	for g := range d.Shards {
+		l.members = append(l.members, d.Wanted(wire.GroupID(g)))
+		l.add(g)
+	}
+	return l.leaders
+}
+
+// leadership gives shards to their leaders, one after the other.
+type leadership struct {
+	members [][]string
+	leaders []string
+	led     map[string][]int // shards, by leader
+}
+
+// add gives one more shard to the node that leads the fewest. If that node is no member of the
+// shard, a chain of other shards changes its leaders to make room.
+func (l *leadership) add(shard int) {
+	gets := map[string]int{} // the shard that a node would get
+	best := ""
+	for queue := []int{shard}; len(queue) > 0; queue = queue[1:] {
+		for _, name := range l.members[queue[0]] {
+			if _, seen := gets[name]; seen {
+				continue
+			}
+			gets[name], queue = queue[0], append(queue, l.led[name]...)
+			if best == "" || len(l.led[name]) < len(l.led[best]) {
+				best = name
+			}
+		}
+	}
+	for best != "" {
+		g := gets[best]
+		former := l.leaders[g]
+		l.led[former] = slices.DeleteFunc(l.led[former], func(other int) bool { return other == g })
+		l.leaders[g], l.led[best] = best, append(l.led[best], g)
+		best = former
+	}
+}
