@@ -34,12 +34,25 @@ groups:
           description: "`anode health` on the node says what to do before it becomes a failure."
 
       - alert: AnodeNodeDown
-        expr: up{job="anode"} == 0
+        # A drained node is expected to go. After a day the alert reminds you to remove its target.
+        expr: up{job="anode"} == 0 unless on (job, instance) last_over_time(anode_node_drained[1d]) == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "Its shards go on as long as more than half of their replicas run. Start the node."
+
+      - alert: AnodeChangeStuck
+        # A node copies one shard after the other. So a shard may wait for long, if another one gets on.
+        expr: |
+          max by (job) (anode_members_wanted) > 0
+            unless sum by (job) (changes(anode_configuration[5m])) > 0
+            unless sum by (job) (changes(anode_learner_copied_bytes[5m])) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A change of members makes no progress"
+          description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
 
       - alert: AnodeRequestsRefused
         expr: sum by (job, instance, reason) (rate(anode_requests_refused_total{reason=~"overloaded|out_of_memory"}[5m])) > 0.1

@@ -122,3 +122,35 @@ tests:
               description: "Check what your data must add up to, or restore all shards from a backup."
       - {eval_time: 80m, alertname: AnodeDataLoss}
       - {eval_time: 80m, alertname: AnodeTransactionsSplit}
+
+  # Shard 1 waits for its turn while a node copies shard 0. The copy stops after 20 minutes.
+  - name: a change of members stops
+    interval: 1m
+    input_series:
+      - {series: 'anode_members_wanted{job="anode", instance="n1", shard="1"}', values: '3x60'}
+      - {series: 'anode_configuration{job="anode", instance="n1", shard="1"}', values: '0x60'}
+      - {series: 'anode_learner_copied_bytes{job="anode", instance="n4", shard="0"}', values: '0+1000x20 20000x40'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: AnodeChangeStuck}
+      - eval_time: 40m
+        alertname: AnodeChangeStuck
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode}
+            exp_annotations:
+              summary: "A change of members makes no progress"
+              description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
+
+  # The leader's node is drained, hands its shard to n2, and is switched off.
+  - name: a node retires
+    interval: 15s
+    input_series:
+      - {series: 'up{job="anode", instance="n1"}', values: '1x4 0x80'}
+      - {series: 'up{job="anode", instance="n2"}', values: '1x85'}
+      - {series: 'anode_node_drained{job="anode", instance="n1"}', values: '0 1x3 stale'}
+      - {series: 'anode_replica_serving{job="anode", instance="n1", shard="0"}', values: '1x2 stale'}
+      - {series: 'anode_replica_serving{job="anode", instance="n2", shard="0"}', values: '0x2 1x82'}
+      - {series: 'anode_members_wanted{job="anode", instance="n2", shard="0"}', values: '0 3 3 0x82'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: AnodeNodeDown}
+      - {eval_time: 20m, alertname: AnodeNoLeader}
+      - {eval_time: 20m, alertname: AnodeChangeStuck}

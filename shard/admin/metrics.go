@@ -35,12 +35,14 @@ func (e *Endpoint) metrics() http.Handler {
 var (
 	nodeFields    = fieldsOf(reflect.TypeFor[NodeStatus]())
 	replicaFields = fieldsOf(reflect.TypeFor[ReplicaStatus](), "shard")
+	learnerFields = fieldsOf(reflect.TypeFor[LearnerStatus](), "shard")
 
 	upDesc         = describe("replica_up", "Whether the replica's loop answers.", "shard")
 	statusDesc     = describe("replica_status", "1 for the status that the replica is in; it takes part in its shard when that is normal.", "shard", "status")
 	attachModeDesc = describe("offload_attach_mode", "1 for the way in which the kernel programs are attached; none if they are not.", "mode", "device")
 	problemsDesc   = describe("problems", "Problems of the node, as in /readyz: with severity failure or passing the node is not ready, with warning it is.", "cause", "severity")
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
+	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
 	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
 
@@ -52,10 +54,10 @@ type collector struct{ node Node }
 
 // Describe lists the metrics.
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, latencyDesc} {
+	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, changeDesc, latencyDesc} {
 		out <- d
 	}
-	for _, f := range slices.Concat(nodeFields, replicaFields) {
+	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields) {
 		out <- f.desc
 	}
 }
@@ -69,6 +71,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	collect(out, nodeFields, s)
 	for i := range s.Replicas {
 		collectReplica(out, &s.Replicas[i])
+	}
+	for _, l := range s.Learners {
+		collect(out, learnerFields, l, strconv.FormatUint(uint64(l.Shard), 10))
 	}
 	mode := cmp.Or(Label(s.Offload.AttachMode), "none")
 	out <- prometheus.MustNewConstMetric(attachModeDesc, prometheus.GaugeValue, 1, mode, s.Offload.Device)
@@ -96,6 +101,9 @@ func collectReplica(out chan<- prometheus.Metric, s *ReplicaStatus) {
 		out <- prometheus.MustNewConstMetric(statusDesc, prometheus.GaugeValue, truth(s.Protocol == status), id, status.String())
 	}
 	collect(out, replicaFields, *s, id)
+	if s.Change.Waits != "" {
+		out <- prometheus.MustNewConstMetric(changeDesc, prometheus.GaugeValue, 1, id, s.Change.Waits)
+	}
 	collectLatencies(out, &s.Requests.Traffic, id)
 }
 

@@ -65,6 +65,8 @@ const (
 	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been
 	// started.
 	CauseFounding Cause = "founding"
+	// CauseChangeWaits: a change of the shard's members waits for a node, or for a feature level.
+	CauseChangeWaits Cause = "change_waits"
 
 	// The following are about another member, or about this node if no member is named.
 

@@ -37,6 +37,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 		Discovery: n.Discovery(), Offload: state.Offload,
 		Memory: admin.MemoryStatus{Limit: n.memory.Plan().Limit, Data: n.memory.Taken(), DataLimit: n.memory.Plan().Data},
 	}
+	n.describeChange(&out, state)
 	out.Normal = admin.Ready(out.Problems)
 	if number := n.Founding(); number != 0 {
 		out.Founding = fmt.Sprintf("%016x", number)
@@ -66,6 +67,8 @@ func (n *Node) describe(s *health.Replica) admin.ReplicaStatus {
 	}
 	out.Status, out.Protocol = s.Status.String(), s.Status
 	out.Generation, out.View, out.Incarnation = uint32(s.Epoch.Generation()), uint64(s.Promised-s.Epoch.First()), uint32(s.Incarnation)
+	out.Members, out.Configuration = s.Members, uint32(s.Epoch.Configuration())
+	out.Change = admin.ChangeStatus{Wanted: s.Change.Wanted, Waits: string(s.Change.Waits), Nodes: s.Change.Nodes}
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
 	if s.Presence.Led {

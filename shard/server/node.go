@@ -49,6 +49,7 @@ type Node struct {
 	clockLogged atomic.Pointer[time.Time] // when a change of the wall clock was last logged
 	problems    health.Reported
 	summary     atomic.Pointer[summary] // the latest status for clients
+	room        diskRoom
 	blocked     blockedPorts
 	paths       sync.Map // the last logged transport.Path, by the name of a node
 	files       fileWatch

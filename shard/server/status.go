@@ -89,7 +89,7 @@ func (s *hosted) state(r *replica.Replica) health.Replica {
 		Offload: s.describeOffload(r), Hash: e.Hash(), Counters: r.Counters(), Transactions: e.Transactions(), Traffic: e.Traffic(),
 	}
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
-	out.Clock.Level = e.Participant().Level()
+	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Memory()
 	out.Contended, out.ContendedFor = e.Contended()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil

@@ -53,6 +53,7 @@ func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 	for _, other := range state.Peers {
 		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
 	}
+	n.summarizeChange(&s.Node, state)
 	n.summary.Store(s)
 }
 
@@ -78,6 +79,7 @@ func summarize(s *health.Replica) status.Replica {
 		}
 	}
 	out.Keys, out.Bytes, out.Traffic = int64(s.Transactions.Store.Keys), s.Transactions.Store.Live, summarizeTraffic(s)
+	out.Level, out.Members, out.Memory, out.Change = uint32(s.Level), s.Members, s.Memory, s.Change
 	return out
 }
 

@@ -31,6 +31,12 @@ const (
 	WaitSwitch Wait = "switch"
 )
 
+// Zone is a set of nodes that can fail together.
+type Zone struct {
+	Name  string
+	Nodes []string
+}
+
 // Learner is a replica that copies the data of a shard, and is no member yet.
 type Learner struct {
 	Shard uint32

@@ -20,9 +20,12 @@ type Node struct {
 	// newest that its config file allows. Both are 0 if that version cannot change members. It then
 	// reports nothing below.
 	Level, AllowedLevel uint32
-	Zone                string
-	// Drained: the plan gives the node no replicas.
-	Drained bool
+	// Zones are those of the cluster.
+	Zones []Zone
+	// Plan is the counter of the latest plan that the node knows. Drained are the nodes to which that
+	// plan gives no replicas.
+	Plan    uint64
+	Drained []string
 	// MemoryLimit is what the node may take, or 0 for no limit.
 	MemoryLimit int64
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.

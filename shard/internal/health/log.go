@@ -209,6 +209,9 @@ func outcomeOf(p *admin.Problem, replicas []Replica) outcome {
 		return solved
 	}
 	r := &replicas[i]
+	if p.Member != "" && len(r.Members) > 0 && !slices.Contains(r.Members, p.Member) {
+		return unknown // it is no member any more
+	}
 	switch p.Cause {
 	case admin.CauseNoQuorum, admin.CauseNoLeader:
 	case admin.CauseSilent, admin.CauseRecovering:

@@ -53,7 +53,7 @@ func (s *diagnosis) problems() []admin.Problem {
 	if s.Err != nil {
 		return []admin.Problem{s.problem(admin.CauseStuck, admin.Failure, "the replica of this node does not answer: %v", s.Err)}
 	}
-	out := []admin.Problem{s.ofClock(), s.ofShard(), s.ofJournal()}
+	out := []admin.Problem{s.ofClock(), s.ofShard(), s.ofJournal(), s.ofChange()}
 	if newer := s.Presence.Superseded; newer != 0 {
 		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs as this node: the other members "+
 			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+
@@ -117,7 +117,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 			"the disks of the shard's nodes, and probe the network between them with `anode doctor`")
 		p.Since, p.Resolved = s.at(s.Presence.Stalled), "the shard commits again"
 		return p
-	case s.Presence.Led:
+	case s.Presence.Led, s.changing() && s.ledLately():
 		return admin.Problem{}
 	case s.ledLately():
 		p = s.problem(admin.CauseElecting, admin.Passing, "electing: the members choose a leader")
