@@ -325,7 +325,7 @@ func (c *Core) send(to ReplicaID, f wire.Frame) {
 		return
 	}
 	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
-	c.out.Send = append(c.out.Send, Envelope{to, f})
+	c.out.Send = append(c.out.Send, Envelope{To: to, Frame: f})
 }
 
 // tell sends a message whose header has the promised view and the state of the log.

@@ -10,12 +10,18 @@ type Message struct {
 	wire.Frame
 	// Acked marks an Accept that the offload has already stored and acknowledged.
 	Acked bool
+	// From is the name of the node whose address the frame came from. A core with a [Config.Name]
+	// checks Header.Sender against it, so its owner admits the frames of all nodes. If it is empty,
+	// the owner has checked the sender.
+	From string
 }
 
 // Envelope is a frame to another replica, or to [Everyone]. Its body must not be modified.
 type Envelope struct {
 	To    ReplicaID
 	Frame wire.Frame
+	// Node is the name of the receiver's node if To is [Guest].
+	Node string
 }
 
 // Heartbeat shows the followers that their leader is alive. Header.Op is the last op of its log,

@@ -137,7 +137,7 @@ func (r *receiver) request(now Time, chosen Op, t *Timing) (e Envelope, ok bool)
 		f.At, f.Offset, f.Cursor, f.Skip = s.op, s.offset, s.cursor, s.skip
 		s.asked = s.offset
 	}
-	return Envelope{r.source, frame(wire.KindFetch, r.view, r.have(), chosen, fetchBody.Append(nil, &f))}, true
+	return Envelope{To: r.source, Frame: frame(wire.KindFetch, r.view, r.have(), chosen, fetchBody.Append(nil, &f))}, true
 }
 
 // timedOut reports whether the request is to be repeated, and then waits longer for the next one.

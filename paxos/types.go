@@ -34,13 +34,15 @@ const (
 	Recovering
 	// Forming: its disk knows of no group that has served; it asks all others whether there is one.
 	Forming
+	// Learning: takes part in no configuration, and copies the chosen entries of one, see learner.go.
+	Learning
 )
 
 // hasState reports whether a replica in this status holds all that it has acknowledged.
 func (s Status) hasState() bool { return s == Normal || s == Changing }
 
 func (s Status) String() string {
-	return nameOf("Status", s, []string{Normal: "normal", Changing: "changing", Recovering: "recovering", Forming: "forming"})
+	return nameOf("Status", s, []string{Normal: "normal", Changing: "changing", Recovering: "recovering", Forming: "forming", Learning: "learning"})
 }
 
 // nameOf returns the name of a constant, or its type and number if it has none.
@@ -144,6 +146,11 @@ type Config struct {
 	Replicas int // n, odd, at most wire.MaxReplicas
 	Timing   Timing
 	Limits   Limits
+	// Name is that of this replica's node. Without it the members never change. With it, Self and
+	// Replicas are ignored: the promise has the members, or else Directory does. A replica that is
+	// not among them is a learner.
+	Name      string
+	Directory Directory
 	// Layout is a digest of the cluster's layout, see shard.Topology; 0 is none. Replicas with
 	// different layouts form no group.
 	Layout uint64
@@ -207,6 +214,12 @@ type Promise struct {
 	// Vector has the known incarnations of all replicas, if the replica has a journal and the group
 	// has served. Another generation begins with new ones.
 	Vector []Incarnation
+	// Names are the nodes of the members, if the replica has a [Config.Name]. Replica changes with
+	// them. A learner has none, and its Replica is [Guest].
+	Names []string
+	// Entered is the first view of the last configuration that this disk has entered, and the op
+	// with which that began. The journal had the log up to this op before.
+	Entered Claim
 }
 
 // Entry is one op of the log. Its body is an encoded [Batch] and must not be modified.
@@ -229,6 +242,10 @@ type Role struct {
 	// HasState: this replica has not lost the state that it has applied, and may show it to
 	// requests for this replica's copy.
 	HasState bool
+	// Pausing: this replica is about to end its term for a change of members or of the leader, or
+	// has ended it and waits for the next one. Requests of clients should wait, so that they are
+	// neither refused nor left without an answer. It lasts for an election timeout at most.
+	Pausing bool
 }
 
 // Arm hands the end of the log to the offload, for one view.
@@ -262,6 +279,12 @@ type Ready struct {
 	// offload is fenced, its entries are dropped, and the replica starts again from its promise,
 	// with an empty state machine.
 	Ended bool
+	// Members is set when the configuration has changed, and in the first Ready of a replica with a
+	// [Config.Name]. The numbers in Send and Arm refer to it.
+	Members *Membership
+	// Left: the group no longer needs this replica, and this core has ended. The owner stops the
+	// replica, and deletes its promise and then its journal.
+	Left bool
 	// Send has the messages to other replicas.
 	Send []Envelope
 	// Arm allows the offload to act.
@@ -296,5 +319,5 @@ type Ready struct {
 func (r *Ready) Empty() bool {
 	return !r.Fence && r.Journal == nil && !r.Write && r.Persist == nil && len(r.Freed) == 0 && !r.Ended && len(r.Send) == 0 && r.Arm == nil &&
 		r.Restore == 0 && len(r.Chosen) == 0 && r.Begin == 0 && !r.Unstage && len(r.Stage) == 0 && len(r.Snapshots) == 0 &&
-		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0
+		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0 && r.Members == nil && !r.Left
 }

@@ -21,8 +21,8 @@ type (
 	// view.
 	View uint64
 	// Epoch is a generation of a group, in the upper half, and one of the configurations in it. A
-	// configuration is a numbered list of the group's members. The members cannot be changed yet,
-	// so its number is always 0.
+	// configuration is a numbered list of the group's members. Its number rises with each change
+	// of them, and stays when a generation begins.
 	Epoch uint32
 	// Generation counts how often a group has begun again. It rises when a first formation is
 	// repeated, and later only when an operator accepts a loss of data.
@@ -67,12 +67,12 @@ func (e Epoch) Generation() Generation { return Generation(e >> generationShift)
 // Configuration returns the number of the configuration within the generation.
 func (e Epoch) Configuration() uint16 { return uint16(e) }
 
-// Next returns the first epoch of the next generation. ok is false if this is the last one.
+// Next returns the same configuration in the next generation. ok is false if this is the last one.
 func (e Epoch) Next() (next Epoch, ok bool) {
 	if e.Generation() == LastGeneration {
 		return e, false
 	}
-	return (e.Generation() + 1).Epoch(), true
+	return e + 1<<generationShift, true
 }
 
 // Base returns the op after which the log of the epoch's generation begins.

@@ -14,10 +14,10 @@ func TestEpochsHaveGenerationAndConfiguration(t *testing.T) {
 		ok            bool
 	}{
 		{0, 0, 0, 0, 1 << 16, true},
-		{7, 0, 7, 0, 1 << 16, true},
+		{7, 0, 7, 0, 1<<16 | 7, true},
 		{1 << 16, 1, 0, 1 << 48, 2 << 16, true},
-		{5<<16 | 0xffff, 5, 0xffff, 5 << 48, 6 << 16, true},
-		{0xfffe_0003, 0xfffe, 3, 0xfffe << 48, 0xffff_0000, true},
+		{5<<16 | 0xffff, 5, 0xffff, 5 << 48, 6<<16 | 0xffff, true},
+		{0xfffe_0003, 0xfffe, 3, 0xfffe << 48, 0xffff_0003, true},
 		{0xffff_0000, LastGeneration, 0, 0xffff << 48, 0xffff_0000, false},
 		{0xffff_0001, LastGeneration, 1, 0xffff << 48, 0xffff_0001, false},
 	} {

@@ -36,6 +36,9 @@ const (
 	// KindForward carries a command that a follower has recorded, and that its leader's log lacks.
 	// The body is the command as it would stand in the log.
 	KindForward Kind = 22
+	// KindNotice describes its sender to a replica that may belong to another configuration, or to
+	// none. It is sent only for a change of members or of the leader.
+	KindNotice Kind = 23
 )
 
 // Messages between replicas of different groups, about transactions in which both groups take part.
@@ -159,7 +162,7 @@ var kindNames = [256]string{
 	KindViewChange: "ViewChange", KindNewView: "NewView", KindFetch: "Fetch", KindEntries: "Entries",
 	KindRecover: "Recover", KindRecoverReply: "RecoverReply", KindForm: "Form", KindFormReply: "FormReply",
 	KindSnapshot: "Snapshot", KindReadIndexProbe: "ReadIndexProbe", KindReadIndexReply: "ReadIndexReply",
-	KindForward: "Forward", KindPropose: "Propose", KindEarly: "Early", KindNoted: "Noted",
+	KindForward: "Forward", KindNotice: "Notice", KindPropose: "Propose", KindEarly: "Early", KindNoted: "Noted",
 	KindInquiry: "Inquiry", KindInquiryReply: "InquiryReply",
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
 	KindFounding: "Founding", KindFoundingReply: "FoundingReply",

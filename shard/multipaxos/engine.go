@@ -52,7 +52,11 @@ func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *E
 
 // Step passes frames of the own group to the core, and those of clients and other groups to the
 // leader.
-func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) {
+func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) { e.StepFrom(t, from, "", f) }
+
+// StepFrom is Step for a replica whose members can change. If the frame is from a replica of the own
+// group, node is the name of the node at its source address, see [paxos.Message].
+func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
 	switch {
 	case f.Kind == wire.KindInquiry:
 		e.leader.Inquiry(t.Now, from, f.Body)
@@ -67,7 +71,7 @@ func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) {
 	case f.Kind == wire.KindPropose:
 		e.propose(t, from, f.Body)
 	case f.Kind.FromReplica():
-		e.core.Step(t.Now, paxos.Message{Frame: f})
+		e.core.Step(t.Now, paxos.Message{Frame: f, From: node})
 	default:
 		e.leader.Request(t.Now, from, f.Kind, f.Body)
 	}
@@ -177,7 +181,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 		_ = e.core.Read(t.Now, p.Confirm.Number, p.Confirm.Reads)
 	}
 	out := replica.Ready{Fence: r.Fence, Journal: r.Journal, Write: r.Write, Persist: r.Persist, Freed: r.Freed, Ended: r.Ended, Lost: r.Role != nil && e.turnsOutLost(*r.Role),
-		OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
+		Members: r.Members, Left: r.Left, OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
 	clear(e.replies)
 	e.replies = e.replies[:0]
 	for _, reply := range p.Replies {

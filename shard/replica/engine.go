@@ -79,6 +79,10 @@ type Ready struct {
 	// Ended: the group's state was given up, and this engine has ended. A new one takes its place,
 	// and starts from the promise.
 	Ended bool
+	// Members is set when the configuration has changed. The numbers in Send refer to it.
+	Members *paxos.Membership
+	// Left: the group no longer needs this replica, and this engine has ended.
+	Left bool
 	// Lost: the shard has lost its data and is closed until an operator decides.
 	Lost bool
 	// OtherLayout has the replicas that have just turned out to have another layout of the cluster.

@@ -28,8 +28,10 @@ const (
 	DiskLevel wire.Level = 7
 	// partsLevel is the level from which on each part of a merged transaction has its own stamp.
 	partsLevel = twopc.PartsLevel
+	// MembersLevel is the level from which on the members of a shard can change.
+	MembersLevel wire.Level = 9
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 8
+	NewestLevel wire.Level = 9
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new

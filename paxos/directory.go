@@ -1,0 +1,64 @@
+package paxos
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Guest stands for a replica number between replicas that share no configuration: learners, and
+// members of different configurations. They know each other by the names of their nodes, see
+// [Message.From] and [Envelope.Node].
+const Guest ReplicaID = 0xFFFD
+
+// membersLevel is the feature level from which on the members of a group can change.
+const membersLevel wire.Level = 9
+
+// Directory is what the node of a replica knows about the group. Logs decide, and the directory only
+// reports: it may be behind the replica, or ahead of it. The core does not modify the lists, and
+// neither may its owner.
+type Directory struct {
+	// Members are the nodes of the published configuration, by replica number. Its epoch is that of
+	// [Past], which is set at the same time.
+	Members []string
+	// Next are the members that are to follow the published ones, or nil. A majority must stay.
+	Next []string
+	// Wanted are the members at the end of all steps. A learner stays while it is among them.
+	Wanted []string
+	// Leader is the member that is to lead, or "" for any. As long as it is set, any other leader
+	// hands over to that member when it is in step.
+	Leader string
+}
+
+// SetDirectory replaces [Config.Past] and [Config.Directory]. The node's disk must have both.
+func (c *Core) SetDirectory(p Past, d Directory) {
+	c.cfg.Directory = d
+	c.SetPast(p)
+}
+
+// Membership is the configuration to which a replica belongs.
+type Membership struct {
+	Epoch Epoch
+	// Names are the nodes of the members by replica number, and Self is this replica's number. A
+	// learner has no names, and its number is [Guest]. Names must not be modified.
+	Names []string
+	Self  ReplicaID
+	// Publish: the configuration has begun, with a majority of its members. Only then may the
+	// directory have it.
+	Publish bool
+}
+
+func (m *Membership) equal(o *Membership) bool {
+	return m.Epoch == o.Epoch && m.Self == o.Self && m.Publish == o.Publish && slices.Equal(m.Names, o.Names)
+}
+
+// Membership returns the present configuration. Ready also reports it whenever it changes.
+func (c *Core) Membership() Membership {
+	return Membership{Epoch: c.formation.Epoch, Names: c.cfg.Directory.Members, Self: c.cfg.Self, Publish: c.formation.Stage == Served}
+}
+
+// SetKeep replaces [Limits.KeepBytes] and [Limits.PinBytes].
+func (c *Core) SetKeep(keepBytes, pinBytes int) {
+	c.cfg.Limits.KeepBytes, c.cfg.Limits.PinBytes = max(keepBytes, 0), max(pinBytes, 0)
+	c.cfg.Limits.setDefaults()
+}

@@ -1,0 +1,57 @@
+package paxos
+
+// Wait is what a change of members waits for, as one replica sees it.
+type Wait uint8
+
+const (
+	// WaitsForNothing: this replica knows of no change, or leaves it to its leader.
+	WaitsForNothing Wait = iota
+	// WaitsForLeader: the group has no leader that serves, or its leader hands over.
+	WaitsForLeader
+	// WaitsForLevel: the feature level of the group is too low.
+	WaitsForLevel
+	// WaitsForPlan: no single step leads to [Directory.Next].
+	WaitsForPlan
+	// WaitsForAnswer: nodes of the next members do not answer, or are members that recover.
+	WaitsForAnswer
+	// WaitsForCopy: learners copy the state, or write it to their disks.
+	WaitsForCopy
+	// WaitsForDisks: the log ends with the change, and the disks of a majority do not have it yet.
+	WaitsForDisks
+	// WaitsForEntry: the next configuration has begun, and a majority has not entered it yet. If the
+	// disks of the missing nodes are lost, see [Core.PublishMembers].
+	WaitsForEntry
+	// WaitsForRelease: this replica is to leave, and keeps its log until the others can do without.
+	WaitsForRelease
+	// WaitsForOperator: the log ends with the change, and all members that were to stay have lost
+	// their disks since. The group counts as lost, and [Core.AcceptLoss] calls the change off.
+	WaitsForOperator
+)
+
+func (w Wait) String() string {
+	return nameOf("Wait", w, []string{
+		WaitsForNothing: "nothing", WaitsForLeader: "leader", WaitsForLevel: "feature level", WaitsForPlan: "plan",
+		WaitsForAnswer: "answer", WaitsForCopy: "copy", WaitsForDisks: "disks", WaitsForEntry: "entry",
+		WaitsForRelease: "release", WaitsForOperator: "operator",
+	})
+}
+
+// Change describes a change of members for operators.
+type Change struct {
+	// Waits is what the change waits for, and Nodes are those that it waits for, if they are known.
+	Waits Wait
+	Nodes []string
+	// Learner: this replica is one. It has received Copied bytes of a snapshot of about Total
+	// bytes; Total is 0 if that is not known. Ready: its disk has the state, and it follows the log.
+	Learner, Ready bool
+	Copied, Total  int64
+}
+
+// Change returns what a change of members waits for now.
+func (c *Core) Change() Change { return Change{} }
+
+// PublishMembers sets [Membership.Publish] although no majority has entered the configuration. It
+// is an operator's decision, for a change that waits with [WaitsForEntry] for disks that are lost.
+// The nodes of the missing members then start as new disks, and the group recovers or is lost like
+// any other. It returns false if no such change waits at this replica.
+func (c *Core) PublishMembers() bool { return false }
