@@ -15,9 +15,9 @@ import (
 // Client is a connection to a cluster. Create it with [Open]. It is safe for concurrent use.
 type Client struct {
 	loop     *loop
-	topology shard.Topology
-	observer Observer // or nil
-	founding uint64   // the cluster's founding number
+	topology shard.Topology // as it was at first; the loop has the present nodes and members
+	observer Observer       // or nil
+	founding uint64         // the cluster's founding number
 	watches  atomic.Int32
 	retries  atomic.Uint64
 	pool     pool
@@ -29,17 +29,17 @@ type Client struct {
 func start(d *discovery) *Client {
 	cfg := d.cfg
 	l := &loop{
-		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.topology.Cluster), addrs: d.addrs,
-		coord: newCoordinator(d), out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
+		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.known.Topology.Cluster), addrs: d.addrs,
+		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
-		probe: newProbe(d),
+		follower: newFollower(d), probe: probe{nonce: d.nonce},
 	}
+	l.coord = newCoordinator(d, &l.follower.known)
+	l.topology.Store(&d.known.Topology)
+	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
 	go l.run()
-	if !d.complete {
-		go l.completeAddrs(d)
-	}
-	return &Client{loop: l, topology: d.topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
+	return &Client{loop: l, topology: d.known.Topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.

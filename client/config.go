@@ -33,7 +33,8 @@ const (
 // Config configures a [Client]. Only Servers must be set.
 type Config struct {
 	// Servers contains the addresses of some nodes of the cluster, as host:port with the node's
-	// base port. One reachable node is enough.
+	// base port. One reachable node is enough. The client then follows the nodes of the cluster by
+	// itself. If it hears none of them, it resolves these names again and asks there.
 	Servers []string
 	// Key is the cluster's client key, 16 bytes. It must be empty for a cluster without keys.
 	Key []byte
@@ -110,15 +111,16 @@ func readKey(b []byte) (wire.Key, error) {
 }
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
-// sequence numbers can begin at 1.
-func newCoordinator(d *discovery) *share.Coordinator {
+// sequence numbers can begin at 1. It takes the present members from known.
+func newCoordinator(d *discovery, known *txn.TopologyReply) *share.Coordinator {
 	var b [24 + 32]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
 	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
 		Client:   txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
-		Map:      d.topology.Map,
-		Replicas: func(g wire.GroupID) int { return d.topology.Replicas(shard.ID(g)) },
+		Map:      known.Topology.Map,
+		Replicas: func(g wire.GroupID) int { return known.Topology.Replicas(shard.ID(g)) },
+		Epoch:    known.Epoch,
 		Proof:    d.proof,
 		Rand:     rand.New(rand.NewPCG(word(1), word(2))),
 		Secret:   [32]byte(b[24:]),

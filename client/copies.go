@@ -63,7 +63,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || ctx.Err() != nil {
 		return nil, err
 	}
-	members := c.topology.Groups[g].Members
+	members := c.loop.topology.Load().Groups[g].Members
 	copies := make([]Copy, len(members))
 	var wg sync.WaitGroup
 	for r, node := range members {

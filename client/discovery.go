@@ -13,18 +13,16 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 )
 
 const (
 	// discoveryRetry is how long to wait for an answer before asking the servers again.
 	discoveryRetry = 100 * time.Millisecond
-	// resolveInterval is how often to retry host names that could not be resolved.
-	resolveInterval = time.Second
+	// familyWait is how long to resolve host names in order to learn their family.
+	familyWait = time.Second
 	// recvBatch bounds the datagrams that are received at once.
 	recvBatch = 64
 )
@@ -39,9 +37,11 @@ type discovery struct {
 	nonce    wire.View // of the request; the answer repeats it
 	conn     transport.Conn
 	proof    wire.Op // of this client's address, see [wire.AddressProofs]
-	topology shard.Topology
+	known    txn.TopologyReply
+	digest   uint64        // of known
+	ports    basePorts     // of the nodes
 	addrs    [][]wire.Addr // by group and replica
-	complete bool          // all of addrs are valid
+	sized    bool          // the size of datagrams was chosen for these addresses
 	founding uint64        // of the cluster that has answered
 	// monitor: it is for a [Monitor], which also accepts a cluster without a founding number.
 	monitor bool
@@ -72,10 +72,10 @@ func (d *discovery) run(ctx context.Context) (err error) {
 	if d.family = d.findFamily(ctx); d.monitor {
 		return nil
 	}
-	if d.addrs, d.complete, err = d.resolveReplicas(ctx); err != nil {
+	if err := d.resolveNodes(ctx); err != nil {
 		return d.fail(ctx, err)
 	}
-	if d.cfg.Conn == nil && d.cfg.DatagramBytes == 0 {
+	if d.sized = d.cfg.Conn == nil && d.cfg.DatagramBytes == 0; d.sized {
 		d.cfg.DatagramBytes = transport.BytesTo(slices.Concat(d.addrs...))
 	}
 	return nil
@@ -138,18 +138,19 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	return cmp.Or(last, d.noAnswer())
 }
 
-// topologyRequest returns the question of a client to a base port.
-func topologyRequest(nonce wire.View, proof wire.Op) wire.Frame {
+// topologyRequest returns the question of a client to a base port. With the founding number and
+// the digest of an earlier answer, only a change is answered with a body.
+func topologyRequest(nonce wire.View, proof wire.Op, founding, digest uint64) wire.Frame {
 	return wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Chosen: proof, Sender: wire.ClientSender},
-		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{}),
+		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Chosen: proof, Sender: wire.ClientSender},
+		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{Known: digest}),
 	}
 }
 
 // send sends a request for the topology.
 func (d *discovery) send(servers []wire.Addr) error {
 	out := transport.NewOutbox(d.cfg.DatagramBytes)
-	f := topologyRequest(d.nonce, d.proof)
+	f := topologyRequest(d.nonce, d.proof, 0, 0)
 	for _, to := range servers {
 		if err := out.Put(to, &f, d.keys.Client); err != nil {
 			return err
@@ -204,56 +205,29 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 	}
 	d.founding = founding
 	keys := d.keys.Founded(founding)
-	d.topology = r.Topology
+	d.known, d.digest = r, txn.TopologyDigest(body)
 	d.founded.Store(&keys)
 	return nil
 }
 
-// resolveReplicas resolves the addresses of all replicas. If a name cannot be resolved, because its
-// host is down for instance, the address is invalid and complete is false. resolveReplicas fails if
-// it can resolve no name.
-func (d *discovery) resolveReplicas(ctx context.Context) (addrs [][]wire.Addr, complete bool, err error) {
-	known, complete := map[string]netip.Addr{}, true
-	addrs = make([][]wire.Addr, len(d.topology.Groups))
-	for g := range d.topology.Groups {
-		for r, node := range d.topology.Groups[g].Members {
-			host, port, _ := d.topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
-			ip, tried := known[host]
-			if !tried {
-				addr, failed := resolve(ctx, host, port, d.family)
-				if ip = addr.Addr(); failed != nil {
-					complete, err = false, failed
-				}
-				known[host] = ip
-			}
-			addrs[g] = append(addrs[g], netip.AddrPortFrom(ip, port))
-			d.addPort(node, addrs[g][r])
+// resolveNodes resolves the addresses of all nodes. If a name cannot be resolved, because its host
+// is down for instance, the address is invalid. resolveNodes fails if it can resolve no name.
+func (d *discovery) resolveNodes(ctx context.Context) (err error) {
+	d.ports.setNodes(&d.known.Topology)
+	known, some := map[string]netip.Addr{}, false
+	for _, n := range d.ports {
+		ip, tried := known[n.host]
+		if !tried {
+			addr, failed := resolve(ctx, n.host, n.port, d.family)
+			ip, err = addr.Addr(), cmp.Or(failed, err)
+			known[n.host] = ip
 		}
+		n.addr, some = netip.AddrPortFrom(ip, n.port), some || ip.IsValid()
 	}
-	for _, ip := range known {
-		if ip.IsValid() {
-			return addrs, complete, nil
-		}
+	if !some {
+		return err
 	}
-	return nil, false, err
-}
-
-// completeAddrs resolves the host names that could not be resolved before, until it knows all or
-// the client is closed.
-func (l *loop) completeAddrs(d *discovery) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		wait.For(ctx, l.stopped)
-		cancel()
-	}()
-	for complete := false; !complete && wait.Sleep(ctx, resolveInterval); {
-		var addrs [][]wire.Addr
-		var err error
-		if addrs, complete, err = d.resolveReplicas(ctx); err == nil {
-			l.mu.Lock()
-			l.addrs = addrs
-			l.mu.Unlock()
-		}
-	}
+	d.addrs = d.ports.replicas(&d.known.Topology)
+	d.ports.announce(d.conn, &d.known.Topology, d.addrs)
+	return nil
 }

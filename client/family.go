@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 
@@ -56,7 +55,7 @@ func lookUp(ctx context.Context, host string, prefer hosts.Family) (ips []netip.
 	ip, err := netip.ParseAddr(host)
 	all := []netip.Addr{ip}
 	if err != nil {
-		if all, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
+		if all, err = hosts.LookUp(ctx, "ip", host); err != nil {
 			return nil, fmt.Errorf("server %q: %w", host, err)
 		}
 	}
@@ -73,7 +72,7 @@ func lookUp(ctx context.Context, host string, prefer hosts.Family) (ips []netip.
 
 // hostNames returns the hosts of the nodes, as they are written.
 func (d *discovery) hostNames() (all []string) {
-	for _, n := range d.topology.Nodes {
+	for _, n := range d.known.Topology.Nodes {
 		all = append(all, n.Host)
 	}
 	return all
@@ -90,7 +89,7 @@ func (d *discovery) findFamily(ctx context.Context) hosts.Family {
 	case !tunneled(d.conn):
 		return hosts.IPv6
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveInterval)
+	ctx, cancel := context.WithTimeout(ctx, familyWait)
 	defer cancel()
 	for _, found := range new(hosts.Resolver).Resolve(ctx, d.hostNames()) {
 		if found.Err == nil {

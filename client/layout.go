@@ -10,10 +10,11 @@ func (c *Client) Shards() uint32 { return c.topology.Map.Shards }
 // same hash tag always share a shard; see the package documentation.
 func (c *Client) ShardOf(key string) uint32 { return uint32(c.topology.Map.Of([]byte(key))) }
 
-// Replicas returns the number of replicas of the shard that has the fewest.
+// Replicas returns the present number of replicas of the shard that has the fewest.
 func (c *Client) Replicas() int {
-	n := len(c.topology.Groups[0].Members)
-	for _, g := range c.topology.Groups {
+	groups := c.loop.topology.Load().Groups
+	n := len(groups[0].Members)
+	for _, g := range groups {
 		n = min(n, len(g.Members))
 	}
 	return n

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -50,6 +52,10 @@ type loop struct {
 	stopped chan struct{} // closed when the loop has ended
 	// refounded: the nodes belong to another founding, and the loop ends.
 	refounded atomic.Bool
+	topology  atomic.Pointer[shard.Topology] // that of follower, for other goroutines
+	// lookUps is the context in which names are resolved. It ends with the loop.
+	lookUps    context.Context
+	endLookUps context.CancelFunc
 
 	// receiver is held by the goroutine that receives, and protects in. Invariant: while calls are
 	// pending, somebody holds it, or the loop is about to.
@@ -60,17 +66,18 @@ type loop struct {
 	single   atomic.Int32  // how many calls in succession were the only one
 
 	// mu is held during a turn, and protects the fields below.
-	mu      sync.Mutex
-	coord   *share.Coordinator
-	addrs   [][]wire.Addr // by group and replica
-	out     *transport.Outbox
-	token   uint64
-	pending map[uint64]*call // passed to the coordinator and not complete, by token
-	stats   Stats            // without Retries and InFlight
-	taken   []queued         // memory for queue.take
-	batcher batcher
-	window  window
-	probe   probe
+	mu       sync.Mutex
+	coord    *share.Coordinator
+	addrs    [][]wire.Addr // by group and replica
+	out      *transport.Outbox
+	token    uint64
+	pending  map[uint64]*call // passed to the coordinator and not complete, by token
+	stats    Stats            // without Retries and InFlight
+	taken    []queued         // memory for queue.take
+	batcher  batcher
+	window   window
+	follower follower
+	probe    probe
 
 	idle          time.Duration // idleSleep, except in tests
 	sleepsUntil   wire.Time     // if nothing arrives
@@ -84,6 +91,7 @@ type loop struct {
 func (l *loop) run() {
 	defer close(l.stopped)
 	defer l.conn.Close()
+	defer l.endLookUps()
 	l.receiver.Lock() // for ever, when the loop has ended
 	sleep := time.Duration(0)
 	for {
@@ -131,10 +139,10 @@ func (l *loop) park() bool {
 func (l *loop) parkTime() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() || l.probe.answered != nil {
+	now := l.now()
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() || l.probe.answered != nil || l.follower.listens(now) {
 		return 0
 	}
-	now := l.now()
 	longest := l.sleepTime(now, false)
 	if l.coord.AwaitsVotes() {
 		longest = min(longest, time.Duration(votesWait))
@@ -196,7 +204,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	defer l.mu.Unlock()
 	now := l.now()
 	for i := range in {
-		if k := wire.KindOf(in[i].Data); (k == wire.KindTopologyReply || k == wire.KindChallenge) && l.receiveProbe(&in[i]) {
+		if k := wire.KindOf(in[i].Data); (k == wire.KindTopologyReply || k == wire.KindChallenge) && l.receiveAnswer(now, &in[i]) {
 			continue
 		}
 		transport.Each(in[i].Data, l.keys, func(f wire.Frame) { l.receive(now, &f) })
@@ -209,6 +217,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	l.coord.Tick(now)
 	if now >= l.probe.lookAt {
 		l.tickProbe(now)
+		l.poll(now)
 	}
 	l.flush()
 	if l.refounded.Load() {
@@ -260,28 +269,6 @@ func (l *loop) tryDirect(k *call) bool {
 	return true
 }
 
-// finished reports whether a client that is being closed has nothing left to do. At the end it ends
-// the sessions and waits a little for the answers. The shards would let the sessions expire
-// otherwise.
-func (l *loop) finished() bool {
-	if l.incomplete() > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
-		return false
-	}
-	l.endSessions() // in each turn, because one may have been opened for a cancelled call
-	if !l.sessionsEnded {
-		l.sessionsEnded = true
-		if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
-			l.closeDeadline = limit
-		}
-	}
-	return l.coord.Ending() == 0
-}
-
-func (l *loop) endSessions() {
-	l.coord.End(l.now())
-	l.flush()
-}
-
 func (l *loop) now() wire.Time { return wire.Time(time.Since(l.epoch)) }
 
 // sleepTime returns for how long nothing is due.
@@ -305,14 +292,16 @@ func (l *loop) sleepTime(now wire.Time, received bool) time.Duration {
 	return max(0, longest)
 }
 
-// receive passes a frame to the coordinator if it comes from this cluster.
+// receive passes a frame to the coordinator if it comes from this cluster. Its sender may have a
+// replica ID of later members than the known ones.
 func (l *loop) receive(now wire.Time, f *wire.Frame) {
-	if f.Cluster != l.cluster || int64(f.Group) >= int64(len(l.addrs)) || int(f.Sender) >= len(l.addrs[f.Group]) {
+	if f.Cluster != l.cluster || int64(f.Group) >= int64(len(l.addrs)) || f.Sender >= wire.MaxReplicas {
 		return
 	}
 	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 	l.clock.record(now, int64(f.Op))
 	l.clocks[f.Group].record(now, int64(f.Op))
+	l.coord.Saw(now, f.Group, f.View)
 	l.coord.Proved(now, from, f.Kind, f.Chosen)
 	l.coord.Step(now, from, f.Kind, f.Body)
 }
@@ -357,12 +346,18 @@ func (l *loop) carryOut() int {
 	r := l.coord.Ready()
 	for i := range r.Send {
 		m := &r.Send[i]
+		if int(m.To.Replica) >= len(l.addrs[m.To.Group]) {
+			continue // the group has shrunk
+		}
 		f := wire.Frame{
 			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender},
 			Body:   m.Body,
 		}
 		// The coordinator repeats what is lost here, as it does for what the network loses.
 		_ = l.out.Put(l.addrs[m.To.Group][m.To.Replica], &f, l.keys.Client)
+	}
+	if r.AskDirectory {
+		l.askEverybody(l.now())
 	}
 	_ = l.out.Flush(l.conn)
 	for i := range r.Done {
@@ -391,20 +386,4 @@ func (l *loop) deliver(k *call, done *coordinator.Completion) {
 	k.values = append(k.values[:0], done.Values...)
 	k.result.Values = k.values
 	k.done <- struct{}{}
-}
-
-// cancelAll completes all calls when the loop ends.
-func (l *loop) cancelAll() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.over = true
-	l.queue.close()
-	now := l.now()
-	l.takeQueue(now)
-	for _, k := range l.incompleteCalls() {
-		l.cancel(now, k)
-	}
-	for _, done := range l.coord.Ready().Done {
-		l.complete(&done)
-	}
 }

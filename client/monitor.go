@@ -39,12 +39,18 @@ type Monitor struct {
 	d     *discovery
 	nodes []monitored // as in the topology
 	nonce wire.View   // of the last question
+	// directoryNonce is that of the questions for the directory in the present call. heard: one of
+	// them was answered.
+	directoryNonce wire.View
+	heard          bool
+	proofs         map[wire.Addr]wire.Op // of this client's address, for these questions
 }
 
 // monitored is what the monitor knows about a node.
 type monitored struct {
-	addr  wire.Addr // of the base port; invalid if its name could not be resolved
-	proof wire.Op   // of this client's address
+	addr     wire.Addr // of the base port; invalid if its name could not be resolved
+	proof    wire.Op   // of this client's address
+	resolved bool      // that was tried, and the node has not been silent since
 
 	answer  *NodeStatus // of the present call
 	parts   map[wire.View]*status.Collector
@@ -70,7 +76,7 @@ func OpenMonitor(ctx context.Context, cfg Config) (*Monitor, error) {
 	if err := d.run(ctx); err != nil {
 		return nil, err
 	}
-	m := &Monitor{d: d, nodes: make([]monitored, len(d.topology.Nodes)), nonce: d.nonce}
+	m := &Monitor{d: d, nodes: make([]monitored, len(d.known.Topology.Nodes)), nonce: d.nonce, directoryNonce: ^d.nonce, proofs: map[wire.Addr]wire.Op{}}
 	for i := range m.nodes {
 		m.nodes[i].proof = d.proof
 	}
@@ -81,16 +87,19 @@ func OpenMonitor(ctx context.Context, cfg Config) (*Monitor, error) {
 func (m *Monitor) Close() error { return m.d.conn.Close() }
 
 // Status asks all nodes at the same time. A node that does not answer within half a second counts
-// as silent. It fails only if the monitor is closed or the context ends.
+// as silent. The topology is the latest that the nodes know. Status fails only if the monitor is
+// closed or the context ends.
 func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stop := context.AfterFunc(ctx, m.d.conn.Wake)
 	defer stop()
-	m.resolve(ctx)
 	for i := range m.nodes {
-		m.nodes[i].answer, m.nodes[i].refused, m.nodes[i].parts = nil, false, map[wire.View]*status.Collector{}
+		m.nodes[i].reset()
 	}
+	m.resolve(ctx)
+	m.directoryNonce, m.heard = m.directoryNonce+1, false
+	var servers []wire.Addr
 	in := make([]transport.Datagram, recvBatch)
 	limit, askAt := time.Now().Add(silentAfter), time.Time{}
 	dialed := m.d.conn.Stats().Stream.Dialed
@@ -99,7 +108,14 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			if err := m.ask(first); err != nil {
 				return ClusterStatus{}, err
 			}
-			first, askAt = false, now.Add(discoveryRetry)
+			if !first && !m.heard && m.d.founding != 0 {
+				if servers == nil {
+					servers = m.resolveServers(ctx)
+					limit = limit.Add(time.Since(now))
+				}
+				m.askDirectory(servers...)
+			}
+			first, askAt = false, time.Now().Add(discoveryRetry)
 		}
 		n, err := m.d.conn.Recv(in, time.Until(askAt))
 		switch {
@@ -109,6 +125,10 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			return ClusterStatus{}, newError("status", "", ErrClosed, err)
 		}
 		for i := range in[:n] {
+			if m.readDirectory(&in[i]) {
+				m.resolve(ctx)
+				limit, askAt = time.Now().Add(max(silentAfter, time.Until(limit))), time.Time{}
+			}
 			if m.read(&in[i]) {
 				limit = time.Now().Add(busyWait)
 			}
@@ -118,7 +138,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			limit, dialed = limit.Add(silentAfter), math.MaxUint64
 		}
 	}
-	out := ClusterStatus{Topology: m.d.topology}
+	out := ClusterStatus{Topology: m.d.known.Topology}
 	for i := range m.nodes {
 		out.Nodes = append(out.Nodes, m.nodes[i].result())
 	}
@@ -140,21 +160,10 @@ func (n *monitored) result() NodeStatus {
 // awaited reports whether an answer can still come.
 func (n monitored) awaited() bool { return n.answer == nil && n.addr.IsValid() }
 
-// resolve resolves the names of hosts whose addresses are not known.
-func (m *Monitor) resolve(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, silentAfter)
-	defer cancel()
-	var all sync.WaitGroup
-	for i := range m.nodes {
-		if n := m.d.topology.Nodes[i]; !m.nodes[i].addr.IsValid() {
-			// The address stays invalid if that fails.
-			all.Go(func() {
-				m.nodes[i].addr, _ = resolve(ctx, n.Host, n.Port, m.d.family)
-				m.d.addPort(n.Name, m.nodes[i].addr)
-			})
-		}
-	}
-	all.Wait()
+// reset forgets the answer of the last call.
+func (n *monitored) reset() {
+	n.resolved = n.resolved && n.answer != nil
+	n.answer, n.refused, n.parts = nil, false, map[wire.View]*status.Collector{}
 }
 
 // ask asks the nodes that have not answered. An older version does not know the question. So all
@@ -167,6 +176,8 @@ func (m *Monitor) ask(first bool) error {
 		if !n.awaited() {
 			continue
 		}
+		m.proofs[n.addr] = n.proof
+		m.askDirectory(n.addr)
 		if err := n.put(out, m.nonce, m.d.keys.Client, !first); err != nil {
 			return err
 		}
@@ -180,7 +191,7 @@ func (m *Monitor) ask(first bool) error {
 
 func (n *monitored) put(out *transport.Outbox, nonce wire.View, key wire.Key, topology bool) error {
 	n.parts[nonce] = &status.Collector{}
-	f := topologyRequest(nonce, n.proof)
+	f := topologyRequest(nonce, n.proof, 0, 0)
 	if topology {
 		if err := out.Put(n.addr, &f, key); err != nil {
 			return err
@@ -192,15 +203,15 @@ func (n *monitored) put(out *transport.Outbox, nonce wire.View, key wire.Key, to
 
 // read takes an answer. It reports whether a node has refused it, because it was asked too often.
 func (m *Monitor) read(in *transport.Datagram) (refused bool) {
-	var n *monitored
 	for i := range m.nodes {
-		if m.nodes[i].addr == in.Addr {
-			n = &m.nodes[i]
+		if n := &m.nodes[i]; n.addr == in.Addr && n.answer == nil {
+			refused = m.readFor(n, m.d.known.Topology.Nodes[i].Name, in) || refused
 		}
 	}
-	if n == nil || n.answer != nil {
-		return false
-	}
+	return refused
+}
+
+func (m *Monitor) readFor(n *monitored, name string, in *transport.Datagram) (refused bool) {
 	transport.Each(in.Data, m.d.keys, func(f wire.Frame) {
 		parts := n.parts[f.View]
 		switch {
@@ -215,6 +226,9 @@ func (m *Monitor) read(in *transport.Datagram) (refused bool) {
 			n.answer = &NodeStatus{Err: ErrOldVersion}
 		case f.Kind == wire.KindStatusReply:
 			refused = n.take(parts, f.Body) || refused
+			if a := n.answer; a != nil && a.Node != nil && a.Name != name {
+				n.answer, n.resolved = &NodeStatus{Err: fmt.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
+			}
 		}
 	})
 	return refused

@@ -3,11 +3,10 @@ package client
 import (
 	"context"
 	"errors"
-	"net/netip"
+	"net"
 	"slices"
+	"strconv"
 
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -57,69 +56,54 @@ func (c *Client) Ping(ctx context.Context) error {
 	}
 }
 
-// Reopen opens another client with the configuration of this one, which stays as it is. It fails
-// with [ErrInvalid] if the configuration has a Conn.
+// Reopen opens another client with the configuration of this one, which stays as it is. It also
+// asks the nodes that have joined or moved since this one was opened. It fails with [ErrInvalid] if
+// the configuration has a Conn.
 func (c *Client) Reopen(ctx context.Context) (*Client, error) {
 	if c.config.Conn != nil {
 		return nil, newError("open", "", ErrInvalid, errors.New("a client with a Conn of its own cannot be reopened: call Open with a new one"))
 	}
-	return Open(ctx, c.config)
+	cfg := c.config
+	cfg.Servers = slices.Clone(cfg.Servers)
+	for _, n := range c.loop.topology.Load().Nodes {
+		if first, _ := c.topology.Node(n.Name); first.Host != n.Host || first.Port != n.Port {
+			cfg.Servers = append(cfg.Servers, net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))))
+		}
+	}
+	return Open(ctx, cfg)
 }
 
 // probe asks the nodes for their founding number, in rounds.
 type probe struct {
-	keys     wire.Keys // from the configuration
-	founding uint64
-	members  []shard.Node // of the client's topology
-	servers  []string     // from the configuration
-	family   hosts.Family // of the nodes
-	nodes    []*probed    // those that have a replica, then the leads
-	nonce    wire.View    // of the present round
+	nonce wire.View // of the present round
 
 	lookAt, askAt wire.Time
 	// token is that of the last call before the last look. cancelled: a call was cancelled since
 	// the last round. pinged: Ping was called since the last look.
 	token             uint64
 	cancelled, pinged bool
-	// silent counts the last rounds in which no node with a replica has answered for this founding,
-	// and alone those in which only another cluster has.
-	silent, alone int
+	// silent: in the last round no node with a replica has answered for this founding. alone counts
+	// the last rounds in which only another cluster has answered.
+	silent bool
+	alone  int
 	// answered is closed at the next answer of this founding. It is nil if nobody waits.
 	answered chan struct{}
 }
 
-// probed is a base port, and its answer in the present round.
-type probed struct {
-	host           string
-	port           uint16
-	group, replica int   // one of its replicas, for the address
-	lead           *lead // in place of a replica
-	proof          wire.Op
-
-	founding uint64       // 0 if there is no answer
-	members  []shard.Node // of its cluster, if that is of another founding
-}
-
-func newProbe(d *discovery) probe {
-	p := probe{keys: d.keys, founding: d.founding, nonce: d.nonce, members: d.topology.Nodes, servers: slices.Clone(d.cfg.Servers),
-		family: d.family}
-	for _, node := range d.topology.Nodes {
-		for g := range d.topology.Groups {
-			if r := slices.Index(d.topology.Groups[g].Members, node.Name); r >= 0 {
-				p.nodes = append(p.nodes, &probed{host: node.Host, port: node.Port, group: g, replica: r, proof: d.proof})
-				break
-			}
-		}
+// heardMember records that a node with a replica has answered for this founding.
+func (p *probe) heardMember() {
+	if p.answered != nil {
+		close(p.answered)
+		p.answered = nil
 	}
-	return p
 }
 
 // most reports whether more than half of some nodes have answered with a founding number in this
 // round.
-func (p *probe) most(members []shard.Node, founding uint64) bool {
+func (all basePorts) most(members []shard.Node, founding uint64) bool {
 	votes := 0
 	for _, m := range members {
-		if slices.ContainsFunc(p.nodes, func(n *probed) bool { return n.founding == founding && n.port == m.Port && n.host == m.Host }) {
+		if n := all.find(m.Host, m.Port); n != nil && n.founding == founding {
 			votes++
 		}
 	}
@@ -127,35 +111,30 @@ func (p *probe) most(members []shard.Node, founding uint64) bool {
 }
 
 // endRound forgets the answers. It reports whether a cluster with other nodes has taken the place
-// of the client's.
-func (p *probe) endRound() bool {
-	own := func(n *probed) bool { return n.founding == p.founding }
-	other := slices.ContainsFunc(p.nodes, func(n *probed) bool { return p.most(n.members, n.founding) })
-	if p.alone++; !other || slices.ContainsFunc(p.nodes, own) {
+// of the client's. The successor of a silent cluster need not have the old addresses, so the next
+// round also asks the nodes of the other foundings that have answered.
+func (p *probe) endRound(f *follower) bool {
+	own := func(n *basePort) bool { return n.founding == f.founding }
+	other := slices.ContainsFunc(f.ports, func(n *basePort) bool { return f.ports.most(n.members, n.founding) })
+	if p.alone++; !other || slices.ContainsFunc(f.ports, own) {
 		p.alone = 0
 	}
-	if p.askAt == 0 || slices.ContainsFunc(p.nodes, func(n *probed) bool { return own(n) && n.lead == nil }) {
-		p.silent, p.nodes = 0, slices.DeleteFunc(p.nodes, func(n *probed) bool { return n.lead != nil })
-	} else {
-		p.silent++
-		p.addLeads()
+	p.silent = p.askAt != 0 && !slices.ContainsFunc(f.ports, func(n *basePort) bool { return own(n) && n.roles&roleMember != 0 })
+	if !p.silent {
+		f.ports.assign(roleLead, func() {})
 	}
-	for _, n := range p.nodes {
+	for _, n := range f.ports {
+		for i := 0; p.silent && i < len(n.members); i++ {
+			f.ports.add(n.members[i].Host, n.members[i].Port, roleLead)
+		}
 		n.founding, n.members = 0, nil
 	}
 	p.nonce++
 	return p.alone >= aloneRounds
 }
 
-func (l *loop) baseAddr(n *probed) wire.Addr {
-	if n.lead != nil {
-		return n.lead.addr
-	}
-	return netip.AddrPortFrom(l.addrs[n.group][n.replica].Addr(), n.port)
-}
-
 // tickProbe begins a round if there is a reason. A Ping only repeats the questions of a young
-// round, whose answers may be on their way. The next flush sends the questions.
+// round, whose answers may be on their way.
 func (l *loop) tickProbe(now wire.Time) {
 	p := &l.probe
 	slow := p.cancelled || p.answered != nil || p.alone > 0
@@ -170,70 +149,31 @@ func (l *loop) tickProbe(now wire.Time) {
 		return
 	}
 	if now >= p.askAt {
-		if p.endRound() {
+		if p.endRound(&l.follower) {
 			l.refound()
 			return
 		}
 		p.cancelled, p.askAt = false, now.Add(askEvery)
-		l.lookUpLeads()
 	}
-	asked := map[wire.Addr]bool{}
-	for _, n := range p.nodes {
-		if to := l.baseAddr(n); !asked[to] {
-			asked[to] = true
-			l.askNode(n)
+	for _, n := range l.follower.ports {
+		if p.silent || n.roles&roleMember != 0 {
+			l.ask(now, n, p.nonce)
 		}
 	}
 }
 
-func (l *loop) askNode(n *probed) {
-	f := topologyRequest(l.probe.nonce, n.proof)
-	f.Op = wire.Op(l.probe.founding)
-	if to := l.baseAddr(n); to.IsValid() {
-		_ = l.out.Put(to, &f, l.probe.keys.Client) // the next round asks again
-	}
-}
-
-// receiveProbe handles a datagram if it comes from a base port, and reports whether it does. One
-// port may be known under several names.
-func (l *loop) receiveProbe(in *transport.Datagram) (known bool) {
-	p := &l.probe
-	for _, n := range p.nodes {
-		if l.baseAddr(n) != in.Addr {
-			continue
-		}
-		transport.Each(in.Data, p.keys, func(f wire.Frame) {
-			switch {
-			case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
-				if n.proof = f.Chosen; !known {
-					l.askNode(n)
-				}
-			case f.Kind == wire.KindTopologyReply && f.View == p.nonce && f.Op != 0:
-				n.proof = f.Chosen
-				l.countAnswer(n, uint64(f.Op), f.Body)
-			}
-		})
-		known = true
-	}
-	return known
-}
-
-// countAnswer takes the answer of a node. A single node with the data directory of another cluster
-// does not end the client.
-func (l *loop) countAnswer(n *probed, founding uint64, topology []byte) {
-	p := &l.probe
-	if n.founding, n.members = founding, nil; founding == p.founding {
-		if p.answered != nil && n.lead == nil {
-			close(p.answered)
-			p.answered = nil
-		}
+// countAnswer takes the answer of a node in the present round. A single node with the data
+// directory of another cluster does not end the client.
+func (l *loop) countAnswer(n *basePort, founding uint64, topology []byte) {
+	f := &l.follower
+	if n.founding, n.members = founding, nil; founding == f.founding {
 		return
 	}
 	var r txn.TopologyReply
 	if txn.TopologyReplyBody.Decode(topology, &r) == nil {
 		n.members = r.Topology.Nodes
 	}
-	if p.most(p.members, founding) {
+	if f.ports.most(f.known.Topology.Nodes, founding) {
 		l.refound()
 	}
 }

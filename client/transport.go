@@ -2,7 +2,6 @@ package client
 
 import (
 	"fmt"
-	"net/netip"
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -46,14 +45,6 @@ func (d *discovery) open(server wire.Addr) (transport.Conn, error) {
 		return transport.OpenTCP(d.keys), nil
 	}
 	return transport.OpenAuto(anyPort(server), options, d.keys), nil
-}
-
-// addPort tells the connection to which node an address belongs.
-func (d *discovery) addPort(name string, addr wire.Addr) {
-	if c, ok := d.conn.(*transport.ClientConn); ok && addr.IsValid() {
-		node, _ := d.topology.Node(name)
-		c.AddPort(netip.AddrPortFrom(addr.Addr(), node.Port), addr)
-	}
 }
 
 // noAnswer returns the error for servers that do not answer. Without UDP the reason is known.

@@ -186,7 +186,7 @@ func system(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip}, nil
 	}
-	return net.DefaultResolver.LookupNetIP(ctx, network, host)
+	return LookUp(ctx, network, host)
 }
 
 // absent reports whether the name service has answered that there is no such address.

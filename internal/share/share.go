@@ -143,6 +143,9 @@ func New(cfg Config) *Coordinator {
 	return c
 }
 
+// SetDatagramBytes changes [Config.DatagramBytes].
+func (c *Coordinator) SetDatagramBytes(bytes int) { c.cfg.DatagramBytes = bytes }
+
 // Shared returns what the coordinator has shared.
 func (c *Coordinator) Shared() Stats { return c.stats }
 

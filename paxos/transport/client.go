@@ -80,6 +80,19 @@ func (c *ClientConn) AddPort(base, port wire.Addr) {
 	}
 }
 
+// KeepPorts forgets all ports but the wanted ones. A replica that has left its node never answers a
+// probe again, so that the node would be reached through a tunnel for ever.
+func (c *ClientConn) KeepPorts(wanted map[wire.Addr]bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for addr, p := range c.ports {
+		// A node has one tunnel at most.
+		if !wanted[addr] && (addr != p.node.base || p.node.tunnel == nil) {
+			delete(c.ports, addr)
+		}
+	}
+}
+
 // port is called with mu held.
 func (c *ClientConn) port(addr wire.Addr) *remotePort {
 	p := c.ports[addr]

@@ -63,7 +63,7 @@ func (c *ClientConn) suspect(p *remotePort) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.node.probing = false
-	if blocked && !p.unanswered.IsZero() && p.unanswered.Before(began) {
+	if blocked && c.ports[p.addr] == p && !p.unanswered.IsZero() && p.unanswered.Before(began) {
 		c.fallBack(p)
 	}
 	p.unanswered = time.Time{}
@@ -77,16 +77,29 @@ func (c *ClientConn) fallBack(p *remotePort) {
 	p.node.fallback, p.node.probing = true, true
 	c.fallen.Add(1)
 	c.wg.Go(func() {
-		for pause := c.timeouts.probe; ; pause = min(2*pause, maxProbePauses*c.timeouts.probe) {
-			if await[struct{}](c.ctx, nil, pause); c.ctx.Err() != nil || c.probe(p) {
-				break
-			}
+		for pause := c.timeouts.probe; p != nil; pause = min(2*pause, maxProbePauses*c.timeouts.probe) {
+			await[struct{}](c.ctx, nil, pause)
+			p = c.nextProbe(p, c.ctx.Err() != nil || c.probe(p))
 		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		p.node.fallback, p.node.probing = false, false
-		c.fallen.Add(-1)
 	})
+}
+
+// nextProbe returns the port to probe after p: another one of its node, if p is forgotten. If there
+// is none, or the fallback is over, it ends the fallback and returns nil.
+func (c *ClientConn) nextProbe(p *remotePort, over bool) *remotePort {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !over && c.ports[p.addr] == p {
+		return p
+	}
+	for _, other := range c.ports {
+		if !over && other.node == p.node && other.addr != p.node.base {
+			return other
+		}
+	}
+	p.node.fallback, p.node.probing = false, false
+	c.fallen.Add(-1)
+	return nil
 }
 
 // probe reports whether a replica answers by UDP. It asks for an invitation, which all versions

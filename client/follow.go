@@ -1,0 +1,215 @@
+package client
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+)
+
+// Nodes come and go, and get other addresses. A client follows by asking base ports for the
+// directory: all that it knows when the coordinator says so, and otherwise one each second. Without
+// the latter, all nodes that an idle client knows could retire unnoticed.
+
+const (
+	// pollEvery is a little less than idleSleep, so that an idle loop asks whenever it wakes.
+	pollEvery = 900 * wire.Millisecond
+	// pollWait is for how long the loop stays to receive the answer, before it may park.
+	pollWait = 50 * wire.Millisecond
+)
+
+// follower is what a client knows of the directory. The loop's mu protects it.
+type follower struct {
+	keys     wire.Keys // from the configuration
+	founding uint64
+	family   hosts.Family // of the nodes
+	// known is replaced as a whole. Its lists never change.
+	known  txn.TopologyReply
+	digest uint64 // of the last answer with a body
+	ports  basePorts
+	// nonce is that of the questions since the last poll, and nonce-1 of those before.
+	nonce    wire.View
+	polledAt wire.Time
+	next     int  // index in ports of the next one to poll
+	heard    bool // some node has answered since the last poll
+	// datagramBytes is the size of datagrams if it depends on the nodes, and otherwise 0.
+	datagramBytes int
+}
+
+func newFollower(d *discovery) follower {
+	f := follower{keys: d.keys, founding: d.founding, family: d.family, known: d.known, digest: d.digest, ports: d.ports, nonce: ^d.nonce, heard: true,
+		next: int(d.nonce >> 48)} // clients begin at different nodes
+	for _, n := range f.ports {
+		n.awaited = !n.addr.IsValid()
+	}
+	for _, server := range d.cfg.Servers {
+		if host, port, err := access.SplitServer(server); err == nil {
+			f.ports.add(host, port, roleServer)
+		}
+	}
+	for _, n := range f.ports {
+		n.proof = d.proof
+	}
+	if d.sized {
+		f.datagramBytes = d.cfg.DatagramBytes
+	}
+	return f
+}
+
+// listens reports whether the answer to a poll is about to come.
+func (f *follower) listens(now wire.Time) bool { return !f.heard && now.Sub(f.polledAt) < pollWait }
+
+// poll asks the next node, and those that owe an answer. If none has answered, it asks everybody.
+func (l *loop) poll(now wire.Time) {
+	f := &l.follower
+	if now.Sub(f.polledAt) < pollEvery || l.closing.Load() {
+		return
+	}
+	heard := f.heard
+	f.polledAt, f.heard = now, false
+	if f.nonce++; !heard {
+		l.askEverybody(now)
+		return
+	}
+	var answering basePorts
+	for _, n := range f.ports {
+		switch {
+		case n.roles&roleNode == 0:
+		case n.awaited:
+			l.ask(now, n, f.nonce)
+		default:
+			answering = append(answering, n)
+		}
+	}
+	if f.next++; len(answering) > 0 {
+		l.ask(now, answering[f.next%len(answering)], f.nonce)
+	}
+}
+
+// askEverybody asks all nodes and the servers of the configuration.
+func (l *loop) askEverybody(now wire.Time) {
+	for _, n := range l.follower.ports {
+		l.ask(now, n, l.follower.nonce)
+		l.lookUp(now, n, doubtLookUp)
+	}
+}
+
+// ask asks at a base port. The next flush sends the question.
+func (l *loop) ask(now wire.Time, n *basePort, nonce wire.View) {
+	if n.awaited {
+		l.lookUp(now, n, silentLookUp)
+	}
+	n.nonce, n.awaited = nonce, true
+	l.send(n)
+}
+
+// send sends the last question to a port.
+func (l *loop) send(n *basePort) {
+	if n.addr.IsValid() {
+		f := topologyRequest(n.nonce, n.proof, l.follower.founding, l.follower.digest)
+		_ = l.out.Put(n.addr, &f, l.follower.keys.Client) // the question is repeated
+	}
+}
+
+// receiveAnswer handles a datagram if it comes from a base port, and reports whether it does. One
+// port may be known under several names.
+func (l *loop) receiveAnswer(now wire.Time, in *transport.Datagram) (known bool) {
+	f := &l.follower
+	for _, n := range slices.Clone(f.ports) {
+		if n.addr != in.Addr || !n.addr.IsValid() {
+			continue
+		}
+		transport.Each(in.Data, f.keys, func(answer wire.Frame) {
+			inRound := answer.View == l.probe.nonce
+			switch {
+			case answer.Kind == wire.KindChallenge && answer.Chosen != n.proof:
+				if n.proof = answer.Chosen; n.awaited {
+					l.send(n)
+				}
+			case answer.Kind == wire.KindTopologyReply && answer.Op != 0 && (inRound || f.nonce-answer.View <= 1):
+				n.proof = answer.Chosen
+				if uint64(answer.Op) == f.founding {
+					l.learn(now, n, answer.Body)
+				}
+				if inRound {
+					l.countAnswer(n, uint64(answer.Op), answer.Body)
+				}
+			}
+		})
+		known = true
+	}
+	return known
+}
+
+// learn takes an answer of the client's own cluster. It has no body if nothing has changed.
+func (l *loop) learn(now wire.Time, from *basePort, body []byte) {
+	f := &l.follower
+	from.awaited, f.heard = false, true
+	if from.roles&roleMember != 0 {
+		l.probe.heardMember()
+	}
+	reply, ok := decodeTopology(body)
+	if !ok {
+		return
+	}
+	f.digest = txn.TopologyDigest(body)
+	before := f.known
+	f.known = before.Merge(&reply)
+	f.ports.setNodes(&f.known.Topology)
+	l.relocate(now, &before)
+	for i, node := range f.known.Topology.Nodes {
+		n := f.ports.find(node.Host, node.Port)
+		if n.nonce == 0 && n.awaited { // it is new
+			l.ask(now, n, f.nonce)
+		} else if j := slices.Index(before.Topology.Nodes, node); j < 0 || j < len(before.Versions) && before.Versions[j] != f.known.Versions[i] {
+			l.lookUp(now, n, 0) // its name may have another address
+		}
+	}
+}
+
+// decodeTopology returns the body of an answer if requests can be routed by it.
+func decodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
+	if len(body) == 0 || txn.TopologyReplyBody.Decode(body, &r) != nil {
+		return r, false
+	}
+	for _, g := range r.Topology.Groups {
+		unlisted := func(name string) bool { _, ok := r.Topology.Node(name); return !ok }
+		if len(g.Members) == 0 || len(g.Members) > shard.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
+			return r, false
+		}
+	}
+	return r, true
+}
+
+// relocate takes over the present members and addresses, and repeats the requests to the groups in
+// which they have changed.
+func (l *loop) relocate(now wire.Time, before *txn.TopologyReply) {
+	f, old := &l.follower, l.addrs
+	top := f.known.Topology
+	l.topology.Store(&top)
+	l.addrs = f.ports.replicas(&top)
+	f.ports.announce(l.conn, &top, l.addrs)
+	moved := false
+	for g := range wire.GroupID(len(l.addrs)) {
+		if !slices.Equal(l.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
+			moved = true
+			l.coord.Relocate(now, g)
+		}
+	}
+	if moved && f.datagramBytes != 0 {
+		l.resize(transport.BytesTo(slices.Concat(l.addrs...)))
+	}
+}
+
+// resize sets the size of datagrams. They are large only while all nodes run on this machine.
+func (l *loop) resize(bytes int) {
+	if bytes != l.follower.datagramBytes {
+		_ = l.out.Flush(l.conn) // what is lost is repeated
+		l.follower.datagramBytes, l.out = bytes, transport.NewOutbox(bytes)
+		l.coord.SetDatagramBytes(bytes)
+	}
+}

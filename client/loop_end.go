@@ -1,0 +1,41 @@
+package client
+
+import "time"
+
+// finished reports whether a client that is being closed has nothing left to do. At the end it ends
+// the sessions and waits a little for the answers. The shards would let the sessions expire
+// otherwise.
+func (l *loop) finished() bool {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
+		return false
+	}
+	l.endSessions() // in each turn, because one may have been opened for a cancelled call
+	if !l.sessionsEnded {
+		l.sessionsEnded = true
+		if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
+			l.closeDeadline = limit
+		}
+	}
+	return l.coord.Ending() == 0
+}
+
+func (l *loop) endSessions() {
+	l.coord.End(l.now())
+	l.flush()
+}
+
+// cancelAll completes all calls when the loop ends.
+func (l *loop) cancelAll() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.over = true
+	l.queue.close()
+	now := l.now()
+	l.takeQueue(now)
+	for _, k := range l.incompleteCalls() {
+		l.cancel(now, k)
+	}
+	for _, done := range l.coord.Ready().Done {
+		l.complete(&done)
+	}
+}

@@ -1,0 +1,180 @@
+package client
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+)
+
+const (
+	// lookUpTime is how long it may take to resolve a name.
+	lookUpTime = 5 * time.Second
+	// The name of a silent port is resolved again after silentLookUp at the earliest. While calls
+	// go unanswered, so is any other name after doubtLookUp: another node may have got its address.
+	silentLookUp, doubtLookUp = 150 * wire.Millisecond, 2 * wire.Second
+)
+
+// basePort is a place where the client asks for the directory. The loop's mu protects it.
+type basePort struct {
+	host  string
+	port  uint16
+	roles role
+	addr  wire.Addr // not valid while it is not known
+	proof wire.Op
+	// looking: the name is being resolved. lookedAt is when that last began.
+	looking  bool
+	lookedAt wire.Time
+
+	// nonce is that of the last question. awaited: the client's cluster has not answered since.
+	nonce   wire.View
+	awaited bool
+
+	// founding is that of the answer in the present round, or 0. members are the nodes of its
+	// cluster, if that is of another founding.
+	founding uint64
+	members  []shard.Node
+}
+
+// role says why the client knows a base port. One port can have several.
+type role uint8
+
+const (
+	roleNode   role = 1 << iota // it is a node of the topology
+	roleMember                  // and has a replica
+	roleServer                  // it is in the configuration
+	roleLead                    // it is a node of another founding, which may be the successor
+)
+
+// basePorts are all places where a client asks.
+type basePorts []*basePort
+
+func (all basePorts) find(host string, port uint16) *basePort {
+	if i := slices.IndexFunc(all, func(n *basePort) bool { return n.port == port && n.host == host }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// add gives a role to a port, which may be new.
+func (all *basePorts) add(host string, port uint16, r role) *basePort {
+	n := all.find(host, port)
+	if n == nil {
+		n = &basePort{host: host, port: port, awaited: true, lookedAt: -wire.Time(doubtLookUp)}
+		if ip, err := netip.ParseAddr(host); err == nil {
+			n.addr = netip.AddrPortFrom(ip.Unmap(), port)
+		}
+		*all = append(*all, n)
+	}
+	n.roles |= r
+	return n
+}
+
+// assign lets change give some roles anew, and drops the ports that are left without one.
+func (all *basePorts) assign(r role, change func()) {
+	for _, n := range *all {
+		n.roles &^= r
+	}
+	change()
+	*all = slices.DeleteFunc(*all, func(n *basePort) bool { return n.roles == 0 })
+}
+
+// setNodes takes the nodes of a topology.
+func (all *basePorts) setNodes(t *shard.Topology) {
+	all.assign(roleNode|roleMember, func() {
+		for _, node := range t.Nodes {
+			if n := all.add(node.Host, node.Port, roleNode); len(t.ReplicasOn(node.Name)) > 0 {
+				n.roles |= roleMember
+			}
+		}
+	})
+}
+
+// replicas returns the addresses of all replicas, by group and replica ID. One that is not known is
+// invalid.
+func (all basePorts) replicas(t *shard.Topology) [][]wire.Addr {
+	addrs := make([][]wire.Addr, len(t.Groups))
+	for _, node := range t.Nodes {
+		ip := all.find(node.Host, node.Port).addr.Addr()
+		for _, ref := range t.ReplicasOn(node.Name) {
+			if addrs[ref.Group] == nil {
+				addrs[ref.Group] = make([]wire.Addr, t.Replicas(ref.Group))
+			}
+			_, port, _ := t.Endpoint(ref)
+			addrs[ref.Group][ref.Replica] = netip.AddrPortFrom(ip, port)
+		}
+	}
+	return addrs
+}
+
+// announce tells a connection that may use tunnels which ports belong to which node, and which
+// ones are gone.
+func (all basePorts) announce(conn transport.Conn, t *shard.Topology, replicas [][]wire.Addr) {
+	c, ok := conn.(*transport.ClientConn)
+	if !ok {
+		return
+	}
+	wanted := map[wire.Addr]bool{}
+	for _, n := range all {
+		wanted[n.addr] = true
+	}
+	for _, addr := range slices.Concat(replicas...) {
+		wanted[addr] = true
+	}
+	c.KeepPorts(wanted)
+	for _, node := range t.Nodes {
+		if base := all.find(node.Host, node.Port).addr; base.IsValid() {
+			c.AddPort(base, base)
+			for _, ref := range t.ReplicasOn(node.Name) {
+				c.AddPort(base, replicas[ref.Group][ref.Replica])
+			}
+		}
+	}
+}
+
+// lookUp resolves the name of a port in the background, unless that was done within some time. If
+// the address is new, it asks there.
+func (l *loop) lookUp(now wire.Time, n *basePort, within wire.Duration) {
+	if _, err := netip.ParseAddr(n.host); err == nil || n.looking || now.Sub(n.lookedAt) < within {
+		return
+	}
+	n.looking, n.lookedAt = true, now
+	go func() {
+		ctx, cancel := context.WithTimeout(l.lookUps, lookUpTime)
+		defer cancel()
+		ips, _ := hosts.LookUp(ctx, "ip", n.host) // the address stays, and the next question tries again
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if n.looking = false; l.over || n.roles == 0 {
+			return
+		}
+		if addr := netip.AddrPortFrom(n.choose(ips, l.follower.family), n.port); addr.IsValid() && addr != n.addr {
+			n.addr = addr
+			l.relocate(l.now(), &l.follower.known)
+			l.send(n)
+			l.wake()
+		}
+	}()
+}
+
+// choose returns the address to use. A node listens at the first one. The name of a server may
+// stand for all nodes, so its addresses take turns while it is silent.
+func (n *basePort) choose(ips []netip.Addr, f hosts.Family) netip.Addr {
+	if n.roles&roleNode == 0 {
+		ips = slices.SortedFunc(slices.Values(ips), netip.Addr.Compare)
+		i := slices.IndexFunc(ips, func(ip netip.Addr) bool { return ip.Unmap() == n.addr.Addr() })
+		if i >= 0 && !n.awaited {
+			return n.addr.Addr()
+		}
+		ips = append(ips[i+1:], ips[:i+1]...)
+	}
+	if ip := hosts.First(ips, f); ip.IsValid() {
+		return ip
+	}
+	return hosts.First(ips, f.Other())
+}
