@@ -80,30 +80,33 @@ func (l *loop) poll(now wire.Time) {
 		switch {
 		case n.roles&roleNode == 0:
 		case n.awaited:
-			l.ask(now, n, f.nonce)
+			l.ask(now, n)
 		default:
 			answering = append(answering, n)
 		}
 	}
 	if f.next++; len(answering) > 0 {
-		l.ask(now, answering[f.next%len(answering)], f.nonce)
+		l.ask(now, answering[f.next%len(answering)])
 	}
 }
 
 // askEverybody asks all nodes and the servers of the configuration.
 func (l *loop) askEverybody(now wire.Time) {
 	for _, n := range l.follower.ports {
-		l.ask(now, n, l.follower.nonce)
+		l.ask(now, n)
 		l.lookUp(now, n, doubtLookUp)
 	}
 }
 
 // ask asks at a base port. The next flush sends the question.
-func (l *loop) ask(now wire.Time, n *basePort, nonce wire.View) {
+func (l *loop) ask(now wire.Time, n *basePort) {
 	if n.awaited {
 		l.lookUp(now, n, silentLookUp)
 	}
-	n.nonce, n.awaited = nonce, true
+	n.nonce, n.awaited = l.follower.nonce, true
+	if now < l.probe.askAt { // a node answers only the last question in a datagram
+		n.nonce = l.probe.nonce
+	}
 	l.send(n)
 }
 
@@ -164,7 +167,7 @@ func (l *loop) learn(now wire.Time, from *basePort, body []byte) {
 	for i, node := range f.known.Topology.Nodes {
 		n := f.ports.find(node.Host, node.Port)
 		if n.nonce == 0 && n.awaited { // it is new
-			l.ask(now, n, f.nonce)
+			l.ask(now, n)
 		} else if j := slices.Index(before.Topology.Nodes, node); j < 0 || j < len(before.Versions) && before.Versions[j] != f.known.Versions[i] {
 			l.lookUp(now, n, 0) // its name may have another address
 		}

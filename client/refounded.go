@@ -157,7 +157,7 @@ func (l *loop) tickProbe(now wire.Time) {
 	}
 	for _, n := range l.follower.ports {
 		if p.silent || n.roles&roleMember != 0 {
-			l.ask(now, n, p.nonce)
+			l.ask(now, n)
 		}
 	}
 }
