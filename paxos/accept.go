@@ -183,6 +183,9 @@ func (c *Core) advanceChosen() {
 	if q >= c.start && (m.alone() || m.majorityWithSelf(c.followers.known) && m.isMajority(c.clocks.count())) {
 		c.lead.established = true
 	}
+	if c.lead.sealed != nil {
+		q = min(q, c.lead.sealed.Origin.Op-1)
+	}
 	c.log.chosen = max(c.log.chosen, q)
 }
 

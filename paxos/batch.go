@@ -11,14 +11,18 @@ type Batch struct {
 	// Stepped means that the wall clocks were set. Shift is the argument of [Core.LogStep].
 	Stepped bool
 	Shift   int64
+	// Reconfigure, if not empty, names the next members, see reconfigure.go. Such a batch has no
+	// commands.
+	Reconfigure []byte
 }
 
 func (b *Batch) fields(c coder.Coder) []byte {
-	c.Struct(4)
+	c.StructWithTail(4, b.Reconfigure)
 	coder.Int(&c, &b.Proposed)
 	c.BytesList(&b.Commands)
 	c.Bool(&b.Stepped)
 	coder.Int(&c, &b.Shift)
+	c.Tail(&b.Reconfigure)
 	return c.End()
 }
 

@@ -35,6 +35,7 @@ func (c *Core) boot() {
 // its own copy. Any other replica recovers. One with a new disk writes nothing to it until it knows
 // its incarnation, so that a restart in between begins again.
 func (c *Core) begin(group Formation, why origin) {
+	log, journal, kept := c.log, c.journal, c.recovery.hasLog()
 	if why != lostState {
 		c.formation, c.promised = group, group.first(&c.members)
 	}
@@ -49,6 +50,9 @@ func (c *Core) begin(group Formation, why origin) {
 	}
 	c.become(Recovering)
 	c.recovery, c.poll = recoveryState{origin: why}, formPoll{}
+	if kept {
+		c.keepLog(log, journal)
+	}
 	c.loss.start(c.now.Add(c.cfg.Timing.Election))
 	if why == lostDisk {
 		c.startPoll()

@@ -29,6 +29,13 @@ func (k *clocks) learn(r ReplicaID, wall int64, now Time) {
 	k.known[r], k.ahead[r] = true, wall-int64(now)
 }
 
+// keep takes over a clock from other members, among which it had another number.
+func (k *clocks) keep(r ReplicaID, from *clocks, was ReplicaID) {
+	if from.known[was] {
+		k.learn(r, from.ahead[was], 0)
+	}
+}
+
 func (k *clocks) knows(r ReplicaID) bool { return k.known[r] }
 
 func (k *clocks) count() int { return k.n }

@@ -81,8 +81,12 @@ func (s *Source) better(than *Source) bool {
 		cmp.Compare(s.Replica, than.Replica), cmp.Compare(than.Absent, s.Absent)) > 0
 }
 
-// first returns the first view of the epoch. The replica whose copy is used leads it.
+// first returns the first view of the epoch. The replica whose copy is used leads it, or the one
+// that has proposed the change of members.
 func (ch *Formation) first(m *members) View {
+	if ch.Origin.Op != 0 {
+		return m.nextLedBy(ch.Epoch.First(), func(r ReplicaID) bool { return r == ch.Origin.Leader })
+	}
 	return m.nextLedBy(ch.Epoch.First(), func(r ReplicaID) bool { return ch.Source == Source{} || r == ch.Source.Replica })
 }
 

@@ -13,8 +13,8 @@ type Core struct {
 	// Messages of older incarnations are ignored. Invariant: vector[self] == incarnation.
 	vector []Incarnation
 
-	memoryLimit int64                   // see SetMemoryLimit
-	rooms       [wire.MaxReplicas]int64 // see RoomOf
+	memoryLimit int64                       // see SetMemoryLimit
+	rooms       [2 * wire.MaxReplicas]int64 // of members and readers, see RoomOf
 
 	// formation identifies the disk and the generation of the group. Invariant: formation.Epoch ==
 	// promised.Epoch().
@@ -70,6 +70,16 @@ type Core struct {
 	// skipped.
 	absent [wire.MaxReplicas]bool
 
+	// names and entered are those of the promise. The rest is for changes of members.
+	names    []string
+	entered  Claim
+	guests   guests
+	learning learning
+	later    laterConfiguration
+	settled  bool // a majority has entered this configuration
+	pause    pause
+	reported Membership
+
 	in           Message // the message that Step handles; a field to avoid an allocation
 	out          Ready
 	spent        Ready // the lists that the last Ready returned, for reuse
@@ -84,6 +94,10 @@ type Core struct {
 // name of an earlier incarnation any more, not even an offload. If the group has served, the
 // replica has lost its state and recovers. Otherwise it takes part in forming the group.
 func New(cfg Config, promise Promise, now Time) (*Core, error) {
+	unnamed := len(promise.Names) == 0
+	if err := cfg.place(&promise); err != nil {
+		return nil, err
+	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -96,8 +110,16 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	c := new(Core)
 	c.reset(cfg, m, &promise, now)
 	c.leases.grant(now, cfg.Timing.Lease) // leases that an earlier incarnation may have granted
-	c.boot()
-	c.keepCopy()
+	switch {
+	case c.learner():
+		c.bootLearner()
+	case !c.adaptSaved():
+		c.boot()
+		c.keepCopy()
+	}
+	if unnamed && c.names != nil {
+		c.save()
+	}
 	c.cfg.Saved = nil // the log owns its entries now
 	return c, nil
 }
@@ -107,6 +129,7 @@ func (c *Core) reset(cfg Config, m members, p *Promise, now Time) {
 	*c = Core{cfg: cfg, members: m, now: now, status: Forming, incarnation: p.Incarnation, vector: make([]Incarnation, m.size()),
 		promised: p.View, formation: p.Formation, founding: p.Founding, presence: presence{since: now, ledAt: now}}
 	c.followers, c.proposals = newTracker(&c.members, &c.cfg), proposals{cfg: &c.cfg}
+	c.names, c.entered = p.Names, p.Entered
 	copy(c.vector, p.Vector)
 	c.vector[cfg.Self] = c.incarnation
 }
@@ -192,6 +215,10 @@ func (c *Core) Step(now Time, m Message) {
 	handle, known := handlers[m.Kind]
 	switch {
 	case c.ended:
+	case c.foreign(&c.in):
+		c.stepForeign(&c.in)
+	case c.copiesChosen():
+		c.ignore(IgnoredWrongStatus)
 	case !known || !c.members.has(m.Sender) || m.Sender == c.cfg.Self:
 		c.ignore(IgnoredUnknownSender)
 	case m.View-m.View.Epoch().First() > maxView:
@@ -231,6 +258,8 @@ func (c *Core) Tick(now Time) {
 	c.now = now
 	switch {
 	case c.ended:
+	case c.copiesChosen():
+		return // Ready does its work
 	case c.status == Forming:
 		c.tickForming()
 	case c.status == Recovering:
@@ -246,6 +275,9 @@ func (c *Core) Tick(now Time) {
 		c.resendFetch()
 	}
 	c.tickWithoutLeader()
+	if c.loss.lost() && c.outdated() {
+		c.loss.conclude(now, false) // the data is with the later members
+	}
 	c.tickColdStart()
 	if c.led() {
 		c.presence.ledAt = now
@@ -267,10 +299,18 @@ func (c *Core) Drained(now, acknowledged Time) {
 	}
 	assert(c.fencing, "Drained was called without a fence")
 	c.fencing, c.offload.armed = false, false
+	if c.mayEnter() {
+		c.status = Learning // it enters in the next Ready
+		c.xfer.reset()
+		return
+	}
 	if c.target > c.promised {
 		c.startViewChange(c.target)
 	} else {
 		c.finishExtend()
+	}
+	if c.change.callOff && c.status == Changing && !c.ended {
+		_ = c.beginAgain(c.ownSource()) // AcceptLoss has found that a generation is left
 	}
 	c.check()
 }
@@ -292,6 +332,12 @@ func (c *Core) Ready() Ready {
 
 // collectReady adds what has become due since the last Ready.
 func (c *Core) collectReady() {
+	if c.cfg.Name != "" {
+		complete := c.changeMembers()
+		if c.reportMembership(); complete {
+			return
+		}
+	}
 	c.appendReordered(true)
 	c.proposeQueued()
 	c.proposals.settleLogged(c.now, &c.log)
@@ -314,14 +360,19 @@ func (c *Core) collectReady() {
 // Role returns the current role. Ready also reports it whenever it changes.
 func (c *Core) Role() Role {
 	v := c.promised
-	leads := c.members.leads(v) && !c.lead.silent && c.status != Forming && !c.ended
+	leads := c.members.leads(v) && !c.lead.silent && c.status != Forming && c.status != Learning && !c.ended
 	remembers := c.status.hasState() || c.recovery.hasLog() || c.HoldsCopy()
-	return Role{View: v, Leads: leads, Serving: c.serving(), Lost: c.loss.lost(), HasState: remembers && !c.ended}
+	return Role{View: v, Leads: leads, Serving: c.serving(), Lost: c.lost(), HasState: remembers && !c.ended,
+		Pausing: c.pause.active()}
 }
 
 // send queues a frame and fills in the sender's identity.
 func (c *Core) send(to ReplicaID, f wire.Frame) {
 	if to == Everyone && c.members.alone() {
+		return
+	}
+	if to != Everyone && !c.members.has(to) {
+		c.sendGuest(c.guestAt(to), f)
 		return
 	}
 	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
@@ -339,7 +390,7 @@ func frame(kind wire.Kind, view View, op, chosen Op, body []byte) wire.Frame {
 
 // check panics if an invariant of the fields does not hold.
 func (c *Core) check() {
-	if c.ended {
+	if c.ended || c.status == Learning {
 		return
 	}
 	switch l := &c.log; {

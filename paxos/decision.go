@@ -52,13 +52,38 @@ type BestCopy struct {
 // BestCopy chooses the best copy among all replicas. It fails with [ErrNotLost], and a reason, if
 // the loss of the group cannot be accepted at this replica now.
 func (c *Core) BestCopy() (best BestCopy, err error) {
+	if c.stranded() {
+		return BestCopy{c.ownSource(), c.ownCopy().Summary}, c.joinersAnswer()
+	}
 	if err := c.mayDecide(); err != nil {
 		return best, err
 	}
 	if !c.loss.allAnswered() {
 		return best, fmt.Errorf("%w: not all of its %d replicas answer; start all of them, because one may still have the data", ErrNotLost, c.members.size())
 	}
+	if err := c.joinersAnswer(); err != nil {
+		return best, err
+	}
 	return c.copies().best(), nil
+}
+
+// lost reports whether the group is closed until an operator decides.
+func (c *Core) lost() bool { return c.loss.lost() || c.stranded() }
+
+// ownSource returns the whole log of this replica as the source of a generation.
+func (c *Core) ownSource() Source {
+	return Source{Replica: c.cfg.Self, View: c.lastNormal, Op: c.log.last()}
+}
+
+// joinersAnswer returns an error if a node is silent that is to become a member. It may have entered
+// the next configuration, and hold the only copy of what was written there.
+func (c *Core) joinersAnswer() error {
+	for _, name := range c.joining() {
+		if c.recent(name) == nil {
+			return fmt.Errorf("%w: node %s is to become a member, may have the data, and does not answer; start it, or cancel the plan if its disk is lost", ErrNotLost, name)
+		}
+	}
+	return nil
 }
 
 // mayDecide returns an error if the loss of the group cannot be accepted here.
@@ -66,6 +91,8 @@ func (c *Core) mayDecide() error {
 	switch {
 	case c.ended || c.status == Forming && !c.barred():
 		return fmt.Errorf("%w: the shard is already forming again", ErrNotLost)
+	case c.outdated():
+		return fmt.Errorf("%w: its members have changed, and this replica is not among them yet; ask one of the present members", ErrNotLost)
 	case c.installing():
 		return fmt.Errorf("%w: this replica is copying another one's log; wait until it has finished", ErrNotLost)
 	case !c.loss.lost():
@@ -89,6 +116,11 @@ func (c *Core) AcceptLoss(now Time) error {
 	if err != nil {
 		return err
 	}
+	if _, ok := c.nextEpoch(); ok && c.stranded() {
+		c.change.callOff = true
+		c.leaveView(c.promised + 1)
+		return nil
+	}
 	return c.beginAgain(best.Source)
 }
 
@@ -108,6 +140,9 @@ func (c *Core) tickColdStart() {
 	absent, ok := c.loss.silent(&c.members, &c.formation, c.presence.heard[:], c.now.Add(-c.cfg.ColdStart))
 	if copies := c.copies(); ok && c.members.majority(copies.undamaged) {
 		source := copies.best().Source
+		if !copies.nobodyEnters(source.View) {
+			return
+		}
 		source.Absent = absent
 		_ = c.beginAgain(source) // after the last generation an operator has to decide
 	}
@@ -127,6 +162,8 @@ func (c *Core) beginAgain(source Source) error {
 // either ends this epoch or, while the group forms after a loss, names a better copy to begin with.
 func (c *Core) followDecision(theirs *Formation) bool {
 	switch {
+	case c.outdated(): // the decision was made without the later members
+		return false
 	case theirs.LossEpoch > c.formation.Epoch:
 		c.startNewEpoch(theirs.LossEpoch, theirs.Source)
 	case theirs.Stage == Served && c.formation.Stage == Served && theirs.Epoch > c.formation.Epoch && theirs.Source.absent(c.cfg.Self):
@@ -142,6 +179,7 @@ func (c *Core) followDecision(theirs *Formation) bool {
 // startNewEpoch ends the epoch after the loss of everything beyond the source's copy was accepted.
 // The replica leaves a promise on disk with which it forms the new epoch.
 func (c *Core) startNewEpoch(e Epoch, source Source) {
+	configuration := c.formation.Epoch.Configuration() // the loss may have been in an earlier one
 	held := c.ownCopy()
 	keeps := source != Source{} && held != Copy{}
 	if keeps && c.status == Normal {
@@ -149,6 +187,8 @@ func (c *Core) startNewEpoch(e Epoch, source Source) {
 		return
 	}
 	c.formation, c.promised = Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source}, e.First()
+	c.formation.Epoch = e.Generation().Epoch() | Epoch(configuration)
+	c.formation.LossEpoch, c.promised = min(e, c.formation.Epoch), c.formation.Epoch.First()
 	if keeps {
 		c.carryCopy(held)
 	} else {
@@ -167,7 +207,7 @@ func (c *Core) carryCopy(held Copy) {
 		}
 	}
 	old := *c
-	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding}, c.now)
+	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding, Names: c.names, Entered: c.entered}, c.now)
 	c.summary, c.offload.claim = old.summary, old.offload.claim
 	c.carried, c.proposals, c.leases, c.clocks = old.carried, old.proposals.carried(), old.leases, old.clocks
 	c.reads, c.ignored, c.reportedRole, c.presence.ledAt = old.reads, old.ignored, old.reportedRole, old.presence.ledAt
@@ -181,7 +221,7 @@ func (c *Core) carryCopy(held Copy) {
 // and may not have its own copy on disk yet.
 func (c *Core) keepCopy() {
 	s, source := c.cfg.Saved, &c.formation.Source
-	if s == nil || *source == (Source{}) || s.View.Epoch() >= c.formation.Epoch {
+	if s == nil || *source == (Source{}) || s.View.Epoch().Generation() >= c.generation() {
 		return
 	}
 	held := Copy{View: s.View, Op: s.last(), Chosen: s.Chosen, Damaged: s.Damaged}

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -54,7 +55,49 @@ func (m *Membership) equal(o *Membership) bool {
 
 // Membership returns the present configuration. Ready also reports it whenever it changes.
 func (c *Core) Membership() Membership {
-	return Membership{Epoch: c.formation.Epoch, Names: c.cfg.Directory.Members, Self: c.cfg.Self, Publish: c.formation.Stage == Served}
+	m := Membership{Epoch: c.formation.Epoch, Names: c.names, Self: c.cfg.Self, Publish: c.formation.Stage == Served && !c.unsettled()}
+	if c.learner() {
+		m.Self = Guest
+	}
+	return m
+}
+
+func (c *Core) reportMembership() {
+	if m := c.Membership(); !c.ended && !m.equal(&c.reported) {
+		c.reported, c.out.Members = m, new(m)
+	}
+}
+
+// place finds the members of a replica that has a name, and completes its configuration and its
+// promise. A learner is the only replica of a group that never serves.
+func (c *Config) place(p *Promise) error {
+	if c.Name == "" {
+		p.Names = nil
+		return nil
+	}
+	published, own := c.Past.Epoch.Configuration(), p.Formation.Epoch.Configuration()
+	if len(p.Names) == 0 && p.Replica != Guest && published > 0 {
+		// An older version wrote it, and the members have changed since.
+		*p = Promise{Cluster: p.Cluster, Group: p.Group, Incarnation: p.Incarnation, Founding: p.Founding}
+	}
+	switch i := slices.Index(c.Directory.Members, c.Name); {
+	case p.Formation.DiskID == 0 && i < 0:
+		p.Replica, p.Formation.Epoch, p.View = Guest, c.Past.Epoch, c.Past.Epoch.First()
+	case p.Formation.DiskID == 0:
+		p.Replica, p.Formation.Epoch, p.Names = ReplicaID(i), Epoch(published), c.Directory.Members
+	case p.Replica != Guest && published == 0 && own == 0:
+		p.Names = c.Directory.Members
+	}
+	names := p.Names
+	if p.Replica == Guest {
+		names, p.Names, p.Replica = []string{c.Name}, nil, 0
+	}
+	m, ok := membersNamed(names, c.Name)
+	if !ok {
+		return fmt.Errorf("paxos: node %s cannot be a member of shard %d, whose members are %q: give every node its own data directory", c.Name, c.Group, names)
+	}
+	c.setMembers(&m)
+	return nil
 }
 
 // SetKeep replaces [Limits.KeepBytes] and [Limits.PinBytes].

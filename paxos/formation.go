@@ -37,6 +37,9 @@ func (c *Core) startForming() {
 
 // form changes the formation of this replica while the group forms.
 func (c *Core) form(next Formation) {
+	if c.dropsKeptLog(next.Epoch) {
+		return
+	}
 	c.formation = next
 	c.startForming()
 	c.save()
@@ -72,7 +75,7 @@ func (c *Core) tickForming() {
 // ownAnswer returns what this replica answers to a poll.
 func (c *Core) ownAnswer(nonce uint64) *formAnswer {
 	reply := FormReply{Nonce: nonce, Formation: c.formation, Status: c.status, Copying: c.installing(), Vector: c.vector,
-		Copy: c.ownCopy(), NewDisk: c.recovery.newDisk()}
+		Copy: c.ownCopy(), NewDisk: c.recovery.newDisk(), Stayers: c.stayers()}
 	if c.HoldsCopy() {
 		reply.Proposals = c.proposals.recorded().Commands()
 	}
@@ -153,6 +156,7 @@ func (c *Core) joinServed(a *formAnswer) {
 	group := a.Formation
 	group.DiskID, group.Layout = c.formation.DiskID, c.cfg.Layout
 	switch {
+	case c.dropsKeptLog(group.Epoch):
 	case c.HoldsCopy() && group.Source.Replica == c.cfg.Self && !c.copies().canMerge(&c.formation.Source):
 		// It has restarted, and asks again.
 	case group.founder(c.cfg.Self, group.DiskID):

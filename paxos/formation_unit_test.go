@@ -226,10 +226,11 @@ func TestTheLastGenerationIsTheLast(t *testing.T) {
 	}
 }
 
-// A group forms in the first configuration of a generation.
-func TestFormationInAnotherConfigurationIsMalformed(t *testing.T) {
-	for _, ch := range []Formation{{DiskID: 1, Epoch: generation(2) + 1}, {DiskID: 1, Epoch: generation(2), LossEpoch: 1}, {DiskID: 1, Epoch: generation(2), LossEpoch: generation(1)}} {
-		if want := ch.LossEpoch == generation(1); ch.valid(&members{n: 3, f: 1}) != want {
+// A generation can begin in any configuration. The change with which one began names its leader.
+func TestFormationInALaterConfiguration(t *testing.T) {
+	for leader, want := range map[ReplicaID]bool{2: true, 3: false} {
+		ch := Formation{DiskID: 1, Epoch: generation(2) + 2, LossEpoch: generation(2) + 1, Origin: Origin{Op: 1, Leader: leader}}
+		if ch.valid(&members{n: 3, f: 1}) != want {
 			t.Errorf("%+v: valid %v", ch, !want)
 		}
 	}

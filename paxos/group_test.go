@@ -467,7 +467,7 @@ func (g *group) offerToFastPath(h *host, f wire.Frame) bool {
 	}
 	answer := frame(wire.KindAccepted, f.View, f.Op, 0, nil)
 	answer.Cluster, answer.Group, answer.Sender, answer.Incarnation = 1, 1, h.id, h.disk.Incarnation
-	g.send(h, Envelope{f.Sender, answer})
+	g.send(h, Envelope{To: f.Sender, Frame: answer})
 	return true
 }
 

@@ -15,6 +15,8 @@ type leaderState struct {
 	// sends nothing more in this view, so that followers which still receive its messages elect
 	// another leader.
 	silent bool
+	// sealed is the change of members with which the log ends, or nil.
+	sealed *reconfigure
 
 	// nonce is that of the last heartbeat, or 0, and claims has what the heartbeat said that each
 	// replica holds.
@@ -49,6 +51,7 @@ func (c *Core) startLeading() {
 		c.leases.start(c.cfg.Limits.Window)
 	}
 	c.start = c.log.last()
+	c.lead.sealed = c.lastChange()
 	c.advanceChosen()
 }
 

@@ -115,7 +115,7 @@ func (c *Core) recordLog() {
 	j, p := &c.journal, &c.proposals
 	claimed := c.offload.armed && !j.enter && j.last == c.log.last()+1 // the offload delivers this op soon
 	grown := j.enter || j.last != c.log.last() && !claimed
-	if !c.cfg.Journal || !c.status.hasState() || !grown && !p.unsaved() {
+	if !c.cfg.Journal || !c.status.journals() || !grown && !p.unsaved() {
 		return
 	}
 	assert(claimed || j.last <= c.log.last(), "op %d is in the journal, and the log ends at op %d", j.last, c.log.last())
@@ -140,7 +140,7 @@ func (c *Core) newRecords() *JournalRecords {
 // [State.Base]. A journal that begins with a checkpoint of the state after op continues with them.
 // It returns false while the replica has no log of its own.
 func (c *Core) Restate(op Op) (*JournalRecords, bool) {
-	if c.ended || c.journal.enter || c.journal.last > c.log.last() || !c.status.hasState() || op < c.log.base || op > c.log.chosen {
+	if c.ended || c.journal.enter || c.journal.last > c.log.last() || !c.status.journals() || op < c.log.base || op > c.log.chosen {
 		return nil, false
 	}
 	r := &JournalRecords{Enter: &Enter{View: c.lastNormal, From: op}, Chosen: c.log.chosen, Proposals: c.proposals.recorded().Proposals()}
@@ -153,7 +153,7 @@ func (c *Core) Restate(op Op) (*JournalRecords, bool) {
 func (c *Core) Synced(now Time, v View, op Op) {
 	c.now = now
 	j := &c.journal
-	if c.ended || c.status != Normal || v != c.lastNormal || v == j.view && op <= j.synced {
+	if c.ended || !c.status.journals() || v != c.lastNormal || v == j.view && op <= j.synced {
 		return
 	}
 	j.view, j.synced = v, op

@@ -107,6 +107,9 @@ func (l *leases) grant(at Time, length Duration) {
 	}
 }
 
+// release ends the leases that this replica has granted.
+func (l *leases) release() { l.voteAt = 0 }
+
 // voteTime returns the earliest time from now on at which this replica may vote.
 func (l *leases) voteTime(now Time) Time { return max(now, l.voteAt) }
 

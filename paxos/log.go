@@ -44,6 +44,13 @@ func (l *oplog) exceeds(after, upTo Op, bytes int) bool {
 // between returns the bodies after one op, up to another.
 func (l *oplog) between(after, upTo Op) [][]byte { return l.bodies[after-l.base : upTo-l.base] }
 
+// chosenPart returns the log up to its chosen op, for reading.
+func (l *oplog) chosenPart() oplog {
+	part := *l
+	part.bodies = l.between(l.base, l.chosen)
+	return part
+}
+
 // append appends a copy of a body.
 func (l *oplog) append(body []byte) Op { return l.own(append(l.cut(len(body)), body...)) }
 

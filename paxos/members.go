@@ -2,6 +2,7 @@ package paxos
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
@@ -35,6 +36,18 @@ func newMembers(cfg *Config) (members, error) {
 	}
 	return m, nil
 }
+
+// membersNamed returns the members on some nodes, as the one on the node self sees them. It returns
+// false if no group can have them.
+func membersNamed(names []string, self string) (members, bool) {
+	i := slices.Index(names, self)
+	m, err := newMembers(&Config{Self: ReplicaID(i), Replicas: len(names)})
+	distinct := slices.Compact(slices.Sorted(slices.Values(names)))
+	return m, err == nil && len(distinct) == len(names) && distinct[0] != ""
+}
+
+// setMembers makes the configuration that of some members.
+func (c *Config) setMembers(m *members) { c.Self, c.Replicas = m.self, m.n }
 
 // size returns n, which is also the length of a list with an element for each replica.
 func (m *members) size() int { return m.n }

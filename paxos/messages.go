@@ -83,6 +83,8 @@ type Suspect struct {
 	// Claims has what each replica has claimed to hold, as far as the sender knows. See
 	// forgotten.go.
 	Claims []Claim
+	// Resigned is one more than the view that the sender has led if it hands over, and otherwise 0.
+	Resigned View
 }
 
 // ViewChange is a vote for Header.View, sent to its leader (DoViewChange in VR). The sender's log
@@ -111,6 +113,8 @@ const (
 	Install
 	// Extend: a follower in status Normal lacks entries that its leader no longer holds.
 	Extend
+	// Learn: a replica copies chosen entries from one that it knows by name, see learner.go.
+	Learn
 )
 
 // Fetch asks for the entries after Header.Op. If the source no longer holds them, it sends a

@@ -33,7 +33,8 @@ func (c *Core) SetPast(p Past) {
 // generation without a decision. A replica that is Formed began its attempt before the group
 // served, so the attempt is the one that the past tells of.
 func (c *Core) barred() bool {
-	return c.cfg.Past.Served && c.formation.Stage == Unformed && c.formation.LossEpoch <= c.cfg.Past.Epoch
+	served := c.cfg.Past.Served || c.formation.Epoch.Configuration() > 0
+	return served && c.formation.Stage == Unformed && c.formation.LossEpoch <= c.cfg.Past.Epoch
 }
 
 // nextEpoch returns the epoch in which the group begins again: one above all that it is known to
@@ -41,7 +42,7 @@ func (c *Core) barred() bool {
 func (c *Core) nextEpoch() (Epoch, bool) {
 	last := max(c.formation.Epoch, c.cfg.Past.Epoch)
 	if g := last.Generation(); c.barred() && g < wire.LastGeneration-generationJump {
-		return (g + generationJump).Epoch(), true
+		return (g + generationJump).Epoch() | Epoch(last.Configuration()), true
 	}
 	return last.Next()
 }

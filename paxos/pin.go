@@ -154,6 +154,22 @@ func (t *tracker) fetched(now Time, r ReplicaID, op Op, log *oplog) {
 	}
 }
 
+// learned records a request of a replica that has copied the chosen entries up to op. It never
+// acknowledges any, so its requests move its pin, and show when it has caught up.
+func (t *tracker) learned(now Time, r ReplicaID, op Op, log *oplog) {
+	t.fetched(now, r, op, log)
+	p := &t.all[r].pin
+	if op = min(op, log.chosen); p.stage == receiving || !p.holds(now, log) || op < p.op {
+		return
+	}
+	if p.advance(now, op, log, t); log.bytesAfter(op) <= t.limits.KeepBytes/2 {
+		p.stage = caughtUp
+	}
+}
+
+// snapshotSize returns about how large the last snapshot is that a replica was sent.
+func (t *tracker) snapshotSize(r ReplicaID) int { return t.all[r].pin.size }
+
 // followPin moves the pin of a follower that has acknowledged entries. The follower has caught up
 // when the usual log would do for it, and it has reported no long gap for some heartbeats.
 func (t *tracker) followPin(now Time, f *progress, log *oplog) {

@@ -73,6 +73,18 @@ func (t *tracker) forget(r ReplicaID) {
 	*p = progress{heard: p.heard, memoryLimit: p.memoryLimit, roundTrip: p.roundTrip, pin: p.pin}
 }
 
+// addReader begins the progress of a replica that copies chosen entries. Its number is above those
+// of the members, and at most one above the last.
+func (t *tracker) addReader(r ReplicaID) {
+	if int(r) == len(t.all) {
+		t.all = append(t.all, progress{})
+	}
+	t.all[r] = progress{}
+}
+
+// keepCounts takes over what a tracker of other members has counted.
+func (t *tracker) keepCounts(old *tracker) { t.throttle.entries = old.throttle.entries }
+
 // hear records that a follower is alive.
 func (t *tracker) hear(now Time, r ReplicaID) { t.all[r].heard = now }
 

@@ -47,6 +47,9 @@ type Formation struct {
 	Layout uint64
 	// Source names the copy with which the group begins after a loss. The zero Source is none.
 	Source Source
+	// Origin is the change of members with which the epoch began, if it did. The named disks are
+	// then the founders.
+	Origin Origin
 }
 
 // ErrOtherLayout is returned if a group has served with another layout of the cluster than the
@@ -104,7 +107,7 @@ func (ch *Formation) valid(m *members) bool {
 	}
 	return ch.DiskID != 0 && ch.Stage <= Served && ch.LossEpoch <= ch.Epoch && len(ch.Members) == disks && m.has(ch.Source.Replica) &&
 		!m.isMajority(bits.OnesCount16(ch.Source.Absent)) &&
-		ch.Epoch.Configuration() == 0 && ch.LossEpoch.Configuration() == 0 // a group forms in the first configuration
+		m.has(ch.Origin.Leader)
 }
 
 // NextIncarnation returns the promise with which a replica starts that finds p on its disk. The
@@ -113,7 +116,7 @@ func (ch *Formation) valid(m *members) bool {
 // neither. It then keeps the incarnation, because the others may already count it under that
 // number.
 func (p Promise) NextIncarnation() Promise {
-	if p.Formation.Stage == Served || p.Incarnation == 0 {
+	if p.Formation.Stage == Served || p.Incarnation == 0 || p.Replica == Guest {
 		p.Incarnation++
 	}
 	return p
@@ -165,7 +168,11 @@ func (c *Core) hasOtherLayout(m *Message, theirs *Formation) bool {
 func (c *Core) save() {
 	c.formation.Layout = c.cfg.Layout
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
-		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding}
+		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding,
+		Names: c.names, Entered: c.entered}
+	if c.learner() {
+		c.out.Persist.Replica = Guest
+	}
 	if c.cfg.Journal && c.formation.Stage == Served {
 		c.out.Persist.Vector = slices.Clone(c.vector)
 	}
@@ -194,6 +201,9 @@ type FormReply struct {
 	// Proposals are the commands that the sender has recorded in the view of its copy. They are
 	// sent while a group forms that continues from a copy.
 	Proposals [][]byte
+	// Stayers is set if the copy ends with a change of members. It has the named disk of each member
+	// that stays, and 0 for the others.
+	Stayers []uint64
 }
 
 var (

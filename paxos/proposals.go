@@ -89,6 +89,9 @@ func (c *Core) appendMerged() {
 	if len(rest) == 0 || !c.proposals.enabled() {
 		return
 	}
+	if c.lastChange() != nil {
+		return // an early reply needs an entry, and that is before the change
+	}
 	c.proposals.eachCommand(&c.log, c.log.base, func(_ ir.ID, command []byte) {
 		rest = slices.DeleteFunc(rest, func(p []byte) bool { return bytes.Equal(p, command) })
 	})

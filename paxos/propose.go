@@ -30,9 +30,11 @@ const (
 	largeBatchBytes = 128<<10 - wire.HeaderSize
 )
 
-// serving reports whether clients may be served: this replica leads, is not silent, and a majority
-// holds the log with which its view began.
-func (c *Core) serving() bool { return c.leads() && c.lead.established && !c.lead.silent && !c.ended }
+// serving reports whether clients may be served: this replica leads, is not silent, a majority
+// holds the log with which its view began, and the log does not end with a change of members.
+func (c *Core) serving() bool {
+	return c.leads() && c.lead.established && !c.lead.silent && !c.ended && c.lead.sealed == nil
+}
 
 // Propose queues a command for the log. It does not copy the command. A queued command can still be
 // lost; it is chosen only when it is returned in Ready.Chosen.

@@ -59,6 +59,8 @@ func (x *readIndex) drop() { x.tickets, x.waiting, x.rounds = nil, readRound{}, 
 // forget voids the replies of an earlier incarnation of a replica.
 func (x *readIndex) forget(r ReplicaID) { x.replies[r] = 0 }
 
+func (x *readIndex) idle() bool { return len(x.tickets) == 0 }
+
 func (x *readIndex) confirmed() ReadCounts { return x.counts }
 
 func (x *readIndex) countLeased(reads int) { x.counts.ByLease += uint64(reads) }

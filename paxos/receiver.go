@@ -77,6 +77,12 @@ func (r *receiver) expects(m *Message, purpose Purpose) bool {
 // complete reports whether the copy has all that it needs.
 func (r *receiver) complete() bool { return r.have() >= r.need }
 
+// reaches reports whether the copy has the entries up to op.
+func (r *receiver) reaches(op Op) bool { return r.have() >= op }
+
+// snapshotBytes returns how much of a snapshot has arrived.
+func (r *receiver) snapshotBytes() int64 { return int64(r.snapshot.offset) }
+
 // begin begins to copy the entries after the chosen op, up to need. The entries up to the chosen op
 // are the same on all replicas.
 //

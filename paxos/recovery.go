@@ -27,6 +27,11 @@ type recoverAnswer struct {
 // newDisk reports whether the incarnation of this replica is still unknown, see replacedisk.go.
 func (rec *recoveryState) newDisk() bool { return rec.origin == lostDisk }
 
+// knowsIncarnation lets a new disk go on like one that has restarted.
+func (rec *recoveryState) knowsIncarnation() {
+	*rec = recoveryState{origin: lostState, salvaged: rec.salvaged, damaged: rec.damaged}
+}
+
 func (rec *recoveryState) salvage(s *SavedState) { rec.salvaged, rec.damaged = true, s.Damaged }
 
 func (rec *recoveryState) hasLog() bool { return rec.salvaged }

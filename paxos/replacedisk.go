@@ -27,7 +27,8 @@ func (c *Core) tryTakeIncarnation() {
 	}
 	c.incarnation = (highest/incarnationJump + 1) * incarnationJump
 	c.vector[c.cfg.Self] = c.incarnation
-	c.recovery, c.poll = recoveryState{origin: lostState}, formPoll{}
+	c.recovery.knowsIncarnation()
+	c.poll = formPoll{}
 	c.save()
 	c.startRecovery()
 }

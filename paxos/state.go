@@ -43,7 +43,7 @@ func (c *Core) State() State {
 		Status: c.status, Promised: c.promised, LastNormal: c.lastNormal,
 		Base: c.log.base, Chosen: c.log.chosen, Last: c.log.last(),
 		Incarnation: c.incarnation, Role: c.Role(), Epoch: c.formation.Epoch, Stage: c.formation.Stage, LossEpoch: c.formation.LossEpoch,
-		Reads: c.reads.confirmed(), Merged: c.merged, Lost: c.loss.lost(), OtherLayout: c.otherLayout, Forgot: c.forgot,
+		Reads: c.reads.confirmed(), Merged: c.merged, Lost: c.lost(), OtherLayout: c.otherLayout, Forgot: c.forgot,
 		Level: c.level.applied, UnknownLevel: c.level.unknown,
 	}
 }

@@ -74,6 +74,9 @@ func (c *Core) ArmConfig() (a Arm, may bool) {
 	if !c.offload.armed || c.status != Normal || c.fencing || c.ended {
 		return a, false
 	}
+	if c.cfg.Journal && c.journal.enter {
+		return a, false // what it acknowledged would be under a view that the journal does not have
+	}
 	c.offload.proposals = c.offloadsProposals()
 	c.proposals.takeFreed()
 	return Arm{View: c.lastNormal, Leader: c.members.leader(c.lastNormal), Last: c.log.last(), Vector: slices.Clone(c.vector),

@@ -16,6 +16,8 @@ func (c *Core) startTransfer(purpose Purpose, source ReplicaID, view View, need 
 // proceed fetches the missing entries, or completes the transfer.
 func (c *Core) proceed() {
 	switch {
+	case c.xfer.runs(Learn):
+		c.takeChosen()
 	case !c.xfer.complete():
 		c.fetch()
 	case !c.xfer.runs(Extend):
@@ -82,6 +84,11 @@ func (c *Core) sendEntries(to ReplicaID, purpose Purpose, op Op) {
 	if !ok {
 		c.ignore(IgnoredArriving)
 	}
+	c.sendBurst(to, purpose, op, burst)
+}
+
+// sendBurst sends frames with the entries after op.
+func (c *Core) sendBurst(to ReplicaID, purpose Purpose, op Op, burst []Entries) {
 	for i := range burst {
 		e := &burst[i]
 		e.Purpose = purpose

@@ -41,6 +41,9 @@ const (
 // hasState reports whether a replica in this status holds all that it has acknowledged.
 func (s Status) hasState() bool { return s == Normal || s == Changing }
 
+// journals reports whether a replica in this status writes its log to its journal.
+func (s Status) journals() bool { return s.hasState() || s == Learning }
+
 func (s Status) String() string {
 	return nameOf("Status", s, []string{Normal: "normal", Changing: "changing", Recovering: "recovering", Forming: "forming", Learning: "learning"})
 }

@@ -19,6 +19,9 @@ type change struct {
 	// merged are the recorded proposals that the new leader appends to the best log.
 	merged [][]byte
 	offer  offer
+	// resigned: the last leader has handed over, see handover.go. callOff: an operator has decided
+	// that a generation begins with this replica's log, see [Core.stranded].
+	resigned, callOff bool
 }
 
 // vote is the content of a [ViewChange].
@@ -115,7 +118,7 @@ func (c *Core) extendDeadline() {
 
 func (c *Core) sendSuspect() {
 	c.change.repeatAt = c.now.Add(c.cfg.Timing.Heartbeat)
-	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()]})
+	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()], c.resignation()})
 	c.tell(Everyone, wire.KindSuspect, body)
 }
 
@@ -143,6 +146,7 @@ func (c *Core) tickChanging() {
 func (c *Core) stepSuspect(m *Message, s *Suspect) {
 	known := c.change.suspects[m.Sender] >= m.View
 	c.claims.learn(&c.members, s.Claims)
+	c.noteResignation(m, s)
 	if !c.learnVector(s.Vector) || !c.notePromise(m) {
 		return
 	}
@@ -179,6 +183,9 @@ func (c *Core) notePromise(m *Message) bool {
 // tryVote votes once f others have promised the view, and all leases that this replica has granted
 // to earlier leaders have ended.
 func (c *Core) tryVote() {
+	if c.change.resigned {
+		c.leases.release()
+	}
 	promised := func(r ReplicaID) bool { return c.change.suspects[r] == c.promised }
 	if c.change.voted || !c.members.majorityWithSelf(promised) || c.leases.voteTime(c.now) > c.now {
 		return

@@ -47,15 +47,16 @@ func alike(t *testing.T, kind wire.Kind, b []byte) {
 	if wantErr != nil {
 		return
 	}
-	if got, lib := wire.EncodeHand(kind, want), withoutEmptyParts(want); !bytes.Equal(got, lib) {
+	if got, lib := wire.EncodeHand(kind, want), withoutEmptyTail(want); !bytes.Equal(got, lib) {
 		t.Fatalf("%v: %x by hand, %x by the library", kind, got, lib)
 	}
 }
 
-// withoutEmptyParts returns the library's bytes of a body, less a last field Parts that is empty.
-func withoutEmptyParts(body any) []byte {
+// withoutEmptyTail returns the library's bytes of a body, less an optional last field that is empty.
+func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
-	if last := v.NumField() - 1; v.Type().Field(last).Name == "Parts" && v.Field(last).Len() == 0 {
+	last := v.NumField() - 1
+	if name := v.Type().Field(last).Name; (name == "Parts" || name == "Reconfigure") && v.Field(last).Len() == 0 {
 		b[0]-- // the number of fields
 		b = b[:len(b)-len(wire.AppendBytes(nil, v.Field(last).Bytes()))]
 	}

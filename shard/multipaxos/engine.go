@@ -29,6 +29,8 @@ type Engine struct {
 	logged    uint64
 	transfers transfers
 	steady    steadyClock
+	role      paxos.Role // the last one, without Pausing
+	held      heldRequests
 	lost      int // one more than the last lost generation that was reported, or 0
 	// share divides the node's memory among its replicas. nodes are the names of the group's
 	// members. See SetMemory.
@@ -58,6 +60,7 @@ func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) { e.StepF
 // group, node is the name of the node at its source address, see [paxos.Message].
 func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
 	switch {
+	case e.held.add(from, &f):
 	case f.Kind == wire.KindInquiry:
 		e.leader.Inquiry(t.Now, from, f.Body)
 	case f.Kind == wire.KindInquiryReply:
@@ -125,7 +128,7 @@ func (e *Engine) measure() {
 	e.core.SetMemoryLimit(own)
 	e.core.SetRoom(receiverRoom(own, taken))
 	limit, of := e.core.MemoryLimit()
-	e.leader.SetMemory(limit, e.nodes[of])
+	e.leader.SetMemory(limit, e.nodeOf(of))
 }
 
 // Drained reports that the offload is fenced, so that the core can change its view.
@@ -169,6 +172,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	if r.Role != nil {
 		e.takeRole(t, *r.Role)
 	}
+	e.resume(t)
 	e.reportLogged()
 	p := e.leader.Ready()
 	for _, command := range p.Propose {
@@ -186,6 +190,9 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.replies = e.replies[:0]
 	for _, reply := range p.Replies {
 		e.replies = append(e.replies, replica.Reply(reply))
+	}
+	if r.Members != nil {
+		e.noted = nil // they would leave with this replica's next number, and count for another one
 	}
 	out.Replies = append(e.replies, e.noted...)
 	e.replies, e.noted = out.Replies, nil
@@ -217,7 +224,11 @@ func (e *Engine) turnsOutLost(role paxos.Role) bool {
 
 // takeRole passes a change of role to the leader.
 func (e *Engine) takeRole(t replica.Instant, role paxos.Role) {
-	e.steady.leads = false
+	e.held.pausing, role.Pausing = role.Pausing, false
+	if role == e.role {
+		return // the term goes on
+	}
+	e.role, e.steady.leads = role, false
 	e.leader.SetLost(role.Lost)
 	e.leader.SetHasCopy(role.HasState)
 	switch {

@@ -1,6 +1,12 @@
 package multipaxos
 
-import "github.com/anodekv/anode/paxos"
+import (
+	"bytes"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
 
 // SetDirectory passes on what the node knows about the group, see [paxos.Core.SetDirectory].
 func (e *Engine) SetDirectory(p paxos.Past, d paxos.Directory) { e.core.SetDirectory(p, d) }
@@ -13,3 +19,53 @@ func (e *Engine) Change() paxos.Change { return e.core.Change() }
 
 // PublishMembers is an operator's decision, see [paxos.Core.PublishMembers].
 func (e *Engine) PublishMembers() bool { return e.core.PublishMembers() }
+
+// nodeOf returns the name of a member's node.
+func (e *Engine) nodeOf(r wire.ReplicaID) string {
+	names := e.core.Membership().Names
+	if names == nil {
+		names = e.nodes
+	}
+	if int(r) >= len(names) {
+		return ""
+	}
+	return names[r]
+}
+
+// maxHeldBytes bounds the requests that wait for the end of a pause. Further ones are handled at
+// once, as in an election.
+const maxHeldBytes = 16 << 20
+
+// heldRequests are the requests of clients that wait while a term ends, see [paxos.Role.Pausing].
+type heldRequests struct {
+	pausing bool
+	list    []heldRequest
+	bytes   int
+}
+
+type heldRequest struct {
+	from  wire.Addr
+	frame wire.Frame
+}
+
+// add reports whether a frame has to wait, and then keeps a copy.
+func (h *heldRequests) add(from wire.Addr, f *wire.Frame) bool {
+	if !h.pausing || !f.Kind.FromClient() || h.bytes+f.Size() > maxHeldBytes {
+		return false
+	}
+	h.list = append(h.list, heldRequest{from, wire.Frame{Header: f.Header, Body: bytes.Clone(f.Body)}})
+	h.bytes += f.Size()
+	return true
+}
+
+// resume handles the requests that have waited, once the pause has ended.
+func (e *Engine) resume(t replica.Instant) {
+	if e.held.pausing || e.held.list == nil {
+		return
+	}
+	list := e.held.list
+	e.held = heldRequests{}
+	for _, r := range list {
+		e.Step(t, r.from, r.frame)
+	}
+}

@@ -1,0 +1,263 @@
+package paxos
+
+import (
+	"math"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// A learner copies the state of a group before it becomes a member, so that the change need not
+// wait for that. It fetches a snapshot and chosen entries, and writes them to its journal. Chosen
+// entries are the same in all views and configurations of a generation, so any member is a good
+// source. The learner counts in no quorum, and records no proposal.
+//
+// A member that is named for the next configuration and lacks a part of the log copies it in the
+// same way, see enter.go.
+
+// learning is the state of a replica that copies chosen entries.
+type learning struct {
+	source string
+	// asked: an answer of the source is due. Otherwise the next request leaves at askAt.
+	asked bool
+	askAt Time
+	// inStepAt is when the log last had all that the source knew to be chosen, or 0. snapshot is the
+	// op of the last snapshot, and copied its size.
+	inStepAt Time
+	snapshot Op
+	copied   int64
+	// view is the highest one that a source has promised. vouched: no op of the log was chosen in a
+	// later view. That is not known after a restart.
+	view    View
+	vouched bool
+	// offered is the highest view whose leader was told that this learner is ready. withdraws is
+	// that of its notices.
+	offered   View
+	withdraws uint64
+}
+
+// learner reports whether this replica is a member of no configuration.
+func (c *Core) learner() bool { return c.cfg.Name != "" && c.names == nil }
+
+// copiesChosen reports whether this replica takes no part in its configuration, if it has one.
+func (c *Core) copiesChosen() bool { return c.status == Learning || c.xfer.runs(Learn) }
+
+// generation returns that of this replica's log.
+func (c *Core) generation() wire.Generation { return c.formation.Epoch.Generation() }
+
+// bootLearner continues with the chosen part of a journal of the same generation.
+//
+// The journal has the first view of the first configuration. No learner becomes a member of that
+// one, so its log is never taken for one that a member has acknowledged.
+func (c *Core) bootLearner() {
+	if c.formation.DiskID == 0 {
+		c.formation.DiskID = c.cfg.Rand.Uint64() | 1
+		c.save()
+	}
+	c.emptyLog()
+	if s := c.cfg.Saved; s != nil && s.View.Epoch().Generation() == c.generation() && s.Chosen > c.log.base {
+		c.loadChosen(s)
+	}
+	c.status, c.lastNormal = Learning, c.generation().Epoch().First()
+}
+
+// loadChosen takes over the part of a saved log that is known to be chosen.
+func (c *Core) loadChosen(s *SavedState) {
+	c.log = newLog(s.Base, slices.Clip(s.Bodies[:s.Chosen-s.Base]), &c.cfg.Limits)
+	for c.log.chosen = s.Chosen; c.log.delivered < s.Applied; {
+		c.log.deliver()
+	}
+	c.journal.recordState(s.Chosen, Continued)
+}
+
+// wanted reports whether the directory makes this replica a member, now or later.
+func (c *Core) wanted() bool {
+	d, name := &c.cfg.Directory, c.cfg.Name
+	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
+}
+
+// learnerReady reports whether this learner could enter a configuration in a round trip and a write.
+func (c *Core) learnerReady() bool {
+	l := &c.learning
+	return l.inStepAt != 0 && !c.missed(l.inStepAt, c.cfg.Timing.Election) && !c.journal.lags && c.heldOnDisk() >= l.snapshot
+}
+
+// noteSource acts on a notice as a replica that copies chosen entries. A learner begins again in a
+// new generation. It ends when it is no longer wanted, and a leader knows that. Until then, the log
+// may name its disk.
+func (c *Core) noteSource(k *contact) {
+	l, theirs := &c.learning, k.Formation.Epoch
+	switch {
+	case c.status != Learning:
+	case c.learner() && k.Formation.Stage == Served && theirs.Generation() > c.generation():
+		c.formation.Epoch, c.promised = theirs, theirs.First()
+		c.end(Learning)
+	case theirs.Generation() != c.generation():
+	case l.withdraws != 0 && k.Releases == l.withdraws && k.view >= l.offered && !c.wanted() && !c.later.lists(c.cfg.Name) &&
+		!slices.Contains(k.Names, c.cfg.Name):
+		c.leaveGroup()
+	case k.Source && k.chosen >= c.log.chosen:
+		l.view, l.vouched = max(l.view, k.view), true
+	}
+}
+
+// learn is the work of a learner that no configuration has named.
+func (c *Core) learn() {
+	if l := &c.learning; c.wanted() {
+		l.withdraws = 0
+	} else if l.withdraws == 0 {
+		l.withdraws = c.cfg.Rand.Uint64() | 1
+	}
+	c.copyChosen(c.pickSource(0))
+}
+
+// snapshotElections is for how many election timeouts a part of a snapshot waits for its source.
+const snapshotElections = 10
+
+// pickSource returns the member from which to copy the log up to an op at least, or nil. A leader is
+// best, because it keeps its log for the copy. A part of a snapshot is of use only with its source.
+func (c *Core) pickSource(need Op) (best *contact) {
+	for _, k := range c.guests.contacts {
+		switch {
+		case !k.Source || k.chosen < need || k.Formation.Epoch.Generation() != c.generation():
+		case !c.KnowsLevel(k.Level):
+			c.level.unknown = k.Level
+		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.learner() && !c.missed(k.heard, snapshotElections*c.cfg.Timing.Election):
+			return k
+		case c.recent(k.name) != nil && (best == nil || c.betterSource(k, best)):
+			best = k
+		}
+	}
+	return best
+}
+
+func (c *Core) betterSource(k, than *contact) bool {
+	current := func(k *contact) bool {
+		return k.name == c.learning.source && (k.chosen > c.log.chosen || k.Established)
+	}
+	switch {
+	case current(k) != current(than) && (c.xfer.hasSnapshot() || k.Established == than.Established):
+		return current(k)
+	case k.Formation.Epoch != than.Formation.Epoch:
+		return k.Formation.Epoch > than.Formation.Epoch
+	case k.Established != than.Established:
+		return k.Established
+	}
+	return k.chosen > than.chosen
+}
+
+// copyChosen asks a source for the next chosen entries when that is due.
+func (c *Core) copyChosen(from *contact) {
+	l := &c.learning
+	if from == nil || c.level.unknown != 0 {
+		return
+	}
+	if from.name != l.source || !c.xfer.runs(Learn) {
+		c.xfer.reset()
+		c.beginCopy()
+		l.source, l.asked, l.askAt = from.name, false, 0
+	}
+	switch {
+	case l.asked:
+		c.resendFetch()
+	case c.now >= l.askAt || !c.xfer.reaches(from.chosen):
+		l.asked = true
+		c.fetch()
+	}
+}
+
+func (c *Core) beginCopy() {
+	c.xfer.begin(Learn, Guest, c.formation.Epoch.First(), c.log.chosen, math.MaxUint64, &c.cfg.Timing)
+}
+
+// stepFetchChosen answers a request for chosen entries, in any view and status. An answer without
+// entries shows the reader that it has all.
+func (c *Core) stepFetchChosen(m *Message, f *Fetch) {
+	if f.Purpose != Learn || !c.hasLog() || m.View.Epoch().Generation() != c.generation() {
+		c.ignore(IgnoredWrongStatus)
+		return
+	}
+	i, isNew := c.guests.read(c.now, m.From, m.Incarnation)
+	to, log := ReplicaID(c.members.size()+i), c.log.chosenPart()
+	if isNew {
+		c.followers.addReader(to)
+	}
+	c.rooms[to] = f.Room
+	c.followers.learned(c.now, to, m.Op, &c.log)
+	if f.At != 0 || m.Op < log.base {
+		c.answerFetch(to, m.Op, f)
+		return
+	}
+	burst, ok := c.followers.fetchBurst(c.now, to, min(m.Op, log.chosen), &log)
+	if !ok {
+		c.ignore(IgnoredArriving)
+		return
+	}
+	if burst == nil {
+		burst = []Entries{{}}
+	}
+	c.sendBurst(to, Learn, m.Op, burst)
+}
+
+// fromChosenSource reports whether a message is a part of the copy, and notes what its header says.
+func (c *Core) fromChosenSource(m *Message, purpose Purpose) bool {
+	l, k := &c.learning, c.guests.find(m.From)
+	if purpose != Learn || !c.xfer.runs(Learn) || m.From != l.source || k == nil || m.View.Epoch().Generation() != c.generation() {
+		c.ignore(IgnoredWrongStatus)
+		return false
+	}
+	k.heard, k.chosen, l.view = c.now, m.Chosen, max(l.view, m.View)
+	return true
+}
+
+func (c *Core) stepChosenEntries(m *Message, e *Entries) {
+	if !c.fromChosenSource(m, e.Purpose) || c.xfer.hasSnapshot() && c.status == Learning {
+		return
+	}
+	if len(e.Bodies) > 0 {
+		a := c.xfer.addEntries(c.now, m, e, &c.cfg.Timing)
+		if a == outOfOrder {
+			c.ignore(IgnoredGap)
+			return
+		}
+		if c.presence.copied += uint64(len(m.Body)); a == taken {
+			return
+		}
+	}
+	if c.xfer.reaches(m.Chosen) {
+		c.learning.inStepAt = c.now
+	}
+	c.takeChosen()
+}
+
+func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
+	if c.fromChosenSource(m, b.Purpose) && c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) == takenLast {
+		c.learning.asked = true
+		c.fetch()
+	}
+}
+
+// takeChosen moves what was copied into the log, at the end of a burst or of a snapshot. A member
+// does so only when it has all that it needs. Until then it can return to its configuration.
+func (c *Core) takeChosen() {
+	l := &c.learning
+	l.asked, l.askAt = false, c.now.Add(c.cfg.Timing.Heartbeat/4)
+	switch {
+	case !c.xfer.reaches(c.log.chosen + 1):
+		return
+	case c.status == Learning:
+	case c.later.known() && c.xfer.reaches(c.later.start()):
+		c.withdraw()
+	default:
+		return
+	}
+	copied := c.xfer.snapshotBytes()
+	if x, snapshot := c.xfer.finish(0); snapshot != 0 {
+		c.restoreSnapshot(snapshot, x.bodies)
+		l.snapshot, l.copied, l.inStepAt = snapshot, copied, 0
+	} else {
+		c.log.bodies = append(c.log.bodies, x.bodies...)
+	}
+	c.log.chosen, l.vouched = c.log.last(), true
+	c.beginCopy()
+}

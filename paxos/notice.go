@@ -1,0 +1,269 @@
+package paxos
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Replica numbers mean something only within one configuration. So all that a change of members
+// needs to know about others travels in notices, which go from name to name. A notice describes its
+// sender, and binds it to nothing.
+
+// notice is the body of [wire.KindNotice]. The header has the promised view and the chosen op.
+type notice struct {
+	// Ask: the receiver answers with a notice of its own.
+	Ask bool
+	// Names are the members of the sender's configuration. A learner has none.
+	Names     []string
+	Formation Formation
+	Vector    []Incarnation
+	Status    Status
+	Level     wire.Level
+	// HasLog: the log up to the chosen op can be copied. Source: it is also that of a member, whose
+	// promised view is at least the one in which these ops were chosen.
+	HasLog, Source bool
+	// Established: the sender leads, and a majority holds the log with which its view began.
+	Established bool
+	// Ready: the sender is in step, and can be named for the next configuration.
+	Ready bool
+	// Withdraws is a nonce of a learner that is no longer wanted. A leader repeats it in Releases if
+	// it has not named the learner, and does not want to.
+	Withdraws, Releases uint64
+	// Size is about that of the snapshot that the receiver copies from the sender, or 0.
+	Size int64
+}
+
+var noticeBody = wire.Define[notice](wire.KindNotice)
+
+// valid reports whether a notice can describe a replica on the node from.
+func (n *notice) valid(from string) bool {
+	if len(n.Names) == 0 {
+		return n.Formation.Stage == Unformed
+	}
+	m, ok := membersNamed(n.Names, from)
+	return ok && n.Formation.valid(&m) && len(n.Vector) == m.size()
+}
+
+// contact is what a replica knows about the replica on another node.
+type contact struct {
+	name string
+	// notice is its last one, and view, chosen and incarnation are from its last header.
+	notice
+	view        View
+	chosen      Op
+	incarnation Incarnation
+	// heard is when it last sent something, or 0. nudgeAt is when a frame of another configuration
+	// may be answered again.
+	heard, nudgeAt Time
+}
+
+// maxContacts bounds the nodes that a replica remembers.
+const maxContacts = 4 * wire.MaxReplicas
+
+// guests are the replicas that this one knows by name.
+type guests struct {
+	contacts []*contact
+	pollAt   Time
+	// readers copy the chosen entries. The tracker has them after the members, in the same order.
+	readers []reader
+}
+
+// reader is a replica that copies chosen entries from this one.
+type reader struct {
+	name        string
+	incarnation Incarnation
+	at          Time // of its last request
+}
+
+// find returns the contact with a name, or nil.
+func (g *guests) find(name string) *contact {
+	for _, k := range g.contacts {
+		if k.name == name {
+			return k
+		}
+	}
+	return nil
+}
+
+// add is like find, but makes the contact, if need be in place of the one that was heard first.
+func (g *guests) add(name string) *contact {
+	k := g.find(name)
+	switch {
+	case k != nil:
+	case len(g.contacts) < maxContacts:
+		k = &contact{name: name}
+		g.contacts = append(g.contacts, k)
+	default:
+		k = slices.MinFunc(g.contacts, func(a, b *contact) int { return int(a.heard - b.heard) })
+		*k = contact{name: name}
+	}
+	return k
+}
+
+// readerOf returns the place of a reader, or -1.
+func (g *guests) readerOf(name string) int {
+	return slices.IndexFunc(g.readers, func(r reader) bool { return r.name == name })
+}
+
+// read records a request, and returns the place of its sender. isNew: what was sent to this place
+// before was for another replica, or for an earlier incarnation.
+func (g *guests) read(now Time, name string, incarnation Incarnation) (i int, isNew bool) {
+	if i = g.readerOf(name); i < 0 && len(g.readers) < wire.MaxReplicas {
+		i, g.readers = len(g.readers), append(g.readers, reader{})
+	} else if i < 0 {
+		i = g.readerOf(slices.MinFunc(g.readers, func(a, b reader) int { return int(a.at - b.at) }).name)
+	}
+	was := g.readers[i]
+	g.readers[i] = reader{name, incarnation, now}
+	return i, was.name != name || was.incarnation != incarnation
+}
+
+// recent returns the contact with a name if it was heard within an election timeout, or nil.
+func (c *Core) recent(name string) *contact {
+	if k := c.guests.find(name); k != nil && k.heard != 0 && !c.missed(k.heard, c.cfg.Timing.Election) {
+		return k
+	}
+	return nil
+}
+
+// foreign reports whether a message is none between two members of this replica's configuration.
+func (c *Core) foreign(m *Message) bool {
+	if c.cfg.Name == "" || m.Acked {
+		return false
+	}
+	return m.Sender == Guest || c.learner() || m.View.Epoch().Configuration() != c.formation.Epoch.Configuration() ||
+		m.From != "" && slices.Index(c.names, m.From) != int(m.Sender)
+}
+
+// guestHandlers are those for messages whose sender is [Guest].
+var guestHandlers = map[wire.Kind]func(*Core, *Message){
+	wire.KindNotice:   withBody(noticeBody.Decode, (*Core).stepNotice),
+	wire.KindFetch:    withBody(fetchBody.Decode, (*Core).stepFetchChosen),
+	wire.KindEntries:  withBody(entriesBody.Decode, (*Core).stepChosenEntries),
+	wire.KindSnapshot: withBody(snapshotBody.DecodeShared, (*Core).stepChosenSnapshot),
+}
+
+// stepForeign handles the messages of guests. A member of another configuration gets a notice, so
+// that the one of the two that is behind finds out.
+func (c *Core) stepForeign(m *Message) {
+	handle, known := guestHandlers[m.Kind]
+	theirs, own := m.View.Epoch(), c.formation.Epoch
+	switch {
+	case m.From == "" || m.From == c.cfg.Name || m.Sender == Guest && !known:
+		c.ignore(IgnoredUnknownSender)
+	case m.View-theirs.First() > maxView:
+		c.ignore(IgnoredMalformed)
+	case m.Sender == Guest:
+		handle(c, m)
+	case theirs.Configuration() == 0 && own.Configuration() == 0: // it may not know notices
+		c.ignore(IgnoredUnknownSender)
+	default:
+		if theirs < own {
+			c.ignore(IgnoredOldEpoch)
+		} else {
+			c.ignore(IgnoredFutureEpoch)
+		}
+		if k := c.guests.add(m.From); c.now >= k.nudgeAt {
+			k.nudgeAt = c.now.Add(c.cfg.Timing.Heartbeat)
+			c.ask([]string{m.From})
+		}
+	}
+}
+
+// sendGuest queues a frame for the replica on a node.
+func (c *Core) sendGuest(node string, f wire.Frame) {
+	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, Guest, c.incarnation
+	c.out.Send = append(c.out.Send, Envelope{To: Guest, Frame: f, Node: node})
+}
+
+// guestAt returns the node of a receiver that is no member: the source of this replica's copy for
+// [Guest], and otherwise a reader.
+func (c *Core) guestAt(to ReplicaID) string {
+	if to == Guest {
+		return c.learning.source
+	}
+	return c.guests.readers[int(to)-c.members.size()].name
+}
+
+// hasLog reports whether the log and the state machine are those of this replica's generation.
+func (c *Core) hasLog() bool {
+	return c.status.hasState() || c.recovery.hasLog() || c.status == Learning
+}
+
+// ownNotice describes this replica to the one on a node.
+func (c *Core) ownNotice(to string) notice {
+	n := notice{
+		Names: c.names, Formation: c.formation, Vector: c.vector, Status: c.status, Level: c.level.applied,
+		HasLog: c.hasLog(), Source: c.hasLog() && c.status != Learning && c.lastNormal.Epoch() == c.formation.Epoch,
+		Established: c.leads() && c.lead.established && !c.lead.silent, Withdraws: c.learning.withdraws,
+	}
+	if i := c.guests.readerOf(to); i >= 0 {
+		n.Size = int64(c.followers.snapshotSize(ReplicaID(c.members.size() + i)))
+	}
+	return n
+}
+
+func (c *Core) sendNotice(to string, n *notice) {
+	c.sendGuest(to, frame(wire.KindNotice, c.promised, c.log.last(), c.log.chosen, noticeBody.Append(nil, n)))
+}
+
+// ask sends a notice to the other nodes in some lists, and asks for theirs.
+func (c *Core) ask(lists ...[]string) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...)))) {
+		if name != c.cfg.Name {
+			n := c.ownNotice(name)
+			n.Ask = true
+			c.sendNotice(name, &n)
+		}
+	}
+}
+
+// pollGuests asks the nodes in some lists, once for each heartbeat.
+func (c *Core) pollGuests(lists ...[]string) {
+	if c.now >= c.guests.pollAt {
+		c.guests.pollAt = c.now.Add(c.cfg.Timing.Heartbeat)
+		c.ask(lists...)
+	}
+}
+
+// stepNotice records what another replica says about itself. The next Ready acts on it.
+func (c *Core) stepNotice(m *Message, n *notice) {
+	switch {
+	case !n.valid(m.From) || m.View.Epoch() != n.Formation.Epoch:
+		c.ignore(IgnoredMalformed)
+		return
+	case layoutsDiffer(n.Formation.Layout, c.cfg.Layout):
+		c.ignore(IgnoredOtherLayout)
+		return
+	}
+	k := c.guests.add(m.From)
+	if n.Ask { // only answers tell that
+		n.Ready = k.Ready && n.Withdraws == 0 && m.Incarnation == k.incarnation && n.Formation.DiskID == k.Formation.DiskID
+	}
+	k.notice, k.view, k.chosen, k.incarnation, k.heard = *n, m.View, m.Chosen, m.Incarnation, c.now
+	c.noteLater(k)
+	c.noteSource(k)
+	if !n.Ask {
+		return
+	}
+	answer := c.ownNotice(m.From)
+	answer.Ready = c.offer(k)
+	if c.serving() && !c.pause.active() && !slices.Contains(c.cfg.Directory.Next, m.From) {
+		answer.Releases = n.Withdraws
+	}
+	c.sendNotice(m.From, &answer)
+}
+
+// offer reports whether a leader may name this replica, or hand over to it.
+func (c *Core) offer(to *contact) bool {
+	if c.learner() {
+		ready := c.learnerReady() && c.wanted()
+		if ready && to.Established {
+			c.learning.offered = max(c.learning.offered, to.view)
+		}
+		return ready && to.Established
+	}
+	return c.follows() && to.view == c.lastNormal && !c.journal.lags && !c.xfer.active() &&
+		c.log.last()+Op(c.cfg.Limits.Window) >= to.chosen
+}

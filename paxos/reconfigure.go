@@ -1,0 +1,230 @@
+package paxos
+
+import (
+	"math"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// A change of members, in the configuration that it ends. docs/design/members.md has the rules.
+//
+// The last entry of a configuration names the next members and their disks. Nothing follows it. A
+// leader whose log ends with it does not serve, and keeps its chosen op below it, so that no
+// snapshot or checkpoint hides the entry. When f+1 disks hold it, that leader is the first to enter
+// the next configuration, if its own disk is named.
+
+// Origin is the entry with which a configuration began. The zero Origin is none: the epoch began
+// with a formation.
+type Origin struct {
+	// View and Op tell where the entry was appended. All logs with that entry are the same up to it.
+	View View
+	Op   Op
+	// Leader leads the first view. It is a number among the next members.
+	Leader ReplicaID
+}
+
+// reconfigure is the content of [Batch.Reconfigure].
+type reconfigure struct {
+	Origin Origin
+	// Names, Disks and Vector are the nodes, disk IDs and incarnations of the next members.
+	Names  []string
+	Disks  []uint64
+	Vector []Incarnation
+}
+
+// diskOf returns the named disk of a node, or 0.
+func (r *reconfigure) diskOf(name string) uint64 {
+	if i := slices.Index(r.Names, name); i >= 0 {
+		return r.Disks[i]
+	}
+	return 0
+}
+
+// changeAt returns the change that ends this replica's configuration at an op, or nil.
+func (c *Core) changeAt(op Op) *reconfigure {
+	var b Batch
+	r := new(reconfigure)
+	if c.names == nil || DecodeBatch(c.Body(op), &b) != nil || len(b.Reconfigure) == 0 || wire.DecodeValue(b.Reconfigure, r) != nil {
+		return nil
+	}
+	if n := len(r.Names); r.Origin.Op != op || r.Origin.View.Epoch() != c.formation.Epoch || !c.isStep(r.Names) ||
+		len(r.Disks) != n || len(r.Vector) != n || int(r.Origin.Leader) >= n {
+		return nil
+	}
+	return r
+}
+
+// lastChange returns the change with which the log ends, or nil.
+func (c *Core) lastChange() *reconfigure { return c.changeAt(c.log.last()) }
+
+// configurationOf returns the configuration that begins with a change.
+func (c *Core) configurationOf(r *reconfigure) laterConfiguration {
+	f := Formation{Epoch: c.formation.Epoch + 1, LossEpoch: c.formation.LossEpoch, Stage: Served, Members: r.Disks, Origin: r.Origin}
+	return laterConfiguration{r.Names, f, r.Vector, c.now}
+}
+
+// isStep reports whether one change leads to some members. A majority of the present ones stays, so
+// that every cold start of this configuration needs a replica that would know of the next one.
+func (c *Core) isStep(next []string) bool {
+	if len(next) == 0 || c.formation.Epoch.Configuration() == math.MaxUint16 {
+		return false
+	}
+	_, ok := membersNamed(next, next[0])
+	return ok && c.members.majority(func(r ReplicaID) bool { return slices.Contains(next, c.names[r]) })
+}
+
+// planned returns the members that are to follow the present ones, or nil.
+func (c *Core) planned() []string {
+	d := &c.cfg.Directory
+	if d.Next == nil || c.cfg.Past.Epoch != c.formation.Epoch || !slices.Equal(d.Members, c.names) || slices.Equal(d.Next, c.names) {
+		return nil
+	}
+	return d.Next
+}
+
+// joining returns the nodes that the directory adds in the next step.
+func (c *Core) joining() []string {
+	return slices.DeleteFunc(slices.Clone(c.cfg.Directory.Next), func(name string) bool { return slices.Contains(c.names, name) })
+}
+
+// isReady reports whether a node has told this leader that it is in step, as a member or a learner.
+func (c *Core) isReady(name string) bool {
+	k := c.recent(name)
+	switch {
+	case name == c.cfg.Name:
+		return true
+	case k == nil || !k.Ready || k.heard < c.presence.since:
+		return false
+	case slices.Contains(c.names, name):
+		return k.view == c.lastNormal
+	}
+	return len(k.Names) == 0 && k.Formation.Epoch.Generation() == c.generation()
+}
+
+// unready returns the nodes of a list that are not ready.
+func (c *Core) unready(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), c.isReady)
+}
+
+// leadChange lets a leader change the members, or hand over, as the directory wants it.
+func (c *Core) leadChange() {
+	d := &c.cfg.Directory
+	switch {
+	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
+		c.leadSealed(c.lead.sealed)
+		return
+	case !c.serving():
+		return
+	case c.level.applied < membersLevel || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
+		c.pause = pause{}
+		return
+	}
+	next, preferred := c.planned(), c.preferredLeader()
+	if !c.isStep(next) {
+		next = nil
+	}
+	if next != nil || preferred != nil {
+		c.pollGuests(next, preferred)
+	}
+	successors := preferred
+	changes := next != nil && !slices.ContainsFunc(next, func(name string) bool { return !c.isReady(name) })
+	if changes {
+		successors = slices.Concat(preferred, next)
+	}
+	to := slices.IndexFunc(successors, func(name string) bool { return slices.Contains(c.names, name) && c.isReady(name) })
+	switch {
+	case to < 0:
+		c.pause = pause{}
+	case !c.drained():
+	case changes && slices.Contains(next, c.cfg.Name):
+		c.seal(next)
+	default:
+		c.handOver(successors[to])
+	}
+}
+
+// seal appends the change, and asks all disks to write it.
+func (c *Core) seal(next []string) {
+	r := &reconfigure{Origin: Origin{c.lastNormal, c.log.last() + 1, ReplicaID(slices.Index(next, c.cfg.Name))}, Names: next}
+	for _, name := range next {
+		disk, incarnation := c.formation.DiskID, c.incarnation
+		if k := c.guests.find(name); k != nil {
+			disk, incarnation = k.Formation.DiskID, k.incarnation
+		}
+		if i := slices.Index(c.names, name); i >= 0 {
+			incarnation = max(incarnation, c.vector[i])
+		}
+		r.Disks, r.Vector = append(r.Disks, disk), append(r.Vector, incarnation)
+	}
+	c.lead.sealed, c.lead.queue = r, queue{}
+	c.reads.drop()
+	c.appendEntry(batchBody.Append(nil, &Batch{Proposed: c.Wall(c.now), Reconfigure: wire.AppendValue(nil, r)}))
+	c.leadSealed(r)
+}
+
+// leadSealed is the work of a leader whose log ends with a change. If its own disk is not named, it
+// hands over to a member whose disk is. Until there is one, it lets the others recover.
+func (c *Core) leadSealed(r *reconfigure) {
+	x := r.Origin.Op
+	if w := &c.lead.disks; w.asked < x {
+		w.asked, w.askedAt, c.disk.asked = x, c.now.Add(-writeOverdue), x
+		c.sendHeartbeat()
+	}
+	if r.diskOf(c.cfg.Name) == c.formation.DiskID {
+		if c.DiskOp() >= x && c.heldOnDisk() >= x && !c.later.known() {
+			c.later = c.configurationOf(r)
+		}
+		return
+	}
+	c.pollGuests(r.Names, c.cfg.Directory.Next)
+	for _, name := range c.names {
+		if k := c.recent(name); k != nil && k.Formation.DiskID == r.diskOf(name) && c.isReady(name) {
+			c.handOver(name)
+			return
+		}
+	}
+}
+
+// stranded reports whether this replica leads with a log that ends with a change, and all members
+// that were to stay have other disks by now. Nobody can be the first to enter then. One of the lost
+// disks may have, so only an operator can call the change off.
+func (c *Core) stranded() bool {
+	r := c.lead.sealed
+	return r != nil && c.leads() && !c.lead.silent && !c.outdated() && !slices.ContainsFunc(c.names, func(name string) bool {
+		disk, k := r.diskOf(name), c.recent(name)
+		if name == c.cfg.Name {
+			return disk == c.formation.DiskID
+		}
+		return disk != 0 && (k == nil || k.Formation.DiskID == disk)
+	})
+}
+
+// stayers returns the named disk of each member, or 0, if the log ends with a change.
+func (c *Core) stayers() (disks []uint64) {
+	if r := c.lastChange(); r != nil {
+		for _, name := range c.names {
+			disks = append(disks, r.diskOf(name))
+		}
+	}
+	return disks
+}
+
+// nobodyEnters reports whether a generation can begin with a copy of a view although the log may
+// end with a change. The first to enter is a member that stays, with its named disk, and it leads.
+// So none has entered if all of these answer. None will if none of them is in the status Normal,
+// because a group that is lost elects no leader.
+func (all *copies) nobodyEnters(best View) bool {
+	for _, r := range all.members.all() {
+		holder := all.answer(r)
+		if holder == nil || holder.Copy.View < best {
+			continue
+		}
+		for stayer, disk := range holder.Stayers[:min(len(holder.Stayers), all.members.size())] {
+			if a := all.answer(ReplicaID(stayer)); disk != 0 && (a == nil || a.Formation.DiskID != disk || a.Status == Normal) {
+				return false
+			}
+		}
+	}
+	return true
+}
