@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -18,7 +19,8 @@ func healthCommand() *cobra.Command {
 
 A node is ready when all of its replicas take part in their shards and these
 shards have a leader. Warnings do not change that: somebody should act before
-the node is no longer ready.
+the node is no longer ready. Nor does a change of members, which is printed. A
+node without replicas is ready.
 
 With --live, check only whether the node runs. A node that is not ready
 recovers, or waits for other nodes. Do not restart it for that: the recovery
@@ -57,6 +59,9 @@ Exit codes:
 				for _, line := range problemLines(h.Problems) {
 					fmt.Println("warning:", line)
 				}
+				if !live {
+					printChangesOf(cmd.Context(), addr)
+				}
 			}
 			return nil
 		},
@@ -64,4 +69,16 @@ Exit codes:
 	adminFlags(cmd)
 	cmd.Flags().BoolVar(&live, "live", false, "check only whether the node runs")
 	return cmd
+}
+
+// printChangesOf prints the changes of members in which a node takes part. The node is ready, so it
+// is no failure if it does not answer this second question.
+func printChangesOf(ctx context.Context, addr string) {
+	s, err := adminclient.New(addr).Status(ctx)
+	if err != nil {
+		return
+	}
+	for _, line := range changeLines(&s) {
+		fmt.Println("change:", line)
+	}
 }

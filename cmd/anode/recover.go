@@ -34,8 +34,8 @@ other shards keep their parts of what the lost shard no longer has.
 
 Start all nodes first, because one of them may hold a better copy. Run the
 command without --accept-data-loss to see what would be lost: it changes
-nothing. If a machine is gone for good, start a node with an empty data
-directory at its address.
+nothing. If a machine is gone for good, start a node with its name and an empty
+data directory, at any address.
 
 The command covers the shards that have a replica on the node that --admin
 names.

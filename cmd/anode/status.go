@@ -21,10 +21,12 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/deprecated"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -39,7 +41,8 @@ func statusCommand() *cobra.Command {
 The command works wherever programs can use the cluster. It asks all nodes, and
 shows those as silent that do not answer within half a second. A replica that
 does not take part has its state in parentheses. 'anode top' shows the same
-live.
+live. While members change, it shows what each change waits for. If nodes name
+zones, it shows what the loss of one would stop.
 
 With --admin, ask single nodes at their admin endpoints, and show their
 replicas, disks and offloads in detail:
@@ -75,11 +78,11 @@ Exit codes:
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
-				s, err := m.Status(ctx)
+				c, err := lookAtCluster(ctx, m)
 				if err != nil {
 					return err
 				}
-				return printCluster(cmd, overview.New(&s))
+				return printCluster(cmd, c)
 			})
 		},
 	}
@@ -105,15 +108,38 @@ func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monito
 	if err != nil {
 		return err
 	}
-	c.Timeout = min(c.Timeout, searchTime)
-	search, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	m, err := client.OpenMonitor(search, clientConfig(&c))
+	m, err := openMonitor(ctx, &c)
 	if err != nil {
-		return notConnected(&c, err)
+		return err
 	}
 	defer m.Close()
 	return fn(m)
+}
+
+// openMonitor searches the cluster. It lowers the time limit of the settings to [searchTime].
+func openMonitor(ctx context.Context, c *config.Client) (*client.Monitor, error) {
+	c.Timeout = min(c.Timeout, searchTime)
+	search, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	m, err := client.OpenMonitor(search, clientConfig(c))
+	if err != nil {
+		return nil, notConnected(c, err)
+	}
+	return m, nil
+}
+
+// lookAtCluster returns the state of the cluster. If a report is from the moment of an election, as
+// when leaders are spread, it waits for the next one.
+func lookAtCluster(ctx context.Context, m *client.Monitor) (*overview.Cluster, error) {
+	for again := 2; ; again-- {
+		s, err := m.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if c := overview.New(&s); again == 0 || !c.Elects() || !wait.Sleep(ctx, minInterval) {
+			return c, nil
+		}
+	}
 }
 
 // printCluster prints the state of a cluster. It returns what is wrong, if the cluster is not OK.
@@ -159,6 +185,7 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 	} else if len(nodes) > 0 {
 		printTable(out, nodes)
 		printProblems(out, nodes)
+		printChanges(out, nodes)
 		printLost(out, nodes)
 		printDisagreements(out, nodes)
 		printDurability(out, nodes)
@@ -323,6 +350,35 @@ func printProblems(out io.Writer, nodes []admin.NodeStatus) {
 	}
 }
 
+// printChanges prints the changes of members in which each node takes part.
+func printChanges(out io.Writer, nodes []admin.NodeStatus) {
+	for i := range nodes {
+		for _, line := range changeLines(&nodes[i]) {
+			fmt.Fprintf(out, "\nnode %s: change: %s\n", nodes[i].Node, line)
+		}
+	}
+}
+
+// changeLines says which shards a node copies, and what the changes of its own shards wait for, as
+// far as it knows.
+func changeLines(n *admin.NodeStatus) []string {
+	var c overview.Cluster
+	for i := range n.Replicas {
+		if r := &n.Replicas[i]; len(r.Change.Wanted) > 0 {
+			c.Shards = append(c.Shards, overview.Shard{Shard: uint32(r.Shard), Change: &overview.Change{Waits: status.Wait(r.Change.Waits), Nodes: r.Change.Nodes}})
+		}
+	}
+	lines := c.Changes()
+	for _, l := range n.Learners {
+		what := "this node has copied it"
+		if !l.Ready {
+			what = "this node copies it, and has " + formatBytes(l.Copied)
+		}
+		lines = append(lines, fmt.Sprintf("shard %d: %s", uint32(l.Shard), what))
+	}
+	return lines
+}
+
 // printLost prints once what to do about the lost shards.
 func printLost(out io.Writer, nodes []admin.NodeStatus) {
 	var shards []string
@@ -360,17 +416,4 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 }
 
 // formatBytes formats a size with two or three digits.
-func formatBytes(n int64) string {
-	const units = "kMGTPE"
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	v, unit := float64(n)/1000, 0
-	for ; v >= 999.5 && unit < len(units)-1; unit++ {
-		v /= 1000
-	}
-	if v < 9.95 {
-		return fmt.Sprintf("%.1f %cB", v, units[unit])
-	}
-	return fmt.Sprintf("%.0f %cB", v, units[unit])
-}
+func formatBytes(n int64) string { return overview.Bytes(n) }

@@ -26,6 +26,8 @@ type Client struct {
 	Key []byte
 	// AlsoKey is accepted as well, or nil.
 	AlsoKey []byte
+	// Keys are all of the key file. Commands that change members need the replica key.
+	Keys access.Keys
 	// RedisPassword is that of the key file. It may be empty.
 	RedisPassword string
 	// Timeout is the time limit of the command.
@@ -103,7 +105,7 @@ func (c *Client) ReadKeys(path string) error {
 		return err
 	}
 	c.Key, c.AlsoKey = keys.OfClients()
-	c.RedisPassword = keys.RedisPassword
+	c.Keys, c.RedisPassword = keys, keys.RedisPassword
 	return nil
 }
 

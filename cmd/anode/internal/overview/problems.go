@@ -81,9 +81,12 @@ func (c *Cluster) allSilent(n *Node, g shard.ID) bool {
 	if r == nil || int(g) >= len(c.Shards) {
 		return false
 	}
-	members := c.Shards[g].Replicas
+	members := r.Members
+	if len(members) == 0 {
+		members = c.Shards[g].Members()
+	}
 	return !slices.ContainsFunc(r.Missing, func(m status.Member) bool {
-		return int(m.Replica) >= len(members) || !c.silent(members[m.Replica].Node)
+		return int(m.Replica) >= len(members) || !c.silent(members[m.Replica])
 	})
 }
 
@@ -115,6 +118,12 @@ func (c *Cluster) silentNodes() []Problem {
 func (c *Cluster) silentNode(name string) Problem {
 	p := Problem{Severity: admin.Failure, Cause: admin.CauseSilent, Member: name,
 		Text: name + " does not answer: start it, or look at the network"}
+	switch n := c.Node(name); {
+	case n.retired():
+		p.Severity, p.Text = admin.Warning, name+" is drained, and does not answer: if it is gone for good, run `anode node remove "+name+"`"
+	case n.Address == "":
+		p.Text = name + " does not answer, and another node has its address: start it elsewhere, or run `anode node remove " + name + "`"
+	}
 	var rejecting []string
 	for _, n := range c.Nodes {
 		for _, s := range n.report.Silences {
@@ -131,7 +140,7 @@ func (c *Cluster) silentNode(name string) Problem {
 	if len(rejecting) > 0 {
 		p.Cause = admin.CauseWrongKey
 		p.Text = fmt.Sprintf("%s does not answer: its frames have a wrong MAC: "+
-			"it runs with another key file than %s", name, list(rejecting))
+			"it runs with another key file than %s", name, List(rejecting))
 	}
 	return p
 }
@@ -146,19 +155,19 @@ var ofShards = []admin.Cause{
 func (p *Problem) String() string {
 	text := p.Text
 	if len(p.Shards) > 0 {
-		text = shardList(p.Shards) + ": " + text
+		text = ShardList(p.Shards) + ": " + text
 	}
 	if len(p.Nodes) > 0 && p.Member == "" && !slices.Contains(ofShards, p.Cause) {
 		text = strings.Join(p.Nodes, ",") + ": " + text
 	}
 	if p.Seconds > 0 {
-		text += " (for " + duration(p.Seconds) + ")"
+		text += " (for " + Duration(p.Seconds) + ")"
 	}
 	return text
 }
 
-// duration formats a time with one or two units.
-func duration(seconds float64) string {
+// Duration formats a time with one or two units.
+func Duration(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
 	case d < time.Minute:
@@ -171,15 +180,16 @@ func duration(seconds float64) string {
 	return fmt.Sprintf("%d days", int(d.Hours())/24)
 }
 
-func plural(n int, one, more string) string {
+// Plural returns the word that fits a number.
+func Plural(n int, one, more string) string {
 	if n == 1 {
 		return one
 	}
 	return more
 }
 
-// list joins names as in a sentence.
-func list(names []string) string {
+// List joins names as in a sentence.
+func List(names []string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
@@ -187,8 +197,8 @@ func list(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
-// shardList names sorted shards: shards 0-3,5.
-func shardList(ids []uint32) string { return plural(len(ids), "shard ", "shards ") + ranges(ids) }
+// ShardList names sorted shards: shards 0-3,5.
+func ShardList(ids []uint32) string { return Plural(len(ids), "shard ", "shards ") + ranges(ids) }
 
 // ranges formats sorted numbers: 0-3,5.
 func ranges(numbers []uint32) string {

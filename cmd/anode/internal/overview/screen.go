@@ -28,10 +28,9 @@ func (c *Cluster) Screen(width, height int, paint Paint) []string {
 	if keys := c.contended(); len(keys) > 0 {
 		below = append(append(below, ""), keys...)
 	}
-	if len(c.Problems) > 0 {
-		below = append(below, "")
+	if notes := c.Lines(false, width); len(notes) > 0 {
+		below = append(append(below, ""), notes...)
 	}
-	below = append(below, c.Lines(false, width)...)
 	// The table gets what the rest leaves, and at least half of the screen.
 	room := max(height-len(lines)-len(below), height/2, 2)
 	lines = append(lines, c.trafficTable(width, room, paint)...)
@@ -72,6 +71,8 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 		state := s.Words()
 		if s.State == Degraded {
 			state = string(Degraded)
+		} else if s.State == OK && s.Change != nil {
+			state = "changing"
 		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s", s.Shard, leader, keys, t, state))
 	}
@@ -80,7 +81,7 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 		more = fmt.Sprintf("and %d more shards", len(rows)-room+1)
 		rows = rows[:room-1]
 	}
-	rows = align(rows)
+	rows = Align(rows)
 	for i := range rows {
 		rows[i] = cut(rows[i], width)
 		if i > 0 {
@@ -116,7 +117,7 @@ func (c *Cluster) contended() []string {
 		rows = append(rows, fmt.Sprintf("%s\t%d\t%s",
 			thousands(int64(r.PerMinute)), r.shard, statement.Quote(r.Key.Key)))
 	}
-	return align(rows)
+	return Align(rows)
 }
 
 // cut shortens a line to a width.

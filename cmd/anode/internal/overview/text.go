@@ -42,9 +42,9 @@ func (c *Cluster) Table(paint Paint) []string {
 		s := &c.Shards[i]
 		leader, keys := s.leaderAndKeys()
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
-			s.Shard, leader, s.replicas(), keys, s.Words()))
+			s.Shard, leader, s.replicas(), keys, s.Words()+s.changeWords()))
 	}
-	rows = align(rows)
+	rows = Align(rows)
 	for i := range c.Shards {
 		rows[i+1] = paint.in(colours[c.Shards[i].State], rows[i+1])
 	}
@@ -56,11 +56,11 @@ func (s *Shard) leaderAndKeys() (leader, keys string) {
 	if s.leading == nil {
 		return "-", "-"
 	}
-	return s.Leader, thousands(s.Keys)
+	return cmp.Or(s.Leader, "-"), thousands(s.Keys)
 }
 
-// align aligns the columns of rows, which tabs separate.
-func align(rows []string) []string {
+// Align aligns the columns of rows, which tabs separate.
+func Align(rows []string) []string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, strings.Join(rows, "\n"))
@@ -70,10 +70,7 @@ func align(rows []string) []string {
 
 // replicas lists the replicas by the names of their nodes.
 func (s *Shard) replicas() string {
-	sorted := slices.SortedFunc(slices.Values(s.Replicas), func(a, b Replica) int {
-		// n9 comes before n10
-		return cmp.Or(cmp.Compare(len(a.Node), len(b.Node)), cmp.Compare(a.Node, b.Node))
-	})
+	sorted := slices.SortedFunc(slices.Values(s.Replicas), func(a, b Replica) int { return compareNames(a.Node, b.Node) })
 	var all []string
 	for _, r := range sorted {
 		if r.Status != takesPart {
@@ -94,22 +91,39 @@ func (s *Shard) Words() string {
 	case s.State == Degraded:
 		return "degraded: 1 more failure stops it"
 	case s.Seconds > 0:
-		return s.Cause + " for " + duration(s.Seconds)
+		return s.Cause + " for " + Duration(s.Seconds)
 	}
 	return s.Cause
 }
 
-// Lines returns the problems, in lines of a width, or in one line each if width is 0.
+// changeWords names the nodes that are to join and leave the shard.
+func (s *Shard) changeWords() string {
+	if s.Change == nil {
+		return ""
+	}
+	return strings.TrimSuffix("; changing: "+Difference(s.Members(), s.Change.Wanted), ": ")
+}
+
+// Lines returns the problems, the changes of members and what the loss of a zone would stop, in
+// lines of a width, or in one line each if width is 0.
 func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
-	for i := range c.Problems {
-		p := &c.Problems[i]
-		severity := string(p.Severity) + ":"
-		one := []string{severity + " " + p.String()}
+	add := func(colour, label, text string) {
+		one := []string{label + " " + text}
 		if width > 0 {
 			one = wrap(one[0], width)
 		}
-		one[0] = paint.in(severityColours[p.Severity], severity) + strings.TrimPrefix(one[0], severity)
+		one[0] = paint.in(colour, label) + strings.TrimPrefix(one[0], label)
 		lines = append(lines, one...)
+	}
+	for i := range c.Problems {
+		p := &c.Problems[i]
+		add(severityColours[p.Severity], string(p.Severity)+":", p.String())
+	}
+	for _, text := range c.Changes() {
+		add("", "change:", text)
+	}
+	for _, text := range c.zoneLines() {
+		add("", "zones:", text)
 	}
 	return lines
 }
@@ -132,6 +146,7 @@ func (c *Cluster) Verdict() string {
 	}
 	for i := range c.Nodes {
 		switch n := &c.Nodes[i]; {
+		case c.silent(n.Node) && n.retired():
 		case c.silent(n.Node):
 			silent = append(silent, n.Node)
 		case n.Error != "":
@@ -143,11 +158,11 @@ func (c *Cluster) Verdict() string {
 	var all []string
 	say := func(nodes []string, one, more, what string) {
 		if len(nodes) > 0 {
-			all = append(all, fmt.Sprintf("%s %s not %s", list(nodes), plural(len(nodes), one, more), what))
+			all = append(all, fmt.Sprintf("%s %s not %s", List(nodes), Plural(len(nodes), one, more), what))
 		}
 	}
 	if len(down) > 0 {
-		all = append(all, fmt.Sprintf("%s of %d %s not serve", shardList(down), len(c.Shards), plural(len(down), "does", "do")))
+		all = append(all, fmt.Sprintf("%s of %d %s not serve", ShardList(down), len(c.Shards), Plural(len(down), "does", "do")))
 	}
 	say(silent, "does", "do", "answer")
 	say(unreported, "does", "do", "report")
@@ -155,21 +170,24 @@ func (c *Cluster) Verdict() string {
 		say(unready, "is", "are", "ready")
 	}
 	if len(critical) > 0 {
-		all = append(all, "1 more failure stops "+shardList(critical))
+		all = append(all, "1 more failure stops "+ShardList(critical))
 	}
-	if len(all) > 0 {
-		return strings.Join(all, "; ")
+	if len(all) == 0 {
+		all = append(all, fmt.Sprintf("ok: %d %s, %d %s; %s",
+			len(c.Nodes), Plural(len(c.Nodes), "node", "nodes"), len(c.Shards),
+			Plural(len(c.Shards), "shard", "shards"), spare(survives)))
 	}
-	return fmt.Sprintf("ok: %d %s, %d %s; %s",
-		len(c.Nodes), plural(len(c.Nodes), "node", "nodes"), len(c.Shards),
-		plural(len(c.Shards), "shard", "shards"), spare(survives))
+	if ids := c.changing(); len(ids) > 0 {
+		all = append(all, "the members of "+ShardList(ids)+" change")
+	}
+	return strings.Join(all, "; ")
 }
 
 func spare(survives int) string {
 	if survives < 1 {
 		return "a failure stops a shard, because it has one replica"
 	}
-	return fmt.Sprintf("every shard survives %d %s", survives, plural(survives, "failure", "failures"))
+	return fmt.Sprintf("every shard survives %d %s", survives, Plural(survives, "failure", "failures"))
 }
 
 // thousands formats a number with separators.
@@ -179,4 +197,20 @@ func thousands(n int64) string {
 		s = s[:i] + "," + s[i:]
 	}
 	return s
+}
+
+// Bytes formats a size with two or three digits.
+func Bytes(n int64) string {
+	const units = "kMGTPE"
+	if n < 1000 {
+		return fmt.Sprintf("%d B", n)
+	}
+	v, unit := float64(n)/1000, 0
+	for ; v >= 999.5 && unit < len(units)-1; unit++ {
+		v /= 1000
+	}
+	if v < 9.95 {
+		return fmt.Sprintf("%.1f %cB", v, units[unit])
+	}
+	return fmt.Sprintf("%.0f %cB", v, units[unit])
 }

@@ -37,12 +37,12 @@ type Key struct {
 func (c *Cluster) Rates(before *Cluster, elapsed time.Duration) {
 	for i := range c.Shards {
 		s := &c.Shards[i]
-		if s.leading == nil || i >= len(before.Shards) || before.Shards[i].leading == nil ||
+		if !s.leaderReports() || i >= len(before.Shards) || !before.Shards[i].leaderReports() ||
 			before.Shards[i].Leader != s.Leader {
 			continue
 		}
 		// The reports were made some time before the views.
-		now, then := c.node(s.Leader).report, before.node(s.Leader).report
+		now, then := c.Node(s.Leader).report, before.Node(s.Leader).report
 		took := elapsed - time.Duration(now.Age) + time.Duration(then.Age)
 		if took < sameReport {
 			s.Traffic = before.Shards[i].Traffic
@@ -51,6 +51,8 @@ func (c *Cluster) Rates(before *Cluster, elapsed time.Duration) {
 		s.Traffic = traffic(&s.leading.Traffic, &before.Shards[i].leading.Traffic, took)
 	}
 }
+
+func (s *Shard) leaderReports() bool { return s.leading != nil && s.leading.Serving }
 
 func traffic(now, before *status.Traffic, took time.Duration) *Traffic {
 	t := &Traffic{Contended: []Key{}}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"net"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -31,11 +34,13 @@ const (
 // Cluster is the view of a cluster. Its JSON is the output of `anode status -o json`.
 type Cluster struct {
 	Cluster uint64 `json:"cluster"`
-	// OK: every node answers and is ready, and every shard serves. There may be warnings.
+	// OK: every shard serves, and every node answers and is ready, unless it is drained and has no
+	// replicas. There may be warnings.
 	OK       bool      `json:"ok"`
 	Shards   []Shard   `json:"shards"`
 	Nodes    []Node    `json:"nodes"`
 	Problems []Problem `json:"problems"`
+	Zones    []Zone    `json:"zones,omitempty"`
 }
 
 // Shard is the state of one shard.
@@ -52,9 +57,25 @@ type Shard struct {
 	Cause   string   `json:"cause,omitempty"`
 	Seconds float64  `json:"seconds,omitempty"`
 	Traffic *Traffic `json:"traffic,omitempty"`
+	Change  *Change  `json:"change,omitempty"`
 
-	// leading is what the leader reports, or nil.
+	// leading is what the leader reports, or nil. While a new leader takes over it is the latest
+	// report of another member, and is not Serving.
 	leading *status.Replica
+}
+
+// Serves reports whether the shard serves.
+func (s *Shard) Serves() bool { return s.State == OK || s.State == Degraded }
+
+// Report returns the latest report about a shard that serves, or else nil.
+func (s *Shard) Report() *status.Replica { return s.leading }
+
+// Members returns the nodes of the replicas.
+func (s *Shard) Members() (names []string) {
+	for _, r := range s.Replicas {
+		names = append(names, r.Node)
+	}
+	return names
 }
 
 // Replica is a replica of a shard. Its status is ok, silent, or why it does not take part.
@@ -62,6 +83,9 @@ type Replica struct {
 	Node   string `json:"node"`
 	Status string `json:"status"`
 }
+
+// TakesPart reports whether the replica counts for a majority.
+func (r Replica) TakesPart() bool { return r.Status == takesPart }
 
 // Node is the state of a node.
 type Node struct {
@@ -73,10 +97,22 @@ type Node struct {
 	Durability string `json:"durability,omitempty"`
 	Data       int64  `json:"data_bytes"`
 	DataLimit  int64  `json:"data_limit_bytes"`
+	// Address is that of the base port. It is empty if another node has got it.
+	Address string `json:"address,omitempty"`
+	Zone    string `json:"zone,omitempty"`
+	// Drained: the plan gives the node no replicas.
+	Drained bool `json:"drained,omitempty"`
+	// Replicas counts the shards of which it is a member, and Leads those that it leads.
+	Replicas int    `json:"replicas"`
+	Leads    int    `json:"leads"`
+	DiskFree *int64 `json:"disk_free_bytes,omitempty"`
 
 	// report has an empty Node if there is none.
 	report client.NodeStatus
 }
+
+// Report returns what the node has reported. It has an empty Node if there is an error.
+func (n *Node) Report() client.NodeStatus { return n.report }
 
 // Statuses of replicas, besides those that nodes report.
 const (
@@ -92,22 +128,34 @@ const (
 func New(s *client.ClusterStatus) *Cluster {
 	c := &Cluster{Cluster: s.Topology.Cluster, OK: true}
 	for i := range s.Nodes {
-		n := newNode(s.Topology.Nodes[i].Name, s.Nodes[i])
-		c.OK = c.OK && n.Ready
-		c.Nodes = append(c.Nodes, n)
+		c.Nodes = append(c.Nodes, newNode(s.Topology.Nodes[i], s.Nodes[i]))
 	}
 	for g := range s.Topology.Groups {
 		one := c.shard(shard.ID(g), s.Topology.Groups[g].Members)
-		c.OK = c.OK && (one.State == OK || one.State == Degraded)
+		c.OK = c.OK && one.Serves()
 		c.Shards = append(c.Shards, one)
 	}
-	c.Problems = c.problems()
+	c.place()
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		c.OK = c.OK && (n.Ready || n.retired() && c.silent(n.Node))
+	}
+	c.Problems, c.Zones = c.problems(), c.zones()
 	return c
 }
 
-func newNode(name string, r client.NodeStatus) Node {
+// Elects reports whether a shard elects a leader, which takes less time than the next reports.
+func (c *Cluster) Elects() bool {
+	return slices.ContainsFunc(c.Shards, func(s Shard) bool { return s.Cause == causes[admin.CauseElecting] }) ||
+		slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Cause == admin.CauseElecting })
+}
+
+func newNode(at shard.Node, r client.NodeStatus) Node {
 	r.Node = cmp.Or(r.Node, &status.Node{})
-	n := Node{Node: name, report: r}
+	n := Node{Node: at.Name, report: r}
+	if at.Host != (directory.Node{Name: at.Name, Displaced: true}).Node().Host {
+		n.Address = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
+	}
 	if r.Err != nil {
 		n.Error = r.Err.Error()
 		return n
@@ -116,11 +164,19 @@ func newNode(name string, r client.NodeStatus) Node {
 		return p.Severity != string(admin.Warning)
 	})
 	n.Durability, n.Data, n.DataLimit = r.Durability, r.Data, r.DataLimit
+	if r.Level != 0 && r.DiskFree >= 0 {
+		n.DiskFree = &r.DiskFree
+	}
 	return n
 }
 
-func (c *Cluster) node(name string) *Node {
-	return &c.Nodes[slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Node == name })]
+// Node returns the node with that name, or nil.
+func (c *Cluster) Node(name string) *Node {
+	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Node == name })
+	if i < 0 {
+		return nil
+	}
+	return &c.Nodes[i]
 }
 
 // replica returns what a node reports about its replica of a shard, or nil.
@@ -134,19 +190,36 @@ func (n *Node) replica(g shard.ID) *status.Replica {
 	return &n.report.Replicas[i]
 }
 
+// newest returns the report about a shard with the latest view, or nil.
+func (c *Cluster) newest(g shard.ID) (newest *status.Replica) {
+	for i := range c.Nodes {
+		r := c.Nodes[i].replica(g)
+		if r != nil && (newest == nil || r.View > newest.View || r.View == newest.View && r.Serving) {
+			newest = r
+		}
+	}
+	return newest
+}
+
+// shard judges a shard. The reports are from other moments than the topology. Those of the latest
+// view name the members, because they refer to them by number.
 func (c *Cluster) shard(g shard.ID, members []string) Shard {
-	s := Shard{Shard: uint32(g), State: Unknown}
+	s, newest := Shard{Shard: uint32(g), State: Unknown}, c.newest(g)
+	if newest != nil && len(newest.Members) > 0 && !slices.ContainsFunc(newest.Members, func(name string) bool { return c.Node(name) == nil }) {
+		members = newest.Members
+	}
 	led := "" // the leader, as its followers know it
 	for _, name := range members {
-		n := c.node(name)
+		n := c.Node(name)
 		r := n.replica(g)
-		s.Replicas = append(s.Replicas, Replica{name, n.statusOf(r)})
+		s.Replicas = append(s.Replicas, Replica{name, n.statusOf(g)})
 		switch {
 		case n.report.Starting:
 			s.State, s.Cause = Down, "starts"
 			continue
 		case r == nil:
 			continue
+		case len(r.Members) > 0 && !slices.Equal(r.Members, members): // it is from before a change
 		case r.Serving && (s.leading == nil || r.View > s.leading.View):
 			s.leading, s.Leader = r, name
 		case r.Led && int(r.Leader) < len(members):
@@ -161,6 +234,12 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 		s.explain(worst)
 	case s.leading != nil:
 		s.serves(c)
+	case worst == nil && c.takesOver(&s, newest):
+		s.leading = &status.Replica{Keys: newest.Keys, Bytes: newest.Bytes, Level: newest.Level, Memory: newest.Memory, Change: newest.Change}
+		if newest.Led {
+			s.Leader = members[newest.Leader]
+		}
+		s.serves(c)
 	case s.State == Unknown &&
 		slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Status != silent }):
 		s.Cause = "its nodes do not report it"
@@ -174,11 +253,30 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 	default:
 		s.explain(worst)
 	}
+	s.Change = c.change(&s, newest)
+	c.awaitsTurn(&s)
 	return s
 }
 
+// takesOver reports whether a shard lacks the report of a leader only because a new one takes over:
+// its members change, or the leader's report is older than the view that it leads.
+func (c *Cluster) takesOver(s *Shard, newest *status.Replica) bool {
+	if newest == nil || !s.servesWithout(nil) {
+		return false
+	}
+	if !newest.Led {
+		return len(newest.Change.Wanted) > 0
+	}
+	if int(newest.Leader) >= len(s.Replicas) || !s.Replicas[newest.Leader].TakesPart() {
+		return false
+	}
+	own := c.Node(s.Replicas[newest.Leader].Node).replica(shard.ID(s.Shard))
+	return own == nil || own.View < newest.View || len(newest.Change.Wanted) > 0
+}
+
 // statusOf returns the status of a replica by what its own node reports.
-func (n *Node) statusOf(r *status.Replica) string {
+func (n *Node) statusOf(g shard.ID) string {
+	r, l := n.replica(g), n.learner(uint32(g))
 	switch {
 	case errors.Is(n.report.Err, client.ErrSilent):
 		return silent
@@ -186,6 +284,8 @@ func (n *Node) statusOf(r *status.Replica) string {
 		return unknown
 	case n.report.Starting:
 		return starting
+	case r == nil && l != nil && l.Ready: // it has become a member since its report
+		return takesPart
 	case r == nil:
 		return unknown
 	// The state of the shard says that it has no leader.
@@ -207,7 +307,7 @@ func (s *Shard) serves(c *Cluster) {
 			return int(m.Replica) == i
 		})
 		switch {
-		case missing < 0 && r.Status == takesPart && c.node(r.Node).diskFails(s.Shard):
+		case missing < 0 && r.Status == takesPart && c.Node(r.Node).diskFails(s.Shard):
 			r.Status = badDisk
 			fallthrough
 		case missing < 0 && r.Status == silent:
@@ -243,7 +343,7 @@ func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
 			admin.Severity(p.Severity))
 	}
 	for _, name := range members {
-		n := c.node(name)
+		n := c.Node(name)
 		for i := range n.report.Problems {
 			p := &n.report.Problems[i]
 			if p.Severity == string(admin.Warning) || p.Shard != int64(g) && p.Shard >= 0 {

@@ -292,7 +292,7 @@ func TestRanges(t *testing.T) {
 		}
 	}
 	for seconds, want := range map[float64]string{0.4: "0 s", 12.3: "12 s", 125: "2 min", 7300: "2 h 1 min", 260000: "3 days"} {
-		if got := duration(seconds); got != want {
+		if got := Duration(seconds); got != want {
 			t.Errorf("%v s: %q", seconds, got)
 		}
 	}

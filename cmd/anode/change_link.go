@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/membership"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// clusterLink reads the directory and the status of a cluster, and publishes facts.
+type clusterLink struct {
+	monitor *client.Monitor
+	remote  remote.Cluster
+	timeout time.Duration
+	// known has all facts that were read or published. A later answer may come from a node that lags.
+	known *directory.Directory
+}
+
+func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
+	c, err := loadClient(cmd)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Key != nil && c.Keys.Replica == [wire.KeySize]byte{}:
+		return nil, errors.New("the key file has no replica key, and clients may not change members\nHint: set --key-file to the key file of the nodes")
+	case client.Transport(c.Transport) == client.TransportTCP:
+		return nil, errors.New("the transport is tcp, and this command needs UDP\nHint: add --transport auto; if UDP is blocked, run it on the machine of a node")
+	}
+	m, err := openMonitor(ctx, &c)
+	if err != nil {
+		return nil, err
+	}
+	return &clusterLink{monitor: m, remote: remote.Cluster{Servers: slices.Clone(c.Servers), Keys: c.Keys.Wire()}, timeout: c.Timeout}, nil
+}
+
+// look returns the present state. Both questions wait for silent nodes, so it asks them at once.
+func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
+	var reports client.ClusterStatus
+	var unreported error
+	var asking sync.WaitGroup
+	asking.Go(func() { reports, unreported = l.monitor.Status(ctx) })
+	d, err := l.publish(ctx, &directory.Directory{})
+	asking.Wait()
+	switch {
+	case err != nil && unreported == nil && errors.Is(err, remote.ErrOld):
+		return membership.State{}, membership.Outdated(overview.New(&reports))
+	case err != nil || unreported != nil:
+		return membership.State{}, errors.Join(err, unreported)
+	case reports.Topology.Cluster != d.Cluster || len(reports.Topology.Groups) != len(d.Shards):
+		return membership.State{}, errors.New("the servers belong to different clusters: check --servers")
+	}
+	return membership.State{Directory: d, Cluster: overview.New(&reports)}, nil
+}
+
+// publish gives facts to the nodes, and returns all that are known then.
+func (l *clusterLink) publish(ctx context.Context, facts *directory.Directory) (*directory.Directory, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	s, err := l.remote.Publish(ctx, facts)
+	if err != nil {
+		return nil, err
+	}
+	if l.known != nil {
+		s.Directory.Merge(l.known)
+	}
+	l.known = &s.Directory
+	for _, n := range s.Directory.Nodes { // the servers of the command line may be switched off
+		if addr := n.Addr().String(); s.Nodes[n.Name] == remote.Answers && n.IP.IsValid() && !slices.Contains(l.remote.Servers, addr) {
+			l.remote.Servers = append(l.remote.Servers, addr)
+		}
+	}
+	return l.known, nil
+}

@@ -1,0 +1,170 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+const (
+	// level is the feature level from which on members can change.
+	level = uint32(participant.MembersLevel)
+	// diskCopies is how many times a replica's data must fit on the disk: two checkpoints and the
+	// next one. journalBytes is the least that its journal takes.
+	diskCopies   = 3
+	journalBytes = 64 << 20
+)
+
+// Passing is a refusal that may end by itself within seconds, as after the start of a node.
+type Passing struct{ error }
+
+// checkVersions refuses unless all nodes and shards can change members. An old node and the setting
+// feature-level both keep the level low, so it names the cause and not the level.
+func (s State) checkVersions() error {
+	if len(outdated(s.Cluster)) > 0 {
+		return Outdated(s.Cluster)
+	}
+	var held, starting []string
+	for i := range s.Cluster.Nodes {
+		n := &s.Cluster.Nodes[i]
+		switch r := n.Report(); {
+		case errors.Is(r.Err, client.ErrSilent):
+		case r.Err != nil:
+			return Passing{fmt.Errorf("node %s %w", n.Node, r.Err)}
+		case r.Starting:
+			starting = append(starting, n.Node)
+		case r.AllowedLevel < level:
+			held = append(held, n.Node)
+		}
+	}
+	switch {
+	case len(held) > 0:
+		return fmt.Errorf("members can change from feature level %d on, and the setting feature-level of %s allows less\n"+
+			"Hint: remove the setting, and restart one node after the other", level, nodeList(held))
+	case len(starting) > 0:
+		return Passing{fmt.Errorf("%s still %s: try again when 'anode status' shows that all is ready", nodeList(starting),
+			overview.Plural(len(starting), "starts", "start"))}
+	}
+	return s.checkLevels()
+}
+
+// outdated returns the nodes that run a version which cannot change members.
+func outdated(c *overview.Cluster) (nodes []string) {
+	for i := range c.Nodes {
+		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < level {
+			nodes = append(nodes, c.Nodes[i].Node)
+		}
+	}
+	return nodes
+}
+
+// Outdated is the refusal because some nodes run an earlier version.
+func Outdated(c *overview.Cluster) error {
+	nodes := outdated(c)
+	if len(nodes) == 0 {
+		nodes = []string{"a node"}
+	}
+	return fmt.Errorf("%s %s an older version of anode, which cannot change members\nHint: upgrade all nodes, one after the other",
+		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"))
+}
+
+// checkLevels refuses while a shard is below the level, although all nodes that answer allow it.
+func (s State) checkLevels() error {
+	var low []uint32
+	var missing []string
+	for g := range s.Cluster.Shards {
+		one := &s.Cluster.Shards[g]
+		if r := one.Report(); r == nil || r.Level >= level {
+			continue
+		}
+		low = append(low, one.Shard)
+		for _, r := range one.Replicas {
+			if !r.TakesPart() && !slices.Contains(missing, r.Node) {
+				missing = append(missing, r.Node)
+			}
+		}
+	}
+	switch {
+	case len(low) == 0:
+		return nil
+	case len(missing) > 0:
+		return Passing{fmt.Errorf("members can change from feature level %d on, which %s cannot reach without %s\nHint: start %[3]s with this "+
+			"version of anode; in place of a dead machine, start another one with its name and an empty data directory", level, overview.ShardList(low), nodeList(missing))}
+	}
+	return Passing{fmt.Errorf("members can change from feature level %d on, and the level of %s has not risen yet: try again in a moment", level, overview.ShardList(low))}
+}
+
+// checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a
+// member that does not take part.
+func (s State) checkMoves(p *Proposal) error {
+	var closed, held []uint32
+	var needed []string
+	for _, m := range p.Moves {
+		if !s.Cluster.Shards[m.Shard].Serves() {
+			closed = append(closed, m.Shard)
+			continue
+		}
+		down := s.down(int(m.Shard))
+		all := slices.Concat(directory.Steps(m.Members, m.Wanted, down)...)
+		if waits := except(down, except(down, all)); len(waits) > 0 {
+			held, needed = append(held, m.Shard), append(needed, except(waits, needed)...)
+		}
+	}
+	if len(closed) > 0 {
+		return Passing{fmt.Errorf("%s %s not serve, and only a majority of the present members can change them\nHint: 'anode status' says why; in place of "+
+			"a dead machine, start another one with its name and an empty data directory", overview.ShardList(closed), overview.Plural(len(closed), "does", "do"))}
+	}
+	if len(held) == 0 {
+		return nil
+	}
+	does := overview.Plural(len(needed), "does", "do")
+	hint := "wait until 'anode status' shows that all replicas take part"
+	if silent := slices.DeleteFunc(slices.Clone(needed), s.answers); len(silent) > 0 {
+		hint = "start " + nodeList(silent)
+		if stay := except(silent, p.Plan.Drained); len(stay) > 0 {
+			hint += ", or move the replicas away with 'anode node drain " + strings.Join(overview.Sorted(slices.Concat(stay, p.Nodes)), " ") + "'"
+		}
+	}
+	return Passing{fmt.Errorf("%s %s not take part in %s, and would be among the next members; the change could cost the quorum\nHint: %s",
+		nodeList(needed), does, overview.ShardList(held), hint)}
+}
+
+// checkRoom refuses a plan for which a node has too little memory or disk. A node may get all of
+// its new replicas before it loses any, so those that leave do not count as room.
+func (s State) checkRoom(p *Proposal) (err error) {
+	for i := range s.Cluster.Nodes {
+		n := &s.Cluster.Nodes[i]
+		r := n.Report()
+		var shards []uint32
+		var memory, disk int64
+		for _, m := range p.Moves {
+			copying := slices.ContainsFunc(r.Learners, func(l status.Learner) bool { return l.Shard == m.Shard && l.Ready })
+			if slices.Contains(except(m.Wanted, m.Members), n.Node) && !copying {
+				shards = append(shards, m.Shard)
+				memory, disk = memory+s.Cluster.Shards[m.Shard].Report().Memory, disk+diskCopies*m.Bytes+journalBytes
+			}
+		}
+		if len(shards) == 0 {
+			continue
+		}
+		if limit := server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners)+len(shards)); limit > 0 && r.Data+memory > limit {
+			err = errors.Join(err, fmt.Errorf("%s has too little memory for %s: its data would take %s, and there is room for %s; raise its memory-limit, "+
+				"or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(r.Data+memory), overview.Bytes(limit)))
+		}
+		if n.DiskFree != nil && *n.DiskFree < disk && r.Durability != server.Memory.String() {
+			err = errors.Join(err, fmt.Errorf("%s has too little disk for %s: checkpoints and journals would take %s, and %s are free; make room in its "+
+				"data-dir, or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(disk), overview.Bytes(*n.DiskFree)))
+		}
+	}
+	return err
+}
+
+func nodeList(names []string) string { return overview.List(overview.Sorted(names)) }

@@ -1,0 +1,156 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+)
+
+const (
+	// stepBytes is what a step or a copy counts for besides its data, so that empty shards count.
+	stepBytes = 4 << 20
+	// rateTime is the time over which the speed is measured.
+	rateTime = 30 * time.Second
+	// stalledTime is for how long there may be no progress before the time left is unknown.
+	stalledTime = 10 * time.Second
+	barWidth    = 20
+)
+
+// Progress is how far a plan has got. Its JSON is a line of the commands' output.
+type Progress struct {
+	// Shards counts those that had to change, and Changed those that have their new members.
+	Shards  int `json:"shards"`
+	Changed int `json:"changed"`
+	// Part is how much of the work is done, from 0 to 1.
+	Part float64 `json:"part"`
+	// SecondsLeft is an estimate. It is absent if there is none.
+	SecondsLeft *float64 `json:"seconds_left,omitempty"`
+	// Waits says what the shards wait for.
+	Waits []string `json:"waits,omitempty"`
+
+	// Complete: all shards have the wanted members, and all of these that answer take part.
+	Complete bool `json:"-"`
+	// Settled: the leaders are spread over the nodes, and no node has a replica that it does not need.
+	Settled bool `json:"-"`
+}
+
+// Meter measures the progress of a plan.
+type Meter struct {
+	shards  map[int]bool // that had to change
+	total   float64      // the most work that was left
+	samples []sample     // of the last rateTime, each with less work left than the one before
+}
+
+type sample struct {
+	at   time.Time
+	left float64
+}
+
+// NewMeter returns a meter for a proposal that is carried out.
+func NewMeter(p *Proposal) *Meter {
+	m := &Meter{shards: map[int]bool{}}
+	for _, move := range p.Moves {
+		m.shards[int(move.Shard)] = true
+	}
+	m.total = float64(p.Bytes + int64(p.Copies+len(p.Moves))*stepBytes)
+	return m
+}
+
+// Measure returns the progress at a moment.
+func (m *Meter) Measure(now time.Time, s State) Progress {
+	p := Progress{Waits: s.Cluster.Changes(), Part: 1, Settled: s.settled()}
+	var left float64
+	var unreported []uint32
+	for g, fact := range s.Directory.Shards {
+		wanted, seen := s.Directory.Wanted(fact.ID), &s.Cluster.Shards[g]
+		if !directory.SameMembers(fact.Members, wanted) || seen.Change != nil {
+			m.shards[g] = true
+		}
+		switch {
+		case !m.shards[g]:
+		case s.changed(g):
+			p.Changed++
+		default:
+			left += s.work(g)
+			if seen.Change == nil && !seen.Serves() {
+				unreported = append(unreported, uint32(g))
+			}
+		}
+	}
+	if len(unreported) > 0 {
+		p.Waits = append(p.Waits, overview.ShardList(unreported)+": waits for a leader")
+	}
+	p.Shards, p.Complete = len(m.shards), p.Changed == len(m.shards)
+	if m.total = max(m.total, left); m.total > 0 {
+		p.Part = 1 - left/m.total
+	}
+	m.estimate(now, left, &p)
+	return p
+}
+
+// changed reports whether a shard has the wanted members, and no longer needs any other node. The
+// directory says so when a majority has entered. Until the rest has, it survives fewer failures.
+func (s State) changed(g int) bool {
+	fact, seen := s.Directory.Shards[g], &s.Cluster.Shards[g]
+	return directory.SameMembers(fact.Members, s.Directory.Wanted(fact.ID)) && directory.SameMembers(fact.Members, seen.Members()) &&
+		seen.Serves() && seen.Change == nil &&
+		!slices.ContainsFunc(seen.Replicas, func(r overview.Replica) bool { return !r.TakesPart() && s.answers(r.Node) })
+}
+
+func (s State) settled() bool {
+	return s.leadersSpread() && !slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool {
+		r := n.Report()
+		return r.Err == nil && (len(r.Learners) > 0 || len(r.Replicas) > n.Replicas || r.Plan < s.Directory.Plan.Counter)
+	})
+}
+
+// work returns what is left to do for a shard, in bytes.
+func (s State) work(g int) float64 {
+	fact, seen := s.Directory.Shards[g], &s.Cluster.Shards[g]
+	left := float64(copies(fact.Members, directory.Steps(fact.Members, s.Directory.Wanted(fact.ID), s.down(g))))
+	if seen.Change != nil {
+		for _, c := range seen.Change.Copies {
+			if !slices.Contains(fact.Members, c.Node) {
+				left -= c.Done
+			}
+		}
+	}
+	return stepBytes + max(left, 0)*float64(seen.Bytes+stepBytes)
+}
+
+// estimate sets the time that is left, by the speed of the last moments.
+func (m *Meter) estimate(now time.Time, left float64, p *Progress) {
+	if len(m.samples) == 0 || left < m.samples[len(m.samples)-1].left {
+		m.samples = append(m.samples, sample{now, left})
+	}
+	for len(m.samples) > 2 && now.Sub(m.samples[1].at) > rateTime {
+		m.samples = m.samples[1:]
+	}
+	first, last := m.samples[0], m.samples[len(m.samples)-1]
+	if first.left > last.left && now.Sub(last.at) < stalledTime {
+		p.SecondsLeft = new(time.Duration(left / (first.left - last.left) * float64(now.Sub(first.at))).Round(time.Second).Seconds())
+	}
+}
+
+// String returns the progress as one line.
+func (p *Progress) String() string {
+	text := fmt.Sprintf("%3d %%  %d of %d %s", int(100*p.Part), p.Changed, p.Shards, overview.Plural(p.Shards, "shard", "shards"))
+	if p.SecondsLeft != nil && !p.Complete {
+		text += ", " + overview.Duration(max(*p.SecondsLeft, 1)) + " left"
+	}
+	if len(p.Waits) > 0 {
+		text += "; " + strings.Join(p.Waits, "; ")
+	}
+	return text
+}
+
+// Bar returns the progress as a bar with a text, for a terminal of that width.
+func (p *Progress) Bar(width int) string {
+	full := int(p.Part * barWidth)
+	line := []rune("[" + strings.Repeat("#", full) + strings.Repeat("-", barWidth-full) + "] " + p.String())
+	return string(line[:min(len(line), max(width-1, 0))])
+}

@@ -1,0 +1,359 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/cmd/anode/internal/words"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Action is what a command does.
+type Action string
+
+// The actions.
+const (
+	Rebalance Action = "rebalance"
+	Cancel    Action = "cancel"
+	Drain     Action = "drain"
+	Undrain   Action = "undrain"
+	Remove    Action = "remove"
+)
+
+// Request is what an operator has asked for.
+type Request struct {
+	Action Action
+	// Nodes are those to drain, undrain or remove.
+	Nodes []string
+	// Replicas is how many members each shard gets, or 0 to keep their number.
+	Replicas int
+}
+
+// State is a cluster at one moment.
+type State struct {
+	Directory *directory.Directory
+	Cluster   *overview.Cluster
+}
+
+// Proposal is a plan, and what it would change. Its JSON is the first line of the commands' output.
+type Proposal struct {
+	Action Action `json:"action"`
+	// Nodes are those of the request, without the ones that are removed already.
+	Nodes []string `json:"nodes,omitempty"`
+	Moves []Move   `json:"moves"`
+	// Loads has the nodes that have replicas now or afterwards.
+	Loads []Load `json:"loads"`
+	// Copies counts the replicas that nodes have to copy, and Bytes is their size.
+	Copies int   `json:"copies"`
+	Bytes  int64 `json:"bytes"`
+	// Spreads: no member changes, but leaders move.
+	Spreads bool     `json:"spreads_leaders,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+	// New: the cluster does not have this plan yet.
+	New bool `json:"new"`
+
+	// Plan has the counter and ID of the plan that it replaces.
+	Plan directory.Plan `json:"-"`
+}
+
+// Move is the change of one shard's members.
+type Move struct {
+	Shard   uint32   `json:"shard"`
+	Members []string `json:"members"`
+	Wanted  []string `json:"wanted"`
+	Steps   int      `json:"steps"`
+	// Bytes is the size of one copy.
+	Bytes int64 `json:"bytes"`
+}
+
+// Load is the number of a node's replicas, now and afterwards.
+type Load struct {
+	Node   string `json:"node"`
+	Zone   string `json:"zone,omitempty"`
+	Now    int    `json:"now"`
+	Wanted int    `json:"wanted"`
+}
+
+// Propose returns the plan for a request, or the reason to refuse it.
+func Propose(s State, q Request) (*Proposal, error) {
+	d := s.Directory
+	p := &Proposal{Action: q.Action, Plan: d.Plan, Moves: []Move{}, Loads: []Load{}}
+	var err error
+	if p.Nodes, err = s.named(q); err != nil {
+		return nil, err
+	}
+	switch q.Action {
+	case Cancel:
+		// A list of the present members would take back a step that is decided and not yet published.
+		p.Plan.Members = nil
+		p.Plan.Drained = slices.DeleteFunc(slices.Clone(d.Plan.Drained), func(name string) bool { return s.replicas(name) > 0 })
+	case Undrain:
+		p.Plan.Drained = except(d.Plan.Drained, p.Nodes)
+	default:
+		if q.Action == Remove && len(p.Nodes) == 0 {
+			return p, nil
+		}
+		if err := s.checkVersions(); err != nil {
+			return nil, err
+		}
+		p.Plan.Drained = slices.Concat(d.Plan.Drained, except(p.Nodes, d.Plan.Drained))
+		if p.Plan.Members, err = s.plan(q, p.Plan.Drained); err != nil {
+			return nil, err
+		}
+	}
+	p.describe(s)
+	if q.Action == Cancel || q.Action == Undrain || !p.New {
+		return p, nil // the progress of a plan that is under way shows what it waits for
+	}
+	if err := s.checkMoves(p); err != nil {
+		return nil, err
+	}
+	return p, s.checkRoom(p)
+}
+
+// named returns the nodes of a request, each once.
+func (s State) named(q Request) (names []string, err error) {
+	var known []string
+	for _, n := range s.Directory.Nodes {
+		if !n.Removed {
+			known = append(known, n.Name)
+		}
+	}
+	for _, name := range q.Nodes {
+		switch n, found := s.Directory.Node(name); {
+		case !found:
+			hint := ""
+			if meant := words.Nearest(name, known); meant != "" && len(name) > 3 { // n7 is no misspelled n1
+				hint = fmt.Sprintf("; do you mean %s?", meant)
+			}
+			return nil, fmt.Errorf("the cluster has no node %q: its nodes are %s%s", name, overview.List(overview.Sorted(known)), hint)
+		case n.Removed && s.replicas(name) == 0 && q.Action == Remove:
+		case n.Removed && s.replicas(name) == 0:
+			return nil, fmt.Errorf("%s was removed: to use the name again, start a node with it and an empty data directory", name)
+		case !slices.Contains(names, name):
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// plan asks the planner, and explains why there is no plan.
+func (s State) plan(q Request, drained []string) ([][]string, error) {
+	planner := directory.Planner{Wanted: s.Directory.Plan.Members, Replicas: q.Replicas, Even: q.Action == Rebalance}
+	var down []string
+	for _, n := range s.Directory.Nodes {
+		if !n.Removed && !slices.Contains(drained, n.Name) {
+			planner.Nodes = append(planner.Nodes, directory.Candidate{Name: n.Name, Zone: n.Zone, Down: !s.answers(n.Name)})
+			if !s.answers(n.Name) {
+				down = append(down, n.Name)
+			}
+		}
+	}
+	for _, fact := range s.Directory.Shards {
+		planner.Members = append(planner.Members, fact.Members)
+	}
+	plan, err := planner.Plan()
+	if few, ok := errors.AsType[*directory.TooFewError](err); ok {
+		return nil, s.tooFew(few, except(down, few.Nodes), except(drained, q.Nodes))
+	}
+	if single, ok := errors.AsType[*directory.SingleError](err); ok {
+		if len(single.Members) > 1 {
+			return nil, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
+				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
+		}
+		return nil, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three more nodes, run "+
+			"'anode rebalance --replicas 3' first; or stop %[2]s and move its data directory to the new machine", single.Shard, single.Members[0])
+	}
+	for g := range plan {
+		if len(plan[g]) == 1 {
+			plan[g] = nil // it cannot be reached again, if a step to three is decided by now
+		}
+	}
+	return plan, err
+}
+
+func (s State) tooFew(e *directory.TooFewError, down, drained []string) error {
+	text := fmt.Sprintf("%d replicas need %[1]d nodes, and the plan would have %d", e.Replicas, len(e.Nodes))
+	if len(e.Nodes) > 0 {
+		text += ": " + overview.List(overview.Sorted(e.Nodes))
+	}
+	hints := []string{"add a node with 'anode serve --join'"}
+	if len(down) > 0 {
+		hints = append(hints, "start "+overview.List(overview.Sorted(down)))
+	}
+	if len(drained) > 0 {
+		hints = append(hints, "run 'anode node undrain "+strings.Join(overview.Sorted(drained), " ")+"'")
+	}
+	if fewer := (len(e.Nodes) - 1) | 1; fewer >= 3 && e.Replicas <= len(s.Directory.Shards[0].Members) {
+		hints = append(hints, fmt.Sprintf("go to fewer replicas with 'anode rebalance --replicas %d'", fewer))
+	}
+	return Passing{fmt.Errorf("%s\nHint: %s", text, strings.Join(hints, ", or "))} // a node may be joining
+}
+
+// describe fills in what the plan changes.
+func (p *Proposal) describe(s State) {
+	d := s.Directory
+	next := *d
+	next.Plan = p.Plan
+	p.New = !directory.SameMembers(p.Plan.Drained, d.Plan.Drained)
+	for g, fact := range d.Shards {
+		wanted := next.Wanted(fact.ID)
+		p.New = p.New || !directory.SameMembers(wanted, d.Wanted(fact.ID))
+		if directory.SameMembers(fact.Members, wanted) {
+			continue
+		}
+		m := Move{Shard: uint32(g), Members: fact.Members, Wanted: wanted, Bytes: s.Cluster.Shards[g].Bytes}
+		steps := directory.Steps(m.Members, wanted, s.down(g))
+		m.Steps = len(steps)
+		p.Moves = append(p.Moves, m)
+		n := copies(m.Members, steps)
+		p.Copies, p.Bytes = p.Copies+n, p.Bytes+int64(n)*m.Bytes
+	}
+	for _, name := range overview.Sorted(names(d)) {
+		n, _ := d.Node(name)
+		l := Load{Node: name, Zone: n.Zone, Now: s.replicas(name)}
+		for _, fact := range d.Shards {
+			if slices.Contains(next.Wanted(fact.ID), name) {
+				l.Wanted++
+			}
+		}
+		if l.Now+l.Wanted > 0 {
+			p.Loads = append(p.Loads, l)
+		}
+	}
+	if p.Action == Rebalance && len(p.Moves) == 0 && !s.leadersSpread() {
+		p.Spreads, p.New = true, true // each new plan spreads the leaders
+	}
+	if p.Action != Cancel && p.Action != Undrain {
+		p.note(s, &next)
+	}
+}
+
+// note adds what an operator may not expect of the plan.
+func (p *Proposal) note(s State, next *directory.Directory) {
+	var weaker, single []uint32
+	crowded := map[string][]uint32{}
+	for g, fact := range next.Shards {
+		wanted, inZone := next.Wanted(fact.ID), map[string]int{}
+		if len(wanted) < len(fact.Members) {
+			weaker = append(weaker, uint32(g))
+		}
+		if len(wanted) == 1 {
+			single = append(single, uint32(g))
+			continue
+		}
+		for _, name := range wanted {
+			n, _ := next.Node(name)
+			if inZone[n.Zone]++; n.Zone != "" && inZone[n.Zone] == wire.Majority(len(wanted)) {
+				crowded[n.Zone] = append(crowded[n.Zone], uint32(g))
+			}
+		}
+	}
+	if len(weaker) > 0 {
+		f := wire.MaxFailures(len(next.Wanted(wire.GroupID(weaker[0]))))
+		p.Notes = append(p.Notes, fmt.Sprintf("%s will survive only %d %s", overview.ShardList(weaker), f, overview.Plural(f, "failure", "failures")))
+	}
+	for _, zone := range slices.Sorted(maps.Keys(crowded)) {
+		p.Notes = append(p.Notes, fmt.Sprintf("the loss of zone %s would stop %s: there are too few nodes in other zones", zone, overview.ShardList(crowded[zone])))
+	}
+	if p.Action != Rebalance {
+		return
+	}
+	if len(single) > 0 && len(names(next)) > 1 {
+		p.Notes = append(p.Notes, "a shard with one replica cannot move: with three nodes, add --replicas 3")
+	}
+	for _, name := range overview.Sorted(names(next)) {
+		if slices.Contains(p.Plan.Drained, name) {
+			p.Notes = append(p.Notes, name+" is drained, and gets no replicas")
+		} else if !s.answers(name) {
+			p.Notes = append(p.Notes, name+" does not answer, and gets no new replicas")
+		}
+	}
+}
+
+// Replaced reports whether the directory has a later plan that no longer does what the proposal was
+// for. One that drains more nodes still drains these.
+func (p *Proposal) Replaced(d *directory.Directory) bool {
+	mine := directory.Directory{Shards: d.Shards, Plan: p.Plan}
+	return slices.ContainsFunc(d.Shards, func(fact directory.Shard) bool {
+		wanted := d.Wanted(fact.ID)
+		if len(p.Nodes) > 0 {
+			return len(except(p.Nodes, wanted)) < len(p.Nodes)
+		}
+		return !directory.SameMembers(wanted, mine.Wanted(fact.ID))
+	}) || slices.ContainsFunc(except(p.Nodes, d.Plan.Drained), func(name string) bool {
+		n, _ := d.Node(name)
+		return !n.Removed
+	})
+}
+
+// copies counts the replicas that are copied in some steps.
+func copies(members []string, steps [][]string) (n int) {
+	for _, next := range steps {
+		n, members = n+len(except(next, members)), next
+	}
+	return n
+}
+
+// names returns the nodes of a directory.
+func names(d *directory.Directory) (all []string) {
+	for _, n := range d.Topology().Nodes {
+		all = append(all, n.Name)
+	}
+	return all
+}
+
+// replicas counts the shards of which a node is a member.
+func (s State) replicas(name string) (n int) {
+	for _, fact := range s.Directory.Shards {
+		if slices.Contains(fact.Members, name) {
+			n++
+		}
+	}
+	return n
+}
+
+// answers reports whether a node reports its status.
+func (s State) answers(name string) bool {
+	n := s.Cluster.Node(name)
+	return n != nil && n.Error == ""
+}
+
+// down returns the nodes that would hold up a step of a shard.
+func (s State) down(g int) []string {
+	down := slices.DeleteFunc(names(s.Directory), s.answers)
+	for _, r := range s.Cluster.Shards[g].Replicas {
+		if !r.TakesPart() && s.answers(r.Node) {
+			down = append(down, r.Node)
+		}
+	}
+	return down
+}
+
+// leadersSpread reports whether no node leads more shards than it has to, or whether that cannot be
+// changed now.
+func (s State) leadersSpread() bool {
+	leads, most := map[string]int{}, 0
+	for _, name := range s.Directory.Leaders() {
+		leads[name]++
+		most = max(most, leads[name])
+	}
+	fewest := most
+	for _, name := range names(s.Directory) {
+		if s.replicas(name) > 0 {
+			fewest = min(fewest, leads[name])
+		}
+	}
+	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return g.State != overview.OK }) ||
+		!slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool { return n.Leads > most || n.Replicas > 0 && n.Leads < fewest })
+}
+
+// except returns a new list of the names that are not among the others.
+func except(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/cmd/anode/internal/membership"
+	"github.com/anodekv/anode/internal/input"
+)
+
+func nodeCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "node",
+		Short: "List, drain and remove nodes",
+		Long: `List, drain and remove the nodes of a cluster.
+
+To add one, start it with 'anode serve --join', and run 'anode rebalance'.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		// It takes no flags of its own.
+		DisableFlagsInUseLine: true,
+	}
+	cmd.AddCommand(nodeListCommand(),
+		nodeChangeCommand(membership.Drain, "Move all replicas of nodes to others", `Move all replicas of some nodes to other nodes, while the cluster serves. The
+nodes may be down. They stay in the cluster, and get no replicas until
+'anode node undrain'. Other replicas move only out of a zone that has a majority
+of their shard.`),
+		nodeChangeCommand(membership.Undrain, "Let drained nodes have replicas again", `Let drained nodes have replicas again. This moves nothing: run 'anode rebalance'
+afterwards. To stop a drain that is under way, use 'anode rebalance --cancel'.`),
+		nodeChangeCommand(membership.Remove, "Drain nodes, and take them out of the cluster", `Drain some nodes, and then take them out of the cluster. The nodes may be down.
+One that runs stops by itself. Its name can be used again, with an empty data
+directory.
+
+The nodes are removed only if the command is still running when they are
+drained. If it is not, repeat it.`))
+	return cmd
+}
+
+func nodeListCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the nodes of the cluster",
+		Long: `List the nodes of the cluster. It needs only the client key.
+
+  REPLICAS  shards of which the node is a member
+  LEADS     shards that it leads
+  DATA      memory that its data takes
+  ROOM      memory that is left for more data
+  STATE     ready, not ready or silent; and whether it is copying a shard,
+            draining, or drained and without replicas
+
+With -o json, print one line for each node.
+
+Exit codes:
+  0  success, also if nodes do not answer
+  1  failure`,
+		Example: `  anode node list
+  anode node list -o json | jq -r 'select(.replicas == 0).node'`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx, stop := untilSignal(cmd)
+			defer stop()
+			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
+				c, err := lookAtCluster(ctx, m)
+				if err != nil {
+					return err
+				}
+				if outputOf(cmd) == "text" {
+					_, err := fmt.Println(strings.Join(c.NodeTable(), "\n"))
+					return err
+				}
+				for i := range c.Nodes {
+					if err := printJSON(&c.Nodes[i]); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+	}
+	searchFlags(cmd)
+	return cmd
+}
+
+func nodeChangeCommand(action membership.Action, short, long string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     string(action) + " NAME...",
+		Short:   short,
+		Long:    long + changeHelp,
+		Example: fmt.Sprintf("  anode node %s n4\n  anode node %[1]s n1 n2 --yes", action),
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q := membership.Request{Action: action}
+			for _, arg := range args {
+				names := input.List(arg)
+				if len(names) == 0 {
+					return fmt.Errorf("%q is not the name of a node: 'anode node list' shows them", arg)
+				}
+				q.Nodes = append(q.Nodes, names...)
+			}
+			return changeMembers(cmd, q)
+		},
+	}
+	changeFlags(cmd)
+	return cmd
+}
