@@ -141,6 +141,10 @@ func printAccepted(w io.Writer, lost []adminclient.LostShard) {
 
 func lossLine(l *adminclient.LostShard) string {
 	switch {
+	case l.Unentered != "" && l.Accepted:
+		return fmt.Sprintf("shard %d no longer waits for the disks of %s; if it then reports a loss of data, run this command again", uint32(l.Shard), l.Unentered)
+	case l.Unentered != "":
+		return fmt.Sprintf("shard %d has begun to change its members, and waits for %s; if their disks are lost, it can do without them", uint32(l.Shard), l.Unentered)
 	case l.Blocked != "":
 		return fmt.Sprintf("shard %d has lost data and cannot be recovered yet: %s", uint32(l.Shard), l.Blocked)
 	case l.From == "":
@@ -160,6 +164,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 			if err := printJSON(deprecated.WithFields(deprecated.RecoverCommand, l)); err != nil {
 				return err
 			}
+		case l.Unentered != "": // its line was printed
 		case l.Serves && l.From == "":
 			fmt.Printf("shard %d serves again, empty; if you have a dump, restore it now\n", uint32(l.Shard))
 		case l.Serves:

@@ -10,23 +10,21 @@ const (
 	// spreadTime is for how long a shard that has got the members of a plan moves its leader to the
 	// place that [Directory.Leaders] names. Later a leader stays where an election has put it.
 	spreadTime = 10 * wire.Second
-	// handOverEvery is the least time between two attempts of a node to hand a shard over.
-	handOverEvery = wire.Second
+	// copyPatience is for how long a learner without a source keeps the next one waiting.
+	copyPatience = 3 * wire.Second
 )
 
-// Held describes a replica that a node has, running or on its disk.
+// Held describes a replica that a node has, running or on its disk. One that does not answer has
+// only its shard.
 type Held struct {
 	Shard wire.GroupID
-	// Stopped: its promise is on the disk, and it does not run. The other fields are then unknown,
-	// as they are for a replica that does not answer.
+	// Stopped: its promise is on the disk, and it does not run.
 	Stopped bool
-	// Copies: it is a learner that has a leader, and lacks a part of the state.
-	Copies bool
+	// Ready: it needs no copy of the state. Copies: it is a learner that is getting one.
+	Ready, Copies bool
 	// Left: the shard no longer needs it. Only the replica can tell: the log may name a disk that no
 	// fact knows of yet, and a former member may have the best copy.
 	Left bool
-	// Leads are the members, if it is their serving leader.
-	Leads []string
 }
 
 // Action is what a node does about its replica of a shard.
@@ -36,26 +34,25 @@ const (
 	// Run starts the replica from its promise. Without one it starts as the member that the fact
 	// about the shard names, with a new disk.
 	Run Action = iota + 1
-	// Learn starts a learner.
+	// Learn starts a replica on a node that is no member, and so a learner.
 	Learn
-	// Delete ends the replica, and deletes its journal and then its promise. If the node is a
-	// member all the same, a Run follows.
+	// Delete ends the replica, and deletes its journal and its promise. If the node is wanted all
+	// the same, another start follows.
 	Delete
-	// HandOver makes another member the leader, if that one takes part.
-	HandOver
 )
 
 // Duty is one thing that a node has to do now.
 type Duty struct {
 	Shard  wire.GroupID
 	Action Action
-	To     string // of a HandOver
 }
 
 // Host decides which replicas one node runs. Each process of the node has a new one.
 type Host struct {
 	Name string
 
+	// copying is, by shard, until when its learner keeps others waiting unless it is ready.
+	copying []wire.Time
 	// plan is the one that leaders and spread are about. The zero plan never moves a leader.
 	plan    [2]uint64
 	leaders []string // computed when needed
@@ -64,33 +61,33 @@ type Host struct {
 
 // spreading is the time in which a shard moves its leader.
 type spreading struct {
-	begun       bool
-	next, until wire.Time
+	begun bool
+	until wire.Time
 }
 
 // Duties returns what the node has to do, given the facts on its disk and its replicas. The caller
-// asks again when it has done that, when either has changed, and often while [Host.Busy].
+// asks again when it has done that, when the facts have changed, every second, and much more often
+// while [Host.Busy].
 //
-// A node copies one shard at a time. A learner that has no leader does not hold up the others.
+// A node copies one shard at a time. A shard that cannot be copied does not hold up the others.
 func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Duty) {
 	h.followPlan(now, d)
-	held, copies := map[wire.GroupID]*Held{}, false
+	held, copies := make([]*Held, len(d.Shards)), false
 	for i := range replicas {
-		held[replicas[i].Shard], copies = &replicas[i], copies || replicas[i].Copies
+		r := &replicas[i]
+		if held[r.Shard] = r; r.Copies {
+			h.copying[r.Shard] = now.Add(copyPatience)
+		}
+		copies = copies || !r.Ready && now < h.copying[r.Shard]
 	}
 	for _, s := range d.Shards {
 		switch r := held[s.ID]; {
 		case r == nil && slices.Contains(s.Members, h.Name), r != nil && r.Stopped:
-			duties = append(duties, Duty{Shard: s.ID, Action: Run})
+			duties = append(duties, Duty{s.ID, Run})
 		case r == nil && !copies && s.Served && slices.Contains(Learners(s.Members, d.Wanted(s.ID)), h.Name):
-			duties, copies = append(duties, Duty{Shard: s.ID, Action: Learn}), true
-		case r == nil:
-		case r.Left:
-			duties = append(duties, Duty{Shard: s.ID, Action: Delete})
-		case SameMembers(r.Leads, d.Wanted(s.ID)):
-			if to := h.nextLeader(now, d, s.ID); to != "" {
-				duties = append(duties, Duty{Shard: s.ID, Action: HandOver, To: to})
-			}
+			duties, copies, h.copying[s.ID] = append(duties, Duty{s.ID, Learn}), true, now.Add(copyPatience)
+		case r != nil && r.Left:
+			duties = append(duties, Duty{s.ID, Delete})
 		}
 	}
 	return duties
@@ -99,30 +96,29 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 // followPlan begins the spreading of the shards that have got the members of the plan. A process
 // that starts after the end of all changes moves no leader.
 func (h *Host) followPlan(now wire.Time, d *Directory) {
+	if h.copying == nil {
+		h.copying = make([]wire.Time, len(d.Shards))
+	}
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.changing()
-		h.plan, h.leaders, h.spread = plan, nil, slices.Repeat([]spreading{{begun: over}}, len(d.Shards))
+		h.plan, h.spread = plan, slices.Repeat([]spreading{{begun: over}}, len(d.Shards))
 	}
 	for g, s := range d.Shards {
 		if !h.spread[g].begun && SameMembers(s.Members, d.Wanted(s.ID)) {
-			h.spread[g] = spreading{begun: true, next: now, until: now.Add(spreadTime)}
+			h.spread[g], h.leaders = spreading{true, now.Add(spreadTime)}, nil
 		}
 	}
 }
 
-// nextLeader returns the member to which the node hands a shard over now, or nothing.
-func (h *Host) nextLeader(now wire.Time, d *Directory, id wire.GroupID) string {
-	s := &h.spread[id]
-	if now < s.next || now >= s.until {
+// Leader returns the member that is to lead a shard now, or nothing for any. Until the shard has
+// its wanted members the leader stays, because learners copy from it.
+func (h *Host) Leader(now wire.Time, d *Directory, id wire.GroupID) string {
+	if h.spread == nil || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
 		return ""
 	}
 	if h.leaders == nil {
 		h.leaders = d.Leaders()
 	}
-	if h.leaders[id] == h.Name {
-		return ""
-	}
-	s.next = now.Add(handOverEvery)
 	return h.leaders[id]
 }
 

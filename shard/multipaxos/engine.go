@@ -118,6 +118,13 @@ func (e *Engine) SetMemory(share func(taken int64) (limit int64), nodes []string
 	e.share, e.nodes = share, nodes
 }
 
+// SetLimits replaces the limits of the kept log and of the history for watches. They depend on how
+// many replicas the node has.
+func (e *Engine) SetLimits(keepBytes, pinBytes int, historyBytes int64) {
+	e.core.SetKeep(keepBytes, pinBytes)
+	e.state.SetHistoryBytes(historyBytes)
+}
+
 // measure updates the limits of the replicas. The lowest of them counts.
 func (e *Engine) measure() {
 	if e.share == nil {

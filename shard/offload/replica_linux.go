@@ -51,7 +51,10 @@ var _ replica.Offload = (*Replica)(nil)
 
 // Open returns the offload of a replica. It fails if the kernel can never serve such a replica.
 func Open(d *Device, c replica.Config) (*Replica, error) {
-	self := c.Peers[c.Self]
+	self, named := c.Nodes[c.Name]
+	if !named {
+		self = c.Peers[c.Self]
+	}
 	if err := CheckKeys(c.Keys, self); err != nil {
 		return nil, err
 	}

@@ -28,11 +28,27 @@ type Disk interface {
 	Save(paxos.Promise) error
 }
 
+// Load is like [Disk.Load], but knows the mark that [Erase] may have left.
+func Load(disk Disk) (p paxos.Promise, written bool, err error) {
+	p, written, err = disk.Load()
+	return p, written && (p.Cluster != 0 || p.Incarnation != 0), err
+}
+
+// Erase deletes the promise of a replica that has ended for good. A disk other than a
+// [PromiseFile] gets the zero promise, which [Load] takes for none.
+func Erase(disk Disk) error {
+	if file, ok := disk.(*PromiseFile); ok {
+		return file.remove()
+	}
+	return disk.Save(paxos.Promise{})
+}
+
 // Boot begins a new incarnation of a replica. It loads the promise, raises the incarnation and
 // syncs it, before the replica sends anything. If there is no promise, it makes the first one,
-// which says who the replica is.
+// which says who the replica is. The numbers are not compared once the members have changed, or
+// if one of them is [paxos.Guest].
 func Boot(disk Disk, first paxos.Promise) (paxos.Promise, error) {
-	p, written, err := disk.Load()
+	p, written, err := Load(disk)
 	if err != nil {
 		return p, err
 	}
@@ -42,7 +58,8 @@ func Boot(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 	if p.Founding == 0 { // written by a version without founding numbers
 		p.Founding = first.Founding
 	}
-	if p.Cluster != first.Cluster || p.Group != first.Group || p.Replica != first.Replica {
+	numbered := first.Replica != paxos.Guest && p.Replica != paxos.Guest && p.Formation.Epoch.Configuration() == 0
+	if p.Cluster != first.Cluster || p.Group != first.Group || numbered && p.Replica != first.Replica {
 		return p, fmt.Errorf("%v: %w: it belongs to replica %d of shard %d in cluster %d, and this is replica %d of shard %d in cluster %d: give every node its own data directory",
 			disk, ErrForeignPromise, p.Replica, p.Group, uint64(p.Cluster), first.Replica, first.Group, uint64(first.Cluster))
 	}

@@ -15,7 +15,7 @@ type Instant struct {
 // Engine is the protocol of one replica. It has no clock, network or disk of its own. One goroutine
 // calls it. After every step the caller carries out Ready until it reports no more duties.
 //
-// An engine may also implement [Offloadable], [Journaled] and [DiskCounting].
+// An engine may also implement [Offloadable], [Journaled], [DiskCounting] and [Named].
 type Engine interface {
 	// Step handles a frame whose cluster, shard and MAC have been checked. It must not keep f.Body.
 	Step(t Instant, from wire.Addr, f wire.Frame)

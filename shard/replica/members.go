@@ -1,10 +1,30 @@
 package replica
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
+
+// Named is implemented by an engine whose members can change. It is used if [Config.Name] is set.
+type Named interface {
+	// Membership returns the present configuration. Ready reports each change.
+	Membership() paxos.Membership
+	// StepFrom is like Step. If the frame is from a replica of the own group, node is the name of the
+	// node at its source address. The engine then checks the number of the sender itself.
+	StepFrom(t Instant, from wire.Addr, node string, f wire.Frame)
+}
+
+// membership is what a replica with a [Config.Name] knows of other nodes.
+type membership struct {
+	engine Named // nil without a name
+	paxos.Membership
+	nodeAt map[wire.Addr]string // the inverse of Config.Nodes
+	// left: the engine has ended for good.
+	left bool
+}
 
 // regrouping is implemented by an [Offload] that keeps the members and their addresses.
 type regrouping interface {
@@ -14,10 +34,76 @@ type regrouping interface {
 
 // Locate sets the addresses of all replicas, by group and index. An address that is not known is
 // invalid. It is called in the replica's goroutine.
-func (r *Replica) Locate(groups [][]wire.Addr) {
+func (r *Replica) Locate(groups [][]wire.Addr) { r.LocateNodes(groups, r.cfg.Nodes) }
+
+// LocateNodes is like Locate, and replaces [Config.Nodes], too.
+func (r *Replica) LocateNodes(groups [][]wire.Addr, nodes map[string]wire.Addr) {
 	r.cfg.Groups = groups
-	r.setPeers(r.cfg.Self, groups[r.cfg.Group])
+	switch {
+	case r.members.engine == nil:
+		r.setPeers(r.cfg.Self, groups[r.cfg.Group])
+	case !maps.Equal(nodes, r.cfg.Nodes):
+		r.setNodes(nodes)
+		r.setMembers(r.members.Membership)
+	}
 }
+
+func (r *Replica) setNodes(nodes map[string]wire.Addr) {
+	r.cfg.Nodes, r.members.nodeAt = nodes, make(map[wire.Addr]string, len(nodes))
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		r.members.nodeAt[nodes[name]] = name
+	}
+}
+
+// setMembers follows the configuration of the engine. The directory may be behind it, or ahead.
+func (r *Replica) setMembers(m paxos.Membership) {
+	if m.Self != r.members.Self || !slices.Equal(m.Names, r.members.Names) {
+		r.stopCounting() // the counts are by the old numbers
+	}
+	r.members.Membership = m
+	peers := make([]wire.Addr, len(m.Names))
+	for i, name := range m.Names {
+		peers[i] = r.cfg.Nodes[name]
+	}
+	r.setPeers(m.Self, peers)
+}
+
+// fromMember reports whether a frame comes from the address of the member that it names.
+func (r *Replica) fromMember(from wire.Addr, f *wire.Frame) bool {
+	return int(f.Sender) < len(r.cfg.Peers) && r.cfg.Peers[f.Sender] == from
+}
+
+// fromGuest reports whether a frame may be of a learner or of another configuration, on any known
+// node. Among the members of the founding, numbers and addresses must agree.
+func (r *Replica) fromGuest(from wire.Addr, f *wire.Frame) bool {
+	m := &r.members
+	founding := f.Sender != paxos.Guest && m.Self != paxos.Guest && f.View.Epoch().Configuration() == 0 && m.Epoch.Configuration() == 0
+	return m.engine != nil && !founding && m.nodeAt[from] != ""
+}
+
+// step passes a frame to the engine.
+func (r *Replica) step(t Instant, from wire.Addr, f *wire.Frame) {
+	switch m := &r.members; {
+	case m.engine == nil || !f.Kind.FromReplica() || f.Kind.AcrossGroups():
+		r.engine.Step(t, from, *f)
+	case r.fromMember(from, f):
+		m.engine.StepFrom(t, from, m.Names[f.Sender], *f)
+	default:
+		m.engine.StepFrom(t, from, m.nodeAt[from], *f)
+	}
+}
+
+// receiver returns the address for a frame to one replica. It is invalid if that is not known.
+func (r *Replica) receiver(e *paxos.Envelope) wire.Addr {
+	if e.To == paxos.Guest {
+		return r.cfg.Nodes[e.Node]
+	}
+	return r.cfg.Peers[e.To]
+}
+
+// Left reports whether the group no longer needs the replica. It does nothing from then on, and its
+// owner ends it and deletes what it has stored.
+func (r *Replica) Left() bool { return r.members.left }
 
 // setPeers sets the members of the replica's own group. After a change the offload is fenced and
 // armed again in the next turn, because the kernel would go on with the old addresses.

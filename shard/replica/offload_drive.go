@@ -309,7 +309,7 @@ func (r *Replica) readAcks(t Instant) {
 		}
 		o.entered[i] = op
 		o.stats.Counted++
-		r.engine.Step(t, r.cfg.Peers[i], wire.Frame{Header: wire.Header{
+		r.step(t, r.cfg.Peers[i], &wire.Frame{Header: wire.Header{
 			Kind: wire.KindAccepted, Cluster: r.cfg.Cluster, Group: r.cfg.Group, View: o.term.View, Op: op,
 			Sender: wire.ReplicaID(i), Incarnation: o.term.Vector[i],
 		}})
@@ -362,6 +362,9 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if r.withheld != nil {
 		return tickEvery
+	}
+	if r.members.left {
+		return wire.Second
 	}
 	o := &r.offload
 	if o.leads {

@@ -251,6 +251,18 @@ func (p *PromiseFile) Rewrite() error {
 	return p.create([]byte(p.last))
 }
 
+// remove deletes the file. The next save creates another one.
+func (p *PromiseFile) remove() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.Close()
+	p.last, p.number = "", 0
+	if err := os.Remove(p.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("delete promise: %w", err)
+	}
+	return fsync.Dir(filepath.Dir(p.Path))
+}
+
 // Close closes the file. The next Load opens it again.
 func (p *PromiseFile) Close() {
 	if p.file != nil {

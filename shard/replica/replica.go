@@ -28,7 +28,12 @@ type Config struct {
 	// Groups are the addresses of the replicas of all groups, by group and index. Without the
 	// address of another group's replica, this replica rejects its frames and sends it none.
 	Groups [][]wire.Addr
-	Keys   wire.Keys
+	// Name is that of the replica's node, if the members can change. The engine must be [Named], and
+	// says what Self and Peers are. Nodes has the address of this group's port on each node, and must
+	// not be modified.
+	Name  string
+	Nodes map[string]wire.Addr
+	Keys  wire.Keys
 	// ProofKey is the key for proofs of clients' addresses. Replicas with the same key accept each
 	// other's proofs.
 	ProofKey wire.Key
@@ -50,6 +55,9 @@ type Config struct {
 	Offloads Offloads
 	// Clock, if set, measures how long it takes to fence the offload.
 	Clock Clock
+	// Members, if set, is called with the first configuration of an engine and with each change, when
+	// the promise is on disk.
+	Members func(paxos.Membership)
 	// Lost, if set, is called when the group turns out to have lost its data.
 	Lost func(State)
 	// Forgot, if set, is called when the disk turns out to have lost acknowledged entries. The
@@ -107,6 +115,7 @@ type Replica struct {
 	offload offloadState
 	out     *transport.Outbox
 	conn    transport.Sender // of the current turn
+	members membership
 	others  []wire.Addr
 	proofs  wire.AddressProofs
 
@@ -128,6 +137,7 @@ func New(cfg Config, engine Engine, disk Disk, offload Offload) *Replica {
 	r.offload = offloadState{kernel: offload}
 	r.SetOffloads(cfg.Offloads)
 	r.setPeers(cfg.Self, cfg.Peers)
+	r.setNodes(cfg.Nodes)
 	r.use(engine)
 	return r
 }
@@ -140,7 +150,7 @@ func (r *Replica) Step(t Instant, in []transport.Datagram, conn transport.Sender
 	r.conn = conn
 	// After a pause, heartbeats wait in the transport. The engine gets them before the time.
 	paused := r.awaitsRoom(t.Now)
-	if still, err := r.standsStill(t); still || err != nil {
+	if still, err := r.standsStill(t); still || err != nil || r.members.left {
 		r.counters.Dropped += uint64(len(in))
 		return err
 	}
@@ -182,7 +192,9 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 		case f.Kind.FromReplica():
 			r.drainOffload(t) // the kernel stored its entries before it passed this frame up
 			if isProof(&f) {
-				r.stepProof(t, &f)
+				if r.fromMember(d.Addr, &f) {
+					r.stepProof(t, &f)
+				}
 				return
 			}
 		case !r.proofs.Valid(d.Addr, t.Wall, f.Chosen):
@@ -190,7 +202,7 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			unproved = true
 			return
 		}
-		r.engine.Step(t, d.Addr, f)
+		r.step(t, d.Addr, &f)
 	})
 	if bad != transport.RejectNone {
 		r.counters.BadFrames[bad]++
@@ -214,7 +226,7 @@ func (r *Replica) acceptable(t Instant, from wire.Addr, f *wire.Frame) bool {
 		r.counters.WrongSource++
 	case f.Group != r.cfg.Group:
 		r.counters.WrongGroup++
-	case f.Kind.FromReplica() && (int(f.Sender) >= len(r.cfg.Peers) || r.cfg.Peers[f.Sender] != from):
+	case f.Kind.FromReplica() && !r.fromMember(from, f) && !r.fromGuest(from, f):
 		r.counters.WrongSource++
 		r.misplaced(t, f.Sender, from)
 	case !f.Kind.FromReplica() && !f.Kind.FromClient():
@@ -228,7 +240,7 @@ func (r *Replica) acceptable(t Instant, from wire.Addr, f *wire.Frame) bool {
 // misplaced reports a frame from an unexpected address. The frame has a valid MAC, so the cause is
 // more likely a mistake in a configuration file, or a host with several addresses, than an attack.
 func (r *Replica) misplaced(t Instant, who wire.ReplicaID, from wire.Addr) {
-	if r.cfg.Misplaced != nil && int(who) < len(r.cfg.Peers) && !r.cfg.Peers[who].IsValid() {
+	if who == paxos.Guest || int(who) < len(r.cfg.Peers) && !r.cfg.Peers[who].IsValid() {
 		return // the address of this replica is not known
 	}
 	if r.cfg.Misplaced != nil && t.Now >= r.misplacedAt {
@@ -272,6 +284,13 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	if d.Ended {
 		return true, r.replaceEngine(*d.Persist)
 	}
+	if r.members.left = d.Left; d.Left {
+		r.dropOffload()
+		return false, nil
+	}
+	if d.Members != nil && r.members.engine != nil {
+		r.setMembers(*d.Members)
+	}
 	if r.offload.armed {
 		r.offload.kernel.Free(d.Freed)
 	}
@@ -296,9 +315,7 @@ func (r *Replica) replaceEngine(p paxos.Promise) error {
 	if r.cfg.Forgot != nil && r.engine.State().Forgot {
 		r.cfg.Forgot()
 	}
-	r.stopCounting()
-	r.offload.kernel.Fence(func(wire.Frame) {})
-	r.offload.armed = false
+	r.dropOffload()
 	engine, err := r.cfg.NewEngine(p)
 	if err != nil {
 		return fmt.Errorf("the replica cannot start again without its state: %w", err)
@@ -307,10 +324,21 @@ func (r *Replica) replaceEngine(p paxos.Promise) error {
 	return nil
 }
 
+// dropOffload stops the offload of an engine that has ended.
+func (r *Replica) dropOffload() {
+	r.stopCounting()
+	r.offload.kernel.Fence(func(wire.Frame) {})
+	r.offload.armed = false
+}
+
 // use sets the replica's engine.
 func (r *Replica) use(engine Engine) {
 	r.engine = engine
 	engine.SetRoom(r.hasRoom)
+	if r.cfg.Name != "" {
+		r.members.engine = engine.(Named)
+		r.setMembers(r.members.engine.Membership())
+	}
 	if e, ok := engine.(Adopting); ok {
 		e.SetAdopt(func([]byte) []byte { return nil })
 	}
@@ -320,8 +348,11 @@ func (r *Replica) use(engine Engine) {
 	}
 }
 
-// tell reports a data loss, and replicas with another layout, to the node.
+// tell reports the members, a data loss, and replicas with another layout to the node.
 func (r *Replica) tell(d *Ready) {
+	if d.Members != nil && r.cfg.Members != nil {
+		r.cfg.Members(*d.Members)
+	}
 	if d.Lost && r.cfg.Lost != nil {
 		r.cfg.Lost(r.engine.State())
 	}
@@ -357,10 +388,10 @@ func (r *Replica) send(e paxos.Envelope) {
 	key := r.cfg.Keys.For(e.Frame.Kind)
 	r.counters.FramesOut++
 	var err error
-	if e.To != paxos.Everyone && !r.cfg.Peers[e.To].IsValid() {
+	if e.To != paxos.Everyone && !r.receiver(&e).IsValid() {
 		r.counters.NoAddress++
 	} else if e.To != paxos.Everyone {
-		err = r.out.Put(r.cfg.Peers[e.To], &e.Frame, key)
+		err = r.out.Put(r.receiver(&e), &e.Frame, key)
 	} else if via, ok := r.broadcast(&e.Frame); ok {
 		e.Frame.Flags |= wire.FlagBroadcast
 		err = r.out.Put(via, &e.Frame, key)

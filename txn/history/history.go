@@ -42,6 +42,12 @@ func New(limit int64) *History {
 // Limit returns how many bytes the history keeps when it is watched.
 func (h *History) Limit() int64 { return h.limit }
 
+// SetLimit replaces the limit, which must be positive, and forgets what exceeds it.
+func (h *History) SetLimit(limit int64) {
+	h.limit = limit
+	h.trim()
+}
+
 // Bytes returns the size of all changes.
 func (h *History) Bytes() int64 { return h.bytes }
 

@@ -66,5 +66,8 @@ func (r *Reader) Settled() txn.Timestamp {
 	return settled
 }
 
+// SetHistoryBytes replaces [Config.HistoryBytes] by a positive number.
+func (s *State) SetHistoryBytes(limit int64) { s.history.SetLimit(limit) }
+
 // History returns the latest changes. The caller must only read it.
 func (r *Reader) History() *history.History { return r.history }
