@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -46,7 +49,9 @@ times between two backups are restorable, too, if the node has not removed the
 journal in the meantime; --follow makes sure of that.
 
 If each node has only some of the shards, back up several nodes. They can use
-the same DIR, or you can copy their directories into one.
+the same DIR, or you can copy their directories into one. The backup follows
+when shards come to the node or leave it. Start it on a new node before the
+node gets shards, or it has a gap there.
 
 On the file system of the data directory, files are linked, which takes no time.
 They take space as soon as the node does not need them any more, and they are
@@ -72,7 +77,7 @@ Exit codes:
 			if into == "-" {
 				return errors.New("a backup is a directory, and cannot go to standard output: name one, or use 'anode dump'")
 			}
-			r := backupRun{cmd: cmd, into: into, keep: keep, began: time.Now()}
+			r := backupRun{cmd: cmd, into: into, keep: keep, follows: follow, began: time.Now()}
 			defer r.close()
 			if err := r.begin(cmd); err != nil {
 				return explainBackup(err)
@@ -101,14 +106,15 @@ Exit codes:
 // backupRun is one run of the command.
 type backupRun struct {
 	*backup.Backup
-	cmd   *cobra.Command // for its outputs
-	node  *server.Config
-	reach config.Client
-	db    *client.Client
-	into  string
-	keep  time.Duration
-	began time.Time
-	clock keepClock
+	cmd     *cobra.Command // for its outputs
+	node    *server.Config
+	reach   config.Client
+	db      *client.Client
+	into    string
+	keep    time.Duration
+	began   time.Time
+	clock   keepClock
+	follows bool // it reports problems when they begin and end
 }
 
 // begin reads the configuration, and opens the backup.
@@ -135,11 +141,28 @@ func (r *backupRun) close() {
 	}
 }
 
+// servers returns whom to ask: those of the configuration, unless other nodes have come since.
+func (r *backupRun) servers() []string {
+	var all []string
+	known := true
+	for _, n := range r.Topology().Nodes {
+		all = append(all, net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))))
+		listed, _ := r.node.Topology.Node(n.Name)
+		known = known && listed.Host == n.Host && listed.Port == n.Port
+	}
+	if known {
+		return r.reach.Servers
+	}
+	return all
+}
+
 // moment writes an entry to each shard of the cluster. The shards' clocks reach the time that it
 // returns, and everything that was acknowledged before has an earlier one.
 func (r *backupRun) moment(ctx context.Context) (time.Time, error) {
 	if r.db == nil {
-		db, err := openClient(ctx, &r.reach)
+		reach := r.reach
+		reach.Servers = r.servers()
+		db, err := openClient(ctx, &reach)
 		if err != nil {
 			return time.Time{}, err
 		}
@@ -185,7 +208,10 @@ func (r *backupRun) once(ctx context.Context) error {
 		if err := r.Update(); err != nil {
 			return err
 		}
-		begin, end, err := r.Range()
+		begin, end := now, now
+		if r.Shards() > 0 {
+			begin, end, err = r.Range()
+		}
 		if err == nil && !end.Before(settled) {
 			if r.keep > 0 {
 				if err := r.dropOld(ctx); err != nil {
@@ -238,10 +264,32 @@ func (r *backupRun) print(begin, end time.Time) error {
 	if time.Until(end) > silence {
 		fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup is complete, but its end is no time of day: the clocks of the shards are ahead; see `anode status`")
 	}
-	shards := r.node.Topology.Map.Shards
+	shards := r.Topology().Map.Shards
 	result := map[string]any{"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": shards, "from": begin, "to": end}
+	if err := r.stranded(); err != nil {
+		result["stranded"] = r.Stranded()
+		if !r.follows {
+			fmt.Fprintln(r.cmd.ErrOrStderr(), "warning:", err)
+		}
+	}
+	if r.Shards() == 0 {
+		return printResult(r.cmd, result, "backed up: 0 of %d shards, because node %s has none at present\n", shards, r.node.Name)
+	}
 	return printResult(r.cmd, result, "backed up: %d of %d shards, as of any time from %s to %s\n", r.Shards(), shards,
 		begin.Format(time.RFC3339Nano), end.Format(time.RFC3339Nano))
+}
+
+// stranded returns an error if shards have moved to nodes that are not backed up here.
+func (r *backupRun) stranded() (err error) {
+	for _, id := range r.Stranded() {
+		err = errors.Join(err, fmt.Errorf("%v has moved to the nodes %s, and %s has the backup of none of them",
+			id, strings.Join(r.Topology().Groups[id].Members, ", "), r.into))
+	}
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w\nHint: no later time can be restored from there, and --keep deletes nothing that the last one needs. "+
+		"Back up one of these nodes into the same directory. If that happens elsewhere, move the shard's directory there", err)
 }
 
 // follow continues the backup until the context ends. Failures are reported and tried again,
@@ -297,7 +345,7 @@ func (r *backupRun) round(ctx context.Context, nextMoment, nextDrop *time.Time) 
 	if written := r.Written(); now.Sub(written) > silence {
 		return fmt.Errorf("the backup ends at %s, because node %s has written nothing since then: is it running?", written.Format(time.RFC3339), r.node.Name)
 	}
-	return nil
+	return r.stranded()
 }
 
 // explainBackup adds to an error what the user can do about it.

@@ -148,6 +148,9 @@ func (d *Directory) EarlierDigest() uint64 {
 	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
 }
 
+// FileName is the name of the file in a data directory.
+const FileName = "directory"
+
 // File is what a node stores.
 type File struct {
 	// Disk is the ID of the node's data directory, a random number.

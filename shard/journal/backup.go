@@ -30,6 +30,10 @@ type Backup struct {
 	// update.
 	newest  uint64
 	updated bool
+	// tail is the newest segment if it is copied, and tailFile is open on it. So its end can still
+	// be read when the replica has left its node.
+	tail     segment
+	tailFile *os.File
 }
 
 var (
@@ -64,6 +68,19 @@ func (b *Backup) Written() (last time.Time) {
 // last update, the backup goes on behind them, and the error says so once.
 func (b *Backup) Update() error { return retry(b.from, b.update) }
 
+// Close adds what the newest segment of the last update has gained, even if the journal has been
+// deleted since then.
+func (b *Backup) Close() error {
+	in := b.tailFile
+	if in == nil {
+		return nil
+	}
+	defer in.Close()
+	b.tailFile = nil
+	_, err := b.copyBatches(b.tail, in)
+	return err
+}
+
 // retry repeats what has failed because files in a directory were removed or reused.
 func retry(dir string, try func() error) (err error) {
 	const tries, pause = 10, 10 * time.Millisecond
@@ -88,6 +105,7 @@ func (b *Backup) update() error {
 		if err := fsync.MkdirAll(to); err != nil {
 			return err
 		}
+		_ = b.Close() // the new journal has what is missing at the end of the former one
 		b.to, b.copied, b.updated = to, map[uint64]place{}, false
 	}
 	needed, newest, err := b.addCheckpoints()
@@ -293,8 +311,7 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 			return err
 		}
 	}
-	at, known := b.copied[s.Segment]
-	if known && !newest && at.position >= s.end {
+	if at, known := b.copied[s.Segment]; known && !newest && at.position >= s.end {
 		return nil
 	}
 	in, err := os.Open(from)
@@ -304,10 +321,23 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 	if err != nil {
 		return err
 	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
+	at, err := b.copyBatches(s, in)
+	if newest {
+		b.tail, b.tailFile, in = s, in, b.tailFile
+	}
+	_ = in.Close() // it was only read, and may be nil
+	if err != nil || newest || at.position >= s.end {
 		return err
+	}
+	return fmt.Errorf("%s: %w: the backup has a gap from there to the next checkpoint", from, errDamaged)
+}
+
+// copyBatches copies the batches of a segment that the backup lacks, and returns where they end.
+func (b *Backup) copyBatches(s segment, in *os.File) (place, error) {
+	at, known := b.copied[s.Segment]
+	out, err := os.OpenFile(numbered(b.to, segmentPrefix, s.Segment), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return at, err
 	}
 	defer out.Close()
 	if !known { // what an earlier process has copied
@@ -325,19 +355,16 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 			break
 		}
 		if _, err := out.WriteAt(batch, offset); err != nil {
-			return err
+			return at, err
 		}
 	}
 	if at != before {
 		if err := out.Sync(); err != nil {
-			return err
+			return at, err
 		}
 	}
 	b.copied[s.Segment] = at
-	if newest || at.position >= s.end {
-		return nil
-	}
-	return fmt.Errorf("%s: %w: the backup has a gap from there to the next checkpoint", from, errDamaged)
+	return at, nil
 }
 
 // place is the place of the next batch in a segment.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,14 +21,24 @@ import (
 
 // Backup copies the journals of one node into a directory.
 type Backup struct {
-	dir    string // of this node in the backup
-	info   info
-	shards []*journal.Backup
-	ids    []shard.ID
-	lock   *os.File
+	dir  string // of this node in the backup
+	info info
+	lock *os.File
+
+	node *server.Config
+	// top and founding are from the node's directory, see layout. shards are those of the node.
+	top      shard.Topology
+	founding uint64
+	shards   []followed
 }
 
-// Begin prepares the backup of a node. The node may run.
+// followed is the backup of the journal of one shard.
+type followed struct {
+	*journal.Backup
+	id shard.ID
+}
+
+// Begin prepares the backup of a node. The node may run, and need not have a shard yet.
 func Begin(node *server.Config, into string) (*Backup, error) {
 	if node.Durability == server.Memory {
 		return nil, errors.New("with durability: memory a node has no journal to back up: use `anode dump`")
@@ -35,8 +46,17 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 	if inside(into, node.DataDir) {
 		return nil, fmt.Errorf("%s is in the data directory of the node: choose a directory outside of it, best on another disk", into)
 	}
-	b := &Backup{dir: filepath.Join(into, node.Name)}
-	for _, s := range node.Topology.ReplicasOn(node.Name) {
+	top, founding, err := layout(node)
+	if err != nil {
+		return nil, err
+	}
+	b := &Backup{dir: filepath.Join(into, node.Name), node: node, top: top, founding: founding,
+		info: info{formatVersion, top.Cluster, founding, top.Map.Shards, top.Map.Version}}
+	own := top.ReplicasOn(node.Name)
+	if len(own) == 0 && founding == 0 {
+		return nil, fmt.Errorf("node %s has no shard in %s: check the data-dir, and whether the node has joined its cluster", node.Name, node.DataDir)
+	}
+	for _, s := range own {
 		from := server.JournalDir(node.DataDir, s.Group)
 		h, err := journal.OpenHistory(from)
 		switch {
@@ -47,12 +67,7 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 		case err != nil:
 			return nil, err
 		}
-		b.info = info{formatVersion, node.Topology.Cluster, h.Owner.Founding, node.Topology.Map.Shards, node.Topology.Map.Version}
-		b.ids = append(b.ids, s.Group)
-		b.shards = append(b.shards, journal.NewBackup(from, shardDir(b.dir, s.Group), h.Owner.Founding))
-	}
-	if len(b.shards) == 0 {
-		return nil, fmt.Errorf("node %s has no shard", node.Name)
+		b.info.Founding = h.Owner.Founding
 	}
 	if err := b.prepareDir(); err != nil {
 		return nil, err
@@ -130,9 +145,14 @@ func (b *Backup) writeInfo() error {
 }
 
 // Close lets another process continue the backup.
-func (b *Backup) Close() { _ = b.lock.Close() }
+func (b *Backup) Close() {
+	for _, s := range b.shards {
+		_ = s.Close() // the next backup continues
+	}
+	_ = b.lock.Close()
+}
 
-// Shards returns how many shards the backup contains.
+// Shards returns how many shards the node had at the last update.
 func (b *Backup) Shards() int { return len(b.shards) }
 
 // Update adds what the journals have gained. If one of them fails, it continues with the others.
@@ -141,10 +161,14 @@ func (b *Backup) Update() error {
 		return fmt.Errorf("%s is gone, and nothing is backed up: put it back, or start the command again",
 			filepath.Join(b.dir, infoFile))
 	}
-	var failed error
-	for i, s := range b.shards {
-		if err := s.Update(); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", b.ids[i], err))
+	failed := b.followLayout()
+	for _, s := range slices.Clone(b.shards) {
+		if !slices.Contains(b.shards, s) {
+			continue
+		}
+		err := s.Update()
+		if err != nil && (b.followLayout() != nil || slices.Contains(b.shards, s)) { // or it has just left
+			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", s.id, err))
 		}
 	}
 	return failed
@@ -152,8 +176,8 @@ func (b *Backup) Update() error {
 
 // Written returns until when the node has written to all of its journals.
 func (b *Backup) Written() time.Time {
-	first := b.shards[0].Written()
-	for _, s := range b.shards[1:] {
+	first := time.Now()
+	for _, s := range b.shards {
 		if t := s.Written(); t.Before(first) {
 			first = t
 		}
@@ -163,6 +187,9 @@ func (b *Backup) Written() time.Time {
 
 // Range reads the backup, and returns the times for which it has all shards of the node.
 func (b *Backup) Range() (begin, end time.Time, err error) {
+	if len(b.shards) == 0 {
+		return begin, end, fmt.Errorf("node %s has no shard", b.node.Name)
+	}
 	a := &Archive{info: b.info, replicas: make([][]*replica, len(b.shards))}
 	for i, s := range b.shards {
 		r, err := a.openReplica(s.Dir())
@@ -175,30 +202,41 @@ func (b *Backup) Range() (begin, end time.Time, err error) {
 	return begin, end, nil
 }
 
-// Drop removes what is not needed to restore the shards at a time, or later.
+// Drop removes what is not needed to restore the shards at a time, or later. If the backup of a
+// shard has ended before then because it has moved, Drop keeps what is needed for that end.
 func (b *Backup) Drop(before time.Time) error {
+	at := txn.Timestamp(before.UnixNano())
+	for _, id := range b.Stranded() {
+		if end := b.endOf(id); end > 0 {
+			at = min(at, end-undecidedTime)
+		}
+	}
 	a := &Archive{info: b.info}
 	var failed error
-	for _, s := range b.shards {
-		journals, _ := filepath.Glob(filepath.Join(filepath.Dir(s.Dir()), "journal-*"))
-		for _, dir := range journals {
-			failed = errors.Join(failed, a.drop(dir, txn.Timestamp(before.UnixNano()), dir == s.Dir()))
+	for id := range shard.ID(b.info.Shards) {
+		i := slices.IndexFunc(b.shards, func(s followed) bool { return s.id == id })
+		for _, dir := range journalsIn(shardDir(b.dir, id)) {
+			replaced := func(r *replica) bool { return i >= 0 && b.shards[i].Dir() != "" || b.endOf(id) > r.end }
+			if i >= 0 && dir == b.shards[i].Dir() {
+				replaced = nil
+			}
+			failed = errors.Join(failed, a.drop(dir, at, replaced))
 		}
 	}
 	return failed
 }
 
 // drop removes the old parts of a journal. One that has ended before the time is removed as a
-// whole. Commit times that are still in the future say nothing about the age, so the times of day
-// of the entries decide there.
-func (a *Archive) drop(dir string, before txn.Timestamp, present bool) error {
+// whole, if another one has replaced it. replaced is nil for the present one. Commit times that are
+// still in the future say nothing about the age, so the times of day of the entries decide there.
+func (a *Archive) drop(dir string, before txn.Timestamp, replaced func(*replica) bool) error {
 	now := txn.Timestamp(time.Now().UnixNano())
 	h, err := journal.OpenHistory(dir)
 	if err != nil {
 		return err
 	}
-	if !present {
-		if r, err := a.openReplica(dir); err == nil && (r.end < before || r.end > now && 0 < r.wall && r.wall < before) {
+	if replaced != nil {
+		if r, err := a.openReplica(dir); err == nil && (r.end < before || r.end > now && 0 < r.wall && r.wall < before) && replaced(r) {
 			return os.RemoveAll(dir)
 		}
 	}

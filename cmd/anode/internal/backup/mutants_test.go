@@ -35,3 +35,10 @@ func TestMutantsOfWrongClocks(t *testing.T) {
 	}
 	mutant.Catch(t, "earlier-write-left-out", "dumps across a step", func() string { return outOfOrder(t) })
 }
+
+func TestMutantsOfMoves(t *testing.T) {
+	for _, name := range []string{"shards-of-the-start", "end-of-a-leaver-lost"} {
+		mutant.Catch(t, name, "a backup that follows a move", func() string { return followsAMove(t) })
+	}
+	mutant.Catch(t, "keep-forgets-moves", "a backup now and then", func() string { return keepsWhatHasMoved(t) })
+}

@@ -72,6 +72,10 @@ type transfer struct {
 var secrets = [2]twopc.Secret{{1}, {2}}
 
 func newWorld(t testing.TB, seed uint64, shards int) *world {
+	return newWorldWith(t, seed, shards, 16<<10)
+}
+
+func newWorldWith(t testing.TB, seed uint64, shards int, segmentBytes int) *world {
 	w := &world{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: txn.Timestamp(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())}
 	node := shard.Node{Name: "a", Host: "127.0.0.1", Port: 7000}
 	w.node = server.Config{Name: "a", DataDir: t.TempDir(), Durability: server.Async, Topology: shard.Topology{
@@ -79,7 +83,7 @@ func newWorld(t testing.TB, seed uint64, shards int) *world {
 	skew := 3_000_000 >> (seed % 4 * 3)
 	for i := range shards {
 		m := &member{state: participant.New(participant.Config{Group: wire.GroupID(i), Map: w.node.Topology.Map}), skew: txn.Timestamp(w.r.IntN(skew)), view: 1}
-		cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, shard.ID(i)), Incarnation: 1, SegmentBytes: 16 << 10,
+		cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, shard.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
 			Owner: journal.Owner{Cluster: 9, Founding: 77, Group: wire.GroupID(i)}}
 		var err error
 		if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {

@@ -1,0 +1,197 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn"
+)
+
+// move is a world with two shards on node a, of which shard 1 moves to the new node d.
+type move struct {
+	*world
+	known directory.Directory
+	d     server.Config // it has joined, so its configuration has no topology
+	into  string
+}
+
+func newMove(t *testing.T, into string, segmentBytes int) *move {
+	m := &move{world: newWorldWith(t, 2, 2, segmentBytes), d: server.Config{Name: "d", DataDir: t.TempDir(), Durability: server.Async}, into: into}
+	m.known = directory.New(&m.node.Topology)
+	m.known.Founding = 77
+	m.known.AddNode(directory.Node{Name: "d", Host: "127.0.0.2", Port: 7000})
+	m.publish()
+	return m
+}
+
+func (m *move) must(err error) {
+	if m.t.Helper(); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *move) publish() {
+	for _, node := range []*server.Config{&m.node, &m.d} {
+		f := directory.File{Directory: m.known, Name: node.Name}
+		m.must(os.WriteFile(filepath.Join(node.DataDir, directory.FileName), f.Encode(), 0o600))
+	}
+}
+
+// work runs transactions, and returns a time at which all have ended.
+func (m *move) work() txn.Timestamp {
+	for range 100 {
+		m.step()
+	}
+	m.settle()
+	m.now += 10_000_000
+	at := m.now
+	m.now += 10_000_000
+	m.settle()
+	return at
+}
+
+// handOver gives d a journal that begins with a checkpoint. a has a little more, and deletes it.
+func (m *move) handOver() {
+	s := m.shards[1]
+	learner, _, err := journal.Open(journal.Config{Dir: server.JournalDir(m.d.DataDir, 1), Incarnation: 1, SegmentBytes: 16 << 10,
+		Owner: journal.Owner{Cluster: 9, Founding: 77, Group: 1, Replica: journal.AnyReplica}}, &span{})
+	m.must(err)
+	m.t.Cleanup(learner.Abandon)
+	s.Abandon()
+	s.Journal = learner
+	m.append(s, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, From: s.state.Applied(), Begins: paxos.Replaced}})
+	m.checkpoint(s)
+	m.known.AddShard(directory.Shard{ID: 1, Epoch: 1, Served: true, Members: []string{"d"}})
+	m.publish()
+	m.must(journal.Discard(server.JournalDir(m.node.DataDir, 1)))
+}
+
+func (m *move) begin(node *server.Config) *Backup {
+	b, err := Begin(node, m.into)
+	m.must(err)
+	m.t.Cleanup(b.Close)
+	m.must(b.Update())
+	return b
+}
+
+// restore returns an error unless the backup has the state at a time.
+func (m *move) restore(at txn.Timestamp) error {
+	a, err := Open(m.into)
+	if err != nil {
+		return err
+	}
+	path := m.dumpPath()
+	if _, err := a.Dump(timeOf(at), path, io.Discard); err != nil {
+		return err
+	}
+	if got, want := read(m.t, path), m.at(at); !maps.Equal(got, want) {
+		m.t.Errorf("at %v: %s", timeOf(at), difference(got, want))
+	}
+	return nil
+}
+
+// followsAMove backs both nodes up all the time. Files are copied, so a's last writes are in a
+// journal that is deleted before the next update.
+func followsAMove(t *testing.T) string {
+	into, err := os.MkdirTemp("/dev/shm", "anode-test-")
+	if err != nil {
+		into = t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(into) })
+	m := newMove(t, into, 4<<20)
+	times := []txn.Timestamp{m.work()}
+	a, d := m.begin(&m.node), m.begin(&m.d)
+	m.now += 10_000_000
+	times = append(times, m.now)
+	m.settle()
+	m.handOver()
+	times = append(times, m.work())
+	if err := errors.Join(a.Update(), d.Update()); err != nil || a.Shards() != 1 || d.Shards() != 1 || len(a.Stranded()) > 0 {
+		return fmt.Sprintf("%d and %d shards, %v are stranded: %v", a.Shards(), d.Shards(), a.Stranded(), err)
+	}
+	for _, at := range times {
+		if err := m.restore(at); err != nil {
+			return err.Error()
+		}
+	}
+	m.must(a.Drop(timeOf(times[2])))
+	if left := journalsIn(shardDir(a.dir, 1)); len(left) > 0 {
+		return fmt.Sprint(left, " is not needed, and stays")
+	}
+	m.must(m.restore(times[2]))
+	return ""
+}
+
+func TestABackupFollowsAShardThatMoves(t *testing.T) {
+	if why := followsAMove(t); why != "" {
+		t.Error(why)
+	}
+}
+
+// keepsWhatHasMoved backs up now and then, and at first only node a.
+func keepsWhatHasMoved(t *testing.T) string {
+	m := newMove(t, t.TempDir(), 16<<10)
+	before := m.work()
+	m.backUp(m.into)
+	m.must(os.Rename(m.into, m.into+".linked")) // so that the backup does not grow with the journals
+	copyTree(t, m.into+".linked", m.into)
+	missed := m.work()
+	m.handOver()
+	for range 3 {
+		m.now += txn.Timestamp(time.Hour)
+		m.work()
+		m.backUp(m.into)
+		m.checkpoint(m.shards[0])
+	}
+	after := m.work()
+	a := m.begin(&m.node)
+	if !slices.Equal(a.Stranded(), []shard.ID{1}) {
+		return fmt.Sprint(a.Stranded(), " are stranded")
+	}
+	m.must(a.Drop(timeOf(after)))
+	if err := m.restore(before); err != nil {
+		return fmt.Sprint("the last complete time is lost: ", err)
+	}
+	if err := m.restore(after); err == nil || !strings.Contains(err.Error(), "outside of the backup") {
+		return fmt.Sprint("a time after the move: ", err)
+	}
+	m.begin(&m.d)
+	if err := m.restore(missed); err == nil || !strings.Contains(err.Error(), "the backup of shard 1 has a gap") {
+		return fmt.Sprint("a time between both backups: ", err)
+	}
+	m.must(errors.Join(m.restore(before), m.restore(after)))
+	return ""
+}
+
+func TestKeepSparesTheLastTimeBeforeAShardHasMoved(t *testing.T) {
+	if why := keepsWhatHasMoved(t); why != "" {
+		t.Error(why)
+	}
+}
+
+func TestABackupChecksWhoseDirectoryItReads(t *testing.T) {
+	m := newMove(t, t.TempDir(), 16<<10)
+	d := m.begin(&m.d)
+	m.known.Founding++
+	m.publish()
+	if err := d.Update(); !errors.Is(err, journal.ErrForeign) {
+		t.Errorf("another founding: %v", err)
+	}
+	m.d.Name = "e"
+	if _, err := Begin(&m.d, m.into); err == nil || !strings.Contains(err.Error(), "of node d, not of e") {
+		t.Errorf("another name: %v", err)
+	}
+}
