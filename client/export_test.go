@@ -1,6 +1,9 @@
 package client
 
 import (
+	"context"
+	"math"
+	"net/netip"
 	"runtime"
 	"time"
 
@@ -35,3 +38,17 @@ func (c *Client) WhileInTurn(n int, start func()) {
 
 // WindowCalls is the size of the window.
 const WindowCalls = windowCalls
+
+// ResolveBy replaces the name service.
+func (c *Client) ResolveBy(lookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)) {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	c.loop.follower.lookUp = lookUp
+}
+
+// AskOnlyForTheCoordinator ends the polls, and the questions for the founding number.
+func (c *Client) AskOnlyForTheCoordinator() {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	c.loop.probe.lookAt = math.MaxInt64
+}

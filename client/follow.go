@@ -1,6 +1,8 @@
 package client
 
 import (
+	"context"
+	"net/netip"
 	"slices"
 
 	"github.com/anodekv/anode/internal/access"
@@ -27,6 +29,7 @@ type follower struct {
 	keys     wire.Keys // from the configuration
 	founding uint64
 	family   hosts.Family // of the nodes
+	lookUp   func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// known is replaced as a whole. Its lists never change.
 	known  txn.TopologyReply
 	digest uint64 // of the last answer with a body
@@ -41,7 +44,7 @@ type follower struct {
 }
 
 func newFollower(d *discovery) follower {
-	f := follower{keys: d.keys, founding: d.founding, family: d.family, known: d.known, digest: d.digest, ports: d.ports, nonce: ^d.nonce, heard: true,
+	f := follower{keys: d.keys, founding: d.founding, family: d.family, lookUp: hosts.LookUp, known: d.known, digest: d.digest, ports: d.ports, nonce: ^d.nonce, heard: true,
 		next: int(d.nonce >> 48)} // clients begin at different nodes
 	for _, n := range f.ports {
 		n.awaited = !n.addr.IsValid()

@@ -144,10 +144,11 @@ func (l *loop) lookUp(now wire.Time, n *basePort, within wire.Duration) {
 		return
 	}
 	n.looking, n.lookedAt = true, now
+	lookUp := l.follower.lookUp
 	go func() {
 		ctx, cancel := context.WithTimeout(l.lookUps, lookUpTime)
 		defer cancel()
-		ips, _ := hosts.LookUp(ctx, "ip", n.host) // the address stays, and the next question tries again
+		ips, _ := lookUp(ctx, "ip", n.host) // the address stays, and the next question tries again
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if n.looking = false; l.over || n.roles == 0 {

@@ -269,3 +269,34 @@ func TestFallbackNeedsLostProbesAndATunnel(t *testing.T) {
 		}
 	}
 }
+
+// The replica that does not answer by UDP has left its node. The other one decides then.
+func TestAFallbackEndsWithItsPorts(t *testing.T) {
+	for _, kept := range []int{0, 1} {
+		n := startGateway(t, calm)
+		udp, err := ListenUDP(address("127.0.0.1", nil), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		client := n.client(t, newDual(udp.(socket), nil, optionsWith(tunnelKeys), defaultTimeouts), calm)
+		for _, conn := range []Conn{client, n.ports[1]} {
+			go func() {
+				for err := error(nil); err == nil; {
+					_, err = conn.Recv(make([]Datagram, 4), patience)
+				}
+			}()
+		}
+		client.mu.Lock()
+		client.fallBack(client.ports[n.ports[0].Local()])
+		client.mu.Unlock()
+		if time.Sleep(5 * calm.probe); !client.Tunneled() {
+			t.Fatal("the silent port is reached by UDP")
+		}
+		client.KeepPorts(map[wire.Addr]bool{n.addr: true, n.ports[1].Local(): kept == 1})
+		for deadline := time.Now().Add(patience); client.Tunneled(); time.Sleep(time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("with %d other ports the client still uses a tunnel", kept)
+			}
+		}
+	}
+}

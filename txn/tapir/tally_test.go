@@ -39,6 +39,9 @@ func countsWrong() (wrong string) {
 		"two are not enough for a group that has grown to five": {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 7), yes(0, five)}, false},
 		"recorded again in the next view":                       {[]func(*Tally){noted(0, 0, 1), noted(2, 0, 1), yes(1, three), noted(2, 1, 1), noted(0, 1, 1)}, true},
 		"late replies of an earlier view":                       {[]func(*Tally){noted(0, 1, 1), noted(2, 1, 1), noted(2, 0, 1), yes(1, three), yes(0, three)}, true},
+		"followers of the members before":                       {[]func(*Tally){noted(1, 0, 1), noted(2, 0, 1), yes(1<<32+2, three), noted(1, 1<<32+2, 1)}, false},
+		"a follower with another number":                        {[]func(*Tally){noted(4, 0, 1), noted(2, 0, 7), noted(3, 0, 1), yes(0, five), noted(1, 1<<32+2, 1)}, false},
+		"two are enough for a group that has shrunk to three":   {[]func(*Tally){yes(0, five), noted(4, 0, 1), yes(1<<32+2, three), noted(1, 1<<32+2, 1), noted(2, 1<<32+2, 1)}, true},
 		"members that cannot be":                                {[]func(*Tally){yes(1, nil), yes(1, make([]wire.Incarnation, 99)), noted(200, 1, 1)}, false},
 	} {
 		var tally Tally

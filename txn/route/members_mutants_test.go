@@ -1,0 +1,15 @@
+//go:build mutants
+
+package route
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantsOfMembers(t *testing.T) {
+	for name, play := range memberScenarios {
+		mutant.Catch(t, name, "changes of members in txn/route", play)
+	}
+}

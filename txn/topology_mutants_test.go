@@ -1,0 +1,15 @@
+//go:build mutants
+
+package txn_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantsOfMerge(t *testing.T) {
+	for _, name := range []string{"stale-members-win", "stale-address-wins"} {
+		mutant.Catch(t, name, "the answers of stale nodes in txn", mergesWrong)
+	}
+}

@@ -1,0 +1,68 @@
+package txn_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+)
+
+// reply builds a reply from nodes such as "a1", which is node a at its first address, and groups
+// such as "2abc", which has the members a, b and c in epoch 2.
+func reply(nodes string, groups ...string) *txn.TopologyReply {
+	r := &txn.TopologyReply{Topology: shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(len(groups)))}}
+	for _, n := range strings.Fields(nodes) {
+		r.Topology.Nodes = append(r.Topology.Nodes, shard.Node{Name: n[:1], Host: n, Port: 7000})
+		r.Versions = append(r.Versions, txn.NodeVersion{Disks: 1, Starts: uint64(n[1] - '0')})
+	}
+	for _, g := range groups {
+		r.Topology.Groups = append(r.Topology.Groups, shard.Group{Members: strings.Split(g[1:], "")})
+		r.Epochs = append(r.Epochs, wire.Epoch(g[0]-'0'))
+	}
+	return r
+}
+
+func TestMerge(t *testing.T) {
+	if wrong := mergesWrong(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func mergesWrong() (wrong string) {
+	earlier := reply("a0 b0 c0", "0abc")
+	earlier.Epochs, earlier.Versions = nil, nil
+	for name, c := range map[string]struct{ known, other, want *txn.TopologyReply }{
+		"later members":     {reply("a1", "0a"), reply("a1 b1 c1", "1abc"), reply("a1 b1 c1", "1abc")},
+		"earlier members":   {reply("a1 b1 c1 d1", "1abc"), reply("a1", "0a"), reply("a1 b1 c1 d1", "1abc")},
+		"one of each":       {reply("a1 b1 c1 d1", "1abd", "0abc"), reply("a1 b1 c1 e1", "0abc", "1aec"), reply("a1 b1 c1 e1 d1", "1abd", "1aec")},
+		"two have moved":    {reply("a2 b1 c1", "0abc"), reply("a1 b2 c1", "0abc"), reply("a2 b2 c1", "0abc")},
+		"a node is removed": {reply("a1 b1 c1 d1", "1abd"), reply("a1 b1 d1", "1abd"), reply("a1 b1 d1", "1abd")},
+		"an older version":  {reply("a1 b1 d1", "1abd"), earlier, reply("a1 b1 c0 d1", "1abd")},
+		"other shards":      {reply("a1", "0a"), reply("b1", "1b", "1b"), reply("a1", "0a")},
+	} {
+		if got := c.known.Merge(c.other); fmt.Sprint(got.Topology, got.Epochs) != fmt.Sprint(c.want.Topology, c.want.Epochs) {
+			wrong += fmt.Sprintf("%s: %v, want %v\n", name, got, *c.want)
+		}
+	}
+	return wrong
+}
+
+// Each version reads what the other one sends.
+func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
+	var earlier struct{ Topology shard.Topology }
+	present := reply("a1", "1a")
+	if err := wire.DecodeValue(txn.TopologyReplyBody.Append(nil, present), &earlier); err != nil || earlier.Topology.Digest() != present.Topology.Digest() {
+		t.Errorf("%v, %v", earlier, err)
+	}
+	var r txn.TopologyReply
+	if err := txn.TopologyReplyBody.Decode(wire.AppendValue(nil, &earlier), &r); err != nil || r.Epoch(0) != 0 || len(r.Topology.Nodes) != 1 {
+		t.Errorf("%v, %v", r, err)
+	}
+	var q txn.TopologyRequest
+	if err := txn.TopologyRequestBody.Decode(wire.AppendValue(nil, &struct{}{}), &q); err != nil || q.Known != 0 {
+		t.Errorf("%v, %v", q, err)
+	}
+}
