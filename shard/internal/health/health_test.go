@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
+	reported "github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -77,6 +78,7 @@ func TestTheLogReportsOnlyProblemsThatHaveEnded(t *testing.T) {
 		"a silent member returns":     {{[]admin.Problem{silent}, is(leads), ""}, {nil, is(leads), "n3 answers again"}},
 		"the quorum is lost": {{[]admin.Problem{silent}, is(leads), ""}, {[]admin.Problem{noQuorum}, is(), ""},
 			{[]admin.Problem{silent}, is(leads), "the shard has a leader again"}, {nil, is(leads), "n3 answers again"}},
+		"a silent member is replaced":   {{[]admin.Problem{silent}, is(leads), ""}, {nil, is(leads, func(r *Replica) { r.Members = []string{"n1", "n2", "n4"} }), ""}},
 		"another node leads":            {{[]admin.Problem{silent}, is(leads), ""}, {nil, is(follows), ""}, {nil, is(leads), ""}},
 		"a silent member recovers":      {{[]admin.Problem{silent}, is(leads), ""}, {[]admin.Problem{recovers}, is(leads), "n3 answers again"}},
 		"a recovering member is silent": {{[]admin.Problem{recovers}, is(leads), ""}, {[]admin.Problem{silent}, is(leads), ""}},
@@ -106,6 +108,11 @@ func TestProblemsInWords(t *testing.T) {
 	rejects := func(r int, why replica.Rejection) func(*Replica) {
 		return func(s *Replica) { s.Rejected[r] = replica.Rejected{Why: why, Count: 3, Since: now - 9, Last: now} }
 	}
+	changes := func(waits reported.Wait, seconds wire.Duration) func(*Replica) {
+		return func(s *Replica) {
+			s.Change = reported.Change{Wanted: []string{"a", "b", "d"}, Waits: waits, Nodes: []string{"d"}, For: seconds * wire.Second}
+		}
+	}
 	status := func(is paxos.Status) func(*Replica) { return func(s *Replica) { s.Status = is } }
 	for name, c := range map[string]struct {
 		of   shard.ID
@@ -121,6 +128,11 @@ func TestProblemsInWords(t *testing.T) {
 		"no leader, and all answer": {0, nil, []string{"no_leader failure : no leader: "}},
 		"it cannot commit":          {0, []func(*Replica){leads, func(s *Replica) { s.Presence.Stalled = 5 }}, []string{"no_commit failure : cannot commit"}},
 		"an election":               {0, []func(*Replica){func(s *Replica) { s.Presence.LedAt = now - wire.Time(300*wire.Millisecond) }}, []string{"electing passing : electing"}},
+		"members take over":         {0, []func(*Replica){changes("switch", 0), func(s *Replica) { s.Presence.LedAt = now - wire.Time(300*wire.Millisecond) }}, nil},
+		"they do not":               {0, []func(*Replica){changes("switch", 5)}, []string{"no_leader failure"}},
+		"a long copy":               {0, []func(*Replica){leads, changes("copy", 600)}, nil},
+		"a new node starts":         {0, []func(*Replica){leads, changes("answer", 2)}, nil},
+		"it stays away":             {0, []func(*Replica){leads, changes("answer", 20)}, []string{"change_waits warning : the change of members waits for d"}},
 		"it recovers":               {0, []func(*Replica){status(paxos.Recovering)}, []string{"recovering passing : recovering"}},
 		"it cannot recover":         {0, []func(*Replica){status(paxos.Recovering), silent(1), silent(2)}, []string{"no_quorum failure : no quorum"}},
 		"it forms":                  {0, []func(*Replica){status(paxos.Forming), silent(1)}, []string{"forming passing : forming: a new shard serves when all of its members run; no answer from b"}},

@@ -155,7 +155,8 @@ func (s State) checkRoom(p *Proposal) (err error) {
 		if len(shards) == 0 {
 			continue
 		}
-		if limit := server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners)+len(shards)); limit > 0 && r.Data+memory > limit {
+		limit := server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners)+len(shards))
+		if limit > 0 && r.Data+memory > limit {
 			err = errors.Join(err, fmt.Errorf("%s has too little memory for %s: its data would take %s, and there is room for %s; raise its memory-limit, "+
 				"or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(r.Data+memory), overview.Bytes(limit)))
 		}

@@ -82,7 +82,8 @@ func (p *Proposal) Asks() bool { return p.New || p.Action == Remove && len(p.Nod
 
 // Outcome says what the cluster is like when the proposal is carried out.
 func (p *Proposal) Outcome(q Request) string {
-	nodes, n := nodeList(q.Nodes), len(q.Nodes)
+	named := slices.Compact(overview.Sorted(q.Nodes))
+	nodes, n := overview.List(named), len(named)
 	switch {
 	case p.Action == Remove:
 		return fmt.Sprintf("%s %s removed", nodes, overview.Plural(n, "is", "are"))
