@@ -139,15 +139,23 @@ func bestScore(p *Planner, begun [][]string) (best []int) {
 }
 
 func TestNoPlanIsBetter(t *testing.T) {
+	if why := betterPlan(); why != "" {
+		t.Error(why)
+	}
+}
+
+// betterPlan compares the plans for small clusters with all others.
+func betterPlan() string {
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 150 {
 		p := randomPlanner(random, 3+random.IntN(4), 1+random.IntN(3))
 		plan, err := p.Plan()
 		best := bestScore(p, nil)
 		if (err != nil) != (best == nil) || err == nil && !slices.Equal(score(p, plan), best) {
-			t.Fatalf("%+v: %v, %v has the score %v, and the best is %v", p, plan, err, score(p, plan), best)
+			return fmt.Sprintf("%+v: %v, %v has the score %v, and the best is %v", p, plan, err, score(p, plan), best)
 		}
 	}
+	return ""
 }
 
 func TestLargePlansAreEvenSafeAndStable(t *testing.T) {

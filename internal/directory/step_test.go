@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,6 +19,12 @@ func letters(s string) []string {
 }
 
 func TestTheStepsOfAChange(t *testing.T) {
+	if why := wrongSteps(); why != "" {
+		t.Error(why)
+	}
+}
+
+func wrongSteps() (why string) {
 	for _, c := range []struct{ why, members, wanted, down, steps string }{
 		{"the order does not matter", "abc", "cab", "", ""},
 		{"one becomes three", "a", "bac", "", "abc"},
@@ -45,9 +52,10 @@ func TestTheStepsOfAChange(t *testing.T) {
 			got = append(got, strings.Join(step, ""))
 		}
 		if strings.Join(got, " ") != c.steps {
-			t.Errorf("%s: from %s to %s: steps %q, want %q", c.why, c.members, c.wanted, got, c.steps)
+			why += fmt.Sprintf("%s: from %s to %s: steps %q, want %q\n", c.why, c.members, c.wanted, got, c.steps)
 		}
 	}
+	return why
 }
 
 func TestStepsKeepTheRulesAndArrive(t *testing.T) {
