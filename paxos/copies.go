@@ -175,7 +175,7 @@ func (all *copies) best() (best BestCopy) {
 			best = BestCopy{s, held.Summary}
 		}
 	}
-	return best
+	return all.longerThan(best)
 }
 
 // knownChosen returns the last op that is known to be chosen from the copies of view v and of

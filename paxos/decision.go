@@ -53,7 +53,7 @@ type BestCopy struct {
 // the loss of the group cannot be accepted at this replica now.
 func (c *Core) BestCopy() (best BestCopy, err error) {
 	if c.stranded() {
-		return BestCopy{c.ownSource(), c.ownCopy().Summary}, c.joinersAnswer()
+		return BestCopy{c.ownSource(), c.ownCopy().Summary}, c.guestsHaveNoMore()
 	}
 	if err := c.mayDecide(); err != nil {
 		return best, err
@@ -61,7 +61,7 @@ func (c *Core) BestCopy() (best BestCopy, err error) {
 	if !c.loss.allAnswered() {
 		return best, fmt.Errorf("%w: not all of its %d replicas answer; start all of them, because one may still have the data", ErrNotLost, c.members.size())
 	}
-	if err := c.joinersAnswer(); err != nil {
+	if err := c.guestsHaveNoMore(); err != nil {
 		return best, err
 	}
 	return c.copies().best(), nil
@@ -73,17 +73,6 @@ func (c *Core) lost() bool { return c.loss.lost() || c.stranded() }
 // ownSource returns the whole log of this replica as the source of a generation.
 func (c *Core) ownSource() Source {
 	return Source{Replica: c.cfg.Self, View: c.lastNormal, Op: c.log.last()}
-}
-
-// joinersAnswer returns an error if a node is silent that is to become a member. It may have entered
-// the next configuration, and hold the only copy of what was written there.
-func (c *Core) joinersAnswer() error {
-	for _, name := range c.joining() {
-		if c.recent(name) == nil {
-			return fmt.Errorf("%w: node %s is to become a member, may have the data, and does not answer; start it, or cancel the plan if its disk is lost", ErrNotLost, name)
-		}
-	}
-	return nil
 }
 
 // mayDecide returns an error if the loss of the group cannot be accepted here.

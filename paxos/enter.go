@@ -89,8 +89,9 @@ func (c *Core) changeMembers() bool {
 	case c.unsettled():
 		c.pollGuests(c.names)
 		c.settled = len(c.notEntered()) <= c.members.mayFail()
-	case c.loss.lost():
-		c.pollGuests(c.joining())
+	}
+	if c.loss.lost() && !c.outdated() {
+		c.rescue()
 	}
 	c.endPause()
 	return c.ended
@@ -102,7 +103,7 @@ func (c *Core) forgetLater() {
 		c.missed(l.heard, laterElections*c.cfg.Timing.Election) && !(c.named() && c.holdsStart())) {
 		c.later = laterConfiguration{}
 	}
-	if c.status != Learning && c.xfer.runs(Learn) && !c.named() {
+	if c.status != Learning && c.xfer.runs(Learn) && !c.named() && c.rescueFrom() == nil {
 		c.xfer.reset()
 	}
 }
@@ -309,6 +310,9 @@ func (c *Core) join(names []string, group Formation) {
 func (c *Core) keepLog(log oplog, journal journalState) {
 	c.log, c.journal, c.lastNormal = log, journal, c.generation().Epoch().First()
 	c.recovery.salvage(&SavedState{Damaged: true})
+	if journal.last < log.chosen { // the log may be trimmed before this replica writes to its journal again
+		c.recordSnapshot(log.chosen)
+	}
 }
 
 // dropsKeptLog ends this core if it has kept a log while it forms, and goes on in the epoch of

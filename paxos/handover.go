@@ -71,6 +71,9 @@ func (c *Core) resignation() View {
 // vote at once. The successor has its state, whatever this replica has last heard from it.
 func (c *Core) noteResignation(m *Message, s *Suspect) {
 	if s.Resigned == c.lastNormal+1 && m.View > c.lastNormal && m.Sender == c.members.leader(c.lastNormal) && c.status.hasState() {
+		if c.members.leads(m.View) && !c.change.resigned { // clients may come before it serves
+			c.pause = pause{view: c.lastNormal, endsAt: c.now.Add(c.cfg.Timing.Election)}
+		}
 		c.change.resigned, c.absent[c.members.leader(m.View)] = true, false
 	}
 }

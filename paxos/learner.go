@@ -40,7 +40,9 @@ type learning struct {
 func (c *Core) learner() bool { return c.cfg.Name != "" && c.names == nil }
 
 // copiesChosen reports whether this replica takes no part in its configuration, if it has one.
-func (c *Core) copiesChosen() bool { return c.status == Learning || c.xfer.runs(Learn) }
+func (c *Core) copiesChosen() bool {
+	return c.status == Learning || c.xfer.runs(Learn) && c.later.known()
+}
 
 // generation returns that of this replica's log.
 func (c *Core) generation() wire.Generation { return c.formation.Epoch.Generation() }
@@ -89,7 +91,7 @@ func (c *Core) noteSource(k *contact) {
 	l, theirs := &c.learning, k.Formation.Epoch
 	switch {
 	case c.status != Learning:
-	case c.learner() && k.Formation.Stage == Served && theirs.Generation() > c.generation():
+	case c.learner() && k.Established && theirs.Generation() > c.generation():
 		c.formation.Epoch, c.promised = theirs, theirs.First()
 		c.end(Learning)
 	case theirs.Generation() != c.generation():
@@ -220,7 +222,7 @@ func (c *Core) stepChosenEntries(m *Message, e *Entries) {
 			c.ignore(IgnoredGap)
 			return
 		}
-		if c.presence.copied += uint64(len(m.Body)); a == taken {
+		if c.presence.copied += uint64(len(m.Body)); a == taken && !c.xfer.reaches(m.Chosen) {
 			return
 		}
 	}
@@ -242,12 +244,14 @@ func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
 func (c *Core) takeChosen() {
 	l := &c.learning
 	l.asked, l.askAt = false, c.now.Add(c.cfg.Timing.Heartbeat/4)
-	switch {
+	switch from := c.rescueFrom(); {
 	case !c.xfer.reaches(c.log.chosen + 1):
 		return
 	case c.status == Learning:
-	case c.later.known() && c.xfer.reaches(c.later.start()):
+	case c.named() && c.xfer.reaches(c.later.start()):
 		c.withdraw()
+	case from != nil && c.xfer.reaches(from.chosen):
+		c.dropUnchosen()
 	default:
 		return
 	}
@@ -259,5 +263,10 @@ func (c *Core) takeChosen() {
 		c.log.bodies = append(c.log.bodies, x.bodies...)
 	}
 	c.log.chosen, l.vouched = c.log.last(), true
+	if c.status != Learning {
+		c.carried = carriedCopy{}
+		c.keepLog(c.log, c.journal)
+		return
+	}
 	c.beginCopy()
 }
