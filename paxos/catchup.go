@@ -26,6 +26,9 @@ const (
 	extraFactor     = 2
 	maxExtraBytes   = 4 << 20
 	maxExtraEntries = 512
+	// learnerBursts is by how many usual bursts a part of a learner's snapshot is longer. A busy
+	// leader sends one part in each of its turns, and an operator waits for the copy.
+	learnerBursts = 3
 	// paceBytes is what every replica can receive in a millisecond: half of the capacity of a
 	// network of 1 Gbit/s.
 	paceBytes = 64 << 10
@@ -244,6 +247,10 @@ func (t *tracker) snapshotBurst(r ReplicaID, f *Fetch, log *oplog) (bytes int, l
 	size := t.limits.chunkBytes()
 	bytes = size * max(min(t.limits.Burst, burstBytes/size)-f.Skip/size, 1)
 	if p := &t.all[r]; f.At != 0 && f.Skip == 0 && f.Offset >= p.snapshotEnd {
+		if f.Purpose == Learn {
+			long, _ := p.longBurst(bytes, log)
+			return long + learnerBursts*bytes, true
+		}
 		return p.longBurst(bytes, log)
 	}
 	return bytes, false

@@ -332,11 +332,8 @@ func (c *Core) Ready() Ready {
 
 // collectReady adds what has become due since the last Ready.
 func (c *Core) collectReady() {
-	if c.cfg.Name != "" {
-		complete := c.changeMembers()
-		if c.reportMembership(); complete {
-			return
-		}
+	if c.cfg.Name != "" && c.changeMembers() {
+		return
 	}
 	c.appendReordered(true)
 	c.proposeQueued()

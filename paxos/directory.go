@@ -15,9 +15,9 @@ const Guest ReplicaID = 0xFFFD
 // membersLevel is the feature level from which on the members of a group can change.
 const membersLevel wire.Level = 9
 
-// Directory is what the node of a replica knows about the group. Logs decide, and the directory only
-// reports: it may be behind the replica, or ahead of it. The core does not modify the lists, and
-// neither may its owner.
+// Directory is what the node of a replica knows about the group. Logs decide, and the directory
+// only reports: it may be behind the replica, or ahead of it. The core does not modify the lists,
+// and neither may its owner.
 type Directory struct {
 	// Members are the nodes of the published configuration, by replica number. Its epoch is that of
 	// [Past], which is set at the same time.

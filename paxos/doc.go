@@ -47,6 +47,11 @@
 // group forms, a new generation begins, whose number is a part of every view. A replica whose
 // generation has ended changes its status to Forming.
 //
+// The members change by a log entry, the last one of their configuration. A replica that is to
+// become a member first copies the state, in the status Learning. docs/design/members.md has the
+// steps and the rules. The owner passes on what its node knows ([Core.SetDirectory]), maps
+// addresses to the names of nodes, and acts on [Ready.Members] and [Ready.Left].
+//
 // A part of the protocol can be offloaded to kernel programs: they acknowledge entries in the name
 // of a follower, and answer read-index probes. The core arms them for one view ([Arm]), and fences
 // and drains them before it changes the view.
@@ -70,6 +75,7 @@
 //	strain           strain.go      how much longer timeouts are while the machines are busy
 //	carriedCopy      copies.go      the state that is kept from an earlier generation
 //	recoveryState    recovery.go    the answers to a replica that recovers
+//	guests           notice.go      what replicas outside of the configuration have said
 //
 // The methods of Core follow the families of messages. The leader, the view change, the failure
 // detector, the journal and the offload have structs whose fields these methods use directly.
@@ -84,6 +90,10 @@
 //	formation.go, replacedisk.go    the first start of a group, and a new disk
 //	decision.go                     a new generation after the loss of a majority
 //	begin.go                        the beginning of a log, in which those three end
+//	reconfigure.go, handover.go     the end of a configuration, and of a leader's term
+//	learner.go, enter.go            the way into the next configuration, and out of the group
+//	rescue.go                       a copy of a lost group on a node that is no member
+//	directory.go, waits.go          what the owner tells, and is told, about changes of members
 //	tail.go                         ownership of the end of the log, shared with the offload
 //	level.go                        versions of what log entries mean
 package paxos

@@ -22,7 +22,8 @@ type laterConfiguration struct {
 }
 
 // laterElections is for how many election timeouts a replica remembers a later configuration of
-// which it hears no more. All of its disks may be lost, and an operator must be able to decide then.
+// which it hears no more. All of its disks may be lost, and an operator must be able to decide
+// then.
 const laterElections = 10
 
 func (l *laterConfiguration) known() bool { return l.names != nil }
@@ -73,6 +74,7 @@ func (c *Core) noteLater(k *contact) {
 // changeMembers does what is due in a change of members. It reports whether the Ready is complete,
 // because this replica has entered a configuration or has ended.
 func (c *Core) changeMembers() bool {
+	defer c.reportMembership()
 	c.leadChange()
 	c.forgetLater()
 	switch d := &c.cfg.Directory; {

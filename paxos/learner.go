@@ -21,8 +21,8 @@ type learning struct {
 	// asked: an answer of the source is due. Otherwise the next request leaves at askAt.
 	asked bool
 	askAt Time
-	// inStepAt is when the log last had all that the source knew to be chosen, or 0. snapshot is the
-	// op of the last snapshot, and copied its size.
+	// inStepAt is when the log last had all that the source knew to be chosen, or 0. snapshot is
+	// the op of the last snapshot, and copied its size.
 	inStepAt Time
 	snapshot Op
 	copied   int64
@@ -78,7 +78,8 @@ func (c *Core) wanted() bool {
 	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
 }
 
-// learnerReady reports whether this learner could enter a configuration in a round trip and a write.
+// learnerReady reports whether this learner could enter a configuration in a round trip and a
+// write.
 func (c *Core) learnerReady() bool {
 	l := &c.learning
 	return l.inStepAt != 0 && !c.missed(l.inStepAt, c.cfg.Timing.Election) && !c.journal.lags && c.heldOnDisk() >= l.snapshot
@@ -116,8 +117,9 @@ func (c *Core) learn() {
 // snapshotElections is for how many election timeouts a part of a snapshot waits for its source.
 const snapshotElections = 10
 
-// pickSource returns the member from which to copy the log up to an op at least, or nil. A leader is
-// best, because it keeps its log for the copy. A part of a snapshot is of use only with its source.
+// pickSource returns the member from which to copy the log up to an op at least, or nil. A leader
+// is best, because it keeps its log for the copy. A part of a snapshot is of use only with its
+// source.
 func (c *Core) pickSource(need Op) (best *contact) {
 	for _, k := range c.guests.contacts {
 		switch {

@@ -27,8 +27,8 @@ type notice struct {
 	Established bool
 	// Ready: the sender is in step, and can be named for the next configuration.
 	Ready bool
-	// Withdraws is a nonce of a learner that is no longer wanted. A leader repeats it in Releases if
-	// it has not named the learner, and does not want to.
+	// Withdraws is a nonce of a learner that is no longer wanted. A leader repeats it in Releases
+	// if it has not named the learner, and does not want to.
 	Withdraws, Releases uint64
 	// Size is about that of the snapshot that the receiver copies from the sender, or 0.
 	Size int64
@@ -65,6 +65,7 @@ const maxContacts = 4 * wire.MaxReplicas
 type guests struct {
 	contacts []*contact
 	pollAt   Time
+	news     bool // a notice has arrived
 	// readers copy the chosen entries. The tracker has them after the members, in the same order.
 	readers []reader
 }
@@ -74,6 +75,13 @@ type reader struct {
 	name        string
 	incarnation Incarnation
 	at          Time // of its last request
+}
+
+// takeNews reports whether a notice has arrived since the last call, or a poll is due.
+func (g *guests) takeNews(now Time) bool {
+	news := g.news
+	g.news = false
+	return news || now >= g.pollAt
 }
 
 // find returns the contact with a name, or nil.
@@ -242,6 +250,7 @@ func (c *Core) stepNotice(m *Message, n *notice) {
 		n.Ready = k.Ready && n.Withdraws == 0 && m.Incarnation == k.incarnation && n.Formation.DiskID == k.Formation.DiskID
 	}
 	k.notice, k.view, k.chosen, k.incarnation, k.heard = *n, m.View, m.Chosen, m.Incarnation, c.now
+	c.guests.news = true
 	c.noteLater(k)
 	c.noteSource(k)
 	if !n.Ask {

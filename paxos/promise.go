@@ -201,8 +201,8 @@ type FormReply struct {
 	// Proposals are the commands that the sender has recorded in the view of its copy. They are
 	// sent while a group forms that continues from a copy.
 	Proposals [][]byte
-	// Stayers is set if the copy ends with a change of members. It has the named disk of each member
-	// that stays, and 0 for the others.
+	// Stayers is set if the copy ends with a change of members. It has the named disk of each
+	// member that stays, and 0 for the others.
 	Stayers []uint64
 }
 

@@ -17,7 +17,8 @@ import (
 // Origin is the entry with which a configuration began. The zero Origin is none: the epoch began
 // with a formation.
 type Origin struct {
-	// View and Op tell where the entry was appended. All logs with that entry are the same up to it.
+	// View and Op tell where the entry was appended. All logs with that entry are the same up to
+	// it.
 	View View
 	Op   Op
 	// Leader leads the first view. It is a number among the next members.
@@ -119,6 +120,8 @@ func (c *Core) leadChange() {
 	case c.level.applied < membersLevel || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
 		c.pause = pause{}
 		return
+	case !c.guests.takeNews(c.now) && !c.pause.active():
+		return
 	}
 	next, preferred := c.planned(), c.preferredLeader()
 	if !c.isStep(next) {
@@ -128,7 +131,7 @@ func (c *Core) leadChange() {
 		c.pollGuests(next, preferred)
 	}
 	successors := preferred
-	changes := next != nil && !slices.ContainsFunc(next, func(name string) bool { return !c.isReady(name) })
+	changes := next != nil && len(c.unready(next)) == 0
 	if changes {
 		successors = slices.Concat(preferred, next)
 	}

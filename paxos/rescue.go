@@ -6,8 +6,9 @@ import (
 )
 
 // When a group is lost during a change, the best copy can be on a node that is no member: at a
-// learner, or at a replica that was about to leave. Both give it up when the next generation serves.
-// So the members that have no good copy fetch it first, and no operator can decide before that.
+// learner, or at a replica that was about to leave. Both give it up when the next generation
+// serves. So the members that have no good copy fetch it first, and no operator can decide before
+// that.
 
 // guestWithMore returns a replica that is no member, and has chosen entries that the best copy of a
 // lost group lacks, or nil. With f+1 undamaged copies these are within the loss window.

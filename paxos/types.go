@@ -34,7 +34,8 @@ const (
 	Recovering
 	// Forming: its disk knows of no group that has served; it asks all others whether there is one.
 	Forming
-	// Learning: takes part in no configuration, and copies the chosen entries of one, see learner.go.
+	// Learning: takes part in no configuration, and copies the chosen entries of one, see
+	// learner.go.
 	Learning
 )
 

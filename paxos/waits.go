@@ -20,8 +20,8 @@ const (
 	WaitsForCopy
 	// WaitsForDisks: the log ends with the change, and the disks of a majority do not have it yet.
 	WaitsForDisks
-	// WaitsForEntry: the next configuration has begun, and a majority has not entered it yet. If the
-	// disks of the missing nodes are lost, see [Core.PublishMembers].
+	// WaitsForEntry: the next configuration has begun, and a majority has not entered it yet. If
+	// the disks of the missing nodes are lost, see [Core.PublishMembers].
 	WaitsForEntry
 	// WaitsForRelease: this replica is to leave, and keeps its log until the others can do without.
 	WaitsForRelease
@@ -44,7 +44,8 @@ type Change struct {
 	Waits Wait
 	Nodes []string
 	// Learner: this replica is one. It has received Copied bytes of a snapshot of about Total
-	// bytes; Total is 0 if that is not known. Ready: its disk has the state, and it follows the log.
+	// bytes; Total is 0 if that is not known. Ready: its disk has the state, and it follows the
+	// log.
 	Learner, Ready bool
 	Copied, Total  int64
 }

@@ -52,7 +52,8 @@ func alike(t *testing.T, kind wire.Kind, b []byte) {
 	}
 }
 
-// withoutEmptyTail returns the library's bytes of a body, less an optional last field that is empty.
+// withoutEmptyTail returns the library's bytes of a body, less an optional last field that is
+// empty.
 func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	last := v.NumField() - 1

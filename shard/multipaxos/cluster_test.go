@@ -36,8 +36,8 @@ const (
 	synced   durability = "sync"
 )
 
-// cluster is one shard on nodes with one-letter names, in one goroutine and on a clock that the test
-// moves. All nodes share the directory. A client writes one key after the other.
+// cluster is one shard on nodes with one-letter names, in one goroutine and on a clock that the
+// test moves. All nodes share the directory. A client writes one key after the other.
 type cluster struct {
 	tb         testing.TB
 	durability durability
@@ -75,8 +75,8 @@ type letter struct {
 
 func list(letters string) []string { return strings.Split(letters, "") }
 
-// newCluster starts the members, and waits until the client has written some keys. The log is short,
-// so that a new node needs a snapshot.
+// newCluster starts the members, and waits until the client has written some keys. The log is
+// short, so that a new node needs a snapshot.
 func newCluster(tb testing.TB, d durability, members string, options ...func(*cluster)) *cluster {
 	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), level: participant.NewestLevel, now: 1, rand: rand.New(rand.NewSource(1))}
 	c.directory.Members = list(members)
@@ -382,7 +382,7 @@ func (w *client) take(c *cluster, a answer) bool {
 	var reply txn.TxnReply
 	var refusal txn.Refusal
 	switch {
-	case a.kind == wire.KindSessionReply && txn.SessionReplyBody.Decode(a.body, &session) == nil && w.session == 0:
+	case a.kind == wire.KindSessionReply && txn.SessionReplyBody.Decode(a.body, &session) == nil && w.session == 0 && session.Client == w.id():
 		w.session = session.Session
 		return true
 	case a.kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(a.body, &reply) == nil && reply.Status == txn.StatusCommitted &&

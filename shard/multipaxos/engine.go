@@ -56,8 +56,8 @@ func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *E
 // leader.
 func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) { e.StepFrom(t, from, "", f) }
 
-// StepFrom is Step for a replica whose members can change. If the frame is from a replica of the own
-// group, node is the name of the node at its source address, see [paxos.Message].
+// StepFrom is Step for a replica whose members can change. If the frame is from a replica of the
+// own group, node is the name of the node at its source address, see [paxos.Message].
 func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
 	switch {
 	case e.held.add(from, &f):
