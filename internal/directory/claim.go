@@ -108,7 +108,7 @@ func (d *Directory) displace(self Node) (news bool) {
 
 // shares reports whether a node is at the host of a running one, if that has a specific address.
 func (n Node) shares(running Node) bool {
-	return running.IP.IsValid() && (n.IP == running.IP || n.Host == running.Host)
+	return running.IP.IsValid() && (n.IP == running.IP || !n.IP.IsValid() && n.Host == running.Host)
 }
 
 // Overlap returns a node on the same host that has another base port, and may need some of the same

@@ -79,9 +79,15 @@ func (d *Directory) Topology() shard.Topology {
 		top.Groups = append(top.Groups, shard.Group{Members: s.Members})
 	}
 	for _, n := range d.Nodes {
-		if !n.Removed || len(top.ReplicasOn(n.Name)) > 0 {
-			top.Nodes = append(top.Nodes, n.Node())
+		if n.Removed && len(top.ReplicasOn(n.Name)) == 0 {
+			continue
 		}
+		if n.IP.IsValid() && slices.ContainsFunc(d.Nodes, func(o Node) bool {
+			return o.Name != n.Name && !o.Removed && o.Host == n.Host && o.IP != n.IP && o.Port == n.Port
+		}) {
+			n.Host = n.IP.String() // the name of the host has gone from one machine to another
+		}
+		top.Nodes = append(top.Nodes, n.Node())
 	}
 	return top
 }
@@ -128,6 +134,12 @@ func (d *Directory) Digest() uint64 {
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
 }
 
+// Earlier returns the facts that a version without facts about nodes knows.
+func (d *Directory) Earlier() Directory {
+	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
+	return Directory{Founding: d.Founding, Layout: d.Layout, Founders: d.Founders, Shards: served}
+}
+
 // EarlierDigest is the digest that a version without facts about nodes computes.
 func (d *Directory) EarlierDigest() uint64 {
 	type fact struct {
@@ -140,10 +152,8 @@ func (d *Directory) EarlierDigest() uint64 {
 		Founders         []uint64
 		Shards           []fact
 	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []fact{}}
-	for _, s := range d.Shards {
-		if s.Served {
-			earlier.Shards = append(earlier.Shards, fact{s.ID, s.Epoch, true})
-		}
+	for _, s := range d.Earlier().Shards {
+		earlier.Shards = append(earlier.Shards, fact{s.ID, s.Epoch, true})
 	}
 	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
 }
@@ -156,7 +166,7 @@ type File struct {
 	// Disk is the ID of the node's data directory, a random number.
 	Disk      uint64
 	Directory Directory
-	// Name is the node whose data directory this is. Earlier versions lack it.
+	// Name is the name that the data directory has taken, if any. Earlier versions lack it.
 	Name string
 }
 

@@ -32,6 +32,9 @@ type Node struct {
 	// Displaced: another node has got this address, and has written that. The next start of this
 	// node ends it.
 	Displaced bool
+	// Founds: its configuration would have it found a cluster if its data directory were empty. Nodes
+	// that have joined ask it so often that it hears of them before it does.
+	Founds bool
 }
 
 // Node returns the node as a topology has it. The host of a displaced node cannot be resolved, and
@@ -62,7 +65,7 @@ func (n Node) nextDisks() uint32 { return max(n.Disks, 1) + 1 }
 // compare orders the versions. The content decides between equal ones, so that all nodes agree.
 func (n Node) compare(o Node) int {
 	return cmp.Or(cmp.Compare(n.Disks, o.Disks), cmp.Compare(n.Disk, o.Disk), cmp.Compare(n.Starts, o.Starts), compareBool(n.Removed, o.Removed),
-		compareBool(n.Displaced, o.Displaced), strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone))
+		compareBool(n.Displaced, o.Displaced), strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone), compareBool(n.Founds, o.Founds))
 }
 
 func compareBool(a, b bool) int {
@@ -126,6 +129,21 @@ func (d *Directory) Shard(id wire.GroupID) Shard {
 
 func (d *Directory) findShard(id wire.GroupID) (int, bool) {
 	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.GroupID) int { return cmp.Compare(s.ID, id) })
+}
+
+// Served reports whether some shard has served.
+func (d *Directory) Served() bool {
+	return slices.ContainsFunc(d.Shards, func(s Shard) bool { return s.Served })
+}
+
+// MayHaveServed reports whether a shard must not form by itself. disks are the IDs of the data
+// directories that its members have now, as far as they are known.
+//
+// The news that a shard has served may never have left its nodes. So a shard also counts as served
+// unless a member still has the data directory with which the cluster was founded. That member
+// would remember it. Of several members whose directories are replaced, the last one finds none.
+func (d *Directory) MayHaveServed(id wire.GroupID, disks []uint64) bool {
+	return d.Shard(id).Served || !slices.ContainsFunc(disks, d.Founder)
 }
 
 // AddShard adds a fact, and reports whether it is news.

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/anodekv/anode/internal/directory/remote"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -22,8 +23,11 @@ const minSessionTimeout = time.Minute
 
 // Config configures a node.
 type Config struct {
+	// Topology is the layout with which the cluster is founded. Later the nodes keep the layout
+	// themselves, and it only gives their addresses. A node that joins, or has its data directory
+	// already, needs none, or only nodes.
 	Topology shard.Topology
-	// Name is the name of this node in the topology.
+	// Name is the name of this node.
 	Name string
 	Keys wire.Keys
 	// DataDir holds one promise file per group. It may be empty only when Disks is set.
@@ -89,14 +93,25 @@ type Config struct {
 	// Admin configures the admin endpoint. Without an address there is none.
 	Admin admin.Config
 	Log   *slog.Logger
+	// Join has the addresses of some running nodes, as host:port. A node with an empty data
+	// directory joins their cluster, and never founds one. [Start] waits until one of them answers.
+	Join []string
+	// Address is the node's own base port, as host:port. By default it is the one in Topology, or
+	// the last one, or port 7000 of the address from which this machine reaches Join.
+	Address string
+	// Zone names the part of the network that fails together with this node. It may be empty.
+	Zone string
+	// Reclaim lets a data directory take its name back from the one that has replaced it, unless
+	// that one runs.
+	Reclaim bool
+	// FoundingWait is how long a node listens before it founds a cluster. Nodes that have joined it
+	// earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
+	FoundingWait time.Duration
 }
 
 func (c *Config) setDefaults() error {
-	if err := c.Topology.Validate(); err != nil {
+	if err := c.checkAddresses(); err != nil {
 		return err
-	}
-	if _, ok := c.Topology.Node(c.Name); !ok {
-		return fmt.Errorf("node %q is not in the topology: add it there, or start this node under one of its names", c.Name)
 	}
 	if c.Disks == nil && c.DataDir == "" {
 		return fmt.Errorf("node %q has no data directory: promises must survive a restart", c.Name)
@@ -129,6 +144,24 @@ func (c *Config) setDefaults() error {
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
+	}
+	return nil
+}
+
+// checkAddresses checks the topology, if it has a layout, and the other ways to find a cluster.
+func (c *Config) checkAddresses() error {
+	if len(c.Topology.Groups) > 0 {
+		if err := c.Topology.Validate(); err != nil {
+			return err
+		}
+	}
+	if c.Name == "" {
+		return errors.New("the node has no name")
+	}
+	for _, server := range c.servers() {
+		if _, _, err := remote.Split(server); err != nil {
+			return fmt.Errorf("node %q: %w", c.Name, err)
+		}
 	}
 	return nil
 }

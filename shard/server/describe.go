@@ -32,7 +32,7 @@ func (n *Node) commit() string {
 func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	state, problems := n.examine(ctx)
 	out := admin.NodeStatus{
-		Node: n.cfg.Name, Cluster: n.cfg.Topology.Cluster, Durability: state.Durability,
+		Node: n.cfg.Name, Cluster: n.topology().Cluster, Durability: state.Durability,
 		Commit: n.commit(), Problems: problems, Replicas: []admin.ReplicaStatus{},
 		Discovery: n.Discovery(), Offload: state.Offload,
 		Memory: admin.MemoryStatus{Limit: n.memory.Plan().Limit, Data: n.memory.Taken(), DataLimit: n.memory.Plan().Data},

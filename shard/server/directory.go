@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,7 +19,7 @@ import (
 )
 
 // directoryName is the name of the directory's file in the data directory.
-const directoryName = "directory"
+const directoryName = directory.FileName
 
 // facts is the node's copy of the directory. Any goroutine may use it.
 type facts struct {
@@ -28,6 +27,8 @@ type facts struct {
 	disk uint64
 	// recalled: the founding number was in the data directory at the start.
 	recalled bool
+	// held: the data directory was this node before the start.
+	held bool
 	// unnumbered: a promise was there without a founding number, so the cluster is not new.
 	unnumbered bool
 	// changed gets a signal when the file or the replicas may be out of date.
@@ -35,11 +36,14 @@ type facts struct {
 
 	latest atomic.Pointer[view]
 
-	mu     sync.Mutex
-	known  directory.Directory
-	digest uint64 // of known
+	mu    sync.Mutex
+	known directory.Directory
+	// digest and earlierDigest are those of known.
+	digest, earlierDigest uint64
+	// holds is the node's name once the data directory has taken it.
+	holds string
 
-	// saving is held while the file is written, and protects the fields below.
+	// saving is held while the file is written and the view renewed, and protects the fields below.
 	saving sync.Mutex
 	saved  uint64 // the digest of what is in the file
 	failed bool   // the last write has failed
@@ -50,10 +54,16 @@ func (f *facts) update(change func(*directory.Directory) bool) (news bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if news = change(&f.known); news {
-		f.digest = f.known.Digest()
+		f.digest, f.earlierDigest = f.known.Digest(), f.known.EarlierDigest()
 		wait.Wake(f.changed)
 	}
 	return news
+}
+
+func (f *facts) currentDigest() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.digest
 }
 
 // read calls look, which must not keep the directory.
@@ -61,60 +71,6 @@ func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	look(&f.known, f.digest)
-}
-
-// recall reads the directory and the promises of the node. It returns the founding number, or 0 if
-// there is none.
-func (n *Node) recall() (number uint64, err error) {
-	promised := directory.New(&n.cfg.Topology)
-	f, witness, kept := &n.facts, true, keptLayout{top: &n.cfg.Topology}
-	for _, s := range n.hosted.all() {
-		p, written, err := s.disk.Load()
-		if err != nil {
-			return 0, fmt.Errorf("shard %d: %w", s.Group, err)
-		}
-		if written {
-			kept.add(n.place(s.Group), &p, promised.Layout)
-		}
-		// No replica writes incarnation 0: with it, the owner of the disks founds the cluster.
-		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
-		f.unnumbered = f.unnumbered || written && p.Founding == 0
-		if written && p.Founding != 0 {
-			promised.Founding = p.Founding
-			if p.Formation.Layout == promised.Layout || p.Formation.Layout == 0 {
-				addServed(&promised, &p)
-			}
-		}
-	}
-	f.changed = make(chan struct{}, 1)
-	file, found := n.readDirectory()
-	if err := kept.check(&file.Directory, n.dataPath()); err != nil {
-		return 0, err
-	}
-	if file.Directory.Layout != promised.Layout {
-		file.Directory.Layout, file.Directory.Shards = promised.Layout, nil
-	}
-	if found { // so a start with a wrong configuration file leaves it as it is
-		f.saved = file.Directory.Digest()
-	}
-	if promised.Founding != 0 && promised.Founding != file.Directory.Founding {
-		// The file is lost, or an earlier version has written the promises. They stand in for those
-		// of a founder only if each knows the past of its shard. A blank one may be on a new disk.
-		file.Directory = directory.Directory{Founding: promised.Founding, Layout: promised.Layout}
-		if witness {
-			file.Directory.AddFounder(file.Disk)
-		}
-	}
-	file.Directory.Merge(&promised)
-	whole := directory.New(&n.cfg.Topology)
-	whole.Founding = file.Directory.Founding
-	whole.Merge(&file.Directory)
-	file.Directory = whole
-	f.disk, f.known, f.digest = file.Disk, file.Directory, file.Directory.Digest()
-	f.recalled = file.Directory.Founding != 0
-	n.saveDirectory() // before any other node learns the ID
-	n.renewView()
-	return file.Directory.Founding, nil
 }
 
 // readDirectory returns the stored directory, or an empty one with a new ID. The promises and the
@@ -134,35 +90,31 @@ func (n *Node) readDirectory() (file directory.File, found bool) {
 	return directory.File{Disk: drawNumber()}, false
 }
 
-// saveDirectory syncs the directory if it has changed, or if its file is gone. The node goes on if
-// that fails, because its replicas can work on a full disk.
+// saveDirectory syncs the directory if it has changed, or if its file is gone, and renews the view.
+// The node goes on if that fails, because its replicas can work on a full disk. They keep the
+// earlier facts then: after a restart the node must not turn back to a node that it has given up.
 func (n *Node) saveDirectory() {
-	if n.data == nil {
-		return
-	}
 	f := &n.facts
 	f.saving.Lock()
 	defer f.saving.Unlock()
-	if n.data.dir.CheckFile(directoryName) != nil {
-		f.saved = 0
-	}
-	var content []byte
+	file := directory.File{Disk: f.disk}
 	var digest uint64
 	f.read(func(known *directory.Directory, now uint64) {
-		if digest = now; digest != f.saved {
-			content = (&directory.File{Disk: f.disk, Directory: *known}).Encode()
-		}
+		file.Directory, file.Name, digest = known.Clone(), f.holds, now
 	})
-	if content == nil {
-		return
+	if n.data != nil && (digest != f.saved || n.data.dir.CheckFile(directoryName) != nil) {
+		err := replaceFile(n.data.dir, directoryName, file.Encode())
+		if err != nil && !f.failed {
+			n.cfg.Log.Warn("the node cannot write its file "+directoryName+", and tries again; until then it follows no change of addresses or members", "error", err)
+		}
+		if f.saved, f.failed = digest, err != nil; f.failed {
+			f.saved = 0
+		}
 	}
-	err := replaceFile(n.data.dir, directoryName, content)
-	if err == nil {
-		f.saved = digest
-	} else if !f.failed {
-		n.cfg.Log.Warn("the node cannot write its file "+directoryName+", and tries again", "error", err)
+	if last := n.view(); f.failed && last.directory.Founding != 0 {
+		file.Directory = last.directory
 	}
-	f.failed = err != nil
+	n.renewView(file.Directory)
 }
 
 // replaceFile gives a file a new content. After a power cut it has the old one or the new one.
@@ -201,8 +153,8 @@ func (t tellingDisk) Save(p paxos.Promise) error {
 
 // told is what a replica knows of the other nodes.
 type told struct {
-	past    paxos.Past
-	shunned string // see [discovery.shunned]
+	past paxos.Past
+	view *view
 }
 
 // keepDirectory passes news on to the replicas and to the file, until the node stops.
@@ -218,10 +170,8 @@ func (n *Node) keepDirectory(run context.Context, d *discovery) {
 		case <-tick:
 		}
 		n.saveDirectory()
-		n.renewView()
-		shunned := fmt.Sprint(d.shunned())
 		for _, s := range n.hosted.all() {
-			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), shunned}
+			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), n.view()}
 			if last[s] == nil || *last[s] != now {
 				last[s] = nil
 				if n.tell(run, s, now.past) == nil {

@@ -5,56 +5,76 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// news is the body of a question for the founding number, and of its answer. Earlier versions send
-// none, and ignore it.
-type news struct {
-	// Disk is the ID of the sender's data directory, and Digest that of its directory.
-	Disk, Digest uint64
-	// Directory has only the founding number and the layout if the receiver is known to have the
-	// same digest.
-	Directory directory.Directory
-	// Unnumbered is [facts.unnumbered] of the sender.
-	Unnumbered bool
-}
+// newsBytes is what a frame with the directory may need beyond the file: for the other fields of
+// [directory.News], and for the facts that the nodes write when they start.
+const newsBytes = 1024
 
-// readNews returns the news in a frame. They are zero if it has none.
-func readNews(f *wire.Frame) (got news) {
-	if len(f.Body) == 0 || wire.DecodeValue(f.Body, &got) != nil {
-		return news{}
-	}
-	return got
-}
-
-// newsFor returns the body of a frame for a node that has a digest, or 0 if that is not known.
-func (d *discovery) newsFor(theirs uint64) (body []byte) {
+// newsFor returns the body of a frame. It has the whole directory if the receiver is known to have
+// other facts. p is nil if nothing is known of the receiver.
+func (d *discovery) newsFor(p *peer) (body []byte) {
+	out := directory.News{Disk: d.facts.disk, Name: d.claim.Self.Name, Unnumbered: d.facts.unnumbered}
 	d.facts.read(func(known *directory.Directory, digest uint64) {
-		out := news{Disk: d.facts.disk, Digest: digest, Directory: directory.Directory{Founding: known.Founding, Layout: known.Layout}}
-		out.Unnumbered = d.facts.unnumbered
-		if theirs != 0 && theirs != digest {
-			out.Directory = *known
+		out.Digest, out.EarlierDigest = digest, d.facts.earlierDigest
+		out.Directory = directory.Directory{Founding: known.Founding, Layout: known.Layout}
+		if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
+			out.Directory.Nodes = []directory.Node{own}
+		}
+		switch {
+		case p == nil:
+		case p.missed > someMissed:
+			out.To = p.Name
+		case p.digest == 0 && p.earlierDigest != 0 && p.earlierDigest != out.EarlierDigest:
+			out.Directory = known.Earlier()
+		case p.digest != 0 && p.digest != digest:
+			out.To, out.Directory = p.Name, *known
+		default:
+			out.To = p.Name
 		}
 		body = wire.AppendValue(nil, &out)
 	})
 	return body
 }
 
-// merge adds the facts of another node.
-func (d *discovery) merge(got *news) {
+// newsForCommand returns the body of an answer to a command. It has the facts that are on disk.
+func (d *discovery) newsForCommand() []byte {
+	return wire.AppendValue(nil, &directory.News{
+		Disk: d.facts.disk, Name: d.claim.Self.Name, Directory: d.facts.latest.Load().directory, Doubtful: d.outvoted() || d.unconfirmed(),
+	})
+}
+
+// merge adds the facts of another node, or of a command.
+//
+// A node with an empty data directory has made its directory from the configuration. It gives that
+// up for one with another layout in which a shard has served, unless some node agrees with it.
+func (d *discovery) merge(got *directory.News) {
 	d.unnumbered = d.unnumbered || got.Unnumbered
-	d.facts.update(func(known *directory.Directory) bool { return known.Merge(&got.Directory) })
+	theirs := &got.Directory
+	news := d.facts.update(func(known *directory.Directory) bool {
+		if d.claim.Held || theirs.Founding != known.Founding || theirs.Layout == known.Layout || !theirs.Complete() || !theirs.Served() ||
+			slices.ContainsFunc(d.peers, func(p peer) bool { return p.informs && p.layout == known.Layout }) {
+			return known.Merge(theirs)
+		}
+		*known = theirs.Clone()
+		return true
+	})
+	if news && wait.Closed(d.claim.taken) {
+		d.keepName(time.Now())
+	}
 }
 
 // differs reports whether a node of this founding and layout answers, and has other facts.
 func (d *discovery) differs(i int) (differs bool) {
-	if d.peers[i].digest == 0 || d.peers[i].missed > someMissed || d.founding.others[i].number != d.founding.number {
+	p := &d.peers[i]
+	if p.earlierDigest == 0 || p.missed > someMissed || d.founding.others[i].number != d.founding.number {
 		return false
 	}
 	d.facts.read(func(known *directory.Directory, digest uint64) {
-		differs = d.peers[i].digest != digest && d.peers[i].layout == known.Layout
+		differs = p.layout == known.Layout && p.digest != digest && (p.digest != 0 || p.earlierDigest != d.facts.earlierDigest)
 	})
 	return differs
 }
@@ -67,21 +87,25 @@ func (d *discovery) askNow() {
 	d.conn.Wake()
 }
 
-// past returns what is known about a shard with some members.
-//
-// The news that a shard has served may never have left its nodes. So a shard also counts as served
-// unless a member still has the data directory with which the cluster was founded. That member
-// would remember it. Of several members whose directories are replaced, the last one finds none.
-func (d *discovery) past(id wire.GroupID, members []string) (p paxos.Past) {
+// disks returns the IDs of the data directories of this node, and of some others as they have last
+// answered. Any goroutine may call it.
+func (d *discovery) disks(of func(name string) bool) []uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.facts.read(func(known *directory.Directory, _ uint64) {
-		witness := known.Founder(d.facts.disk)
-		for i, other := range d.nodes {
-			witness = witness || known.Founder(d.peers[i].disk) && slices.Contains(members, other.Name)
+	disks := []uint64{d.facts.disk}
+	for i := range d.peers {
+		if of(d.peers[i].Name) {
+			disks = append(disks, d.peers[i].disk)
 		}
-		fact := known.Shard(id)
-		p = paxos.Past{Served: fact.Served || !witness, Epoch: fact.Epoch}
+	}
+	return disks
+}
+
+// past returns what is known about a shard with some members.
+func (d *discovery) past(id wire.GroupID, members []string) (p paxos.Past) {
+	disks := d.disks(func(name string) bool { return slices.Contains(members, name) })
+	d.facts.read(func(known *directory.Directory, _ uint64) {
+		p = paxos.Past{Served: known.MayHaveServed(id, disks), Epoch: known.Shard(id).Epoch}
 	})
 	return p
 }

@@ -3,11 +3,11 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -34,7 +34,7 @@ type discovery struct {
 	// gateway serves the clients that use only TCP, for this port and for those of the replicas.
 	gateway *transport.Gateway
 	out     *transport.Outbox
-	reply   wire.Frame // to clients
+	cluster wire.ClusterID
 	// proofs are for clients' addresses: the layout is sent only to an address that has proved
 	// itself.
 	proofs wire.AddressProofs
@@ -42,57 +42,58 @@ type discovery struct {
 	summary     func() summary
 	statusLimit statusLimit
 
-	// nodes are the other nodes, in the order of founding.others.
-	nodes   []shard.Node
-	addr    func(shard.Node) wire.Addr // of a node's base port; not valid while it is not known
-	report  func(*discovery)           // is called now and then to report the state of the founding
-	founded chan uint64                // receives the number when it is known
-	founder string                     // name of the node that draws the number
-	facts   *facts
+	// locate returns the address in a fact, and resolved that of a host by its name. They are not
+	// valid while they are not known.
+	locate   func(directory.Node) wire.Addr
+	resolved func(shard.Node) wire.Addr
+	seeds    []shard.Node        // see [Config.seeds]
+	report   func(*discovery)    // is called now and then to report the state of the founding
+	solved   func(admin.Problem) // is [Node.Solved]
+	founder  string              // name of the node that draws the number
+	facts    *facts
 
 	openedAt time.Time
 
-	mu         sync.Mutex
-	founding   *founding
-	peers      []peer // by node
-	oldFounder oldFounder
-	unnumbered bool      // another node has reported [facts.unnumbered]
-	askedAt    time.Time // when others were asked last
-	published  bool      // the number was sent to founded
-	askAt      time.Time // when others are to be asked again
-	counters   admin.DiscoveryStatus
-	badFrames  [transport.Rejects]uint64
+	mu       sync.Mutex
+	founding *founding
+	view     *view  // that the peers follow
+	peers    []peer // the other nodes, in the order of founding.others
+	claim    claim
+	// listenUntil is the end of [Config.FoundingWait].
+	listenUntil time.Time
+	oldFounder  oldFounder
+	unnumbered  bool // another node has reported [facts.unnumbered]
+	greetedAt   time.Time
+	askAt       time.Time // when others are to be asked again
+	counters    admin.DiscoveryStatus
+	badFrames   [transport.Rejects]uint64
 }
 
-// openDiscovery opens the base port. number is the founding number on the disk, or 0.
-func (n *Node) openDiscovery(run context.Context, number uint64) error {
-	self, _ := n.cfg.Topology.Node(n.cfg.Name)
-	addr := n.names.addr(self)
+// openDiscovery opens the base port.
+func (n *Node) openDiscovery(run context.Context) error {
+	addr, stored := n.ownAddr(), &n.view().directory
 	n.cfg.sizes(addr)
 	d := &discovery{
-		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey),
-		addr: n.names.addr, report: n.reportFounding, founded: make(chan uint64, 1), founder: self.Name, facts: &n.facts,
+		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey), cluster: wire.ClusterID(stored.Cluster),
+		locate: n.locate, resolved: n.names.addr, seeds: n.cfg.seeds(), report: n.reportFounding, solved: n.Solved,
+		founder: founderOf(n.cfg.Topology.Nodes), facts: &n.facts, openedAt: time.Now(),
 	}
 	n.summary.CompareAndSwap(nil,
 		&summary{at: time.Now(), Node: status.Node{Name: n.cfg.Name, Starting: true}})
 	d.summary = func() summary { return *n.summary.Load() }
-	for _, other := range n.cfg.Topology.Nodes {
-		if other.Name != self.Name {
-			d.nodes = append(d.nodes, other)
-			d.founder = min(d.founder, other.Name)
-		}
+	self := directory.Node{Name: n.cfg.Name, Disk: n.facts.disk, Host: n.self.Host, Port: n.self.Port, Zone: n.cfg.Zone, Founds: n.cfg.founds()}
+	if !addr.Addr().IsUnspecified() {
+		self.IP = addr.Addr()
 	}
-	d.openedAt = time.Now()
-	d.peers = slices.Repeat([]peer{{heard: d.openedAt}}, len(d.nodes))
-	d.founding = newFounding(number, d.founder == self.Name, len(d.nodes), drawNumber)
-	if d.founding.number != number { // there is no other node
-		d.beginDirectory(true)
+	d.claim = claim{
+		Claim: directory.Claim{Self: self, Held: n.facts.held, Reclaim: n.cfg.Reclaim},
+		path:  n.dataPath(), since: d.openedAt, taken: make(chan struct{}), ended: make(chan struct{}),
 	}
-	d.reply.Kind, d.reply.Cluster = wire.KindTopologyReply, wire.ClusterID(n.cfg.Topology.Cluster)
-	d.reply.Body = txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: n.cfg.Topology})
-	if len(d.reply.Body) > wire.MaxBody {
-		return fmt.Errorf("the topology takes %d bytes, more than the %d of one frame: use fewer shards or shorter names", len(d.reply.Body), wire.MaxBody)
+	d.founding = newFounding(stored.Founding, false, 0, drawNumber)
+	if self.Founds && stored.Founding == 0 {
+		d.listenUntil = d.openedAt.Add(n.cfg.FoundingWait)
 	}
+	d.follow()
 	var err error
 	if d.conn, err = transport.ListenDatagrams(addr, transport.Options{}); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (n *Node) openDiscovery(run context.Context, number uint64) error {
 	d.conn = d.gateway.Attach(d.conn)
 	n.discovery.Store(d)
 	n.cfg.Log.Info("the node listens", "address", addr.String())
-	n.reportFounding(d)
+	d.ask(time.Now())
 	n.goWithDisk(run, func(run context.Context) { n.keepDirectory(run, d) })
 	n.wg.Go(func() {
 		if err := d.serve(run); err != nil {
@@ -123,11 +124,11 @@ func (d *discovery) serve(run context.Context) error {
 	defer stop()
 	in := make([]transport.Datagram, 16)
 	for run.Err() == nil {
-		wait := d.ask(time.Now())
+		pause := d.ask(time.Now())
 		if err := d.out.Flush(d.conn); err != nil && !errors.Is(err, transport.ErrAddress) {
 			return err
 		}
-		n, err := d.conn.Recv(in, wait)
+		n, err := d.conn.Recv(in, pause)
 		if err != nil {
 			return err
 		}
@@ -146,6 +147,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 	now := time.Now().UnixNano()
 	var reply wire.Frame
 	var why replica.Rejection
+	var sender string
 	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
 		switch {
 		case f.Kind == wire.KindTopology && d.proofs.Valid(in.Addr, now, f.Chosen):
@@ -157,14 +159,17 @@ func (d *discovery) answer(in *transport.Datagram) {
 			d.answerStatus(in.Addr, &f, d.proofs.For(in.Addr, now))
 		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus:
 			d.counters.Challenged++
-			reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge, Cluster: d.reply.Cluster}}
-		case f.Kind == wire.KindFounding && f.Cluster == d.reply.Cluster:
-			reply = d.answerNode(in.Addr, &f)
-		case f.Kind == wire.KindFoundingReply && f.Cluster == d.reply.Cluster:
-			d.learn(&f)
+			reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge, Cluster: d.cluster}}
+		case f.Kind == wire.KindFounding && f.Cluster == d.cluster:
+			got := directory.ReadNews(f.Body)
+			reply, sender = d.answerNode(in.Addr, &f, &got), got.Name
+		case f.Kind == wire.KindFoundingReply && f.Cluster == d.cluster:
+			got := directory.ReadNews(f.Body)
+			d.learn(in.Addr, &f, &got)
+			sender = got.Name
 		default:
 			d.counters.WrongPort++
-			if f.Cluster != d.reply.Cluster {
+			if f.Cluster != d.cluster {
 				why = replica.OtherCluster
 			}
 		}
@@ -179,19 +184,24 @@ func (d *discovery) answer(in *transport.Datagram) {
 		d.badFrames[bad]++
 		why = replica.RejectionOf(bad)
 	}
-	d.judge(in.Addr, why)
+	d.judge(in.Addr, sender, why)
 }
 
 // answerTopology returns the answer to a client's question for the layout, see [wire.KindTopology].
 // A node that differs from the majority, or cannot tell yet, keeps its number to itself, so that no
 // client takes it.
 func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
-	reply := d.reply
-	reply.View, reply.Op = question.View, wire.Op(d.founding.number)
+	v := d.facts.latest.Load()
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: v.reply}
+	if wait.Closed(d.claim.taken) { // until then the view may have only what the configuration says
+		reply.Op = wire.Op(v.directory.Founding)
+	}
+	var request txn.TopologyRequest
+	_ = txn.TopologyRequestBody.Decode(question.Body, &request) // then the client knows nothing
 	switch {
 	case d.founding.number != 0 && d.outvoted():
 		reply.Op, reply.Incarnation = 0, 1
-	case question.Op != 0 && question.Op == reply.Op:
+	case question.Op != 0 && question.Op == reply.Op && (request.Known == 0 || request.Known == v.replyDigest):
 		reply.Body = nil
 	case d.unconfirmed():
 		reply.Op = 0

@@ -46,54 +46,103 @@ func (n *Node) Founding() uint64 { return n.founding.Load() }
 func (d *discovery) ask(now time.Time) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	f := d.founding
-	if f.number != 0 && !d.published {
-		d.founded <- f.number
-		d.published = true
+	if pause := d.askAt.Sub(now); pause > 0 {
+		return pause
 	}
-	if wait := d.askAt.Sub(now); wait > 0 {
-		return wait
+	d.follow()
+	f := d.founding
+	if now.Before(d.listenUntil) {
+		d.report(d)
+		d.askAt = now.Add(min(foundingEvery, d.listenUntil.Sub(now)))
+		return d.askAt.Sub(now)
+	}
+	if f.founds = d.claim.Self.Founds; f.number == 0 {
+		if f.conclude(); f.number != 0 { // there is no other node
+			d.beginDirectory(true)
+		}
 	}
 	d.report(d)
-	wait := comparedEvery
-	if f.number == 0 {
-		wait = foundingEvery
+	d.askHolder()
+	d.keepName(now)
+	d.askAt = now.Add(comparedEvery)
+	if !wait.Closed(d.claim.taken) || d.claim.holder.nonce != 0 {
+		d.askAt = now.Add(foundingEvery)
 	}
-	for i := range f.others {
-		if f.others[i].nonce == 0 {
-			continue // it has answered in this round
-		}
-		if d.differs(i) {
-			wait = foundingEvery
-		}
-		if d.peers[i].missed++; f.number == 0 && d.peers[i].missed > manyMissed {
-			f.silent(i)
-		}
-		if to := d.addr(d.nodes[i]); to.IsValid() {
-			question := wire.Frame{
-				Header: wire.Header{Kind: wire.KindFounding, Cluster: d.reply.Cluster, Op: wire.Op(f.others[i].nonce)},
-				Body:   d.newsFor(d.peers[i].digest),
-			}
-			_ = d.out.Put(to, &question, d.keys.Replica) // what is lost is asked again
+	for i := range d.peers {
+		if due := d.askPeer(i, now); due.Before(d.askAt) {
+			d.askAt = due
 		}
 	}
-	d.askedAt, d.askAt = now, now.Add(wait)
-	return wait
+	d.greet(now)
+	return d.askAt.Sub(now)
 }
 
-// askSoon asks the other nodes as soon as the pause after the last question allows it.
-func (d *discovery) askSoon() {
-	if at := d.askedAt.Add(foundingEvery); at.Before(d.askAt) {
-		d.askAt = at
+// askPeer asks a node if it is time, and returns when to look at it again. One that has to learn
+// something is asked at once, and one that is silent every [foundingEvery].
+func (d *discovery) askPeer(i int, now time.Time) (due time.Time) {
+	f, p := d.founding, &d.peers[i]
+	if f.others[i].nonce == 0 {
+		return now.Add(foundingEvery) // it has answered in this round
+	}
+	every := comparedEvery
+	if f.number == 0 || p.missed > 0 || p.often || d.differs(i) {
+		every = foundingEvery
+	}
+	digest := d.facts.currentDigest()
+	if due = p.askedAt.Add(every); now.Before(due) && (p.told == digest || p.missed > 1 || !d.differs(i)) {
+		return due
+	}
+	if p.missed++; f.number == 0 && p.missed > manyMissed {
+		f.silent(i)
+	}
+	p.askedAt, p.told = now, digest
+	d.question(p.at(), wire.Op(f.others[i].nonce), p.proof, d.newsFor(p))
+	return now.Add(foundingEvery)
+}
+
+// hurry asks a node again at once.
+func (d *discovery) hurry(p *peer) { p.askedAt, d.askAt = time.Time{}, time.Time{} }
+
+// greet sends the node's own fact to where silent nodes may be now: to the addresses of the
+// configuration, and to those that the names of their hosts have. A node that gets it asks in turn.
+func (d *discovery) greet(now time.Time) {
+	var places []shard.Node
+	for i := range d.peers {
+		if p := &d.peers[i]; p.missed > 1 || p.answeredAt.IsZero() {
+			fact, _ := d.view.directory.Node(p.Name)
+			places = append(places, shard.Node{Host: fact.Host, Port: fact.Port})
+		}
+	}
+	if len(places) == 0 || now.Sub(d.greetedAt) < foundingEvery/2 {
+		return
+	}
+	d.greetedAt = now
+	done := []wire.Addr{d.view.bases[d.claim.Self.Name]}
+	for i := range d.peers {
+		done = append(done, d.peers[i].at())
+	}
+	for _, place := range append(places, d.seeds...) {
+		if to := d.resolved(place); !slices.Contains(done, to) {
+			done = append(done, to)
+			d.question(to, 0, 0, d.newsFor(nil))
+		}
+	}
+}
+
+// question sends a question for the founding number. What is lost is asked again.
+func (d *discovery) question(to wire.Addr, nonce, proof wire.Op, body []byte) {
+	if to.IsValid() {
+		f := wire.Frame{Header: wire.Header{Kind: wire.KindFounding, Cluster: d.cluster, Op: nonce, Chosen: proof}, Body: body}
+		_ = d.out.Put(to, &f, d.keys.Replica)
 	}
 }
 
 // answerNode returns the answer to a question for the founding number, or the zero frame. Only the
-// base ports of nodes get news, which can be larger than the question.
-func (d *discovery) answerNode(from wire.Addr, question *wire.Frame) wire.Frame {
-	i := slices.IndexFunc(d.nodes, func(other shard.Node) bool { return d.addr(other) == from })
-	got := readNews(question)
-	if i >= 0 && d.founding.number == 0 && got.Disk == 0 && d.nodes[i].Name == d.founder {
+// base ports of nodes and proved addresses get news, which can be larger than the question.
+func (d *discovery) answerNode(from wire.Addr, question *wire.Frame, got *directory.News) wire.Frame {
+	d.meet(from, got)
+	i := slices.IndexFunc(d.peers, func(p peer) bool { return p.at() == from && (got.Name == "" || got.Name == p.Name) })
+	if i >= 0 && d.founding.number == 0 && got.Disk == 0 && d.peers[i].Name == d.founder {
 		if d.founding.askAgain(); !d.allBlank() {
 			return wire.Frame{} // it asks again, and could not draw a number yet
 		}
@@ -101,45 +150,77 @@ func (d *discovery) answerNode(from wire.Addr, question *wire.Frame) wire.Frame 
 	}
 	number, process := d.founding.asked()
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: question.Cluster, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
-	if i < 0 {
-		return reply
+	d.merge(got)
+	now := time.Now().UnixNano()
+	switch known := i >= 0 && d.peers[i].addr == from; {
+	case len(question.Body) == 0:
+	case !known && !d.proofs.Valid(from, now, question.Chosen):
+		if body := wire.AppendValue(nil, &directory.News{Proof: d.proofs.For(from, now)}); len(body) <= len(question.Body) {
+			reply.Body = body
+		}
+	case got.Disk == 0:
+		reply.Body = d.newsForCommand()
+	default:
+		reply.Body = d.newsFor(&peer{digest: got.Digest, earlierDigest: got.EarlierDigest})
 	}
-	d.merge(&got)
-	if got.Digest != 0 {
-		reply.Body = d.newsFor(got.Digest)
-	}
-	if got.Disk != d.peers[i].disk || d.peers[i].missed > 1 {
-		d.askSoon() // the node is back, perhaps with another data directory
+	if i >= 0 && got.Disk != d.peers[i].disk && d.peers[i].missed == 0 { // it is back, with another data directory
+		d.peers[i].askedAt = time.Now().Add(foundingEvery - comparedEvery)
+		d.askAt = time.Time{}
 	}
 	return reply
 }
 
 // learn processes an answer. The founder asks again at once, because it needs two answers from each
 // node.
-func (d *discovery) learn(reply *wire.Frame) {
-	f, theirs := d.founding, uint64(reply.Chosen)
-	had := f.number
-	who := f.answered(uint64(reply.Op), theirs, uint64(reply.View))
-	if who < 0 {
+func (d *discovery) learn(from wire.Addr, reply *wire.Frame, got *directory.News) {
+	f, theirs, now := d.founding, uint64(reply.Chosen), time.Now()
+	who := slices.IndexFunc(f.others, func(o counterpart) bool { return o.nonce == uint64(reply.Op) })
+	switch {
+	case reply.Op == 0:
+		d.merge(got)
+		return
+	case reply.Op == d.claim.holder.nonce:
+		d.hearHolder(reply, got)
+		return
+	case who < 0:
+		return
+	case got.Proof != 0:
+		if p := &d.peers[who]; p.proof != got.Proof {
+			p.proof = got.Proof
+			d.hurry(p)
+		}
+		return
+	case got.Name != "" && got.Name != d.peers[who].Name: // another node has its address
+		d.meet(from, got)
+		d.merge(got)
 		return
 	}
-	got, p := readNews(reply), &d.peers[who]
-	p.missed = 0
-	p.disk, p.digest, p.layout, p.answeredAt = got.Disk, got.Digest, got.Directory.Layout, time.Now()
-	if d.nodes[who].Name == d.founder && d.oldFounder.run != reply.View {
+	had, p := f.number, &d.peers[who]
+	f.answered(uint64(reply.Op), theirs, uint64(reply.View))
+	p.missed, p.answeredAt = 0, now
+	p.disk, p.digest, p.earlierDigest, p.layout = got.Disk, got.Digest, got.EarlierDigest, got.Directory.Layout
+	if p.Name == d.founder && d.oldFounder.run != reply.View {
 		d.oldFounder = oldFounder{run: reply.View}
 	}
 	if had == 0 && f.number != 0 {
 		d.beginDirectory(theirs == 0)
 	}
-	d.merge(&got)
-	if d.foreign(who) {
-		p.foreignAt = p.answeredAt
+	d.merge(got)
+	if p.informs = theirs != 0 && theirs == f.number; d.foreign(who) {
+		p.foreignAt = now
+	}
+	if !wait.Closed(d.claim.taken) {
+		d.keepName(now)
+	}
+	if d.differs(who) {
+		d.askAt = time.Time{}
 	}
 	wait.Wake(d.facts.changed) // the replicas may have to know
 	d.report(d)
-	if f.founds && f.number == 0 && theirs == 0 || f.number != 0 && !d.published {
-		d.askAt = time.Time{}
+	for i := range d.peers {
+		if had == 0 && (f.number != 0 || f.founds && theirs == 0 && d.peers[i].missed == 0) {
+			d.hurry(&d.peers[i])
+		}
 	}
 }
 
@@ -172,6 +253,7 @@ func (o *oldFounder) asks(nonce wire.Op) {
 // beginDirectory begins the directory when the founding number has become known. drawn says that
 // this node has drawn it.
 func (d *discovery) beginDirectory(drawn bool) {
+	d.claim.since = time.Now()
 	d.facts.update(func(known *directory.Directory) bool {
 		known.Founding = d.founding.number
 		if drawn || d.oldFounder.rounds >= 2 {
@@ -189,7 +271,6 @@ func (n *Node) noteFounding() {
 	if n.facts.recalled {
 		return
 	}
-	n.saveDirectory() // before a promise has the number
 	var founder bool
 	n.facts.read(func(known *directory.Directory, _ uint64) { founder = known.Founder(n.facts.disk) })
 	about := []any{"founding", fmt.Sprintf("%016x", n.Founding()), "data_dir", n.dataPath()}
@@ -227,8 +308,8 @@ func (n *Node) reportFounding(d *discovery) {
 		return // the problem unfounded ends when the replicas have started
 	}
 	var silent []string
-	for i, other := range d.nodes {
-		if d.peers[i].missed > someMissed && !d.peers[i].rejected.Lasts(time.Now()) {
+	for _, other := range d.peers {
+		if other.missed > someMissed && !other.rejected.Lasts(time.Now()) {
 			silent = append(silent, other.Name)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -30,20 +29,24 @@ func (d *discovery) foreign(i int) bool {
 // majority returns the founding number that more than half of all nodes have, or 0.
 func (d *discovery) majority() uint64 {
 	nodes := map[uint64]int{d.founding.number: 1}
-	for i := range d.nodes {
+	for i := range d.peers {
 		nodes[d.numberOf(i)]++
 	}
 	for number, count := range nodes {
-		if 2*count > len(d.nodes)+1 {
+		if 2*count > len(d.peers)+1 {
 			return number
 		}
 	}
 	return 0
 }
 
-// outvoted reports whether more than half of all nodes belong to one other founding.
+// outvoted reports whether more than half of all nodes belong to one other founding. A node that
+// is a cluster of its own is outvoted by one other that counts it in.
 func (d *discovery) outvoted() bool {
 	most := d.majority()
+	if len(d.peers) == 1 && d.peers[0].caller && d.foreign(0) {
+		return true
+	}
 	return most != 0 && most != d.founding.number
 }
 
@@ -57,37 +60,20 @@ func (d *discovery) unconfirmed() bool {
 		slices.ContainsFunc(d.peers, func(p peer) bool { return p.answeredAt.IsZero() })
 }
 
-// shunned returns the nodes of another founding that would accept the frames of this one: those of
-// an earlier version, in a cluster without keys.
-func (d *discovery) shunned() (names []string) {
+// shuns reports whether a node is of another founding, and would accept the frames of this one: it
+// runs an earlier version, in a cluster without keys. Any goroutine may call it.
+func (d *discovery) shuns(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i, other := range d.nodes {
-		if theirs := d.founding.others[i].number; d.keys.Open() && d.peers[i].disk == 0 && theirs != 0 && theirs != d.founding.number {
-			names = append(names, other.Name)
-		}
-	}
-	return names
-}
-
-// partners is like [Node.replicas], without the addresses of shunned nodes.
-func (n *Node) partners() [][]wire.Addr {
-	addrs, shunned := n.replicas(), n.discovery.Load().shunned()
-	for g := range addrs {
-		for r, name := range n.cfg.Topology.Groups[g].Members {
-			if slices.Contains(shunned, name) {
-				addrs[g][r] = wire.Addr{}
-			}
-		}
-	}
-	return addrs
+	i := d.find(name)
+	return i >= 0 && d.keys.Open() && d.peers[i].disk == 0 && d.founding.others[i].number != 0 && d.founding.others[i].number != d.founding.number
 }
 
 // reportForeign reports the nodes of other foundings. The majority need not have the data that the
 // operator wants: it may have been started without its volumes.
 func (n *Node) reportForeign(d *discovery) {
 	most := d.majority()
-	for i, other := range d.nodes {
+	for i, other := range d.peers {
 		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name,
 			Resolved: "the node no longer reports another founding of the cluster"}
 		if !d.foreign(i) {
@@ -98,10 +84,13 @@ func (n *Node) reportForeign(d *discovery) {
 			"reject each other", other.Name)
 		const advice = "; %s differs from the majority of the nodes. If its data directory%s is left over from an earlier cluster, stop %[1]s, empty " +
 			"that directory, and start it again. If that directory has the data that you want, give the other nodes their earlier directories instead"
-		switch most {
-		case 0:
+		switch {
+		case other.caller:
+			p.Text += fmt.Sprintf("; %s at %v has this node in its cluster. If this node has founded a new cluster because %s was empty by mistake, stop it, and start "+
+				"it on its earlier data directory, or on an empty one with --join %[2]v. Otherwise stop %[1]s", other.Name, other.called, n.dataPath())
+		case most == 0:
 			p.Text += "; no founding has a majority: start all nodes, so that they can tell which one differs"
-		case d.founding.number:
+		case most == d.founding.number:
 			p.Severity = admin.Warning
 			p.Text += fmt.Sprintf(advice, other.Name, "")
 		default:
@@ -114,7 +103,7 @@ func (n *Node) reportForeign(d *discovery) {
 // rivals describes the foundings that other nodes report, if there are several.
 func (d *discovery) rivals() string {
 	nodes := map[uint64][]string{}
-	for i, other := range d.nodes {
+	for i, other := range d.peers {
 		if number := d.numberOf(i); number != 0 {
 			nodes[number] = append(nodes[number], other.Name)
 		}

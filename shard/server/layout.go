@@ -19,15 +19,15 @@ func (n *Node) disagrees(place shard.ReplicaRef, other wire.ReplicaID) {
 func (n *Node) misplaced(place shard.ReplicaRef, who wire.ReplicaID, from wire.Addr) {
 	about := append(n.peer(place, who), slog.String("from", from.String()))
 	n.cfg.Log.Warn("frames of another node come from an unexpected address and are rejected: "+
-		"compare nodes and placement in the configuration files of both nodes, and check from which address that host sends", about...)
+		"unless that node has just moved, check from which address its host sends", about...)
 }
 
 // peer returns the log attributes of another replica of a shard.
 func (n *Node) peer(place shard.ReplicaRef, other wire.ReplicaID) []any {
 	about := []any{slog.Uint64("shard", uint64(place.Group)), slog.Int("replica", int(other))}
-	if int(other) < n.cfg.Topology.Replicas(place.Group) {
-		about = append(about, slog.String("member", n.members(place.Group)[other]),
-			slog.String("expected", n.replicas()[place.Group][other].String()))
+	if members := n.members(place.Group); int(other) < len(members) {
+		about = append(about, slog.String("member", members[other]),
+			slog.String("expected", n.replicaAddr(members[other], place.Group).String()))
 	}
 	return about
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -14,34 +15,36 @@ import (
 // other machines. Debian and Ubuntu cause that: they give the machine's own name the address
 // 127.0.1.1 in /etc/hosts.
 func (n *Node) reportLoopback() {
-	nodes := n.cfg.Topology.Nodes
+	v := n.view()
+	nodes := v.topology.Nodes
 	var remote []string
-	known := 0
+	known, loopback := 0, slices.ContainsFunc(nodes, func(node shard.Node) bool { return v.bases[node.Name].Addr().IsLoopback() })
 	for _, node := range nodes {
-		if ip := n.names.ip(node.Host); ip.IsValid() {
+		if ip := v.bases[node.Name].Addr(); ip.IsValid() {
 			known++
-			if !ofThisMachine(ip) {
+			if loopback && !ofThisMachine(ip) {
 				remote = append(remote, fmt.Sprintf("%s (%v)", node.Name, ip))
 			}
 		}
 	}
 	for _, node := range nodes {
-		if len(remote) == 0 || !n.names.ip(node.Host).IsLoopback() {
-			continue
-		}
 		p := admin.Problem{Cause: admin.CauseLoopback, Severity: admin.Warning}
-		who := "this node listens at"
+		who, at := "this node listens at", v.bases[node.Name]
 		if node.Name != n.cfg.Name {
 			p.Member, who = node.Name, "this node looks for "+node.Name+" at"
 		} else if len(remote) == known-1 {
 			p.Severity = admin.Failure // no other node can reach it
 		}
+		if len(remote) == 0 || !at.Addr().IsLoopback() {
+			n.Solved(p)
+			continue
+		}
 		fix := "write"
 		if _, err := netip.ParseAddr(node.Host); err != nil {
-			fix = fmt.Sprintf("on this machine the name %s means %v: correct that in /etc/hosts or in the name service, or write", node.Host, n.names.ip(node.Host))
+			fix = fmt.Sprintf("on this machine the name %s means %v: correct that in /etc/hosts or in the name service, or write", node.Host, at.Addr())
 		}
 		p.Text = fmt.Sprintf("%s %v, on loopback, which other machines cannot reach, and there are nodes elsewhere: %s; %s the address of "+
-			"the host of %s in the configuration files; then restart this node", who, n.names.addr(node), strings.Join(remote, ", "), fix, node.Name)
+			"the host of %s in the configuration files; then restart this node", who, at, strings.Join(remote, ", "), fix, node.Name)
 		n.Report(p)
 	}
 }

@@ -5,11 +5,12 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -26,6 +27,9 @@ type Node struct {
 	discovery atomic.Pointer[discovery]
 	admin     *admin.Endpoint // nil if there is none
 	names     names
+	self      shard.Node // with the address at which it listens; set by [Node.recall]
+	// loaded is closed when the first replicas have started.
+	loaded chan struct{}
 	// proofKey is for the proofs of clients' addresses.
 	proofKey wire.Key
 	hosted   hostedSet
@@ -61,7 +65,8 @@ type Node struct {
 
 // Start starts a node with all its replicas, or fails. In a new cluster the replicas start later,
 // when all other nodes run too and the cluster has its founding number. If the replicas cannot
-// start then, the node ends, see [Node.Wait].
+// start then, the node ends, see [Node.Wait]. A node that joins waits for the cluster until the
+// context ends.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
@@ -81,8 +86,14 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.earlyCommits.Store(cfg.EarlyCommits)
-	n.names = names{resolver: cfg.resolver(), ips: map[string]netip.Addr{}}
-	for _, place := range cfg.Topology.ReplicasOn(cfg.Name) {
+	n.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}
+	n.loaded = make(chan struct{})
+	if err := n.recall(ctx); err != nil {
+		n.stop()
+		n.ended()
+		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
+	}
+	for _, place := range n.topology().ReplicasOn(cfg.Name) {
 		n.host(place.Group)
 	}
 	n.divideMemory()
@@ -111,18 +122,13 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 // begin starts what can be started at once. If the node does not know its own address yet, the rest
 // starts in the background later.
 func (n *Node) begin(ctx, run context.Context) error {
-	number, err := n.recall()
-	if err != nil {
-		return err
-	}
-	all := n.resolve(ctx)
+	number, all := n.view().directory.Founding, n.resolve(ctx, nil)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	self, _ := n.cfg.Topology.Node(n.cfg.Name)
-	located := n.names.addr(self).IsValid()
+	located := n.ownAddr().IsValid()
 	if located {
-		if err := n.openDiscovery(run, number); err != nil {
+		if err := n.openDiscovery(run); err != nil {
 			return err
 		}
 	}
@@ -132,10 +138,10 @@ func (n *Node) begin(ctx, run context.Context) error {
 	// To load the kernel programs takes a second of processor time. Saved data comes first,
 	// unless the link may be reset: then the replicas must not take part yet.
 	dataFirst := all && number != 0 && n.cfg.Durability != Memory && !n.cfg.NativeXDP
+	n.wg.Go(func() { n.keepNames(run, !all) })
 	switch {
 	case !all:
 		n.setNoDevice("not all names of the configuration are resolved yet")
-		n.wg.Go(func() { n.awaitNames(run) })
 	case dataFirst:
 		n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Why: "the replicas load their data first"})
 	default:
@@ -148,23 +154,35 @@ func (n *Node) begin(ctx, run context.Context) error {
 			if !n.awaitOwnName(run) {
 				return nil
 			}
-			if err := n.openDiscovery(run, number); err != nil {
+			if err := n.openDiscovery(run); err != nil {
 				return err
 			}
 			return n.startReplicas(run)
 		})
 		return nil
 	}
-	if number == 0 && len(n.cfg.Topology.Nodes) > 1 {
+	if number == 0 && !n.foundsAlone(ctx) {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
 	if err := n.startReplicas(run); err != nil || !dataFirst {
 		return err
 	}
-	err = n.openOffload(ctx, run, n.cfg.NativeXDP)
+	err := n.openOffload(ctx, run, n.cfg.NativeXDP)
 	n.attachOffload(run)
 	return err
+}
+
+// foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
+// if others are needed, or call.
+func (n *Node) foundsAlone(ctx context.Context) bool {
+	if len(n.topology().Nodes) > 1 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.FoundingWait+comparedEvery)
+	defer cancel()
+	taken := n.discovery.Load().claim.taken
+	return wait.Closed(taken) || wait.For(ctx, taken)
 }
 
 // background does the rest of the start. If that fails, the node stops.
@@ -178,19 +196,20 @@ func (n *Node) background(rest func() error) {
 	})
 }
 
-// startReplicas starts the replicas when the founding number is known.
+// startReplicas starts the replicas when the node knows the founding number and has its name.
 func (n *Node) startReplicas(run context.Context) error {
-	select {
-	case number := <-n.discovery.Load().founded:
-		n.founding.Store(number)
-		n.noteFounding()
-	case <-run.Done():
-		return nil
+	if named, err := n.awaitName(run); !named {
+		return err
 	}
+	n.founding.Store(n.view().directory.Founding)
+	n.noteFounding()
+	n.warnOfConfig()
+	n.background(func() error { return n.stopWithoutName(run) })
 	if err := n.loadReplicas(run); err != nil {
 		return err
 	}
 	n.Solved(unfounded)
+	close(n.loaded)
 	return nil
 }
 
@@ -217,8 +236,7 @@ func (n *Node) openAdmin(ctx, run context.Context) (err error) {
 	if n.cfg.Admin.Addr == "" {
 		return nil
 	}
-	self, _ := n.cfg.Topology.Node(n.cfg.Name)
-	if n.admin, err = admin.Listen(ctx, n.cfg.Admin, n, n.cfg.Log, self.Host, self.Name); err != nil {
+	if n.admin, err = admin.Listen(ctx, n.cfg.Admin, n, n.cfg.Log, n.self.Host, n.self.Name); err != nil {
 		return err
 	}
 	n.wg.Go(func() { n.admin.Run(run) })

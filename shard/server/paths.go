@@ -9,7 +9,7 @@ import (
 // too many for the log.
 func (n *Node) pathChanged(peer wire.Addr, now transport.Path) {
 	name := n.nodeAt(peer)
-	if _, member := n.cfg.Topology.Node(name); !member {
+	if _, member := n.topology().Node(name); !member {
 		return
 	}
 	if before, logged := n.paths.Swap(name, now); logged && before == now {

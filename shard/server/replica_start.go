@@ -100,7 +100,7 @@ func (n *Node) newEngine(place shard.ReplicaRef, promise paxos.Promise, share fu
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, Saved: saved,
 		ColdStart: n.coldStart(), Past: n.discovery.Load().past(group, n.members(place.Group)),
 		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
-		Layout: n.cfg.Topology.Digest(), Rand: rand.New(rand.NewSource(int64(seed))),
+		Layout: n.view().directory.Layout, Rand: rand.New(rand.NewSource(int64(seed))),
 	}, promise, n.cfg.Clock.Now().Now)
 	if err != nil {
 		return nil, err

@@ -146,7 +146,7 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 	}
 	for i := range parts {
 		f := wire.Frame{
-			Header: wire.Header{Kind: wire.KindStatusReply, Cluster: d.reply.Cluster,
+			Header: wire.Header{Kind: wire.KindStatusReply, Cluster: d.cluster,
 				View: question.View, Chosen: proof},
 			Body: status.ReplyBody.Append(nil, &parts[i]),
 		}

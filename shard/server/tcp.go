@@ -64,10 +64,15 @@ func (n *Node) tcpBlocked(port wire.Addr, why error) {
 
 // nodeAt returns the name of the node that has a replica at an address.
 func (n *Node) nodeAt(addr wire.Addr) string {
-	for g, members := range n.replicas() {
-		if i := slices.Index(members, addr); i >= 0 {
-			return n.cfg.Topology.Groups[g].Members[i]
+	v := n.view()
+	var nearest string
+	for name, base := range v.bases {
+		if base.Addr() == addr.Addr() && base.Port() < addr.Port() && int(addr.Port()-base.Port()) <= len(v.topology.Groups) && base.Port() > v.bases[nearest].Port() {
+			nearest = name
 		}
+	}
+	if nearest != "" {
+		return nearest
 	}
 	return addr.String()
 }

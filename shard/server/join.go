@@ -1,0 +1,139 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard"
+)
+
+const (
+	// defaultPort is the base port of a node that joins without an address.
+	defaultPort = 7000
+	// joinPatience is how long a node asks before it logs why it cannot join yet.
+	joinPatience = 2 * time.Second
+	// checkPatience is how long a node that is alone in its cluster asks the nodes in join.
+	checkPatience = 500 * time.Millisecond
+)
+
+// servers returns the addresses of other nodes that the configuration has.
+func (c *Config) servers() []string {
+	all := slices.Clone(c.Join)
+	for _, n := range c.Topology.Nodes {
+		if n.Name != c.Name {
+			all = append(all, net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))))
+		}
+	}
+	return all
+}
+
+// findSelf returns the node's own address: the configured one, or else the last one, or else that
+// from which this machine reaches the cluster.
+func (n *Node) findSelf(ctx context.Context, stored *directory.Directory) (self shard.Node, err error) {
+	self.Name = n.cfg.Name
+	if n.cfg.Address != "" {
+		self.Host, self.Port, err = remote.Split(n.cfg.Address)
+		return self, err
+	}
+	if listed, ok := n.cfg.Topology.Node(self.Name); ok {
+		return listed, nil
+	}
+	self.Port = defaultPort
+	if last, ok := stored.Node(self.Name); ok && n.facts.held {
+		self.Host, self.Port = last.Host, last.Port
+		if ip, err := netip.ParseAddr(last.Host); err != nil || ofThisMachine(ip) || len(n.cfg.Join) == 0 {
+			return self, nil
+		}
+	}
+	if len(n.cfg.Join) == 0 {
+		return self, fmt.Errorf("node %q is not in the topology: add it there, or start this node under one of its names; a new node needs join or address", self.Name)
+	}
+	for _, server := range n.cfg.Join {
+		var conn net.Conn
+		if conn, err = new(net.Dialer).DialContext(ctx, "udp", server); err == nil { // this sends nothing
+			self.Host = conn.LocalAddr().(*net.UDPAddr).IP.String()
+			return self, conn.Close()
+		}
+	}
+	return self, fmt.Errorf("find the address from which this machine reaches the cluster: %w: check join, or set address", err)
+}
+
+// read asks servers for the directory.
+func (n *Node) read(ctx context.Context, servers []string, patience time.Duration) (directory.Directory, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	state, err := remote.Cluster{Servers: servers, Keys: n.cfg.Keys, LookUp: n.cfg.resolver().LookUp}.Read(ctx)
+	return state.Directory, err
+}
+
+// join asks the other nodes of the configuration for the directory, until one gives it.
+func (n *Node) join(ctx context.Context) (directory.Directory, error) {
+	servers := n.cfg.servers()
+	if len(servers) == 0 {
+		return directory.Directory{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
+	}
+	var logged time.Time
+	for {
+		got, err := n.read(ctx, servers, joinPatience)
+		switch {
+		case ctx.Err() != nil:
+			return got, ctx.Err()
+		case err == nil:
+			return got, n.checkCluster(ctx, &got)
+		case errors.Is(err, remote.ErrOld):
+			return got, fmt.Errorf("join %s: %w", strings.Join(servers, ", "), err)
+		case errors.Is(err, remote.ErrNoAnswer):
+			err = fmt.Errorf("%w; a node that was started without an address listens on loopback only: restart it with --address HOST:PORT, "+
+				"where HOST is its address in the network", err)
+		}
+		if time.Since(logged) > 5*joinPatience {
+			logged = time.Now()
+			n.cfg.Log.Warn("the node cannot join the cluster yet, and tries again", "error", err)
+		}
+		wait.Sleep(ctx, lookUpEvery)
+	}
+}
+
+// checkCluster returns why the node cannot be part of a cluster, or nil.
+func (n *Node) checkCluster(ctx context.Context, got *directory.Directory) error {
+	if own := n.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
+		return fmt.Errorf("the nodes that have answered belong to cluster %d, and the configuration says cluster %d: correct join or cluster", got.Cluster, own)
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
+	defer cancel()
+	resolver := n.cfg.resolver()
+	own := resolver.Resolve(ctx, []string{n.self.Host})[0].Addr
+	for _, other := range got.Nodes {
+		if own.IsLoopback() && other.Name != n.cfg.Name && !other.Removed && other.IP.IsValid() && !ofThisMachine(other.IP) {
+			return fmt.Errorf("this node would listen at %v, on loopback, where node %s at %v cannot reach it: set address to that of this machine in the network",
+				own, other.Name, other.IP)
+		}
+	}
+	return nil
+}
+
+// checkJoin refuses a node that is a cluster of its own, and is told to join another one. Other
+// nodes ask the addresses in join while some node is silent.
+func (n *Node) checkJoin(ctx context.Context, stored *directory.Directory) error {
+	if len(n.cfg.Join) == 0 || len(stored.Topology().Nodes) > 1 {
+		return nil
+	}
+	switch got, err := n.read(ctx, n.cfg.Join, checkPatience); {
+	case err != nil:
+		n.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
+	case got.Founding != stored.Founding:
+		return fmt.Errorf("%s has a cluster of its own, and cannot join that of %s: name an empty data directory; `anode dump` and `anode restore` copy keys",
+			n.dataPath(), strings.Join(n.cfg.Join, ", "))
+	}
+	return nil
+}
