@@ -14,8 +14,6 @@ import (
 	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/replica"
 )
 
 // directoryName is the name of the directory's file in the data directory.
@@ -137,31 +135,10 @@ func addServed(d *directory.Directory, p *paxos.Promise) bool {
 	return p.Formation.Stage == paxos.Served && d.AddShard(directory.Shard{ID: p.Group, Epoch: p.Formation.Epoch, Served: true})
 }
 
-// tellingDisk is the disk of a replica. It tells the other nodes when the shard has served.
-type tellingDisk struct {
-	replica.Disk
-	d *discovery
-}
-
-func (t tellingDisk) Save(p paxos.Promise) error {
-	err := t.Disk.Save(p)
-	if err == nil && t.d.facts.update(func(known *directory.Directory) bool { return addServed(known, &p) }) {
-		t.d.askNow()
-	}
-	return err
-}
-
-// told is what a replica knows of the other nodes.
-type told struct {
-	past paxos.Past
-	view *view
-}
-
-// keepDirectory passes news on to the replicas and to the file, until the node stops.
+// keepDirectory passes news on to the file, until the node stops.
 func (n *Node) keepDirectory(run context.Context, d *discovery) {
 	defer n.saveDirectory()
 	tick := time.Tick(comparedEvery)
-	last := map[*hosted]*told{}
 	for {
 		select {
 		case <-run.Done():
@@ -170,24 +147,5 @@ func (n *Node) keepDirectory(run context.Context, d *discovery) {
 		case <-tick:
 		}
 		n.saveDirectory()
-		for _, s := range n.hosted.all() {
-			now := told{d.past(wire.GroupID(s.Group), n.members(s.Group)), n.view()}
-			if last[s] == nil || *last[s] != now {
-				last[s] = nil
-				if n.tell(run, s, now.past) == nil {
-					last[s] = &now
-				}
-			}
-		}
 	}
-}
-
-// tell brings a replica up to date. One that hangs does not delay the others for long.
-func (n *Node) tell(run context.Context, s *hosted, past paxos.Past) error {
-	ctx, cancel := context.WithTimeout(run, comparedEvery)
-	defer cancel()
-	return s.do(ctx, func(r *replica.Replica) {
-		r.Locate(n.partners())
-		engineOf(r).SetPast(past)
-	})
 }

@@ -108,31 +108,37 @@ func (n *Node) repairFiles() (f findings) {
 		f.add(lost, away)
 	}
 	for _, s := range n.hosted.all() {
-		loop := s.loop.Load()
-		if loop == nil {
-			continue
-		}
-		lost, noPromise := n.repairPromise(s, away)
-		f.lost, f.stuck = cmp.Or(f.lost, lost), cmp.Or(f.stuck, noPromise)
-		if s.journal == nil {
-			continue
-		}
-		f.add(s.journal.RepairRing(func(fn func()) {
-			// Without a time limit, fn has run or never will.
-			_ = loop.Do(context.Background(), func(*replica.Replica) { fn() })
-		}))
-		if noPromise != nil { // the next process would ignore the journal
-			s.journal.Suspend()
-			continue
-		}
-		lost, err := s.journal.RepairFiles(away == nil)
-		f.add(lost, err)
-		if s.needsRepair() && (err == nil || errors.As(err, new(opendir.MovedError))) {
-			f.repairing = true
-			f.add(nil, n.checkpointFailure(s))
-		}
+		s.files.use(func() { n.repairReplica(s, away, &f) })
 	}
 	return f
+}
+
+// repairReplica does the same for one replica. away is why nothing can be created in the data
+// directory.
+func (n *Node) repairReplica(s *hosted, away error, f *findings) {
+	loop := s.loop.Load()
+	if loop == nil {
+		return
+	}
+	lost, noPromise := n.repairPromise(s, away)
+	f.lost, f.stuck = cmp.Or(f.lost, lost), cmp.Or(f.stuck, noPromise)
+	if s.journal == nil {
+		return
+	}
+	f.add(s.journal.RepairRing(func(fn func()) {
+		// Without a time limit, fn has run or never will.
+		_ = loop.Do(context.Background(), func(*replica.Replica) { fn() })
+	}))
+	if noPromise != nil { // the next process would ignore the journal
+		s.journal.Suspend()
+		return
+	}
+	lost, err := s.journal.RepairFiles(away == nil)
+	f.add(lost, err)
+	if s.needsRepair() && (err == nil || errors.As(err, new(opendir.MovedError))) {
+		f.repairing = true
+		f.add(nil, n.checkpointFailure(s))
+	}
 }
 
 // needsRepair reports whether the disk lacks what the journal has lost. Any goroutine may call it.

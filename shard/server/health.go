@@ -31,8 +31,9 @@ func (n *Node) Problems(ctx context.Context) []admin.Problem {
 func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 	state := &health.Node{
 		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
-		Decide: n.deciding(), Replicas: n.askAll(ctx),
+		Decide: n.deciding(),
 	}
+	state.Replicas, state.Learners = n.askMembers(ctx)
 	state.Offload, state.Reported = n.Offload(), n.problems.Open() // the replicas may have taken long
 	if d := n.discovery.Load(); d != nil {
 		state.Peers = d.describePeers()

@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/journal"
@@ -28,9 +32,41 @@ type hosted struct {
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error
-	losses    lossRecord
-	done      chan struct{}
-	err       error // set before done is closed
+	// founding: the replica has started as one of the members with which the cluster was founded.
+	founding bool
+	// pinDir is where the kernel stores entries that are not in the journal yet, or empty.
+	pinDir string
+	files  fileUse
+	// copies: it is a learner that is getting the state.
+	copies atomic.Bool
+	change changeClock
+	losses lossRecord
+	// end ends the replica, and done is closed when it has ended.
+	end  context.CancelFunc
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// fileUse keeps the deletion of a replica's files apart from the goroutines that write them.
+type fileUse struct {
+	mu     sync.RWMutex
+	closed atomic.Bool // those who use the files give up
+}
+
+// use calls fn unless the files are to be deleted.
+func (u *fileUse) use(fn func()) {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	if !u.closed.Load() {
+		fn()
+	}
+}
+
+// close returns when nobody uses the files any more.
+func (u *fileUse) close() {
+	u.closed.Store(true)
+	u.mu.Lock()
+	defer u.mu.Unlock()
 }
 
 // hostedSet has the replicas of a node, in the order of their shards. Any goroutine may read it,
@@ -63,11 +99,55 @@ func (h *hostedSet) add(s *hosted) {
 	h.list.Store(&list)
 }
 
-// host adds a replica that has not started.
-func (n *Node) host(id shard.ID) *hosted {
-	s := &hosted{Group: id, disk: n.disk(id), done: make(chan struct{})}
-	n.hosted.add(s)
-	return s
+func (h *hostedSet) remove(s *hosted) {
+	list := slices.DeleteFunc(slices.Clone(h.all()), func(other *hosted) bool { return other == s })
+	h.list.Store(&list)
+}
+
+// newHosted returns a replica that has not started.
+func (n *Node) newHosted(id shard.ID) *hosted {
+	return &hosted{Group: id, disk: n.disk(id), done: make(chan struct{})}
+}
+
+// hostFirst lists the replicas with which the node starts: those of which it has a promise, and
+// those of which it is a member. None may have started.
+func (n *Node) hostFirst() {
+	var held []directory.Held
+	for _, id := range n.keptShards() {
+		held = append(held, directory.Held{Shard: wire.GroupID(id), Stopped: true})
+	}
+	var list []*hosted
+	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().directory, held) {
+		if duty.Action == directory.Run {
+			list = append(list, n.newHosted(shard.ID(duty.Shard)))
+		}
+	}
+	n.hosted.list.Store(&list)
+	n.divideMemory()
+}
+
+// keptShards returns the shards of which the node has a promise. [Config.Disks] is asked only for
+// those that the configuration or the directory gives to the node.
+func (n *Node) keptShards() (ids []shard.ID) {
+	d := &n.view().directory
+	for _, s := range d.Shards {
+		id := shard.ID(s.ID)
+		given := slices.Contains(s.Members, n.cfg.Name) || slices.Contains(d.Wanted(s.ID), n.cfg.Name) ||
+			n.cfg.Topology.Replicas(id) > 0 && slices.Contains(n.cfg.Topology.Groups[id].Members, n.cfg.Name)
+		if (given || n.data != nil) && n.keeps(id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// keeps reports whether the node has a promise for a shard, or cannot tell. The replica must not
+// run. A promise that binds nobody does not count: that of an attempt to found the cluster with
+// another layout.
+func (n *Node) keeps(id shard.ID) bool {
+	p, written, err := replica.Load(n.disk(id))
+	f := &p.Formation
+	return err != nil || written && (f.Stage == paxos.Served || f.Layout == 0 || f.Layout == n.view().directory.Layout)
 }
 
 // place returns the number that the node has among the members of a shard. It is

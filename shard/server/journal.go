@@ -76,6 +76,8 @@ const (
 	RingDir = "/dev/shm"
 	// ringPrefix is how the paths of these files begin.
 	ringPrefix = RingDir + "/anode-"
+	// asideSuffix ends the name of a journal that is not used, see [Node.setAside].
+	asideSuffix = ".old"
 	// RingBytes is how much memory each replica takes for them.
 	RingBytes = 16 << 20
 	// DefaultLossWindow is the default of Config.LossWindow.
@@ -104,8 +106,9 @@ func JournalDir(dataDir string, id shard.ID) string {
 }
 
 // loadReplicas starts the replicas, which load their data first. As many load at the same time as
-// the process has processors.
+// the process has processors. From then on replicas come and go, see [keeper].
 func (n *Node) loadReplicas(run context.Context) error {
+	n.hostFirst()
 	n.memory.Loading.Store(true)
 	saved, replicas := int64(0), n.hosted.all()
 	for _, s := range replicas {
@@ -126,7 +129,11 @@ func (n *Node) loadReplicas(run context.Context) error {
 	}
 	all.Wait()
 	time.AfterFunc(settleTime, func() { n.memory.Loading.Store(false) })
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	n.wg.Go(func() { n.keepReplicas(run) })
+	return nil
 }
 
 // openJournal opens the journal of a replica, and returns what the replica continues from.
@@ -143,7 +150,10 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 		Incarnation: promise.Incarnation,
 		Delay:       n.cfg.LossWindow / windowShare, LossWindow: n.cfg.LossWindow, RingBytes: RingBytes,
 		Beat:             n.startedAt,
-		CheckpointOffset: float64(promise.Replica) / float64(n.topology().Replicas(s.Group)),
+		CheckpointOffset: n.checkpointOffset(s.Group),
+	}
+	if !s.founding {
+		cfg.Owner.Replica = journal.AnyReplica
 	}
 	if n.cfg.Durability == Async {
 		cfg.Ring = filepath.Join(RingDir, fmt.Sprintf("anode-%x-%s-%d", promise.Founding, n.cfg.Name, s.Group))
@@ -153,8 +163,15 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 			loop.Wake()
 		}
 	}
-	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (*paxos.JournalRecords, error) {
-		return offload.ReadPinned(n.pinDir(n.place(s.Group)), number, view, last, state.CheckProposal)
+	pinDir := s.pinDir
+	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (r *paxos.JournalRecords, err error) {
+		for _, dir := range n.pinDirs(s) {
+			if r, err = offload.ReadPinned(dir, number, view, last, state.CheckProposal); err == nil {
+				pinDir = dir
+				break
+			}
+		}
+		return r, err
 	}
 	var saved *paxos.SavedState
 	var err error
@@ -163,7 +180,7 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	} else if err != nil {
 		return nil, nil, err
 	}
-	_ = os.RemoveAll(n.pinDir(n.place(s.Group))) // the journal has the entries
+	_ = errors.Join(os.RemoveAll(s.pinDir), os.RemoveAll(pinDir)) // the journal has the entries
 	switch why := s.journal.Incomplete(); {
 	case why != nil:
 		n.cfg.Log.Warn("the saved data is not complete, and the replica copies the rest from the other members", "shard", uint32(s.Group), "reason", why)
@@ -172,6 +189,13 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 			"took", time.Since(began).Round(time.Millisecond))
 	}
 	return saved, state, nil
+}
+
+// checkpointOffset returns [journal.Config.CheckpointOffset], by the place that the node has among
+// the members of a shard, or is to get.
+func (n *Node) checkpointOffset(id shard.ID) float64 {
+	members := n.view().directory.Wanted(wire.GroupID(id))
+	return float64(max(slices.Index(members, n.cfg.Name), 0)) / float64(len(members))
 }
 
 // removeAbandoned frees the shared memory of nodes that were killed, and whose data directories
@@ -187,9 +211,9 @@ func (n *Node) removeAbandoned() {
 }
 
 // forgot reports a disk that has lost what it had reported as written.
-func (n *Node) forgot(place shard.ReplicaRef) {
+func (n *Node) forgot(id shard.ID) {
 	n.cfg.Log.Error("the disk has lost writes that it had reported as written, or the data directory is an old copy: "+
-		"the replica copies its data from the other members; check the disk", "shard", uint32(place.Group), "path", n.cfg.DataDir)
+		"the replica copies its data from the other members; check the disk", "shard", uint32(id), "path", n.cfg.DataDir)
 }
 
 // setAside renames the journal that a replica has written with another durability. From now on the
@@ -202,7 +226,7 @@ func (n *Node) setAside(dir string) error {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	old := dir + ".old"
+	old := dir + asideSuffix
 	if err := errors.Join(os.RemoveAll(old), os.Rename(dir, old)); err != nil {
 		return err
 	}
@@ -231,21 +255,32 @@ func (n *Node) shardConfig(id shard.ID) participant.Config {
 	return participant.Config{Group: wire.GroupID(id), Map: n.topology().Map, HistoryBytes: n.historyBytes()}
 }
 
-// writeCheckpoints writes checkpoints, one at a time, until the context ends. Those that repair a
-// journal come first.
+// writeCheckpoints writes checkpoints, one at a time, until the context ends. Those for which a
+// replica waits come first.
 func (n *Node) writeCheckpoints(run context.Context) {
-	for tick := time.Tick(checkpointEvery); wait.For(run, tick); {
+	for tick := time.Tick(checkpointEvery); ; {
+		select {
+		case <-run.Done():
+			return
+		case <-tick:
+		case <-n.checkpointDue:
+		}
 		for rest := slices.Clone(n.hosted.all()); len(rest) > 0; {
-			i := max(0, slices.IndexFunc(rest, (*hosted).needsRepair))
+			i := max(0, slices.IndexFunc(rest, (*hosted).awaitsCheckpoint))
 			s := rest[i]
 			rest = slices.Delete(rest, i, i+1)
-			if err := n.checkpoint(run, s); err != nil && run.Err() == nil {
+			var err error
+			if s.files.use(func() { err = n.checkpoint(run, s) }); err != nil && run.Err() == nil && !errors.Is(err, replica.ErrStopped) {
 				s.noCheckpoint.Store(&err)
 				n.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
 			}
 		}
 	}
 }
+
+// awaitsCheckpoint reports whether the replica needs a checkpoint to repair its journal, or soon
+// will to become a member.
+func (s *hosted) awaitsCheckpoint() bool { return s.needsRepair() || s.copies.Load() }
 
 // checkpoint writes a checkpoint of a replica if one is due.
 func (n *Node) checkpoint(run context.Context, s *hosted) error {
@@ -289,7 +324,7 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 }
 
 // writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
-// keeps pace with the journal, and hurries while any journal waits for its repair.
+// keeps pace with the journal, and hurries while any replica waits for a checkpoint.
 func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
 	var cursor []byte
 	for last := false; !last; {
@@ -301,12 +336,15 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 		if err == nil {
 			err = s.do(run, func(*replica.Replica) { state.Passed(next) })
 		}
+		if s.files.closed.Load() {
+			err = replica.ErrStopped
+		}
 		if err != nil {
 			file.Abort()
 			return err
 		}
 		cursor, last = next, end
-		if file.Behind() || slices.ContainsFunc(n.hosted.all(), (*hosted).needsRepair) {
+		if file.Behind() || slices.ContainsFunc(n.hosted.all(), (*hosted).awaitsCheckpoint) {
 			continue
 		}
 		if !wait.Sleep(run, rest*time.Since(began)) {

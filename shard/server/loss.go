@@ -15,8 +15,12 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
+// entryPatience is how long the next members of a shard may take to enter before an operator can
+// give up their disks. It usually takes milliseconds.
+const entryPatience = 2 * time.Second
+
 // lost logs that a shard is lost and what an operator has to do.
-func (n *Node) lost(place shard.ReplicaRef, s replica.State) {
+func (n *Node) lost(id shard.ID, s replica.State) {
 	copied := "has no copy of the shard"
 	if s.Role.HasState {
 		copied = "still has a copy of the shard, perhaps the best one"
@@ -24,7 +28,7 @@ func (n *Node) lost(place shard.ReplicaRef, s replica.State) {
 			copied += ": do not restart it"
 		}
 	}
-	n.cfg.Log.Error(health.LossText(n.cfg.Durability.String(), s.Status)+". If it stays closed, run the command to see what is left", "shard", uint32(place.Group), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
+	n.cfg.Log.Error(health.LossText(n.cfg.Durability.String(), s.Status)+". If it stays closed, run the command to see what is left", "shard", uint32(id), "this_node", copied, "generation", s.Epoch.Generation(), "command", n.deciding())
 }
 
 // deciding returns the command that shows what is lost, and accepts the loss.
@@ -62,19 +66,30 @@ func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
 // decision. It fails with paxos.ErrNotLost unless all replicas of the shard answer and too many of
 // them are without memory to recover. from, if not nil, is the node whose copy the operator has
 // agreed to, or empty for no copy. AcceptLoss also fails if another copy is the best one by now.
+//
+// If a change of members waits for lost disks, AcceptLoss only publishes the new members, see
+// [admin.Loss.Unentered]. A second call may then be needed.
 func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin.Loss, error) {
 	s := n.hosted.find(id)
 	if s == nil {
 		return admin.Loss{}, n.notHere(id)
 	}
 	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
-		if from != nil && *from != loss.From {
+		switch {
+		case from != nil && *from != loss.From:
 			return fmt.Errorf("%w: the decision was for %s, but the best copy has changed; look at the losses again", paxos.ErrNotLost, copyOf(*from))
+		case loss.Unentered != "" && e.PublishMembers():
+			return nil
 		}
 		return e.AcceptLoss(n.cfg.Clock.Now())
 	})
 	if err != nil {
 		return loss, fmt.Errorf("shard %d: %w", id, err)
+	}
+	if loss.Unentered != "" {
+		n.cfg.Log.Warn("a change of members no longer waits for disks that are lost; the shard recovers, or reports a loss of data",
+			"shard", uint32(id), "members", loss.Unentered)
+		return loss, nil
 	}
 	n.cfg.Log.Warn("the data loss of a shard was accepted; the shard serves again when all of its nodes know it",
 		"shard", uint32(id), "from", copyOf(loss.From), "keys", loss.Keys)
@@ -112,12 +127,18 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 	a, err := ask(ctx, s, func(r *replica.Replica) (a answer) {
 		e := engineOf(r)
 		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.topology().Groups) > 1}, e.State().Lost
-		var best paxos.BestCopy
-		if best, a.err = e.BestCopy(); a.err == nil {
-			take(&a.loss, &best, n.members(s.Group))
-			if decide != nil {
-				a.err = decide(e, &a.loss)
-			}
+		best, notLost := e.BestCopy()
+		change := e.Change()
+		switch waited := s.change.since(time.Now(), &change); {
+		case notLost == nil:
+			take(&a.loss, &best, e.Membership().Names)
+		case change.Waits == paxos.WaitsForEntry && waited > entryPatience:
+			a.loss, a.lost = admin.Loss{Shard: s.Group, Unentered: strings.Join(change.Nodes, ", ")}, true
+		default:
+			a.err = notLost
+		}
+		if a.err == nil && decide != nil {
+			a.err = decide(e, &a.loss)
 		}
 		return a
 	})

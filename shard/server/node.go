@@ -57,6 +57,8 @@ type Node struct {
 	blocked     blockedPorts
 	paths       sync.Map // the last logged transport.Path, by the name of a node
 	files       fileWatch
+	// checkpointDue gets a signal when a checkpoint should not wait for the next look.
+	checkpointDue chan struct{}
 
 	stopping, stopped sync.Once
 	stopAt            atomic.Pointer[time.Time] // when Stop was called
@@ -85,6 +87,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
+	n.checkpointDue = make(chan struct{}, 1)
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}
 	n.loaded = make(chan struct{})
@@ -93,10 +96,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		n.ended()
 		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
 	}
-	for _, place := range n.topology().ReplicasOn(cfg.Name) {
-		n.host(place.Group)
-	}
-	n.divideMemory()
+	n.hostFirst()
 	if cfg.OwnProcess {
 		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix, LiveBytes: n.LiveBytes})
 	}

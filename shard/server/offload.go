@@ -151,13 +151,23 @@ func (n *Node) checkPins() {
 	}
 }
 
-// pinDir is where the kernel stores entries for a replica that are not in its journal yet. It is
-// empty if there is no place for them.
-func (n *Node) pinDir(place shard.ReplicaRef) string {
+// pinDir returns the directory for a replica's pins. It is empty if there is no place for them. The
+// nodes of a machine share Config.BPFDir, so who is the replica's number, which earlier versions
+// expect, or the name of the node. A number can pass to another node when the members change.
+func (n *Node) pinDir(id shard.ID, who any) string {
 	if n.cfg.BPFDir == "" {
 		return ""
 	}
-	return filepath.Join(n.cfg.BPFDir, fmt.Sprintf("%x-%d-%d", n.founding.Load(), place.Group, place.Replica))
+	return filepath.Join(n.cfg.BPFDir, fmt.Sprintf("%x-%d-%v", n.founding.Load(), id, who))
+}
+
+// pinDirs returns where the last process may have pinned a replica's entries. If it has started
+// before the first change of the members, it has used the number that the replica had then.
+func (n *Node) pinDirs(s *hosted) (dirs []string) {
+	for number := 0; !s.founding && number < shard.MaxReplicas; number++ {
+		dirs = append(dirs, n.pinDir(s.Group, number))
+	}
+	return append(dirs, s.pinDir) // last, because its error is the one to report
 }
 
 // closeOffload closes the offload of a replica that has ended. With keep, the next process finds

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
@@ -37,9 +39,9 @@ type ReplicaState struct {
 func (s *ReplicaState) Normal() bool { return s.Err == nil && s.Status == paxos.Normal }
 
 // Status asks all replicas at the same time, so that one that does not answer does not delay the
-// others.
+// others. It leaves out those that are no members: learners, and replicas that are about to go.
 func (n *Node) Status(ctx context.Context) []ReplicaState {
-	all := n.askAll(ctx)
+	all, _ := n.askMembers(ctx)
 	out := make([]ReplicaState, len(all))
 	for i, s := range all {
 		out[i] = ReplicaState{
@@ -59,20 +61,25 @@ func (n *Node) LiveBytes(ctx context.Context) (replicas int, sum int64) {
 	return len(n.hosted.all()), sum
 }
 
+// report is the answer of a replica.
+type report struct {
+	health.Replica
+	change paxos.Change
+}
+
 // askAll asks all replicas for their state, at the same time.
-func (n *Node) askAll(ctx context.Context) []health.Replica {
+func (n *Node) askAll(ctx context.Context) []report {
 	all := n.hosted.all()
-	out := make([]health.Replica, len(all))
+	out := make([]report, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
 		wg.Go(func() {
 			seen, err := ask(ctx, s, s.state)
 			if err != nil {
-				seen.Err = errors.Join(err, s.failure())
+				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Group), n.members(s.Group)
 			} else {
 				seen.Transport = s.loop.Load().Transport()
 			}
-			seen.ReplicaRef, seen.Members = n.place(s.Group), n.members(s.Group)
 			out[i] = seen
 		})
 	}
@@ -82,7 +89,7 @@ func (n *Node) askAll(ctx context.Context) []health.Replica {
 
 // state is the one answer from which status, metrics and problems are made. It is called in the
 // replica's goroutine.
-func (s *hosted) state(r *replica.Replica) health.Replica {
+func (s *hosted) state(r *replica.Replica) report {
 	e := engineOf(r)
 	out := health.Replica{
 		Now: replica.SystemClock{}.Now().Now, State: e.State(), Presence: e.Presence(), Rejected: r.Rejected(), Rollback: e.Rollback(),
@@ -94,5 +101,11 @@ func (s *hosted) state(r *replica.Replica) health.Replica {
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}
-	return out
+	members, change := e.Membership(), e.Change()
+	if r.Left() {
+		change = paxos.Change{Waits: paxos.WaitsForRelease}
+	}
+	out.ReplicaRef, out.Members = shard.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
+	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
+	return report{out, change}
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
 )
@@ -59,22 +59,31 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 	}
 }
 
+// stopTurn returns the place of the node among those that stop together. Earlier versions take it
+// from the configuration. Once members have changed, the files may differ, and the names decide.
+func (n *Node) stopTurn() uint32 {
+	v := n.view()
+	if slices.ContainsFunc(v.directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
+		return uint32(slices.IndexFunc(v.directory.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
+	}
+	return uint32(slices.IndexFunc(v.topology.Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
+}
+
 // missing asks the replicas whether they may stop, and returns the nodes that must be back first.
 // It is empty if all may stop.
 func (n *Node) missing(ctx context.Context, decided bool) string {
-	turn := uint32(slices.IndexFunc(n.topology().Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
+	turn := n.stopTurn()
 	byNodes := map[string][]string{} // shards, by the nodes that they lack
 	for _, s := range n.hosted.all() {
-		needed, err := ask(ctx, s, func(r *replica.Replica) []wire.ReplicaID {
-			return engineOf(r).Stop(replica.SystemClock{}.Now().Now, turn, decided)
+		// Without an answer the replica does not run and has nothing to lose, or the wait is over.
+		names, _ := ask(ctx, s, func(r *replica.Replica) (names []string) {
+			if members := engineOf(r).Membership().Names; members != nil && !r.Left() {
+				for _, needed := range engineOf(r).Stop(replica.SystemClock{}.Now().Now, turn, decided) {
+					names = append(names, members[needed])
+				}
+			}
+			return names
 		})
-		if err != nil {
-			continue // the replica does not run and has nothing to lose, or the wait is over
-		}
-		var names []string
-		for _, r := range needed {
-			names = append(names, n.members(s.Group)[r])
-		}
 		if len(names) > 0 {
 			slices.Sort(names)
 			nodes := strings.Join(names, ", ")

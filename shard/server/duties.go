@@ -1,0 +1,169 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/hosting"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+const (
+	// dutiesEvery is how often a node looks at its duties without a new fact, and busyEvery how often
+	// it does while members change.
+	dutiesEvery, busyEvery = time.Second, 20 * time.Millisecond
+	// retryEvery is the pause after a replica could not be started or deleted.
+	retryEvery = time.Second
+)
+
+// keeper starts and deletes the replicas of a running node, as [directory.Host] says, and keeps
+// them informed. It is one goroutine.
+type keeper struct {
+	n    *Node
+	host directory.Host
+	// failed has the shards whose last duty has failed. Their replicas do not run.
+	failed map[shard.ID]failure
+}
+
+// failure is a duty that is tried again.
+type failure struct {
+	s       *hosted
+	action  directory.Action
+	retryAt time.Time
+}
+
+// keepReplicas does the duties of the node until it stops.
+func (n *Node) keepReplicas(run context.Context) {
+	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[shard.ID]failure{}}
+	for run.Err() == nil {
+		v := n.view()
+		n.divideMemory()
+		if d := n.device.Load(); d != nil {
+			d.SetPeers(n.hosts())
+		}
+		now := n.cfg.Clock.Now().Now
+		held := k.addFailed(k.tellAll(run, now, v))
+		duties := k.host.Duties(now, &v.directory, held)
+		k.forgetFailures(duties)
+		done := false
+		for _, duty := range duties {
+			done = k.do(run, duty) || done
+		}
+		pause := dutiesEvery
+		if done {
+			continue
+		} else if k.host.Busy(now) {
+			pause = busyEvery
+		}
+		select {
+		case <-run.Done():
+		case <-v.outdated:
+		case <-time.After(pause):
+		}
+	}
+}
+
+// tellAll brings the replicas up to date, and describes them. One that hangs does not delay the
+// others for long.
+func (k *keeper) tellAll(run context.Context, now wire.Time, v *view) []directory.Held {
+	ctx, cancel := context.WithTimeout(run, dutiesEvery)
+	defer cancel()
+	n := k.n
+	all, common, limits, history := n.hosted.all(), n.news(v), n.limits(), n.historyBytes()
+	held := make([]directory.Held, len(all))
+	var wg sync.WaitGroup
+	for i, s := range all {
+		news := n.newsOf(common, v, s.Group)
+		news.Leader = k.host.Leader(now, &v.directory, news.Shard)
+		wg.Go(func() {
+			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
+				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
+				return hosting.Tell(r, &news)
+			})
+			held[i].Shard = news.Shard // also without an answer
+			if s.copies.Store(held[i].Copies); held[i].Copies {
+				wait.Wake(n.checkpointDue) // a learner is ready when it has a checkpoint
+			}
+		})
+	}
+	wg.Wait()
+	return held
+}
+
+// news returns what all replicas have to know.
+func (n *Node) news(v *view) hosting.News {
+	return hosting.News{Name: n.cfg.Name, Directory: &v.directory, Groups: v.members(v.addrs), Silent: n.silentNodes()}
+}
+
+// newsOf adds what the replica of one shard has to know.
+func (n *Node) newsOf(news hosting.News, v *view, id shard.ID) hosting.News {
+	news.Shard, news.Nodes = wire.GroupID(id), make(map[string]wire.Addr, len(v.addrs))
+	news.MayHaveServed = n.discovery.Load().past(news.Shard, v.topology.Groups[id].Members).Served
+	for name, base := range v.addrs {
+		news.Nodes[name] = replicaAt(base, id)
+	}
+	return news
+}
+
+// addFailed adds what failed duties have left on the disk.
+func (k *keeper) addFailed(held []directory.Held) []directory.Held {
+	for id, f := range k.failed {
+		if left := f.action == directory.Delete; left || k.n.keeps(id) {
+			held = append(held, directory.Held{Shard: wire.GroupID(id), Left: left, Stopped: !left})
+		}
+	}
+	return held
+}
+
+// forgetFailures ends the failures of duties that the node no longer has.
+func (k *keeper) forgetFailures(duties []directory.Duty) {
+	for id := range k.failed {
+		if !slices.ContainsFunc(duties, func(d directory.Duty) bool { return shard.ID(d.Shard) == id }) {
+			delete(k.failed, id)
+			k.n.Solved(undone(id))
+		}
+	}
+}
+
+// undone is the problem of a shard whose replica cannot be started or deleted.
+func undone(id shard.ID) admin.Problem {
+	return admin.Problem{Cause: admin.CauseStuck, Severity: admin.Warning, Shard: &id, Resolved: "the replica is started or deleted now"}
+}
+
+// do does a duty, and reports whether the replicas of the node have changed. A failure does not
+// stop the node, because its other replicas may be needed.
+func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
+	n, id := k.n, shard.ID(duty.Shard)
+	s := n.hosted.find(id)
+	if f, failed := k.failed[id]; failed && time.Now().Before(f.retryAt) || run.Err() != nil {
+		return false
+	} else if failed {
+		s = f.s
+	}
+	var err error
+	p := undone(id)
+	switch duty.Action {
+	case directory.Delete:
+		err = n.deleteReplica(s)
+		p.Text = fmt.Sprintf("the node cannot delete its replica, which the shard no longer needs, and tries again: %v", err)
+	default:
+		err = n.addReplica(run, id)
+		p.Text = fmt.Sprintf("the node cannot start its replica, and tries again: %v; `anode doctor` checks its ports and its disk", err)
+	}
+	if err != nil {
+		k.failed[id] = failure{s, duty.Action, time.Now().Add(retryEvery)}
+		n.Report(p)
+		return false
+	}
+	delete(k.failed, id)
+	n.Solved(p)
+	return true
+}
