@@ -50,8 +50,8 @@ func (l *lockedLog) String() string {
 	return l.text.String()
 }
 
-// startElastic founds a cluster in which each node has all shards.
-func startElastic(t *testing.T, nodes, shards int, durability server.Durability) *elastic {
+// newElastic returns a cluster in which each node of the founding has all shards.
+func newElastic(t *testing.T, nodes, shards int, durability server.Durability) *elastic {
 	e := &elastic{cluster: newCluster(t, layOut(nodes, shards, nodes), bothKeys)}
 	e.durability = durability
 	t.Cleanup(func() {
@@ -59,6 +59,12 @@ func startElastic(t *testing.T, nodes, shards int, durability server.Durability)
 			t.Log(e.log.String())
 		}
 	})
+	return e
+}
+
+// startElastic founds such a cluster.
+func startElastic(t *testing.T, nodes, shards int, durability server.Durability) *elastic {
+	e := newElastic(t, nodes, shards, durability)
 	for _, n := range e.topology.Nodes {
 		e.run(n.Name)
 	}
