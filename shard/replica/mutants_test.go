@@ -23,3 +23,9 @@ func TestMutantFreedUnsaved(t *testing.T) {
 func TestMutantBroadcastByTCP(t *testing.T) {
 	mutant.Catch(t, "broadcast-by-tcp", "entries of several sizes", func() string { return broadcastSizes(t) })
 }
+
+func TestMutantsOfMembers(t *testing.T) {
+	mutant.Catch(t, "moved-unarmed", "a member at a new address", func() string { return moveMember(t) })
+	mutant.Catch(t, "old-numbers", "a change of members", func() string { return changeMembers(t) })
+	mutant.Catch(t, "left-armed", "a replica that leaves", func() string { return leave(t) })
+}
