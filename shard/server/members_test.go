@@ -55,7 +55,7 @@ func newElastic(t *testing.T, nodes, shards int, durability server.Durability) *
 	e := &elastic{cluster: newCluster(t, layOut(nodes, shards, nodes), bothKeys)}
 	e.durability = durability
 	t.Cleanup(func() {
-		if t.Failed() || testing.Verbose() {
+		if t.Failed() {
 			t.Log(e.log.String())
 		}
 	})
@@ -236,12 +236,21 @@ func tagIn(t shard.Topology, g shard.ID) string {
 func TestOneNodeGrowsIntoThreeAndIsReplaced(t *testing.T) {
 	e := startElastic(t, 1, 2, server.Async)
 	check := e.write()
-	e.run("n1", "n2", "n3")
+	const limit = 256 << 20
+	e.run("n1", "n2")
+	e.adapt = func(c *server.Config) { c.MemoryLimit = limit }
+	e.run("n3")
 	e.change("n0", "n1", "n2")
 	e.change("n1", "n2", "n3")
+	memory := func(name string) admin.MemoryStatus { return e.nodes[name].Describe(within(t, patience)).Memory }
+	e.eventually("the memory is divided anew", func() bool {
+		return memory("n0").Limit == memory("n1").Limit && memory("n1").Limit == memory("n2").Limit &&
+			memory("n3").DataLimit == server.DataLimit(limit, 2) &&
+			slices.Equal(e.nodes["n3"].HistoryLimits(within(t, patience)), []int64{limit / 32, limit / 32})
+	})
 	e.eventually("a node without replicas is ready", func() bool { return e.nodes["n0"].Describe(within(t, patience)).Normal })
-	if s := e.nodes["n0"].Describe(within(t, patience)); s.Memory.Data != 0 {
-		t.Errorf("a node without replicas counts %d bytes of data", s.Memory.Data)
+	if taken := memory("n0").Data; taken != 0 {
+		t.Errorf("a node without replicas counts %d bytes of data", taken)
 	}
 	e.stop("n0")
 	check()

@@ -40,13 +40,19 @@ func (n *Node) nodesHere() int {
 	return max(here, 1)
 }
 
+// machineShare is the memory that each of some nodes on one machine gets.
+type machineShare struct {
+	nodes int
+	limit int64
+}
+
 // divideMemory divides the memory of the node among its present replicas. Without a configured
-// limit, the nodes of a machine divide its memory first.
+// limit, the nodes of a machine divide its memory first. One goroutine at a time calls it.
 func (n *Node) divideMemory() {
-	limit := n.cfg.MemoryLimit
-	if limit == 0 {
-		limit = process.Limit(n.nodesHere())
+	if nodes := n.nodesHere(); n.cfg.MemoryLimit == 0 && nodes != n.machine.nodes {
+		n.machine = machineShare{nodes, process.Limit(nodes)}
 	}
+	limit := cmp.Or(n.cfg.MemoryLimit, n.machine.limit)
 	if n.memory.Divide(limit, len(n.hosted.all())) && limit > 0 {
 		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", n.memory.Plan().Data/1e6)
 	}

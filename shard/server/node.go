@@ -35,7 +35,8 @@ type Node struct {
 	hosted   hostedSet
 	disks    sync.Map // the replica.Disk of each shard, by its ID
 	// memory records how much memory the node's data takes.
-	memory *process.Memory
+	memory  *process.Memory
+	machine machineShare
 	// founding is the founding number of the cluster, or 0 while it is not known.
 	founding  atomic.Uint64
 	facts     facts

@@ -23,7 +23,7 @@ var waits = map[paxos.Wait]status.Wait{
 // askMembers asks all replicas for their state, and sorts out the learners. It leaves out those
 // that only wait until the shard can do without them, because they would report it as leaderless.
 func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learners []status.Learner) {
-	all, d := n.askAll(ctx), &n.view().directory
+	all := n.askAll(ctx)
 	for i := range all {
 		r, c := &all[i].Replica, &all[i].change
 		switch {
@@ -31,7 +31,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 		case c.Learner, r.Status == paxos.Learning, r.Replica >= shard.MaxReplicas:
 			learners = append(learners, status.Learner{Shard: uint32(r.Group), Copied: c.Copied, Total: c.Total, Ready: c.Ready})
 		default:
-			r.Change = n.describeStep(d, r, c)
+			r.Change = n.describeStep(r, c)
 			members = append(members, *r)
 		}
 	}
@@ -40,8 +40,8 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 
 // describeStep returns the change of a member's shard. It lasts until the wanted members are
 // published.
-func (n *Node) describeStep(d *directory.Directory, r *health.Replica, c *paxos.Change) status.Change {
-	id := wire.GroupID(r.Group)
+func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
+	d, id := &n.view().directory, wire.GroupID(r.Group)
 	if c.Waits == paxos.WaitsForNothing && directory.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
 		return status.Change{}
 	}
