@@ -46,6 +46,7 @@ func (n *Node) keepReplicas(run context.Context) {
 	for run.Err() == nil {
 		v := n.view()
 		n.divideMemory()
+		n.forgetBlocked(v)
 		if d := n.device.Load(); d != nil {
 			d.SetPeers(n.hosts())
 		}

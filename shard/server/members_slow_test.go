@@ -86,7 +86,14 @@ func TestSlowADeadNodeIsDrainedAndCleansUpWhenItIsBack(t *testing.T) {
 	check := e.write()
 	e.run("n3")
 	e.kill("n0")
+	blocked := func() bool {
+		return slices.ContainsFunc(e.nodes["n1"].Problems(within(t, patience)), func(p admin.Problem) bool { return p.Cause == admin.CauseTCPBlocked })
+	}
+	if e.nodes["n1"].BlockPort("n0", 0); !blocked() {
+		t.Error("a blocked port of a member is no problem")
+	}
 	e.change("n1", "n2", "n3")
+	e.eventually("the port of a former member is no problem", func() bool { return !blocked() })
 	dir := server.JournalDir(filepath.Join(e.dir, "n0"), 1)
 	if err := os.Rename(dir, dir+".left"); err != nil {
 		t.Fatal(err)

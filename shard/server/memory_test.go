@@ -1,12 +1,10 @@
 package server
 
 import (
-	"context"
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/internal/process"
-	"github.com/anodekv/anode/shard/replica"
 )
 
 // The logs of all replicas of a node together stay below a limit, unless each has only the minimum.
@@ -23,14 +21,4 @@ func TestNodesShareTheirLogs(t *testing.T) {
 	if keep := few.limits().KeepBytes; keep != 1<<16 {
 		t.Errorf("a lower limit of the operator's becomes %d", keep)
 	}
-}
-
-// HistoryLimits returns the limit of the history of each replica that answers.
-func (n *Node) HistoryLimits(ctx context.Context) (limits []int64) {
-	for _, s := range n.hosted.all() {
-		if limit, err := ask(ctx, s, func(r *replica.Replica) int64 { return engineOf(r).Participant().History().Limit() }); err == nil {
-			limits = append(limits, limit)
-		}
-	}
-	return limits
 }

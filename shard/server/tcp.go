@@ -62,6 +62,26 @@ func (n *Node) tcpBlocked(port wire.Addr, why error) {
 	n.Report(p)
 }
 
+// forgetBlocked forgets the blocked ports that the replicas of the node no longer use. A port that
+// is closed for good would never be reported as open.
+func (n *Node) forgetBlocked(v *view) {
+	b := &n.blocked
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	unused := func(port wire.Addr, _ error) bool {
+		return !slices.ContainsFunc(n.hosted.all(), func(s *hosted) bool {
+			partners := slices.Concat(v.topology.Groups[s.Group].Members, v.directory.Wanted(wire.GroupID(s.Group)))
+			return slices.ContainsFunc(partners, func(name string) bool { return replicaAt(v.bases[name], s.Group) == port })
+		})
+	}
+	for node, ports := range b.of {
+		if maps.DeleteFunc(ports, unused); len(ports) == 0 {
+			delete(b.of, node)
+			n.Solved(admin.Problem{Cause: admin.CauseTCPBlocked, Member: node})
+		}
+	}
+}
+
 // nodeAt returns the name of the node that has a replica at an address.
 func (n *Node) nodeAt(addr wire.Addr) string {
 	v := n.view()

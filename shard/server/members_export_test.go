@@ -1,0 +1,24 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// HistoryLimits returns the limit of the history of each replica that answers.
+func (n *Node) HistoryLimits(ctx context.Context) (limits []int64) {
+	for _, s := range n.hosted.all() {
+		if limit, err := ask(ctx, s, func(r *replica.Replica) int64 { return engineOf(r).Participant().History().Limit() }); err == nil {
+			limits = append(limits, limit)
+		}
+	}
+	return limits
+}
+
+// BlockPort reports that another node's port for a shard accepts no TCP connections.
+func (n *Node) BlockPort(name string, id shard.ID) {
+	n.tcpBlocked(n.replicaAddr(name, id), errors.New("refused"))
+}
