@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/directory"
+	resolver "github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -40,8 +42,10 @@ func TestHostsOnLoopback(t *testing.T) {
 			meaning[fmt.Sprint("host", i)] = host
 		}
 		n.cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) { return netip.ParseAddr(meaning[host]) }
-		n.names = names{resolver: n.cfg.resolver(), ips: map[string]netip.Addr{}}
-		n.resolve(t.Context())
+		n.names = names{resolver: n.cfg.resolver(), found: map[string]resolver.Result{}}
+		n.self, n.facts.known = n.cfg.Topology.Nodes[0], directory.New(&n.cfg.Topology)
+		n.facts.latest.Store(&view{outdated: make(chan struct{})})
+		n.resolve(t.Context(), nil)
 		var got []admin.Problem
 		for _, p := range n.problems.Open() {
 			if p.Cause == admin.CauseLoopback {

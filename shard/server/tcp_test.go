@@ -15,9 +15,11 @@ import (
 // last port works again.
 func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 	first, second, other := netip.MustParseAddrPort("10.0.0.2:7001"), netip.MustParseAddrPort("10.0.0.2:7002"), netip.MustParseAddrPort("10.0.0.3:7001")
-	n := &Node{names: names{ips: map[string]netip.Addr{"h1": first.Addr(), "h2": other.Addr()}}}
-	n.cfg.Topology.Nodes = []shard.Node{{Name: "n1", Host: "h1", Port: 7000}, {Name: "n2", Host: "h2", Port: 7000}}
-	n.cfg.Topology.Groups = []shard.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}
+	n := &Node{}
+	n.facts.latest.Store(&view{
+		topology: shard.Topology{Groups: []shard.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
+		bases:    map[string]netip.AddrPort{"n1": netip.AddrPortFrom(first.Addr(), 7000), "n2": netip.AddrPortFrom(other.Addr(), 7000)},
+	})
 	expect := func(members ...string) []admin.Problem {
 		t.Helper()
 		all := n.problems.Open()
