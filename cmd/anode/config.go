@@ -47,12 +47,17 @@ Exit codes:
 			}
 			c := &s.Server
 			printWarnings(s.Warnings)
+			c.Topology = config.Present(c)
 			if outputOf(cmd) == "json" {
 				return printJSON(map[string]any{
 					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
 				})
 			}
-			fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), len(c.Topology.Groups))
+			if len(c.Topology.Groups) == 0 {
+				fmt.Printf("%s: ok: node %s, which joins a cluster\n", args[0], c.Name)
+			} else {
+				fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), len(c.Topology.Groups))
+			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")
 			}

@@ -55,6 +55,10 @@ Exit codes:
 					return err
 				}
 				printWarnings(s.Warnings)
+				s.Server.Topology = config.Present(&s.Server)
+				if _, ok := s.Server.Topology.Node(s.Server.Name); !ok {
+					return errors.New("the node has not joined yet, and the file does not say where it listens: set address, or use --interface")
+				}
 				if t, err = doctor.TargetOf(cmd.Context(), s.Server); err != nil {
 					return err
 				}

@@ -136,10 +136,15 @@ func offloadFlag(cmd *cobra.Command, value *string, preset, more string) {
 
 // nodeFlags adds the flags of commands that read the configuration file of a node.
 func nodeFlags(cmd *cobra.Command) {
-	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "configuration `file` [$ANODE_CONFIG]")
+	serveFlags(cmd)
 	if os.Getenv("ANODE_CONFIG") == "" {
 		_ = cmd.MarkFlagRequired("config") // it fails only if there is no such flag
 	}
+}
+
+// serveFlags is [nodeFlags] for a command that needs no file.
+func serveFlags(cmd *cobra.Command) {
+	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "configuration `file` [$ANODE_CONFIG]")
 	cmd.Flags().String("node", "", "`name` of this node [$ANODE_NODE]")
 	cmd.Flags().String("data-dir", "", "`directory` for the node's state [$ANODE_DATA_DIR]")
 	complete(cmd, "data-dir", cobra.ShellCompDirectiveFilterDirs)

@@ -21,12 +21,18 @@ import (
 
 func serveCommand() *cobra.Command {
 	var offload string
+	var reclaim bool
 	cmd := &cobra.Command{
-		Use:   "serve --config FILE",
+		Use:   "serve [--config FILE | --join HOST:PORT --node NAME]",
 		Short: "Run a node",
 		Long: `Run a node of a cluster until SIGINT or SIGTERM.
 
-All nodes of a cluster use the same configuration file, except for "node", and
+Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
+its data in ./anode-data. Give it an --address in the network if other machines
+are to reach it. With --join, a node joins a running cluster; 'anode rebalance'
+then gives it replicas. Under the name of a dead node, it replaces that one.
+
+Nodes that found a cluster use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
 example' prints a file with comments on all settings. Environment variables
 override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
@@ -55,22 +61,27 @@ when the node is ready.
 The log is written to standard error. SIGHUP is ignored.
 
 Exit codes:
-  0  the node was stopped by a signal
+  0  the node was stopped by a signal, or removed from the cluster
   1  the node could not start, or failed`,
 		Example: `  anode serve --config /etc/anode/anode.yaml
-  anode serve --config anode.yaml --node n2 --data-dir n2 --admin 127.0.0.1:7071`,
+  anode serve --config anode.yaml --node n2 --data-dir n2 --admin 127.0.0.1:7071
+  anode serve --join 10.0.0.1:7000 --node n4 --key-file keys --data-dir n4`,
 		DisableFlagsInUseLine: true,
 		Args:                  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path := cmd.Flag("config").Value.String()
-			settings, err := config.LoadNode(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp"))
+			load := config.LoadServe
+			if cmd.Flags().Changed("config") { // an empty name is a mistake then
+				load = config.LoadNode
+			}
+			settings, err := load(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp", "join", "address", "zone"))
 			if err != nil {
 				return err
 			}
 			c, redis := settings.Server, settings.Redis
 			signaled, release, log := asDaemon(cmd)
 			defer release()
-			c.Log = log.With("node", c.Name)
+			c.Log, c.Reclaim = log.With("node", c.Name), reclaim
 			for _, warning := range settings.Warnings {
 				c.Log.Warn("configuration: "+warning, "file", path)
 			}
@@ -83,7 +94,11 @@ Exit codes:
 			return runNode(signaled, cmd, c, process)
 		},
 	}
-	nodeFlags(cmd)
+	serveFlags(cmd)
+	cmd.Flags().String("join", "", "`addresses` of running nodes, as host:port, separated by commas [$ANODE_JOIN]")
+	cmd.Flags().String("address", "", "`address` of this node, as host:port [$ANODE_ADDRESS]")
+	cmd.Flags().String("zone", "", "`name` of the rack or data center of this node [$ANODE_ZONE]")
+	cmd.Flags().BoolVar(&reclaim, "reclaim", false, "take the name back from a node that has replaced this one by mistake")
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
 	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
 	cmd.Flags().Bool("native-xdp", false, "try native XDP, even if that resets the link [$ANODE_NATIVE_XDP]")
@@ -145,7 +160,7 @@ func runNode(signaled context.Context, cmd *cobra.Command, c server.Config, redi
 // explainStart adds to the error of a node that cannot start what the user can do about it.
 func explainStart(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%w\nHint: a node may run there already", err)
+		return fmt.Errorf("%w\nHint: a node may run there already; each node of a host needs its own --address and --admin", err)
 	}
 	return err
 }

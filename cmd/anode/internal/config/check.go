@@ -117,7 +117,12 @@ func (m mistakes) Unwrap() []error { return m }
 // check checks all settings but the placement of the shards.
 func (f *File) check() (m mistakes) {
 	f.checkNode(&m)
-	f.checkLayout(&m)
+	for _, n := range f.Nodes {
+		inside(&m, fmt.Sprintf("port of node %q", n.Name), n.Port, 1, maxPort)
+	}
+	if !f.joins() && f.stored == nil {
+		f.checkLayout(&m)
+	}
 	inside(&m, "heartbeat", f.Heartbeat, minHeartbeat, maxElection/2)
 	inside(&m, "election-timeout", f.Election, 2*f.Heartbeat, maxElection)
 	f.checkLease(&m)
@@ -149,7 +154,7 @@ func (f *File) checkNode(m *mistakes) {
 	switch {
 	case f.Node == "":
 		m.add("node is not set: name this node, here or in ANODE_NODE")
-	case !known && len(f.Nodes) > 0:
+	case !known && len(f.Nodes) > 0 && !f.joins():
 		m.add("node %q is not among the nodes: %s", f.Node, strings.Join(f.names(), ", "))
 	}
 	if f.DataDir == "" {
@@ -184,9 +189,6 @@ func (f *File) checkLayout(m *mistakes) {
 		m.add("nodes is empty: list all nodes of the cluster, with name, host and port")
 	}
 	inside(m, "shards", f.shards(), 1, maxShards)
-	for _, n := range f.Nodes {
-		inside(m, fmt.Sprintf("port of node %q", n.Name), n.Port, 1, maxPort)
-	}
 	switch {
 	case len(f.Groups) > 0:
 		if f.shards() != len(f.Groups) {

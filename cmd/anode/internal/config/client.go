@@ -47,12 +47,14 @@ type clientFile struct {
 	Timeout   time.Duration `key:"timeout"`
 	Transport keyword       `key:"transport"`
 	Nodes     []Node        `key:"nodes"`
+	Join      addresses     `key:"join"`
+	Address   listener      `key:"address"`
 }
 
 // LoadClient returns how to connect to a cluster. Flags override the variables ANODE_SERVERS,
 // ANODE_KEY_FILE, ANODE_TIMEOUT and ANODE_TRANSPORT, and these override the file, if path is not
-// empty. If the file is that of a node, its nodes are the servers. All mistakes are reported at
-// once.
+// empty. If the file is that of a node, its nodes, address and join are the servers. All
+// mistakes are reported at once.
 func LoadClient(path string, flags map[string]string) (Client, error) {
 	s, err := newSource(path, flags, clientKeys())
 	if err != nil {
@@ -124,6 +126,10 @@ func (f *clientFile) client() (Client, error) {
 		for _, n := range nodes {
 			c.Servers = append(c.Servers, net.JoinHostPort(n.Host, strconv.Itoa(n.Port)))
 		}
+		if f.Address != "" {
+			c.Servers = append(c.Servers, string(f.Address))
+		}
+		c.Servers = append(c.Servers, f.Join...)
 	}
 	if len(c.Servers) == 0 {
 		c.Servers = []string{access.DefaultServer}

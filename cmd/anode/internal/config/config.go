@@ -73,6 +73,14 @@ type File struct {
 	AdminPprof bool     `key:"admin-pprof"`
 	// Redis is the address at which the node serves the Redis protocol, or "off".
 	Redis listener `key:"redis"`
+	// Join has the addresses of running nodes, whose cluster this one joins.
+	Join addresses `key:"join"`
+	// Address is the node's own host and port. It replaces those in Nodes.
+	Address listener `key:"address"`
+	Zone    string   `key:"zone"`
+
+	// stored is the layout in the data directory, if a shard has served there.
+	stored *shard.Topology
 }
 
 // Node is one node of the file.
@@ -93,6 +101,7 @@ func defaults() map[string]any {
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
 		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "watch-history": size(16 << 20),
+		"join": nil, "address": "", "zone": "",
 	}
 }
 
@@ -116,6 +125,12 @@ func LoadNode(path string, flags map[string]string) (Settings, error) {
 	if path == "" {
 		return Settings{}, errors.New("the name of the configuration file is empty")
 	}
+	return LoadServe(path, flags)
+}
+
+// LoadServe is [LoadNode] for a node that may have no file. Then it joins a cluster, or is one of
+// its own.
+func LoadServe(path string, flags map[string]string) (Settings, error) {
 	keys := slices.Sorted(maps.Keys(defaults()))
 	s, err := newSource(path, flags, keys)
 	if err != nil {
@@ -125,6 +140,7 @@ func LoadNode(path string, flags map[string]string) (Settings, error) {
 	s.decode(&f, defaults())
 	s.checkVariables(keys)
 	f.matchNode()
+	f.complete(path == "")
 	unread := len(s.mistakes)
 	c, err := f.server(&s.findings)
 	s.join(err)
@@ -132,13 +148,13 @@ func LoadNode(path string, flags map[string]string) (Settings, error) {
 	f.checkHosts(&s.findings)
 	f.checkPorts(&s.findings, &c, redis.Listen)
 	s.forgetEchoes(unread)
-	if hasRun(&c) {
+	if hasRun(&c) || f.stored != nil && f.stored.Map == c.Topology.Map {
 		s.tolerateDoubts("this node, which has data,")
 	} else {
 		s.refuseDoubts()
 	}
 	if err := s.err(); err != nil {
-		return Settings{}, fmt.Errorf("config %s%s: %w", path, fromEnvironment(flags), err)
+		return Settings{}, fmt.Errorf("%s%s: %w", strings.TrimSpace("config "+path), fromEnvironment(flags), err)
 	}
 	return Settings{c, redis, s.warnings}, nil
 }
@@ -171,12 +187,14 @@ func fromEnvironment(flags map[string]string) string {
 func (f *File) server(found *findings) (server.Config, error) {
 	m := f.check()
 	c := server.Config{
-		Topology: f.topology(&m), Name: f.Node, DataDir: string(f.DataDir), LossWindow: f.LossWindow, DatagramBytes: int(f.DatagramBytes),
+		Topology: f.topology(&m, found), Name: f.Node, DataDir: string(f.DataDir), LossWindow: f.LossWindow, DatagramBytes: int(f.DatagramBytes),
 		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), RecoverAfter: f.RecoverAfter, SessionTimeout: f.Session,
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
+		Zone: f.Zone, FoundingWait: foundingWait,
 	}
+	c.Address, c.Join = f.addresses(&m)
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)
 	c.Timing.Lease, c.Timing.DriftPPM = wire.Duration(f.Lease), int(f.Drift)
 	c.Limits.BatchBytes, c.Limits.BatchCommands, c.Limits.Window = int(f.BatchBytes), f.BatchCommands, f.Window
@@ -200,7 +218,26 @@ func (f *File) server(found *findings) (server.Config, error) {
 }
 
 // topology returns the nodes and shards of the cluster.
-func (f *File) topology(m *mistakes) shard.Topology {
+// It has only the nodes if this node founds no cluster with them.
+func (f *File) topology(m *mistakes, found *findings) shard.Topology {
+	if f.joins() {
+		return f.withoutLayout()
+	}
+	if f.stored == nil {
+		return f.layout(m)
+	}
+	var wrong mistakes
+	f.checkLayout(&wrong)
+	if t := f.layout(&wrong); len(wrong) == 0 {
+		return t
+	}
+	found.warn("no cluster could be founded with this file (%v); this node goes on with the one in its data directory; "+
+		"to start it with an empty one, set join", wrong[0])
+	return f.withoutLayout()
+}
+
+// layout returns the topology with which the cluster is founded.
+func (f *File) layout(m *mistakes) shard.Topology {
 	t := shard.Topology{Cluster: f.Cluster, Map: shard.NewMap(uint32(f.shards()))}
 	for _, n := range f.Nodes {
 		t.Nodes = append(t.Nodes, shard.Node{Name: n.Name, Host: n.Host, Port: uint16(n.Port)})

@@ -38,6 +38,9 @@ type (
 func (s *source) decode(out any, defaults map[string]any) {
 	for field, v := range reflect.ValueOf(out).Elem().Fields() {
 		key := field.Tag.Get("key")
+		if key == "" {
+			continue
+		}
 		if preset := defaults[key]; preset != nil {
 			v.Set(reflect.ValueOf(preset).Convert(field.Type))
 		}

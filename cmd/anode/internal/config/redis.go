@@ -41,7 +41,7 @@ func (f *File) redis(m *mistakes) (r Redis) {
 		return r
 	}
 	var err error
-	r.Client, err = (&clientFile{KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes}).client()
+	r.Client, err = (&clientFile{KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes, Join: f.Join, Address: f.Address}).client()
 	if err == nil {
 		r.Listen, err = RedisAddress("redis", string(f.Redis), r.RedisPassword)
 		m.join(err)

@@ -1,0 +1,127 @@
+package config
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/server"
+)
+
+// foundingWait is four times the pause between the calls of nodes that have joined.
+const foundingWait = 200 * time.Millisecond
+
+// Settings of a node without a file.
+const (
+	plainName    = "n1"
+	plainDataDir = "anode-data"
+	plainShards  = 4
+)
+
+// readStored returns the directory file of a node that has taken its name. If the file cannot be
+// read, the node says so when it starts.
+func readStored(dataDir string) (directory.File, bool) {
+	if dataDir == "" {
+		return directory.File{}, false
+	}
+	b, err := os.ReadFile(filepath.Join(dataDir, directory.FileName))
+	if err != nil {
+		return directory.File{}, false
+	}
+	file, err := directory.Decode(b)
+	return file, err == nil && file.Name != "" && file.Directory.Complete()
+}
+
+// complete looks into the data directory, and fills in the settings of a node without a file.
+func (f *File) complete(plain bool) {
+	if plain {
+		f.DataDir = cmp.Or(f.DataDir, plainDataDir)
+	}
+	file, found := readStored(string(f.DataDir))
+	if found && (file.Directory.Served() || len(f.Nodes) == 0) {
+		top := file.Directory.Topology()
+		f.stored = &top
+	}
+	switch {
+	case !plain:
+	case found:
+		f.Node = cmp.Or(f.Node, file.Name)
+	case len(f.Join) == 0:
+		at, err := input.HostPort(cmp.Or(string(f.Address), access.DefaultServer), "")
+		if err != nil { // it is reported as a mistake of address
+			at, _ = input.HostPort(access.DefaultServer, "")
+		}
+		f.Node, f.Cluster, f.Shards, f.Replicas = cmp.Or(f.Node, plainName), cmp.Or(f.Cluster, 1), cmp.Or(f.Shards, plainShards), 1
+		f.Nodes = []Node{{f.Node, at.Host, int(at.Port)}}
+	}
+}
+
+// joins reports whether the node has its layout from a cluster, and not from the file.
+func (f *File) joins() bool {
+	return len(f.Join) > 0 || !slices.Contains(f.names(), f.Node) && (f.stored != nil || f.Address != "" && len(f.Nodes) > 0)
+}
+
+// withoutLayout returns a topology that only says whom to ask, and what the file expects.
+func (f *File) withoutLayout() shard.Topology {
+	t := shard.Topology{Cluster: f.Cluster}
+	if f.Shards > 0 && f.Shards <= maxShards {
+		t.Map = shard.NewMap(uint32(f.Shards))
+	}
+	for _, n := range f.Nodes {
+		t.Nodes = append(t.Nodes, shard.Node{Name: n.Name, Host: n.Host, Port: uint16(n.Port)})
+	}
+	return t
+}
+
+// addresses reads address and join.
+func (f *File) addresses(m *mistakes) (own string, join []string) {
+	read := func(key, text string) string {
+		a, err := input.HostPort(text, "")
+		if err == nil && a.Host != "" {
+			_, err = nodeHost(a.Host)
+		}
+		switch {
+		case err != nil || a.Port == 0 || a.Host == "":
+			m.add("%s is %q: write host:port, as in 10.0.0.1:7000%s", key, text, cause(err))
+		case a.Host == "0.0.0.0" || a.Host == "::":
+			m.add("%s is %q: write the address at which the other nodes reach the node", key, text)
+		}
+		return a.String()
+	}
+	if f.Address != "" {
+		own = read("address", string(f.Address))
+	}
+	for _, text := range f.Join {
+		join = append(join, read("join", text))
+	}
+	return own, join
+}
+
+// Present returns the layout with which a node would start now: that in its data directory if it
+// has one, with its configured address. Nodes without an address are left out.
+func Present(c *server.Config) shard.Topology {
+	top := c.Topology
+	self, known := top.Node(c.Name)
+	if file, found := readStored(c.DataDir); found && file.Name == c.Name && file.Directory.Served() {
+		top = file.Directory.Topology()
+		top.Nodes = slices.DeleteFunc(top.Nodes, func(n shard.Node) bool {
+			fact, _ := file.Directory.Node(n.Name)
+			return fact.Displaced
+		})
+	}
+	if a, err := input.HostPort(c.Address, ""); err == nil {
+		self, known = shard.Node{Name: c.Name, Host: a.Host, Port: a.Port}, true
+	}
+	if known {
+		others := slices.DeleteFunc(slices.Clone(top.Nodes), func(n shard.Node) bool { return n.Name == c.Name })
+		at := slices.IndexFunc(top.Nodes, func(n shard.Node) bool { return n.Name == c.Name })
+		top.Nodes = slices.Insert(others, max(at, 0), self)
+	}
+	return top
+}
