@@ -36,7 +36,9 @@ func (n *named) Ready(t replica.Instant) (r replica.Ready) {
 // regrouped is an offload that keeps the members.
 type regrouped struct{ kernel }
 
-func (k regrouped) Regroup(self wire.ReplicaID, peers []wire.Addr) { k.note(fmt.Sprint(int(self), peers)) }
+func (k regrouped) Regroup(self wire.ReplicaID, peers []wire.Addr) {
+	k.note(fmt.Sprint(int(self), peers))
+}
 
 // nodesAt returns the addresses of the nodes a to d.
 func nodesAt(hosts ...int) map[string]wire.Addr {
