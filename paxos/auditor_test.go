@@ -31,6 +31,7 @@ type auditor struct {
 	offered map[string]bool
 	leases  leaseAudit
 	early   earlyCalls
+	changes changeAudit
 
 	// former has the states after the ops of epochs that have ended. copied is the highest op that
 	// a replica with its state had applied when a loss was accepted. begun counts the epochs that
@@ -93,6 +94,7 @@ func newAuditor(g *group) *auditor {
 		a.claims = append(a.claims, map[View]Op{})
 		a.bound = append(a.bound, map[Epoch]Incarnation{})
 	}
+	a.changes = newChangeAudit()
 	a.seen, a.before = make([]sighting, g.n), make([]Status, g.n)
 	return a
 }
@@ -121,6 +123,9 @@ func (a *auditor) stepped(h *host) {
 	s, was := h.core.State(), a.seen[h.id]
 	a.seen[h.id] = sighting{s.Incarnation, s.Status, s.LastNormal, s.Base, s.Last, s.Chosen, s.Merged}
 	a.merged += int(s.Merged - was.merged)
+	if a.g.named && a.steppedInChange(h, s, &was) {
+		return
+	}
 	if s.Base != was.base {
 		a.before[h.id] = was.status
 	}
@@ -166,7 +171,7 @@ func (a *auditor) trimmed(h *host, base Op, kept int, applied []Entry) {
 // empty, and nobody continues the earlier one.
 func (a *auditor) checkEpoch(h *host, s State) {
 	h.lost = false
-	if s.Epoch > a.epoch {
+	if s.Epoch.Generation() > a.epoch.Generation() {
 		a.demand(len(a.ledger) == 0 || a.epoch < a.decided, "replica %d: begins epoch %#x with %d ops chosen", h.id, s.Epoch, len(a.ledger))
 		a.former[a.epoch.Generation()] = a.digests
 		a.epoch, a.ledger, a.digests = s.Epoch, nil, []uint64{0}
@@ -175,7 +180,7 @@ func (a *auditor) checkEpoch(h *host, s State) {
 		clear(a.early.chosen)
 		a.early.order = nil
 	}
-	a.demand(s.Epoch == a.epoch, "replica %d: goes on in epoch %#x, and epoch %#x has begun", h.id, s.Epoch, a.epoch)
+	a.demand(s.Epoch == a.epoch || a.g.named, "replica %d: goes on in epoch %#x, and epoch %#x has begun", h.id, s.Epoch, a.epoch)
 }
 
 // began checks the copy with which an epoch begins: it is the state after an op of the previous
@@ -183,15 +188,18 @@ func (a *auditor) checkEpoch(h *host, s State) {
 func (a *auditor) began(h *host, r *Ready) {
 	a.begun++
 	a.demand(len(r.Chosen) == 0 && r.Restore == 0 && r.Begin == a.base()+1 && len(a.ledger) == 0, "replica %d: begins with op %d", h.id, r.Begin)
-	states := a.former[h.applied.Generation()]
-	if int(opName(h.applied)) >= len(states) {
+	switch states := a.former[h.applied.Generation()]; {
+	case a.g.named: // see checkKept
+	case int(opName(h.applied)) >= len(states):
 		a.demand(false, "replica %d: begins with the state after op %d, and %d were chosen", h.id, opName(h.applied), len(states)-1)
 		return
+	default:
+		a.demand(h.digest == states[opName(h.applied)], "replica %d: the state after op %d is another than it was", h.id, opName(h.applied))
+		a.demand(h.applied >= a.copied, "replica %d: begins with the state after op %d, and a copy reached op %d", h.id, opName(h.applied), opName(a.copied))
 	}
-	a.demand(h.digest == states[opName(h.applied)], "replica %d: the state after op %d is another than it was", h.id, opName(h.applied))
-	a.demand(h.applied >= a.copied, "replica %d: begins with the state after op %d, and a copy reached op %d", h.id, opName(h.applied), opName(a.copied))
 	began := toy{digest: h.digest}
 	began.begin(r)
+	a.changes.before[began.digest] = h.digest
 	a.ledger = []choice{{by: h.core.State().LastNormal}}
 	a.digests = []uint64{0, began.digest}
 	for _, command := range r.Merged {
@@ -220,7 +228,7 @@ func (a *auditor) compare(h *host, v View, from, to Op) {
 // entered checks a replica that has become Normal in a view. Its log must begin with all ops that
 // were chosen in earlier views.
 func (a *auditor) entered(h *host, s State) {
-	if ReplicaID(s.LastNormal%View(a.g.n)) != h.id {
+	if !h.core.members.leads(s.LastNormal) {
 		return
 	}
 	a.viewChanges++
@@ -234,6 +242,7 @@ func (a *auditor) entered(h *host, s State) {
 func (a *auditor) persisted(h *host, p *Promise) {
 	was, is := &h.disk.Formation, &p.Formation
 	switch {
+	case a.g.named && a.persistedInChange(h, p):
 	case was.Stage != Served:
 		if is.Epoch > was.Epoch {
 			a.again++
@@ -241,7 +250,7 @@ func (a *auditor) persisted(h *host, p *Promise) {
 			a.back++
 		}
 		a.demand(p.Incarnation >= h.disk.Incarnation, "replica %d: writes incarnation %d over %d", h.id, p.Incarnation, h.disk.Incarnation)
-		a.demand(is.Stage != Served || is.founder(h.id, was.DiskID) || p.Incarnation > a.bound[h.id][is.Epoch],
+		a.demand(is.Stage != Served || is.founder(p.Replica, was.DiskID) || p.Incarnation > a.bound[h.id][is.Epoch],
 			"replica %d: returns under incarnation %d, and %d may count yet", h.id, p.Incarnation, a.bound[h.id][is.Epoch])
 	case is.Epoch == was.Epoch:
 		a.demand(p.View > h.disk.View || p.View == h.disk.View && a.g.durability != inMemory, "replica %d: promises view %d after view %d", h.id, p.View, h.disk.View)
@@ -254,6 +263,7 @@ func (a *auditor) persisted(h *host, p *Promise) {
 
 func (a *auditor) armed(h *host) {
 	k := &h.offload
+	a.demand(!a.g.named || a.g.durability == inMemory || h.journal.view() == h.core.lastNormal, "replica %d: armed before its journal has the view", h.id)
 	a.demand(!k.awaited && len(k.slots) == 0, "replica %d: armed between fence and drained", h.id)
 }
 
@@ -308,6 +318,9 @@ func (a *auditor) restored(h *host, op Op) {
 		a.demand(false, "replica %d: %v", h.id, err)
 		return
 	}
+	if a.g.named && op < a.base() {
+		return // it has not heard of the later generation
+	}
 	if op < a.base() || op > a.top() {
 		a.demand(false, "replica %d: restores op %d, and chosen is op %d", h.id, op, a.top())
 		return
@@ -326,6 +339,9 @@ func (a *auditor) unstaged(h *host) {
 // chose adds a chosen entry to the ledger, or compares it with the entry there.
 func (a *auditor) chose(h *host, e Entry) {
 	a.demand(e.Op == h.applied, "replica %d: applies op %d as number %d", h.id, e.Op, h.applied)
+	if a.g.named && a.choseInChange(h, e) {
+		return
+	}
 	if g := e.Op.Generation(); g < a.epoch.Generation() { // it completes its copy of an earlier epoch
 		n := int(opName(e.Op))
 		a.demand(n < len(a.former[g]) && h.digest == a.former[g][n], "replica %d: op %d of a former epoch is another than it was", h.id, n)
@@ -368,6 +384,9 @@ func (a *auditor) proposed(command string) { a.offered[command] = false }
 // serves checks that a replica that begins to serve has applied everything that was chosen in
 // earlier views. A later view may exist without its knowledge.
 func (a *auditor) serves(h *host) {
+	if a.g.named && !a.checkKept(h) {
+		return
+	}
 	for i, c := range a.ledger[min(h.applied, a.top())-a.base():] {
 		a.demand(c.by > h.core.State().LastNormal, "replica %d: serves with %d ops applied, and %d is chosen", h.id, h.applied, int(h.applied)+i+1)
 	}

@@ -26,7 +26,9 @@ func content(f *wire.Frame) string {
 	}
 	switch b := body.(type) {
 	case *Batch:
-		return fmt.Sprintf("v%s op %d chosen %d %s", viewName(f.View), opName(f.Op), opName(f.Chosen), b.Commands)
+		return fmt.Sprintf("v%s op %d chosen %d %s", viewName(f.View), opName(f.Op), opName(f.Chosen), commands(f.Body))
+	case *notice:
+		return fmt.Sprintf("v%s %v in %v, last %d chosen %d", viewName(f.View), b.Status, b.Names, opName(f.Op), opName(f.Chosen))
 	case *Heartbeat:
 		return fmt.Sprintf("v%s last %d chosen %d nonce %d", viewName(f.View), opName(f.Op), opName(f.Chosen), b.Nonce)
 	case *Echo:
@@ -90,15 +92,20 @@ func bodies(entries [][]byte) string {
 
 // summary describes a replica in one line.
 func (h *host) summary() string {
+	if h.core == nil && h.facts.members != nil && h.disk.Incarnation == 0 {
+		return fmt.Sprintf("%d has no replica", h.id)
+	}
 	if h.core == nil {
 		return fmt.Sprintf("%d is down, promised view %s", h.id, viewName(h.disk.View))
 	}
 	s := h.core.State()
 	line := fmt.Sprintf("%d %v v%s", h.id, s.Status, viewName(s.Promised))
 	if s.Status == Forming {
-		return fmt.Sprintf("%d forming: %s", h.id, formationName(&h.disk.Formation))
+		return fmt.Sprintf("%d forming: %s", h.id, formationName(&h.disk.Formation)) + h.membership()
 	}
-	if s.LastNormal != s.Promised {
+	if s.Status == Learning {
+		line = fmt.Sprintf("%d learning", h.id)
+	} else if s.LastNormal != s.Promised {
 		line += fmt.Sprintf(" (log of v%s)", viewName(s.LastNormal))
 	}
 	line += fmt.Sprintf(": last %d, chosen %d", opName(s.Last), opName(s.Chosen))
@@ -112,5 +119,5 @@ func (h *host) summary() string {
 	case h.core.leads():
 		line += ", leads"
 	}
-	return line
+	return line + h.membership()
 }

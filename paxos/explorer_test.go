@@ -47,7 +47,11 @@ const (
 
 func newExplorer(seed int64) *explorer {
 	rng := rand.New(rand.NewSource(seed))
-	n := []int{3, 3, 5}[rng.Intn(3)]
+	return newExplorerOf([]int{3, 3, 5}[rng.Intn(3)], seed, rng)
+}
+
+// newExplorerOf returns an explorer of n hosts.
+func newExplorerOf(n int, seed int64, rng *rand.Rand) *explorer {
 	timing := Timing{
 		Heartbeat: 10 * wire.Millisecond, Election: Duration(30+rng.Intn(70)) * wire.Millisecond,
 		Retransmit: 10 * wire.Millisecond, RetransmitMax: 80 * wire.Millisecond,

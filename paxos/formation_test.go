@@ -10,7 +10,9 @@ import (
 
 // viewName formats a view: its number within the epoch, and the generation unless it is the first.
 func viewName(v View) string {
-	if e := v.Epoch(); e > 0 {
+	if e := v.Epoch(); e.Configuration() > 0 {
+		return fmt.Sprintf("%s.%d", epochName(e), v-e.First())
+	} else if e > 0 {
 		return fmt.Sprintf("%d.%d", e.Generation(), v-e.First())
 	}
 	return fmt.Sprint(uint64(v))
@@ -36,6 +38,9 @@ func (g *group) tellPromise(h *host, p *Promise) {
 	switch {
 	case was.DiskID == 0:
 		g.say("%d has a new disk", h.id)
+	case p.Entered != h.disk.Entered && p.Entered.Op != 0:
+		g.say("%d enters configuration %s of %v", h.id, epochName(is.Epoch), p.Names)
+		return
 	case is.Stage != was.Stage || is.Epoch != was.Epoch:
 		g.say("%d notes: %s", h.id, formationName(is))
 	}

@@ -36,6 +36,11 @@ type group struct {
 	// ballast precedes each snapshot, to make it large. room is that of its pieces.
 	ballast []byte
 	room    int
+	// named: the hosts are nodes with names, and the members can change; see nodes_test.go.
+	named bool
+	// interrupt, if set, is called after a promise is written. It reports whether it has ended the
+	// process of the host.
+	interrupt func(h *host, was *Promise) bool
 }
 
 // host runs one replica. Only its disk survives a crash.
@@ -62,6 +67,7 @@ type host struct {
 	skew, drift Duration
 	// wrong is how far its wall clock is ahead.
 	wrong Duration
+	facts facts // the directory of a named host
 }
 
 // packet is a frame for one replica.
@@ -113,6 +119,10 @@ func (g *group) start(h *host) {
 		cfg.ColdStart = 10 * g.timing.Election
 	}
 	cfg.Journal, cfg.AwaitSync, cfg.Saved = g.durability != inMemory, g.durability == journalOnDisk || h.awaitsSync, h.saved
+	if g.named {
+		cfg.Name, cfg.Levels = h.name(), Levels{membersLevel, membersLevel}
+		cfg.Past, cfg.Directory = h.facts.told()
+	}
 	core, err := New(cfg, h.disk, h.clock(g.now))
 	if err != nil {
 		panic(err)
@@ -125,6 +135,7 @@ func (g *group) start(h *host) {
 	core.SetClaim(h.offload.claim)
 	core.SetTake(h.offload.proposals.take)
 	core.SetIdentify(identify)
+	core.SetLevel(cfg.Levels.Known)
 	h.inTerm = acceptedCommands{}
 	g.auditor.started(h)
 	h.saved, h.savedState = nil, toy{}
@@ -157,24 +168,36 @@ func (g *group) deliver(p packet) {
 		return
 	}
 	if p.frame.Kind != wire.KindAccept {
-		g.step(h, p.frame, false)
-	} else if !g.offerToFastPath(h, p.frame) {
+		g.stepFrom(h, p)
+	} else if !g.fromMember(h, p) || !g.offerToFastPath(h, p.frame) {
 		if !h.offload.held {
 			g.drain(h) // entries that the offload holds come before those that it passes on
 		}
-		g.step(h, p.frame, false)
+		g.stepFrom(h, p)
 	}
 	g.carryOut(h)
 }
 
-// step passes a frame to the core in a buffer that is overwritten afterwards, like the buffers of a
-// network.
+func (g *group) stepFrom(h *host, p packet) {
+	m := Message{Frame: p.frame}
+	if g.named {
+		m.From = g.hosts[p.from].name()
+	}
+	g.stepMessage(h, m)
+}
+
 func (g *group) step(h *host, f wire.Frame, acked bool) {
-	buffer := bytes.Clone(f.Body)
-	f.Body = buffer
-	step := func() { h.core.Step(h.clock(g.now), Message{Frame: f, Acked: acked}) }
+	g.stepMessage(h, Message{Frame: f, Acked: acked})
+}
+
+// stepMessage passes a frame to the core in a buffer that is overwritten afterwards, like the
+// buffers of a network.
+func (g *group) stepMessage(h *host, m Message) {
+	buffer := bytes.Clone(m.Body)
+	m.Body = buffer
+	step := func() { h.core.Step(h.clock(g.now), m) }
 	if g.watch != nil {
-		g.watch(h, &f, step)
+		g.watch(h, &m.Frame, step)
 	} else {
 		step()
 	}
@@ -229,7 +252,11 @@ func (g *group) carryOut(h *host) {
 		h.core.SetWall(h.clock(g.now), h.wall(g.now))
 		base, kept := h.core.log.base, h.core.log.kept
 		r := h.core.Ready()
-		g.auditor.trimmed(h, base, kept, r.Chosen)
+		if g.named {
+			g.auditor.stepped(h) // members change in Ready
+		} else {
+			g.auditor.trimmed(h, base, kept, r.Chosen)
+		}
 		if r.Empty() {
 			return
 		}
@@ -254,9 +281,15 @@ func (g *group) carryOut(h *host) {
 		if r.Persist != nil {
 			g.auditor.persisted(h, r.Persist)
 			g.tellPromise(h, r.Persist)
-			h.disk = *r.Persist
+			was := h.disk
+			if h.disk = *r.Persist; g.interrupt != nil && g.interrupt(h, &was) {
+				return
+			}
 		}
 		h.offload.proposals.free(r.Freed)
+		if g.named && g.carryOutMembers(h, &r) {
+			return
+		}
 		if r.Ended {
 			g.crash(h)
 			g.start(h)
@@ -284,6 +317,9 @@ func (g *group) carryOutRest(h *host, r *Ready) {
 		g.auditor.began(h, r)
 		g.say("%d begins generation %d with the state after op %d", h.id, h.core.State().Epoch.Generation(), opName(h.applied))
 		h.begin(r)
+	}
+	if g.named && !h.core.HoldsCopy() && len(r.Chosen) > 0 {
+		h.applied = max(h.applied, r.Chosen[0].Op.Generation().Base()) // a learner arms nothing
 	}
 	if r.Arm != nil {
 		h.applied = max(h.applied, r.Arm.View.Epoch().Base())
@@ -357,11 +393,11 @@ func (g *group) send(h *host, e Envelope) {
 	g.auditor.sent(h, &e.Frame)
 	g.trace.add("send", e.To, &e.Frame)
 	if g.logSent != nil {
-		g.logSent("%s", describe(h.id, e.To, &e.Frame))
+		g.logSent("%s", describe(h.id, g.receiver(h, &e), &e.Frame))
 	}
 	e.Frame.Body = bytes.Clone(e.Frame.Body) // the network copies the data
 	for _, to := range g.hosts {
-		if to.id != h.id && (e.To == Everyone || e.To == to.id) {
+		if to.id != h.id && g.addressed(h, &e, to) {
 			g.carry(packet{h.id, to.id, e.Frame})
 		}
 	}
@@ -379,6 +415,9 @@ func commands(body []byte) string {
 	err := DecodeBatch(body, &b)
 	if err != nil {
 		return err.Error()
+	}
+	if r := changeIn(body); r != nil {
+		return fmt.Sprintf("members %v", r.Names)
 	}
 	return fmt.Sprintf("%s", b.Commands)
 }
@@ -466,7 +505,7 @@ func (g *group) offerToFastPath(h *host, f wire.Frame) bool {
 		return true
 	}
 	answer := frame(wire.KindAccepted, f.View, f.Op, 0, nil)
-	answer.Cluster, answer.Group, answer.Sender, answer.Incarnation = 1, 1, h.id, h.disk.Incarnation
+	answer.Cluster, answer.Group, answer.Sender, answer.Incarnation = 1, 1, h.number(), h.disk.Incarnation
 	g.send(h, Envelope{To: f.Sender, Frame: answer})
 	return true
 }

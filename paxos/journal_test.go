@@ -62,6 +62,7 @@ type savedLog struct {
 	// incomplete: entries were lost that the host had acknowledged.
 	incomplete bool
 	view       View
+	entered    View // of the last enter record, also while the state is replaced
 	base       Op
 	state      toy // after the op base
 	chosen     Op
@@ -82,7 +83,7 @@ func (l *savedLog) add(r *JournalRecords) {
 		case Pending:
 			l.replaced = true
 		}
-		if !l.replaced {
+		if l.entered = e.View; !l.replaced {
 			l.bodies = l.bodies[:e.From-l.base]
 			if e.View != l.view {
 				l.proposals = nil
@@ -177,6 +178,9 @@ func (g *group) checkpoint(h *host) {
 
 // survives reports whether a host that is killed will find its complete state.
 func (g *group) survives(h *host) bool {
+	if g.named {
+		return g.journalIsComplete(h)
+	}
 	if h.disk.Formation.Stage != Served {
 		return true // it has acknowledged nothing
 	}

@@ -58,7 +58,7 @@ func (g *group) recordInOffload(h *host, command string) bool {
 	}
 	k.proposals.slots = append(k.proposals.slots, frame(wire.KindPropose, k.now.View, 0, 0, p.Command))
 	g.auditor.noted++
-	g.auditor.early.of(command).tally.Noted(h.id, k.now.View, h.disk.Incarnation)
+	g.auditor.early.of(command).tally.Noted(h.number(), k.now.View, h.disk.Incarnation)
 	g.auditor.decide(command)
 	return true
 }

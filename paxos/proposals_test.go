@@ -112,13 +112,14 @@ func (g *group) offer(h *host, command string) (recorded bool) {
 		return true
 	}
 	view, incarnation := h.core.Standing()
+	number := h.number()
 	if !g.hasApplied(h, command) && !h.core.Record(h.clock(g.now), proposalOf(command)) {
 		return false
 	}
 	starts := h.starts
 	g.carryOut(h)
 	if h.starts == starts && h.core != nil {
-		g.auditor.early.of(command).tally.Noted(h.id, view, incarnation)
+		g.auditor.early.of(command).tally.Noted(number, view, incarnation)
 		g.auditor.decide(command)
 	}
 	return true

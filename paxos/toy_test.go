@@ -11,6 +11,8 @@ import (
 type toy struct {
 	applied Op
 	digest  uint64
+	// previous is the digest before the last entry that was applied.
+	previous uint64
 	// staged is the received part of a snapshot at stagedOp.
 	staged   []byte
 	stagedOp Op
@@ -18,7 +20,7 @@ type toy struct {
 
 func (t *toy) apply(body []byte) {
 	t.applied++
-	t.digest = link(t.digest, body)
+	t.previous, t.digest = t.digest, link(t.digest, body)
 }
 
 // begin sets the initial state of an epoch, with the merged proposals.
