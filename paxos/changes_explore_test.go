@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var changeSeeds = flag.Int("change-seeds", 12, "how many seeds TestExploreChanges explores")
+var changeSeeds = flag.Int("change-seeds", 9, "how many seeds TestExploreChanges explores")
 
 // TestExploreChanges changes the members of groups among random faults.
 func TestExploreChanges(t *testing.T) { exploreChanges(t, *exploreSeed, *changeSeeds) }

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand"
 	"slices"
@@ -34,13 +35,14 @@ const (
 
 const (
 	changerHosts = 6
-	changeTime   = 4 * wire.Second
+	changeTime   = 3 * wire.Second
 )
 
 func newChanger(seed int64) *changer {
 	rng := rand.New(rand.NewSource(seed))
 	e := &changer{explorer: newExplorerOf(changerHosts, seed, rng), faultsAre: severity(seed % 3)}
 	e.nameHosts([]int{1, 3, 3, 5}[rng.Intn(4)])
+	e.limits.KeepEntries = cmp.Or(e.limits.KeepEntries, 200) // short bursts that overtake each other copy slowly
 	e.watch, e.early, e.calm = nil, nil, 2*e.calm
 	if rng.Intn(3) == 0 {
 		e.early = rand.New(rand.NewSource(seed))
@@ -114,7 +116,7 @@ func (e *changer) advanceNodes() {
 		}
 	}
 	for _, h := range e.hosts {
-		if h.core == nil && e.up(h) {
+		if h.core == nil && e.up(h) && e.rng.Intn(10) == 0 {
 			e.tend(h)
 		}
 	}

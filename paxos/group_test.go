@@ -135,7 +135,6 @@ func (g *group) start(h *host) {
 	core.SetClaim(h.offload.claim)
 	core.SetTake(h.offload.proposals.take)
 	core.SetIdentify(identify)
-	core.SetLevel(cfg.Levels.Known)
 	h.inTerm = acceptedCommands{}
 	g.auditor.started(h)
 	h.saved, h.savedState = nil, toy{}
@@ -250,6 +249,9 @@ func (g *group) read(h *host, ticket uint64) error {
 func (g *group) carryOut(h *host) {
 	for {
 		h.core.SetWall(h.clock(g.now), h.wall(g.now))
+		if g.named {
+			h.core.SetLevel(membersLevel)
+		}
 		base, kept := h.core.log.base, h.core.log.kept
 		r := h.core.Ready()
 		if g.named {
