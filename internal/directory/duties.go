@@ -22,8 +22,8 @@ type Held struct {
 	Stopped bool
 	// Ready: it needs no copy of the state. Copies: it is a learner that is getting one.
 	Ready, Copies bool
-	// Left: the shard no longer needs it. Only the replica can tell: the log may name a disk that no
-	// fact knows of yet, and a former member may have the best copy.
+	// Left: the shard no longer needs it. Only the replica can tell: the log may name a disk that
+	// no fact knows of yet, and a former member may have the best copy.
 	Left bool
 }
 

@@ -23,8 +23,8 @@ type News struct {
 	Shard     wire.GroupID
 	// MayHaveServed: the shard must not form by itself, see [paxos.Past].
 	MayHaveServed bool
-	// Groups are the addresses of the members of all shards, by the directory. Nodes has the address
-	// of this shard's port on each node.
+	// Groups are the addresses of the members of all shards, by the directory. Nodes has the
+	// address of this shard's port on each node.
 	Groups [][]wire.Addr
 	Nodes  map[string]wire.Addr
 	// Silent are nodes that are known not to answer. A leader adds the members that it misses.

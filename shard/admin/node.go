@@ -52,8 +52,8 @@ type Loss struct {
 	MaySplit bool `json:"may_split,omitempty"`
 	// Blocked says why the loss cannot be accepted yet.
 	Blocked string `json:"blocked,omitempty"`
-	// Unentered names the nodes, with commas between them, for which a change of the shard's members
-	// waits. To accept gives up their disks, and deletes nothing. The shard then recovers, or turns
-	// out to have lost data. The fields about the copy are empty.
+	// Unentered names the nodes, with commas between them, for which a change of the shard's
+	// members waits. To accept gives up their disks, and deletes nothing. The shard then recovers,
+	// or turns out to have lost data. The fields about the copy are empty.
 	Unentered string `json:"unentered,omitempty"`
 }

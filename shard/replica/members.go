@@ -12,8 +12,8 @@ import (
 type Named interface {
 	// Membership returns the present configuration. Ready reports each change.
 	Membership() paxos.Membership
-	// StepFrom is like Step. If the frame is from a replica of the own group, node is the name of the
-	// node at its source address. The engine then checks the number of the sender itself.
+	// StepFrom is like Step. If the frame is from a replica of the own group, node is the name of
+	// the node at its source address. The engine then checks the number of the sender itself.
 	StepFrom(t Instant, from wire.Addr, node string, f wire.Frame)
 }
 

@@ -28,9 +28,9 @@ type Config struct {
 	// Groups are the addresses of the replicas of all groups, by group and index. Without the
 	// address of another group's replica, this replica rejects its frames and sends it none.
 	Groups [][]wire.Addr
-	// Name is that of the replica's node, if the members can change. The engine must be [Named], and
-	// says what Self and Peers are. Nodes has the address of this group's port on each node, and must
-	// not be modified.
+	// Name is that of the replica's node, if the members can change. The engine must be [Named],
+	// and says what Self and Peers are. Nodes has the address of this group's port on each node,
+	// and must not be modified.
 	Name  string
 	Nodes map[string]wire.Addr
 	Keys  wire.Keys
@@ -55,8 +55,8 @@ type Config struct {
 	Offloads Offloads
 	// Clock, if set, measures how long it takes to fence the offload.
 	Clock Clock
-	// Members, if set, is called with the first configuration of an engine and with each change, when
-	// the promise is on disk.
+	// Members, if set, is called with the first configuration of an engine and with each change,
+	// when the promise is on disk.
 	Members func(paxos.Membership)
 	// Lost, if set, is called when the group turns out to have lost its data.
 	Lost func(State)
@@ -74,37 +74,6 @@ type Config struct {
 	DiskFails func(error)
 	// ClockSet, if set, is called when the wall clock was set forward or back.
 	ClockSet func(by wire.Duration)
-}
-
-// Counters counts what happened to frames at one replica. They only grow. See package admin for the
-// tags.
-type Counters struct {
-	FramesIn  uint64 `json:"in" metric:"frames_received_total" help:"Frames received."`
-	FramesOut uint64 `json:"out" metric:"frames_sent_total" help:"Frames sent."`
-	// BadFrames counts frames that are malformed or have a wrong MAC, by reason.
-	BadFrames [transport.Rejects]uint64 `json:"-"`
-	// NotForServers counts answers, which only clients accept.
-	NotForServers uint64 `json:"not_for_servers" metric:"frames_rejected_total,reason=not_for_servers" help:"Frames that were rejected."`
-	WrongCluster  uint64 `json:"wrong_cluster" metric:"frames_rejected_total,reason=wrong_cluster"`
-	WrongGroup    uint64 `json:"wrong_shard" metric:"frames_rejected_total,reason=wrong_shard"`
-	// WrongSource counts frames of a replica from an address that is not the replica's.
-	WrongSource uint64 `json:"wrong_source" metric:"frames_rejected_total,reason=wrong_source"`
-	// Unproved counts requests without a valid proof of the client's address.
-	Unproved uint64 `json:"unproved_address" metric:"frames_rejected_total,reason=unproved_address"`
-	// Dropped counts frames for which one turn had no room, and datagrams that arrived while the
-	// disk failed.
-	Dropped uint64 `json:"dropped" metric:"frames_unsent_total,reason=queue_full" help:"Frames that could not be sent."`
-	// NoAddress counts frames for a replica whose address is not known.
-	NoAddress uint64 `json:"no_address" metric:"frames_unsent_total,reason=unknown_replica"`
-	Promises  uint64 `json:"promises" metric:"promises_saved_total" help:"Writes of the promise file, each synced."`
-	// PromiseFailures counts failed writes of the promise.
-	PromiseFailures uint64 `json:"promise_failures" metric:"promise_failures_total" help:"Failed writes of the promise file. The replica pauses until a write succeeds."`
-	// JournalFailures counts the attempts to write to a journal without room.
-	JournalFailures uint64 `json:"journal_failures" metric:"journal_full_total" help:"How often the journal had no room, because the disk is too slow. The replica pauses then."`
-	// JournalLags counts how often the disk fell behind by more than the loss window.
-	JournalLags uint64 `json:"journal_lags" metric:"journal_lags_total" help:"How often the disk fell behind by more than loss-window. The replica acknowledges no writes then."`
-	// ClockSets counts how often the wall clock was set by more than half a second.
-	ClockSets uint64 `json:"clock_sets" metric:"clock_set_total" help:"How often the wall clock was set by more than half a second. The clocks of the shards follow the median of their nodes' clocks, and never go back."`
 }
 
 // Replica connects an engine to its network, disk and offload. Only one goroutine may use it.

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// dutiesEvery is how often a node looks at its duties without a new fact, and busyEvery how often
-	// it does while members change.
+	// dutiesEvery is how often a node looks at its duties without a new fact, and busyEvery how
+	// often it does while members change.
 	dutiesEvery, busyEvery = time.Second, 20 * time.Millisecond
 	// retryEvery is the pause after a replica could not be started or deleted.
 	retryEvery = time.Second
