@@ -1,8 +1,8 @@
 package server_test
 
 import (
+	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
@@ -10,7 +10,8 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// servedOnce returns a stopped cluster whose shards have served.
+// servedOnce returns a stopped cluster whose shards have served, with the files of a version that
+// has no directory.
 func servedOnce(t *testing.T, top shard.Topology) *cluster {
 	c := newCluster(t, top, bothKeys)
 	for _, n := range top.Nodes {
@@ -21,6 +22,9 @@ func servedOnce(t *testing.T, top shard.Topology) *cluster {
 	}
 	for _, n := range top.Nodes {
 		c.stop(n.Name)
+		if err := os.Remove(filepath.Join(c.dir, n.Name, "directory")); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return c
 }
@@ -36,23 +40,22 @@ func reordered(top shard.Topology, order ...int) shard.Topology {
 	return top
 }
 
-// Each node says that the order has changed, and what it was: those that would be other replicas,
-// those that keep their place, and those that would get only shards that are new to them.
+// At an upgrade, nodes refuse another order: those that would be other replicas, and those that
+// keep their place.
 func TestTheOrderOfNodesHasChanged(t *testing.T) {
 	t.Parallel()
 	for was, c := range map[string]struct {
 		before shard.Topology
 		order  []int
 	}{
-		"n0, n1, n2":             {layOut(3, 1, 3), []int{2, 1, 0}},
-		"n1, n2, n0":             {reordered(layOut(3, 2, 3), 1, 2, 0), []int{2, 0, 1}},
-		"n0, n1, n2, n3, n4, n5": {layOut(6, 2, 3), []int{5, 4, 3, 2, 1, 0}},
+		"n0, n1, n2": {layOut(3, 1, 3), []int{2, 1, 0}},
+		"n1, n2, n0": {reordered(layOut(3, 2, 3), 1, 2, 0), []int{2, 0, 1}},
 	} {
 		cluster := servedOnce(t, c.before)
 		for _, n := range c.before.Nodes {
 			cfg := cluster.config(n.Name)
 			cfg.Topology = reordered(c.before, c.order...)
-			refused(t, was+" at "+n.Name, cfg, paxos.ErrOtherLayout, "the order of nodes has changed", "with the order "+was+";")
+			refused(t, was+" at "+n.Name, cfg, paxos.ErrOtherLayout, "their order", "restore the configuration")
 		}
 		for _, n := range c.before.Nodes { // the refusals have changed nothing
 			cluster.start(n.Name)
@@ -69,11 +72,6 @@ func TestOtherCausesOfAForeignPromise(t *testing.T) {
 	cfg := c.config("n0")
 	cfg.Topology.Groups = []shard.Group{{Members: []string{"n1", "n0", "n2"}}}
 	refused(t, "another placement", cfg, paxos.ErrOtherLayout, "placement", "their order")
-
-	cfg = c.config("n2")
-	cfg.Topology.Nodes = slices.Insert(slices.Clone(top.Nodes), 0, shard.Node{Name: "new", Host: top.Nodes[0].Host, Port: 11000})
-	cfg.Topology.Groups = shard.Place(cfg.Topology.Nodes, 1, 3)
-	refused(t, "a new node takes its shard", cfg, paxos.ErrOtherLayout, "nodes", "restore the configuration")
 
 	cfg = c.config("n0")
 	cfg.DataDir = filepath.Join(c.dir, "n2")

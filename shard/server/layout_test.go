@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
@@ -93,50 +92,36 @@ func TestLayoutsThatDisagreeFormNoGroup(t *testing.T) {
 	}
 }
 
-// A node of a running cluster restarts with another layout. On its old disk it does not start. On a
-// new disk it starts, does not take part, and logs why. The cluster continues.
+// A node of a running cluster restarts with another layout, on its old disk and on a new one. It
+// warns, and takes part with the layout of the cluster.
 func TestALayoutIsKept(t *testing.T) {
 	top := layOut(3, 4, 3)
-	c, log := newCluster(t, top, bothKeys), &logbook{}
-	for _, n := range top.Nodes {
-		if err := c.startAs(n.Name, top, log); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c := startCluster(t, top, bothKeys)
 	db := c.open()
 	singleKeys(t, top, db)
 	other := top
 	otherLayouts["more shards"](&other)
-	c.stop("n2")
-	err := c.startAs("n2", other, log)
-	if !errors.Is(err, paxos.ErrOtherLayout) || !strings.Contains(err.Error(), "restore the configuration") {
-		t.Fatalf("it starts with another layout: %v", err)
+	for _, empty := range []bool{false, true} {
+		c.recovered("n2")
+		if c.stop("n2"); empty {
+			c.dir = t.TempDir()
+		}
+		log := &logbook{}
+		if err := c.startAs("n2", other, log); err != nil {
+			t.Fatal(err)
+		}
+		c.eventually("it warns, and has the shards of the cluster", func() bool {
+			return log.count("shards is ignored") == 1 && len(c.nodes["n2"].Status(t.Context())) == 4
+		})
 	}
-	cfg, said := c.config("n2"), &logbook{}
-	cfg.Topology, cfg.DataDir, cfg.Log = other, t.TempDir(), slog.New(slog.NewTextHandler(said, nil))
-	n, err := server.Start(context.Background(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.nodes["n2"] = n
-	c.eventually("it says with whom it disagrees, and they say so too", func() bool {
-		return said.count("member=n0") > 0 && said.count("member=n1") > 0 && log.count("member=n2") >= 2
-	})
-	if s := c.status("n2", 0); s.Status == paxos.Normal {
-		t.Error("it takes part")
-	}
-	singleKeys(t, top, db)
-	c.stop("n2")
-	c.start("n2") // with the right file, on the disk that it had
 	c.recovered("n2")
+	singleKeys(t, top, db)
 }
 
-// A group of one replica keeps its layout on its disk.
+// Without the file of the directory, as after an upgrade, the promises check the layout.
 func TestAGroupOfOneKeepsItsLayout(t *testing.T) {
 	top := layOut(1, 1, 1)
-	c := startCluster(t, top, bothKeys)
-	c.leader(0)
-	c.stop("n0")
+	c := servedOnce(t, top)
 	other := top
 	other.Map.Shards, other.Groups = 2, shard.Place(top.Nodes, 2, 1)
 	if err := c.startAs("n0", other, &logbook{}); !errors.Is(err, paxos.ErrOtherLayout) {

@@ -1,0 +1,127 @@
+//go:build slow
+
+package server_test
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/server"
+)
+
+// A machine is replaced at another address, but not while it runs. Its data directory comes back
+// only when the operator says so.
+func TestSlowAMachineIsReplacedAtAnotherAddress(t *testing.T) {
+	t.Parallel()
+	e := startElastic(t, 3, 1, server.Sync)
+	e.recovered("n2")
+	successor := e.config("n2")
+	successor.Topology, successor.DataDir, successor.Address, successor.Join = shard.Topology{}, t.TempDir(), e.address("n7"), []string{e.address("n0")}
+	refused(t, "the holder runs", successor, nil, "a node with this name runs at")
+	e.stop("n2")
+	var err error
+	e.nodes["n2"], err = server.Start(within(t, patience), successor)
+	e.must(err)
+	e.recovered("n2")
+	e.stop("n2")
+	if err := e.start("n2").Wait(); err == nil || !strings.Contains(err.Error(), "--reclaim") {
+		t.Fatalf("the replaced node ends with %v", err)
+	}
+	e.adapt = func(cfg *server.Config) { cfg.Reclaim = true }
+	e.run("n2")
+	e.eventually("the others know the old address again", func() bool {
+		state, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Read(within(t, patience))
+		fact, _ := state.Directory.Node("n2")
+		return err == nil && fact.Port == 12200
+	})
+}
+
+// All nodes restart at other addresses. They are told only one of them, or their names follow late.
+func TestSlowAllAddressesChangeAtOnce(t *testing.T) {
+	t.Parallel()
+	for _, named := range []bool{false, true} {
+		e := newElastic(t, 3, 1, server.Sync)
+		old, next := netip.MustParseAddr(e.topology.Nodes[0].Host), netip.MustParseAddr(layOut(1, 1, 1).Nodes[0].Host)
+		var moved, published atomic.Bool
+		e.adapt = func(cfg *server.Config) {
+			own, _ := cfg.Topology.Node(cfg.Name)
+			if !named && moved.Load() {
+				cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, fmt.Sprint(next, ":", own.Port), []string{fmt.Sprint(next, ":12000")}
+			} else if named {
+				cfg.Topology.Nodes = slices.Clone(cfg.Topology.Nodes)
+				for i := range cfg.Topology.Nodes {
+					cfg.Topology.Nodes[i].Host = fmt.Sprint("host-n", i)
+				}
+				cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) {
+					if published.Load() || moved.Load() && host == "host-"+own.Name {
+						return next, nil
+					}
+					return old, nil
+				}
+			}
+		}
+		e.run(e.namesBut()...)
+		e.each(e.namesBut(), e.recovered)
+		e.each(e.namesBut(), e.stop)
+		moved.Store(true)
+		e.run("n2", "n1", "n0")
+		published.Store(true)
+		began := time.Now()
+		e.each(e.namesBut(), e.recovered)
+		t.Logf("names %v: all take part after %v", named, time.Since(began))
+	}
+}
+
+// The first node lists only itself, and loses its disk after the cluster has grown.
+func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
+	t.Parallel()
+	e := startElastic(t, 1, 1, server.Sync)
+	e.run("n1")
+	number := e.nodes["n0"].Founding()
+	e.eventually("n0 knows n1", func() bool { d := e.facts(); return len(d.Nodes) == 2 })
+	restart := func(wait time.Duration) {
+		e.stop("n0")
+		e.must(os.RemoveAll(filepath.Join(e.dir, "n0")))
+		e.adapt = func(cfg *server.Config) { cfg.FoundingWait = wait }
+		e.run("n0")
+	}
+	if restart(patience / 2); e.nodes["n0"].Founding() != number {
+		t.Fatal("n0 has founded another cluster")
+	}
+	e.stop("n1")
+	restart(0)
+	e.run("n1")
+	e.eventually("n0 says what has happened", func() bool {
+		return slices.ContainsFunc(e.problemsOf("n0", admin.CauseOtherFounding), func(p admin.Problem) bool { return strings.Contains(p.Text, "--join") })
+	})
+}
+
+// A removed node ends, and does not start again. Its name is free for an empty data directory.
+func TestSlowARemovedNodeEnds(t *testing.T) {
+	t.Parallel()
+	e := startElastic(t, 1, 1, server.Sync)
+	e.run("n1")
+	d := e.facts()
+	fact, _ := d.Node("n1")
+	d.AddNode(fact.Removal())
+	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
+	e.must(err)
+	e.must(e.nodes["n1"].Wait())
+	e.stop("n1")
+	cfg := e.config("n1")
+	cfg.Topology = shard.Topology{}
+	refused(t, "a restart", cfg, nil, "was removed", "--join")
+	e.emptyDir("n1")
+	e.run("n1")
+}
