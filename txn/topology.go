@@ -38,8 +38,8 @@ type TopologyReply struct {
 
 // NodeVersion orders the addresses that a node has had. Its fields are compared in their order.
 type NodeVersion struct {
-	// Disks counts the node's data directories, Disk is the ID of the present one, and Starts counts
-	// the starts with it.
+	// Disks counts the node's data directories, Disk is the ID of the present one, and Starts
+	// counts the starts with it.
 	Disks, Disk, Starts uint64
 }
 

@@ -10,7 +10,7 @@ import (
 type Group struct {
 	ID       wire.GroupID
 	replicas int
-	// epoch is that of the known members, and later the highest view of a later configuration, or 0.
+	// epoch is that of the known members, and later the highest view of later ones, or 0.
 	epoch   wire.Epoch
 	later   wire.View
 	silence silence

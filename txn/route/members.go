@@ -40,7 +40,7 @@ func (a *asking) plan(at wire.Time) {
 	}
 }
 
-// silence is the time in which a group has answered no request, although one was overdue or refused.
+// silence is the time in which a group answers no request, although one is overdue or refused.
 type silence struct {
 	lasts bool
 	since wire.Time
@@ -76,7 +76,7 @@ func (s *Sender) sawLater(now wire.Time, g *Group, v wire.View) bool {
 	return true
 }
 
-// follows reports whether the sender knows the configuration of a group, and wants to know the next.
+// follows reports whether the sender knows the configuration of a group, and asks for the next.
 func (s *Sender) follows(g *Group) bool { return s.cfg.Epoch != nil && !g.onlyLeader }
 
 // numbers reports whether the known members have the replica IDs that a view refers to.

@@ -22,8 +22,8 @@ type (
 type Ready struct {
 	Done []Completion
 	Send []Outgoing
-	// AskDirectory tells the owner to ask all nodes for the directory: a group has other members, or
-	// has not answered for a while. It is set only with [Config.Epoch].
+	// AskDirectory tells the owner to ask all nodes for the directory: a group has other members,
+	// or has not answered for a while. It is set only with [Config.Epoch].
 	AskDirectory bool
 }
 
