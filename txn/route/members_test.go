@@ -36,9 +36,9 @@ func newOwner(replicas int, follows bool) *owner {
 // run lets time pass from deadline to deadline, and calls each after each tick. It returns when the
 // owner was told to ask, in milliseconds.
 func (o *owner) run(d wire.Duration, each func()) (asked []int) {
-	for end := o.now.Add(d); ; {
+	for end, ticks := o.now.Add(d), 0; ; ticks++ {
 		at, ok := o.NextDeadline()
-		if !ok || at > end {
+		if !ok || at > end || ticks > 1000 {
 			o.now = end
 			return asked
 		}

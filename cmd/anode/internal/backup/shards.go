@@ -48,7 +48,7 @@ func layout(node *server.Config) (top shard.Topology, founding uint64, err error
 // Topology returns the layout of the cluster at the last update.
 func (b *Backup) Topology() *shard.Topology { return &b.top }
 
-// followLayout begins the backups of shards that have come, and ends those of shards that have left.
+// followLayout begins to back up the shards that have come, and ends with those that have left.
 func (b *Backup) followLayout() (failed error) {
 	switch top, founding, err := layout(b.node); {
 	case err != nil:
