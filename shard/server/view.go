@@ -123,19 +123,8 @@ func (n *Node) replicaAddr(name string, g shard.ID) wire.Addr {
 	return replicaAt(n.view().addrs[name], g)
 }
 
-// replicas returns the addresses of all members, by group and index. Those of other groups are
+// members returns the addresses of all members, by group and index. Those of other groups are
 // needed too, because the participants of a transaction ask each other.
-func (n *Node) replicas() [][]wire.Addr {
-	v := n.view()
-	return v.members(v.bases)
-}
-
-// partners is like [Node.replicas], without the addresses of shunned nodes.
-func (n *Node) partners() [][]wire.Addr {
-	v := n.view()
-	return v.members(v.addrs)
-}
-
 func (v *view) members(bases map[string]wire.Addr) [][]wire.Addr {
 	groups := make([][]wire.Addr, len(v.topology.Groups))
 	for g, group := range v.topology.Groups {
