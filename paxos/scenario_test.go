@@ -41,7 +41,7 @@ import (
 //
 // deliver, drop, hold and release print each message, followed by the messages that it causes,
 // indented. stabilize and run print only events at the replicas. With the argument quiet a command
-// prints nothing.
+// prints nothing. changes_scenario_test.go has the commands for changes of members.
 func TestScenarios(t *testing.T) {
 	paths, err := filepath.Glob("testdata/scenarios/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -70,6 +70,7 @@ type scenario struct {
 	cuts       map[[2]ReplicaID]bool
 	out        strings.Builder
 	indent     string
+	script     changeScript
 }
 
 var scenarioCommands = map[string]func(*scenario, *arguments){
@@ -80,6 +81,8 @@ var scenarioCommands = map[string]func(*scenario, *arguments){
 	"cut": (*scenario).cut, "heal": (*scenario).heal, "partition": (*scenario).partition,
 	"offload-on": (*scenario).offloadOn, "offload-off": (*scenario).offloadOff, "hold-drain": (*scenario).holdDrain, "drain": (*scenario).drain,
 	"lease": (*scenario).setLease, "clock": (*scenario).setClock,
+	"nodes": (*scenario).nodes, "plan": (*scenario).plan, "stall": (*scenario).stall, "withhold": (*scenario).withhold,
+	"on-entry": (*scenario).onEntry, "power-cut": (*scenario).powerCut, "publish": (*scenario).publish,
 	"state": (*scenario).state, "log": (*scenario).log, "pool": (*scenario).listPool, "ignored": (*scenario).ignoredAt,
 }
 
@@ -250,7 +253,9 @@ func (s *scenario) run(a *arguments) { s.runFor(Duration(a.number("for", 0)) * w
 func (s *scenario) runFor(d Duration) {
 	const step = 5 * wire.Millisecond
 	for end := s.now.Add(d); s.now < end; {
-		s.now = s.now.Add(step)
+		if s.now = s.now.Add(step); s.named {
+			s.tendNodes()
+		}
 		for _, h := range s.hosts {
 			s.group.tick(h)
 		}
@@ -280,8 +285,9 @@ func (s *scenario) cutAll(from, to []ReplicaID) {
 
 func (s *scenario) heal(*arguments) { clear(s.cuts) }
 
-func (s *scenario) partition(a *arguments) {
-	inside := a.replicas()
+func (s *scenario) partition(a *arguments) { s.separate(a.replicas()) }
+
+func (s *scenario) separate(inside []ReplicaID) {
 	var outside []ReplicaID
 	for _, h := range s.hosts {
 		if !slices.Contains(inside, h.id) {

@@ -1,0 +1,28 @@
+//go:build mutants
+
+package paxos
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+// The rules of changes of members, and the scenarios that fail without them.
+func TestMutantChanges(t *testing.T) {
+	for name, scenario := range map[string]string{
+		"serves-behind-change":   "change_ends_log",
+		"merges-behind-change":   "change_without_merge",
+		"change-applied":         "change_ends_log",
+		"enters-before-disks":    "change_ends_log",
+		"any-disk-enters":        "change_unnamed_disk",
+		"unnamed-leads":          "change_unnamed_leader",
+		"leaves-early":           "change_leaver_keeps_log",
+		"published-alone":        "change_leaver_keeps_log",
+		"cold-without-stayers":   "change_cold_start",
+		"old-journal-void":       "change_between_records",
+		"learner-leaves-at-once": "change_cancelled",
+	} {
+		mutant.Catch(t, name, "paxos/testdata/scenarios/"+scenario, func() string { return scenarioFails(t, scenario) })
+	}
+}
