@@ -43,8 +43,8 @@ const (
 	// tidyTime is how long a command waits at most, after the last change of members, until leaders
 	// are spread and the replicas that have left are deleted.
 	tidyTime = 5 * time.Second
-	// clientsKnow is the time in which idle clients learn of new nodes. Until then they may know only
-	// the drained ones.
+	// clientsKnow is the time in which idle clients learn of new nodes. Until then they may know
+	// only the drained ones.
 	clientsKnow = 2 * time.Second
 )
 
@@ -230,8 +230,8 @@ func (c *change) follow(ctx context.Context, p *membership.Proposal) (membership
 	}
 }
 
-// remove takes drained nodes out of the cluster. The plan forgets them, so that a new node with such
-// a name is not drained.
+// remove takes drained nodes out of the cluster. The plan forgets them, so that a new node with
+// such a name is not drained.
 func (c *change) remove(ctx context.Context, read *directory.Directory, names []string) error {
 	next, plan := read.Clone(), read.Plan
 	for _, name := range names {

@@ -22,7 +22,8 @@ type clusterLink struct {
 	monitor *client.Monitor
 	remote  remote.Cluster
 	timeout time.Duration
-	// known has all facts that were read or published. A later answer may come from a node that lags.
+	// known has all facts that were read or published. A later answer may come from a node that
+	// lags.
 	known *directory.Directory
 }
 

@@ -89,8 +89,8 @@ func TestStepsKeepTheRulesAndArrive(t *testing.T) {
 					fail(name + " has another number")
 				}
 			}
-			// If the shard has a quorum and the wanted members answer, a step of the same size or to a
-			// longer list never waits.
+			// If the shard has a quorum and the wanted members answer, a step of the same size or
+			// to a longer list never waits.
 			if len(without(members, down)) >= wire.Majority(len(members)) && len(without(wanted, down)) == len(wanted) &&
 				len(wanted) >= len(members) && len(without(next, down)) < len(next) {
 				fail("it waits for a member that is to leave")

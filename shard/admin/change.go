@@ -6,8 +6,8 @@ import "github.com/anodekv/anode/shard"
 type ChangeStatus struct {
 	// Wanted are the members of the plan.
 	Wanted []string `json:"wanted,omitempty" metric:"members_wanted" help:"Members that the plan wants for the shard; 0 if it has these members."`
-	// Waits is what the present step waits for: leader, feature_level, answer, copy or switch. Nodes
-	// are those that it waits for. Only the leader knows them.
+	// Waits is what the present step waits for: leader, feature_level, answer, copy or switch.
+	// Nodes are those that it waits for. Only the leader knows them.
 	Waits string   `json:"waits,omitempty"`
 	Nodes []string `json:"waits_for,omitempty"`
 }

@@ -7,8 +7,9 @@ import "github.com/anodekv/anode/paxos/wire"
 type Change struct {
 	// Wanted are the members of the plan.
 	Wanted []string
-	// Waits is what the present step waits for, and Nodes are those that it waits for. Only a leader
-	// knows the nodes. The others report [WaitLeader], or nothing while the shard has a leader.
+	// Waits is what the present step waits for, and Nodes are those that it waits for. Only a
+	// leader knows the nodes. The others report [WaitLeader], or nothing while the shard has a
+	// leader.
 	Waits Wait
 	Nodes []string
 	// For is the time since the change last made progress.

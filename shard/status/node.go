@@ -16,14 +16,14 @@ type Node struct {
 	Problems        []Problem // the worst first
 	Silences        []Silence // of all other nodes
 	Replicas        []Replica
-	// Level is the newest feature level that the node's version of anode knows, and AllowedLevel the
-	// newest that its config file allows. Both are 0 if that version cannot change members. It then
-	// reports nothing below.
+	// Level is the newest feature level that the node's version of anode knows, and AllowedLevel
+	// the newest that its config file allows. Both are 0 if that version cannot change members. It
+	// then reports nothing below.
 	Level, AllowedLevel uint32
 	// Zones are those of the cluster.
 	Zones []Zone
-	// Plan is the counter of the latest plan that the node knows. Drained are the nodes to which that
-	// plan gives no replicas.
+	// Plan is the counter of the latest plan that the node knows. Drained are the nodes to which
+	// that plan gives no replicas.
 	Plan    uint64
 	Drained []string
 	// MemoryLimit is what the node may take, or 0 for no limit.

@@ -33,7 +33,8 @@ type Node struct {
 	Reported []admin.Problem
 	Peers    []Peer
 	Replicas []Replica
-	// Learners are the replicas that copy a shard, and are no members yet. They are not in Replicas.
+	// Learners are the replicas that copy a shard, and are no members yet. They are not in
+	// Replicas.
 	Learners []status.Learner
 }
 

@@ -34,7 +34,8 @@ type Progress struct {
 
 	// Complete: all shards have the wanted members, and all of these that answer take part.
 	Complete bool `json:"-"`
-	// Settled: the leaders are spread over the nodes, and no node has a replica that it does not need.
+	// Settled: the leaders are spread over the nodes, and no node has a replica that it does not
+	// need.
 	Settled bool `json:"-"`
 }
 

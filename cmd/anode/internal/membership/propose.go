@@ -89,7 +89,8 @@ func Propose(s State, q Request) (*Proposal, error) {
 	}
 	switch q.Action {
 	case Cancel:
-		// A list of the present members would take back a step that is decided and not yet published.
+		// A list of the present members would take back a step that is decided and not yet
+		// published.
 		p.Plan.Members = nil
 		p.Plan.Drained = slices.DeleteFunc(slices.Clone(d.Plan.Drained), func(name string) bool { return s.replicas(name) > 0 })
 	case Undrain:

@@ -88,8 +88,8 @@ func (c *Change) Words() string {
 	return "waits for " + string(c.Waits)
 }
 
-// awaitsTurn corrects what the leader of a shard waits for. A node starts its learners one after the
-// other, and the leader cannot tell one that has not started from a node that is down.
+// awaitsTurn corrects what the leader of a shard waits for. A node starts its learners one after
+// the other, and the leader cannot tell one that has not started from a node that is down.
 func (c *Cluster) awaitsTurn(s *Shard) {
 	if ch := s.Change; ch != nil && ch.Waits == status.WaitAnswer && len(ch.Nodes) > 0 && !slices.ContainsFunc(ch.Nodes, func(name string) bool {
 		n := c.Node(name)
