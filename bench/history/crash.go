@@ -2,6 +2,7 @@ package history
 
 import (
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -61,12 +62,12 @@ type CrashConn struct {
 
 // DialCrash opens a connection to the cluster of one server.
 func DialCrash(server string, key wire.Key) (*CrashConn, error) {
-	addr, err := netip.ParseAddrPort(server)
+	addr, err := net.ResolveUDPAddr("udp", server)
 	if err != nil {
 		return nil, err
 	}
 	local := netip.IPv4Unspecified()
-	if addr.Addr().Is6() {
+	if addr.IP.To4() == nil {
 		local = netip.IPv6Unspecified()
 	}
 	c := &CrashConn{}

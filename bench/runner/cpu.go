@@ -60,3 +60,20 @@ func parseCPU(stat string) (t cpuTimes, err error) {
 	}
 	return t, nil
 }
+
+// StealDuring calls f, and returns the steal time meanwhile, as [Report.StealPercent] does.
+func StealDuring(f func() error) (percent float64, err error) {
+	before, err := readCPU()
+	if err != nil {
+		return 0, err
+	}
+	if err := f(); err != nil {
+		return 0, err
+	}
+	after, err := readCPU()
+	return after.minus(before).stealPercent(), err
+}
+
+func (t cpuTimes) stealPercent() float64 {
+	return round(100 * t.steal.Seconds() / max(t.all.Seconds(), tick.Seconds()))
+}

@@ -67,7 +67,7 @@ func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
 		P50Micros: quantile(50), P99Micros: quantile(99), P999Micros: quantile(99.9),
 		RetriesPerCommit: math.Round(1e4*float64(r.retries)/commits) / 1e4, Aborted: r.aborted, Errors: r.errors,
 		CPUMicrosPerOp: round(float64(cpu.busy.Microseconds()) / commits),
-		StealPercent:   round(100 * cpu.steal.Seconds() / max(cpu.all.Seconds(), tick.Seconds())),
+		StealPercent:   cpu.stealPercent(),
 		Unstarted:      r.waiting, Missing: r.missing,
 		Distribution: w.Distribution, Keys: w.Keys, ValueBytes: w.ValueBytes,
 		Rate: cfg.Rate, Seconds: cfg.For.Seconds(), FirstError: r.first,

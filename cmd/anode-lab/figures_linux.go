@@ -26,14 +26,18 @@ func figuresCommand() *cobra.Command {
 		Long: `Measure the cost of failures in a cluster of three nodes with two shards, default settings and
 offloads: write unavailability after a leader crash, false elections under load, the recovery time
 of a node, the locks of crashed clients, and the throughput under packet loss and during rolling
-restarts. The last line of the output is JSON. --report writes a page with the version, the machine
-and the seed. Run it on an idle machine. It needs root, ip and nft.`,
+restarts. The part "addresses" restarts all nodes at new addresses, and "drains" moves all replicas
+of a node under load. Both alternate with runs without the change.
+
+The last line of the output is JSON. --report writes a page with the version, the machine and the
+seed. Run it on an idle machine. It needs root, ip and nft.`,
 		Example: "  anode-lab figures --report figures.md\n  anode-lab figures --parts restarts --keys 100000 --restarts 1\n" +
+			"  anode-lab figures --parts addresses,drains\n" +
 			"  anode-lab torture --for 1h --seeds 25 -o json > torture.json; anode-lab figures --torture torture.json --report figures.md",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cfg.Losses < 1 || cfg.Orphans < 1 || cfg.Restarts < 1 || cfg.Keys < 1 || cfg.Load < time.Second {
-				return errors.New("--losses, --orphans, --restarts and --keys must be at least 1, and --load at least 1s")
+			if cfg.Losses < 1 || cfg.Orphans < 1 || cfg.Restarts < 1 || cfg.Keys < 1 || cfg.Pairs < 1 || cfg.Load < time.Second {
+				return errors.New("--losses, --orphans, --restarts, --pairs and --keys must be at least 1, and --load at least 1s")
 			}
 			var survived *torture.Sums
 			if tortured != "" {
@@ -66,7 +70,8 @@ and the seed. Run it on an idle machine. It needs root, ip and nft.`,
 	f.StringSliceVar(&cfg.Parts, "parts", torture.FigureParts(), "parts to measure")
 	f.IntVar(&cfg.Losses, "losses", 30, "number of leader crashes")
 	f.IntVar(&cfg.Orphans, "orphans", 10, "number of client crashes")
-	f.IntVar(&cfg.Keys, "keys", 1_000_000, "number of keys in a restarted node")
+	f.IntVar(&cfg.Keys, "keys", 1_000_000, "number of keys in a restarted or drained node")
+	f.IntVar(&cfg.Pairs, "pairs", 5, "number of drains, and of restarts at new addresses")
 	f.IntVar(&cfg.Restarts, "restarts", 3, "number of node restarts")
 	f.DurationVar(&cfg.Load, "load", 10*time.Second, "duration of each throughput measurement")
 	f.Uint64Var(&cfg.Seed, "seed", 1, "random seed")

@@ -27,7 +27,7 @@ type tortureFlags struct {
 	seeds            int
 	replicas, shards int
 	nodes            int
-	power            bool
+	power, changes   bool
 	offload, commit  string
 	durability       string
 	network          netns.Network
@@ -50,6 +50,11 @@ the cluster must converge, all keys are read, and the history is checked.
 With --power, five nodes hold five shards, with durability: async and default settings. In each
 round any of the nodes lose power, at once or seconds apart. Each transaction must be there as a
 whole or not at all, no shard may lose more than the loss window, and each loss must be logged.
+
+With --changes, the cluster changes during the faults: nodes join, move to other addresses, and are
+drained, removed and replaced; shards go from three replicas to five and back; plans are cancelled.
+A watch, a Redis server and backups run throughout, and must miss nothing. After each round the plan
+must be carried out, and the offloads in use.
 
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
@@ -77,6 +82,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.replicas, "replicas", 0, "number of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
 	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
 	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, with durability: async")
+	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
@@ -111,8 +117,10 @@ func given(cmd *cobra.Command) string {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
 	}
-	if power, _ := cmd.Flags().GetBool("power"); power {
-		b.WriteString(" --power")
+	for _, name := range []string{"power", "changes"} {
+		if set, _ := cmd.Flags().GetBool(name); set {
+			b.WriteString(" --" + name)
+		}
 	}
 	return b.String()
 }
@@ -217,6 +225,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	if t.power {
 		p = torture.DrawPower(seed)
 	}
+	p.Changes = t.changes
 	if t.replicas > 0 {
 		p.Replicas = t.replicas
 	}

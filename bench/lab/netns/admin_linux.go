@@ -75,7 +75,7 @@ func (l *Lab) Status(ctx context.Context, i int) (*admin.NodeStatus, error) {
 // SetOffloads sets the offloads of all nodes: all, none, or a comma-separated list of ack,
 // broadcast and quorum.
 func (l *Lab) SetOffloads(ctx context.Context, offloads string) error {
-	for i := range l.Nodes() {
+	for _, i := range l.Members() {
 		if err := l.SetOffload(ctx, i, offloads); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (l *Lab) ask(ctx context.Context, i int, method, path string, question, ans
 
 // Await waits until every node has recovered and has finished attaching its kernel programs.
 func (l *Lab) Await(ctx context.Context) error {
-	for i := range l.Nodes() {
+	for _, i := range l.Members() {
 		if err := l.AwaitNode(ctx, i); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ func (c *Config) keepsEntries() bool {
 }
 
 // bpfDir is the BPF file system of a lab. The one of the machine is hidden from processes that
-// `ip netns exec` starts.
+// `ip netns exec` starts. Each node has a directory in it.
 func bpfDir(name string) string { return filepath.Join(dirOf(name), "bpf") }
 
 func (s *state) mountBPF() error {
@@ -32,6 +32,11 @@ func (s *state) mountBPF() error {
 	}
 	if err := unix.Mount("bpf", dir, "bpf", 0, ""); err != nil {
 		return fmt.Errorf("a BPF file system: %w", err)
+	}
+	for _, n := range s.Nodes {
+		if err := os.Mkdir(filepath.Join(dir, n.Name), 0o700); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -47,7 +52,14 @@ func unmountBPF(name string) error {
 // RemovePinnedOf deletes the entries that the kernel keeps for one replica, if there are any. Its
 // node must not run.
 func (l *Lab) RemovePinnedOf(shard, replica int) error {
-	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), fmt.Sprintf("*-%d-%d", shard, replica)))
+	return l.removePinned("*", fmt.Sprintf("*-%d-%d", shard, replica))
+}
+
+// RemovePinnedOn deletes the entries that the kernel keeps for one node, which must not run.
+func (l *Lab) RemovePinnedOn(i int) error { return l.removePinned(l.Nodes()[i].Name, "*") }
+
+func (l *Lab) removePinned(nodes, replicas string) error {
+	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), nodes, replicas))
 	for _, dir := range dirs {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
@@ -57,7 +69,7 @@ func (l *Lab) RemovePinnedOf(shard, replica int) error {
 // RemovePinned deletes the entries that the kernel keeps for the nodes, as a reboot does. No node
 // may run. It fails if there are none.
 func (l *Lab) RemovePinned() error {
-	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), "*-*-*"))
+	dirs, err := filepath.Glob(filepath.Join(bpfDir(l.state.Config.Name), "*", "*-*-*"))
 	if len(dirs) == 0 {
 		return errors.New("the nodes have pinned nothing")
 	}

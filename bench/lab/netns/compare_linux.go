@@ -60,7 +60,7 @@ func (c counts) share(offload string) float64 {
 
 // count reads the counters of all nodes.
 func (l *Lab) count(ctx context.Context) (sum counts, err error) {
-	for i := range l.Nodes() {
+	for _, i := range l.Members() {
 		s, err := l.Status(ctx, i)
 		if err != nil {
 			return sum, err

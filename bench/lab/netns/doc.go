@@ -23,6 +23,9 @@
 //   - [Lab.Faults] drops, corrupts, duplicates, replays and delays packets at the ports of the
 //     bridge, by kind of frame and by direction.
 //
+// Machines can come and go: [Lab.Enlist] and [Lab.Retire] use and free spare hosts, [Lab.Move] and
+// [Lab.Swap] change addresses, and [Lab.ServeNames] gives hosts names that follow their addresses.
+//
 // [Lab.Delay] adds a fixed delay to all packets, as if the hosts were far from each other.
 //
 // [Measure] compares a cluster with offloads to the same cluster without them.

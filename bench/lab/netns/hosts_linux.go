@@ -1,6 +1,7 @@
 package netns
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 )
@@ -58,7 +59,10 @@ func (n Network) clients() host { return n.host(Clients, clientsHost) }
 // hosts returns the connections of all members: nodes by their index, then the clients.
 func (s *state) hosts() (all []host) {
 	for i, node := range s.Nodes {
-		all = append(all, s.Config.Network.host(node.Name, firstNodeHost+i))
+		all = append(all, s.Config.Network.host(node.Name, s.number(i)))
 	}
 	return append(all, s.Config.Network.clients())
 }
+
+// number returns the host number of a node.
+func (s *state) number(i int) int { return cmp.Or(s.Nodes[i].Number, firstNodeHost+i) }

@@ -62,6 +62,8 @@ type Config struct {
 	Owned bool
 	// Network connects the nodes and the clients.
 	Network Network
+	// Spares is the number of additional hosts, on which nodes can join later.
+	Spares int
 }
 
 // Lab is a running cluster. It is safe for concurrent use.
@@ -113,8 +115,9 @@ func Up(ctx context.Context, cfg Config) (*Lab, error) {
 // newLab returns a lab of which nothing exists yet.
 func newLab(cfg Config) *Lab {
 	l := &Lab{state: &state{Config: cfg}}
-	for i := range cfg.Nodes {
-		l.state.Nodes = append(l.state.Nodes, Node{Name: fmt.Sprintf("n%d", i), IP: cfg.ip(i)})
+	for i := range cfg.Nodes + cfg.Spares {
+		spare := i >= cfg.Nodes
+		l.state.Nodes = append(l.state.Nodes, Node{Name: fmt.Sprintf("n%d", i), IP: cfg.ip(i), Spare: spare, Joins: spare})
 	}
 	return l
 }
@@ -129,6 +132,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: %d replicas: choose 3, 5 or 7", ErrConfig, c.Replicas)
 	case c.Nodes < c.Replicas || c.Nodes > maxNodes:
 		return fmt.Errorf("%w: %d nodes for %d replicas: choose as many or more, up to %d", ErrConfig, c.Nodes, c.Replicas, maxNodes)
+	case c.Spares < 0 || c.Nodes+c.Spares > maxNodes:
+		return fmt.Errorf("%w: %d spare hosts: choose up to %d", ErrConfig, c.Spares, maxNodes-c.Nodes)
 	case c.Shards < 1 || c.Shards > maxShards:
 		return fmt.Errorf("%w: %d shards: choose 1 to %d", ErrConfig, c.Shards, maxShards)
 	case c.Here && c.Loopback:
@@ -172,7 +177,7 @@ func (l *Lab) make(ctx context.Context) error {
 	if err := l.state.mountBPF(); err != nil {
 		return err
 	}
-	for i := range l.state.Nodes {
+	for _, i := range l.Members() {
 		if err := l.writeConfig(i); err != nil {
 			return err
 		}
@@ -211,7 +216,7 @@ func (l *Lab) network() string {
 // Shards is the number of shards.
 func (l *Lab) Shards() int { return l.state.Config.Shards }
 
-// Nodes returns the nodes and their current processes.
+// Nodes returns the nodes and their current processes, and the spare hosts.
 func (l *Lab) Nodes() []Node {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -220,9 +225,15 @@ func (l *Lab) Nodes() []Node {
 
 // Servers returns the addresses for clients.
 func (l *Lab) Servers() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var all []string
-	for _, n := range l.Nodes() {
-		all = append(all, net.JoinHostPort(n.IP, fmt.Sprint(port)))
+	for _, n := range l.state.Nodes {
+		if l.state.Named { // a node may join there later
+			all = append(all, net.JoinHostPort(n.Name+domain, fmt.Sprint(port)))
+		} else if !n.Spare {
+			all = append(all, net.JoinHostPort(n.IP, fmt.Sprint(port)))
+		}
 	}
 	return all
 }
@@ -262,7 +273,9 @@ func plainEnviron() []string {
 // Command returns a command that runs in the clients' namespace, with the cluster's address and key
 // in its environment.
 func (l *Lab) Command(ctx context.Context, name string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", l.state.Config.space(Clients), name}, args...)...)
+	l.mu.Lock()
+	cmd := exec.CommandContext(ctx, "ip", append(l.execIn(Clients, name), args...)...)
+	l.mu.Unlock()
 	cmd.Env = append(plainEnviron(), "ANODE_SERVERS="+strings.Join(l.Servers(), ","), "ANODE_KEY_FILE="+l.KeyFile())
 	return cmd
 }

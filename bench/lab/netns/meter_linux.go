@@ -64,7 +64,7 @@ func (m *Meter) open(ctx context.Context, connections int) error {
 		}
 		m.dbs = append(m.dbs, db)
 	}
-	for i := range m.lab.Nodes() {
+	for _, i := range m.lab.Members() {
 		s, err := m.lab.Status(ctx, i)
 		switch {
 		case err != nil:

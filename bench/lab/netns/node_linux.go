@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,22 +46,45 @@ func (l *Lab) copyProgram() error {
 func (l *Lab) writeConfig(i int) error {
 	n, cfg := &l.state.Nodes[i], &l.state.Config
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster: 1\nnode: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\nshards: %d\nreplicas: %d\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
-		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Shards, cfg.Replicas, cfg.Durability, cfg.Offload, cfg.BatchCommands)
+	fmt.Fprintf(&b, "node: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
+		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Durability, cfg.Offload, cfg.BatchCommands)
 	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
 		fmt.Fprintf(&b, "feature-level: %d\n", twopc.PartsLevel-1)
 	}
 	if cfg.keepsEntries() {
-		fmt.Fprintf(&b, "bpf-dir: %s\n", bpfDir(cfg.Name))
+		fmt.Fprintf(&b, "bpf-dir: %s\n", filepath.Join(bpfDir(cfg.Name), n.Name))
 	}
 	for _, key := range slices.Sorted(maps.Keys(cfg.Settings)) {
 		fmt.Fprintf(&b, "%s: %s\n", key, cfg.Settings[key])
 	}
-	fmt.Fprintln(&b, "nodes:")
-	for _, other := range l.state.Nodes {
-		fmt.Fprintf(&b, "  - {name: %s, host: %q, port: %d}\n", other.Name, other.IP, port)
-	}
+	b.WriteString(l.state.clusterSettings(i))
 	return os.WriteFile(l.configFile(n.Name), []byte(b.String()), 0o600)
+}
+
+// clusterSettings returns the settings by which a node finds its cluster. A founder lists the
+// founders, as long as all of them are there.
+func (s *state) clusterSettings(i int) string {
+	host := func(n Node) string {
+		if s.NodesNamed {
+			return n.Name + domain
+		}
+		return n.IP
+	}
+	founders := s.Nodes[:s.Config.Nodes]
+	if i < len(founders) && !slices.ContainsFunc(founders, func(n Node) bool { return n.Joins }) {
+		settings := fmt.Sprintf("cluster: 1\nshards: %d\nreplicas: %d\nnodes:\n", s.Config.Shards, s.Config.Replicas)
+		for _, n := range founders {
+			settings += fmt.Sprintf("  - {name: %s, host: %q, port: %d}\n", n.Name, host(n), port)
+		}
+		return settings
+	}
+	var others []string
+	for k, n := range s.Nodes {
+		if k != i && !n.Spare {
+			others = append(others, net.JoinHostPort(host(n), fmt.Sprint(port)))
+		}
+	}
+	return fmt.Sprintf("address: %q\njoin: %q\n", net.JoinHostPort(host(s.Nodes[i]), fmt.Sprint(port)), strings.Join(others, ","))
 }
 
 // ConfigFile is the path of a node's configuration.
@@ -77,12 +101,16 @@ func (l *Lab) Start(i int) error {
 	if n.Process.runs() {
 		return fmt.Errorf("%w: %s", ErrRuns, n.Name)
 	}
+	if l.state.Changed || l.state.NodesNamed || n.Joins {
+		if err := l.writeConfig(i); err != nil {
+			return err
+		}
+	}
 	log, err := os.OpenFile(l.logFile(n.Name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	// ip replaces itself by the program, so the process is the node.
-	args := []string{"netns", "exec", cfg.space(n.Name), l.Program(), "serve", "--config", l.configFile(n.Name)}
+	args := l.execIn(n.Name, l.Program(), "serve", "--config", l.configFile(n.Name))
 	cmd := exec.Command("ip", append(args, cfg.Flags...)...)
 	cmd.Env = append(append(plainEnviron(), "ANODE_STOP_WAIT=0s"), cfg.Env...) // the caller holds the lock
 	cmd.Stdout, cmd.Stderr = log, log

@@ -14,7 +14,7 @@ import (
 func (l *Lab) Roles(ctx context.Context, group shard.ID) (leader int, followers []int, err error) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		leader, followers = -1, nil
-		for i := range l.Nodes() {
+		for _, i := range l.Members() {
 			switch r := l.Replica(ctx, i, group); {
 			case r == nil:
 			case r.Leads && r.Serving:

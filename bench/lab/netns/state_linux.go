@@ -48,6 +48,12 @@ type Node struct {
 	Name    string   `json:"name"`
 	IP      string   `json:"ip"`
 	Process *Process `json:"process,omitempty"`
+	// Spare hosts have no node, see [Lab.Enlist].
+	Spare bool `json:"spare,omitempty"`
+	// Joins says that the node is not among the founders of the cluster.
+	Joins bool `json:"joins,omitempty"`
+	// Number is the host number of a host that has moved.
+	Number int `json:"number,omitempty"`
 }
 
 // state is the content of a lab's file.
@@ -56,6 +62,12 @@ type state struct {
 	Nodes  []Node `json:"nodes"`
 	// Owner is the process that the lab belongs to, or nil.
 	Owner *Process `json:"owner,omitempty"`
+	// Changed says that a host has moved or was retired. Moves counts the moves.
+	Changed bool `json:"changed,omitempty"`
+	Moves   int  `json:"moves,omitempty"`
+	// Named says that clients use the names of the hosts, and NodesNamed that nodes do, too.
+	Named      bool `json:"named,omitempty"`
+	NodesNamed bool `json:"nodes_named,omitempty"`
 }
 
 // goodName has no dash, so that no name is a prefix of another one's namespaces. It is short enough

@@ -30,12 +30,18 @@ func (n Network) hubCommands(cfg *Config, hosts []host) string {
 			fmt.Fprintf(&b, "link set %s master br0 up\n", h.member)
 			continue
 		}
-		fmt.Fprintf(&b, "addr add %v/%d dev %s\nlink set %[3]s up\n", h.gateway, h.link.Bits(), h.member)
-		if h.addr != h.link.Addr() {
-			fmt.Fprintf(&b, "route add %v via %v\n", h.addr, h.link.Addr())
-		}
+		b.WriteString(h.routerCommands())
 	}
 	return b.String()
+}
+
+// routerCommands returns the commands of ip that configure the router's port of a member.
+func (h host) routerCommands() string {
+	commands := fmt.Sprintf("addr add %v/%d dev %s\nlink set %[3]s up\n", h.gateway, h.link.Bits(), h.member)
+	if h.addr != h.link.Addr() {
+		commands += fmt.Sprintf("route add %v via %v\n", h.addr, h.link.Addr())
+	}
+	return commands
 }
 
 // hostCommands returns the commands of ip that configure a member.

@@ -25,6 +25,9 @@ type task struct {
 	Last *lastTask `json:"last,omitempty"`
 	// Ledger does one of these in a round with power cuts.
 	Ledger *ledgerTask `json:"ledger,omitempty"`
+	// Count and Watch are those of a run with changes.
+	Count *countTask `json:"count,omitempty"`
+	Watch *watchTask `json:"watch,omitempty"`
 }
 
 type loadTask struct {
@@ -60,6 +63,12 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 		result, err = t.Ledger.read(ctx)
 	case t.Ledger != nil:
 		result, err = t.Ledger.load(run)
+	case t.Count != nil && t.Count.List:
+		result, err = readList(ctx)
+	case t.Count != nil:
+		result, err = t.Count.write(run)
+	case t.Watch != nil:
+		result, err = t.Watch.run(ctx, run)
 	case t.Load != nil:
 		result, err = history.RunLoad(run, t.Load.Spec, t.Load.Dir, t.Load.CrashSafe)
 	case t.Last != nil:

@@ -13,5 +13,8 @@
 // A plan from [DrawPower] has other rounds: any nodes lose power, and with it their last writes.
 // Receipts then show what is left of each transaction.
 //
+// With [Plan.Changes], an operator changes the cluster during the faults, see [Change]. A watch, a
+// Redis server and backups run throughout, and must follow.
+//
 // Clients are processes in a namespace of their own. Some of them are killed too.
 package torture

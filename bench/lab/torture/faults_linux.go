@@ -55,7 +55,13 @@ func (n *nemesis) oneByOne(ctx context.Context, kind Kind, s Fault, nodes []int)
 
 // killAll kills all nodes at once, perhaps with a power cut, and restarts them.
 func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
-	for _, node := range n.all() {
+	return n.restartAll(ctx, s, func() error { return nil })
+}
+
+// restartAll is killAll with something to do while the nodes are down.
+func (n *nemesis) restartAll(ctx context.Context, s Fault, meanwhile func() error) (bool, error) {
+	nodes := n.all()
+	for _, node := range nodes {
 		for until := time.Now().Add(claimTime); !n.claim(node, KillAll); wait.Sleep(ctx, time.Millisecond) {
 			if time.Now().After(until) || ctx.Err() != nil {
 				return false, nil
@@ -67,7 +73,7 @@ func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 		return false, nil
 	}
 	var killed errgroup.Group
-	for _, node := range n.all() {
+	for _, node := range nodes {
 		killed.Go(func() error {
 			if s.Kind == PowerCut {
 				return n.cutPower(ctx, node)
@@ -78,8 +84,11 @@ func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 	if err := killed.Wait(); err != nil {
 		return true, err
 	}
+	if err := meanwhile(); err != nil {
+		return true, err
+	}
 	wait.Sleep(ctx, s.For/4)
-	for _, node := range n.all() {
+	for _, node := range nodes {
 		if s.Kind == PowerCut {
 			if err := restorePower(n.lab.DataDir(node)); err != nil {
 				return true, err
@@ -96,6 +105,7 @@ func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 // may notice that its disk is gone, and end before that.
 func (n *nemesis) cutPower(ctx context.Context, node int) error {
 	n.note(node)
+	defer n.backups.stop(node)
 	if err := cutPower(n.lab.DataDir(node)); err != nil {
 		return err
 	}
@@ -114,13 +124,19 @@ func (n *nemesis) restorable(ctx context.Context) bool {
 			keep++
 		}
 	}
-	return keep >= len(n.lab.Nodes())-n.most()
+	return keep >= len(n.all())-n.most()
 }
 
 func (n *nemesis) isRecovering(node int) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.recovering[node]
+}
+
+func (n *nemesis) isLost(node int) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.lost[node]
 }
 
 func (n *nemesis) pause(ctx context.Context, node int, d time.Duration) error {
@@ -228,12 +244,7 @@ func (n *nemesis) sides(bits int) (a, b []string) {
 }
 
 // all returns the indexes of all nodes.
-func (n *nemesis) all() (all []int) {
-	for i := range n.lab.Nodes() {
-		all = append(all, i)
-	}
-	return all
-}
+func (n *nemesis) all() []int { return n.lab.Members() }
 
 // families groups the kinds of frames that packet faults select.
 var families = [][]wire.Kind{

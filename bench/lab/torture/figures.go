@@ -8,7 +8,9 @@ import (
 )
 
 // FigureParts lists the parts of the measurement. Each has a cluster of its own.
-func FigureParts() []string { return []string{"throughput", "losses", "orphans", "restarts"} }
+func FigureParts() []string {
+	return []string{"throughput", "losses", "orphans", "restarts", "addresses", "drains"}
+}
 
 // loadClients is the number of clients of a full load.
 const loadClients = 64
@@ -42,8 +44,31 @@ type Figures struct {
 	WithLoss     float64 `json:"with_1_percent_loss"`
 	WithRolling  float64 `json:"with_rolling_restart"`
 	StealPercent float64 `json:"steal_percent"`
+	// SameAddresses and NewAddresses are the times from the start of all nodes until an open client
+	// has written to each shard.
+	SameAddresses Spread `json:"same_addresses,omitzero"`
+	NewAddresses  Spread `json:"new_addresses,omitzero"`
+	Drain         Drains `json:"drain,omitzero"`
 	// Survived sums up a torture run, if one was given.
 	Survived *Sums `json:"survived,omitempty"`
+}
+
+// Drains is the cost of moving all replicas of a node, under a full load of puts.
+type Drains struct {
+	Keys int `json:"keys"`
+	// Time is how long `anode node drain` takes.
+	Time Spread `json:"time"`
+	// Gap is the longest time without a write in a shard during a drain, and SteadyGap without one.
+	Gap       Spread `json:"gap"`
+	SteadyGap Spread `json:"steady_gap"`
+	// SteadyPuts is the throughput without a drain. Puts is that during one, relative to it.
+	SteadyPuts float64 `json:"steady_ops_per_s"`
+	Puts       float64 `json:"puts"`
+	Errors     int64   `json:"errors"`
+	// ShareBefore is the share of the followers' entries that kernels acknowledge before the first
+	// drain, and ShareAfter in the seconds after one.
+	ShareBefore float64 `json:"fast_share_before"`
+	ShareAfter  float64 `json:"fast_share_after"`
 }
 
 // rows returns the measured figures with their goals.
@@ -63,6 +88,17 @@ func (f *Figures) rows() (rows [][]string) {
 	add("restarts", fmt.Sprintf("recovery of a killed node with %d keys", f.RestartKeys), f.Restart.String(), "")
 	add("restarts", fmt.Sprintf("answer after all nodes were killed, with %d keys", f.RestartKeys),
 		f.RestartAll.String(), "4 s")
+	add("addresses", "write of an open client after all nodes were restarted", f.SameAddresses.String(), "")
+	add("addresses", "the same at new addresses", f.NewAddresses.String(), "2 s more")
+	d := &f.Drain
+	add("drains", fmt.Sprintf("drain of a node with %d keys, under a full load", d.Keys), d.Time.String(), "15 s")
+	add("drains", fmt.Sprintf("throughput of puts meanwhile, relative to %.0f/s; errors", d.SteadyPuts), fmt.Sprintf("%.2f; %d", d.Puts, d.Errors), "0.7; 0")
+	add("drains", "longest time without a write in a shard, during a drain", d.Gap.String(), "100 ms")
+	add("drains", "the same without a drain", d.SteadyGap.String(), "")
+	add("drains", "entries that take the offloads, before; after", fmt.Sprintf("%.3f; %.3f", d.ShareBefore, d.ShareAfter), "the same")
+	if !slices.Contains(f.Parts, "throughput") && (slices.Contains(f.Parts, "addresses") || slices.Contains(f.Parts, "drains")) {
+		add("", "highest steal time", fmt.Sprintf("%.1f %%", f.StealPercent), "")
+	}
 	if s := f.Survived; s != nil {
 		add("", "torture", fmt.Sprintf("%d faults in %.2f hours with %d seeds, %d of them failed; %d transactions checked, %d anomalies",
 			s.Injected, s.Hours, s.Seeds, s.Failed, s.Checked, s.Anomalies), "0 anomalies")

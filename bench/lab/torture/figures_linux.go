@@ -36,6 +36,8 @@ type FiguresConfig struct {
 	Losses, Orphans int
 	// Keys is the number of keys in a node that is restarted, and Restarts the number of restarts.
 	Keys, Restarts int
+	// Pairs is how often a change is compared with no change.
+	Pairs int
 	// Load is the duration of each throughput measurement.
 	Load time.Duration
 	Seed uint64
@@ -52,11 +54,14 @@ type figures struct {
 	key []byte
 	db  *client.Client
 	out Figures
+	// spares is the number of spare hosts that the present part needs.
+	spares int
 }
 
 // Measure measures the cost of failures. The process must be alone in a network namespace, see
 // [netns.Isolate].
 func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
+	cfg.Pairs = max(1, cfg.Pairs)
 	f := &figures{FiguresConfig: &cfg, out: Figures{Parts: cfg.Parts, Seed: cfg.Seed, RestartKeys: cfg.Keys}}
 	if f.out.Machine, err = Machine(); err != nil {
 		return nil, err
@@ -65,8 +70,10 @@ func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
 		return nil, err
 	}
 	parts := map[string]func(context.Context) error{
-		"throughput": f.throughput, "losses": f.leaderLoss, "orphans": f.orphans, "restarts": f.restarts}
+		"throughput": f.throughput, "losses": f.leaderLoss, "orphans": f.orphans, "restarts": f.restarts,
+		"addresses": f.addresses, "drains": f.drains}
 	for _, name := range cfg.Parts {
+		f.spares = map[string]int{"drains": 1}[name]
 		if parts[name] == nil {
 			return nil, fmt.Errorf("unknown part %q: must be one of %v", name, FigureParts())
 		}
@@ -81,7 +88,7 @@ func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
 // with runs one part on a new cluster.
 func (f *figures) with(ctx context.Context, do func(context.Context) error) (err error) {
 	f.lab, err = netns.Up(ctx, netns.Config{Name: f.Name, Replicas: 3, Shards: 2, Program: f.Program, Owned: true, Here: true,
-		Offload: offload.On, Durability: server.Async})
+		Offload: offload.On, Durability: server.Async, Spares: f.spares})
 	if err != nil {
 		return err
 	}

@@ -50,9 +50,7 @@ type ledgerResult struct {
 }
 
 func (t *ledgerTask) open(ctx context.Context) (*client.Client, error) {
-	ctx, cancel := context.WithTimeout(ctx, restTime)
-	defer cancel()
-	return client.Open(ctx, client.Config{Servers: t.Cluster.Servers, Key: t.Cluster.Key})
+	return openCluster(ctx, t.Cluster, false)
 }
 
 // read returns all keys with their values.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"os"
 	"slices"
@@ -42,6 +41,9 @@ type nemesis struct {
 	starve func(context.Context, int, Fault) error
 	// killClients kills a client process and starts another.
 	killClients func()
+	backups     *backups
+	// outage is held during power cuts that take data, and during changes that exclude them.
+	outage sync.Mutex
 
 	mu sync.Mutex
 	// claimed has the nodes whose process is used by a fault. recovering has the nodes that were
@@ -60,6 +62,9 @@ type nemesis struct {
 func newNemesis(l *netns.Lab, p *Plan, c *clocks, say func(string, ...any)) (n *nemesis, err error) {
 	n = &nemesis{lab: l, plan: p, clocks: c, say: say, claimed: map[int]bool{}, recovering: map[int]bool{}, lost: map[int]bool{},
 		losses: map[int]int{}, count: map[Kind]int{}}
+	for i, node := range l.Nodes() {
+		n.claimed[i] = node.Spare
+	}
 	n.limits, err = l.Limits()
 	n.starve = n.throttle
 	if errors.Is(err, netns.ErrLimits) {
@@ -75,7 +80,12 @@ func newNemesis(l *netns.Lab, p *Plan, c *clocks, say func(string, ...any)) (n *
 
 // most returns how many nodes may have lost their state at the same time. More would make a group
 // lose data.
-func (n *nemesis) most() int { return wire.MaxFailures(n.plan.Replicas) }
+func (n *nemesis) most() int {
+	if n.plan.Changes { // a shard can have three replicas at any time
+		return wire.MaxFailures(3)
+	}
+	return wire.MaxFailures(n.plan.Replicas)
+}
 
 // claim reserves a node's process for one fault. It returns false if the node is in use, or if
 // losing its state would lose data.
@@ -211,72 +221,19 @@ func (n *nemesis) carryOut(ctx context.Context, s Fault) (bool, error) {
 // victim returns the node that has the role now, or the node with the index if the leader is
 // unknown.
 func (n *nemesis) victim(ctx context.Context, v Victim) int {
-	nodes := len(n.lab.Nodes())
+	nodes := n.all()
 	if v.Role == Any {
-		return v.Index % nodes
+		return nodes[v.Index%len(nodes)]
 	}
-	leader := leaderOf(look(ctx, n.lab), v.Group)
+	leader := slices.Index(nodes, leaderOf(look(ctx, n.lab), v.Group))
 	switch {
 	case leader < 0:
-		return v.Index % nodes
+		return nodes[v.Index%len(nodes)]
 	case v.Role == Leader:
-		return leader
+		return nodes[leader]
 	default:
-		return (leader + 1 + v.Index%(nodes-1)) % nodes
+		return nodes[(leader+1+v.Index%(len(nodes)-1))%len(nodes)]
 	}
-}
-
-// look reads the status of all nodes. It is nil for nodes that do not reply.
-func look(ctx context.Context, l *netns.Lab) []*admin.NodeStatus {
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
-	defer cancel()
-	all := make([]*admin.NodeStatus, len(l.Nodes()))
-	var asked sync.WaitGroup
-	for i := range all {
-		asked.Go(func() {
-			if s, err := l.Status(ctx, i); err == nil {
-				all[i] = s
-			}
-		})
-	}
-	asked.Wait()
-	return all
-}
-
-// replicasOf yields the replicas of the nodes that have replied, each with the index of its node.
-func replicasOf(all []*admin.NodeStatus) iter.Seq2[int, *admin.ReplicaStatus] {
-	return func(yield func(int, *admin.ReplicaStatus) bool) {
-		for node, s := range all {
-			for i := 0; s != nil && i < len(s.Replicas); i++ {
-				if !yield(node, &s.Replicas[i]) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// viewsOf returns the sum of the views of all groups. It rises with each election.
-func viewsOf(all []*admin.NodeStatus) (sum uint64) {
-	views := map[int]uint64{}
-	for _, r := range replicasOf(all) {
-		views[int(r.Shard)] = max(views[int(r.Shard)], r.View)
-	}
-	for _, v := range views {
-		sum += v
-	}
-	return sum
-}
-
-// leaderOf returns the node that leads a group in the highest view, or -1.
-func leaderOf(all []*admin.NodeStatus, group int) int {
-	leader, view := -1, uint64(0)
-	for node, r := range replicasOf(all) {
-		if int(r.Shard) == group && r.Leads && (leader < 0 || r.View > view) {
-			leader, view = node, r.View
-		}
-	}
-	return leader
 }
 
 // restart stops or kills a claimed node and starts it again.
@@ -295,6 +252,7 @@ func (n *nemesis) end(ctx context.Context, kind Kind, node int) error {
 	}
 	err := n.lab.Kill(ctx, node)
 	if err == nil && kind == Wipe {
+		n.backups.stop(node)
 		err = n.lab.Wipe(node)
 	}
 	return err
@@ -304,6 +262,7 @@ func (n *nemesis) start(ctx context.Context, node int) error {
 	if err := n.lab.Start(node); err != nil {
 		return err
 	}
+	n.backups.start(node)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.recovering[node] = true
@@ -317,7 +276,7 @@ func (n *nemesis) await(ctx context.Context, node, losses int) {
 		ask, cancel := context.WithTimeout(ctx, lookTime)
 		s, err := n.lab.Status(ask, node)
 		cancel()
-		if err == nil && s.Normal && n.keeps(s) {
+		if err == nil && s.Normal && n.keeps(s) && (!n.plan.Changes || !n.isLost(node) || n.whole(ctx)) {
 			n.recovered(node, losses)
 			return
 		}
@@ -335,7 +294,7 @@ func (n *nemesis) heal(ctx context.Context) error {
 	if err := errors.Join(n.lab.Heal(ctx), n.faults.Clear()); err != nil {
 		return err
 	}
-	for i := range n.lab.Nodes() {
+	for _, i := range n.all() {
 		if !n.lab.Runs(i) {
 			n.fail("n%d ended unexpectedly: %s", i, tailOf(n.lab.LogFile(i)))
 			continue

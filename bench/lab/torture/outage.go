@@ -63,7 +63,7 @@ func (p *Plan) powerRound(r *rand.Rand, number int) Round {
 		o := p.drawOutage(r)
 		if number == 1 && i < 2 {
 			o = Outage{After: o.After}
-			for node := range []int{3, p.nodes()}[i] {
+			for node := range []int{3, p.hosts()}[i] {
 				from := time.Duration(node/3) * 3 * time.Second
 				o.Cuts = append(o.Cuts, Cut{Node: node, From: from, Until: time.Duration(i)*3*time.Second + 200*time.Millisecond})
 			}
@@ -93,7 +93,7 @@ func (p *Plan) drawOutage(r *rand.Rand) Outage {
 	}
 	apart := []time.Duration{0, 0, 20 * time.Millisecond, 300 * time.Millisecond, 3 * time.Second}[r.IntN(5)]
 	last := time.Duration(0)
-	for i, node := range r.Perm(p.nodes())[:1+(r.IntN(p.nodes())+r.IntN(p.nodes())+1)/2] {
+	for i, node := range r.Perm(p.hosts())[:1+(r.IntN(p.hosts())+r.IntN(p.hosts())+1)/2] {
 		if i > 0 && r.IntN(3) > 0 {
 			last += upTo(apart)
 		}

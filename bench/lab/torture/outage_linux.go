@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
@@ -27,8 +28,9 @@ type outages struct {
 	*run
 	// before is the status of the nodes at the beginning of the round, and logged the sizes of
 	// their logs.
-	before []*admin.NodeStatus
-	logged []int
+	before   []*admin.NodeStatus
+	logged   []int
+	founding string
 	// kept has the keys of all rounds.
 	kept map[string]string
 
@@ -49,16 +51,7 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	if err != nil {
 		return err
 	}
-	var network sync.WaitGroup
-	network.Go(func() { o.nemesis.play(ctx, &Round{Faults: round.Faults}) })
-	for i := 0; i < len(round.Outages) && err == nil && !o.failed(); i++ {
-		doomed := load
-		doomed.Process, doomed.Seed, doomed.Workers, doomed.Puts = i+1, o.Plan.LoadSeed(round.Number, i+1), killableWorkers, false
-		doomed.Crowd /= 2
-		err = o.outage(ctx, &round.Outages[i], &doomed)
-	}
-	network.Wait()
-	if err = errors.Join(err, o.nemesis.heal(ctx)); err != nil {
+	if err := o.disturb(ctx, func() error { return o.cutAll(ctx, &round, load) }); err != nil {
 		steady.kill()
 		return err
 	}
@@ -76,11 +69,25 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	return ctx.Err()
 }
 
+// cutAll plays the outages of a round, and its faults of the network.
+func (o *outages) cutAll(ctx context.Context, round *Round, load ledgerTask) (err error) {
+	var network sync.WaitGroup
+	defer network.Wait()
+	network.Go(func() { o.nemesis.play(ctx, &Round{Faults: round.Faults}) })
+	for i := 0; i < len(round.Outages) && err == nil && !o.failed(); i++ {
+		doomed := load
+		doomed.Process, doomed.Seed, doomed.Workers, doomed.Puts = i+1, o.Plan.LoadSeed(round.Number, i+1), killableWorkers, false
+		doomed.Crowd /= 2
+		err = o.outage(ctx, &round.Outages[i], &doomed)
+	}
+	return err
+}
+
 // begin notes the state of the cluster at rest.
 func (o *outages) begin(ctx context.Context) (err error) {
 	o.cuts, o.logged = nil, nil
 	for i := range o.lab.Nodes() {
-		log, err := os.ReadFile(o.lab.LogFile(i))
+		log, err := o.logOf(i)
 		if err != nil {
 			return err
 		}
@@ -88,11 +95,24 @@ func (o *outages) begin(ctx context.Context) (err error) {
 	}
 	o.before, err = hashes(ctx, o.lab)
 	for _, s := range o.before {
-		if rings := ringsOf(s); len(rings) < len(s.Replicas) { // a power cut would take nothing
+		if s == nil {
+			continue
+		}
+		o.founding = s.Founding
+		if rings := ringsOf(s.Founding, s.Node); len(rings) < len(s.Replicas) { // a power cut would take nothing
 			return fmt.Errorf("node %s has %d replicas, and only the rings %q are found", s.Node, len(s.Replicas), rings)
 		}
 	}
 	return err
+}
+
+// logOf returns the log of a node. A host that has always been spare has none.
+func (o *outages) logOf(node int) ([]byte, error) {
+	log, err := os.ReadFile(o.lab.LogFile(node))
+	if errors.Is(err, os.ErrNotExist) && o.lab.Nodes()[node].Spare {
+		return nil, nil
+	}
+	return log, err
 }
 
 // awaitWrites waits until all replicas take part at the newest feature level, and apply writes. If
@@ -102,12 +122,21 @@ func (o *outages) awaitWrites(ctx context.Context) {
 	first, why := map[[2]int]uint64{}, ""
 	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		why = ""
-		for i, s := range look(ctx, o.lab) {
-			if s == nil || len(s.Replicas) < len(o.before[i].Replicas) {
+		nodes, all := o.lab.Members(), look(ctx, o.lab)
+		if o.Plan.Changes { // replicas come and go, and the operator keeps nodes down
+			why = whyLeaderless(all, o.Plan.Shards)
+			nodes = slices.DeleteFunc(nodes, func(i int) bool { return all[i] == nil })
+		}
+		for _, i := range nodes {
+			s := all[i]
+			if !o.Plan.Changes && (s == nil || len(s.Replicas) < len(o.before[i].Replicas)) {
 				why = fmt.Sprintf("n%d does not answer", i)
 				continue
 			}
 			for _, r := range s.Replicas {
+				if o.Plan.Changes && !r.Serving {
+					continue
+				}
 				id := [2]int{i, int(r.Shard)}
 				if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
 					delete(first, id)
@@ -138,6 +167,8 @@ func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask
 		o.awaitWrites(ctx)
 	}
 	wait.Sleep(ctx, outage.After)
+	o.nemesis.outage.Lock()
+	defer o.nemesis.outage.Unlock()
 	o.say("power cut: %v", outage.Cuts)
 	began := time.Now()
 	var all errgroup.Group
@@ -154,14 +185,14 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 	n := o.nemesis
 	wait.Sleep(ctx, time.Until(began.Add(c.From)))
 	if !n.claim(c.Node, PowerCut) {
-		return nil // it has ended unexpectedly, which is reported
+		return nil // the operator has it, or it has ended unexpectedly, which is reported
 	}
 	defer n.release(c.Node)
 	err := n.cutPower(ctx, c.Node)
 	o.cutsMu.Lock()
 	o.cuts = append(o.cuts, time.Now().UnixNano())
 	o.cutsMu.Unlock()
-	if err := errors.Join(err, o.clearMemory(o.before[c.Node])); err != nil {
+	if err := errors.Join(err, clearMemory(o.lab, c.Node, o.founding)); err != nil {
 		return err
 	}
 	n.mu.Lock()
@@ -171,23 +202,20 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 	if err := restorePower(o.lab.DataDir(c.Node)); err != nil {
 		return err
 	}
-	return o.lab.Start(c.Node)
+	return n.start(context.WithoutCancel(ctx), c.Node)
 }
 
 // ringsOf returns the paths of a node's rings.
-func ringsOf(s *admin.NodeStatus) []string {
-	rings, _ := filepath.Glob(filepath.Join(server.RingDir, fmt.Sprintf("anode-%s-%s-*", strings.TrimLeft(s.Founding, "0"), s.Node))) // the pattern is valid
+func ringsOf(founding, node string) []string {
+	rings, _ := filepath.Glob(filepath.Join(server.RingDir, fmt.Sprintf("anode-%s-%s-*", strings.TrimLeft(founding, "0"), node))) // the pattern is valid
 	return rings
 }
 
 // clearMemory removes what a node has left in memory, as a reboot does.
-func (o *outages) clearMemory(s *admin.NodeStatus) error {
-	var err error
-	for _, ring := range ringsOf(s) {
+func clearMemory(l *netns.Lab, node int, founding string) error {
+	err := l.RemovePinnedOn(node)
+	for _, ring := range ringsOf(founding, nameOf(node)) {
 		err = errors.Join(err, os.Remove(ring))
-	}
-	for _, r := range s.Replicas {
-		err = errors.Join(err, o.lab.RemovePinnedOf(int(r.Shard), int(r.Replica)))
 	}
 	return err
 }
@@ -237,9 +265,11 @@ func (o *outages) windows(round *Round, cold map[int]int) map[int]int {
 	windows := maps.Clone(cold)
 	for _, outage := range round.Outages {
 		for _, c := range outage.Cuts {
-			for _, r := range o.before[c.Node].Replicas {
-				if c.Late && cold[int(r.Shard)] > 0 {
-					windows[int(r.Shard)]++
+			for shard, starts := range cold {
+				has := func(r admin.ReplicaStatus) bool { return int(r.Shard) == shard }
+				// With changes, the node may have had any shard at the time of the cut.
+				if c.Late && starts > 0 && (o.Plan.Changes || slices.ContainsFunc(o.before[c.Node].Replicas, has)) {
+					windows[shard]++
 				}
 			}
 		}
@@ -270,7 +300,7 @@ func (o *outages) unlogged(ctx context.Context, cold map[int]int) (failures []st
 	for until := time.Now().Add(patience); ; wait.Sleep(ctx, watchEvery) {
 		var logs []byte
 		for i, from := range o.logged {
-			log, err := os.ReadFile(o.lab.LogFile(i))
+			log, err := o.logOf(i)
 			if err != nil {
 				return []string{err.Error()}
 			}

@@ -150,6 +150,8 @@ type Plan struct {
 	Nodes int `json:"nodes,omitempty"`
 	// Power says that any nodes lose power in each round, see [DrawPower].
 	Power bool `json:"power,omitempty"`
+	// Changes says that nodes and members change in each round, see [Change].
+	Changes bool `json:"changes,omitempty"`
 	// Durability is that of the nodes.
 	Durability server.Durability `json:"durability"`
 	// Commit is that of the nodes: [admin.CommitTapir] or [admin.CommitLog].
@@ -171,6 +173,7 @@ const (
 	sourceRound
 	sourceLoad    = 1 << 20
 	sourceNetwork = sourceLoad - 1
+	sourceChanges = 1 << 30
 )
 
 // Draw draws a plan.
@@ -262,7 +265,7 @@ func (p *Plan) drawKinds(r *rand.Rand) []Kind {
 func (p *Plan) drawFault(r *rand.Rand, kinds []Kind, at time.Duration) Fault {
 	return Fault{
 		Kind: kinds[r.IntN(len(kinds))], At: at, For: shortest + time.Duration(r.Float64()*r.Float64()*float64(longest-shortest)),
-		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Group: r.IntN(p.Shards), Index: r.IntN(p.nodes())},
+		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Group: r.IntN(p.Shards), Index: r.IntN(p.hosts())},
 		Degree: r.Float64(), Part: r.IntN(1 << 16),
 	}
 }

@@ -48,12 +48,30 @@ type Report struct {
 	// transactions that these have taken.
 	ColdStarts int `json:"cold_starts,omitempty"`
 	Lost       int `json:"lost,omitempty"`
+	// Changes counts the completed changes by kind, and Configurations the changes of a shard's
+	// members that they took. Repeated counts the commands that were interrupted, or refused or
+	// failed during a fault.
+	Changes        map[Change]int `json:"changes,omitempty"`
+	Configurations int            `json:"configurations,omitempty"`
+	Repeated       int            `json:"repeated_commands,omitempty"`
+	Witnessed      Witnessed      `json:"witnessed,omitzero"`
 	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
 	// plan.
 	Folder string `json:"folder,omitempty"`
 	Repeat string `json:"repeat,omitempty"`
 	// Failures says why the run failed.
 	Failures []string `json:"failures,omitempty"`
+}
+
+// Witnessed counts what was checked throughout a run with changes.
+type Witnessed struct {
+	// Watched counts the commits that the watch has seen, and Resets how often it began again after
+	// a power cut.
+	Watched int `json:"watched"`
+	Resets  int `json:"resets"`
+	// Pushed counts the elements of the Redis list, and Restores the restores of the backup.
+	Pushed   int `json:"pushed"`
+	Restores int `json:"restores"`
 }
 
 // ReadReports reads the output of a torture run with -o json.
@@ -145,6 +163,10 @@ func (r *Report) String() string {
 	}
 	if r.Plan.Power {
 		s += fmt.Sprintf(", %d cold starts took %d acknowledged transactions", r.ColdStarts, r.Lost)
+	}
+	if w := r.Witnessed; r.Plan.Changes {
+		s += fmt.Sprintf(", changes (%s) in %d configurations, %d commits watched, %d Redis elements, %d restores",
+			strings.Join(countsOf(r.Changes), ", "), r.Configurations, w.Watched, w.Pushed, w.Restores)
 	}
 	if !r.OK {
 		s += fmt.Sprintf("\n%s\nlogs and histories are in %s; repeat the run with: %s", strings.Join(r.Failures, "\n"), r.Folder, r.Repeat)

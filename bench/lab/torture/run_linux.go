@@ -18,6 +18,7 @@ import (
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Config configures [Run].
@@ -46,13 +47,18 @@ type run struct {
 	delay   *netns.Delay // nil without early decisions
 	cluster history.Cluster
 	nemesis *nemesis
-	dir     string // in Folder
-	disks   string
-	began   time.Time
-	rounds  []Round
-	lasts   []history.LastRound
-	final   map[string]check.Value
-	report  *Report
+	// These three are nil without changes.
+	names    *netns.Names
+	operator *operator
+	witness  *witness
+
+	dir    string // in Folder
+	disks  string
+	began  time.Time
+	rounds []Round
+	lasts  []history.LastRound
+	final  map[string]check.Value
+	report *Report
 
 	judging sync.WaitGroup
 	mu      sync.Mutex // guards the report
@@ -79,7 +85,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 
 // up starts the cluster.
 func (r *run) up(ctx context.Context) (err error) {
-	if r.disks, err = makeDisks(r.Name, r.Plan.nodes()); err != nil {
+	if r.disks, err = makeDisks(r.Name, r.Plan.hosts()); err != nil {
 		return err
 	}
 	clocks := newClocks(filepath.Join(r.dir, "clocks"))
@@ -94,6 +100,11 @@ func (r *run) up(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if r.Plan.Changes {
+		if r.names, err = r.lab.ServeNames(r.Plan.Seed%2 == 0); err != nil {
+			return err
+		}
+	}
 	if r.cluster, err = clusterOf(r.lab); err != nil {
 		return err
 	}
@@ -101,13 +112,25 @@ func (r *run) up(ctx context.Context) (err error) {
 		return err
 	}
 	r.report.Limits = r.nemesis.limits
+	if r.Plan.Changes {
+		return r.prepareChanges(ctx)
+	}
 	return nil
 }
 
 // down removes everything that up has made, even if up has failed.
 func (r *run) down(ctx context.Context) (err error) {
+	if r.witness != nil {
+		r.witness.stop()
+	}
 	if r.nemesis != nil {
+		for node := range r.lab.Nodes() {
+			r.nemesis.backups.stop(node)
+		}
 		err = r.nemesis.faults.Close()
+	}
+	if r.names != nil {
+		err = errors.Join(err, r.names.Close())
 	}
 	if r.delay != nil {
 		err = errors.Join(err, r.delay.Close())
@@ -123,11 +146,14 @@ func (r *run) down(ctx context.Context) (err error) {
 
 func (r *run) labConfig(clocks string) netns.Config {
 	c := netns.Config{Name: r.Name, Nodes: r.Plan.nodes(), Replicas: r.Plan.Replicas, Shards: r.Plan.Shards, Program: r.Program, Owned: true,
-		Network:       r.Plan.Network,
+		Network: r.Plan.Network, Spares: r.Plan.hosts() - r.Plan.nodes(),
 		BatchCommands: r.Plan.Batch, DataDir: r.disks, Env: append([]string{clocksVariable + "=" + clocks}, r.Env...),
 		Durability: r.Plan.Durability, Offload: offload.On, Settings: map[string]string{"lease": r.Plan.Lease.String(), "commit": r.Plan.Commit}}
 	if r.Plan.Way == KernelOff {
 		c.Offload = offload.Off
+	}
+	if r.Plan.Changes { // the lab would keep nodes with one command per entry at an earlier level
+		c.Settings["feature-level"] = fmt.Sprint(participant.NewestLevel)
 	}
 	return c
 }
@@ -189,6 +215,9 @@ func (r *run) play(ctx context.Context) error {
 	if r.failed() {
 		return nil
 	}
+	if r.witness != nil {
+		r.failOn(r.witness.testify(ctx))
+	}
 	return again(ctx)
 }
 
@@ -206,8 +235,7 @@ func (r *run) round(ctx context.Context, round Round) error {
 		return err
 	}
 	r.nemesis.killClients = c.killOne
-	r.nemesis.play(ctx, &round)
-	if err := r.nemesis.heal(ctx); err != nil {
+	if err := r.disturb(ctx, func() error { r.nemesis.play(ctx, &round); return nil }); err != nil {
 		return err
 	}
 	wait.Sleep(ctx, time.Second) // let the repaired cluster serve for a while
@@ -303,6 +331,9 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 		r.fail(e.Error())
 	}
 	r.report.Faults, r.report.Skipped = r.nemesis.counts(), r.nemesis.skipped
+	if r.operator != nil {
+		r.report.Repeated = r.operator.repeated
+	}
 	r.nemesis.noteAll()
 	r.report.Seconds = time.Since(r.began).Seconds()
 	packets, e := r.nemesis.faults.Count(nil, nil, nil)
@@ -323,15 +354,14 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 // lookAt adds the nodes' counters to the report.
 func (r *run) lookAt(all []*admin.NodeStatus) {
 	r.report.LeaderChanges = viewsOf(all)
-	var fast, entries uint64
 	for _, v := range replicasOf(all) {
-		fast, entries = fast+v.Offload.Offloaded, entries+v.Offload.Offloaded+v.Offload.Claimed+v.Offload.Plain
 		r.report.Early += v.Requests.Early
 		if v.Leads {
+			r.report.Configurations += int(v.Configuration)
 			r.report.Settled += v.Transactions.SettledCommits + v.Transactions.SettledAborts
 		}
 	}
-	if entries > 0 {
+	if fast, entries := entriesOf(all); entries > 0 {
 		r.report.FastShare = float64(fast) / float64(entries)
 	}
 }
@@ -340,6 +370,9 @@ func (r *run) lookAt(all []*admin.NodeStatus) {
 func (r *run) keepLogs() (err error) {
 	for i, n := range r.lab.Nodes() {
 		b, e := os.ReadFile(r.lab.LogFile(i))
+		if n.Spare && errors.Is(e, os.ErrNotExist) {
+			continue
+		}
 		err = errors.Join(err, e, os.WriteFile(filepath.Join(r.dir, n.Name+".log"), b, 0o600))
 	}
 	return err

@@ -78,6 +78,11 @@ func (a *Summary) Never() (never []string) {
 			never = append(never, "fault: "+string(k))
 		}
 	}
+	for _, c := range Changes() {
+		if a.changing() && a.total(func(r *Report) int { return r.Changes[c] }) == 0 {
+			never = append(never, "change: "+string(c))
+		}
+	}
 	for _, step := range history.CrashPoints() {
 		if s.Crashed[step.Name] == 0 {
 			never = append(never, "client crash "+step.Name)
@@ -158,6 +163,10 @@ func (a *Summary) Markdown() string {
 	table(&b, []string{"fault", "injected", "in seeds"}, a.faults(&s))
 	b.WriteString("Clients that crashed during a commit:\n\n")
 	table(&b, []string{"crash point", "clients"}, crashed(&s))
+	if a.changing() {
+		b.WriteString("## Changes\n\n")
+		table(&b, []string{"", "completed"}, a.changes())
+	}
 	b.WriteString(`## Seeds
 
 The column _by kernels_ has the share of the followers' log entries that kernel programs
@@ -219,6 +228,31 @@ func (a *Summary) faults(s *Sums) (rows [][]string) {
 		}
 		rows = append(rows, []string{string(k), count(s.Faults[k]), fmt.Sprint(in)})
 	}
+	return rows
+}
+
+// changing reports whether the runs have changed their clusters.
+func (a *Summary) changing() bool {
+	return slices.ContainsFunc(a.Runs, func(r *Report) bool { return r.Plan.Changes })
+}
+
+func (a *Summary) total(of func(*Report) int) (sum int) {
+	for _, r := range a.Runs {
+		sum += of(r)
+	}
+	return sum
+}
+
+func (a *Summary) changes() (rows [][]string) {
+	add := func(name string, of func(*Report) int) { rows = append(rows, []string{name, count(a.total(of))}) }
+	for _, c := range Changes() {
+		add(string(c), func(r *Report) int { return r.Changes[c] })
+	}
+	add("changes of a shard's members", func(r *Report) int { return r.Configurations })
+	add("commands that were repeated", func(r *Report) int { return r.Repeated })
+	add("commits that a watch has seen", func(r *Report) int { return r.Witnessed.Watched })
+	add("elements of a Redis list", func(r *Report) int { return r.Witnessed.Pushed })
+	add("restores of a backup", func(r *Report) int { return r.Witnessed.Restores })
 	return rows
 }
 
@@ -292,9 +326,11 @@ func (r *Report) injected() (sum int) {
 }
 
 // faultCounts returns the injected faults by kind, as text.
-func (r *Report) faultCounts() (all []string) {
-	for _, k := range slices.Sorted(maps.Keys(r.Faults)) {
-		all = append(all, fmt.Sprintf("%s %d", k, r.Faults[k]))
+func (r *Report) faultCounts() []string { return countsOf(r.Faults) }
+
+func countsOf[K ~string](counts map[K]int) (all []string) {
+	for _, k := range slices.Sorted(maps.Keys(counts)) {
+		all = append(all, fmt.Sprintf("%s %d", k, counts[k]))
 	}
 	return all
 }

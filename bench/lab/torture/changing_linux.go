@@ -1,0 +1,185 @@
+package torture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/server"
+)
+
+// prepareChanges starts what a plan with [Plan.Changes] needs throughout.
+func (r *run) prepareChanges(ctx context.Context) error {
+	s, err := r.lab.Status(ctx, 0)
+	if err != nil {
+		return err
+	}
+	r.operator = &operator{nemesis: r.nemesis, founding: s.Founding, replicas: r.Plan.Replicas, done: map[Change]int{}}
+	r.report.Changes = r.operator.done
+	backup := ""
+	if r.Plan.Durability != server.Memory && !r.Plan.Power {
+		backup = filepath.Join(r.dir, "backup")
+		r.nemesis.backups = &backups{lab: r.lab, dir: backup, running: map[int]func(){}}
+		for _, node := range r.lab.Members() {
+			r.nemesis.backups.start(node)
+		}
+	}
+	r.witness = &witness{run: r}
+	return r.witness.start(ctx, backup)
+}
+
+// disturb injects the faults of a round, and repairs them. With [Plan.Changes] it changes the
+// cluster meanwhile.
+func (r *run) disturb(ctx context.Context, faults func() error) error {
+	if r.operator == nil {
+		return errors.Join(faults(), r.nemesis.heal(ctx))
+	}
+	stopWriting, err := r.witness.write(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { r.failOn(stopWriting()) }()
+	changing, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	over, changed := make(chan struct{}), make(chan error, 1)
+	go func() { changed <- r.operator.play(changing, over) }()
+	err = faults()
+	close(over)
+	if err != nil || r.failed() || len(r.nemesis.failures()) > 0 {
+		giveUp()
+		<-changed // it was interrupted
+		return err
+	}
+	defer time.AfterFunc(restTime, giveUp).Stop()
+	if err = <-changed; err == nil {
+		if err := r.nemesis.heal(ctx); err != nil {
+			return err
+		}
+		err = r.arranged(ctx)
+	}
+	if err != nil && ctx.Err() == nil {
+		r.fail(r.nemesis.failures()...)
+		r.fail(fmt.Sprintf("%v\n%s", err, r.overview(ctx)))
+	}
+	return nil
+}
+
+// overview returns what the product's commands say about the cluster.
+func (r *run) overview(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, hashTime)
+	defer cancel()
+	status, _ := r.lab.Operator(ctx, "status").CombinedOutput() // a failure is in the output
+	nodes, _ := r.lab.Operator(ctx, "node", "list").CombinedOutput()
+	return string(status) + string(nodes)
+}
+
+// arranged waits until the plan is carried out, and the kernels of all followers acknowledge
+// entries. All shards must be under load.
+func (r *run) arranged(ctx context.Context) error {
+	var first []*admin.NodeStatus
+	why := ""
+	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, watchEvery) {
+		all := look(ctx, r.lab)
+		if why = r.operator.whyUnplanned(all); why != "" {
+			first = nil
+			continue
+		}
+		if first == nil {
+			first = all
+		}
+		if why = whySlow(first, all); why == "" || r.Plan.Way == KernelOff {
+			return nil
+		}
+	}
+	return fmt.Errorf("%v after the last change and the last fault: %s", restTime, why)
+}
+
+// whyUnplanned says which shard has other members than the operator has asked for, or returns "".
+func (o *operator) whyUnplanned(all []*admin.NodeStatus) string {
+	nodes := make([][]int, o.plan.Shards)
+	for node, r := range replicasOf(all) {
+		nodes[r.Shard] = append(nodes[r.Shard], node)
+		if len(r.Change.Wanted) > 0 || r.Change.Waits != "" {
+			return fmt.Sprintf("n%d, shard %d: a change goes on: %+v", node, r.Shard, r.Change)
+		}
+	}
+	for node, s := range all {
+		if s != nil && (len(s.Learners) > 0 || s.Drained) {
+			return fmt.Sprintf("n%d is drained (%v), or has learners: %+v", node, s.Drained, s.Learners)
+		}
+	}
+	for shard, on := range nodes {
+		if len(on) != o.replicas {
+			return fmt.Sprintf("shard %d is on the nodes %v, and is to have %d replicas", shard, on, o.replicas)
+		}
+	}
+	return whyPartial(all, o.plan.Shards)
+}
+
+// whySlow names a follower whose kernel has acknowledged nothing between two looks, or returns "".
+func whySlow(before, now []*admin.NodeStatus) string {
+	was := map[[2]int]uint64{}
+	for node, r := range replicasOf(before) {
+		was[[2]int{node, int(r.Shard)}] = r.Offload.Offloaded
+	}
+	for node, r := range replicasOf(now) {
+		if !r.Leads && r.Offload.Offloaded <= was[[2]int{node, int(r.Shard)}] {
+			return fmt.Sprintf("n%d, shard %d: the offloads are not used: %+v", node, r.Shard, r.Offload)
+		}
+	}
+	return ""
+}
+
+// whyLeaderless names a shard that does not serve, or returns "".
+func whyLeaderless(all []*admin.NodeStatus, shards int) string {
+	serving := map[int]bool{}
+	for _, r := range replicasOf(all) {
+		serving[int(r.Shard)] = serving[int(r.Shard)] || r.Serving
+	}
+	for shard := range shards {
+		if !serving[shard] {
+			return fmt.Sprintf("shard %d has no leader", shard)
+		}
+	}
+	return ""
+}
+
+// whyPartial names a shard that has no leader or lacks a member, or returns "".
+func whyPartial(all []*admin.NodeStatus, shards int) string {
+	type view struct {
+		configuration uint32
+		number        uint64
+	}
+	for shard := range shards {
+		var leader *admin.ReplicaStatus
+		views := map[view]int{}
+		for _, r := range replicasOf(all) {
+			if int(r.Shard) != shard || r.Status != "normal" {
+				continue
+			}
+			if views[view{r.Configuration, r.View}]++; r.Serving {
+				leader = r
+			}
+		}
+		if leader == nil || leader.MembersMissing > 0 || views[view{leader.Configuration, leader.View}] != len(leader.Members) {
+			return fmt.Sprintf("shard %d has no leader, or lacks a member", shard)
+		}
+	}
+	return ""
+}
+
+// whole reports whether all members of all shards take part, and would find their state again. A
+// node cannot tell that by itself: it may not know yet that it is a member.
+func (n *nemesis) whole(ctx context.Context) bool {
+	all := look(ctx, n.lab)
+	for _, s := range all {
+		if s != nil && !n.keeps(s) {
+			return false
+		}
+	}
+	return whyPartial(all, n.plan.Shards) == ""
+}

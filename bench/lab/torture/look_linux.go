@@ -1,0 +1,71 @@
+package torture
+
+import (
+	"context"
+	"iter"
+	"sync"
+
+	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/shard/admin"
+)
+
+// look reads the status of all nodes. It is nil for nodes that do not reply.
+func look(ctx context.Context, l *netns.Lab) []*admin.NodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	defer cancel()
+	all := make([]*admin.NodeStatus, len(l.Nodes()))
+	var asked sync.WaitGroup
+	for _, i := range l.Members() {
+		asked.Go(func() {
+			if s, err := l.Status(ctx, i); err == nil {
+				all[i] = s
+			}
+		})
+	}
+	asked.Wait()
+	return all
+}
+
+// replicasOf yields the replicas of the nodes that have replied, each with the index of its node.
+func replicasOf(all []*admin.NodeStatus) iter.Seq2[int, *admin.ReplicaStatus] {
+	return func(yield func(int, *admin.ReplicaStatus) bool) {
+		for node, s := range all {
+			for i := 0; s != nil && i < len(s.Replicas); i++ {
+				if !yield(node, &s.Replicas[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// viewsOf returns the sum of the views of all groups. It rises with each election.
+func viewsOf(all []*admin.NodeStatus) (sum uint64) {
+	views := map[int]uint64{}
+	for _, r := range replicasOf(all) {
+		views[int(r.Shard)] = max(views[int(r.Shard)], r.View)
+	}
+	for _, v := range views {
+		sum += v
+	}
+	return sum
+}
+
+// leaderOf returns the node that leads a group in the highest view, or -1.
+func leaderOf(all []*admin.NodeStatus, group int) int {
+	leader, view := -1, uint64(0)
+	for node, r := range replicasOf(all) {
+		if int(r.Shard) == group && r.Leads && (leader < 0 || r.View > view) {
+			leader, view = node, r.View
+		}
+	}
+	return leader
+}
+
+// entriesOf counts the entries of all followers: those that kernels have acknowledged, and all.
+func entriesOf(all []*admin.NodeStatus) (fast, entries uint64) {
+	for _, r := range replicasOf(all) {
+		fast, entries = fast+r.Offload.Offloaded, entries+r.Offload.Offloaded+r.Offload.Claimed+r.Offload.Plain
+	}
+	return fast, entries
+}

@@ -1,0 +1,92 @@
+package torture
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+)
+
+// witness runs the programs that must follow all changes by themselves: a watch and a Redis server.
+type witness struct {
+	*run
+	watch    *process
+	redis    *exec.Cmd
+	redisLog bytes.Buffer
+	// pushed has the numbers that the Redis server has acknowledged, and next the next one.
+	pushed []int
+	next   int
+}
+
+func (w *witness) start(ctx context.Context, backup string) (err error) {
+	redis := w.lab.Command(ctx, w.lab.Program(), "redis", "--listen", redisAddress)
+	redis.Stdout, redis.Stderr = &w.redisLog, &w.redisLog
+	if err := redis.Start(); err != nil {
+		return err
+	}
+	w.redis = redis
+	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.cluster, Lossy: w.Plan.Power,
+		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed}})
+	if err != nil {
+		return err
+	}
+	_, err = w.list(ctx) // the server must have started before the first fault
+	return err
+}
+
+// write starts the writer of a round, and returns the function that stops it.
+func (w *witness) write(ctx context.Context) (stop func() error, err error) {
+	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.cluster, Next: w.next}})
+	return func() error {
+		var done countResult
+		if err := p.finish(&done); err != nil {
+			return err
+		}
+		w.pushed, w.next = append(w.pushed, done.Pushed...), done.Next
+		return nil
+	}, err
+}
+
+func (w *witness) list(ctx context.Context) (list []int, err error) {
+	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{List: true}})
+	if err != nil {
+		return nil, err
+	}
+	if err := p.finish(&list); err != nil {
+		w.stop()
+		return nil, fmt.Errorf("%w; the Redis server has logged: %s", err, &w.redisLog)
+	}
+	return list, nil
+}
+
+// testify checks the watch, the backup and the Redis list, when nobody writes any more.
+func (w *witness) testify(ctx context.Context) error {
+	watch := w.watch
+	w.watch = nil
+	if err := watch.finish(&w.report.Witnessed); err != nil {
+		return err
+	}
+	list, err := w.list(ctx)
+	switch w.report.Witnessed.Pushed = len(w.pushed); {
+	case err != nil:
+		return err
+	case len(w.pushed) == 0:
+		return errors.New("the Redis server has acknowledged nothing")
+	case w.Plan.Power: // acknowledged writes may be lost
+		return checkList(list, nil)
+	}
+	return checkList(list, w.pushed)
+}
+
+// stop kills what still runs.
+func (w *witness) stop() {
+	if w.watch != nil {
+		w.watch.kill()
+	}
+	if w.redis != nil {
+		_ = w.redis.Process.Kill() // fails if the process has ended
+		_ = w.redis.Wait()         // reports the kill
+	}
+	w.watch, w.redis = nil, nil
+}

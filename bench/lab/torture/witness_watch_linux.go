@@ -1,0 +1,202 @@
+package torture
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/local"
+)
+
+// earlierRestores is the number of restores at random times.
+const earlierRestores = 2
+
+// watchTask is the task of the client process that watches the count throughout a run.
+type watchTask struct {
+	Cluster history.Cluster `json:"cluster"`
+	// Lossy says that shards may lose data, which ends a watch.
+	Lossy bool `json:"lossy"`
+	// Backup is the directory of the backup, if there is one. Program restores it.
+	Backup  string `json:"backup"`
+	Program string `json:"program"`
+	Seed    uint64 `json:"seed"`
+}
+
+// watcher is the state of a [watchTask].
+type watcher struct {
+	*watchTask
+	db      *client.Client
+	trail   trail
+	reached atomic.Int64 // the count of the trail
+	begun   bool
+	seen    Witnessed
+}
+
+// run watches until over ends. Then the watch must reach the last commit, and the backup is
+// compared with what the watch has seen.
+func (t *watchTask) run(ctx, over context.Context) (_ *Witnessed, err error) {
+	w := &watcher{watchTask: t}
+	if w.db, err = openCluster(ctx, t.Cluster, true); err != nil {
+		return nil, err
+	}
+	defer w.db.Close()
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- w.watch(watching); stop() }()
+	<-over.Done()
+	late := w.catchUp(watching)
+	stop()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		return nil, fmt.Errorf("watch after count %d: %w", w.trail.count, err)
+	}
+	switch {
+	case late != nil:
+		return nil, late
+	case w.seen.Watched == 0:
+		return nil, errors.New("the watch has seen nothing")
+	case t.Backup != "":
+		err = w.compareBackup(ctx)
+	}
+	return &w.seen, err
+}
+
+// watch follows the count. Until it has read its first snapshot, faults may make it fail.
+func (w *watcher) watch(ctx context.Context) error {
+	for {
+		err := w.follow(ctx)
+		if w.begun && !w.Lossy || unexpected(err) != nil || !wait.Sleep(ctx, watchEvery) {
+			return err
+		}
+	}
+}
+
+func (w *watcher) follow(ctx context.Context) error {
+	for commit, err := range w.db.Follow(ctx, client.WatchOptions{Prefix: countPrefix}) {
+		switch {
+		case err != nil:
+		case !commit.Reset:
+			err = w.trail.add(commit)
+			w.seen.Watched++
+		case w.begun && !w.Lossy:
+			err = errors.New("it had to begin again, because a shard has forgotten changes")
+		default:
+			if err = w.trail.reset(commit); w.begun {
+				w.seen.Resets++
+			}
+			w.begun = true
+		}
+		if err != nil {
+			return err
+		}
+		w.reached.Store(int64(w.trail.count))
+	}
+	return errors.New("it has ended without an error")
+}
+
+// catchUp waits until the watch has seen the last commit.
+func (w *watcher) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, restTime)
+	defer cancel()
+	count, err := readCount(ctx, w.db)
+	if err != nil {
+		return err
+	}
+	if err := until(ctx, fmt.Sprint("the watch has seen count ", count), func() bool { return w.reached.Load() == int64(count) }); err != nil {
+		return fmt.Errorf("%w: it is at %d", err, w.reached.Load())
+	}
+	return nil
+}
+
+// compareBackup restores the present state, and earlier ones.
+func (w *watcher) compareBackup(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*restTime)
+	defer cancel()
+	want, now, err := readAll(ctx, w.db)
+	if err != nil {
+		return err
+	}
+	var got map[string]string
+	for until := time.Now().Add(settleTimeout); ; { // until the backup has reached that time
+		if got, err = w.restore(ctx, now); err == nil {
+			break
+		} else if time.Now().After(until) || !wait.Sleep(ctx, time.Second) {
+			return err
+		}
+	}
+	for _, key := range slices.Concat(slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got))) {
+		if got[key] != want[key] {
+			return fmt.Errorf("key %q has %.100s, and the backup restores %.100s", key, cmp.Or(want[key], "none"), cmp.Or(got[key], "none"))
+		}
+	}
+	r, times := rand.New(rand.NewPCG(w.Seed, sourceLoad)), w.trail.times
+	for range earlierRestores {
+		at := times[len(times)-1-r.IntN(len(times))*3/4] // the backups have begun a moment after the count
+		if got, err = w.restore(ctx, at); err != nil {
+			return err
+		}
+		count := w.trail.countAt(at)
+		if want := strconv.Quote(strconv.Itoa(count)); got[countKey] != want || got[markKey(count)] != want {
+			return fmt.Errorf("at %v the count was %d, and the backup restores %s with the mark %s", at, count, got[countKey], got[markKey(count)])
+		}
+	}
+	return nil
+}
+
+// restore restores the backup into a new cluster, and returns its keys.
+func (w *watcher) restore(ctx context.Context, at time.Time) (map[string]string, error) {
+	c, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Stop()
+	key := filepath.Join(filepath.Dir(w.Backup), "restore-key")
+	if err := os.WriteFile(key, fmt.Appendf(nil, "client: %x\n", c.ClientKey()), 0o600); err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, w.Program, "restore", "--servers", strings.Join(c.Servers(), ","), "--key-file", key,
+		"--at", at.Format(time.RFC3339Nano), w.Backup)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("restore at %v: %w: %s", at, err, out)
+	}
+	db, err := openCluster(ctx, history.Cluster{Servers: c.Servers(), Key: c.ClientKey()}, true)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	all, _, err := readAll(ctx, db)
+	w.seen.Restores++
+	return all, err
+}
+
+// readAll returns all keys that do not expire, with quoted values, and the time of that state.
+func readAll(ctx context.Context, db *client.Client) (map[string]string, time.Time, error) {
+	snapshot, err := db.Snapshot(ctx)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	all := map[string]string{}
+	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{}) {
+		if err != nil {
+			return nil, time.Time{}, err
+		}
+		if pair.Expires.IsZero() {
+			all[pair.Key] = strconv.Quote(string(pair.Value))
+		}
+	}
+	return all, snapshot.Time(), nil
+}
