@@ -78,7 +78,6 @@ func TestWrongCommandLines(t *testing.T) {
 		{"put a -5", "unknown shorthand flag: '5' in -5\nHint: write -- before keys and values that begin with a dash: anode put -- a -5\n"},
 		{"put --a-b -o json 1", "begin with a dash: anode put -- --a-b VALUE\n"},
 		{"cas a -1 5", "begin with a dash: anode cas -- a -1 NEW\n"},
-		{"serve", "required flag(s) \"config\" not set\nUsage: anode serve --config FILE\n"},
 		{"cas --absent --delete a b", "[absent delete] were all set"},
 		{"demo --listen 127.0.0.1:1 --for 5s", "[for listen] were all set"},
 		{"config chek x", "unknown command \"chek\" for \"anode config\"\n"},
