@@ -20,13 +20,14 @@ type busy struct{ idle }
 func (busy) Describe(context.Context) NodeStatus {
 	some := map[string]uint64{"something": 1}
 	s := ReplicaStatus{Ignored: some, Requests: RequestsStatus{Refused: some}, Frames: FramesStatus{Malformed: some}, Offload: offload.ReplicaState{Reasons: some}}
+	s.Change.Waits = "copy"
 	for _, k := range leader.RequestKinds() {
 		l := s.Requests.Of(k)
 		l.Buckets[0], l.Buckets[leader.LatencyBuckets-1], l.Sum = 1, 2, 3
 	}
 	return NodeStatus{
 		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}},
-		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some},
+		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
 	}
 }
 
@@ -40,12 +41,12 @@ func TestMetricsFollowTheConventions(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := map[string]bool{}
-	for _, fields := range [][]field{nodeFields, replicaFields} {
+	for _, fields := range [][]field{nodeFields, replicaFields, learnerFields} {
 		for i := range fields {
 			names[fields[i].desc.String()] = true
 		}
 	}
-	if want := len(names) + 6; len(families) != want {
+	if want := len(names) + 7; len(families) != want {
 		t.Errorf("%d metrics, want %d", len(families), want)
 	}
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
