@@ -25,7 +25,7 @@ func founded() Directory {
 }
 
 // wrongVerdict returns the first case in which a name goes to the wrong process.
-func wrongVerdict() error {
+func wrongVerdict() string {
 	near := at(3, 1)
 	near.Name, near.Port = "c", 7002
 	for name, c := range map[string]struct {
@@ -58,15 +58,15 @@ func wrongVerdict() error {
 		other.Merge(&d)
 		fact, _ := other.Node(c.claim.Self.Name)
 		if has := fact.Disk == c.claim.Self.Disk && fact.IP == c.claim.Self.IP; got != c.want || has != (got == NameHeld) {
-			return fmt.Errorf("%s: verdict %d, want %d; other nodes have %+v", name, got, c.want, fact)
+			return fmt.Sprintf("%s: verdict %d, want %d; other nodes have %+v", name, got, c.want, fact)
 		}
 	}
-	return nil
+	return ""
 }
 
 func TestANameBelongsToOneDataDirectory(t *testing.T) {
-	if err := wrongVerdict(); err != nil {
-		t.Error(err)
+	if wrong := wrongVerdict(); wrong != "" {
+		t.Error(wrong)
 	}
 }
 

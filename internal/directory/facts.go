@@ -32,8 +32,8 @@ type Node struct {
 	// Displaced: another node has got this address, and has written that. The next start of this
 	// node ends it.
 	Displaced bool
-	// Founds: its configuration would have it found a cluster if its data directory were empty. Nodes
-	// that have joined ask it so often that it hears of them before it does.
+	// Founds: its configuration would have it found a cluster if its data directory were empty.
+	// Nodes that have joined ask it so often that it hears of them before it does.
 	Founds bool
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// lookUpTime is how long to wait for names. lookUpEvery is how often to look them up again while
-	// a node is silent or has no address. After the first hastyLookUps it is five times as long.
+	// lookUpTime is how long to wait for names. lookUpEvery is how often to look them up again
+	// while a node is silent or has no address. After hastyLookUps it is five times as long.
 	lookUpTime   = 2 * time.Second
 	lookUpEvery  = 200 * time.Millisecond
 	hastyLookUps = 50

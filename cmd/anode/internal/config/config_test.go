@@ -142,7 +142,7 @@ func TestMistakes(t *testing.T) {
 	for name, c := range map[string]struct{ file, want string }{
 		"misspelt key":        {set("heartbeet", "10ms"), `unknown key "heartbeet": do you mean "heartbeat"?`},
 		"underscore":          {set("data_dir", "/x"), `unknown key "data_dir": do you mean "data-dir"?`},
-		"foreign key":         {set("colour", "red"), `unknown key "colour": the keys are admin, admin-pprof, batch-bytes, batch-commands, bpf-dir, clock-drift`},
+		"foreign key":         {set("colour", "red"), `unknown key "colour": the keys are address, admin, admin-pprof, batch-bytes, batch-commands, bpf-dir, clock-drift`},
 		"nested key":          {set("timing", "{heartbeat: 1ms}"), `unknown key "timing"`},
 		"misspelt key below":  {instead("port: 7000}\n  - {name: b", "prot: 7000}\n  - {name: b"), `unknown key of node number 1 "prot": do you mean "port"?`},
 		"no cluster":          {instead("cluster: 1\n", ""), "cluster is not set: choose any number but 0"},
@@ -184,7 +184,7 @@ func TestMistakes(t *testing.T) {
 		"part of a part":      {set("clock-drift", "0.5ppm"), "'clock-drift' is 0.5ppm: write whole parts"},
 		"drift from anywhere": {set("clock-drift", "NaN%"), "'clock-drift' is NaN%"},
 		"short timeout":       {set("transaction-timeout", "1ms"), "transaction-timeout is 1ms: must be between 10ms and 1m0s"},
-		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 8"},
+		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 9"},
 		"short session":       {set("session-timeout", "1s"), "session-timeout is 1s: must be between 1m0s and 24h0m0s"},
 		"no window":           {set("window", "0"), "window is 0: must be between 1 and 4096"},
 		"small batch":         {set("batch-bytes", "10"), "batch-bytes is 10: must be between 256 and 65443"},

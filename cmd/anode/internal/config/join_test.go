@@ -1,0 +1,46 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/internal/directory"
+)
+
+func TestANodeWithoutAFile(t *testing.T) {
+	s, err := LoadServe("", map[string]string{"data-dir": t.TempDir()})
+	if top := &s.Server.Topology; err != nil || len(top.ReplicasOn("n1")) != plainShards {
+		t.Errorf("alone: %+v, %v", top, err)
+	}
+	s, err = LoadServe("", map[string]string{"data-dir": t.TempDir(), "node": "n4", "join": "a:7000,b:7000"})
+	if c := &s.Server; err != nil || len(c.Join) != 2 || len(c.Topology.Groups) > 0 {
+		t.Errorf("joining: %v, %+v, %v", c.Join, c.Topology, err)
+	}
+}
+
+// A removed node is deleted from the file, which then has fewer nodes than replicas.
+func TestAFileThatCouldFoundNoClusterRestartsANode(t *testing.T) {
+	dir := t.TempDir()
+	load := func(nodes string) (Settings, error) {
+		path := filepath.Join(dir, "anode.yaml")
+		if err := os.WriteFile(path, []byte("cluster: 1\nnode: a\nnodes: [{name: a, host: a, port: 7000}, "+nodes+"]\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return LoadNode(path, map[string]string{"data-dir": dir})
+	}
+	const b, c = "{name: b, host: b, port: 7000}", "{name: c, host: c, port: 7000}"
+	first, err := load(b + ", " + c)
+	if _, refused := load(b); err != nil || refused == nil {
+		t.Fatalf("without data: %v, %v", err, refused)
+	}
+	file := directory.File{Name: "a", Directory: directory.New(&first.Server.Topology)}
+	file.Directory.AddShard(directory.Shard{Served: true})
+	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if s, err := load(b); err != nil || !strings.Contains(strings.Join(s.Warnings, ""), "replicas is 3") {
+		t.Errorf("with data: %v, %v", s.Warnings, err)
+	}
+}

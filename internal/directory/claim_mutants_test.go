@@ -1,0 +1,15 @@
+//go:build mutants
+
+package directory
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutantsOfClaims(t *testing.T) {
+	for _, name := range []string{"name-of-the-living", "replaced-comes-back"} {
+		mutant.Catch(t, name, "the verdicts on a name", wrongVerdict)
+	}
+}
