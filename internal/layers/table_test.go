@@ -130,7 +130,9 @@ var table = []row{
 		may:   []string{"./internal/rtt", "./paxos/wire", "./txn", "./txn/twopc/coordinator"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/hostnet"}},
-	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"}, never: with(world, "./paxos"), pure: true},
+	// Its facts hold addresses, so of net/... it may import net/netip, which does no I/O.
+	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"},
+		never: with(world[1:], "net", "net/http/...", "net/rpc/...", "net/smtp", "net/textproto", "./paxos"), pure: true},
 	{packages: []string{"./internal/directory/remote"}, may: []string{"./internal/directory", "./internal/hosts", "./paxos/transport", "./paxos/wire"}},
 	{packages: []string{"./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/coder", "./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
