@@ -156,8 +156,8 @@ func (g *gauge) during(f func() error) (period, error) {
 	return period{Took: took, Puts: float64(g.puts.Load()-before) / took.Seconds(), Gap: time.Duration(g.longest.Load())}, err
 }
 
-// drains drains one node after the other under a full load. A fourth node joins first, so each drain
-// moves both shards to the node that has none.
+// drains drains one node after the other under a full load. A fourth node joins first, so each
+// drain moves both shards to the node that has none.
 func (f *figures) drains(ctx context.Context) error {
 	if err := f.fill(ctx); err != nil {
 		return err

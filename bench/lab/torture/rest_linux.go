@@ -36,7 +36,8 @@ func rest(ctx context.Context, l *netns.Lab) error {
 	return fmt.Errorf("the cluster has not converged %v after all faults were repaired: %s", restTime, why)
 }
 
-// hashes returns the status of all nodes with the hashes of their states. It is nil for spare hosts.
+// hashes returns the status of all nodes with the hashes of their states. It is nil for spare
+// hosts.
 func hashes(ctx context.Context, l *netns.Lab) ([]*admin.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, hashTime)
 	defer cancel()
