@@ -74,8 +74,8 @@ func (*cutFlags) flags(cut sim.Cut) string {
 }
 
 // shrink reduces the first failed run and prints the command that repeats the smallest one.
-func (t *totals) shrink(swarm bool) {
-	s := sim.Shrink(t.failed, swarm, shrinkRuns)
+func (t *totals) shrink(mode sim.Mode) {
+	s := mode.Shrink(t.failed, shrinkRuns)
 	fmt.Fprintf(t.out, "SMALLEST of %d runs of seed %d: %d clients, a crowd of %d, faults for %v: %v\n  %v\n  repeat it with: go run ./cmd/anode-lab sim --seeds 1 --seed %d%s%s\n",
 		s.Runs, t.failed, s.Report.Plan.Clients, s.Report.Plan.Crowd, time.Duration(s.Report.Plan.Faults), s.Report.Faults, s.Err, t.failed, t.flags, (*cutFlags)(nil).flags(s.Cut))
 }

@@ -27,7 +27,8 @@ const garbagePercent = 400
 func simCommand() *cobra.Command {
 	var seeds, parallel int
 	var first int64
-	var verbose, loss, power, swarm, shrink bool
+	var verbose, shrink bool
+	var mode sim.Mode
 	var limit time.Duration
 	var less cutFlags
 	cmd := &cobra.Command{
@@ -46,6 +47,9 @@ is accepted. With --power, any hosts lose power, at once or seconds apart and se
 in a cluster of five hosts and five shards. These runs are shorter. Each transaction must be there as
 a whole or not at all, and no shard may lose more than the loss window.
 
+--changes adds to any of these: nodes join, get new addresses and are replaced, and an operator
+changes the plan. In the end the plan must be carried out, and no replica that has left may remain.
+
 With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that repeats it.`,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
@@ -54,30 +58,21 @@ run that fails is printed with the command that repeats it.`,
 			if seeds < 1 || parallel < 1 {
 				return errors.New("--seeds and --parallel must be at least 1")
 			}
-			t := newTotals(cmd.OutOrStdout(), sim.Run, sim.Situations(loss))
-			switch {
-			case swarm:
-				t.play, t.flags = sim.RunSwarm, " --swarm"
-			case loss:
-				t.play, t.flags = sim.RunLoss, " --loss"
-			case power:
-				t = newTotals(cmd.OutOrStdout(), sim.RunPowerLoss, sim.PowerSituations())
-				t.flags = " --power"
-			}
-			t.verbose = verbose
 			cut, err := less.cut()
 			if err != nil {
 				return err
 			}
+			t := newTotals(cmd.OutOrStdout(), func(seed int64) (sim.Report, error) { return mode.Run(seed, cut) }, mode.Situations())
+			t.flags, t.verbose = modeFlags(mode), verbose
 			if given := less.flags(cut); given != "" {
-				t.play, t.flags = func(seed int64) (sim.Report, error) { return sim.RunCut(seed, swarm, cut) }, t.flags+given
+				t.flags += given
 				t.expected = nil // limited runs do not cover all situations
 			}
 			debug.SetGCPercent(garbagePercent)
 			t.run(first, seeds, parallel, deadline(limit))
 			err = t.summary()
 			if shrink && t.failures > 0 {
-				t.shrink(swarm)
+				t.shrink(mode)
 			}
 			return err
 		},
@@ -86,9 +81,10 @@ run that fails is printed with the command that repeats it.`,
 	cmd.Flags().Int64Var(&first, "seed", 1, "first seed")
 	cmd.Flags().IntVar(&parallel, "parallel", runtime.NumCPU(), "number of parallel runs")
 	cmd.Flags().DurationVar(&limit, "for", 0, "start no more seeds after this time; 0 is no limit")
-	cmd.Flags().BoolVar(&swarm, "swarm", false, "let each seed choose the size of the cluster and the kinds of faults")
-	cmd.Flags().BoolVar(&loss, "loss", false, "simulate the loss of one shard's data")
-	cmd.Flags().BoolVar(&power, "power", false, "simulate power cuts of any hosts")
+	cmd.Flags().BoolVar(&mode.Swarm, "swarm", false, "let each seed choose the size of the cluster and the kinds of faults")
+	cmd.Flags().BoolVar(&mode.Loss, "loss", false, "simulate the loss of one shard's data")
+	cmd.Flags().BoolVar(&mode.Power, "power", false, "simulate power cuts of any hosts")
+	cmd.Flags().BoolVar(&mode.Changes, "changes", false, "let nodes join, leave and move, and the members of shards change")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")
 	less.register(cmd.Flags())
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "swarm")
@@ -100,6 +96,22 @@ run that fails is printed with the command that repeats it.`,
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "shrink")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print a line for every seed")
 	return cmd
+}
+
+// modeFlags returns the flags that select a mode.
+func modeFlags(m sim.Mode) (flags string) {
+	switch {
+	case m.Swarm:
+		flags = " --swarm"
+	case m.Loss:
+		flags = " --loss"
+	case m.Power:
+		flags = " --power"
+	}
+	if m.Changes {
+		flags += " --changes"
+	}
+	return flags
 }
 
 // totals adds up the runs.

@@ -56,7 +56,5 @@ func FaultKinds() []string {
 
 // RunCut runs one seed with a cut.
 func RunCut(seed int64, swarm bool, cut Cut) (Report, error) {
-	return guarded(seed, func() (Report, error) {
-		return newCutSimulation(seed, swarm, cut).run()
-	})
+	return Mode{Swarm: swarm}.Run(seed, cut)
 }

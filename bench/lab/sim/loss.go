@@ -52,20 +52,18 @@ type loss struct {
 }
 
 // RunLoss runs one seed with the loss of a group.
-func RunLoss(seed int64) (Report, error) {
-	return guarded(seed, func() (Report, error) { return newLoss(seed).run() })
-}
+func RunLoss(seed int64) (Report, error) { return Mode{Loss: true}.Run(seed, Cut{}) }
 
 // otherPlan is added to a seed whose plan does not fit. math/rand reduces seeds modulo 2^31-1, so a
 // power of two would repeat the run of a neighbouring seed.
 const otherPlan = 1_000_000_007
 
 // newLoss draws plans until one has several groups.
-func newLoss(seed int64) *loss {
-	s := newSimulation(seed)
+func (m Mode) newLoss(seed int64) *loss {
+	s := m.newSimulation(seed, Cut{})
 	for next := seed; s.plan().Groups < 2; {
 		next += otherPlan
-		s = newSimulation(next)
+		s = m.newSimulation(next, Cut{})
 	}
 	s.report.Seed = seed
 	return &loss{simulation: s, group: wire.GroupID(s.w.rand.Intn(s.plan().Groups))}

@@ -50,9 +50,7 @@ type powerLoss struct {
 }
 
 // RunPowerLoss runs one seed in which hosts lose power.
-func RunPowerLoss(seed int64) (Report, error) {
-	return runPowerLoss(seed, func(*Plan) {}, (*powerLoss).outages)
-}
+func RunPowerLoss(seed int64) (Report, error) { return Mode{Power: true}.Run(seed, Cut{}) }
 
 // runPowerLoss runs a script between the start of a cluster and its checks.
 func runPowerLoss(seed int64, change func(*Plan), script func(*powerLoss)) (Report, error) {

@@ -119,10 +119,7 @@ func (s *simulation) finish(err error) (Report, error) {
 func newSimulation(seed int64) *simulation { return newCutSimulation(seed, false, Cut{}) }
 
 func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
-	return newPlanned(seed, swarm, cut, func(p *Plan) {
-		p.drawNarrow(seed)
-		cut.plan(p)
-	})
+	return Mode{Swarm: swarm}.newSimulation(seed, cut)
 }
 
 // newPlanned draws the plan of a seed, lets change adapt it, and builds the cluster.

@@ -22,9 +22,12 @@ type Shrunk struct {
 // Shrink reduces a failing run while it still fails: less time, no crowd, fewer clients, fewer
 // kinds of faults, fewer faults. It runs the seed at most the given number of times. Err is nil if
 // the original run does not fail. The result is deterministic.
-func Shrink(seed int64, swarm bool, runs int) Shrunk {
+func Shrink(seed int64, swarm bool, runs int) Shrunk { return Mode{Swarm: swarm}.Shrink(seed, runs) }
+
+// Shrink is like the function [Shrink], for a mode without Loss and Power.
+func (m Mode) Shrink(seed int64, runs int) Shrunk {
 	s := Shrunk{Runs: 1}
-	s.Report, s.Err = RunCut(seed, swarm, Cut{})
+	s.Report, s.Err = m.Run(seed, Cut{})
 	for smaller := s.Err != nil; smaller; {
 		smaller = false
 		for _, cut := range []func() []Cut{s.shorter, s.lonelier, s.simpler, s.calmer} {
@@ -33,7 +36,7 @@ func Shrink(seed int64, swarm bool, runs int) Shrunk {
 					return s
 				}
 				s.Runs++
-				if report, err := RunCut(seed, swarm, c); err != nil {
+				if report, err := m.Run(seed, c); err != nil {
 					s.Cut, s.Report, s.Err = c, report, err
 					smaller = true
 					break // recompute the candidates after a success

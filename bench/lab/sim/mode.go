@@ -1,0 +1,48 @@
+package sim
+
+// Mode is a kind of run. The zero Mode is that of [Run].
+type Mode struct {
+	// Swarm, Loss and Power select the runs of [RunSwarm], [RunLoss] and [RunPowerLoss]. At most
+	// one of them is set.
+	Swarm, Loss, Power bool
+	// Changes lets machines come and go during the run.
+	Changes bool
+}
+
+// Run runs one seed. Runs with a loss or with power cuts ignore the cut.
+func (m Mode) Run(seed int64, cut Cut) (Report, error) {
+	if m.Power {
+		return runPowerLoss(seed, func(p *Plan) { m.plan(seed, p) }, (*powerLoss).outages)
+	}
+	return guarded(seed, func() (Report, error) {
+		if m.Loss {
+			return m.newLoss(seed).run()
+		}
+		return m.newSimulation(seed, cut).run()
+	})
+}
+
+func (m Mode) newSimulation(seed int64, cut Cut) *simulation {
+	return newPlanned(seed, m.Swarm, cut, func(p *Plan) {
+		p.drawNarrow(seed)
+		m.plan(seed, p)
+		cut.plan(p)
+	})
+}
+
+func (m Mode) plan(seed int64, p *Plan) {
+	if m.Changes {
+		p.drawChanges(seed, m)
+	}
+}
+
+// Situations lists the situations that the runs must reach.
+func (m Mode) Situations() []Situation {
+	switch {
+	case m.Changes:
+		return changeSituations(m)
+	case m.Power:
+		return PowerSituations()
+	}
+	return Situations(m.Loss)
+}
