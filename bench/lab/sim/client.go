@@ -20,6 +20,7 @@ type process struct {
 	callers []*client
 	port    *port
 	clock   clock
+	layout  layout
 	coord   *share.Coordinator
 	shared  share.Stats // that the situations have
 	token   uint64
@@ -62,6 +63,7 @@ func newClient(s *simulation, id int) *client {
 	if links := s.c.net.narrow; links != nil {
 		links.equip(c.port, true, func() bool { return true })
 	}
+	c.open()
 	c.newCoordinator()
 	c.tick()
 	return c
@@ -70,6 +72,7 @@ func newClient(s *simulation, id int) *client {
 func (c *client) now() wire.Time { return c.clock.read(c.s.w.now).Now }
 
 func (c *client) tick() {
+	c.restartIfOutdated()
 	c.plan()
 	c.s.w.after(c.tickEvery, c.tick)
 }
@@ -102,6 +105,11 @@ func (c *client) turn() {
 	for _, d := range c.inbox {
 		_, _ = transport.Each(d.Data, wire.Keys{Client: c.s.c.keys.Client}, func(f wire.Frame) {
 			from := coordinator.Target{Group: f.Group, Replica: f.Sender}
+			if c.layout.follows {
+				c.coord.Saw(c.now(), f.Group, f.View)
+			} else if int(f.Sender) >= c.layout.replicas(f.Group) {
+				return
+			}
 			c.coord.Proved(c.now(), from, f.Kind, f.Chosen)
 			c.coord.Step(c.now(), from, f.Kind, f.Body)
 		})
@@ -125,6 +133,9 @@ func (c *client) flush() {
 			c.coord.Tick(c.now())
 		}
 		r := c.coord.Ready()
+		if r.AskDirectory {
+			c.askDirectory()
+		}
 		if len(r.Done)+len(r.Send) == 0 && !c.due() {
 			break
 		}
@@ -132,9 +143,15 @@ func (c *client) flush() {
 			if dead = c.crashesNow(); dead {
 				break
 			}
+			if int(m.To.Replica) >= c.layout.replicas(m.To.Group) {
+				continue // the group has become smaller
+			}
+			if ch := c.s.c.changes; ch != nil && !c.layout.follows && c.layout.differs(&ch.present, m.To.Group) {
+				c.s.c.situations[clientOutdated]++
+			}
 			c.s.stranger.overhear(&m)
 			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
-			if err := c.out.Put(c.s.c.peers(m.To.Group)[m.To.Replica], &f, c.s.c.keys.Client); err != nil {
+			if err := c.out.Put(c.layout.addrs[m.To.Group][m.To.Replica], &f, c.s.c.keys.Client); err != nil {
 				c.s.w.fail("client %d: %v", c.id, err)
 			}
 		}

@@ -20,12 +20,16 @@ const (
 // newCoordinator gives the client a new coordinator with a new name.
 func (c *client) newCoordinator() {
 	id := c.s.w.rand.Uint64()
-	c.coord = c.newShared(coordinator.Config{
+	cfg := coordinator.Config{
 		Client: txn.ClientID(id), Map: c.s.c.topology.Map,
-		Replicas: func(wire.GroupID) int { return c.s.c.plan.Replicas },
+		Replicas: c.layout.replicas,
 		Rand:     rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: sessionBound / 4,
 		Secret: [32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), id)), // the simulator does not guess secrets
-	})
+	}
+	if c.layout.follows {
+		cfg.Epoch = c.layout.known.Epoch
+	}
+	c.coord = c.newShared(cfg)
 	c.wait, c.inbox, c.torn = map[uint64]func(coordinator.Completion){}, nil, 0
 }
 

@@ -27,6 +27,7 @@ type port struct {
 	// receivers.
 	egress func(data []byte) (to []wire.Addr, frame []byte)
 	prober *prober // nil unless the links are narrow
+	closed bool
 }
 
 func newNetwork(w *world) *network {
@@ -77,18 +78,49 @@ func (n *network) send(from *port, to wire.Addr, data []byte) {
 }
 
 func (n *network) deliver(from, to *port, data []byte) {
-	d := n.base + wire.Duration(n.w.rand.ExpFloat64()*float64(n.jitter))
-	if n.w.chance(n.late) {
-		d += n.w.between(5*wire.Millisecond, 400*wire.Millisecond)
-	}
-	n.w.after(d, func() {
+	n.w.after(n.delay(), func() {
 		if n.cut[[2]int{from.host, to.host}] {
 			n.lost++
+			return
+		}
+		if to.closed { // another host may have its address by now
+			n.send(from, to.addr, data)
 			return
 		}
 		n.w.note(to.addr, data)
 		to.receive(transport.Datagram{Addr: from.addr, Data: data})
 	})
+}
+
+func (n *network) delay() wire.Duration {
+	d := n.base + wire.Duration(n.w.rand.ExpFloat64()*float64(n.jitter))
+	if n.w.chance(n.late) {
+		d += n.w.between(5*wire.Millisecond, 400*wire.Millisecond)
+	}
+	return d
+}
+
+// carry calls arrive when a message from one host reaches another, unless it is lost. It is for the
+// base ports of nodes, whose frames the simulator does not encode.
+func (n *network) carry(from, to int, arrive func()) {
+	link := [2]int{from, to}
+	if n.sent++; n.cut[link] || n.w.chance(n.loss) {
+		n.lost++
+		return
+	}
+	n.w.after(n.delay(), func() {
+		if n.cut[link] {
+			n.lost++
+			return
+		}
+		arrive()
+	})
+}
+
+// close frees the address of a port.
+func (n *network) close(p *port) {
+	p.closed = true
+	delete(n.ports, p.addr)
 }
 
 // isolate cuts a set of hosts off from the others, for outgoing packets, incoming packets or both.

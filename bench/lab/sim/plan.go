@@ -43,6 +43,10 @@ type Plan struct {
 	Stubborn bool
 	// Kernel has the offloads of the hosts.
 	Kernel KernelPlan
+	// Changes says that machines come and go. Hosts and Replicas then describe the founding, and
+	// Spares is the number of further machines.
+	Changes bool
+	Spares  int
 }
 
 // Minimum requirements for a run.
