@@ -143,8 +143,8 @@ func (c *client) flush() {
 			if dead = c.crashesNow(); dead {
 				break
 			}
-			if int(m.To.Replica) >= c.layout.replicas(m.To.Group) {
-				continue // the group has become smaller
+			if int(m.To.Replica) >= c.layout.replicas(m.To.Group) || !c.layout.addrs[m.To.Group][m.To.Replica].IsValid() {
+				continue // the group has become smaller, or the node has no address
 			}
 			if ch := c.s.c.changes; ch != nil && !c.layout.follows && c.layout.differs(&ch.present, m.To.Group) {
 				c.s.c.situations[clientOutdated]++

@@ -27,8 +27,9 @@ func newCluster(w *world, plan Plan) *cluster {
 func (c *cluster) layOut() {
 	nodes := make([]shard.Node, c.plan.Hosts)
 	for i := range nodes {
-		nodes[i] = shard.Node{Name: fmt.Sprintf("h%d", i), Host: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000}
-		c.hosts = append(c.hosts, &host{id: i, clock: c.drawClock()})
+		h := c.addHost()
+		h.name = fmt.Sprint("h", i)
+		nodes[i] = shard.Node{Name: h.name, Host: h.ip.String(), Port: basePort}
 	}
 	c.topology = shard.Topology{
 		Cluster: 7, Map: shard.NewMap(uint32(c.plan.Groups)),
@@ -47,17 +48,39 @@ func (c *cluster) layOut() {
 			c.addReplica(h, place)
 		}
 	}
+	if c.plan.Changes {
+		c.addSpares()
+	}
+}
+
+// basePort is that of all nodes.
+const basePort = 7000
+
+func (c *cluster) addHost() *host {
+	h := &host{id: len(c.hosts), ip: hostIP(len(c.hosts)), clock: c.drawClock(), seats: make([]*hosted, c.plan.Groups)}
+	c.hosts = append(c.hosts, h)
+	return h
 }
 
 func (c *cluster) addReplica(h *host, place shard.ReplicaRef) {
-	ip, port16, _ := c.topology.Endpoint(place)
 	s := &hosted{c: c, host: h, group: wire.GroupID(place.Group), self: wire.ReplicaID(place.Replica)}
 	s.journal.s = s
-	s.port = &port{addr: netip.AddrPortFrom(netip.MustParseAddr(ip), port16), host: h.id, receive: s.receive, egress: s.egress}
-	c.net.ports[s.port.addr] = s.port
-	h.hosted = append(h.hosted, s)
+	s.listen()
+	h.hosted, h.seats[place.Group] = append(h.hosted, s), s
 	c.groups[place.Group][place.Replica] = s
 }
+
+// listen opens the port of a replica at the address of its host.
+func (s *hosted) listen() {
+	addr := netip.AddrPortFrom(s.host.ip, shard.Node{Port: basePort}.ReplicaPort(shard.ID(s.group)))
+	s.port = &port{addr: addr, host: s.host.id, receive: s.receive, egress: s.egress}
+	s.c.net.ports[addr] = s.port
+	if links := s.c.net.narrow; links != nil {
+		links.equip(s.port, false, s.awake)
+	}
+}
+
+func (s *hosted) awake() bool { return s.replica != nil && !s.host.paused }
 
 // drawClock draws a clock that is wrong by up to an hour and drifts by up to 2 %, a hundred times
 // more than quartz clocks do.
@@ -91,7 +114,13 @@ func (c *cluster) inspect(s *hosted) {
 	c.checkReads(s, &now)
 	c.checkSweeps(s)
 	c.live(s, &now)
+	if c.changes != nil {
+		c.changes.inspect(s, &now)
+	}
 	s.seen = now
+	if c.changes != nil && c.changes.ambush != nil {
+		c.changes.ambush(s)
+	}
 }
 
 // compareEntries checks that two chosen entries at the same op are equal. Entries that were removed
@@ -129,6 +158,11 @@ func (h *host) lost() bool {
 // atRest reports whether all replicas of all groups have recovered and have applied the same log.
 // Otherwise it says what is missing.
 func (c *cluster) atRest() (string, bool) {
+	if c.changes != nil {
+		if what := c.changes.unrest(); what != "" {
+			return what, false
+		}
+	}
 	for _, group := range c.groups {
 		var last wire.Op
 		for _, s := range running(group) {
@@ -161,11 +195,17 @@ func (c *cluster) groupIDs() (all []wire.GroupID) {
 
 func (c *cluster) groupOf(key []byte) wire.GroupID { return wire.GroupID(c.topology.Map.Of(key)) }
 
-func (c *cluster) anyHost() *host { return c.hosts[c.w.rand.Intn(len(c.hosts))] }
+// anyHost draws a host, unless a fault is aimed at one.
+func (c *cluster) anyHost() *host {
+	if c.target != nil {
+		return c.target
+	}
+	return c.hosts[c.w.rand.Intn(len(c.hosts))]
+}
 
 // expendable draws a host. It returns nil unless the host runs and may lose its state.
 func (c *cluster) expendable() *host {
-	if h := c.anyHost(); !h.down && c.away() < wire.MaxFailures(c.plan.Replicas) {
+	if h := c.anyHost(); c.mayLose(h) {
 		return h
 	}
 	return nil

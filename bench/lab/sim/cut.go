@@ -48,7 +48,7 @@ func (c *Cut) spares(name string, met int) bool {
 // FaultKinds lists the names of all faults; those of swarms are last.
 func FaultKinds() []string {
 	var names []string
-	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, swarmFaults) {
+	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, planFaults, machineFaults, swarmFaults) {
 		names = append(names, f.name)
 	}
 	return names

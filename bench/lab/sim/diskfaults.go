@@ -39,7 +39,10 @@ func (n *nemesis) cutPower() func() {
 		return nil
 	}
 	for _, s := range h.hosted {
-		if promise, _, _ := s.disk.Load(); promise.Formation.Stage == paxos.Served {
+		if promise, _, _ := s.disk.Load(); promise.Formation.Stage == paxos.Served || s.learns() {
+			if n.c.changes != nil {
+				n.c.changes.countPowerCut(s)
+			}
 			s.journal.waiting, s.journal.size, s.lost = nil, 0, true
 		}
 	}
@@ -96,6 +99,9 @@ func (n *nemesis) killMany() func() {
 // mayKill reports whether hosts can be killed without a loss. At most f hosts may have lost their
 // state at the same time, because a group without a majority loses data.
 func (c *cluster) mayKill(victims ...*host) bool {
+	if c.changes != nil {
+		return c.changes.tolerates(victims, func(s *hosted) bool { return !c.plan.Journal || !s.complete() })
+	}
 	if !c.plan.Journal {
 		return c.away() < wire.MaxFailures(c.plan.Replicas)
 	}

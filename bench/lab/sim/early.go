@@ -31,7 +31,7 @@ func (n *nemesis) commitByLog() func() {
 // mute drops what a host sends to other servers, but not what it sends to clients. If it leads a
 // shard, clients get its early replies, and followers do not get its entries.
 func (n *nemesis) mute() func() {
-	n.c.net.isolate(map[int]bool{n.c.w.rand.Intn(len(n.c.hosts)): true}, len(n.c.hosts), false, true)
+	n.c.net.isolate(map[int]bool{n.c.anyHost().id: true}, len(n.c.hosts), false, true)
 	return n.c.net.heal
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -209,11 +210,16 @@ func (c *cluster) checkSweeps(s *hosted) {
 // furthest ahead does not count. A leader continues the others with its own boot-time clock.
 func (c *cluster) latestWall(g wire.GroupID) txn.Timestamp {
 	var skews []int64
-	for _, s := range c.groups[g] {
-		skews = append(skews, s.host.clock.skew+s.host.clock.setBack)
+	for _, h := range c.hosts {
+		if s := h.seats[g]; s != nil && s.self != paxos.Guest { // it is or was a member
+			skews = append(skews, h.clock.skew+h.clock.setBack)
+		}
 	}
 	slices.Sort(skews)
-	return txn.Timestamp(epoch + int64(c.w.now)*(1000+maxRate)/1000 + int64(c.expiries.leaps) + skews[max(len(skews)-2, 0)])
+	if c.plan.Replicas > 1 { // else one clock was all that the group had
+		skews = skews[:len(skews)-1]
+	}
+	return txn.Timestamp(epoch + int64(c.w.now)*(1000+maxRate)/1000 + int64(c.expiries.leaps) + skews[len(skews)-1])
 }
 
 // judgeExpiry waits until all expiring keys are gone, and compares the recorded times.

@@ -23,7 +23,7 @@ const (
 // the groups are being formed.
 func (c *cluster) powerUp() {
 	last := wire.Duration(0)
-	for _, h := range c.hosts {
+	for _, h := range c.hosts[:c.plan.Hosts] {
 		h.down = true
 		at := c.w.between(0, 50*wire.Millisecond)
 		last = max(last, at)
@@ -45,7 +45,10 @@ func (c *cluster) breakDisk() {
 }
 
 func (c *cluster) kill(h *host) {
-	h.down = true
+	if c.changes != nil {
+		c.changes.countKill(h)
+	}
+	h.down, h.node, h.killedAt = true, nil, c.w.now
 	for _, s := range h.hosted {
 		s.forget()
 		s.kill()
@@ -53,10 +56,14 @@ func (c *cluster) kill(h *host) {
 }
 
 func (c *cluster) start(h *host) {
-	if !h.down {
+	if !h.down || h.dead || h.name == "" {
 		return
 	}
 	h.down, h.paused = false, false
+	if c.changes != nil {
+		c.startNode(h)
+		return
+	}
 	for _, s := range h.hosted {
 		s.boot()
 	}
@@ -64,8 +71,12 @@ func (c *cluster) start(h *host) {
 
 // wipe deletes a host's disks. The host must be down.
 func (h *host) wipe() {
+	h.file = nil
 	for _, s := range h.hosted {
-		s.disk = disk{}
+		if s.learns() {
+			s.c.situations[learnerWiped]++
+		}
+		s.disk, s.sealed = disk{}, nil
 		s.journal.lose()
 		s.lost, s.wiped = true, true
 	}
@@ -100,23 +111,26 @@ func (c *cluster) live(s *hosted, now *replica.State) {
 		if now.LastNormal > s.promised {
 			c.situations[recoveryView]++
 		}
-	default:
+	case was.Status != paxos.Learning:
 		c.found(s, now)
 	}
 	s.lost, s.wiped = false, false
-	c.begin(s, now.Epoch)
+	c.begin(s, first(now.Epoch))
 }
+
+// first returns the first epoch of the same generation.
+func first(e wire.Epoch) wire.Epoch { return e.Generation().Epoch() }
 
 // found counts a replica that began with an empty log.
 func (c *cluster) found(s *hosted, now *replica.State) {
 	c.situations[founded]++
-	if len(c.chosen[s.group]) > 0 && now.Epoch == c.epochs[s.group] {
+	if len(c.chosen[s.group]) > 0 && first(now.Epoch) == c.epochs[s.group] {
 		c.situations[foundedLate]++
 	}
 	switch {
-	case now.Epoch > c.decided[s.group]:
+	case first(now.Epoch) > c.decided[s.group]:
 		c.situations[formedAgain]++
-	case now.Epoch > 0:
+	case first(now.Epoch) > 0:
 		c.situations[forgotten]++
 	}
 }

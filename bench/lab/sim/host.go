@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"math/rand"
 	randv2 "math/rand/v2"
+	"net/netip"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -33,12 +35,23 @@ const epoch = 1_700_000_000_000_000_000
 
 // host is a machine. All its replicas fail together.
 type host struct {
-	id     int
-	clock  clock
-	hosted []*hosted
-	down   bool
-	paused bool
-	kernel *kernel // nil without offloads
+	id int
+	// name is that of its node. A spare machine has none, and is down.
+	name  string
+	ip    netip.Addr
+	clock clock
+	// hosted are its replicas. seats has them by group, and in runs with changes those that it may
+	// get, too.
+	hosted, seats []*hosted
+	// file is the directory on its disk, and node its process, in runs with changes. Both can be nil.
+	file *directory.File
+	node *node
+	// dead: it stays down until an operator needs it, or has drained it.
+	dead     bool
+	killedAt wire.Time
+	down     bool
+	paused   bool
+	kernel   *kernel // nil without offloads
 	// commitsByLog: its leaders do not reply early, see [Plan].
 	commitsByLog bool
 }
@@ -75,6 +88,8 @@ type hosted struct {
 	promised, served wire.View
 	// entered is the latest view whose log the replica has had, in any incarnation.
 	entered wire.View
+	// sealed is the change of members with which its log ends, or nil.
+	sealed *configuration
 }
 
 // inboxLimit is the size of a socket buffer.
@@ -87,7 +102,11 @@ const sessionBound = 4 * wire.Second
 // boot starts the replica. It fails if the disk cannot be written.
 func (s *hosted) boot() {
 	s.disk.broken = false
-	promise, err := replica.Boot(&s.disk, paxos.Promise{Cluster: s.c.clusterID(), Group: s.group, Replica: s.self})
+	blank, node := paxos.Promise{Cluster: s.c.clusterID(), Group: s.group, Replica: s.self}, s.host.node
+	if node != nil {
+		blank = node.news(s.group).First()
+	}
+	promise, err := replica.Boot(&s.disk, blank)
 	if err != nil {
 		panic(err)
 	}
@@ -97,13 +116,28 @@ func (s *hosted) boot() {
 		panic(err)
 	}
 	cfg := replica.Config{
-		Cluster: s.c.clusterID(), Group: s.group, Self: s.self, Peers: s.c.peers(s.group), Groups: s.c.addresses(), Keys: s.c.keys, DatagramBytes: 1400,
+		Cluster: s.c.clusterID(), Group: s.group, Keys: s.c.keys, DatagramBytes: 1400,
 		ProofKey: s.c.keys.Replica.Derive("address proofs", 0),
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
 			return s.newEngine(p, nil, multipaxos.NewSaved(s.shardConfig(), s.levels().Known))
 		},
 		Offloads: s.c.plan.Kernel.Offloads, AwaitSync: s.c.plan.AwaitSync,
 		Forgot: func() { s.c.w.fail("%v: gives up its state, and no disk has lied", s) },
+	}
+	if node == nil {
+		cfg.Self, cfg.Peers, cfg.Groups = s.self, s.c.peers(s.group), s.c.addresses()
+	} else {
+		node.news(s.group).Locate(&cfg)
+		cfg.Members = func(m paxos.Membership) {
+			if m.Publish {
+				s.c.changes.checkPublication(s, m)
+				node.publish(s.group, m)
+			}
+		}
+		if saved != nil && len(saved.Bodies) > 0 {
+			l, k := &s.c.changes.groups[s.group], reconfigureIn(saved.Bodies[len(saved.Bodies)-1])
+			l.reloaded = l.reloaded || k != nil && k.epoch > l.latest().epoch
+		}
 	}
 	if s.c.plan.Journal {
 		cfg.Journal = &s.journal
@@ -139,12 +173,18 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	if s.c.plan.async() {
 		coldStart = coldStartAfter
 	}
-	core, err := paxos.New(paxos.Config{
+	cfg := paxos.Config{
 		Cluster: s.c.clusterID(), Group: s.group, Self: s.self, Replicas: s.c.plan.Replicas,
 		Timing: s.c.plan.timing(), Limits: s.c.plan.limits(), Layout: s.c.topology.Digest(), Levels: s.levels(),
 		Rand:    rand.New(rand.NewSource(s.c.w.rand.Int63())),
 		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, Saved: saved, ColdStart: coldStart,
-	}, promise, s.host.clock.read(s.c.w.now).Now)
+	}
+	replicas := s.c.topology.Replicas
+	if node := s.host.node; node != nil {
+		node.news(s.group).Configure(&cfg)
+		replicas = func(g shard.ID) int { return len(node.stored.Shard(wire.GroupID(g)).Members) }
+	}
+	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +192,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		s.countRecoveries()
 	}
 	s.engine = multipaxos.Resume(core, state, leader.Config{
-		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(shard.ID(g)) },
+		Replicas:       func(g wire.GroupID) int { return replicas(shard.ID(g)) },
 		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
 		SessionTimeout: sessionBound,
 		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
@@ -249,6 +289,9 @@ func (s *hosted) turn() {
 	if s.journal.lags && s.offload != nil && !s.offload.slot.State.Fenced() {
 		s.c.w.fail("%v acknowledges in the kernel, and its disk lags", s)
 	}
+	if s.replica.Left() {
+		return
+	}
 	if s.replica.DiskError() != nil {
 		now := s.engine.State()
 		s.c.checkReads(s, &now)
@@ -263,7 +306,12 @@ func (s *hosted) turn() {
 	s.c.inspect(s)
 }
 
-func (s *hosted) String() string { return fmt.Sprintf("host %d, %v, %v", s.host.id, s.group, s.self) }
+func (s *hosted) String() string {
+	if s.c.plan.Changes {
+		return fmt.Sprintf("host %d, %v, node %s", s.host.id, s.group, s.host.name)
+	}
+	return fmt.Sprintf("host %d, %v, %v", s.host.id, s.group, s.self)
+}
 
 // cluster has the servers of a run.
 type cluster struct {
@@ -273,11 +321,17 @@ type cluster struct {
 	topology shard.Topology
 	keys     wire.Keys
 	hosts    []*host
-	groups   [][]*hosted // by group, by replica index
-	chosen   []map[wire.Op]uint64
-	hashes   []map[wire.Op]reached
-	views    []wire.View
-	// epochs are the current epochs of the groups, and decided the latest that an operator has
+	// groups has the replicas of each group, by replica index. In runs with changes it also has
+	// learners and former members, in any order.
+	groups  [][]*hosted
+	changes *changes // nil unless machines come and go
+	target  *host    // of the next fault, or nil for any
+	// accepting says that an operator decides about a loss during a change.
+	accepting bool
+	chosen    []map[wire.Op]uint64
+	hashes    []map[wire.Op]reached
+	views     []wire.View
+	// epochs begin the current generations of the groups, and decided the latest that an operator has
 	// opened.
 	epochs, decided []wire.Epoch
 	// copies has the keys that a group must still have after it continued from a surviving copy.

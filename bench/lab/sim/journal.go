@@ -251,7 +251,7 @@ func (j *journal) Lags() bool {
 				slow++
 			}
 		}
-		if slow > wire.MaxFailures(j.s.c.plan.Replicas) {
+		if slow > wire.MaxFailures(len(j.s.c.members(j.s.group))) {
 			j.s.c.situations[diskLagsMany]++
 		}
 	}
@@ -331,7 +331,7 @@ func (s *hosted) complete() bool {
 			view, complete = r.Enter.View, complete && r.Enter.Begins != paxos.Replaced || r.Enter.Begins == paxos.Empty
 		}
 	}
-	return complete && view.Epoch() == promise.Formation.Epoch
+	return complete && first(view.Epoch()) == first(promise.Formation.Epoch)
 }
 
 // load returns what a replica that starts finds in its journal.

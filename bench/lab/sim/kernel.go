@@ -83,6 +83,9 @@ func (s *hosted) openOffload() replica.Offload {
 		return replica.UserSpace{}
 	}
 	s.offload = &kernelOffload{s: s, k: k, slot: k.machine.Open(model.Key{Addr: s.port.addr, Group: s.group})}
+	if s.c.changes == nil {
+		s.offload.self, s.offload.peers = s.self, s.c.peers(s.group)
+	}
 	s.offload.slot.Pinned = s.c.plan.Journal
 	return s.offload
 }

@@ -31,7 +31,8 @@ func (l *layout) set(known txn.TopologyReply) {
 	for g, group := range known.Topology.Groups {
 		for r := range group.Members {
 			ip, port, _ := known.Topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
-			l.addrs[g] = append(l.addrs[g], netip.AddrPortFrom(netip.MustParseAddr(ip), port))
+			addr, _ := netip.ParseAddr(ip) // a node that has lost its address to another one has none
+			l.addrs[g] = append(l.addrs[g], netip.AddrPortFrom(addr, port))
 		}
 	}
 }
@@ -60,7 +61,7 @@ func (c *client) askDirectory() {
 			if !h.answers() {
 				return
 			}
-			reply := topologyReply(&h.node.stored.Directory)
+			reply := topologyReply(h.node.stored)
 			net.carry(h.id, c.port.host, func() {
 				if c.coord == coord {
 					c.learn(&reply)

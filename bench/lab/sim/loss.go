@@ -71,8 +71,11 @@ func (m Mode) newLoss(seed int64) *loss {
 
 func (l *loss) run() (Report, error) { return l.finish(l.play()) }
 
-func (l *loss) play() error {
-	l.startLoad()
+// lose lets the group lose its state, and the operator accept that.
+func (l *loss) lose() error {
+	if l.plan().Changes {
+		return l.loseInChange()
+	}
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
 	l.w.run(wire.Time(lossAfter+lossWithin), func() bool { return l.c.away() == 0 && l.prepared() })
 	l.nemesis.over = true
@@ -88,6 +91,14 @@ func (l *loss) play() error {
 	}
 	if !l.w.run(l.w.now.Add(acceptWithin), l.serves) {
 		return l.failed("the group does not serve again")
+	}
+	return nil
+}
+
+func (l *loss) play() error {
+	l.startLoad()
+	if err := l.lose(); err != nil {
+		return err
 	}
 	l.reopenedAt = l.w.now
 	l.w.run(l.w.now.Add(lossLasts), func() bool { return false })

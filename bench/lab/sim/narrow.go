@@ -43,7 +43,7 @@ func (s *simulation) narrow(seed int64) {
 	s.c.net.narrow = l
 	for _, h := range s.c.hosts {
 		for _, r := range h.hosted {
-			l.equip(r.port, false, func() bool { return r.replica != nil && !h.paused })
+			l.equip(r.port, false, r.awake)
 		}
 	}
 	var change func()

@@ -46,16 +46,22 @@ func (n *nemesis) inject() {
 	if n.over {
 		return
 	}
-	f := n.mix[n.c.w.rand.Intn(len(n.mix))]
+	n.injectOne(n.mix)
+	n.start()
+}
+
+// injectOne draws one of some faults, and reports whether it was possible.
+func (n *nemesis) injectOne(mix []fault) bool {
+	f := mix[n.c.w.rand.Intn(len(mix))]
 	if n.cut.spares(f.name, n.total()) {
-		n.start()
-		return
+		return false
 	}
-	if undo := f.inject(n); undo != nil {
+	undo := f.inject(n)
+	if undo != nil {
 		n.count[f.name]++
 		n.c.w.after(n.c.w.between(20*wire.Millisecond, longestFault), undo)
 	}
-	n.start()
+	return undo != nil
 }
 
 func (n *nemesis) total() int { return totalOf(n.count) }
@@ -108,7 +114,11 @@ func (n *nemesis) resume(h *host) {
 }
 
 func (n *nemesis) partition(in, out bool) func() {
-	n.c.net.isolate(map[int]bool{n.c.w.rand.Intn(n.hosts): true}, n.hosts, in, out)
+	id := n.c.w.rand.Intn(n.hosts)
+	if n.c.target != nil {
+		id = n.c.target.id
+	}
+	n.c.net.isolate(map[int]bool{id: true}, n.hosts, in, out)
 	return n.c.net.heal
 }
 

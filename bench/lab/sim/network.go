@@ -14,6 +14,8 @@ type network struct {
 	loss, duplicate float64
 	late            float64 // share of datagrams with a long delay
 	cut             map[[2]int]bool
+	// parted has pairs of hosts whose base ports do not reach each other until some time.
+	parted          map[[2]int]wire.Time
 	sent, lost, dup uint64
 	narrow          *narrowLinks // or nil
 }
@@ -32,7 +34,7 @@ type port struct {
 
 func newNetwork(w *world) *network {
 	return &network{
-		w: w, ports: map[wire.Addr]*port{}, cut: map[[2]int]bool{},
+		w: w, ports: map[wire.Addr]*port{}, cut: map[[2]int]bool{}, parted: map[[2]int]wire.Time{},
 		base: w.between(20*wire.Microsecond, 300*wire.Microsecond), jitter: w.between(10*wire.Microsecond, 2*wire.Millisecond),
 		loss: 0.03 * w.rand.Float64(), duplicate: 0.03 * w.rand.Float64(), late: 0.002 * w.rand.Float64(),
 	}
@@ -104,7 +106,7 @@ func (n *network) delay() wire.Duration {
 // base ports of nodes, whose frames the simulator does not encode.
 func (n *network) carry(from, to int, arrive func()) {
 	link := [2]int{from, to}
-	if n.sent++; n.cut[link] || n.w.chance(n.loss) {
+	if n.sent++; n.cut[link] || n.w.now < n.parted[link] || n.w.chance(n.loss) {
 		n.lost++
 		return
 	}
@@ -117,10 +119,15 @@ func (n *network) carry(from, to int, arrive func()) {
 	})
 }
 
+// part drops the messages from the base port of one host to that of another, for some time.
+func (n *network) part(from, to int, d wire.Duration) { n.parted[[2]int{from, to}] = n.w.now.Add(d) }
+
 // close frees the address of a port.
 func (n *network) close(p *port) {
-	p.closed = true
-	delete(n.ports, p.addr)
+	if !p.closed {
+		p.closed = true
+		delete(n.ports, p.addr)
+	}
 }
 
 // isolate cuts a set of hosts off from the others, for outgoing packets, incoming packets or both.

@@ -17,6 +17,9 @@ type kernelOffload struct {
 	s    *hosted
 	k    *kernel
 	slot *model.Slot
+	// self and peers are the members, as the replica has last told them.
+	self  wire.ReplicaID
+	peers []wire.Addr
 	// recent has Accepts and proposals that have arrived. The network may still deliver copies of
 	// them.
 	recent [8]transport.Datagram
@@ -40,9 +43,9 @@ func (f *kernelOffload) Offers() replica.Offloads {
 }
 
 func (f *kernelOffload) config(a paxos.Arm) model.Config {
-	c := model.Config{Cluster: f.s.c.clusterID(), View: a.View, Self: f.s.self, Leader: a.Leader, Key: f.s.c.keys.Replica,
+	c := model.Config{Cluster: f.s.c.clusterID(), View: a.View, Self: f.self, Leader: a.Leader, Key: f.s.c.keys.Replica,
 		ClientKey: f.s.c.keys.Client, Proposals: a.Proposals, Taken: a.Taken}
-	for i, addr := range f.s.c.peers(f.s.group) {
+	for i, addr := range f.peers {
 		c.Members = append(c.Members, model.Member{Addr: addr, Incarnation: a.Vector[i]})
 	}
 	return c
@@ -72,6 +75,9 @@ func (f *kernelOffload) Arm(a paxos.Arm) error {
 		return errExhausted
 	}
 	f.demand(a.Last, "arms the kernel after")
+	if view, _ := f.s.journal.last(); f.slot.Pinned && view.Epoch() != a.View.Epoch() {
+		f.s.c.w.fail("%v arms the kernel in view %#x, and its journal has view %#x", f.s, uint64(a.View), uint64(view))
+	}
 	f.slot.Arm(f.config(a), a.Last)
 	f.gapped, f.full = false, false
 	return nil
@@ -182,6 +188,14 @@ func (f *kernelOffload) Wake(m replica.WakeMode) {
 }
 
 func (f *kernelOffload) Broadcast(size int) (wire.Addr, bool) {
-	peers := f.s.c.peers(f.s.group)
-	return peers[(int(f.s.self)+1)%len(peers)], f.k.attached && size <= wire.HeaderSize+model.MaxBody && len(peers) > 1
+	via := f.peers[(int(f.self)+1)%len(f.peers)]
+	return via, f.k.attached && size <= wire.HeaderSize+model.MaxBody && len(f.peers) > 1 && via.IsValid()
+}
+
+// Regroup takes other members or addresses.
+func (f *kernelOffload) Regroup(self wire.ReplicaID, peers []wire.Addr) {
+	if !f.slot.State.Fenced() {
+		f.s.c.w.fail("%v gives other members to a kernel that is armed", f.s)
+	}
+	f.self, f.peers = self, peers
 }

@@ -30,11 +30,17 @@ func (p *powerLoss) outages() {
 // outage cuts the power of some hosts. It returns when all but one of them at most run again.
 func (p *powerLoss) outage() {
 	var victims []*host
-	all := p.w.chance(0.15)
+	all := p.w.chance(0.15) || p.plan().Changes && p.w.chance(0.4)
 	for _, i := range p.w.rand.Perm(len(p.c.hosts)) {
+		if p.c.hosts[i].name == "" {
+			continue
+		}
 		if all || len(victims) == 0 || p.w.chance(0.5) {
 			victims = append(victims, p.c.hosts[i])
 		}
+	}
+	if p.plan().Changes {
+		p.replan(nil)
 	}
 	repair := p.disturb()
 	// Time passes between two of the cuts, or between all.
@@ -70,7 +76,7 @@ func (p *powerLoss) disturb() (repair func()) {
 		{"disks hang", (*nemesis).hangDisks}, {"mute", (*nemesis).mute}, {"loss burst", (*nemesis).lossBurst}, {"pause", (*nemesis).pause},
 		{"isolate", func(n *nemesis) func() { return n.partition(true, true) }}, {"separate", (*nemesis).separate},
 	}
-	if p.w.chance(0.5) {
+	if p.w.chance(0.5) || p.plan().Changes && p.w.chance(0.5) {
 		return func() {}
 	}
 	f := all[max(0, p.w.rand.Intn(len(all)+1)-1)]
@@ -97,7 +103,7 @@ func (p *powerLoss) cutPower(h *host) {
 		return
 	}
 	p.nemesis.count["power cut"]++
-	for _, s := range h.hosted {
+	for _, s := range running(h.hosted) {
 		p.countCut(s)
 	}
 	if p.plan().AwaitSync {
@@ -106,7 +112,9 @@ func (p *powerLoss) cutPower(h *host) {
 		return
 	}
 	for _, s := range h.hosted {
-		p.ledger.noteCut(s)
+		if !s.learns() { // a learner has acknowledged nothing
+			p.ledger.noteCut(s)
+		}
 		if j := &s.journal; !j.hangs && p.w.chance(0.1) {
 			j.write(p.w.rand.Intn(len(j.waiting) + 1))
 		}
@@ -114,7 +122,10 @@ func (p *powerLoss) cutPower(h *host) {
 	}
 	p.c.kill(h)
 	for _, s := range h.hosted {
-		if g := s.group; p.majority(g, func(s *hosted) bool { return s.lost }) {
+		lost := func(members []string) bool {
+			return p.c.majority(s.group, members, func(s *hosted) bool { return s.lost })
+		}
+		if g := s.group; slices.ContainsFunc(p.c.configurations(g), lost) {
 			p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
 			p.memory.void = true
 		}
@@ -122,17 +133,14 @@ func (p *powerLoss) cutPower(h *host) {
 }
 
 func (p *powerLoss) majority(g wire.GroupID, is func(*hosted) bool) bool {
-	n := 0
-	for _, s := range p.c.groups[g] {
-		if is(s) {
-			n++
-		}
-	}
-	return n > wire.MaxFailures(p.plan().Replicas)
+	return p.c.majority(g, p.c.members(g), is)
 }
 
 // countCut counts the situation in which a replica loses power.
 func (p *powerLoss) countCut(s *hosted) {
+	if p.plan().Changes {
+		p.c.changes.countPowerCut(s)
+	}
 	switch s.engine.State().Status {
 	case paxos.Recovering:
 		p.c.situations[powerRecovering]++
@@ -186,6 +194,9 @@ func (p *powerLoss) restore(hosts []*host) {
 		early--
 	}
 	for _, h := range hosts[:early] {
+		if p.plan().Changes && h.down && p.w.chance(0.2) {
+			p.c.readdress(h)
+		}
 		p.w.after(p.w.between(0, 100*wire.Millisecond), func() { p.c.start(h) })
 	}
 	p.wait(100 * wire.Millisecond)

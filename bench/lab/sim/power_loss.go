@@ -99,6 +99,9 @@ func (p *powerLoss) begin() error {
 		p.w.after(p.w.between(0, 100*wire.Millisecond), c.next)
 	}
 	p.startCrowd()
+	if p.plan().Changes {
+		p.nemesis.joinSpares()
+	}
 	for g := range p.c.groups {
 		p.ledger.put(writer, wire.GroupID(g))
 	}

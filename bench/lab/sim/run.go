@@ -110,6 +110,9 @@ func (s *simulation) finish(err error) (Report, error) {
 		s.report.ViewChanges += int(v - v.Epoch().First())
 	}
 	s.report.Trace = s.w.trace.Sum64()
+	if err != nil && s.c.changes != nil {
+		err = fmt.Errorf("%w%s", err, s.c.changes.describe())
+	}
 	if err != nil {
 		return s.report, fmt.Errorf("seed %d: %w", s.report.Seed, err)
 	}
@@ -148,7 +151,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	for i := range plan.Clients {
 		s.clients = append(s.clients, newClient(s, i))
 	}
-	s.nemesis = &nemesis{c: s.c, hosts: plan.Hosts + plan.Clients, count: map[string]int{}, mix: faults, cut: cut}
+	s.nemesis = &nemesis{c: s.c, hosts: len(s.c.hosts) + plan.Clients, count: map[string]int{}, mix: faults, cut: cut}
 	if plan.Journal {
 		s.nemesis.mix = slices.Concat(faults, journalFaults)
 	}
@@ -169,6 +172,9 @@ func (s *simulation) startLoad() {
 	}
 	s.startCrowd()
 	s.nemesis.start()
+	if s.plan().Changes {
+		s.nemesis.startChanges()
+	}
 }
 
 // repair ends the faults and the load, and reports whether the cluster converges.

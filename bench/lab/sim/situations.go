@@ -26,6 +26,7 @@ type Situation struct {
 
 const (
 	always = 30
+	enough = 60
 	soon   = 300
 	late   = 10_000
 )

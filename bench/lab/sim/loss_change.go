@@ -1,0 +1,141 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// entryPatience is for how long an operator lets a change wait for members that do not enter.
+const entryPatience = 2 * wire.Second
+
+// replan publishes plans until one changes the members of a group, or of any with nil. It returns
+// when that change is in a random phase, or after some time.
+func (s *simulation) replan(only *wire.GroupID) {
+	n, ch, reached := s.nemesis, s.c.changes, false
+	ch.await(ch.anyPhase(), only, func(wire.GroupID) { reached = true })
+	for range 6 {
+		for range 10 {
+			if n.injectOne(planFaults[:3]) {
+				break
+			}
+		}
+		s.w.after(lossRetry*5, func() {})
+		if s.w.run(s.w.now.Add(lossRetry*5), func() bool { return reached }) {
+			break
+		}
+	}
+	ch.ambush = nil
+}
+
+// loseInChange lets the group lose its state during a change of members, and the operator decide.
+func (l *loss) loseInChange() error {
+	c, g := l.c, l.group
+	l.w.run(wire.Time(lossAfter), func() bool { return false })
+	l.nemesis.over, c.changes.faults, c.changes.ambush = true, false, nil
+	for _, h := range c.hosts {
+		h.dead = false
+		c.start(h)
+	}
+	l.w.run(l.w.now.Add(healing), func() bool {
+		return !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name != "" && (!h.answers() || c.twinned(h.name) || h.lostAsMember()) })
+	})
+	if l.w.chance(0.3) { // one replica misses the change
+		c.target = c.groups[g][l.w.rand.Intn(len(c.groups[g]))].host
+		if undo := l.nemesis.pause(); undo != nil {
+			defer undo()
+			l.w.after(l.w.between(0, 2*wire.Second), undo)
+		}
+		c.target = nil
+	}
+	l.replan(&g)
+	during := c.changes.phase(g) != unchanging
+	l.loseReplicas()
+	c.accepting = true
+	if err := l.recover(); err != nil {
+		return err
+	}
+	if during && c.epochs[g] == c.decided[g] && c.decided[g] > 0 {
+		c.situations[changeAccepted]++
+	} else if during {
+		c.situations[changeOutlived]++
+	}
+	return nil
+}
+
+// lostAsMember reports whether a member on the host has not recovered its state.
+func (h *host) lostAsMember() bool {
+	return slices.ContainsFunc(h.seats, func(s *hosted) bool { return s.lost && slices.Contains(s.c.members(s.group), h.name) })
+}
+
+// loseReplicas removes the state of all replicas of the group but a few of its latest members, and
+// in half of the runs their promises, too. The group must keep what the others have applied.
+func (l *loss) loseReplicas() {
+	c, g := l.c, l.group
+	l.lossAt, l.unsettled, l.memory.void = l.w.now, l.findUnsettled(), true
+	members, spared, promises := slices.Clone(c.members(g)), 0, l.w.chance(0.5)
+	if l.w.chance(0.7) {
+		spared = 1 + l.w.rand.Intn(wire.MaxFailures(len(members)))
+	}
+	l.w.rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+	for _, s := range c.groups[g] {
+		if slices.Contains(members[:spared], s.host.name) {
+			l.survivors, l.torn = l.survivors+1, true
+			continue
+		}
+		s.journal.lose()
+		s.forget()
+		s.kill()
+		if s.lost, s.sealed = true, nil; promises {
+			s.disk, s.wiped = disk{}, true
+		}
+		if s.host.node != nil && s.host.node.stored != nil {
+			s.host.node.workIn(l.w.between(0, 200*wire.Millisecond))
+		}
+	}
+	c.copies[g] = c.bestCopy(g)
+}
+
+// recover does what `anode recover` does, until a majority of the group serves.
+func (l *loss) recover() (err error) {
+	c, g, waited := l.c, l.group, wire.Duration(0)
+	for end := l.w.now.Add(3 * acceptWithin); l.w.now < end && l.w.failed == nil; {
+		l.w.after(lossRetry, func() {})
+		l.w.run(l.w.now.Add(lossRetry), func() bool { return false })
+		if l.serves() && !c.majority(g, c.members(g), func(s *hosted) bool { return s.lost }) {
+			delete(c.copies, g)
+			return nil
+		}
+		group := slices.DeleteFunc(running(c.groups[g]), func(s *hosted) bool { return s.host.paused })
+		for _, i := range l.w.rand.Perm(len(group)) {
+			if s := group[i]; s.saysLost() {
+				if err = l.acceptAt(s); err == nil {
+					break
+				}
+			}
+		}
+		i := slices.IndexFunc(group, func(s *hosted) bool { return s.engine.Change().Waits == paxos.WaitsForEntry })
+		if waited += lossRetry; i < 0 {
+			waited = 0
+		} else if waited >= entryPatience && group[i].engine.PublishMembers() {
+			c.changes.groups[g].forced, waited = group[i].engine.State().Epoch, 0
+			c.situations[changeForced]++
+			group[i].plan(0)
+		}
+	}
+	return l.failed(fmt.Sprint("the group does not serve again; the last refusal: ", err))
+}
+
+// acceptAt accepts the loss at one replica.
+func (l *loss) acceptAt(s *hosted) error {
+	c := l.c
+	next, _ := s.engine.State().Epoch.Next()
+	if err := s.engine.AcceptLoss(s.host.clock.read(l.w.now)); err != nil {
+		return err
+	}
+	c.decided[l.group] = max(c.decided[l.group], first(next), first(s.engine.State().Epoch))
+	s.plan(0)
+	return nil
+}

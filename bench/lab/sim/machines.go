@@ -1,0 +1,184 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Situations of machines that come and go.
+const (
+	nodeJoined    = "node that joined"
+	nodeMoved     = "node that started at another address"
+	nodeDisplaced = "node at the former address of another one"
+	nodeTwins     = "two processes with one name"
+	nodeInUse     = "process refused because the holder of its name answers"
+	nodeReplaced  = "process that found its name taken"
+	nodeRemoved   = "node that was removed"
+)
+
+// addSpares adds the machines that are no nodes yet, and gives the founders the directory.
+func (c *cluster) addSpares() {
+	ch := &changes{c: c, facts: directory.New(&c.topology), names: len(c.hosts)}
+	c.changes, ch.facts.Founding = ch, 1
+	for _, h := range c.hosts {
+		h.file = &directory.File{Disk: c.w.rand.Uint64() | 1, Name: h.name}
+		ch.facts.AddFounder(h.file.Disk)
+		ch.facts.Take(directory.Claim{Self: h.fact(), Held: true}, directory.HolderUnknown)
+	}
+	for _, h := range c.hosts {
+		h.file.Directory = ch.facts.Clone()
+	}
+	for _, group := range c.topology.Groups {
+		ch.groups = append(ch.groups, lineage{entered: []*configuration{{names: group.Members, in: map[string]bool{}}}})
+	}
+	ch.present.set(topologyReply(&ch.facts))
+	for range c.plan.Spares {
+		h := c.addHost()
+		h.down = true
+	}
+	for _, h := range c.hosts {
+		for g, s := range h.seats {
+			if s == nil { // it has the newest version of the program
+				h.seats[g] = &hosted{c: c, host: h, group: wire.GroupID(g), self: paxos.Guest, starts: 1}
+				h.seats[g].journal.s = h.seats[g]
+			}
+		}
+	}
+}
+
+// twinned reports whether two machines have a name.
+func (c *cluster) twinned(name string) bool {
+	is := func(h *host) bool { return h.name == name }
+	return slices.ContainsFunc(c.hosts[slices.IndexFunc(c.hosts, is)+1:], is)
+}
+
+// spares returns the machines that are no nodes.
+func (c *cluster) spares() []*host {
+	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.name != "" })
+}
+
+// join starts a spare machine under a new name.
+func (c *cluster) join(h *host) {
+	h.name = fmt.Sprint("h", c.changes.names)
+	c.changes.names++
+	for _, s := range h.seats {
+		s.lost, s.wiped = false, false
+	}
+	c.situations[nodeJoined]++
+	c.start(h)
+}
+
+// refused ends a process that cannot have its name. The operator empties its data directory. It
+// starts again only if the node would have no machine.
+func (c *cluster) refused(h *host, why directory.Verdict) {
+	switch {
+	case why == directory.NameRemoved:
+		c.situations[nodeRemoved]++
+	case !c.twinned(h.name):
+		c.w.fail("host %d: the only process that is %s has to stop, with the verdict %d", h.id, h.name, why)
+	case why == directory.NameInUse:
+		c.situations[nodeInUse]++
+	default:
+		c.situations[nodeReplaced]++
+	}
+	c.kill(h)
+	c.release(h)
+}
+
+// release makes a machine that is down a spare.
+func (c *cluster) release(h *host) {
+	h.wipe()
+	for _, s := range h.hosted {
+		s.vanish()
+	}
+	h.name, h.dead = "", false
+}
+
+// readdress gives a host that is down an address that no other has now. There are few, so it is
+// often one that another node has had.
+func (c *cluster) readdress(h *host) {
+	for {
+		ip := hostIP(c.w.rand.Intn(len(c.hosts) + 2))
+		if slices.ContainsFunc(c.hosts, func(other *host) bool { return other.ip == ip }) {
+			continue
+		}
+		if slices.ContainsFunc(c.changes.facts.Nodes, func(n directory.Node) bool { return n.IP == ip && n.Name != h.name }) {
+			c.situations[nodeDisplaced]++
+		}
+		for _, s := range h.hosted {
+			c.net.close(s.port)
+		}
+		h.ip = ip
+		c.situations[nodeMoved]++
+		return
+	}
+}
+
+func hostIP(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}) }
+
+// move restarts a host at another address, and sometimes all hosts.
+func (n *nemesis) move() func() {
+	c := n.c
+	victims := []*host{c.anyHost()}
+	if c.plan.Journal && c.w.chance(0.2) {
+		victims = slices.Clone(c.hosts)
+	}
+	victims = slices.DeleteFunc(victims, func(h *host) bool { return h.down || c.twinned(h.name) })
+	if len(victims) == 0 || !c.mayKill(victims...) {
+		return nil
+	}
+	for _, h := range victims {
+		c.kill(h)
+		c.readdress(h)
+	}
+	return func() {
+		for _, h := range victims {
+			c.start(h)
+		}
+	}
+}
+
+// replaceMachine starts a node with an empty disk at another address. The former machine is gone.
+func (n *nemesis) replaceMachine() func() {
+	h := n.c.expendable()
+	if h == nil {
+		return nil
+	}
+	n.c.kill(h)
+	h.wipe()
+	n.c.readdress(h)
+	return func() { n.c.start(h) }
+}
+
+// twin starts a second process under the name of a node, or two under a new name. The first one is
+// often cut off, so that the second does not find it.
+func (n *nemesis) twin() func() {
+	c, spares := n.c, n.c.spares()
+	first := c.expendable()
+	switch {
+	case len(spares) > 1 && c.w.chance(0.3):
+		first = spares[1]
+		c.join(first)
+	case len(spares) == 0 || first == nil || !first.answers():
+		return nil
+	case c.w.chance(0.7):
+		inside := map[int]bool{first.id: true, c.anyHost().id: c.w.chance(0.5)}
+		inside[spares[0].id] = false
+		keep := c.w.between(holderPatience, 2*holderPatience)
+		c.net.part(first.id, spares[0].id, keep)
+		c.net.isolate(inside, len(c.hosts), true, true)
+	}
+	second := spares[0]
+	second.name = first.name
+	for _, s := range second.seats {
+		s.lost, s.wiped = true, true
+	}
+	c.situations[nodeTwins]++
+	c.start(second)
+	return c.net.heal
+}

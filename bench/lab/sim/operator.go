@@ -1,0 +1,293 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Situations of plans.
+const (
+	plansAtOnce = "two plans with one counter"
+	deadDrained = "dead node whose replicas have all moved"
+)
+
+// planFaults are what an operator does, and machineFaults what happens to machines. Runs with
+// changes inject them beside the other faults.
+var (
+	planFaults = []fault{
+		{"rebalance", (*nemesis).rebalance}, {"resize", (*nemesis).resize}, {"drain", (*nemesis).drain},
+		{"drain dead", (*nemesis).drainDead}, {"cancel", (*nemesis).cancel}, {"two plans", (*nemesis).twoPlans},
+	}
+	machineFaults = []fault{
+		{"move", (*nemesis).move}, {"replace machine", (*nemesis).replaceMachine}, {"twin", (*nemesis).twin}, {"remove", (*nemesis).remove},
+	}
+)
+
+// startChanges lets nodes join, and begins the faults of a run with changes.
+func (n *nemesis) startChanges() {
+	c := n.c
+	c.changes.faults = true
+	n.joinSpares()
+	var next func()
+	next = func() {
+		if n.over {
+			return
+		}
+		mix := planFaults
+		if c.w.chance(0.3) {
+			mix = machineFaults
+		}
+		pause := 50 * wire.Millisecond
+		if n.injectOne(mix) {
+			pause = wire.Second
+		}
+		c.w.after(n.gap+c.w.between(0, pause), next)
+	}
+	c.w.after(c.w.between(100*wire.Millisecond, 500*wire.Millisecond), next)
+}
+
+// joinSpares lets all spare machines but one join, soon after the founding.
+func (n *nemesis) joinSpares() {
+	c := n.c
+	for _, h := range c.spares()[1:] {
+		c.w.after(c.w.between(0, 300*wire.Millisecond), func() {
+			if h.name == "" {
+				c.join(h)
+			}
+		})
+	}
+}
+
+// read returns a node that answers, or nil. A command works with the facts of this node.
+func (n *nemesis) read() *node {
+	if h := n.c.anyHost(); h.answers() {
+		return h.node
+	}
+	return nil
+}
+
+// propose returns the plan after that of a node. It leaves out the drained nodes.
+func (n *nemesis) propose(at *node, replicas int, drained ...string) (directory.Plan, bool) {
+	c, d := n.c, at.stored
+	planner := directory.Planner{Wanted: d.Plan.Members, Replicas: replicas, Even: len(drained) == 0}
+	for _, fact := range d.Nodes {
+		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == fact.Name })
+		if now, _ := c.changes.facts.Node(fact.Name); i >= 0 && !now.Removed && !c.hosts[i].dead && !slices.Contains(drained, fact.Name) {
+			planner.Nodes = append(planner.Nodes, directory.Candidate{Name: fact.Name, Down: !c.hosts[i].answers()})
+		}
+	}
+	for _, s := range d.Shards {
+		if !s.Served {
+			return directory.Plan{}, false
+		}
+		planner.Members = append(planner.Members, s.Members)
+	}
+	members, err := planner.Plan()
+	for g := range members {
+		if len(members[g]) == 1 {
+			members[g] = nil
+		}
+	}
+	p := directory.Plan{Counter: d.Plan.Counter + 1, ID: c.w.rand.Uint64(), Members: members, Drained: drained}
+	return p, err == nil && (!c.changes.faults || c.changes.allows(p))
+}
+
+// publish gives a plan to a node, as a command does that is interrupted then.
+func (n *nemesis) publish(at *node, p directory.Plan) {
+	ch := n.c.changes
+	if len(ch.plans) > 0 && !slices.ContainsFunc(n.c.hosts, func(h *host) bool {
+		return h.name != "" && (h.file == nil || h.file.Directory.Plan.ID != ch.facts.Plan.ID || h.node != nil && h.node.saving)
+	}) {
+		ch.plans = []directory.Plan{ch.facts.Plan}
+	}
+	ch.plans = append(ch.plans, p)
+	facts := at.known.Clone()
+	facts.AddPlan(p)
+	at.merge(&facts)
+	if ch.faults && n.c.w.chance(0.7) {
+		n.layAmbush()
+	}
+}
+
+func (n *nemesis) change(replicas int, drained ...string) func() {
+	at := n.read()
+	if at == nil {
+		return nil
+	}
+	if len(at.stored.Shards[0].Members) == 1 && len(drained) == 0 {
+		replicas = max(replicas, 3)
+	}
+	p, ok := n.propose(at, replicas, drained...)
+	if !ok {
+		return nil
+	}
+	n.publish(at, p)
+	return func() {}
+}
+
+func (n *nemesis) rebalance() func() { return n.change(0) }
+
+// resize gives the groups three members if they have more, and else five.
+func (n *nemesis) resize() func() {
+	if len(n.c.members(0)) == 3 {
+		return n.change(5)
+	}
+	return n.change(3)
+}
+
+// anyMember returns the name of a member of some group.
+func (n *nemesis) anyMember() string {
+	r := n.c.w.rand
+	members := n.c.members(wire.GroupID(r.Intn(len(n.c.groups))))
+	return members[r.Intn(len(members))]
+}
+
+// drain moves the replicas of a node to others, and sometimes those of two.
+func (n *nemesis) drain() func() {
+	if n.c.w.chance(0.3) {
+		return n.change(0, n.anyMember(), n.anyMember())
+	}
+	return n.change(0, n.anyMember())
+}
+
+// drainDead kills a host, and drains it. It comes back with its disk when it is no longer needed.
+func (n *nemesis) drainDead() func() {
+	c, h := n.c, n.c.expendable()
+	if h == nil || len(h.hosted) == 0 {
+		return nil
+	}
+	h.dead = true
+	if n.change(0, h.name) == nil {
+		h.dead = false
+		return nil
+	}
+	c.kill(h)
+	var look func()
+	look = func() {
+		wanted, member := c.changes.needs(h.name)
+		if h.dead && member && !wanted {
+			c.w.after(c.w.between(0, 500*wire.Millisecond), look)
+			return
+		}
+		if h.dead && !member {
+			c.situations[deadDrained]++
+		}
+		h.dead = false
+		c.start(h)
+	}
+	return look
+}
+
+// needs reports whether the latest plan that a node still has wants a node for any group, and
+// whether it is a published member.
+func (ch *changes) needs(name string) (wanted, member bool) {
+	d := directory.Directory{Shards: ch.facts.Shards}
+	for _, h := range ch.c.hosts {
+		if h.answers() {
+			d.AddPlan(h.node.known.Plan)
+		}
+	}
+	for _, s := range d.Shards {
+		wanted, member = wanted || slices.Contains(d.Wanted(s.ID), name), member || slices.Contains(s.Members, name)
+	}
+	return wanted, member
+}
+
+// cancel replaces the plan by one that wants no change.
+func (n *nemesis) cancel() func() {
+	at := n.read()
+	if at == nil || at.known.Plan.Members == nil {
+		return nil
+	}
+	n.publish(at, directory.Plan{Counter: at.known.Plan.Counter + 1, ID: n.c.w.rand.Uint64()})
+	return func() {}
+}
+
+// twoPlans gives two nodes different plans at the same moment.
+func (n *nemesis) twoPlans() func() {
+	one, other := n.read(), n.read()
+	if one == nil || other == nil || one == other {
+		return nil
+	}
+	first, ok := n.propose(one, 0, n.anyMember())
+	second, ok2 := n.propose(other, []int{0, 3, 5}[n.c.w.rand.Intn(3)], n.anyMember())
+	if !ok || !ok2 {
+		return nil
+	}
+	if first.Counter == second.Counter {
+		n.c.situations[plansAtOnce]++
+	}
+	n.publish(one, first)
+	n.publish(other, second)
+	if n.c.w.chance(0.5) {
+		return n.split()
+	}
+	return func() {}
+}
+
+// remove removes a node that no group has or may get. Another one joins soon after.
+func (n *nemesis) remove() func() {
+	c, at, h := n.c, n.read(), n.c.anyHost()
+	if at == nil || !h.answers() || c.twinned(h.name) || at.host == h || slices.ContainsFunc(c.groupIDs(), func(g wire.GroupID) bool {
+		return slices.ContainsFunc(c.changes.quorums(g, c.changes.plans), func(q quorum) bool { return slices.Contains(q.names, h.name) })
+	}) {
+		return nil
+	}
+	facts := at.known.Clone()
+	fact, _ := c.changes.facts.Node(h.name)
+	facts.AddNode(fact.Removal())
+	c.changes.facts.AddNode(fact.Removal())
+	at.merge(&facts)
+	return func() {
+		if spares := c.spares(); len(spares) > 1 && !n.over {
+			c.join(spares[0])
+		}
+	}
+}
+
+// await calls then shortly after a group has reached a phase of a change. The phases are too short
+// for faults that come at random times.
+func (ch *changes) await(p phase, only *wire.GroupID, then func(wire.GroupID)) {
+	w := ch.c.w
+	ch.ambush = func(s *hosted) {
+		if g := s.group; *cmp.Or(only, &g) == g && ch.phase(g) == p {
+			ch.ambush = nil
+			w.after([]wire.Duration{0, w.between(0, wire.Millisecond), w.between(0, 5*wire.Millisecond)}[w.rand.Intn(3)], func() { then(g) })
+		}
+	}
+}
+
+// anyPhase draws a phase of a change. Most is at stake between the Reconfigure and the publication.
+func (ch *changes) anyPhase() phase {
+	return []phase{copying, pausing, sealing, sealing, sealing, entering, entering, leaving}[ch.c.w.rand.Intn(8)]
+}
+
+// layAmbush aims the next fault at a phase of a change, and at the leader or another replica.
+func (n *nemesis) layAmbush() {
+	c := n.c
+	c.changes.await(c.changes.anyPhase(), nil, func(g wire.GroupID) {
+		group := running(c.groups[g])
+		if n.over || len(group) == 0 {
+			return
+		}
+		i := c.w.rand.Intn(len(group))
+		mix := slices.Concat(n.mix, machineFaults[:3], []fault{{"cancel", (*nemesis).cancel}})
+		switch c.w.rand.Intn(5) {
+		case 0, 1:
+			i, mix = slices.IndexFunc(group, func(s *hosted) bool { return s.seen.Role.Leads }), faults[:2]
+			if c.plan.Journal {
+				mix = slices.Concat(mix, journalFaults[:2])
+			}
+		case 2:
+			i, mix = slices.IndexFunc(group, (*hosted).learns), faults[:2]
+		}
+		if i >= 0 {
+			c.target = group[i].host
+			n.injectOne(mix)
+			c.target = nil
+		}
+	})
+}

@@ -1,0 +1,144 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// How many nodes may lose their state while members change. Each configuration tolerates f of its
+// own members, so the limit holds for each that a group has, or may get from a plan.
+
+// forgetting is for how long a leader may take a node for ready after its last answer.
+const forgetting = wire.Second
+
+// quorum is a list of nodes of which f may lack their state.
+type quorum struct {
+	names []string
+	f     int
+}
+
+func quorumOf(names []string) quorum { return quorum{names, wire.MaxFailures(len(names))} }
+
+// members returns the latest members of a group.
+func (c *cluster) members(g wire.GroupID) []string {
+	if c.changes == nil {
+		return c.topology.Groups[g].Members
+	}
+	return c.changes.groups[g].latest().names
+}
+
+// configurations returns the published members of a group, and those that a log has named since.
+func (c *cluster) configurations(g wire.GroupID) (all [][]string) {
+	if c.changes == nil {
+		return [][]string{c.members(g)}
+	}
+	l, published := &c.changes.groups[g], c.changes.facts.Shard(g)
+	for _, k := range l.entered {
+		if k.epoch >= published.Epoch {
+			all = append(all, k.names)
+		}
+	}
+	for _, k := range l.proposed {
+		if k.epoch > l.latest().epoch {
+			all = append(all, k.names)
+		}
+	}
+	return all
+}
+
+// majority reports whether more than f of some members of a group are in a state.
+func (c *cluster) majority(g wire.GroupID, members []string, is func(*hosted) bool) bool {
+	n := 0
+	for _, name := range members {
+		if slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name == name && is(h.seats[g]) }) {
+			n++
+		}
+	}
+	return n > wire.MaxFailures(len(members))
+}
+
+// onTheWay returns the quorums that a group has while it goes to the wanted members. If that takes
+// several steps, they depend on who is down, so one quorum stands for all of them.
+func onTheWay(members, wanted []string) []quorum {
+	gone := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return slices.Contains(wanted, name) })
+	steps := slices.Concat(directory.Steps(members, wanted, nil), directory.Steps(members, wanted, gone))
+	if len(steps) <= 2 {
+		return []quorum{quorumOf(wanted)}
+	}
+	q := quorum{slices.Concat(gone, wanted), wire.MaxFailures(len(wanted))}
+	for _, step := range steps {
+		q.f = min(q.f, wire.MaxFailures(len(step)))
+	}
+	return []quorum{q}
+}
+
+// quorums returns those that a group has, or may get from some plans.
+func (ch *changes) quorums(g wire.GroupID, plans []directory.Plan) (all []quorum) {
+	for _, members := range ch.c.configurations(g) {
+		all = append(all, quorumOf(members))
+		for _, p := range plans {
+			if len(p.Members) > 0 && len(p.Members[g]) > 0 {
+				all = append(all, onTheWay(members, p.Members[g])...)
+			}
+		}
+	}
+	return all
+}
+
+// lacks reports whether a group cannot count on a node.
+func (ch *changes) lacks(g wire.GroupID, name string) bool {
+	c := ch.c
+	i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == name })
+	if i < 0 || c.twinned(name) || c.hosts[i].dead || c.hosts[i].down && !c.plan.Journal {
+		return true
+	}
+	h := c.hosts[i]
+	named := slices.ContainsFunc(c.configurations(g), func(members []string) bool { return slices.Contains(members, name) })
+	return h.seats[g].lost && (named || h.down || c.w.now.Sub(h.killedAt) < forgetting)
+}
+
+// exceeds reports whether too many nodes of a quorum lack their state, with some more.
+func (ch *changes) exceeds(g wire.GroupID, q quorum, more []string) bool {
+	n := 0
+	for _, name := range q.names {
+		if slices.Contains(more, name) || ch.lacks(g, name) {
+			n++
+		}
+	}
+	return n > q.f
+}
+
+// tolerates reports whether some hosts may lose the state of the replicas that loses selects.
+func (ch *changes) tolerates(victims []*host, loses func(*hosted) bool) bool {
+	for _, g := range ch.c.groupIDs() {
+		var names []string
+		for _, h := range victims {
+			if loses(h.seats[g]) {
+				names = append(names, h.name)
+			}
+		}
+		for _, q := range ch.quorums(g, ch.plans) {
+			if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(q.names, name) }) && ch.exceeds(g, q, names) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// allows reports whether all groups would tolerate their present failures under another plan.
+func (ch *changes) allows(p directory.Plan) bool {
+	return !slices.ContainsFunc(ch.c.groupIDs(), func(g wire.GroupID) bool {
+		return slices.ContainsFunc(ch.quorums(g, []directory.Plan{p}), func(q quorum) bool { return ch.exceeds(g, q, nil) })
+	})
+}
+
+// mayLose reports whether a host runs, and may lose all that it has.
+func (c *cluster) mayLose(h *host) bool {
+	if c.changes == nil {
+		return !h.down && c.away() < wire.MaxFailures(c.plan.Replicas)
+	}
+	return !h.down && !c.twinned(h.name) && c.changes.tolerates([]*host{h}, func(*hosted) bool { return true })
+}
