@@ -5,6 +5,7 @@ import (
 	"math/rand"
 	randv2 "math/rand/v2"
 	"net/netip"
+	"runtime/debug"
 
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos"
@@ -130,7 +131,7 @@ func (s *hosted) boot() {
 		node.news(s.group).Locate(&cfg)
 		cfg.Members = func(m paxos.Membership) {
 			if m.Publish {
-				s.c.changes.checkPublication(s, m)
+				s.c.w.after(0, func() { s.c.changes.checkPublication(s, m) }) // it may have entered in this turn
 				node.publish(s.group, m)
 			}
 		}
@@ -276,7 +277,7 @@ func (s *hosted) turn() {
 	defer func() {
 		s.turning = false
 		if p := recover(); p != nil {
-			s.c.w.fail("%v panics: %v", s, p)
+			s.c.w.fail("%v panics: %v\n%s", s, p, debug.Stack())
 		}
 	}()
 	s.replica.AfterWait()
