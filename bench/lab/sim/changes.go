@@ -57,7 +57,7 @@ func changeSituations(m Mode) []Situation {
 	all := within(always, changeReplaced, memberDeleted, clientRelocated, nodeJoined)
 	switch {
 	case m.Power:
-		return append(all, within(enough, changePowerCut, changeCold, coldStart, wholeKept)...)
+		return append(all, within(enough, changePowerCut, changeCold, changeVoid, coldStart, wholeKept)...)
 	case m.Loss:
 		return append(all, within(always, changeAccepted, continued)...)
 	}
@@ -66,7 +66,7 @@ func changeSituations(m Mode) []Situation {
 	}
 	return slices.Concat(all, within(enough, changeGrew, changeGrewAlone, changeShrank, changeRenumbers, learnerWiped, learnerDeleted,
 		clientOutdated, nodeMoved, nodeTwins, nodeInUse, nodeReplaced, plansAtOnce, watchCompared, keyExpired, kernelStored),
-		within(soon, changeVoid, learnerUnnamed, deletedHalf, nodeDisplaced, nodeRemoved, deadDrained))
+		within(soon, learnerUnnamed, deletedHalf, nodeDisplaced, nodeRemoved, deadDrained))
 }
 
 // drawChanges lets machines come and go. Some clusters begin with one replica.

@@ -44,7 +44,7 @@ type host struct {
 	// hosted are its replicas. seats has them by group, and in runs with changes those that it may
 	// get, too.
 	hosted, seats []*hosted
-	// file is the directory on its disk, and node its process, in runs with changes. Both can be nil.
+	// In runs with changes, file is the directory on its disk, and node its process, or nil.
 	file *directory.File
 	node *node
 	// dead: it stays down until an operator needs it, or has drained it.
@@ -332,8 +332,8 @@ type cluster struct {
 	chosen    []map[wire.Op]uint64
 	hashes    []map[wire.Op]reached
 	views     []wire.View
-	// epochs begin the current generations of the groups, and decided the latest that an operator has
-	// opened.
+	// epochs begin the current generations of the groups, and decided the latest that an operator
+	// has opened.
 	epochs, decided []wire.Epoch
 	// copies has the keys that a group must still have after it continued from a surviving copy.
 	copies map[wire.GroupID]copied

@@ -54,6 +54,9 @@ func (f *kernelOffload) config(a paxos.Arm) model.Config {
 // errExhausted says that the state word cannot hold more ops of this epoch.
 var errExhausted = errors.New("sim: ops exhausted")
 
+// errAlone says that a leader has no followers. The real slot refuses to count for it, too.
+var errAlone = errors.New("sim: a leader of one member")
+
 // wordsMargin is the distance from the last op of a state word at which a slot is fenced.
 const wordsMargin = 8
 
@@ -168,6 +171,9 @@ func (f *kernelOffload) demand(op wire.Op, step string) {
 }
 
 func (f *kernelOffload) Lead(a paxos.Arm, acked []wire.Op) error {
+	if len(f.peers) == 1 {
+		return errAlone
+	}
 	if f.spent(a) {
 		return errExhausted
 	}
