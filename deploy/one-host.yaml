@@ -31,6 +31,16 @@ nodes:
   - {name: n2, host: 127.0.0.1, port: 7100}
   - {name: n3, host: 127.0.0.1, port: 7200}
 
+# A node that is added later needs neither cluster, replicas, shards nor nodes, but some running
+# nodes, such as [10.0.0.1:7000, 10.0.0.2:7000]. With join, a node never founds a cluster.
+# join: []
+
+# This node's own host and port, such as 10.0.0.4:7000. It replaces those in nodes.
+# address: ""
+
+# The rack or data center of this node. "anode rebalance" spreads each shard over the zones.
+# zone: ""
+
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
 # reaches a node can read and write.
 # key-file: /etc/anode/keys

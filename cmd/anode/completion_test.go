@@ -22,7 +22,7 @@ func TestCompletion(t *testing.T) {
 		{"del", "delete\tDelete keys\n" + nothing},
 		{"get ", nothing}, {"put ", nothing}, {"put k ", nothing}, {"delete ", nothing}, {"cas ", nothing}, {"add ", nothing}, {"append ", nothing}, {"scan ", nothing}, {"count ", nothing}, {"txn ", nothing},
 		{"dump ", files}, {"dump a ", nothing}, {"restore ", files}, {"restore a ", nothing},
-		{"demo ", nothing}, {"serve ", "--config\t"}, {"doctor ", nothing}, {"status ", nothing}, {"health ", nothing}, {"recover ", nothing},
+		{"demo ", nothing}, {"serve ", nothing}, {"serve --conf", "--config\t"}, {"doctor ", nothing}, {"status ", nothing}, {"health ", nothing}, {"recover ", nothing},
 		{"bench ", nothing}, {"version ", nothing},
 		{"offload ", "on\noff\n" + nothing},
 		{"config ", "check\tCheck"}, {"config check ", files}, {"config check a ", nothing}, {"config example ", nothing}, {"config keys ", nothing},

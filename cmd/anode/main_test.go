@@ -269,7 +269,7 @@ func TestServe(t *testing.T) {
 			t.Errorf("the same node again: exit code %d, %q", exit, errs)
 		}
 		_, errs, exit = run(t, "serve", "--config", path, "--data-dir", t.TempDir())
-		if exit != 1 || !strings.Contains(errs, addr) || !strings.Contains(errs, "address already in use\nHint: a node may run there already\n") {
+		if exit != 1 || !strings.Contains(errs, addr) || !strings.Contains(errs, "address already in use\nHint: a node may run there already; each") {
 			t.Errorf("another node at its address: exit code %d, %q", exit, errs)
 		}
 		if err := cmd.Process.Signal(sig); err != nil {
