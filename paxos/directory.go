@@ -33,6 +33,9 @@ type Directory struct {
 
 // SetDirectory replaces [Config.Past] and [Config.Directory]. The node's disk must have both.
 func (c *Core) SetDirectory(p Past, d Directory) {
+	if p.Epoch != c.cfg.Past.Epoch {
+		c.guests.publishedAt = c.now
+	}
 	c.cfg.Directory = d
 	c.SetPast(p)
 }

@@ -129,7 +129,7 @@ func (c *Core) followLater() bool {
 		if slices.ContainsFunc(c.guests.contacts, c.doesWithout) {
 			c.leaveGroup()
 		}
-	case !slices.ContainsFunc(d.Members, c.mayHaveLog):
+	case c.noticesFollowPublication() && !slices.ContainsFunc(d.Members, c.mayHaveLog):
 		// No member is left that has the log up to the change. This one may have the only copy.
 		c.join(d.Members, Formation{Epoch: c.cfg.Past.Epoch})
 	}
@@ -143,6 +143,14 @@ func (c *Core) followLater() bool {
 // and do not include this replica.
 func (c *Core) doesWithout(k *contact) bool {
 	return k.Established && k.Formation.Epoch >= c.cfg.Past.Epoch && !slices.Contains(k.Names, c.cfg.Name) && c.recent(k.name) != nil
+}
+
+// noticesFollowPublication reports whether the recent notices are younger than the published
+// members. The directory can overtake them, and a notice from before its sender has entered would
+// make a named disk give up its place. One election timeout is the age of a recent notice, and the
+// other one is for its way.
+func (c *Core) noticesFollowPublication() bool {
+	return c.guests.publishedAt == 0 || c.missed(c.guests.publishedAt, 2*c.cfg.Timing.Election)
 }
 
 // mayHaveLog reports whether another node is silent, or has a log of the published configuration.
@@ -272,6 +280,7 @@ func (c *Core) rebuild(p *Promise) {
 	}
 	c.ignored, c.merged, c.reportedRole, c.pause = old.ignored, old.merged, old.reportedRole, old.pause
 	c.presence.ledAt, c.presence.strain, c.presence.copied = old.presence.ledAt, old.presence.strain, old.presence.copied
+	c.guests.publishedAt = old.guests.publishedAt
 	c.guests.contacts, c.chunks, c.spent, c.out = old.guests.contacts, old.chunks, old.spent, old.out
 	c.out.Send, c.out.Snapshots, c.out.Arm, c.out.OtherLayout = emptied(c.out.Send), nil, nil, nil
 }

@@ -68,6 +68,8 @@ type guests struct {
 	news     bool // a notice has arrived
 	// readers copy the chosen entries. The tracker has them after the members, in the same order.
 	readers []reader
+	// publishedAt is when this replica learned of the published members, or 0 if it began with them.
+	publishedAt Time
 }
 
 // reader is a replica that copies chosen entries from this one.
