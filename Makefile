@@ -134,11 +134,11 @@ fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), data loss and changes of members
+sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SEEDS with power cuts, and fewer with data loss and with changes of members
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS)
+	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --swarm
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 5) / 6 )) --loss
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --loss
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --swarm
