@@ -51,7 +51,7 @@ func (r *run) disturb(ctx context.Context, faults func() error) error {
 	close(over)
 	if err != nil || r.failed() || len(r.nemesis.failures()) > 0 {
 		giveUp()
-		<-changed // it was interrupted
+		<-changed //nolint:errcheck // it was interrupted, so its error says nothing
 		return err
 	}
 	defer time.AfterFunc(restTime, giveUp).Stop()
