@@ -44,7 +44,8 @@ func (f *File) complete(plain bool) {
 		f.DataDir = cmp.Or(f.DataDir, plainDataDir)
 	}
 	file, found := readStored(string(f.DataDir))
-	if found && (file.Directory.Served() || len(f.Nodes) == 0) {
+	// The data directory of another node must not make a wrong name in a file look right.
+	if found && (plain || file.Name == f.Node) && (file.Directory.Served() || len(f.Nodes) == 0) {
 		top := file.Directory.Topology()
 		f.stored = &top
 	}
