@@ -36,7 +36,7 @@ func (c *Core) SetDirectory(p Past, d Directory) {
 	if p.Epoch != c.cfg.Past.Epoch {
 		c.guests.publishedAt = c.now
 	}
-	c.cfg.Directory = d
+	c.cfg.Directory = &d
 	c.SetPast(p)
 }
 

@@ -77,7 +77,7 @@ func (c *Core) changeMembers() bool {
 	defer c.reportMembership()
 	c.leadChange()
 	c.forgetLater()
-	switch d := &c.cfg.Directory; {
+	switch d := c.cfg.Directory; {
 	case c.outdated():
 		c.pollGuests(d.Members, c.later.names)
 		if c.followLater() {
@@ -113,7 +113,7 @@ func (c *Core) forgetLater() {
 // followLater takes the next step towards a later configuration, and reports whether this replica
 // has entered it.
 func (c *Core) followLater() bool {
-	l, d := &c.later, &c.cfg.Directory
+	l, d := &c.later, c.cfg.Directory
 	switch {
 	case c.named() && c.holdsStart():
 		return c.tryEnter()

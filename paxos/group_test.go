@@ -121,7 +121,8 @@ func (g *group) start(h *host) {
 	cfg.Journal, cfg.AwaitSync, cfg.Saved = g.durability != inMemory, g.durability == journalOnDisk || h.awaitsSync, h.saved
 	if g.named {
 		cfg.Name, cfg.Levels = h.name(), Levels{membersLevel, membersLevel}
-		cfg.Past, cfg.Directory = h.facts.told()
+		past, d := h.facts.told()
+		cfg.Past, cfg.Directory = past, &d
 	}
 	core, err := New(cfg, h.disk, h.clock(g.now))
 	if err != nil {

@@ -26,7 +26,7 @@ const settleElections = 2
 // preferredLeader returns a list of the member to which the directory wants this leader to hand
 // over, or nil.
 func (c *Core) preferredLeader() []string {
-	d := &c.cfg.Directory
+	d := c.cfg.Directory
 	if d.Leader == c.cfg.Name || !slices.Contains(c.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||
 		c.now.Sub(c.presence.since) < settleElections*c.cfg.Timing.Election {
 		return nil

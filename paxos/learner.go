@@ -74,7 +74,7 @@ func (c *Core) loadChosen(s *SavedState) {
 
 // wanted reports whether the directory makes this replica a member, now or later.
 func (c *Core) wanted() bool {
-	d, name := &c.cfg.Directory, c.cfg.Name
+	d, name := c.cfg.Directory, c.cfg.Name
 	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
 }
 

@@ -77,7 +77,7 @@ func (c *Core) isStep(next []string) bool {
 
 // planned returns the members that are to follow the present ones, or nil.
 func (c *Core) planned() []string {
-	d := &c.cfg.Directory
+	d := c.cfg.Directory
 	if d.Next == nil || c.cfg.Past.Epoch != c.formation.Epoch || !slices.Equal(d.Members, c.names) || slices.Equal(d.Next, c.names) {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (c *Core) unready(names []string) []string {
 
 // leadChange lets a leader change the members, or hand over, as the directory wants it.
 func (c *Core) leadChange() {
-	d := &c.cfg.Directory
+	d := c.cfg.Directory
 	switch {
 	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
 		c.leadSealed(c.lead.sealed)

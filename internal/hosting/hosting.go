@@ -46,7 +46,8 @@ func (n *News) First() paxos.Promise {
 // Configure sets the fields that say who the replica is, and who the other members are.
 func (n *News) Configure(cfg *paxos.Config) {
 	cfg.Cluster, cfg.Group, cfg.Name, cfg.Layout = wire.ClusterID(n.Directory.Cluster), n.Shard, n.Name, n.Directory.Layout
-	cfg.Past, cfg.Directory = n.forCore(n.Silent)
+	past, d := n.forCore(n.Silent)
+	cfg.Past, cfg.Directory = past, &d
 }
 
 // Locate sets the fields that say where the replicas are.

@@ -204,7 +204,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	c, limits := n.c, paxos.DefaultLimits()
 	limits.KeepEntries = 64
 	cfg := paxos.Config{
-		Cluster: theCluster, Group: theGroup, Name: n.name, Past: c.past, Directory: c.directory, Timing: c.timing, Limits: limits,
+		Cluster: theCluster, Group: theGroup, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
 		Journal: c.durability != inMemory, AwaitSync: c.durability == synced, Saved: saved,
 		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: c.level}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
 	}
