@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/directory/remote"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
@@ -112,8 +113,13 @@ func TestSlowARemovedNodeEnds(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
-	d := e.facts()
-	fact, _ := d.Node("n1")
+	var d directory.Directory
+	var fact directory.Node
+	e.eventually("n1 has its name", func() (found bool) {
+		d = e.facts()
+		fact, found = d.Node("n1")
+		return found
+	})
 	d.AddNode(fact.Removal())
 	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
 	e.must(err)

@@ -177,7 +177,7 @@ func (n *Node) keepNames(run context.Context, late bool) {
 		} else if tries <= hastyLookUps || tries%5 == 0 {
 			all = n.resolve(run, silent)
 		}
-		if late && all && wait.Closed(n.loaded) {
+		if late && all && wait.Closed(n.loaded) && run.Err() == nil {
 			late = false
 			n.wg.Go(func() { n.openOffloadLate(run) })
 		}

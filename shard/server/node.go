@@ -139,7 +139,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	// To load the kernel programs takes a second of processor time. Saved data comes first,
 	// unless the link may be reset: then the replicas must not take part yet.
 	dataFirst := all && number != 0 && n.cfg.Durability != Memory && !n.cfg.NativeXDP
-	n.wg.Go(func() { n.keepNames(run, !all) })
+	n.goWithDisk(run, func(run context.Context) { n.keepNames(run, !all) })
 	switch {
 	case !all:
 		n.setNoDevice("not all names of the configuration are resolved yet")
