@@ -68,7 +68,7 @@ type guests struct {
 	news     bool // a notice has arrived
 	// readers copy the chosen entries. The tracker has them after the members, in the same order.
 	readers []reader
-	// publishedAt is when this replica learned of the published members, or 0 if it began with them.
+	// publishedAt is when this replica learned of the published members, or 0 at its start.
 	publishedAt Time
 }
 
