@@ -281,7 +281,9 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 	}
 }
 
-// answerProof answers a question of a member in the same view. A leader sends a test, too.
+// answerProof answers a question of a member in the same view. A leader sends a test, too. While it
+// does not lead its view yet, as during the founding, it stays silent: a follower would take an
+// answer without a test for a fault of its offload.
 func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 	if view, _ := r.engine.Standing(); view != question.View {
 		return
@@ -289,6 +291,8 @@ func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 	if r.engine.State().Role.Leads {
 		test := r.proofFrame(wire.KindReadIndexProbe, proofTest|round, 0)
 		r.sendAlone(r.cfg.Peers[question.Sender], &test)
+	} else if question.View%wire.View(len(r.cfg.Peers)) == wire.View(r.cfg.Self) {
+		return
 	}
 	r.sendProof(question.Sender, wire.KindReadIndexReply, proofAnswer|round, r.offload.proof.got[question.Sender])
 }

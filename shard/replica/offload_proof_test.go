@@ -44,6 +44,8 @@ type host struct {
 	// The faults of the host: dead does nothing, blind programs see no packets, mute ones lose
 	// their replies, and deaf hosts get no copies.
 	dead, blind, mute, deaf bool
+	// late: the leader has its view, but does not lead yet.
+	late bool
 
 	armed, paused bool
 	in, out       uint64
@@ -78,7 +80,7 @@ func (h *host) ArmConfig() (paxos.Arm, bool) {
 func (h *host) Standing() (wire.View, wire.Incarnation) { return 3, 1 }
 
 func (h *host) State() (s replica.State) {
-	s.Role.Leads, s.Role.Serving = h.self == 0, h.self == 0
+	s.Role.Leads, s.Role.Serving = h.self == 0 && !h.late, h.self == 0 && !h.late
 	return s
 }
 
@@ -274,5 +276,14 @@ func TestTheNetworkIsNoFaultOfAnOffload(t *testing.T) {
 		if g.hosts[2].everPaused {
 			t.Error("silence has paused the acknowledgements")
 		}
+	}
+}
+
+func TestALateLeaderIsNoFaultOfAnOffload(t *testing.T) {
+	g := newTested(t, 0, 0)
+	g.hosts[0].late = true
+	g.run(3 * wire.Second)
+	if g.hosts[1].everFailed || g.hosts[2].everFailed {
+		t.Errorf("a test has failed: %s", g.faults())
 	}
 }
