@@ -244,16 +244,18 @@ func late(ctx context.Context, l *netns.Lab) error {
 		if err := faults.Set(nil, []netns.Way{netns.To}, kinds, netns.Fault{Replay: 0.3, Delay: 0.3, Max: 5 * election}); err != nil {
 			return err
 		}
-		for range 4 {
+		// A busy machine waits longer before an election, so later pauses are longer.
+		for round := 0; round < 4 || views < 3 && round < 16; round++ {
 			leader, _, err := l.Roles(ctx, 0)
 			if err != nil {
 				return err
 			}
+			views = l.Replica(ctx, leader, 0).View
 			time.Sleep(2 * election)
 			if err := l.Pause(leader); err != nil {
 				return err
 			}
-			time.Sleep(5 * election)
+			time.Sleep(5 * election << (round / 4))
 			if err := l.Resume(leader); err != nil {
 				return err
 			}
