@@ -55,6 +55,9 @@ type Copy struct {
 // empty reports whether the copy is one of an empty log.
 func (c *Copy) empty() bool { return c.Op <= c.View.Epoch().Base() }
 
+// kept reports whether the copy may be one of [Core.keepLog].
+func (c *Copy) kept() bool { return c.Damaged && c.View == c.View.Epoch().Generation().Epoch().First() }
+
 // Source names the copy with which an epoch begins. The zero Source is none: the epoch begins
 // empty.
 type Source struct {
@@ -180,10 +183,10 @@ func (all *copies) best() (best BestCopy) {
 
 // knownChosen returns the last op that is known to be chosen from the copies of view v and of
 // earlier views. A replica whose status was Normal in v has that op in its log, as far as its log
-// reaches.
+// reaches. That does not hold for the ops of a kept log, which may have been chosen in any view.
 func (all *copies) knownChosen(v View) (op Op) {
 	for _, r := range all.members.all() {
-		if held := all.of(r); held.View <= v {
+		if held := all.of(r); held.View <= v && !held.kept() {
 			op = max(op, held.Chosen)
 		}
 	}

@@ -117,6 +117,8 @@ func (c *Core) followLater() bool {
 	switch {
 	case c.named() && c.holdsStart():
 		return c.tryEnter()
+	case c.named() && c.nobodyVouches():
+		c.join(l.names, l.formation)
 	case c.named() && c.pickSource(l.start()) != nil:
 		if c.standDown() {
 			c.copyChosen(c.pickSource(max(l.start(), c.log.chosen)))
@@ -137,6 +139,17 @@ func (c *Core) followLater() bool {
 		c.xfer.reset() // its source is gone
 	}
 	return false
+}
+
+// nobodyVouches reports whether this replica has waited long enough to enter with entries from
+// beyond the change. It has restarted, so it does not know in which view they were chosen. All
+// other members answer, and none knows that they are chosen. They may need this one to find out.
+func (c *Core) nobodyVouches() bool {
+	l, silent := &c.learning, func(name string) bool { return name != c.cfg.Name && c.recent(name) == nil }
+	if l.doubtedAt == 0 || !c.hasLog() || c.log.chosen <= c.later.start() || slices.ContainsFunc(c.later.names, silent) {
+		l.doubtedAt = c.now
+	}
+	return c.missed(l.doubtedAt, laterElections*c.cfg.Timing.Election)
 }
 
 // doesWithout reports whether a replica leads published members, or later ones, that have the state

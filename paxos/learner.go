@@ -21,15 +21,21 @@ type learning struct {
 	// asked: an answer of the source is due. Otherwise the next request leaves at askAt.
 	asked bool
 	askAt Time
+	// Between the parts of a snapshot, no request leaves before restUntil. sourceOp is what the
+	// source had chosen at the last part.
+	restUntil Time
+	sourceOp  Op
 	// inStepAt is when the log last had all that the source knew to be chosen, or 0. snapshot is
 	// the op of the last snapshot, and copied its size.
 	inStepAt Time
 	snapshot Op
 	copied   int64
 	// view is the highest one that a source has promised. vouched: no op of the log was chosen in a
-	// later view. That is not known after a restart.
-	view    View
-	vouched bool
+	// later view. That is not known after a restart. doubtedAt is since when all members answer
+	// without vouching.
+	view      View
+	vouched   bool
+	doubtedAt Time
 	// offered is the highest view whose leader was told that this learner is ready. withdraws is
 	// that of its notices.
 	offered   View
@@ -164,6 +170,7 @@ func (c *Core) copyChosen(from *contact) {
 	switch {
 	case l.asked:
 		c.resendFetch()
+	case c.now < l.restUntil:
 	case c.now >= l.askAt || !c.xfer.reaches(from.chosen):
 		l.asked = true
 		c.fetch()
@@ -234,9 +241,17 @@ func (c *Core) stepChosenEntries(m *Message, e *Entries) {
 	c.takeChosen()
 }
 
+// stepChosenSnapshot takes a part of a snapshot. Nobody but an operator waits for a learner. So
+// while the source has clients that write, the learner leaves it half of the time for them.
 func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
-	if c.fromChosenSource(m, b.Purpose) && c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) == takenLast {
-		c.learning.asked = true
+	if !c.fromChosenSource(m, b.Purpose) || c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) != takenLast {
+		return
+	}
+	l := &c.learning
+	busy := c.learner() && !c.later.known() && m.Chosen > max(l.sourceOp, m.Op)
+	if l.asked, l.sourceOp = !busy, m.Chosen; busy {
+		l.restUntil = c.now.Add(min(c.xfer.waited(c.now), c.cfg.Timing.Election))
+	} else {
 		c.fetch()
 	}
 }

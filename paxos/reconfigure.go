@@ -213,14 +213,22 @@ func (c *Core) stayers() (disks []uint64) {
 	return disks
 }
 
-// nobodyEnters reports whether a generation can begin with a copy of a view although the log may
-// end with a change. The first to enter is a member that stays, with its named disk, and it leads.
-// So none has entered if all of these answer. None will if none of them is in the status Normal,
-// because a group that is lost elects no leader.
-func (all *copies) nobodyEnters(best View) bool {
+// nobodyEnters reports whether a generation can begin although the log may end with a change. The
+// first to enter is a member that stays, with its named disk, and it leads. So none has entered if
+// all of these answer. None will if none of them is in the status Normal, because a group that is
+// lost elects no leader.
+//
+// A change that is missing in a later view was never chosen. Only an undamaged copy shows that.
+func (all *copies) nobodyEnters() bool {
+	var latest View
+	for _, r := range all.members.all() {
+		if all.undamaged(r) {
+			latest = max(latest, all.of(r).View)
+		}
+	}
 	for _, r := range all.members.all() {
 		holder := all.answer(r)
-		if holder == nil || holder.Copy.View < best {
+		if holder == nil || holder.Copy.View < latest {
 			continue
 		}
 		for stayer, disk := range holder.Stayers[:min(len(holder.Stayers), all.members.size())] {

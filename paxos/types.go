@@ -287,7 +287,7 @@ type Ready struct {
 	// [Config.Name]. The numbers in Send and Arm refer to it.
 	Members *Membership
 	// Left: the group no longer needs this replica, and this core has ended. The owner stops the
-	// replica, and deletes its promise and then its journal.
+	// replica, and deletes its journal and then its promise.
 	Left bool
 	// Send has the messages to other replicas.
 	Send []Envelope

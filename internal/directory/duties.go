@@ -53,6 +53,8 @@ type Host struct {
 
 	// copying is, by shard, until when its learner keeps others waiting unless it is ready.
 	copying []wire.Time
+	// failing is, by shard, whether its learner was to start, and has not been seen since.
+	failing []bool
 	// plan is the one that leaders and spread are about. The zero plan never moves a leader.
 	plan    [2]uint64
 	leaders []string // computed when needed
@@ -81,11 +83,16 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 		copies = copies || !r.Ready && now < h.copying[r.Shard]
 	}
 	for _, s := range d.Shards {
-		switch r := held[s.ID]; {
+		r := held[s.ID]
+		learns := r == nil && s.Served && slices.Contains(Learners(s.Members, d.Wanted(s.ID)), h.Name)
+		h.failing[s.ID] = h.failing[s.ID] && learns
+		switch {
 		case r == nil && slices.Contains(s.Members, h.Name), r != nil && r.Stopped:
 			duties = append(duties, Duty{s.ID, Run})
-		case r == nil && !copies && s.Served && slices.Contains(Learners(s.Members, d.Wanted(s.ID)), h.Name):
-			duties, copies, h.copying[s.ID] = append(duties, Duty{s.ID, Learn}), true, now.Add(copyPatience)
+		case h.failing[s.ID]:
+			duties = append(duties, Duty{s.ID, Learn})
+		case learns && !copies:
+			duties, copies, h.copying[s.ID], h.failing[s.ID] = append(duties, Duty{s.ID, Learn}), true, now.Add(copyPatience), true
 		case r != nil && r.Left:
 			duties = append(duties, Duty{s.ID, Delete})
 		}
@@ -97,7 +104,7 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 // that starts after the end of all changes moves no leader.
 func (h *Host) followPlan(now wire.Time, d *Directory) {
 	if h.copying == nil {
-		h.copying = make([]wire.Time, len(d.Shards))
+		h.copying, h.failing = make([]wire.Time, len(d.Shards)), make([]bool, len(d.Shards))
 	}
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.changing()

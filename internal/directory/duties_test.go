@@ -54,6 +54,11 @@ func dutiesAreWrong() string {
 	if got := h.Duties(began.Add(copyPatience), d, []Held{{}}); !slices.Equal(got, []Duty{{1, Learn}}) {
 		return fmt.Sprint("when the first learner has found no source: ", got)
 	}
+	h = Host{Name: "d"}
+	h.Duties(began, d, nil)
+	if got := h.Duties(began, d, nil); !slices.Equal(got, []Duty{{0, Learn}, {1, Learn}}) {
+		return fmt.Sprint("when the first learner could not be started: ", got)
+	}
 	return ""
 }
 

@@ -12,11 +12,9 @@ import (
 )
 
 const (
-	// holderPatience is how long an empty data directory waits for the holder of its name, and for
-	// the facts of other nodes. copyPatience is how long a node that has moved waits for a copy of
-	// itself at the old address.
+	// holderPatience is how long a node waits for the holder of its name at another address, and an
+	// empty data directory for the facts of other nodes.
 	holderPatience = time.Second
-	copyPatience   = 2 * foundingEvery
 	// startingTime is for how long [directory.Claim.Starting] holds. The others may start later.
 	startingTime = 10 * time.Second
 	// farewellTime is how long a removed node goes on. Idle clients ask one node once a second, and
@@ -49,17 +47,13 @@ type holder struct {
 	answers      bool
 }
 
-// state says what is known of the process that a fact names. disk is the ID of this data directory.
-func (h *holder) state(fact directory.Node, disk uint64, now time.Time) directory.Holder {
-	patience := holderPatience
-	if fact.Disk == disk {
-		patience = copyPatience
-	}
+// state says what is known of the process that a fact names.
+func (h *holder) state(fact directory.Node, now time.Time) directory.Holder {
 	switch {
 	case h.nonce == 0 || h.fact != fact:
 	case h.answers:
 		return directory.HolderAnswers
-	case now.Sub(h.since) >= patience:
+	case now.Sub(h.since) >= holderPatience:
 		return directory.HolderSilent
 	}
 	return directory.HolderUnknown
@@ -93,7 +87,7 @@ func (d *discovery) keepName(now time.Time) {
 	d.facts.update(func(known *directory.Directory) (news bool) {
 		fact, _ = known.Node(c.Self.Name)
 		other, _ = known.Overlap(c.Self)
-		if verdict, news = known.Take(c.Claim, c.holder.state(fact, c.Self.Disk, now)); verdict == directory.NameHeld {
+		if verdict, news = known.Take(c.Claim, c.holder.state(fact, now)); verdict == directory.NameHeld {
 			d.facts.holds = c.Self.Name
 		}
 		return news

@@ -97,6 +97,13 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 		e.adapt = func(cfg *server.Config) { cfg.FoundingWait = wait }
 		e.run("n0")
 	}
+	e.stop("n0")
+	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = shard.Topology{}, e.address("n0") } // as without a file
+	e.run("n0")
+	d := e.facts()
+	if fact, _ := d.Node("n0"); !fact.Founds {
+		t.Error("after a restart, the others no longer know that n0 would found a cluster")
+	}
 	if restart(patience / 2); e.nodes["n0"].Founding() != number {
 		t.Fatal("n0 has founded another cluster")
 	}
@@ -123,7 +130,10 @@ func TestSlowARemovedNodeEnds(t *testing.T) {
 	d.AddNode(fact.Removal())
 	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
 	e.must(err)
-	e.must(e.nodes["n1"].Wait())
+	ended := make(chan error, 1)
+	go func(n *server.Node) { ended <- n.Wait() }(e.nodes["n1"])
+	e.eventually("n1 ends", func() bool { return len(ended) > 0 })
+	e.must(<-ended)
 	e.stop("n1")
 	cfg := e.config("n1")
 	cfg.Topology = shard.Topology{}
