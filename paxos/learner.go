@@ -241,8 +241,11 @@ func (c *Core) stepChosenEntries(m *Message, e *Entries) {
 	c.takeChosen()
 }
 
+// restFactor is how many times longer than a part of a snapshot has taken a learner rests.
+const restFactor = 2
+
 // stepChosenSnapshot takes a part of a snapshot. Nobody but an operator waits for a learner. So
-// while the source has clients that write, the learner leaves it half of the time for them.
+// while the source has clients that write, the learner leaves most of the time to them.
 func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
 	if !c.fromChosenSource(m, b.Purpose) || c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) != takenLast {
 		return
@@ -250,7 +253,7 @@ func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
 	l := &c.learning
 	busy := c.learner() && !c.later.known() && m.Chosen > max(l.sourceOp, m.Op)
 	if l.asked, l.sourceOp = !busy, m.Chosen; busy {
-		l.restUntil = c.now.Add(min(c.xfer.waited(c.now), c.cfg.Timing.Election))
+		l.restUntil = c.now.Add(min(restFactor*c.xfer.waited(c.now), c.cfg.Timing.Election))
 	} else {
 		c.fetch()
 	}
