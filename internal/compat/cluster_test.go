@@ -157,10 +157,10 @@ func (c *cluster) spawn(b build, log string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-func (c *cluster) start(i int, b build) {
+func (c *cluster) start(i int, b build, env ...string) {
 	c.t.Helper()
-	c.nodes[i] = c.spawn(b, fmt.Sprintf("n%d.log", i), fmt.Sprintf("ANODE_NODE=n%d", i), "ANODE_DATA_DIR="+c.dataDir(i),
-		"ANODE_ADMIN="+adminAddr(i), "serve", "--config", "anode.yaml")
+	c.nodes[i] = c.spawn(b, fmt.Sprintf("n%d.log", i), append(env, fmt.Sprintf("ANODE_NODE=n%d", i), "ANODE_DATA_DIR="+c.dataDir(i),
+		"ANODE_ADMIN="+adminAddr(i), "serve", "--config", "anode.yaml")...)
 }
 
 // startAll starts all nodes, and waits until they are ready.

@@ -37,7 +37,7 @@ func TestMembersChangeAfterAnUpgrade(t *testing.T) {
 				}
 			}
 			c.stop(i, syscall.SIGTERM)
-			c.start(i, now)
+			c.start(i, now, fmt.Sprint("ANODE_JOIN=127.0.0.1:", 7000+100*((i+1)%3))) // it must not hide the promises
 			c.awaitReady()
 		}
 		c.awaitNewestLevel()

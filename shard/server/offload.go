@@ -94,17 +94,14 @@ func (n *Node) attachOffload(run context.Context) {
 }
 
 // hosts returns the address of the node's base port, and the known addresses of the other nodes.
+// The topology has this node only when it has taken its name.
 func (n *Node) hosts() (self wire.Addr, peers []netip.Addr) {
-	top := n.topology()
-	for _, node := range top.Nodes {
-		switch ip := n.replicaAddr(node.Name, 0).Addr(); {
-		case node.Name == n.cfg.Name:
-			self = netip.AddrPortFrom(ip, node.Port)
-		case ip.IsValid():
+	for _, node := range n.topology().Nodes {
+		if ip := n.replicaAddr(node.Name, 0).Addr(); node.Name != n.cfg.Name && ip.IsValid() {
 			peers = append(peers, ip)
 		}
 	}
-	return self, peers
+	return n.ownAddr(), peers
 }
 
 // useDevice finds the interface that leads from an address to the other nodes.

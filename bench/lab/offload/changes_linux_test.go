@@ -19,6 +19,13 @@ func TestOffloadsAfterChanges(t *testing.T) {
 	holds(t, netns.Config{Durability: server.Async, Spares: 1}, changed)
 }
 
+// Without a journal, a node attaches its programs before it has taken its name.
+func TestAJoinerWithoutAJournalHasOffloads(t *testing.T) {
+	holds(t, netns.Config{Durability: server.Memory, Spares: 1}, func(ctx context.Context, l *netns.Lab) error {
+		return errors.Join(l.Enlist(3), l.Start(3), l.AwaitNode(ctx, 3))
+	})
+}
+
 func changed(ctx context.Context, l *netns.Lab) error {
 	const joiner = 3
 	db, err := dial(ctx, l)

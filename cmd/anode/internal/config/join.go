@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
@@ -65,7 +66,18 @@ func (f *File) complete(plain bool) {
 
 // joins reports whether the node has its layout from a cluster, and not from the file.
 func (f *File) joins() bool {
-	return len(f.Join) > 0 || !slices.Contains(f.names(), f.Node) && (f.stored != nil || f.Address != "" && len(f.Nodes) > 0)
+	if slices.Contains(f.names(), f.Node) {
+		return len(f.Join) > 0 && !f.upgrades()
+	}
+	return len(f.Join) > 0 || f.stored != nil || f.Address != "" && len(f.Nodes) > 0
+}
+
+// upgrades reports whether the data directory has promises, and no layout. An earlier version has
+// written them, and only the file says whose they are.
+func (f *File) upgrades() bool {
+	entries, _ := os.ReadDir(string(f.DataDir)) // a directory that cannot be read is reported later
+	_, found := readStored(string(f.DataDir))
+	return !found && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "promise-") })
 }
 
 // withoutLayout returns a topology that only says whom to ask, and what the file expects.
