@@ -91,7 +91,7 @@ func (r *run) arranged(ctx context.Context) error {
 		if first == nil {
 			first = all
 		}
-		if why = whySlow(first, all); why == "" || r.Plan.Way == KernelOff {
+		if why = whySlow(first, all, r.Plan.Durability); why == "" || r.Plan.Way == KernelOff {
 			return nil
 		}
 	}
@@ -121,13 +121,14 @@ func (o *operator) whyUnplanned(all []*admin.NodeStatus) string {
 }
 
 // whySlow names a follower whose kernel has acknowledged nothing between two looks, or returns "".
-func whySlow(before, now []*admin.NodeStatus) string {
+// With sync no kernel acknowledges, and it names a leader whose kernel has counted nothing.
+func whySlow(before, now []*admin.NodeStatus, durability server.Durability) string {
 	was := map[[2]int]uint64{}
 	for node, r := range replicasOf(before) {
-		was[[2]int{node, int(r.Shard)}] = r.Offload.Offloaded
+		was[[2]int{node, int(r.Shard)}] = r.Offload.Offloaded + r.Offload.Counted
 	}
 	for node, r := range replicasOf(now) {
-		if !r.Leads && r.Offload.Offloaded <= was[[2]int{node, int(r.Shard)}] {
+		if r.Leads == (durability == server.Sync) && r.Offload.Offloaded+r.Offload.Counted <= was[[2]int{node, int(r.Shard)}] {
 			return fmt.Sprintf("n%d, shard %d: the offloads are not used: %+v", node, r.Shard, r.Offload)
 		}
 	}
