@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -159,7 +160,7 @@ func (w *watcher) compareBackup(ctx context.Context) error {
 
 // restore restores the backup into a new cluster, and returns its keys.
 func (w *watcher) restore(ctx context.Context, at time.Time) (map[string]string, error) {
-	c, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1})
+	c, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return nil, err
 	}
