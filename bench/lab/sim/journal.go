@@ -331,6 +331,9 @@ func (s *hosted) complete() bool {
 			view, complete = r.Enter.View, complete && r.Enter.Begins != paxos.Replaced || r.Enter.Begins == paxos.Empty
 		}
 	}
+	if e := promise.Formation.Epoch; view.Epoch().Configuration() < e.Configuration() && promise.Entered.View.Epoch() != e {
+		return false // it has joined as a new disk, and its recovery is not on disk yet
+	}
 	return complete && first(view.Epoch()) == first(promise.Formation.Epoch)
 }
 
