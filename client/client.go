@@ -39,7 +39,11 @@ func start(d *discovery) *Client {
 	l.topology.Store(&d.known.Topology)
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
 	go l.run()
-	return &Client{loop: l, topology: d.known.Topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
+	c := &Client{loop: l, topology: d.known.Topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
+	if d.sized {
+		c.config.DatagramBytes = 0 // a client that is reopened chooses again
+	}
+	return c
 }
 
 // Close closes the client. It waits for unfinished transactions for up to [Config].CloseWait.

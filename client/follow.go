@@ -206,7 +206,7 @@ func (l *loop) relocate(now wire.Time, before *txn.TopologyReply) {
 			l.coord.Relocate(now, g)
 		}
 	}
-	if moved && f.datagramBytes != 0 {
+	if moved && f.datagramBytes > transport.LimitBytes { // it looks at all interfaces
 		l.resize(transport.BytesTo(slices.Concat(l.addrs...)))
 	}
 }

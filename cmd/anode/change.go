@@ -17,6 +17,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard"
 )
 
 // changeHelp ends the help of the commands that change members.
@@ -58,6 +59,11 @@ func changeFlags(cmd *cobra.Command) {
 	f.Bool("no-wait", false, "end when the nodes have the plan")
 }
 
+// replicasFlag adds --replicas, which [changeMembers] reads.
+func replicasFlag(cmd *cobra.Command) {
+	cmd.Flags().Int("replicas", 0, "`number` of members of each shard; the default is to keep it")
+}
+
 // change is one run of a command that changes members.
 type change struct {
 	request           membership.Request
@@ -69,6 +75,12 @@ type change struct {
 
 // changeMembers plans a change, asks, publishes the plan, and follows it.
 func changeMembers(cmd *cobra.Command, q membership.Request) error {
+	if cmd.Flags().Changed("replicas") {
+		q.Replicas, _ = cmd.Flags().GetInt("replicas") // it is defined as one
+		if q.Replicas < 1 || q.Replicas > shard.MaxReplicas || q.Replicas%2 == 0 {
+			return fmt.Errorf("--replicas is %d: must be 1, 3, 5, 7 or 9; an even number survives no more failures than the one below", q.Replicas)
+		}
+	}
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	link, err := openLink(ctx, cmd)
@@ -103,6 +115,9 @@ func (c *change) run(ctx context.Context) error {
 	if p.New {
 		if s.Directory, err = c.publish(ctx, s.Directory, p.Plan); err != nil {
 			return err
+		}
+		if c.overtaken(ctx, s.Directory.Plan) {
+			return errReplaced
 		}
 	}
 	switch {
@@ -189,6 +204,16 @@ func (c *change) publish(ctx context.Context, read *directory.Directory, plan di
 		return nil, errReplaced
 	}
 	return stored, nil
+}
+
+// overtaken reports whether a command that ran at the same time has won against a published plan.
+// A command that follows its plan finds that out anyway.
+func (c *change) overtaken(ctx context.Context, own directory.Plan) bool {
+	if !c.unwatch && c.request.Action != membership.Undrain || !wait.Sleep(ctx, lookEvery) {
+		return false
+	}
+	s, err := c.cluster.look(ctx)
+	return err == nil && s.Directory.Plan.Counter == own.Counter && s.Directory.Plan.ID != own.ID
 }
 
 var errReplaced = errors.New("another command has replaced the plan\nHint: 'anode status' shows that one; repeat this command if you still want its change")

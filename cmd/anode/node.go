@@ -104,6 +104,8 @@ func nodeChangeCommand(action membership.Action, short, long string) *cobra.Comm
 			return changeMembers(cmd, q)
 		},
 	}
-	changeFlags(cmd)
+	if changeFlags(cmd); action != membership.Undrain {
+		replicasFlag(cmd)
+	}
 	return cmd
 }

@@ -1,16 +1,12 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/shard"
 )
 
 func rebalanceCommand() *cobra.Command {
-	var replicas int
 	var cancel bool
 	cmd := &cobra.Command{
 		Use:   "rebalance",
@@ -34,14 +30,11 @@ they have by then, and nodes that still have replicas are no longer drained.` + 
 			if cancel {
 				return changeMembers(cmd, membership.Request{Action: membership.Cancel})
 			}
-			if cmd.Flags().Changed("replicas") && (replicas < 1 || replicas > shard.MaxReplicas || replicas%2 == 0) {
-				return fmt.Errorf("--replicas is %d: must be 1, 3, 5, 7 or 9; an even number survives no more failures than the one below", replicas)
-			}
-			return changeMembers(cmd, membership.Request{Action: membership.Rebalance, Replicas: replicas})
+			return changeMembers(cmd, membership.Request{Action: membership.Rebalance})
 		},
 	}
 	changeFlags(cmd)
-	cmd.Flags().IntVar(&replicas, "replicas", 0, "`number` of members of each shard; the default is to keep it")
+	replicasFlag(cmd)
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the change that is under way")
 	cmd.MarkFlagsMutuallyExclusive("replicas", "cancel")
 	return cmd

@@ -37,3 +37,7 @@ func ReadNews(body []byte) (got News) {
 	}
 	return got
 }
+
+// NewsBytes is what a frame with the directory may need beyond the file: for the other fields of
+// [News], and for the facts that the nodes write when they start.
+const NewsBytes = 1024

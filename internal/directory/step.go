@@ -41,6 +41,7 @@ func SameMembers(a, b []string) bool {
 //   - The new members are among the [Learners]. A list grows by two at most.
 //   - All of the new list must answer, so members that are down and not wanted leave first. The
 //     list becomes shorter than wanted for a while if that is the only way to get rid of them.
+//   - Otherwise members leave and come in the order of their lists.
 //   - Nine members are replaced by way of seven.
 //
 // The result has a node that is down if that node is wanted, or if the step needs it for the
@@ -54,6 +55,7 @@ func Step(members, wanted, down []string) []string {
 	}
 	n, leaving := len(members), without(members, wanted)
 	staying, learners := without(members, leaving), upFirst(Learners(members, wanted))
+	slices.Reverse(leaving)
 	keep := slices.Concat(upFirst(staying), upFirst(leaving)) // the first ones stay
 
 	size := n + 2*cmp.Compare(len(wanted), n)

@@ -37,8 +37,8 @@ type NodeStatus struct {
 	// Learners are the replicas that copy a shard, and are no members yet.
 	Learners []LearnerStatus `json:"learners,omitempty"`
 	Zone     string          `json:"zone,omitempty"`
-	// Drained: the plan gives the node no replicas.
-	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the plan gives the node no replicas."`
+	// Drained: the node is a member of no shard, and the plan keeps it so.
+	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the node is drained, and has no replicas left."`
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
 	DiskFree int64 `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
 }

@@ -30,10 +30,8 @@ type Backup struct {
 	// update.
 	newest  uint64
 	updated bool
-	// tail is the newest segment if it is copied, and tailFile is open on it. So its end can still
-	// be read when the replica has left its node.
-	tail     segment
-	tailFile *os.File
+	// held is the newest segment at the last update, or nil. See [hold].
+	held *os.File
 }
 
 var (
@@ -68,17 +66,24 @@ func (b *Backup) Written() (last time.Time) {
 // last update, the backup goes on behind them, and the error says so once.
 func (b *Backup) Update() error { return retry(b.from, b.update) }
 
-// Close adds what the newest segment of the last update has gained, even if the journal has been
-// deleted since then.
-func (b *Backup) Close() error {
-	in := b.tailFile
-	if in == nil {
-		return nil
+// Finish adds the end of a journal whose replica has left its node, and closes the backup.
+func (b *Backup) Finish() error {
+	defer b.Close()
+	err := b.Update()
+	if err != nil { // it is discarded, or was in the meantime
+		b.from += leftSuffix
+		err = b.Update()
 	}
-	defer in.Close()
-	b.tailFile = nil
-	_, err := b.copyBatches(b.tail, in)
+	if errors.Is(err, ErrNone) {
+		return fmt.Errorf("the node has deleted the journal, so the backup may have a gap: %w", err)
+	}
 	return err
+}
+
+// Close lets the node delete the journal when it no longer needs it.
+func (b *Backup) Close() {
+	_ = b.held.Close() // it was only read, and may be nil
+	b.held = nil
 }
 
 // retry repeats what has failed because files in a directory were removed or reused.
@@ -105,8 +110,11 @@ func (b *Backup) update() error {
 		if err := fsync.MkdirAll(to); err != nil {
 			return err
 		}
-		_ = b.Close() // the new journal has what is missing at the end of the former one
 		b.to, b.copied, b.updated = to, map[uint64]place{}, false
+	}
+	if held := hold(numbered(b.from, segmentPrefix, d.segments[len(d.segments)-1].Segment)); held != nil {
+		b.Close()
+		b.held = held
 	}
 	needed, newest, err := b.addCheckpoints()
 	if err != nil {
@@ -321,11 +329,8 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 	if err != nil {
 		return err
 	}
+	defer in.Close()
 	at, err := b.copyBatches(s, in)
-	if newest {
-		b.tail, b.tailFile, in = s, in, b.tailFile
-	}
-	_ = in.Close() // it was only read, and may be nil
 	if err != nil || newest || at.position >= s.end {
 		return err
 	}

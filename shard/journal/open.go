@@ -237,31 +237,23 @@ func (j *Journal) inherit(d *disk, s *segments) {
 
 // Remove deletes the journal in a directory, with its ring. No process may use it.
 func Remove(dir string) error {
-	if ring, err := os.Readlink(filepath.Join(dir, ringLink)); err == nil {
-		if err := os.Remove(ring); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if err := removeRing(dir); err != nil {
+		return err
 	}
 	return os.RemoveAll(dir)
 }
 
-// leftSuffix ends the name of a journal's directory while [Discard] deletes it.
-const leftSuffix = ".left"
-
-// Discard is like [Remove], but after a crash the journal is either whole or gone. One that lacked
-// its newest files could pass for complete. Discard also deletes what an earlier call has left.
-func Discard(dir string) error {
-	left := dir + leftSuffix
-	if err := Remove(left); err != nil {
+// removeRing deletes the ring of the journal in a directory, and then the link to it.
+func removeRing(dir string) error {
+	link := filepath.Join(dir, ringLink)
+	ring, _ := os.Readlink(link) // most journals have none
+	if ring == "" {
+		return nil
+	}
+	if err := os.Remove(ring); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.Rename(dir, left); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := fsync.Dir(filepath.Dir(dir)); err != nil {
-		return err
-	}
-	return Remove(left)
+	return os.Remove(link)
 }
 
 // replaceRing makes the ring of this process, and removes that of the one before.

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -407,6 +408,9 @@ func TestDiscardLeavesNothing(t *testing.T) {
 		}
 		if err := Discard(h.cfg.Dir); err != nil {
 			t.Fatal(err)
+		}
+		if spared, err := Sweep(filepath.Dir(h.cfg.Dir), false); spared || err != nil {
+			t.Fatal(spared, err)
 		}
 		for _, path := range []string{h.cfg.Dir, h.cfg.Dir + leftSuffix, h.cfg.Ring} {
 			if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {

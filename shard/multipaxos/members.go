@@ -58,7 +58,8 @@ func (h *heldRequests) add(from wire.Addr, f *wire.Frame) bool {
 	return true
 }
 
-// resume handles the requests that have waited, once the pause has ended.
+// resume handles the requests that have waited, once the pause has ended. Proposals were meant for
+// the leader. A follower would record them and keep their clients waiting, so they are refused.
 func (e *Engine) resume(t replica.Instant) {
 	if e.held.pausing || e.held.list == nil {
 		return
@@ -66,6 +67,10 @@ func (e *Engine) resume(t replica.Instant) {
 	list := e.held.list
 	e.held = heldRequests{}
 	for _, r := range list {
-		e.Step(t, r.from, r.frame)
+		if r.frame.Kind != wire.KindPropose {
+			e.Step(t, r.from, r.frame)
+		} else if p, ok := wire.ParseProposal(r.frame.Body); ok {
+			e.leader.Propose(t.Now, r.from, &p)
+		}
 	}
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// newsBytes is what a frame with the directory may need beyond the file: for the other fields of
-// [directory.News], and for the facts that the nodes write when they start.
-const newsBytes = 1024
-
 // newsFor returns the body of a frame. It has the whole directory if the receiver is known to have
 // other facts. p is nil if nothing is known of the receiver.
 func (d *discovery) newsFor(p *peer) (body []byte) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -82,8 +83,11 @@ func (n *Node) openDiscovery(run context.Context) error {
 		&summary{at: time.Now(), Node: status.Node{Name: n.cfg.Name, Starting: true}})
 	d.summary = func() summary { return *n.summary.Load() }
 	self := directory.Node{Name: n.cfg.Name, Disk: n.facts.disk, Host: n.self.Host, Port: n.self.Port, Zone: n.cfg.Zone, Founds: n.cfg.founds()}
-	if last, ok := stored.Node(self.Name); ok && n.facts.held && !n.cfg.lists() && len(n.cfg.servers()) == 0 {
-		self.Founds = last.Founds // without a file, only the first start has a layout
+	if last, ok := stored.Node(self.Name); ok && n.facts.held {
+		self.Zone = cmp.Or(self.Zone, last.Zone)
+		if !n.cfg.lists() && len(n.cfg.servers()) == 0 {
+			self.Founds = last.Founds // without a file, only the first start has a layout
+		}
 	}
 	if !addr.Addr().IsUnspecified() {
 		self.IP = addr.Addr()

@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -22,6 +23,8 @@ const (
 	dutiesEvery, busyEvery = time.Second, 20 * time.Millisecond
 	// retryEvery is the pause after a replica could not be started or deleted.
 	retryEvery = time.Second
+	// backupPatience is how long the journal of a deleted replica waits for its backup.
+	backupPatience = time.Minute
 )
 
 // keeper starts and deletes the replicas of a running node, as [directory.Host] says, and keeps
@@ -31,6 +34,8 @@ type keeper struct {
 	host directory.Host
 	// failed has the shards whose last duty has failed. Their replicas do not run.
 	failed map[shard.ID]failure
+	// discardedAt is when a journal was last discarded. It is zero when all of them are deleted.
+	discardedAt time.Time
 }
 
 // failure is a duty that is tried again.
@@ -42,7 +47,7 @@ type failure struct {
 
 // keepReplicas does the duties of the node until it stops.
 func (n *Node) keepReplicas(run context.Context) {
-	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[shard.ID]failure{}}
+	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[shard.ID]failure{}, discardedAt: time.Now()}
 	for run.Err() == nil {
 		v := n.view()
 		n.divideMemory()
@@ -58,6 +63,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		for _, duty := range duties {
 			done = k.do(run, duty) || done
 		}
+		k.sweep()
 		pause := dutiesEvery
 		if done {
 			continue
@@ -69,6 +75,20 @@ func (n *Node) keepReplicas(run context.Context) {
 		case <-v.outdated:
 		case <-time.After(pause):
 		}
+	}
+}
+
+// sweep deletes the journals of deleted replicas, when their backups have saved them.
+func (k *keeper) sweep() {
+	if k.discardedAt.IsZero() || k.n.cfg.DataDir == "" {
+		return
+	}
+	spared, err := journal.Sweep(k.n.cfg.DataDir, time.Since(k.discardedAt) > backupPatience)
+	if err != nil {
+		k.n.cfg.Log.Warn("the node cannot delete a journal that it no longer needs; it tries again when it restarts", "error", err)
+	}
+	if !spared {
+		k.discardedAt = time.Time{}
 	}
 }
 
@@ -154,7 +174,7 @@ func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
 	p := undone(id)
 	switch duty.Action {
 	case directory.Delete:
-		err = n.deleteReplica(s)
+		k.discardedAt, err = time.Now(), n.deleteReplica(s)
 		p.Text = fmt.Sprintf("the node cannot delete its replica, which the shard no longer needs, and tries again: %v", err)
 	default:
 		err = n.addReplica(run, id)

@@ -33,8 +33,8 @@ func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
 		Decide: n.deciding(),
 	}
-	state.Replicas, state.Learners = n.askMembers(ctx)
-	state.Offload, state.Reported = n.Offload(), n.problems.Open() // the replicas may have taken long
+	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
+	state.Offload, state.Reported = n.Offload(), append(state.Reported, n.problems.Open()...) // the replicas may have taken long
 	if d := n.discovery.Load(); d != nil {
 		state.Peers = d.describePeers()
 	}

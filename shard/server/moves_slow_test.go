@@ -98,11 +98,14 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 		e.run("n0")
 	}
 	e.stop("n0")
+	e.adapt = func(cfg *server.Config) { cfg.Zone = "a" }
+	e.run("n0")
+	e.stop("n0")
 	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = shard.Topology{}, e.address("n0") } // as without a file
 	e.run("n0")
 	d := e.facts()
-	if fact, _ := d.Node("n0"); !fact.Founds {
-		t.Error("after a restart, the others no longer know that n0 would found a cluster")
+	if fact, _ := d.Node("n0"); !fact.Founds || fact.Zone != "a" {
+		t.Errorf("after a restart without settings, the fact about n0 is %+v", fact)
 	}
 	if restart(patience / 2); e.nodes["n0"].Founding() != number {
 		t.Fatal("n0 has founded another cluster")

@@ -44,7 +44,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if size := len(file.Encode()) + newsBytes; size > wire.MaxBody {
+	if size := len(file.Encode()) + directory.NewsBytes; size > wire.MaxBody {
 		return fmt.Errorf("the list of nodes and shards takes %d bytes, more than the %d of one frame: use fewer shards or shorter names", size, wire.MaxBody)
 	}
 	f.update(func(known *directory.Directory) bool {

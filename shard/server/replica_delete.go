@@ -40,7 +40,7 @@ func (n *Node) deleteReplica(s *hosted) error {
 	return nil
 }
 
-// deleteJournal deletes the journal of a replica that has ended, with its ring and its pins.
+// deleteJournal discards the journal of a replica that has ended, with its ring and its pins.
 func (n *Node) deleteJournal(s *hosted) error {
 	if n.cfg.DataDir == "" {
 		return nil

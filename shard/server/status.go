@@ -41,7 +41,7 @@ func (s *ReplicaState) Normal() bool { return s.Err == nil && s.Status == paxos.
 // Status asks all replicas at the same time, so that one that does not answer does not delay the
 // others. It leaves out those that are no members: learners, and replicas that are about to go.
 func (n *Node) Status(ctx context.Context) []ReplicaState {
-	all, _ := n.askMembers(ctx)
+	all, _, _ := n.askMembers(ctx)
 	out := make([]ReplicaState, len(all))
 	for i, s := range all {
 		out[i] = ReplicaState{

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/status"
 )
@@ -22,7 +25,7 @@ var waits = map[paxos.Wait]status.Wait{
 
 // askMembers asks all replicas for their state, and sorts out the learners. It leaves out those
 // that only wait until the shard can do without them, because they would report it as leaderless.
-func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learners []status.Learner) {
+func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learners []status.Learner, problems []admin.Problem) {
 	all := n.askAll(ctx)
 	for i := range all {
 		r, c := &all[i].Replica, &all[i].change
@@ -30,12 +33,30 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 		case c.Waits == paxos.WaitsForRelease:
 		case c.Learner, r.Status == paxos.Learning, r.Replica >= shard.MaxReplicas:
 			learners = append(learners, status.Learner{Shard: uint32(r.Group), Copied: c.Copied, Total: c.Total, Ready: c.Ready})
+			if err := n.learnerFailure(r); err != nil {
+				problems = append(problems, admin.Problem{Cause: admin.CauseStuck, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on",
+					Text: fmt.Sprintf("the node's copy of the shard stands still, and the change of members waits for it: %v", err)})
+			}
 		default:
 			r.Change = n.describeStep(r, c)
 			members = append(members, *r)
 		}
 	}
-	return members, learners
+	return members, learners, problems
+}
+
+// learnerFailure returns what keeps a learner from getting ready, or nil.
+func (n *Node) learnerFailure(r *health.Replica) error {
+	switch s := n.hosted.find(r.Group); {
+	case s == nil || errors.Is(r.Err, health.ErrNotStarted):
+		return nil
+	case r.Err != nil:
+		return r.Err
+	case r.Journal.LastFailure != "" && time.Duration(r.Journal.Unsynced) > time.Second:
+		return errors.New(r.Journal.LastFailure)
+	default:
+		return n.checkpointFailure(s)
+	}
 }
 
 // describeStep returns the change of a member's shard. It lasts until the wanted members are

@@ -43,7 +43,8 @@ func (n *Node) summarizeChange(out *status.Node, state *health.Node) {
 func (n *Node) describeChange(out *admin.NodeStatus, state *health.Node) {
 	d := &n.view().directory
 	self, _ := d.Node(n.cfg.Name)
-	out.Zone, out.Drained, out.DiskFree = self.Zone, self.Removed || slices.Contains(d.Plan.Drained, n.cfg.Name), n.diskFree()
+	out.Zone, out.DiskFree = self.Zone, n.diskFree()
+	out.Drained = self.Removed || slices.Contains(d.Plan.Drained, n.cfg.Name) && len(n.topology().ReplicasOn(n.cfg.Name)) == 0
 	for _, l := range state.Learners {
 		out.Learners = append(out.Learners, admin.LearnerStatus{Shard: shard.ID(l.Shard), Copied: l.Copied, Total: l.Total, Ready: l.Ready})
 	}

@@ -147,7 +147,7 @@ func (b *Backup) writeInfo() error {
 // Close lets another process continue the backup.
 func (b *Backup) Close() {
 	for _, s := range b.shards {
-		_ = s.Close() // the next backup continues
+		s.Close()
 	}
 	_ = b.lock.Close()
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/shard"
@@ -69,8 +70,7 @@ func (b *Backup) followLayout() (failed error) {
 		shards = append(shards, followed{journal.NewBackup(from, shardDir(b.dir, s.Group), b.info.Founding), s.Group})
 	}
 	for _, left := range b.shards {
-		_ = left.Update() // the node may have deleted the journal
-		if err := left.Close(); err != nil {
+		if err := left.Finish(); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("back up the end of %v, which has left the node: %w", left.id, err))
 		}
 	}
@@ -102,12 +102,27 @@ func journalsIn(dir string) (dirs []string) {
 
 func anyNode(string) bool { return true }
 
-// Stranded returns the shards that the directory of all nodes has only from former members. Nothing
-// can be restored from there after they have left.
+// lastWritten returns when a file in some directories was last written, or the zero time.
+func lastWritten(dirs []string) (last time.Time) {
+	for _, dir := range dirs {
+		entries, _ := os.ReadDir(dir) // a reader of the backup reports that
+		for _, e := range entries {
+			if info, err := e.Info(); err == nil && info.ModTime().After(last) {
+				last = info.ModTime()
+			}
+		}
+	}
+	return last
+}
+
+// Stranded returns the shards that the directory of all nodes has only from former members, or
+// longer from them than from a present one. Nothing can be restored from there after they have
+// left.
 func (b *Backup) Stranded() (ids []shard.ID) {
 	for g, group := range b.top.Groups {
 		member := func(node string) bool { return slices.Contains(group.Members, node) }
-		if id := shard.ID(g); !member(b.node.Name) && len(b.journalsOf(id, member)) == 0 && len(b.journalsOf(id, anyNode)) > 0 {
+		if id := shard.ID(g); !member(b.node.Name) &&
+			lastWritten(b.journalsOf(id, anyNode)).Sub(lastWritten(b.journalsOf(id, member))) > time.Duration(undecidedTime) {
 			ids = append(ids, id)
 		}
 	}

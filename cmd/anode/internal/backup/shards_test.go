@@ -77,6 +77,8 @@ func (m *move) handOver() {
 	m.known.AddShard(directory.Shard{ID: 1, Epoch: 1, Served: true, Members: []string{"d"}})
 	m.publish()
 	m.must(journal.Discard(server.JournalDir(m.node.DataDir, 1)))
+	_, err = journal.Sweep(m.node.DataDir, false)
+	m.must(err)
 }
 
 func (m *move) begin(node *server.Config) *Backup {
@@ -111,12 +113,10 @@ func followsAMove(t *testing.T) string {
 		into = t.TempDir()
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(into) })
-	m := newMove(t, into, 4<<20)
+	m := newMove(t, into, 16<<10)
 	times := []txn.Timestamp{m.work()}
 	a, d := m.begin(&m.node), m.begin(&m.d)
-	m.now += 10_000_000
-	times = append(times, m.now)
-	m.settle()
+	times = append(times, m.work()) // in further segments
 	m.handOver()
 	times = append(times, m.work())
 	if err := errors.Join(a.Update(), d.Update()); err != nil || a.Shards() != 1 || d.Shards() != 1 || len(a.Stranded()) > 0 {
@@ -126,6 +126,9 @@ func followsAMove(t *testing.T) string {
 		if err := m.restore(at); err != nil {
 			return err.Error()
 		}
+	}
+	if spared, err := journal.Sweep(m.node.DataDir, false); spared || err != nil {
+		return fmt.Sprint("the node keeps the journal that is saved: ", err)
 	}
 	m.must(a.Drop(timeOf(times[2])))
 	if left := journalsIn(shardDir(a.dir, 1)); len(left) > 0 {
@@ -158,10 +161,12 @@ func keepsWhatHasMoved(t *testing.T) string {
 	}
 	after := m.work()
 	a := m.begin(&m.node)
+	stale := filepath.Join(shardDir(filepath.Join(m.into, "d"), 1), "journal-0", "segment") // of a service that has stopped
+	m.must(errors.Join(os.MkdirAll(filepath.Dir(stale), 0o700), os.WriteFile(stale, nil, 0o600), os.Chtimes(stale, time.Time{}, time.Now().Add(-time.Hour))))
 	if !slices.Equal(a.Stranded(), []shard.ID{1}) {
 		return fmt.Sprint(a.Stranded(), " are stranded")
 	}
-	m.must(a.Drop(timeOf(after)))
+	m.must(errors.Join(a.Drop(timeOf(after)), os.RemoveAll(filepath.Join(m.into, "d"))))
 	if err := m.restore(before); err != nil {
 		return fmt.Sprint("the last complete time is lost: ", err)
 	}

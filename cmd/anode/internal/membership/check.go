@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -104,7 +105,7 @@ func (s State) checkLevels() error {
 
 // checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a
 // member that does not take part.
-func (s State) checkMoves(p *Proposal) error {
+func (s State) checkMoves(p *Proposal, q Request) error {
 	var closed, held []uint32
 	var needed []string
 	for _, m := range p.Moves {
@@ -130,7 +131,7 @@ func (s State) checkMoves(p *Proposal) error {
 	if silent := slices.DeleteFunc(slices.Clone(needed), s.answers); len(silent) > 0 {
 		hint = "start " + nodeList(silent)
 		if stay := except(silent, p.Plan.Drained); len(stay) > 0 {
-			hint += ", or move the replicas away with 'anode node drain " + strings.Join(overview.Sorted(slices.Concat(stay, p.Nodes)), " ") + "'"
+			hint += ", or move the replicas away with '" + Request{Drain, slices.Concat(stay, p.Nodes), q.Replicas}.command() + "'"
 		}
 	}
 	return Passing{fmt.Errorf("%s %s not take part in %s, and would be among the next members; the change could cost the quorum\nHint: %s",
@@ -166,6 +167,48 @@ func (s State) checkRoom(p *Proposal) (err error) {
 		}
 	}
 	return err
+}
+
+// durabilities are the names of the settings, from the weakest to the strongest.
+var durabilities = []string{server.Memory.String(), server.Async.String(), server.Sync.String()}
+
+// checkDurability refuses a new member that keeps writes less safely than all present ones.
+func (s State) checkDurability(p *Proposal) error {
+	for _, m := range p.Moves {
+		var present []int
+		for _, name := range m.Members {
+			if s.answers(name) {
+				present = append(present, slices.Index(durabilities, s.Cluster.Node(name).Report().Durability))
+			}
+		}
+		for _, name := range except(m.Wanted, m.Members) {
+			if len(present) == 0 || !s.answers(name) {
+				continue
+			}
+			if own, least := s.Cluster.Node(name).Report().Durability, slices.Min(present); slices.Index(durabilities, own) < least {
+				return fmt.Errorf("%s has durability %s, and the members of shard %d have %s, so the shard would keep its writes less safely\n"+
+					"Hint: restart %[1]s with durability: %[4]s, or ANODE_DURABILITY=%[4]s", name, own, m.Shard, durabilities[least])
+			}
+		}
+	}
+	return nil
+}
+
+// checkSize refuses a plan with which the directory would outgrow its frame. The nodes could then
+// neither exchange it nor restart.
+func (s State) checkSize(p *Proposal) error {
+	f := directory.File{Directory: s.Directory.Clone()}
+	f.Directory.Plan = p.Plan
+	for _, m := range p.Moves {
+		if len(strings.Join(m.Wanted, " ")) > len(strings.Join(m.Members, " ")) {
+			f.Directory.Shards[m.Shard].Members = m.Wanted
+		}
+	}
+	if size := len(f.Encode()) + 2*directory.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
+		return fmt.Errorf("the lists of nodes, members and wanted members would take %d bytes, more than the %d of one frame\n"+
+			"Hint: use shorter names of nodes, or fewer replicas", size, wire.MaxBody)
+	}
+	return nil
 }
 
 func nodeList(names []string) string { return overview.List(overview.Sorted(names)) }

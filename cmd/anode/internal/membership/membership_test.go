@@ -118,6 +118,16 @@ func atLevel8(r *client.NodeStatus) {
 	}
 }
 
+// manyShards returns a world whose directory fits into a frame with three replicas, but not with
+// five.
+func manyShards() *world {
+	w := newWorld("abcde", slices.Repeat([]string{"abc"}, 8)...)
+	for f := (directory.File{Directory: w.Directory}); len(f.Encode()) < wire.MaxBody-2*directory.NewsBytes-100; {
+		w.Nodes[0].Host += strings.Repeat("h", 20)
+	}
+	return w
+}
+
 type answerCase struct {
 	world   *world
 	request Request
@@ -130,11 +140,15 @@ func refusals() map[string]answerCase {
 		"an unknown name": {newWorld("abcd", "abc"), request(Drain, "x"), `the cluster has no node "x": its nodes are a, b, c and d`},
 		"too few nodes": {newWorld("abc", "abc"), request(Remove, "a"),
 			"3 replicas need 3 nodes, and the plan would have 2: b and c Hint: add a node with 'anode serve --join'"},
-		"the spare node is down":    {newWorld("abcd", "abc").down("d"), request(Drain, "a"), "--join', or start d"},
-		"the spare node is drained": {newWorld("abcd", "abc").after(request(Drain, "d")), request(Drain, "a"), "or run 'anode node undrain d'"},
-		"fewer replicas would do":   {newWorld("abcde", "abcde"), request(Drain, "a"), "'anode rebalance --replicas 3'"},
-		"the only replica":          {newWorld("abcd", "a"), request(Drain, "a"), "shard 0 has its only replica on a"},
-		"back to one":               {newWorld("abc", "abc"), replicas(1), "a shard cannot go back to one replica"},
+		"the spare node is down":       {newWorld("abcd", "abc").down("d"), request(Drain, "a"), "--join', or start d"},
+		"the spare node is drained":    {newWorld("abcd", "abc").after(request(Drain, "d")), request(Drain, "a"), "or run 'anode node undrain d'"},
+		"fewer replicas would do":      {newWorld("abcde", "abcde"), request(Drain, "a"), "'anode node drain a --replicas 3'"},
+		"fewer replicas keep the dead": {newWorld("abcde", "abcde", "abcde").down("e"), replicas(3), "'anode node drain e --replicas 3'"},
+		"a weaker durability": {newWorld("abcd", "abc").reports("abc", func(r *client.NodeStatus) { r.Durability = "sync" }), request(Drain, "a"),
+			"d has durability async, and the members of shard 0 have sync"},
+		"the directory outgrows its frame": {manyShards(), replicas(5), "more than the"},
+		"the only replica":                 {newWorld("abcd", "a"), request(Drain, "a"), "shard 0 has its only replica on a"},
+		"back to one":                      {newWorld("abc", "abc"), replicas(1), "a shard cannot go back to one replica"},
 		"a dead member would stay": {newWorld("abcde", "abc").down("c"), request(Drain, "b"),
 			"c does not take part in shard 0, and would be among the next members; the change could cost the quorum " +
 				"Hint: start c, or move the replicas away with 'anode node drain b c'"},
@@ -192,21 +206,22 @@ func TestProposals(t *testing.T) {
 		"a dead node leaves":              {newWorld("abcd", "abc").down("c"), request(Remove, "c"), "+d -c"},
 		"another node has its address":    {displaced, request(Remove, "c"), "remove c from the cluster"},
 		"a dead and a running node leave": {newWorld("abcde", "abc").down("c"), request(Drain, "b c"), "+d +e -b -c"},
-		"no disk is needed": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.DiskFree, r.Durability = 0, "memory" }),
+		"no disk is needed": {newWorld("abcd", "abc").reports("abcd", func(r *client.NodeStatus) { r.DiskFree, r.Durability = 0, "memory" }),
 			request(Drain, "a"), "+d -a"},
-		"one grows to five":      {newWorld("abcde", "a"), replicas(5), "copy 4 replicas (400 MB)"},
-		"single replicas stay":   {newWorld("abc", "a"), replicas(0), "add --replicas 3 | no replica has to move"},
-		"fewer replicas":         {newWorld("abcde", "abcde"), replicas(3), "note: shard 0 will survive only 1 failure"},
-		"three zones":            {newWorld("abcd", "abc").zones("xxyz"), replicas(0), "+d -"},
-		"two zones":              {newWorld("abc", "abc").zones("xxy"), replicas(0), "note: the loss of zone x would stop shard 0"},
-		"one node leads all":     {newWorld("abc", "abc", "abc", "abc"), replicas(0), "plan: spread the leaders over the nodes"},
-		"all is even":            {newWorld("abc", "abc", "bca", "cab"), replicas(0), "no replica has to move"},
-		"a drained node is left": {newWorld("abcd", "abc", "bca").after(request(Drain, "d")), replicas(0), "note: d is drained, and gets no replicas | no replica has to move"},
-		"a repeated command":     {newWorld("abcde", "a", "a").after(replicas(5)).step(0), replicas(5), "under way: change the members of 2 shards, copy 6 replicas"},
-		"a removal is repeated":  {removed, request(Remove, "d"), "d is removed"},
-		"a cancel":               {newWorld("abcd", "abc").after(request(Drain, "a")).down("bc"), request(Cancel, ""), "| the change is cancelled"},
-		"nothing to cancel":      {newWorld("abcd", "abc").after(request(Drain, "a")).step(0), request(Cancel, ""), "no change is under way"},
-		"an undrain":             {newWorld("abcd", "abc").after(request(Drain, "d")), request(Undrain, "d"), "plan: let later plans give replicas to d"},
+		"one of five replicas is dead": {newWorld("abcde", "abcde").down("e"), Request{Remove, []string{"e"}, 3}, "remove e from the cluster"},
+		"one grows to five":            {newWorld("abcde", "a"), replicas(5), "copy 4 replicas (400 MB)"},
+		"single replicas stay":         {newWorld("abc", "a"), replicas(0), "add --replicas 3 | no replica has to move"},
+		"fewer replicas":               {newWorld("abcde", "abcde"), replicas(3), "note: shard 0 will survive only 1 failure"},
+		"three zones":                  {newWorld("abcd", "abc").zones("xxyz"), replicas(0), "+d -"},
+		"two zones":                    {newWorld("abc", "abc").zones("xxy"), replicas(0), "note: the loss of zone x would stop shard 0"},
+		"one node leads all":           {newWorld("abc", "abc", "abc", "abc"), replicas(0), "plan: spread the leaders over the nodes"},
+		"all is even":                  {newWorld("abc", "abc", "bca", "cab"), replicas(0), "no replica has to move"},
+		"a drained node is left":       {newWorld("abcd", "abc", "bca").after(request(Drain, "d")), replicas(0), "note: d is drained, and gets no replicas | no replica has to move"},
+		"a repeated command":           {newWorld("abcde", "a", "a").after(replicas(5)).step(0), replicas(5), "under way: change the members of 2 shards, copy 6 replicas"},
+		"a removal is repeated":        {removed, request(Remove, "d"), "d is removed"},
+		"a cancel":                     {newWorld("abcd", "abc").after(request(Drain, "a")).down("bc"), request(Cancel, ""), "| the change is cancelled"},
+		"nothing to cancel":            {newWorld("abcd", "abc").after(request(Drain, "a")).step(0), request(Cancel, ""), "no change is under way"},
+		"an undrain":                   {newWorld("abcd", "abc").after(request(Drain, "d")), request(Undrain, "d"), "plan: let later plans give replicas to d"},
 	} {
 		if why := c.wrong(false); why != "" {
 			t.Errorf("%s:%s", name, why)
@@ -215,6 +230,32 @@ func TestProposals(t *testing.T) {
 		if b, err := json.Marshal(p); err != nil || strings.Contains(string(b), "null") {
 			t.Errorf("%s: %s, %v", name, b, err)
 		}
+	}
+}
+
+func TestNoStepGivesAZoneAMajority(t *testing.T) {
+	for _, zones := range []string{"xyzxy", "xyzyx"} {
+		w := newWorld("abcde", "abc", "bca", "cba").zones(zones).after(request(Drain, "a b"))
+		for _, fact := range w.Shards {
+			for _, step := range directory.Steps(fact.Members, w.Wanted(fact.ID), nil) {
+				seen := map[byte]bool{}
+				for _, name := range step {
+					seen[zones[name[0]-'a']] = true
+				}
+				if len(seen) != 3 {
+					t.Errorf("zones %s: %v goes by way of %v", zones, fact.Members, step)
+				}
+			}
+		}
+	}
+}
+
+// Two removals at the same time can leave a removed node in the plan.
+func TestARemovedNodeIsNoLongerDrained(t *testing.T) {
+	w := newWorld("abcd", "abc").after(request(Drain, "d"))
+	w.AddNode(w.Nodes[3].Removal())
+	if p, err := Propose(w.state(), request(Remove, "d")); err != nil || !p.New || len(p.Plan.Drained) > 0 {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
 

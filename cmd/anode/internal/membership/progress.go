@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/shard/admin"
 )
 
 const (
@@ -84,6 +85,11 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 	}
 	if len(unreported) > 0 {
 		p.Waits = append(p.Waits, overview.ShardList(unreported)+": waits for a leader")
+	}
+	for i := range s.Cluster.Problems {
+		if problem := &s.Cluster.Problems[i]; problem.Cause == admin.CauseStuck {
+			p.Waits = append(p.Waits, problem.String())
+		}
 	}
 	p.Shards, p.Complete = len(m.shards), p.Changed == len(m.shards)
 	if m.total = max(m.total, left); m.total > 0 {

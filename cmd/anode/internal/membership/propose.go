@@ -34,6 +34,18 @@ type Request struct {
 	Replicas int
 }
 
+// command returns the command line for a request.
+func (q Request) command() string {
+	text := "anode rebalance"
+	if q.Action != Rebalance {
+		text = fmt.Sprintf("anode node %s %s", q.Action, strings.Join(overview.Sorted(q.Nodes), " "))
+	}
+	if q.Replicas != 0 {
+		text += fmt.Sprint(" --replicas ", q.Replicas)
+	}
+	return text
+}
+
 // State is a cluster at one moment.
 type State struct {
 	Directory *directory.Directory
@@ -87,22 +99,28 @@ func Propose(s State, q Request) (*Proposal, error) {
 	if p.Nodes, err = s.named(q); err != nil {
 		return nil, err
 	}
+	// Of two removals at the same time, one may leave its name in the plan of the other.
+	p.Plan.Drained = slices.DeleteFunc(slices.Clone(d.Plan.Drained), func(name string) bool {
+		n, _ := d.Node(name)
+		return n.Removed && s.replicas(name) == 0
+	})
 	switch q.Action {
 	case Cancel:
 		// A list of the present members would take back a step that is decided and not yet
 		// published.
 		p.Plan.Members = nil
-		p.Plan.Drained = slices.DeleteFunc(slices.Clone(d.Plan.Drained), func(name string) bool { return s.replicas(name) > 0 })
+		p.Plan.Drained = slices.DeleteFunc(p.Plan.Drained, func(name string) bool { return s.replicas(name) > 0 })
 	case Undrain:
-		p.Plan.Drained = except(d.Plan.Drained, p.Nodes)
+		p.Plan.Drained = except(p.Plan.Drained, p.Nodes)
 	default:
 		if q.Action == Remove && len(p.Nodes) == 0 {
+			p.New = len(p.Plan.Drained) < len(d.Plan.Drained)
 			return p, nil
 		}
 		if err := s.checkVersions(); err != nil {
 			return nil, err
 		}
-		p.Plan.Drained = slices.Concat(d.Plan.Drained, except(p.Nodes, d.Plan.Drained))
+		p.Plan.Drained = slices.Concat(p.Plan.Drained, except(p.Nodes, p.Plan.Drained))
 		if p.Plan.Members, err = s.plan(q, p.Plan.Drained); err != nil {
 			return nil, err
 		}
@@ -111,10 +129,10 @@ func Propose(s State, q Request) (*Proposal, error) {
 	if q.Action == Cancel || q.Action == Undrain || !p.New {
 		return p, nil // the progress of a plan that is under way shows what it waits for
 	}
-	if err := s.checkMoves(p); err != nil {
+	if err := s.checkMoves(p, q); err != nil {
 		return nil, err
 	}
-	return p, s.checkRoom(p)
+	return p, errors.Join(s.checkDurability(p), s.checkRoom(p), s.checkSize(p))
 }
 
 // named returns the nodes of a request, each once.
@@ -160,7 +178,7 @@ func (s State) plan(q Request, drained []string) ([][]string, error) {
 	}
 	plan, err := planner.Plan()
 	if few, ok := errors.AsType[*directory.TooFewError](err); ok {
-		return nil, s.tooFew(few, except(down, few.Nodes), except(drained, q.Nodes))
+		return nil, s.tooFew(q, few, except(down, few.Nodes), except(drained, q.Nodes))
 	}
 	if single, ok := errors.AsType[*directory.SingleError](err); ok {
 		if len(single.Members) > 1 {
@@ -171,14 +189,34 @@ func (s State) plan(q Request, drained []string) ([][]string, error) {
 			"'anode rebalance --replicas 3' first; or stop %[2]s and move its data directory to the new machine", single.Shard, single.Members[0])
 	}
 	for g := range plan {
-		if len(plan[g]) == 1 {
+		if s.pairZones(planner.Members[g], plan[g]); len(plan[g]) == 1 {
 			plan[g] = nil // it cannot be reached again, if a step to three is decided by now
 		}
 	}
 	return plan, err
 }
 
-func (s State) tooFew(e *directory.TooFewError, down, drained []string) error {
+// pairZones puts each new member into the place of one that leaves from the same zone, if there is
+// one. A step exchanges such a pair, so the steps between give no zone a majority either.
+func (s State) pairZones(members, wanted []string) {
+	pairs := func(r int, name string) bool {
+		if r >= len(members) || slices.Contains(wanted, members[r]) {
+			return false
+		}
+		leaves, _ := s.Directory.Node(members[r])
+		comes, _ := s.Directory.Node(name)
+		return leaves.Zone == comes.Zone
+	}
+	for r := range wanted {
+		for other, name := range wanted {
+			if !slices.Contains(members, name) && !slices.Contains(members, wanted[r]) && pairs(r, name) && !pairs(r, wanted[r]) && !pairs(other, name) {
+				wanted[r], wanted[other] = name, wanted[r]
+			}
+		}
+	}
+}
+
+func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []string) error {
 	text := fmt.Sprintf("%d replicas need %[1]d nodes, and the plan would have %d", e.Replicas, len(e.Nodes))
 	if len(e.Nodes) > 0 {
 		text += ": " + overview.List(overview.Sorted(e.Nodes))
@@ -191,7 +229,8 @@ func (s State) tooFew(e *directory.TooFewError, down, drained []string) error {
 		hints = append(hints, "run 'anode node undrain "+strings.Join(overview.Sorted(drained), " ")+"'")
 	}
 	if fewer := (len(e.Nodes) - 1) | 1; fewer >= 3 && e.Replicas <= len(s.Directory.Shards[0].Members) {
-		hints = append(hints, fmt.Sprintf("go to fewer replicas with 'anode rebalance --replicas %d'", fewer))
+		q.Replicas = fewer
+		hints = append(hints, "go to fewer replicas with '"+q.command()+"'")
 	}
 	return Passing{fmt.Errorf("%s\nHint: %s", text, strings.Join(hints, ", or "))} // a node may be joining
 }

@@ -3,6 +3,7 @@ package overview
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -65,13 +66,37 @@ func (c *Cluster) zones() (all []Zone) {
 	}
 	slices.SortFunc(all, func(a, b Zone) int { return cmp.Compare(a.Zone, b.Zone) })
 	for i := range all {
-		for j := range c.Shards {
-			if s := &c.Shards[j]; s.Serves() && !s.servesWithout(all[i].Nodes) {
-				all[i].Stops = append(all[i].Stops, s.Shard)
-			}
-		}
+		all[i].Stops = append(all[i].Stops, c.stoppedWithout(all[i].Nodes)...)
 	}
 	return all
+}
+
+// stoppedWithout returns the shards that serve now, and would not without some nodes.
+func (c *Cluster) stoppedWithout(nodes []string) (stops []uint32) {
+	for i := range c.Shards {
+		if s := &c.Shards[i]; s.Serves() && !s.servesWithout(nodes) {
+			stops = append(stops, s.Shard)
+		}
+	}
+	return stops
+}
+
+// durabilityLine says which nodes have which durability, if they differ. Otherwise it is empty.
+func (c *Cluster) durabilityLine() string {
+	nodes := map[string][]string{}
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Error == "" && n.report.Durability != "" {
+			nodes[n.report.Durability] = append(nodes[n.report.Durability], n.Node)
+		}
+	}
+	if len(nodes) < 2 {
+		return ""
+	}
+	var parts []string
+	for _, durability := range slices.Sorted(maps.Keys(nodes)) {
+		parts = append(parts, durability+" at "+List(Sorted(nodes[durability])))
+	}
+	return strings.Join(parts, "; ") + "; give all nodes the same, or writes are only as safe as with the weakest"
 }
 
 func (s *Shard) servesWithout(nodes []string) bool {
@@ -89,6 +114,12 @@ func (c *Cluster) zoneLines() (lines []string) {
 	for _, z := range c.Zones {
 		if len(z.Stops) > 0 {
 			lines = append(lines, fmt.Sprintf("the loss of zone %s (%s) would stop %s", z.Zone, strings.Join(Sorted(z.Nodes), " "), ShardList(z.Stops)))
+		}
+	}
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if stops := c.stoppedWithout([]string{n.Node}); len(c.Zones) > 0 && n.Zone == "" && len(stops) > 0 {
+			lines = append(lines, fmt.Sprintf("the loss of %s, which has no zone, would stop %s", n.Node, ShardList(stops)))
 		}
 	}
 	if len(lines) == 0 && len(c.Zones) > 0 && !slices.ContainsFunc(c.Shards, func(s Shard) bool { return !s.Serves() }) {

@@ -125,6 +125,9 @@ func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 	for _, text := range c.zoneLines() {
 		add("", "zones:", text)
 	}
+	if text := c.durabilityLine(); text != "" {
+		add(severityColours[admin.Warning], "durability:", text)
+	}
 	return lines
 }
 
