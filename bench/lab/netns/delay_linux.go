@@ -191,7 +191,7 @@ func (d *Delay) run(started chan<- error) {
 	defer close(d.ended)
 	runtime.LockOSThread()
 	started <- unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: delayPriority}, 0)
-	buffer := make([]byte, maxPacket)
+	buffer := make([]byte, tagAt+4+maxPacket) // with the Ethernet header and the tag
 	limit := new(unix.Timespec)
 	for end := &d.polls[len(d.polls)-1]; end.Revents == 0; {
 		sleep := time.Minute
