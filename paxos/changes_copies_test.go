@@ -1,6 +1,9 @@
 package paxos
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // fiveCopies returns the answers of a group of five, as replica 0 has them. nil is no answer.
 func fiveCopies(replies ...*FormReply) *copies {
@@ -61,5 +64,22 @@ func bestOfKept() string {
 func TestAKeptLogVouchesOnlyForItself(t *testing.T) {
 	if wrong := bestOfKept(); wrong != "" {
 		t.Error(wrong)
+	}
+}
+
+// A source that restarts can know less to be chosen, and then has only an earlier snapshot.
+func TestAPartOfALaterSnapshotIsGivenUpWhenItsSourceRestarts(t *testing.T) {
+	timing, limits := DefaultTiming(), DefaultLimits()
+	log := newLog(0, nil, &limits)
+	var r receiver
+	r.begin(Learn, Guest, 0, 0, 100, &timing)
+	arrives := func(op Op, incarnation Incarnation) arrival {
+		m := Message{}
+		m.Op, m.Incarnation = op, incarnation
+		return r.addChunk(1, &m, &SnapshotChunk{Purpose: Learn, Data: []byte("part"), Left: 1}, &log, new(chunkBuffer), &timing)
+	}
+	got := []arrival{arrives(33, 1), arrives(32, 1), arrives(32, 2), arrives(32, 2)}
+	if want := []arrival{taken, outOfOrder, outdated, taken}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

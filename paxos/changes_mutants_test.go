@@ -24,6 +24,8 @@ func TestMutantChanges(t *testing.T) {
 		"learner-leaves-at-once":   "change_cancelled",
 		"waits-for-a-voucher":      "change_nobody_vouches",
 		"beyond-in-first-view":     "change_view_beyond",
+		"only-chosen-vouches":      "change_members_vouch",
+		"anybody-vouches":          "change_nobody_vouches",
 		"no-rescue":                "change_rescue",
 		"decides-without-learners": "change_rescue",
 	} {

@@ -16,6 +16,7 @@ import (
 //	withhold R                lose the entries with a change of members on their way to R
 //	on-entry R [kill] [R...]  when R has written the promise with which it enters, kill it, or
 //	                          cut the links between it and these hosts, and the others
+//	mend LINK                 repair one link
 //	kill R                    end the process of R, which starts again
 //	power-cut R...            let these hosts lose power, and start again
 //	publish R                 let R publish its members, as an operator does
@@ -86,6 +87,11 @@ func (s *scenario) onEntry(a *arguments) {
 		}
 		return kill
 	}
+}
+
+func (s *scenario) mend(a *arguments) {
+	from, to := a.link()
+	delete(s.cuts, [2]ReplicaID{from[0], to[0]})
 }
 
 func (s *scenario) killHost(a *arguments) { s.kill(s.host(a)) }

@@ -114,6 +114,9 @@ func (c *Core) forgetLater() {
 // has entered it.
 func (c *Core) followLater() bool {
 	l, d := &c.later, c.cfg.Directory
+	if c.named() && c.hasLog() && c.log.chosen > l.start() && !c.holdsStart() {
+		c.askForView()
+	}
 	switch {
 	case c.named() && c.holdsStart():
 		return c.tryEnter()
@@ -141,9 +144,28 @@ func (c *Core) followLater() bool {
 	return false
 }
 
-// nobodyVouches reports whether this replica has waited long enough to enter with entries from
-// beyond the change. It has restarted, so it does not know in which view they were chosen. All
-// other members answer, and none knows that they are chosen. They may need this one to find out.
+// askForView is the work of a replica that has restarted with entries from beyond the change, and
+// does not know in which view they were chosen. f+1 of the 2f other members have chosen each. So of
+// any f that have their state and answer now, one has promised that view or a later one. If none of
+// their logs ends with a change, the entries are also all of this configuration.
+func (c *Core) askForView() {
+	l, later := &c.learning, &c.later
+	if l.doubts == 0 {
+		l.doubts = c.cfg.Rand.Uint64() | 1
+	}
+	answers, view := 0, l.view
+	for _, name := range later.names {
+		if k := c.guests.find(name); k != nil && k.Vouches == l.doubts && k.Formation.Epoch == later.formation.Epoch {
+			answers, view = answers+1, max(view, k.view)
+		}
+	}
+	if m, _ := membersNamed(later.names, c.cfg.Name); answers >= m.mayFail() {
+		l.view, l.vouched = view, true
+	}
+}
+
+// nobodyVouches reports whether a replica has asked long enough for the view of its entries. All
+// other members answer, and too many of them have lost their state.
 func (c *Core) nobodyVouches() bool {
 	l, silent := &c.learning, func(name string) bool { return name != c.cfg.Name && c.recent(name) == nil }
 	if l.doubtedAt == 0 || !c.hasLog() || c.log.chosen <= c.later.start() || slices.ContainsFunc(c.later.names, silent) {

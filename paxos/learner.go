@@ -31,10 +31,11 @@ type learning struct {
 	snapshot Op
 	copied   int64
 	// view is the highest one that a source has promised. vouched: no op of the log was chosen in a
-	// later view. That is not known after a restart. doubtedAt is since when all members answer
-	// without vouching.
+	// later view. That is not known after a restart. doubts is then the nonce of its notices, and
+	// doubtedAt is since when all members answer without vouching.
 	view      View
 	vouched   bool
+	doubts    uint64
 	doubtedAt Time
 	// offered is the highest view whose leader was told that this learner is ready. withdraws is
 	// that of its notices.

@@ -32,6 +32,9 @@ type notice struct {
 	Withdraws, Releases uint64
 	// Size is about that of the snapshot that the receiver copies from the sender, or 0.
 	Size int64
+	// Doubts is a nonce of a replica that does not know in which view its entries were chosen. A
+	// member repeats it in Vouches if it has its state, and its log does not end with a change.
+	Doubts, Vouches uint64
 }
 
 var noticeBody = wire.Define[notice](wire.KindNotice)
@@ -207,6 +210,10 @@ func (c *Core) ownNotice(to string) notice {
 		Names: c.names, Formation: c.formation, Vector: c.vector, Status: c.status, Level: c.level.applied,
 		HasLog: c.hasLog(), Source: c.hasLog() && c.status != Learning && c.lastNormal.Epoch() == c.formation.Epoch,
 		Established: c.leads() && c.lead.established && !c.lead.silent, Withdraws: c.learning.withdraws,
+		Doubts: c.learning.doubts,
+	}
+	if k := c.guests.find(to); k != nil && k.Doubts != 0 && c.status.hasState() && c.lastChange() == nil {
+		n.Vouches = k.Doubts
 	}
 	if i := c.guests.readerOf(to); i >= 0 {
 		n.Size = int64(c.followers.snapshotSize(ReplicaID(c.members.size() + i)))

@@ -197,6 +197,9 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		r.dropSnapshot()
 		*s = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation}
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
+	case m.Op < s.op && !s.done && m.Incarnation > s.incarnation:
+		r.dropSnapshot() // the source has restarted with less, and would repeat this one for ever
+		return outdated
 	case m.Op != s.op || s.done:
 		return outOfOrder
 	case m.Incarnation != s.incarnation:

@@ -82,7 +82,7 @@ var scenarioCommands = map[string]func(*scenario, *arguments){
 	"offload-on": (*scenario).offloadOn, "offload-off": (*scenario).offloadOff, "hold-drain": (*scenario).holdDrain, "drain": (*scenario).drain,
 	"lease": (*scenario).setLease, "clock": (*scenario).setClock,
 	"nodes": (*scenario).nodes, "plan": (*scenario).plan, "stall": (*scenario).stall, "withhold": (*scenario).withhold,
-	"on-entry": (*scenario).onEntry, "kill": (*scenario).killHost, "power-cut": (*scenario).powerCut, "publish": (*scenario).publish,
+	"on-entry": (*scenario).onEntry, "mend": (*scenario).mend, "kill": (*scenario).killHost, "power-cut": (*scenario).powerCut, "publish": (*scenario).publish,
 	"state": (*scenario).state, "log": (*scenario).log, "pool": (*scenario).listPool, "ignored": (*scenario).ignoredAt,
 }
 

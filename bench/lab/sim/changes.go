@@ -318,7 +318,7 @@ func (ch *changes) unrest() string {
 		fact, k := first.Shards[g], ch.groups[g].latest()
 		done := fact.Epoch == k.epoch && directory.SameMembers(fact.Members, first.Wanted(fact.ID)) && len(group) == len(k.names)
 		for _, s := range group {
-			done = done && s.engine != nil && s.seen.Epoch == k.epoch && s.sealed == nil && !s.seen.Role.Pausing
+			done = done && s.engine != nil && s.seen.Epoch == k.epoch && (s.sealed == nil || s.sealed.epoch <= k.epoch) && !s.seen.Role.Pausing
 		}
 		if !done {
 			return fmt.Sprintf("shard %d does not have just the members of the plan", g)

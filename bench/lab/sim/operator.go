@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of plans.
@@ -156,7 +157,10 @@ func (n *nemesis) drain() func() {
 // drainDead kills a host, and drains it. It comes back with its disk when it is no longer needed.
 func (n *nemesis) drainDead() func() {
 	c, h := n.c, n.c.expendable()
-	if h == nil || len(h.hosted) == 0 {
+	// The commands refuse this while a shard needs the host to reach the level of changes.
+	if h == nil || len(h.hosted) == 0 || slices.ContainsFunc(h.hosted, func(s *hosted) bool {
+		return s.engine == nil || s.engine.Participant().Level() < participant.MembersLevel
+	}) {
 		return nil
 	}
 	h.dead = true

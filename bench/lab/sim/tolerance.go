@@ -96,7 +96,22 @@ func (ch *changes) lacks(g wire.GroupID, name string) bool {
 	}
 	h := c.hosts[i]
 	named := slices.ContainsFunc(c.configurations(g), func(members []string) bool { return slices.Contains(members, name) })
+	if ch.unnamed(h.seats[g]) {
+		return true
+	}
 	return h.seats[g].lost && (named || h.down || c.w.now.Sub(h.killedAt) < forgetting)
+}
+
+// unnamed reports whether a change names an earlier disk of a replica's node. The replica then has
+// to recover once more, in the next configuration.
+func (ch *changes) unnamed(s *hosted) bool {
+	l := &ch.groups[s.group]
+	promise, _, _ := s.disk.Load()
+	return slices.ContainsFunc(append(slices.Clip(l.proposed), l.latest()), func(k *configuration) bool {
+		i := slices.Index(k.names, s.host.name)
+		return i >= 0 && k.epoch.Configuration() > 0 && k.epoch >= l.latest().epoch && k.disks[i] != promise.Formation.DiskID &&
+			(k.epoch > l.latest().epoch || !l.latest().in[s.host.name])
+	})
 }
 
 // exceeds reports whether too many nodes of a quorum lack their state, with some more.
