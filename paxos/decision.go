@@ -127,7 +127,10 @@ func (c *Core) tickColdStart() {
 		return
 	}
 	absent, ok := c.loss.silent(&c.members, &c.formation, c.presence.heard[:], c.now.Add(-c.cfg.ColdStart))
-	if copies := c.copies(); ok && c.members.majority(copies.undamaged) && copies.nobodyEnters() {
+	if copies := c.copies(); ok && c.members.majority(copies.undamaged) {
+		if !copies.nobodyEnters() {
+			return
+		}
 		source := copies.best().Source
 		source.Absent = absent
 		_ = c.beginAgain(source) // after the last generation an operator has to decide
