@@ -94,13 +94,16 @@ func TestWhatIsNobodysIsCounted(t *testing.T) {
 	}
 	for reason, options := range map[string]string{"no_slot": "", "options": "\x01\x01\x01\x01"} {
 		const n = 100
-		before := c.Node(0).Offload().Elsewhere[reason]
-		for range n {
-			if err := sendWith(options, own(0), packet); err != nil {
-				t.Fatal(err)
+		// What the base ports exchange has no slot either, so a try can count more.
+		c.eventually("all packets are counted under "+reason, func() bool {
+			before := c.Node(0).Offload().Elsewhere[reason]
+			for range n {
+				if err := sendWith(options, own(0), packet); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		c.eventually("all packets are counted under "+reason, func() bool { return c.Node(0).Offload().Elsewhere[reason]-before == n })
+			return c.Node(0).Offload().Elsewhere[reason]-before == n
+		})
 	}
 }
 
