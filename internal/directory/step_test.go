@@ -35,6 +35,7 @@ func wrongSteps() (why string) {
 		{"five replace two at once", "abcde", "abcfg", "", "abcfg"},
 		{"a short list has other numbers", "abcde", "bde", "", "dbe"},
 		{"a member that is down leaves first", "abc", "cde", "a", "dbc dec"},
+		{"wherever it is in the list", "abc", "cde", "b", "adc edc"},
 		{"also while the list grows", "abc", "bcdef", "a", "dbcef"},
 		{"a learner that answers comes first", "abc", "cde", "d", "ebc edc"},
 		{"a wanted member that is down is waited for", "abcde", "abcdf", "a", "abcdf"},
