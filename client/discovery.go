@@ -115,7 +115,10 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	var last error
 	in := make([]transport.Datagram, recvBatch)
 	var askAt time.Time
-	for ctx.Err() == nil {
+	for resolveAt := time.Now().Add(resolveAgain); ctx.Err() == nil; {
+		if time.Now().After(resolveAt) {
+			servers, resolveAt = withMoved(ctx, servers, d.cfg.Servers), time.Now().Add(resolveAgain)
+		}
 		if now := time.Now(); !now.Before(askAt) {
 			if err := d.send(servers); err != nil {
 				last = err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
@@ -39,6 +40,23 @@ func resolveAll(ctx context.Context, servers []string) (first, other []wire.Addr
 		return nil, nil, errors.Join(failed...)
 	}
 	return first, other, nil
+}
+
+// resolveAgain is how often a client that is being opened resolves its servers.
+const resolveAgain = 2 * time.Second
+
+// withMoved adds the present addresses of the servers to those that have not answered, if they are
+// of the same family. The nodes may have moved since the names were resolved.
+func withMoved(ctx context.Context, asked []wire.Addr, servers []string) []wire.Addr {
+	ctx, cancel := context.WithTimeout(ctx, resolveAgain/4)
+	defer cancel()
+	first, other, _ := resolveAll(ctx, servers) // the known addresses stay
+	for _, addr := range append(first, other...) {
+		if addr.Addr().Is4() == asked[0].Addr().Is4() && !slices.Contains(asked, addr) {
+			asked = append(slices.Clip(asked), addr)
+		}
+	}
+	return asked
 }
 
 // resolve returns the address of a host, of the preferred family if it has one.
