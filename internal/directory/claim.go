@@ -11,8 +11,7 @@ type Claim struct {
 	Held bool
 	// Starting: the process has just started. Later it yields to every other process with its name.
 	Starting bool
-	// Reclaim: the operator wants this data directory back, although it was replaced. It also holds
-	// for a process that has started with an empty one: it may hear late of its dead predecessor.
+	// Reclaim: the operator wants this data directory back, although it was replaced.
 	Reclaim bool
 }
 

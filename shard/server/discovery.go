@@ -93,7 +93,7 @@ func (n *Node) openDiscovery(run context.Context) error {
 		self.IP = addr.Addr()
 	}
 	d.claim = claim{
-		Claim: directory.Claim{Self: self, Held: n.facts.held, Reclaim: n.cfg.Reclaim || !n.facts.held},
+		Claim: directory.Claim{Self: self, Held: n.facts.held, Reclaim: n.cfg.Reclaim},
 		path:  n.dataPath(), since: d.openedAt, taken: make(chan struct{}), ended: make(chan struct{}),
 	}
 	d.founding = newFounding(stored.Founding, false, 0, drawNumber)

@@ -63,7 +63,7 @@ func (c *cluster) startNode(h *host) {
 		h.file = &directory.File{Disk: c.w.rand.Uint64() | 1}
 	}
 	n := &node{c: c, host: h, known: h.file.Directory.Clone(), duties: directory.Host{Name: h.name}, peers: map[string]peer{}, began: c.w.now}
-	n.claim = directory.Claim{Self: h.fact(), Held: h.file.Name != "", Reclaim: h.file.Name == ""}
+	n.claim = directory.Claim{Self: h.fact(), Held: h.file.Name != ""}
 	h.node = n
 	n.keepName()
 	n.askIn(0)
