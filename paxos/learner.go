@@ -21,10 +21,6 @@ type learning struct {
 	// asked: an answer of the source is due. Otherwise the next request leaves at askAt.
 	asked bool
 	askAt Time
-	// Between the parts of a snapshot, no request leaves before restUntil. sourceOp is what the
-	// source had chosen at the last part.
-	restUntil Time
-	sourceOp  Op
 	// inStepAt is when the log last had all that the source knew to be chosen, or 0. snapshot is
 	// the op of the last snapshot, and copied its size.
 	inStepAt Time
@@ -171,7 +167,6 @@ func (c *Core) copyChosen(from *contact) {
 	switch {
 	case l.asked:
 		c.resendFetch()
-	case c.now < l.restUntil:
 	case c.now >= l.askAt || !c.xfer.reaches(from.chosen):
 		l.asked = true
 		c.fetch()
@@ -242,20 +237,9 @@ func (c *Core) stepChosenEntries(m *Message, e *Entries) {
 	c.takeChosen()
 }
 
-// restFactor is how many times longer than a part of a snapshot has taken a learner rests.
-const restFactor = 2
-
-// stepChosenSnapshot takes a part of a snapshot. Nobody but an operator waits for a learner. So
-// while the source has clients that write, the learner leaves most of the time to them.
 func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
-	if !c.fromChosenSource(m, b.Purpose) || c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) != takenLast {
-		return
-	}
-	l := &c.learning
-	busy := c.learner() && !c.later.known() && m.Chosen > max(l.sourceOp, m.Op)
-	if l.asked, l.sourceOp = !busy, m.Chosen; busy {
-		l.restUntil = c.now.Add(min(restFactor*c.xfer.waited(c.now), c.cfg.Timing.Election))
-	} else {
+	if c.fromChosenSource(m, b.Purpose) && c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) == takenLast {
+		c.learning.asked = true
 		c.fetch()
 	}
 }

@@ -80,9 +80,6 @@ func (r *receiver) complete() bool { return r.have() >= r.need }
 // reaches reports whether the copy has the entries up to op.
 func (r *receiver) reaches(op Op) bool { return r.have() >= op }
 
-// waited returns the time since the last request that was no repetition.
-func (r *receiver) waited(now Time) Duration { return now.Sub(r.timer.first) }
-
 // snapshotBytes returns how much of a snapshot has arrived.
 func (r *receiver) snapshotBytes() int64 { return int64(r.snapshot.offset) }
 

@@ -116,7 +116,6 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *view) []director
 		})
 	}
 	wg.Wait()
-	n.memory.Copying.Store(slices.ContainsFunc(held, func(h directory.Held) bool { return h.Copies }))
 	return held
 }
 

@@ -64,8 +64,6 @@ func planMemory(limit int64, replicas int) Plan {
 type Memory struct {
 	// Loading is set while the replicas load their data, and until they can have elected a leader.
 	Loading atomic.Bool
-	// Copying is set while a learner gets its state.
-	Copying atomic.Bool
 
 	plan  atomic.Pointer[Plan]
 	taken atomic.Int64 // by the data of all replicas

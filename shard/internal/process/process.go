@@ -25,9 +25,6 @@ const (
 	// unused parts of the heap's spans. The runtime counts those against its limit. They are large
 	// when the versions that a checkpoint has kept alive are freed.
 	fragmentedSlack = 8
-	// copyGrowth is by which factor the heap may grow between two collections while a learner gets
-	// its state. Most of the growth is data, so collections free little.
-	copyGrowth = 2
 	// memoryCheck is how often the data is measured, and heapCheck how often the limit is adapted
 	// to the live heap. While a node receives a snapshot, its heap grows fast. If the limit
 	// followed late, the node would collect garbage all the time and free nothing.
@@ -110,8 +107,6 @@ func (n *Node) holdMemory(ctx context.Context) {
 			nextPercent, nextLimit = -1, n.Memory.Plan().Limit/4*3
 		case loading:
 			nextLimit = math.MaxInt64
-		case n.Memory.Copying.Load():
-			nextLimit = max(nextLimit, copyGrowth*heap)
 		}
 		if !givenPercent && nextPercent != percent {
 			percent = nextPercent
