@@ -71,7 +71,7 @@ func (c *cluster) start(h *host) {
 
 // wipe deletes a host's disks. The host must be down.
 func (h *host) wipe() {
-	h.file = nil
+	h.file, h.reclaims = nil, false
 	for _, s := range h.hosted {
 		if s.learns() {
 			s.c.situations[learnerWiped]++

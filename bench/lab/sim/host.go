@@ -47,6 +47,8 @@ type host struct {
 	// In runs with changes, file is the directory on its disk, and node its process, or nil.
 	file *directory.File
 	node *node
+	// reclaims: its process starts with --reclaim, until it has its name again.
+	reclaims bool
 	// dead: it stays down until an operator needs it, or has drained it.
 	dead     bool
 	killedAt wire.Time

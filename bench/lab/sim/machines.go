@@ -18,6 +18,7 @@ const (
 	nodeTwins     = "two processes with one name"
 	nodeInUse     = "process refused because the holder of its name answers"
 	nodeReplaced  = "process that found its name taken"
+	nodeReclaimed = "process that took its name back"
 	nodeRemoved   = "node that was removed"
 )
 
@@ -75,8 +76,18 @@ func (c *cluster) join(h *host) {
 
 // refused ends a process that cannot have its name. The operator empties its data directory. It
 // starts again only if the node would have no machine.
-func (c *cluster) refused(h *host, why directory.Verdict) {
+//
+// The only process with a name may have to stop in one case, a tie: it has taken the name before it
+// heard of the data directory that had it last. No node can tell that one from a twin whose
+// replicas have run. The operator then does what the message says.
+func (c *cluster) refused(h *host, why directory.Verdict, tie bool) {
 	switch {
+	case why == directory.NameLost && tie && !c.twinned(h.name):
+		c.situations[nodeReclaimed]++
+		c.kill(h)
+		h.reclaims = true
+		c.w.after(busyEvery, func() { c.start(h) })
+		return
 	case why == directory.NameRemoved:
 		c.situations[nodeRemoved]++
 	case !c.twinned(h.name):

@@ -41,7 +41,8 @@ type node struct {
 	first   wire.Time // when it first had the facts of another node
 	askAt   wire.Time
 	dutyAt  wire.Time
-	repeats bool // it asks once more soon, because it has had news
+	repeats bool   // it asks once more soon, because it has had news
+	disks   uint32 // the count of data directories with which it has taken the name
 }
 
 // peer is what a node remembers of the last message of another one.
@@ -63,7 +64,7 @@ func (c *cluster) startNode(h *host) {
 		h.file = &directory.File{Disk: c.w.rand.Uint64() | 1}
 	}
 	n := &node{c: c, host: h, known: h.file.Directory.Clone(), duties: directory.Host{Name: h.name}, peers: map[string]peer{}, began: c.w.now}
-	n.claim = directory.Claim{Self: h.fact(), Held: h.file.Name != ""}
+	n.claim = directory.Claim{Self: h.fact(), Held: h.file.Name != "", Reclaim: h.reclaims}
 	h.node = n
 	n.keepName()
 	n.askIn(0)
@@ -167,12 +168,14 @@ func (n *node) keepName() {
 	case h.fact != fact:
 	case h.answers:
 		state = directory.HolderAnswers
-	case now.Sub(h.since) >= holderPatience || fact.Disk == n.claim.Self.Disk && now.Sub(h.since) >= 2*askSoon:
+	case now.Sub(h.since) >= holderPatience:
 		state = directory.HolderSilent
 	}
 	n.claim.Starting = n.stored == nil || now.Sub(n.began) < startingTime
 	switch verdict, news := n.known.Take(n.claim, state); verdict {
 	case directory.NameHeld:
+		own, _ := n.known.Node(n.host.name)
+		n.disks = own.Disks
 		if n.claim.Held, n.holder = true, (holder{}); news || n.stored == nil {
 			n.save()
 		}
@@ -182,7 +185,7 @@ func (n *node) keepName() {
 			n.askHolder()
 		}
 	default:
-		n.c.refused(n.host, verdict)
+		n.c.refused(n.host, verdict, fact.Disks == n.disks && fact.Disk != n.claim.Self.Disk)
 	}
 }
 
@@ -218,7 +221,7 @@ func (n *node) save() {
 		facts := n.known.Clone()
 		n.saving, n.host.file.Directory = false, facts
 		if fact, _ := facts.Node(n.host.name); n.claim.Held && fact.Disk == n.claim.Self.Disk && fact.IP == n.host.ip {
-			n.stored, n.host.file.Name = &facts, n.host.name
+			n.stored, n.host.file.Name, n.host.reclaims = &facts, n.host.name, false
 			n.c.changes.learn(&facts)
 			n.askIn(0)
 			n.workIn(0)
