@@ -214,8 +214,14 @@ func (n *Node) startReplicas(run context.Context) error {
 	return nil
 }
 
-// members returns the names of a shard's nodes.
-func (n *Node) members(g shard.ID) []string { return n.topology().Groups[g].Members }
+// members returns the names of a shard's nodes. There are none if only the configuration has the
+// shard, and the node has just taken the layout of the cluster.
+func (n *Node) members(g shard.ID) []string {
+	if groups := n.topology().Groups; int64(g) < int64(len(groups)) {
+		return groups[g].Members
+	}
+	return nil
+}
 
 // keys returns the keys of frames in this cluster.
 func (n *Node) keys() wire.Keys { return n.cfg.Keys.Founded(n.founding.Load()) }

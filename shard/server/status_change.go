@@ -30,7 +30,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 	for i := range all {
 		r, c := &all[i].Replica, &all[i].change
 		switch {
-		case c.Waits == paxos.WaitsForRelease:
+		case c.Waits == paxos.WaitsForRelease, n.members(r.Group) == nil:
 		case c.Learner, r.Status == paxos.Learning, r.Replica >= shard.MaxReplicas:
 			learners = append(learners, status.Learner{Shard: uint32(r.Group), Copied: c.Copied, Total: c.Total, Ready: c.Ready})
 			if err := n.learnerFailure(r); err != nil {
