@@ -13,3 +13,9 @@ func TestMutantsOfClaims(t *testing.T) {
 		mutant.Catch(t, name, "the verdicts on a name", wrongVerdict)
 	}
 }
+
+func TestMutantsOfLayouts(t *testing.T) {
+	for _, name := range []string{"founder-yields", "configuration-prevails"} {
+		mutant.Catch(t, name, "the choice of a layout", wrongLayout)
+	}
+}

@@ -129,6 +129,15 @@ func (d *Directory) Merge(other *Directory) (news bool) {
 	return d.AddPlan(other.Plan) || news
 }
 
+// Supersedes reports whether an empty data directory takes d in place of the directory that it has
+// made from its configuration: d has another layout, in which a shard has served.
+//
+// A founder keeps its own. A shard of one replica serves at once, so the file of a single node
+// could otherwise prevail over all others.
+func (d *Directory) Supersedes(configured *Directory, disk uint64) bool {
+	return d.Founding == configured.Founding && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.Founder(disk)
+}
+
 // Digest is the same for directories with the same facts. It is never 0.
 func (d *Directory) Digest() uint64 {
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty

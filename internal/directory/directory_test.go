@@ -68,3 +68,33 @@ func TestTheFileIsReadWholeOrNotAtAll(t *testing.T) {
 		b[i] ^= 1
 	}
 }
+
+func TestWhichLayoutAnEmptyDataDirectoryTakes(t *testing.T) {
+	if wrong := wrongLayout(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// wrongLayout returns the first case in which a node keeps or gives up its configuration wrongly.
+func wrongLayout() string {
+	const founder, other = 5, 6
+	for name, c := range map[string]struct {
+		change func(*Directory)
+		disk   uint64
+		want   bool
+	}{
+		"a replaced disk":       {func(*Directory) {}, other, true},
+		"a founder":             {func(*Directory) {}, founder, false},
+		"no shard has served":   {func(d *Directory) { d.Shards[0].Served = false }, other, false},
+		"another founding":      {func(d *Directory) { d.Founding++ }, other, false},
+		"the same layout":       {func(d *Directory) { d.Layout = 1 }, other, false},
+		"of an earlier version": {func(d *Directory) { *d = d.Earlier() }, other, false},
+	} {
+		theirs := Directory{Founding: 7, Layout: 2, Founders: []uint64{founder}, Cluster: 1, Shards: []Shard{{0, 0, true, []string{"a"}}}}
+		theirs.Map.Shards = 1
+		if c.change(&theirs); theirs.Supersedes(&Directory{Founding: 7, Layout: 1}, c.disk) != c.want {
+			return name
+		}
+	}
+	return ""
+}

@@ -46,12 +46,12 @@ func (d *discovery) newsForCommand() []byte {
 // merge adds the facts of another node, or of a command.
 //
 // A node with an empty data directory has made its directory from the configuration. It gives that
-// up for one with another layout in which a shard has served, unless some node agrees with it.
+// up for one that [directory.Directory.Supersedes] it, unless some node agrees with it.
 func (d *discovery) merge(got *directory.News) {
 	d.unnumbered = d.unnumbered || got.Unnumbered
 	theirs := &got.Directory
 	news := d.facts.update(func(known *directory.Directory) bool {
-		if d.claim.Held || theirs.Founding != known.Founding || theirs.Layout == known.Layout || !theirs.Complete() || !theirs.Served() ||
+		if d.claim.Held || !theirs.Supersedes(known, d.facts.disk) ||
 			slices.ContainsFunc(d.peers, func(p peer) bool { return p.informs && p.layout == known.Layout }) {
 			return known.Merge(theirs)
 		}
