@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 
@@ -27,27 +26,9 @@ import (
 // topology lacks join.
 type elastic struct {
 	*cluster
-	log lockedLog
+	log logbook // of all nodes
 	// adapt, if set, changes the configuration of a node that starts.
 	adapt func(*server.Config)
-}
-
-// lockedLog collects the logs of all nodes.
-type lockedLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *lockedLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *lockedLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
 
 // newElastic returns a cluster in which each node of the founding has all shards.
@@ -56,7 +37,7 @@ func newElastic(t *testing.T, nodes, shards int, durability server.Durability) *
 	e.durability = durability
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(e.log.String())
+			t.Log(e.log.text())
 		}
 	})
 	return e
