@@ -20,6 +20,7 @@ import (
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // elastic is a cluster whose members change. Its nodes are n0, n1 and so on. Those that the
@@ -50,7 +51,9 @@ func startElastic(t *testing.T, nodes, shards int, durability server.Durability)
 		e.run(n.Name)
 	}
 	for g := range e.topology.Groups {
-		e.leader(shard.ID(g))
+		e.eventually("a new shard has raised its feature level, which takes all members", func() bool {
+			return e.status(e.leader(shard.ID(g)), shard.ID(g)).Level == participant.NewestLevel
+		})
 	}
 	return e
 }

@@ -79,16 +79,14 @@ func allOffloads(ctx context.Context, l *netns.Lab, db *client.Client, members [
 		if err != nil {
 			return err
 		}
-		before, err := workOf(ctx, l, members, leader)
-		if err != nil {
-			return err
-		}
+		before, silent := workOf(ctx, l, members, leader)
 		if _, err := puts(ctx, db, "change", puttings, patience); err != nil {
 			return err
 		}
 		work, err := workOf(ctx, l, members, leader)
-		if err != nil {
-			return err
+		if err = errors.Join(silent, err); err != nil {
+			why = err.Error()
+			continue
 		}
 		for i := range work {
 			work[i] = work[i].minus(before[i])

@@ -244,13 +244,18 @@ func late(ctx context.Context, l *netns.Lab) error {
 		if err := faults.Set(nil, []netns.Way{netns.To}, kinds, netns.Fault{Replay: 0.3, Delay: 0.3, Max: 5 * election}); err != nil {
 			return err
 		}
+		note := func(leader int) {
+			if r := l.Replica(ctx, leader, 0); r != nil {
+				views = r.View
+			}
+		}
 		// A busy machine waits longer before an election, so later pauses are longer.
 		for round := 0; round < 4 || views < 3 && round < 16; round++ {
 			leader, _, err := l.Roles(ctx, 0)
 			if err != nil {
 				return err
 			}
-			views = l.Replica(ctx, leader, 0).View
+			note(leader)
 			time.Sleep(2 * election)
 			if err := l.Pause(leader); err != nil {
 				return err
@@ -262,7 +267,7 @@ func late(ctx context.Context, l *netns.Lab) error {
 		}
 		leader, _, err := l.Roles(ctx, 0)
 		if err == nil {
-			views = l.Replica(ctx, leader, 0).View
+			note(leader)
 		}
 		return errors.Join(err, faults.Clear())
 	})
