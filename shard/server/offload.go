@@ -76,11 +76,19 @@ func (n *Node) openOffloadLate(run context.Context) {
 
 // attachOffload gives the offload to replicas that have started without it.
 func (n *Node) attachOffload(run context.Context) {
+	n.attachTo(run, n.hosted.all()...)
+}
+
+// attachTo gives the offload to those of some replicas that have not tried to open it.
+func (n *Node) attachTo(run context.Context, replicas ...*hosted) {
 	if n.device.Load() == nil {
 		return
 	}
-	for _, s := range n.hosted.all() {
+	for _, s := range replicas {
 		_ = s.do(run, func(r *replica.Replica) { // a replica that has ended needs none
+			if s.offload != nil || s.noOffload != nil {
+				return
+			}
 			r.AttachOffload(func(cfg replica.Config) replica.Offload {
 				o, err := n.offloadReplica(s, cfg)
 				if err != nil {

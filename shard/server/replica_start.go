@@ -24,10 +24,14 @@ func (n *Node) addReplica(run context.Context, id shard.ID) error {
 			return err
 		}
 	}
+	late := n.device.Load() == nil // the device may come before the replica is listed
 	if err := n.startReplica(run, s); err != nil {
 		return err
 	}
 	n.hosted.add(s)
+	if late {
+		n.attachTo(run, s)
+	}
 	return nil
 }
 
