@@ -347,7 +347,7 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 		if file.Behind() || slices.ContainsFunc(n.hosted.all(), (*hosted).awaitsCheckpoint) {
 			continue
 		}
-		if !wait.Sleep(run, rest*time.Since(began)) {
+		if !wait.Sleep(run, min(rest*time.Since(began), time.Second)) {
 			file.Abort()
 			return run.Err()
 		}
