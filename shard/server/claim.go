@@ -29,8 +29,8 @@ var errRemoved = errors.New("the node was removed from the cluster")
 type claim struct {
 	directory.Claim
 	path string // of the data directory
-	// since is when the founding number became known.
-	since time.Time
+	// facts is the wait for the facts of other nodes, since the founding number became known.
+	facts silence
 	// holder is the process that the directory has under the name, while it is asked.
 	holder holder
 	// taken is closed when the node has the name. ended is closed when it has to stop, and err says
@@ -43,8 +43,20 @@ type holder struct {
 	fact         directory.Node
 	addr         wire.Addr
 	nonce, proof wire.Op
-	since        time.Time
+	silence      silence
 	answers      bool
+}
+
+// silence is a wait for an answer. Time alone does not end it: a process that has stalled has not
+// read what has come meanwhile.
+type silence struct {
+	since  time.Time
+	rounds int // of questions
+}
+
+// over reports whether no answer is to be expected any more.
+func (s silence) over(now time.Time) bool {
+	return now.Sub(s.since) >= holderPatience && s.rounds >= int(holderPatience/foundingEvery/2)
 }
 
 // state says what is known of the process that a fact names.
@@ -53,7 +65,7 @@ func (h *holder) state(fact directory.Node, now time.Time) directory.Holder {
 	case h.nonce == 0 || h.fact != fact:
 	case h.answers:
 		return directory.HolderAnswers
-	case now.Sub(h.since) >= holderPatience:
+	case h.silence.over(now):
 		return directory.HolderSilent
 	}
 	return directory.HolderUnknown
@@ -72,7 +84,7 @@ func (d *discovery) informed(now time.Time) (ok bool) {
 		}
 	}
 	d.facts.read(func(known *directory.Directory, _ uint64) { ok = known.Founder(d.facts.disk) })
-	return ok || d.claim.Held || 2*heard >= len(d.peers) || now.Sub(d.claim.since) >= holderPatience
+	return ok || d.claim.Held || 2*heard >= len(d.peers) || d.claim.facts.over(now)
 }
 
 // keepName takes the node's name, and checks that it still has it.
@@ -99,7 +111,7 @@ func (d *discovery) keepName(now time.Time) {
 		}
 	case directory.AskHolder:
 		if c.holder.nonce == 0 || c.holder.fact != fact {
-			c.holder = holder{fact: fact, addr: d.locate(fact), nonce: wire.Op(drawNumber()), since: now}
+			c.holder = holder{fact: fact, addr: d.locate(fact), nonce: wire.Op(drawNumber()), silence: silence{since: now}}
 			d.askHolder()
 		}
 	default:
@@ -152,13 +164,15 @@ func (n *Node) awaitName(run context.Context) (bool, error) {
 	c := &n.discovery.Load().claim
 	select {
 	case <-c.taken:
-		n.saveDirectory()
-		return true, nil
 	case <-c.ended:
-		return false, c.err
 	case <-run.Done():
 		return false, nil
 	}
+	if !wait.Closed(c.taken) { // a name that is lost again is left to [Node.stopWithoutName]
+		return false, c.err
+	}
+	n.saveDirectory()
+	return true, nil
 }
 
 // stopWithoutName stops the node when it loses the name that it had taken.

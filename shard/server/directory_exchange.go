@@ -51,8 +51,7 @@ func (d *discovery) merge(got *directory.News) {
 	d.unnumbered = d.unnumbered || got.Unnumbered
 	theirs := &got.Directory
 	news := d.facts.update(func(known *directory.Directory) bool {
-		if d.claim.Held || !theirs.Supersedes(known, d.facts.disk) ||
-			slices.ContainsFunc(d.peers, func(p peer) bool { return p.informs && p.layout == known.Layout }) {
+		if d.claim.Held || !theirs.Supersedes(known, d.facts.disk) || d.supported(known) {
 			return known.Merge(theirs)
 		}
 		*known = theirs.Clone()
@@ -61,6 +60,16 @@ func (d *discovery) merge(got *directory.News) {
 	if news && wait.Closed(d.claim.taken) {
 		d.keepName(time.Now())
 	}
+}
+
+// supported reports whether some node has answered with the founding and the layout of a directory.
+func (d *discovery) supported(known *directory.Directory) bool {
+	for i := range d.peers {
+		if d.founding.others[i].number == known.Founding && d.peers[i].layout == known.Layout {
+			return true
+		}
+	}
+	return false
 }
 
 // differs reports whether a node of this founding and layout answers, and has other facts.

@@ -94,7 +94,7 @@ func (n *Node) openDiscovery(run context.Context) error {
 	}
 	d.claim = claim{
 		Claim: directory.Claim{Self: self, Held: n.facts.held, Reclaim: n.cfg.Reclaim},
-		path:  n.dataPath(), since: d.openedAt, taken: make(chan struct{}), ended: make(chan struct{}),
+		path:  n.dataPath(), facts: silence{since: d.openedAt}, taken: make(chan struct{}), ended: make(chan struct{}),
 	}
 	d.founding = newFounding(stored.Founding, false, 0, drawNumber)
 	if self.Founds && stored.Founding == 0 {

@@ -62,6 +62,8 @@ func (d *discovery) ask(now time.Time) time.Duration {
 		}
 	}
 	d.report(d)
+	d.claim.facts.rounds++
+	d.claim.holder.silence.rounds++
 	d.askHolder()
 	d.keepName(now)
 	d.askAt = now.Add(comparedEvery)
@@ -253,7 +255,7 @@ func (o *oldFounder) asks(nonce wire.Op) {
 // beginDirectory begins the directory when the founding number has become known. drawn says that
 // this node has drawn it.
 func (d *discovery) beginDirectory(drawn bool) {
-	d.claim.since = time.Now()
+	d.claim.facts = silence{since: time.Now()}
 	d.facts.update(func(known *directory.Directory) bool {
 		known.Founding = d.founding.number
 		if drawn || d.oldFounder.rounds >= 2 {

@@ -127,7 +127,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	located := n.ownAddr().IsValid()
+	located, alone := n.ownAddr().IsValid(), len(n.topology().Nodes) <= 1
 	if located {
 		if err := n.openDiscovery(run); err != nil {
 			return err
@@ -162,7 +162,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 		})
 		return nil
 	}
-	if number == 0 && !n.foundsAlone(ctx) {
+	if number == 0 && (!alone || !n.foundsAlone(ctx)) {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
@@ -175,11 +175,8 @@ func (n *Node) begin(ctx, run context.Context) error {
 }
 
 // foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
-// if others are needed, or call.
+// if others call, and it takes longer.
 func (n *Node) foundsAlone(ctx context.Context) bool {
-	if len(n.topology().Nodes) > 1 {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.FoundingWait+comparedEvery)
 	defer cancel()
 	taken := n.discovery.Load().claim.taken
