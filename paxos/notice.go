@@ -35,6 +35,8 @@ type notice struct {
 	// Doubts is a nonce of a replica that does not know in which view its entries were chosen. A
 	// member repeats it in Vouches if it has its state, and its log does not end with a change.
 	Doubts, Vouches uint64
+	// Name is that of the sender's node. The receiver may still know its address as another node's.
+	Name string
 }
 
 var noticeBody = wire.Define[notice](wire.KindNotice)
@@ -210,7 +212,7 @@ func (c *Core) ownNotice(to string) notice {
 		Names: c.names, Formation: c.formation, Vector: c.vector, Status: c.status, Level: c.level.applied,
 		HasLog: c.hasLog(), Source: c.hasLog() && c.status != Learning && c.lastNormal.Epoch() == c.formation.Epoch,
 		Established: c.leads() && c.lead.established && !c.lead.silent, Withdraws: c.learning.withdraws,
-		Doubts: c.learning.doubts,
+		Doubts: c.learning.doubts, Name: c.cfg.Name,
 	}
 	if k := c.guests.find(to); k != nil && k.Doubts != 0 && c.status.hasState() && c.lastChange() == nil {
 		n.Vouches = k.Doubts
@@ -247,6 +249,9 @@ func (c *Core) pollGuests(lists ...[]string) {
 // stepNotice records what another replica says about itself. The next Ready acts on it.
 func (c *Core) stepNotice(m *Message, n *notice) {
 	switch {
+	case n.Name != m.From:
+		c.ignore(IgnoredUnknownSender)
+		return
 	case !n.valid(m.From) || m.View.Epoch() != n.Formation.Epoch:
 		c.ignore(IgnoredMalformed)
 		return
