@@ -103,6 +103,9 @@ type Header struct {
 type Frame struct {
 	Header
 	Body []byte
+	// Ticket is the login under which a request has arrived, or under which a frame from or to a
+	// client is to be sent. It is zero for a frame in clear, and between nodes.
+	Ticket Ticket
 }
 
 // Errors of [Parse]. They are caused by the sender or the network, so callers count them and

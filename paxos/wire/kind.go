@@ -104,6 +104,11 @@ const (
 	KindPropose Kind = 76
 	// KindWatch asks for the changes after a stamp. It is no command.
 	KindWatch Kind = 77
+	// KindLogin turns a credential into a [Ticket] and its keys, at the base port.
+	KindLogin Kind = 78
+	// KindSetUser is the command that stores user records. KindUsers reads them, and is no command.
+	KindSetUser Kind = 79
+	KindUsers   Kind = 80
 )
 
 // Messages from replicas to clients.
@@ -127,6 +132,11 @@ const (
 	KindNoted Kind = 106
 
 	KindWatchReply Kind = 107
+	KindLoginReply Kind = 108
+	KindUsersReply Kind = 109
+	// KindUnreadable answers a request that the node cannot decrypt. It has no body and no MAC, so
+	// anybody can forge it.
+	KindUnreadable Kind = 110
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -174,6 +184,8 @@ var kindNames = [256]string{
 	KindValidateReply: "ValidateReply", KindSessionReply: "SessionReply", KindTxnReply: "TxnReply",
 	KindRefusal: "Refusal", KindEndSession: "EndSession", KindChallenge: "Challenge",
 	KindStatus: "Status", KindStatusReply: "StatusReply", KindWatch: "Watch", KindWatchReply: "WatchReply",
+	KindLogin: "Login", KindLoginReply: "LoginReply", KindUnreadable: "Unreadable",
+	KindSetUser: "SetUser", KindUsers: "Users", KindUsersReply: "UsersReply",
 	KindFragment: "Fragment", KindFragmentAck: "FragmentAck", KindHello: "Hello", KindWelcome: "Welcome",
 	KindPiece: "Piece", KindPathProbe: "PathProbe", KindPathReply: "PathReply",
 	KindConnect: "Connect", KindInvitation: "Invitation", KindClientHello: "ClientHello", KindClientWelcome: "ClientWelcome",
