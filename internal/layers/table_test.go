@@ -130,6 +130,7 @@ var table = []row{
 		may:   []string{"./internal/rtt", "./paxos/wire", "./txn", "./txn/twopc/coordinator"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/rights"}, may: []string{"./internal/coder", "./paxos/wire"}, never: with(world, "./paxos"), pure: true},
+	{packages: []string{"./internal/login"}, may: []string{"./internal/rights", "./paxos/transport", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	// Its facts hold addresses, so of net/... it may import net/netip, which does no I/O.
 	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"},
