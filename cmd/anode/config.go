@@ -51,6 +51,7 @@ Exit codes:
 			if outputOf(cmd) == "json" {
 				return printJSON(map[string]any{
 					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
+					"encryption": c.Encryption.String(),
 				})
 			}
 			if len(c.Topology.Groups) == 0 {

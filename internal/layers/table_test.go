@@ -109,7 +109,7 @@ var table = []row{
 	{packages: []string{"./internal/hosting"}, may: []string{"./internal/directory", "./paxos", "./paxos/wire", "./shard/multipaxos", "./shard/replica"}},
 	{packages: []string{"./shard/internal/process"}, may: []string{"./internal/wait"}},
 	{packages: []string{"./shard/server"},
-		may:   []string{"./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
+		may:   []string{"./internal/audit", "./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
 		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
@@ -131,6 +131,7 @@ var table = []row{
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/rights"}, may: []string{"./internal/coder", "./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/login"}, may: []string{"./internal/rights", "./paxos/transport", "./paxos/wire"}},
+	{packages: []string{"./internal/audit"}, may: []string{"./internal/rights", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	// Its facts hold addresses, so of net/... it may import net/netip, which does no I/O.
 	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"},

@@ -49,6 +49,8 @@ type Config struct {
 	// Keys are the keys of the cluster. If they are zero, random keys are used, unless Open is set.
 	Keys Keys
 	Open bool
+	// Encryption is the mode of all nodes. It needs keys.
+	Encryption wire.Encryption
 	// Log is the logger of the nodes; nil discards their messages.
 	Log *slog.Logger
 }
@@ -152,7 +154,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 // StartNode starts a node that was killed.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disk, Offload: c.cfg.Offload,
-		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits,
+		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption,
 		MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
 	if !c.cfg.Open {
 		cfg.Keys = wire.Keys{Replica: wire.NewKey(c.cfg.Keys.Replica), Client: wire.NewKey(c.cfg.Keys.Client)}
@@ -174,6 +176,9 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	c.nodes[i] = n
 	return nil
 }
+
+// SetEncryption sets the mode of the nodes that start from now on.
+func (c *Cluster) SetEncryption(mode wire.Encryption) { c.cfg.Encryption = mode }
 
 // disk returns the memory that replaces a replica's disk. Nodes are started one after another.
 func (c *Cluster) disk(s shard.ReplicaRef) replica.Disk {

@@ -30,6 +30,8 @@ type Config struct {
 	// Name is the name of this node.
 	Name string
 	Keys wire.Keys
+	// Encryption says what the node encrypts, and whom it serves. It needs Keys.
+	Encryption wire.Encryption
 	// DataDir holds one promise file per group. It may be empty only when Disks is set.
 	DataDir string
 	// Durability says what an acknowledged write survives. The journals are in DataDir.
@@ -121,6 +123,9 @@ func (c *Config) setDefaults() error {
 	}
 	if err := checkKeys(c.Keys); err != nil {
 		return fmt.Errorf("node %q: %w", c.Name, err)
+	}
+	if c.Encryption > wire.EncryptionRequired || c.Encryption != wire.EncryptionOff && c.Keys.Open() {
+		return fmt.Errorf("node %q: encryption is %v: it must be off, or on or required with keys", c.Name, c.Encryption)
 	}
 	if c.Clock == nil {
 		c.Clock = replica.SystemClock{}

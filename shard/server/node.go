@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/audit"
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
@@ -26,6 +27,7 @@ type Node struct {
 	// discovery is nil while the node does not know its own address.
 	discovery atomic.Pointer[discovery]
 	admin     *admin.Endpoint // nil if there is none
+	audit     *audit.Log
 	names     names
 	self      shard.Node // with the address at which it listens; set by [Node.recall]
 	// loaded is closed when the first replicas have started.
@@ -88,6 +90,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
+	n.audit = audit.New(cfg.Log)
 	n.checkpointDue = make(chan struct{}, 1)
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}

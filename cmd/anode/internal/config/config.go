@@ -34,6 +34,8 @@ type File struct {
 	Commit keyword `key:"commit"`
 	// KeyFile has the keys of the cluster. Without it, the node serves everybody who reaches it.
 	KeyFile filePath `key:"key-file"`
+	// Encryption is off, on or required.
+	Encryption wire.Encryption `key:"encryption"`
 	// Shards is the number of shards. 0 stands for the length of Groups, or 1.
 	Shards   int    `key:"shards"`
 	Replicas int    `key:"replicas"`
@@ -101,7 +103,7 @@ func defaults() map[string]any {
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
 		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "watch-history": size(16 << 20),
-		"join": nil, "address": "", "zone": "",
+		"join": nil, "address": "", "zone": "", "encryption": wire.EncryptionOff,
 	}
 }
 
@@ -192,7 +194,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
-		Zone: f.Zone, FoundingWait: foundingWait,
+		Zone: f.Zone, FoundingWait: foundingWait, Encryption: f.Encryption,
 	}
 	c.Address, c.Join = f.addresses(&m)
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)
@@ -213,6 +215,8 @@ func (f *File) server(found *findings) (server.Config, error) {
 		if warning := keys.PasswordWarning(); warning != "" {
 			found.warn("key file %s: %s", f.KeyFile, warning)
 		}
+	} else if f.Encryption != wire.EncryptionOff {
+		m.add("key-file is not set, and encryption is %v, which needs keys: name a file from 'anode config keys', or write encryption: off", f.Encryption)
 	}
 	return c, m.err()
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Types of settings. The type of a field decides how its value is read.
@@ -55,6 +57,8 @@ func (s *source) decode(out any, defaults map[string]any) {
 		case n == nil:
 		case !isNull(n):
 			s.set(key, n, v.Addr().Interface())
+		case key == "encryption": // the default would send in clear
+			s.add("encryption has no value: write off, on or required")
 		case key == "shards" || key == "durability": // the default can cost data
 			s.doubt("takes the default", "%s has no value: write one, or remove the line", key)
 		default:
@@ -152,6 +156,8 @@ func (s *source) setScalar(key string, n *yaml.Node, to any) (err error) {
 		if word, err := input.Choice(text, "on", "off"); err == nil {
 			*to = onOff(word)
 		}
+	case *wire.Encryption:
+		*to, err = parseEncryption(text)
 	case *listener:
 		if *to = listener(input.Word(text)); input.Off(text) {
 			*to = AdminOff
@@ -245,6 +251,12 @@ func exists(path string) bool {
 func hasData(dir string) bool {
 	shards, err := storedShards(dir)
 	return len(shards) > 0 || errors.Is(err, os.ErrPermission) && exists(dir)
+}
+
+func parseEncryption(text string) (wire.Encryption, error) {
+	names := []string{wire.EncryptionOff.String(), wire.EncryptionOn.String(), wire.EncryptionRequired.String()}
+	word, err := input.Choice(text, names...)
+	return wire.Encryption(max(0, slices.Index(names, word))), err
 }
 
 // ppm is a ratio in parts per million.
