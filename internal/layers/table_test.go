@@ -82,7 +82,7 @@ var table = []row{
 	{packages: []string{"./bpf/hostile"}, may: []string{"./paxos/wire"}},
 
 	{packages: []string{"./paxos/transport/..."},
-		may:   []string{"./internal/pathmtu", "./paxos/transport/...", "./paxos/wire"},
+		may:   []string{"./internal/seal", "./internal/pathmtu", "./paxos/transport/...", "./paxos/wire"},
 		never: []string{"./paxos", "./shard/...", "./txn/..."}},
 	{packages: []string{"./bpf"},
 		may:   []string{"./internal/hostnet", "./paxos/wire"},
@@ -90,7 +90,7 @@ var table = []row{
 
 	// The replica loop knows the offload only through an interface that it declares itself.
 	{packages: []string{"./shard/replica"},
-		may:   []string{"./internal/fsync", "./internal/pathmtu", "./paxos", "./paxos/transport", "./paxos/wire"},
+		may:   []string{"./internal/seal", "./internal/fsync", "./internal/pathmtu", "./paxos", "./paxos/transport", "./paxos/wire"},
 		never: []string{"./txn/...", "./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/multipaxos"},
 		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
@@ -109,7 +109,7 @@ var table = []row{
 	{packages: []string{"./internal/hosting"}, may: []string{"./internal/directory", "./paxos", "./paxos/wire", "./shard/multipaxos", "./shard/replica"}},
 	{packages: []string{"./shard/internal/process"}, may: []string{"./internal/wait"}},
 	{packages: []string{"./shard/server"},
-		may:   []string{"./internal/audit", "./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
+		may:   []string{"./internal/seal", "./internal/audit", "./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
 		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
@@ -137,6 +137,7 @@ var table = []row{
 	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"},
 		never: with(world[1:], "net", "net/http/...", "net/rpc/...", "net/smtp", "net/textproto", "./paxos"), pure: true},
 	{packages: []string{"./internal/directory/remote"}, may: []string{"./internal/directory", "./internal/hosts", "./paxos/transport", "./paxos/wire"}},
+	{packages: []string{"./internal/seal"}, may: []string{"./paxos/wire"}},
 	{packages: []string{"./internal/pathmtu"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/coder", "./internal/rtt"}, may: []string{"./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/opendir"}, may: []string{"./internal/fsync"}},

@@ -14,7 +14,7 @@ import (
 
 const (
 	// MaxStreamed is the largest datagram of a Conn with streams: the largest frame.
-	MaxStreamed = wire.HeaderSize + wire.MaxStreamBody
+	MaxStreamed = wire.HeaderSize + wire.MaxStreamBody + wire.MaxEncryptionBytes
 	// streamAboveBytes is the size up to which data is sent as datagrams unless the options say
 	// more. A larger datagram is in many pieces, which are lost together, and a few of them fill
 	// a socket's buffer.

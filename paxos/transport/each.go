@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -26,7 +27,7 @@ const (
 	RejectReserved
 	// RejectTooLarge: a body above the limit.
 	RejectTooLarge
-	// RejectMAC: the MAC is wrong, or the process has no key for the kind.
+	// RejectMAC: the MAC is wrong, the frame does not decrypt, or the process has no key for it.
 	RejectMAC
 
 	// Rejects is the number of reasons, for arrays of counters.
@@ -46,8 +47,14 @@ func (r Reject) String() string {
 
 // Each calls fn with the frames of a datagram, in order, and returns how many were valid. It stops
 // at the first invalid one and returns the reason, because the next frame cannot be located. The
-// bodies point into the datagram.
+// bodies point into the datagram. It rejects encrypted frames.
 func Each(datagram []byte, keys wire.Keys, fn func(wire.Frame)) (good int, bad Reject) {
+	return EachWith(datagram, keys, nil, fn)
+}
+
+// EachWith is like [Each], and decrypts frames in place. The cipher may be nil. That of a client
+// rejects all frames in clear, because others could have made them.
+func EachWith(datagram []byte, keys wire.Keys, cipher *seal.Cipher, fn func(wire.Frame)) (good int, bad Reject) {
 	if len(datagram) == 0 {
 		return 0, RejectShort
 	}
@@ -56,7 +63,11 @@ func Each(datagram []byte, keys wire.Keys, fn func(wire.Frame)) (good int, bad R
 		if err != nil {
 			return good, rejectOf(err)
 		}
-		if !keys.Verify(f.Kind, raw) {
+		if f.Flags&wire.FlagEncrypted != 0 {
+			if !cipher.Open(&f, raw) {
+				return good, RejectMAC
+			}
+		} else if !cipher.Keys().Ticket().Clear() || !keys.Verify(f.Kind, raw) {
 			return good, RejectMAC
 		}
 		fn(f)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -26,8 +27,9 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // An Accept or a proposal is alone in its datagram, because the kernel programs handle only
 // datagrams with exactly one frame. A frame above the limit is alone, too.
 type Outbox struct {
-	limit int
-	queue []Datagram
+	limit  int
+	cipher *seal.Cipher // or nil
+	queue  []Datagram
 	// growing has, for each destination, the index in queue of the datagram that can take more
 	// frames, if any. It is the last one for that destination.
 	growing map[wire.Addr]int
@@ -86,55 +88,77 @@ func NewOutbox(limitBytes int) *Outbox {
 	return &Outbox{limit: min(limitBytes, MaxDatagram), growing: map[wire.Addr]int{}}
 }
 
-// Put encodes f, adds the MAC with key, and queues it. It fails with [wire.ErrTooLarge],
-// [ErrAddress] or [ErrFull]; the frame is then not queued.
+// SetCipher makes the Outbox encrypt the frames that the cipher has keys for: those with a ticket,
+// all of a client that has logged in, and those for nodes unless encryption is off.
+func (o *Outbox) SetCipher(c *seal.Cipher) { o.cipher = c }
+
+// outgoing is a frame that is being queued.
+type outgoing struct {
+	*wire.Frame
+	sender *seal.Sender // nil for a frame in clear
+	size   int          // of its encoding
+	alone  bool         // it must be the only frame in its datagram
+}
+
+// Put encodes f, encrypts it or adds the MAC with key, and queues it. It fails with
+// [wire.ErrTooLarge], [ErrAddress] or [ErrFull], or if it has no key for the frame's ticket; the
+// frame is then not queued.
 func (o *Outbox) Put(to wire.Addr, f *wire.Frame, key wire.Key) error {
-	if err := o.admit(f, to); err != nil {
+	out := outgoing{Frame: f}
+	if err := o.admit(&out, to); err != nil {
 		return err
 	}
-	i := o.place(to, f)
-	data := o.queue[i].Data
-	start := len(data)
-	data, err := f.Append(data)
-	if err != nil {
-		panic(err) // admit has checked the size
-	}
-	o.seal(data[start:], key, i, 1)
-	o.queue[i].Data = data
-	o.bytes += f.Size()
+	i := o.place(to, &out)
+	o.queue[i].Data = o.encode(o.queue[i].Data, &out, key, i, 1)
+	o.bytes += out.size
 	return nil
 }
 
 // PutAll queues f for several destinations. It encodes and authenticates it once. The errors are
 // those of Put; the frame is then queued for no destination.
 func (o *Outbox) PutAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
-	if err := o.admit(f, tos...); err != nil {
+	out := outgoing{Frame: f}
+	if err := o.admit(&out, tos...); err != nil {
 		return err
 	}
-	raw, err := f.Append(o.buffer(f.Size()))
-	if err != nil {
-		panic(err) // admit has checked the size
-	}
-	o.seal(raw, key, len(o.queue), len(tos))
+	raw := o.encode(o.buffer(out.size), &out, key, len(o.queue), len(tos))
 	for _, to := range tos {
-		if o.alone(f) {
+		if out.alone {
 			delete(o.growing, to)
 			o.queue = append(o.queue, Datagram{Addr: to, Data: raw})
 		} else {
-			i := o.place(to, f)
+			i := o.place(to, &out)
 			o.queue[i].Data = append(o.queue[i].Data, raw...)
 		}
 	}
-	o.bytes += o.cost(f, len(tos))
+	o.bytes += out.cost(len(tos))
 	return nil
 }
 
-// admit returns an error if f cannot be queued.
-func (o *Outbox) admit(f *wire.Frame, tos ...wire.Addr) error {
+// encode appends a frame to dst. first and n are as in seal.
+func (o *Outbox) encode(dst []byte, f *outgoing, key wire.Key, first, n int) []byte {
+	if f.sender != nil {
+		return f.sender.Append(dst, f.Frame, key)
+	}
+	data, err := f.Append(dst)
+	if err != nil {
+		panic(err) // admit has checked the size
+	}
+	o.seal(data[len(dst):], key, first, n)
+	return data
+}
+
+// admit completes f, and returns an error if it cannot be queued.
+func (o *Outbox) admit(f *outgoing, tos ...wire.Addr) (err error) {
 	if len(f.Body) > wire.MaxStreamBody {
 		return fmt.Errorf("%w: %v of %d bytes, limit %d", wire.ErrTooLarge, f.Kind, len(f.Body), wire.MaxStreamBody)
 	}
-	if o.bytes+o.cost(f, len(tos)) > maxOutboxBytes {
+	if f.sender, err = o.cipher.Sender(f.Frame); err != nil {
+		return err
+	}
+	f.size = f.sender.Size(f.Frame)
+	f.alone = f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.size > o.limit
+	if o.bytes+f.cost(len(tos)) > maxOutboxBytes {
 		return fmt.Errorf("%w: %d bytes wait, limit %d", ErrFull, o.bytes, maxOutboxBytes)
 	}
 	for _, to := range tos {
@@ -147,26 +171,21 @@ func (o *Outbox) admit(f *wire.Frame, tos ...wire.Addr) error {
 
 // cost returns the memory that f takes for that many destinations. A frame that is alone in its
 // datagram is stored once.
-func (o *Outbox) cost(f *wire.Frame, destinations int) int {
-	if o.alone(f) {
-		return f.Size()
+func (f *outgoing) cost(destinations int) int {
+	if f.alone {
+		return f.size
 	}
-	return destinations * f.Size()
-}
-
-// alone reports whether f must be the only frame in its datagram.
-func (o *Outbox) alone(f *wire.Frame) bool {
-	return f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.Size() > o.limit
+	return destinations * f.size
 }
 
 // place returns the index of the datagram to which f is to be appended.
-func (o *Outbox) place(to wire.Addr, f *wire.Frame) int {
+func (o *Outbox) place(to wire.Addr, f *outgoing) int {
 	i, ok := o.growing[to]
 	switch {
-	case o.alone(f):
+	case f.alone:
 		delete(o.growing, to) // otherwise a later frame would overtake this one
-		return o.add(to, f.Size())
-	case ok && len(o.queue[i].Data)+f.Size() <= o.limit:
+		return o.add(to, f.size)
+	case ok && len(o.queue[i].Data)+f.size <= o.limit:
 		return i
 	}
 	i = o.add(to, o.limit)

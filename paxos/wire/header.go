@@ -20,6 +20,8 @@ const (
 	MaxBody = 65507 - HeaderSize
 	// MaxStreamBody bounds the body of a frame in a stream: 8 MiB of values, and their metadata.
 	MaxStreamBody = 10 << 20
+	// MaxEncryptionBytes bounds what encryption adds to a body. It comes on top of MaxStreamBody.
+	MaxEncryptionBytes = 48
 )
 
 // Offsets of the header's fields. The C header has the same ones (a test compares them).
@@ -74,6 +76,10 @@ const FlagHashed Flags = 1 << 1
 // answer, because the acknowledgement of the later entry covers it. No other kind may have the
 // flag.
 const FlagSilent Flags = 1 << 2
+
+// FlagEncrypted says that the body is encrypted, or that the frame names a [Ticket] under whose
+// keys it is authenticated. Package transport sets the flag, and clears it when it has decrypted.
+const FlagEncrypted Flags = 1 << 3
 
 // Header is the fixed part of a frame. Fields that a kind does not use are zero.
 //
@@ -170,7 +176,12 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 		return f, nil, nil, ErrVersion
 	}
 	length := le.Uint32(b[offLength:])
-	if length > MaxStreamBody || length > MaxBody && len(b) <= HeaderSize+MaxBody {
+	f.Flags = Flags(le.Uint16(b[offFlags:]))
+	limit := uint32(MaxStreamBody)
+	if f.Flags&FlagEncrypted != 0 {
+		limit += MaxEncryptionBytes
+	}
+	if length > limit || length > MaxBody && len(b) <= HeaderSize+MaxBody {
 		return f, nil, nil, ErrTooLarge
 	}
 	size := HeaderSize + int(length)
@@ -181,8 +192,7 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 	if !f.Kind.Known() {
 		return f, nil, nil, ErrKind
 	}
-	f.Flags = Flags(le.Uint16(b[offFlags:]))
-	allowed := FlagBroadcast
+	allowed := FlagBroadcast | FlagEncrypted
 	if size > HashedAbove {
 		allowed |= FlagHashed
 	}
@@ -214,8 +224,17 @@ func KindOf(datagram []byte) Kind {
 }
 
 // SameContent reports whether two encoded frames have the same content. Header.Chosen and the MAC
-// may differ, as they do when a frame is sent again.
+// may differ, as they do when a frame is sent again. The ciphertext differs, too, so a large
+// encrypted frame has a digest of its content in place of the MAC.
 func SameContent(a, b []byte) bool {
-	return len(a) == len(b) && len(a) >= HeaderSize && bytes.Equal(a[:offChosen], b[:offChosen]) &&
-		bytes.Equal(a[offSender:offMAC], b[offSender:offMAC]) && bytes.Equal(a[HeaderSize:], b[HeaderSize:])
+	if len(a) != len(b) || len(a) < HeaderSize || !bytes.Equal(a[:offChosen], b[:offChosen]) ||
+		!bytes.Equal(a[offSender:offMAC], b[offSender:offMAC]) {
+		return false
+	}
+	le := binary.LittleEndian
+	alone := uint64(le.Uint32(a[offLength:])) == uint64(len(a)-HeaderSize)
+	if digest := le.Uint64(a[offMAC:]); Flags(le.Uint16(a[offFlags:]))&FlagEncrypted != 0 && alone && digest != 0 {
+		return digest == le.Uint64(b[offMAC:])
+	}
+	return bytes.Equal(a[HeaderSize:], b[HeaderSize:])
 }

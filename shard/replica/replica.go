@@ -3,8 +3,10 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -34,6 +36,12 @@ type Config struct {
 	Name  string
 	Nodes map[string]wire.Addr
 	Keys  wire.Keys
+	// Secrets are the keys for encrypted frames, or nil without a key file. They say whether frames
+	// for nodes are encrypted. With LoginsOnly, the replica serves no request in clear.
+	Secrets    *seal.Keys
+	LoginsOnly bool
+	// Salts is nil, except in a simulation that must draw them from its seed.
+	Salts io.Reader
 	// ProofKey is the key for proofs of clients' addresses. Replicas with the same key accept each
 	// other's proofs.
 	ProofKey wire.Key
@@ -83,6 +91,7 @@ type Replica struct {
 	disk    Disk
 	offload offloadState
 	out     *transport.Outbox
+	cipher  *seal.Cipher
 	conn    transport.Sender // of the current turn
 	members membership
 	others  []wire.Addr
@@ -103,6 +112,8 @@ type Replica struct {
 // New returns a replica that has not started.
 func New(cfg Config, engine Engine, disk Disk, offload Offload) *Replica {
 	r := &Replica{cfg: cfg, disk: disk, out: transport.NewOutbox(cfg.DatagramBytes), proofs: wire.NewAddressProofs(cfg.ProofKey)}
+	r.cipher = seal.NewCipher(cfg.Secrets, cfg.Salts)
+	r.out.SetCipher(r.cipher)
 	r.offload = offloadState{kernel: offload}
 	r.SetOffloads(cfg.Offloads)
 	r.setPeers(cfg.Self, cfg.Peers)
@@ -153,7 +164,7 @@ func (r *Replica) flush() error {
 // receive passes the valid frames of a datagram to the engine.
 func (r *Replica) receive(t Instant, d *transport.Datagram) {
 	unproved := false
-	_, bad := transport.Each(d.Data, r.cfg.Keys, func(f wire.Frame) {
+	_, bad := transport.EachWith(d.Data, r.cfg.Keys, r.cipher, func(f wire.Frame) {
 		r.counters.FramesIn++
 		switch {
 		case !r.acceptable(t, d.Addr, &f):

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/internal/audit"
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -34,6 +35,7 @@ type Node struct {
 	loaded chan struct{}
 	// proofKey is for the proofs of clients' addresses.
 	proofKey wire.Key
+	secrets  *seal.Keys // for the base port; nil without keys
 	hosted   hostedSet
 	disks    sync.Map // the replica.Disk of each shard, by its ID
 	// memory records how much memory the node's data takes.
@@ -88,7 +90,8 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		cfg.Disks = data.disk
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
-	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys), startedAt: time.Now()}
+	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys),
+		secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now()}
 	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
 	n.audit = audit.New(cfg.Log)
 	n.checkpointDue = make(chan struct{}, 1)
@@ -225,6 +228,9 @@ func (n *Node) members(g shard.ID) []string {
 
 // keys returns the keys of frames in this cluster.
 func (n *Node) keys() wire.Keys { return n.cfg.Keys.Founded(n.founding.Load()) }
+
+// frameSecrets returns the keys of encrypted frames in this cluster.
+func (n *Node) frameSecrets() *seal.Keys { return n.secrets.Founded(n.founding.Load()) }
 
 // proofKey returns the key for proofs of clients' addresses. It is the same on all nodes of a
 // cluster, which therefore accept each other's proofs. Without a key file each node draws its own,

@@ -91,6 +91,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 	}
 	members := engine.Membership()
 	cfg := replica.Config{
+		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
 		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
 			return n.newEngine(id, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel))

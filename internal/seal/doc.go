@@ -1,0 +1,29 @@
+// Package seal derives the keys of logins, and encrypts and decrypts frames.
+//
+// Nodes derive all keys from the key file and from what a frame shows, so they store nothing about
+// a login. HKDF uses SHA-256, and Derive is [wire.Key.Derive].
+//
+//	master     = HKDF(replica key, client key)       one for each pair of accepted keys
+//	ticket     = credential ID, 48 random bits, 16 bits that identify the master
+//	login key  = HKDF(master, ticket)
+//	ticket key = Derive(HKDF(master, "notes"), ticket)
+//	note key   = Derive(ticket key, founding number)                 SipHash, for the kernel
+//	hash key   = Derive(ticket key, "hashes")                        for hashes of proposals
+//	cell key   = HKDF(master, "cells")
+//	node key   = HKDF(replica key)
+//	frame key  = HKDF(login key or node key, direction, kind of port, founding number, salt)
+//
+// A frame with [wire.FlagEncrypted] has one of these forms:
+//
+//	between nodes        header |                    salt 12 | counter 4 | ciphertext | tag 16
+//	from and to clients  header |        ticket 16 | salt 12 | counter 4 | ciphertext | tag 16
+//	Propose              header | head | ticket 16 | salt 12 | counter 4 | ciphertext | tag 16
+//	Noted, handshakes    header | body | ticket 16
+//
+// The cipher is AES-256-GCM. Its nonce is the 12 bytes before the ciphertext. Everything before the
+// ciphertext is associated data, with the MAC field and the broadcast flag zero.
+//
+// Kernel programs cannot decrypt, so what they handle also has a SipHash MAC of the encrypted
+// frame: an Accept under the replica key, and a Propose under the note key. The last form has only
+// such a MAC, under the note key. Frames without a body between nodes are never encrypted.
+package seal
