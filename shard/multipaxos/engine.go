@@ -72,11 +72,11 @@ func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire
 	case f.Kind == wire.KindForward:
 		e.forwarded(t, f.Body)
 	case f.Kind == wire.KindPropose:
-		e.propose(t, from, f.Body)
+		e.propose(t, wire.Caller{Addr: from, Ticket: f.Ticket}, f.Body)
 	case f.Kind.FromReplica():
 		e.core.Step(t.Now, paxos.Message{Frame: f, From: node})
 	default:
-		e.leader.Request(t.Now, from, f.Kind, f.Body)
+		e.leader.RequestFrom(t.Now, wire.Caller{Addr: from, Ticket: f.Ticket}, f.Kind, f.Body)
 	}
 }
 

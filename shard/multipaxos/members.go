@@ -53,7 +53,7 @@ func (h *heldRequests) add(from wire.Addr, f *wire.Frame) bool {
 	if !h.pausing || !f.Kind.FromClient() || h.bytes+f.Size() > maxHeldBytes {
 		return false
 	}
-	h.list = append(h.list, heldRequest{from, wire.Frame{Header: f.Header, Body: bytes.Clone(f.Body)}})
+	h.list = append(h.list, heldRequest{from, wire.Frame{Header: f.Header, Body: bytes.Clone(f.Body), Ticket: f.Ticket}})
 	h.bytes += f.Size()
 	return true
 }
@@ -70,7 +70,7 @@ func (e *Engine) resume(t replica.Instant) {
 		if r.frame.Kind != wire.KindPropose {
 			e.Step(t, r.from, r.frame)
 		} else if p, ok := wire.ParseProposal(r.frame.Body); ok {
-			e.leader.Propose(t.Now, r.from, &p)
+			e.leader.ProposeFrom(t.Now, wire.Caller{Addr: r.from, Ticket: r.frame.Ticket}, &p)
 		}
 	}
 }

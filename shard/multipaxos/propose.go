@@ -21,10 +21,10 @@ func identify(command []byte) (ir.ID, bool) {
 }
 
 // propose handles a transaction that a client has sent to all replicas.
-func (e *Engine) propose(t replica.Instant, from wire.Addr, body []byte) {
+func (e *Engine) propose(t replica.Instant, from wire.Caller, body []byte) {
 	p, _ := wire.ParseProposal(body)
 	if e.leader.Leads() {
-		e.leader.Propose(t.Now, from, &p)
+		e.leader.ProposeFrom(t.Now, from, &p)
 		return
 	}
 	view, incarnation := e.core.Standing()
@@ -37,7 +37,7 @@ func (e *Engine) propose(t replica.Instant, from wire.Addr, body []byte) {
 		return // the client needs no reason: the log decides
 	}
 	reply := wire.Noted{ProposalID: p.ProposalID, View: view, Incarnation: incarnation}
-	e.noted = append(e.noted, replica.Reply{To: from, Kind: wire.KindNoted, Body: reply.Append(nil)})
+	e.noted = append(e.noted, replica.Reply{To: from.Addr, Kind: wire.KindNoted, Body: reply.Append(nil), Ticket: from.Ticket})
 }
 
 // recordAcked takes over a proposal that the offload has recorded. The offload knows only the cells

@@ -113,6 +113,8 @@ type Reply struct {
 	To   wire.Addr
 	Kind wire.Kind
 	Body []byte
+	// Ticket is that of the request. The reply is sent under its keys.
+	Ticket wire.Ticket
 }
 
 // State describes an engine for operators and tests.

@@ -353,7 +353,7 @@ func (r *Replica) sendAll(t Instant, d *Ready) {
 	}
 	for _, m := range d.CrossShard {
 		if to, known := r.address(m.Group, m.Replica); known {
-			r.reply(t, Reply{to, m.Kind, m.Body})
+			r.reply(t, Reply{To: to, Kind: m.Kind, Body: m.Body})
 		} else {
 			r.counters.NoAddress++
 		}
@@ -386,7 +386,7 @@ func (r *Replica) send(e paxos.Envelope) {
 func (r *Replica) reply(t Instant, a Reply) {
 	view, incarnation := r.engine.Standing()
 	f := wire.Frame{Header: wire.Header{Kind: a.Kind, Cluster: r.cfg.Cluster, Group: r.cfg.Group,
-		View: view, Sender: r.cfg.Self, Incarnation: incarnation}, Body: a.Body}
+		View: view, Sender: r.cfg.Self, Incarnation: incarnation}, Body: a.Body, Ticket: a.Ticket}
 	if !a.Kind.FromReplica() {
 		f.Chosen, f.Op = r.proofs.For(a.To, t.Wall), wire.Op(r.engine.Wall())
 	}

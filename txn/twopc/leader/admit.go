@@ -7,8 +7,14 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Request takes a request from a client. It does not keep the body.
+// Request is [Leader.RequestFrom] for a request that has arrived in clear.
 func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []byte) {
+	l.RequestFrom(now, wire.Caller{Addr: from}, kind, body)
+}
+
+// RequestFrom takes a request from a client. It does not keep the body. Waiting requests are filed
+// by address and ticket, so that a user who sends from another's address gets none of its replies.
+func (l *Leader) RequestFrom(now wire.Time, from wire.Caller, kind wire.Kind, body []byte) {
 	l.now = now
 	switch {
 	case kind == wire.KindRead:
@@ -20,7 +26,7 @@ func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []b
 	case kind == wire.KindValidate:
 		l.validate(now, from, body)
 	case kind.FromClient() && participant.IsCommand(kind):
-		l.command(now, sender{addr: from}, kind, body)
+		l.command(now, sender{Caller: from}, kind, body)
 	default:
 		l.ignored++
 	}
@@ -30,7 +36,7 @@ func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []b
 // answered or refused the request, or if it is a copy.
 func (l *Leader) command(now wire.Time, from sender, kind wire.Kind, body []byte) *request {
 	if kind == wire.KindOpenSession {
-		body = withHost(from.addr, body)
+		body = withHost(from.Addr, body)
 	}
 	r := l.pool.getRequest(kind, body)
 	if !l.admit(now, from, r) {
@@ -72,7 +78,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
-	l.recovery.coordinators.hear(now, from.addr, r.kind, r.id())
+	l.recovery.coordinators.hear(now, from.Addr, r.kind, r.id())
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)

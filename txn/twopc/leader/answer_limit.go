@@ -58,7 +58,7 @@ func (l *Leader) admitAnswer(r *read, w *waiter, bytes int) bool {
 	switch {
 	case bytes > largeAnswer && slices.Contains(a.large, r.readID):
 		return false
-	case !a.fits(r.from, bytes):
+	case !a.fits(r.from.Addr, bytes):
 		l.postpone(r, w, bytes)
 		return false
 	}
@@ -92,7 +92,7 @@ func (l *Leader) answerPostponed() {
 		if l.answers.bytes >= maxAnswerBytes {
 			return
 		}
-		if l.answers.fits(w.read.from, w.answer) {
+		if l.answers.fits(w.read.from.Addr, w.answer) {
 			l.waiting.remove(w)
 			w.answer = 0
 			l.answerOrWait(w.read, w)

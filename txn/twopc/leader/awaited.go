@@ -34,12 +34,12 @@ func (l *Leader) repeatVote(id txn.ID) {
 	vote, _ := l.state.Find(id)
 	l.hurry(h.op)
 	final := l.disk.covers(h.op)
-	if !h.coordinator.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {
+	if !h.coordinator.Addr.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {
 		return
 	}
 	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: l.state.Level(), Awaited: true}
 	m.Provisional = !final
 	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
-	h.coordinator = wire.Addr{}
+	h.coordinator = wire.Caller{}
 	l.debts.holders[id] = h
 }

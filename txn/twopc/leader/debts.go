@@ -44,8 +44,8 @@ func newDebts() debts {
 type lockHolder struct {
 	host  wire.Host // invalid if the transaction was prepared before this term
 	since wire.Time
-	// coordinator is its address, until it is told that a request waits. See reportAwaited.
-	coordinator wire.Addr
+	// coordinator is who sent it, until it is told that a request waits. See reportAwaited.
+	coordinator wire.Caller
 	// op has the vote. provisional means that the coordinator takes provisional votes.
 	op          wire.Op
 	provisional bool
@@ -64,7 +64,7 @@ func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(
 // to be settled.
 func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].addr), l.now, r.senders[0].addr, l.state.Applied(), r.takesProvisional()}
+		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional()}
 	}
 	if result.Released == nil {
 		return
@@ -116,7 +116,7 @@ func (d *debts) exceeded(now wire.Time, from sender, p *participant.Prepare) str
 	if len(d.byHost) == 0 || p.Work().Empty() {
 		return ""
 	}
-	of := d.byHost[wire.HostOf(from.addr)]
+	of := d.byHost[wire.HostOf(from.Addr)]
 	if of == nil || of.left(now) <= maxDebt {
 		return ""
 	}

@@ -5,7 +5,7 @@
 //
 // # The way of a put
 //
-//  1. [Leader.Request] decodes the request. It refuses it, answers it from the applied state, or
+//  1. [Leader.RequestFrom] decodes the request. It refuses it, answers it from the applied state, or
 //     adds it to the requests in flight.
 //  2. [Leader.Ready] returns the command, and the engine proposes it to the log.
 //  3. When the entry is chosen, the engine applies it with [participant.State.Apply].
@@ -18,6 +18,6 @@
 // # New requests
 //
 // Package participant describes how to add a command. A request that is answered from the applied
-// state, without an entry in the log, needs a case in [Leader.Request] and one in answerOrWait.
+// state, without an entry in the log, needs a case in [Leader.RequestFrom] and one in answerOrWait.
 // scan.go is an example.
 package leader

@@ -85,20 +85,25 @@ func (u *unapplied) drop(r *request) {
 	}
 }
 
-// Propose takes a transaction that its client has sent to all replicas. It is like [Leader.Request]
-// with the command, but the client also wants an early reply. It gets none if the cells are wrong,
-// because followers drop such a proposal. Without an address, a follower has sent it, and nobody
-// gets a reply.
+// Propose is [Leader.ProposeFrom] for a proposal that has arrived in clear.
 func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
+	l.ProposeFrom(now, wire.Caller{Addr: from}, p)
+}
+
+// ProposeFrom takes a transaction that its client has sent to all replicas. It is like
+// [Leader.RequestFrom] with the command, but the client also wants an early reply. It gets none if
+// the cells are wrong, because followers drop such a proposal. Without an address, a follower has
+// sent it, and nobody gets a reply.
+func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal) {
 	l.now = now
 	command := p.Command
 	if len(command) == 0 || wire.Kind(command[0]) != wire.KindSubmit && wire.Kind(command[0]) != wire.KindPrepare {
 		l.ignored++
 		return
 	}
-	if r := l.command(now, sender{addr: from}, wire.Kind(command[0]), command[1:]); r != nil {
+	if r := l.command(now, sender{Caller: from}, wire.Kind(command[0]), command[1:]); r != nil {
 		cells, ok := tapir.Cells(r.id(), r.work())
-		r.early = from.IsValid() && ok && cells == p.Cells
+		r.early = from.Addr.IsValid() && ok && cells == p.Cells
 	}
 }
 
@@ -141,7 +146,7 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 		r.promised, l.unapplied.promised = true, number+1
 	}
 	// Clients compare the hash with XXH64, and r.hash may be XXH3.
-	l.reply(r.senders[0].addr, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
+	l.reply(r.senders[0].Caller, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
 		ID: r.id(), Hash: xxhash.Sum64(r.bytes), Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
 	}))
 }

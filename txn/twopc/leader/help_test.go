@@ -90,7 +90,7 @@ func (o *one) keep(r *Ready) {
 			o.awaited = append(o.awaited, m.ID.Seq)
 			continue
 		}
-		o.replies = append(o.replies, Reply{a.To, a.Kind, bytes.Clone(a.Body)})
+		o.replies = append(o.replies, Reply{a.To, a.Kind, bytes.Clone(a.Body), a.Ticket})
 	}
 }
 

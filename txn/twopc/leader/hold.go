@@ -42,7 +42,7 @@ type heldAnswers struct {
 type heldAnswer struct {
 	op    wire.Op
 	since wire.Time
-	to    wire.Addr
+	to    wire.Caller
 	kind  wire.Kind
 	size  int
 }
@@ -69,7 +69,7 @@ func (l *Leader) voteHeld(id txn.ID) bool { return !l.disk.covers(l.debts.holder
 func (l *Leader) hurry(op wire.Op) { l.held.urgent = max(l.held.urgent, op) }
 
 // replyFromDisk sends an answer about the applied state when that state is on disk.
-func (l *Leader) replyFromDisk(to wire.Addr, kind wire.Kind, write func([]byte) []byte) {
+func (l *Leader) replyFromDisk(to wire.Caller, kind wire.Kind, write func([]byte) []byte) {
 	h := &l.held
 	switch {
 	case l.onDisk():

@@ -58,7 +58,7 @@ func (r *request) takesProvisional() bool {
 
 // sender is who gets the answer: a client, or a replica of another group.
 type sender struct {
-	addr    wire.Addr
+	wire.Caller
 	replica bool
 }
 

@@ -162,6 +162,8 @@ type Reply struct {
 	To   wire.Addr
 	Kind wire.Kind
 	Body []byte
+	// Ticket is that of the request. The reply must be sent under its keys.
+	Ticket wire.Ticket
 }
 
 // output is what Ready returns next, and what it returned last.

@@ -30,7 +30,7 @@ type read struct {
 // readID is equal for the copies of one read.
 type readID struct {
 	kind  wire.Kind
-	from  wire.Addr
+	from  wire.Caller
 	nonce uint64
 }
 
@@ -53,12 +53,12 @@ func (r *read) size() int {
 
 // newRead returns a read that has just arrived. It is good until the next one arrives, as are the
 // bytes of the request. If the read has to wait, it is copied.
-func (l *Leader) newRead(now wire.Time, kind wire.Kind, from wire.Addr, nonce uint64) *read {
+func (l *Leader) newRead(now wire.Time, kind wire.Kind, from wire.Caller, nonce uint64) *read {
 	l.pool.read = read{readID: readID{kind, from, nonce}, since: now}
 	return &l.pool.read
 }
 
-func (l *Leader) read(now wire.Time, from wire.Addr, body []byte) {
+func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 	m := l.pool.getReadRequest()
 	err := txn.ReadRequestBody.DecodeShared(body, m)
 	r := l.newRead(now, wire.KindRead, from, m.Nonce)
@@ -72,7 +72,7 @@ func (l *Leader) read(now wire.Time, from wire.Addr, body []byte) {
 	l.admitRead(r, l.decoder.CheckKeys(r.keys), m.Linearizable && m.Time == 0)
 }
 
-func (l *Leader) validate(now wire.Time, from wire.Addr, body []byte) {
+func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ValidateRequest
 	err := txn.ValidateRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindValidate, from, m.Nonce)

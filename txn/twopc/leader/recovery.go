@@ -100,7 +100,7 @@ func (l *Leader) supervise(from wire.Time, id txn.ID, since wire.Time) {
 		i, _ = slices.BinarySearchFunc(r.supervised, s.due+1, func(o supervised, due wire.Time) int { return cmp.Compare(o.due, due) })
 	}
 	r.supervised = slices.Insert(r.supervised, i, s)
-	r.coordinators.add(id, l.debts.holders[id].coordinator)
+	r.coordinators.add(id, l.debts.holders[id].coordinator.Addr)
 }
 
 // countPrepared counts the prepared transactions that others are asked about. It includes those
@@ -326,7 +326,7 @@ func (l *Leader) Inquiry(now wire.Time, from wire.Addr, body []byte) {
 		l.ignored++
 		return
 	}
-	to := sender{from, true}
+	to := sender{wire.Caller{Addr: from}, true}
 	_, found := l.state.Find(m.ID)
 	time, forgotten := txn.Timestamp(0), false
 	if !found {

@@ -7,34 +7,34 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-func (l *Leader) reply(to wire.Addr, kind wire.Kind, body []byte) {
-	l.ready.Replies = append(l.ready.Replies, Reply{to, kind, body})
+func (l *Leader) reply(to wire.Caller, kind wire.Kind, body []byte) {
+	l.ready.Replies = append(l.ready.Replies, Reply{to.Addr, kind, body, to.Ticket})
 }
 
 // answer answers a command with its result.
 func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 	id := r.id()
 	switch {
-	case !to.addr.IsValid():
+	case !to.Addr.IsValid():
 	case to.replica:
 		l.replyToInquiry(to, &twopc.InquiryReply{ID: id, Status: result.Status, Time: result.Time, Frozen: result.Frozen})
 	case result.Session != 0:
 		m := txn.SessionReply{Client: id.Client, First: id.Seq, Session: result.Session, Generation: l.state.Generation(), Reserved: result.DeletesOnly, Level: l.state.Level()}
-		l.reply(to.addr, wire.KindSessionReply, txn.SessionReplyBody.Append(nil, &m))
+		l.reply(to.Caller, wire.KindSessionReply, txn.SessionReplyBody.Append(nil, &m))
 	case result.Status == 0:
-		l.replyRefusal(to.addr, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
+		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums,
 		}
-		l.replyStatus(to.addr, r, m)
+		l.replyStatus(to.Caller, r, m)
 	}
 }
 
 // replyStatus tells a client the status of a transaction.
-func (l *Leader) replyStatus(to wire.Addr, r *request, m *txn.TxnReply) {
+func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	write := func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }
 	if !r.acrossShards() {
 		l.reply(to, wire.KindTxnReply, l.replies.append(write))
@@ -59,17 +59,17 @@ func (l *Leader) replyStatus(to wire.Addr, r *request, m *txn.TxnReply) {
 func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
 	write := func(to []byte) []byte { return twopc.InquiryReplyBody.Append(to, f) }
 	if f.Reason != 0 {
-		l.reply(to.addr, wire.KindInquiryReply, write(nil))
+		l.reply(to.Caller, wire.KindInquiryReply, write(nil))
 		return
 	}
 	f.Late = l.voteHeld(f.ID)
-	l.replyFromDisk(to.addr, wire.KindInquiryReply, write)
+	l.replyFromDisk(to.Caller, wire.KindInquiryReply, write)
 	l.hurry(l.state.Applied())
 }
 
 // refuse refuses a command that was not proposed. It completes why, but does not change it.
 func (l *Leader) refuse(to sender, r *request, why *txn.Refusal) {
-	if !to.addr.IsValid() {
+	if !to.Addr.IsValid() {
 		return
 	}
 	if to.replica {
@@ -78,7 +78,7 @@ func (l *Leader) refuse(to sender, r *request, why *txn.Refusal) {
 	}
 	m := *why
 	m.Kind, m.ID = r.kind, r.id()
-	l.replyRefusal(to.addr, m)
+	l.replyRefusal(to.Caller, m)
 }
 
 func (l *Leader) refuseAll(r *request, why *txn.Refusal) {
@@ -93,7 +93,7 @@ func (l *Leader) refuseRead(r *read, why *txn.Refusal) {
 	l.replyRefusal(r.from, m)
 }
 
-func (l *Leader) replyRefusal(to wire.Addr, m txn.Refusal) {
+func (l *Leader) replyRefusal(to wire.Caller, m txn.Refusal) {
 	l.traffic.Refused[m.Reason]++
 	m.View = l.view
 	l.reply(to, wire.KindRefusal, txn.RefusalBody.Append(nil, &m))

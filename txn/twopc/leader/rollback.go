@@ -247,7 +247,7 @@ func (l *Leader) RollbackInquiry(now wire.Time, from wire.Addr, body []byte) {
 		answer.Losses = l.losses(m.Round == 0)
 		answer.Losses[len(answer.Losses)-1].Cut = cuts[min(int(m.Round), len(cuts)-1)]
 	}
-	l.reply(from, wire.KindRollbackReply, twopc.RollbackReplyBody.Append(nil, &answer))
+	l.reply(wire.Caller{Addr: from}, wire.KindRollbackReply, twopc.RollbackReplyBody.Append(nil, &answer))
 }
 
 // losses returns what this shard has lost. The last cut may not be known yet.

@@ -14,7 +14,7 @@ const (
 	pairBytes = 16
 )
 
-func (l *Leader) scan(now wire.Time, from wire.Addr, body []byte) {
+func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ScanRequest
 	err := txn.ScanRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindScan, from, m.Nonce)

@@ -30,7 +30,7 @@ const (
 // watch is a request for changes.
 type watch struct {
 	txn.WatchRequest
-	from  wire.Addr
+	from  wire.Caller
 	since wire.Time
 	empty txn.Stamp // there are no selected changes up to here
 	// answer is the size of the answer that did not fit, or 0.
@@ -38,7 +38,7 @@ type watch struct {
 }
 
 type watchID struct {
-	from  wire.Addr
+	from  wire.Caller
 	watch uint64
 }
 
@@ -61,7 +61,7 @@ type watches struct {
 	advancing []byte // the last Advance, as a command
 }
 
-func (l *Leader) watch(now wire.Time, from wire.Addr, body []byte) {
+func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 	w, s := &watch{from: from, since: now}, &l.watches
 	if bad := l.checkWatch(w, txn.WatchRequestBody.Decode(body, &w.WatchRequest)); bad != nil {
 		l.refuseWatch(w, bad)
@@ -120,7 +120,7 @@ func (w *watch) due(now wire.Time) wire.Time {
 // answerWatch answers or refuses a request. It returns false if the request waits.
 func (l *Leader) answerWatch(w *watch) bool {
 	late := l.now.Sub(w.since) >= txn.WatchWait
-	if w.answer != 0 && !l.answers.fits(w.from, w.answer) {
+	if w.answer != 0 && !l.answers.fits(w.from.Addr, w.answer) {
 		if late {
 			l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "earlier answers to this client are not delivered yet"})
 		}
@@ -149,7 +149,7 @@ func (l *Leader) sendChanges(w *watch, reply txn.WatchReply) bool {
 	for i := range reply.Changes {
 		size += reply.Changes[i].Size()
 	}
-	if !l.answers.fits(w.from, size) {
+	if !l.answers.fits(w.from.Addr, size) {
 		w.answer = size
 		return false
 	}
