@@ -61,6 +61,10 @@ var (
 	// ErrUnsupported means that the request needs a feature level that a shard has not reached,
 	// for example during an upgrade. Nothing was applied.
 	ErrUnsupported = errors.New("not supported yet")
+	// ErrDenied means that the user lacks the right to a key, or that its credential is revoked.
+	// The error text names the user and the key. Nothing was applied, and trying again does not
+	// help until an admin changes the rights.
+	ErrDenied = errors.New("denied")
 	// ErrClosed means that the client is closed. Nothing was applied.
 	ErrClosed = errors.New("client is closed")
 	// ErrInternal means that an answer of a server contradicts what this client knows. Either there
@@ -190,5 +194,6 @@ var (
 		txn.ReasonClock:       ErrClock,
 		txn.ReasonOutOfMemory: ErrOverloaded,
 		txn.ReasonDataLoss:    ErrDataLoss,
+		txn.ReasonDenied:      ErrDenied,
 	}
 )

@@ -71,7 +71,7 @@ func (w *Work) fields(c coder.Coder) []byte {
 }
 
 func (s *Submit) fields(c coder.Coder) []byte {
-	c.StructWithTail(7, s.Parts)
+	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0)
 	c.Nested(s.ID.fields)
 	coder.Uint(&c, &s.Session)
 	coder.Uint(&c, &s.LowWater)
@@ -79,12 +79,17 @@ func (s *Submit) fields(c coder.Coder) []byte {
 	coder.Int(&c, &s.After)
 	c.Bool(&s.Stamped)
 	c.Bool(&s.FullQuorum)
-	c.Tail((*[]byte)(&s.Parts))
+	if optional > 0 {
+		c.Bytes((*[]byte)(&s.Parts))
+	}
+	if optional > 1 {
+		coder.Uint(&c, &s.Credential)
+	}
 	return c.End()
 }
 
 func (r *TxnReply) fields(c coder.Coder) []byte {
-	c.Struct(10)
+	c.StructWithTail(10, r.Denial)
 	c.Nested(r.ID.fields)
 	coder.Uint(&c, &r.Status)
 	coder.Int(&c, &r.Time)
@@ -95,6 +100,7 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 	c.IntList(&r.Sums)
 	c.Bool(&r.Awaited)
 	c.Bool(&r.Provisional)
+	c.Tail(&r.Denial)
 	return c.End()
 }
 

@@ -83,6 +83,10 @@ type OpenSession struct {
 	DeletesOnly bool
 	// Host is the client's host. The leader sets it.
 	Host string
+	// Credential is the client's, and 0 for the user "default". The session belongs to it. Client
+	// must be the result of [ClientOf] for it and Salt.
+	Credential wire.CredentialID
+	Salt       uint64
 }
 
 // SessionReply returns the op that opened the session. Every request of the session contains it.
@@ -109,6 +113,8 @@ type EndSession struct {
 	Session wire.Op
 	// LowWater is the client's last one, see [Submit].
 	LowWater uint64
+	// Credential is that of the session.
+	Credential wire.CredentialID
 }
 
 // Submit is a command with a transaction on a single shard. The shard validates and applies it in
@@ -128,6 +134,8 @@ type Submit struct {
 	FullQuorum bool
 	// Parts are those of a merged transaction. They are not encoded if they are empty.
 	Parts Parts
+	// Credential is that of the session. The transaction needs its rights.
+	Credential wire.CredentialID
 }
 
 // Status is the state of a transaction at a shard.
@@ -194,6 +202,8 @@ type TxnReply struct {
 	// Provisional: a power cut can still take this vote (StatusYes and StatusNo). The caller may
 	// learn what follows from it, and other shards may not. The final vote follows.
 	Provisional bool
+	// Denial is a text that names the user and what it may not do ([FailureDenied]).
+	Denial []byte
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -244,12 +254,16 @@ const (
 	// ReasonDataLoss: the group has lost its data. It stays closed until a replica with the data is
 	// back, or an operator decides.
 	ReasonDataLoss
-	// Reasons is higher than all reasons.
-	Reasons
+	// ReasonDenied: the user lacks the right, or its credential is revoked. Detail names the user
+	// and the key.
+	ReasonDenied
+	// Reasons is higher than all reasons but ReasonDenied. It is the length of exported arrays, so
+	// it cannot grow.
+	Reasons = ReasonDenied
 )
 
 var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory",
-	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them"}
+	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied"}
 
 func (r Reason) String() string {
 	if int(r) < len(reasonNames) && r > 0 {
@@ -278,9 +292,9 @@ var (
 	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
 	ValidateRequestBody = wire.Define[ValidateRequest](wire.KindValidate)
 	ValidateReplyBody   = wire.Define[ValidateReply](wire.KindValidateReply)
-	OpenSessionBody     = wire.Define[OpenSession](wire.KindOpenSession)
+	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)
-	EndSessionBody      = wire.Define[EndSession](wire.KindEndSession)
+	EndSessionBody      = wire.DefineWithTail[EndSession](wire.KindEndSession, 1)
 	SubmitBody          = coder.Define(wire.KindSubmit, (*Submit).fields)
 	TxnReplyBody        = coder.Define(wire.KindTxnReply, (*TxnReply).fields)
 	RefusalBody         = wire.Define[Refusal](wire.KindRefusal)

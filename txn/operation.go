@@ -43,10 +43,12 @@ const (
 	FailureTooLarge
 	// FailureMalformed: the operation is unknown, or its argument is invalid.
 	FailureMalformed
+	// FailureDenied: the user may not read or write the key, or its credential is revoked.
+	FailureDenied
 )
 
 var failureNames = [...]string{"", "the value is not the expected one", "the value is not an integer of 64 bits",
-	"the sum does not fit 64 bits", "the new value would be too large", "the operation is invalid"}
+	"the sum does not fit 64 bits", "the new value would be too large", "the operation is invalid", "denied"}
 
 func (f Failure) String() string {
 	if int(f) < len(failureNames) {

@@ -66,6 +66,18 @@ func (c *Coder) StructWithTail(n int, tail []byte) {
 	c.Struct(n)
 }
 
+// StructWithOptional begins a struct of n fields and some optional ones, of which used says whether
+// they have a value. It returns how many of them the caller must code: up to the last used one, or
+// all when decoding.
+func (c *Coder) StructWithOptional(n int, used ...bool) int {
+	more := len(used)
+	for c.in == nil && more > 0 && !used[more-1] {
+		more--
+	}
+	c.Struct(n + more)
+	return more
+}
+
 // Tail codes the last field of a struct, a byte slice. Unlike [wire.AppendValue], it leaves the
 // field out if it is empty. So a value that does not use the field has the bytes of older senders.
 func (c *Coder) Tail(p *[]byte) {

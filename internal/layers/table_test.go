@@ -54,7 +54,7 @@ var table = []row{
 
 	// The state is a function of the log. A leader reads it, and asks other groups.
 	{packages: []string{"./txn/twopc/participant"},
-		may:   []string{"./internal/coder", "./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
+		may:   []string{"./internal/coder", "./internal/rights", "./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./txn/twopc/leader"},
 		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/route", "./txn/tapir", "./txn/twopc", "./txn/twopc/participant"},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -37,6 +38,7 @@ var handle = func() *codec.MsgpackHandle {
 // Codec encodes and decodes the bodies of one kind. [Define] and [DefineFunc] make it.
 type Codec[T any] struct {
 	kind Kind
+	tail int // see DefineWithTail
 	// encode and decode are set by DefineFunc.
 	encode func([]byte, *T) []byte
 	decode func(*Decoder, *T)
@@ -48,6 +50,12 @@ var codecs = map[Kind]interface{ decodeNew([]byte) (any, error) }{}
 // Define defines T as the body of a kind, and encodes it by reflection. It is called once per kind,
 // from a package variable, and panics at a second definition.
 func Define[T any](kind Kind) Codec[T] { return Codec[T]{kind: kind}.register() }
+
+// DefineWithTail is [Define] for a struct whose last n fields, integers, are left out as far as
+// they are zero. So a value that does not use them has the bytes of older senders.
+func DefineWithTail[T any](kind Kind, n int) Codec[T] {
+	return Codec[T]{kind: kind, tail: n}.register()
+}
 
 func (c Codec[T]) register() Codec[T] {
 	if _, dup := codecs[c.kind]; dup {
@@ -66,11 +74,24 @@ func (c Codec[T]) decodeNew(b []byte) (any, error) {
 func (c Codec[T]) Append(dst []byte, v *T) []byte {
 	switch {
 	case c.encode == nil:
-		return AppendValue(dst, v)
+		return c.cutTail(AppendValue(dst, v), len(dst), v)
 	case dst == nil:
 		return c.encodeAlone(v)
 	}
 	return c.encode(dst, v)
+}
+
+// cutTail removes the unused tail from b, in which v begins at start. A zero takes one byte, and so
+// does the number of a struct's fields.
+func (c Codec[T]) cutTail(b []byte, start int, v *T) []byte {
+	for i := 1; i <= c.tail; i++ {
+		if s := reflect.ValueOf(v).Elem(); !s.Field(s.NumField() - i).IsZero() {
+			break
+		}
+		b[start]--
+		b = b[:len(b)-1]
+	}
+	return b
 }
 
 // Decode decodes b into v. It fails with [ErrBody] unless b is exactly one value of the type. v

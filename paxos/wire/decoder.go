@@ -19,7 +19,7 @@ type Decoder struct {
 // the given functions, without reflection. They must produce and accept the same bytes as
 // [AppendValue] and [DecodeValue]. The tests compare them for all bodies.
 func DefineFunc[T any](kind Kind, encode func([]byte, *T) []byte, decode func(*Decoder, *T)) Codec[T] {
-	return Codec[T]{kind, encode, decode}.register()
+	return Codec[T]{kind: kind, encode: encode, decode: decode}.register()
 }
 
 func (c Codec[T]) decodeFunc(b []byte, v *T, share bool) error {

@@ -52,14 +52,20 @@ func alike(t *testing.T, kind wire.Kind, b []byte) {
 	}
 }
 
-// withoutEmptyTail returns the library's bytes of a body, less an optional last field that is
+// withoutEmptyTail returns the library's bytes of a body, less the optional last fields that are
 // empty.
 func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
-	last := v.NumField() - 1
-	if name := v.Type().Field(last).Name; (name == "Parts" || name == "Reconfigure") && v.Field(last).Len() == 0 {
+	for last := v.NumField() - 1; last >= 0; last-- {
+		switch name, f := v.Type().Field(last).Name, v.Field(last); {
+		case name == "Credential" && f.IsZero():
+			b = b[:len(b)-1]
+		case (name == "Parts" || name == "Reconfigure" || name == "Denial") && f.Len() == 0:
+			b = b[:len(b)-len(wire.AppendBytes(nil, f.Bytes()))]
+		default:
+			return b
+		}
 		b[0]-- // the number of fields
-		b = b[:len(b)-len(wire.AppendBytes(nil, v.Field(last).Bytes()))]
 	}
 	return b
 }

@@ -290,7 +290,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 		} else {
 			s.delay(now, r, s.backoff(0))
 		}
-	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory:
+	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied:
 		r.Group.heard(now, by)
 		return false
 	default: // ReasonOverloaded, and reasons of newer servers

@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	c.StructWithTail(8, p.Parts)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -33,14 +33,22 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	coder.Int(&c, &p.After)
 	c.Bool(&p.Stamped)
 	c.Bool(&p.Provisional)
-	c.Tail((*[]byte)(&p.Parts))
+	if optional > 0 {
+		c.Bytes((*[]byte)(&p.Parts))
+	}
+	if optional > 1 {
+		coder.Uint(&c, &p.Credential)
+	}
 	return c.End()
 }
 
 func (m *Commit) fields(c coder.Coder) []byte {
-	c.Struct(3)
+	optional := c.StructWithOptional(3, m.Credential != 0)
 	coder.With(&c, &m.ID, txn.AppendID, txn.DecodeID)
 	coder.Int(&c, &m.Time)
 	c.Fixed(m.Secret[:])
+	if optional > 0 {
+		coder.Uint(&c, &m.Credential)
+	}
 	return c.End()
 }

@@ -21,6 +21,10 @@ const ExpiryLevel wire.Level = 5
 // stamp of its own. Below it they ignore [txn.Parts]. So a client must not merge then.
 const PartsLevel wire.Level = 8
 
+// UsersLevel is the feature level from which on shards store user records and check rights. Below
+// it they skip every command that names a credential.
+const UsersLevel wire.Level = 10
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

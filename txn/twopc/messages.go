@@ -32,8 +32,9 @@ type Prepare struct {
 	// Provisional asks for the vote before it is on disk, see [txn.TxnReply]. It implies
 	// [txn.Submit.FullQuorum].
 	Provisional bool
-	// Parts are those of [txn.Submit].
-	Parts txn.Parts
+	// Parts and Credential are those of [txn.Submit].
+	Parts      txn.Parts
+	Credential wire.CredentialID
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.
@@ -43,6 +44,8 @@ type Commit struct {
 	// Secret is the transaction's commit secret. The coordinator sends it only after the logs of
 	// all participants contain their votes.
 	Secret Secret
+	// Credential is that of the session.
+	Credential wire.CredentialID
 }
 
 // Abort is a command that aborts a transaction. Because names a participant whose log contains a no
@@ -52,6 +55,8 @@ type Abort struct {
 	Because wire.GroupID
 	// Secret is the transaction's abort secret.
 	Secret Secret
+	// Credential is that of the session.
+	Credential wire.CredentialID
 }
 
 // Resolve is a command that asks for the status of a transaction. If the shard has no record of it,
@@ -63,6 +68,9 @@ type Resolve struct {
 	// decide. If the transaction is prepared here, it no longer accepts an outcome from the
 	// coordinator.
 	Freeze bool
+	// Credential is that of the session, if Session is set. Otherwise another client asks, and it
+	// must be one of the same user or of an admin.
+	Credential wire.CredentialID
 }
 
 // Settle is a command of leaders. It ends a prepared transaction after transaction recovery. It has
@@ -100,6 +108,8 @@ type Inquiry struct {
 	Session    wire.Op
 	ID         txn.ID
 	Freeze     bool // see [Resolve]
+	// Credential is that of the session.
+	Credential wire.CredentialID
 }
 
 // InquiryReply answers an [Inquiry]. It contains either the status or the reason of a refusal.
@@ -197,12 +207,12 @@ type Rollback struct {
 var (
 	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
 	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
-	AbortBody        = wire.Define[Abort](wire.KindAbort)
-	ResolveBody      = wire.Define[Resolve](wire.KindResolve)
+	AbortBody        = wire.DefineWithTail[Abort](wire.KindAbort, 1)
+	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 1)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)
 	ForgetBody       = wire.Define[Forget](wire.KindForget)
 	ExpireBody       = wire.Define[Expire](wire.KindExpire)
-	InquiryBody      = wire.Define[Inquiry](wire.KindInquiry)
+	InquiryBody      = wire.DefineWithTail[Inquiry](wire.KindInquiry, 1)
 	InquiryReplyBody = wire.Define[InquiryReply](wire.KindInquiryReply)
 	CollectBody      = wire.Define[Collect](wire.KindCollect)
 	SweepBody        = wire.Define[Sweep](wire.KindSweep)

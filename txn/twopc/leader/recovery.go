@@ -198,12 +198,13 @@ func (l *Leader) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 	q.begun, q.late = now, l.voteHeld(q.id)
 	r.inquiries = append(r.inquiries, q)
 	r.byID[q.id] = q
+	own, _ := l.state.Find(q.id)
 	q.asked = make([]asked, 0, len(members))
 	for _, m := range members {
 		if m.Group == l.state.Group() {
 			continue
 		}
-		question := twopc.Inquiry{Of: m.Group, Generation: m.Generation, Session: m.Session, ID: q.id, Freeze: q.frozen}
+		question := twopc.Inquiry{Of: m.Group, Generation: m.Generation, Session: m.Session, ID: q.id, Freeze: q.frozen, Credential: own.Credential}
 		request := &route.Request{Kind: wire.KindInquiry, Group: r.sender.Group(m.Group), Body: twopc.InquiryBody.Append(nil, &question), Held: true}
 		q.asked = append(q.asked, asked{Member: m, request: request})
 		r.sender.Send(now, request)
@@ -342,6 +343,7 @@ func (l *Leader) Inquiry(now wire.Time, from wire.Addr, body []byte) {
 	case m.Generation < l.state.Generation() && !found:
 		l.replyToInquiry(to, &twopc.InquiryReply{ID: m.ID, Status: txn.StatusLost})
 	default:
-		l.command(now, to, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: m.ID, Session: m.Session, Freeze: m.Freeze}))
+		resolve := twopc.Resolve{ID: m.ID, Session: m.Session, Freeze: m.Freeze, Credential: m.Credential}
+		l.command(now, to, wire.KindResolve, twopc.ResolveBody.Append(nil, &resolve))
 	}
 }

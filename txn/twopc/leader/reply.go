@@ -21,13 +21,15 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 	case result.Session != 0:
 		m := txn.SessionReply{Client: id.Client, First: id.Seq, Session: result.Session, Generation: l.state.Generation(), Reserved: result.DeletesOnly, Level: l.state.Level()}
 		l.reply(to.Caller, wire.KindSessionReply, txn.SessionReplyBody.Append(nil, &m))
+	case result.Status == 0 && result.Denial != "":
+		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonDenied, Detail: result.Denial})
 	case result.Status == 0:
 		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
-			Failure: result.Failure, Sums: result.Sums,
+			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
 		l.replyStatus(to.Caller, r, m)
 	}
@@ -94,7 +96,9 @@ func (l *Leader) refuseRead(r *read, why *txn.Refusal) {
 }
 
 func (l *Leader) replyRefusal(to wire.Caller, m txn.Refusal) {
-	l.traffic.Refused[m.Reason]++
+	if m.Reason < txn.Reasons {
+		l.traffic.Refused[m.Reason]++
+	}
 	m.View = l.view
 	l.reply(to, wire.KindRefusal, txn.RefusalBody.Append(nil, &m))
 }

@@ -95,7 +95,7 @@ func TestTrafficIsCounted(t *testing.T) {
 
 // Every reason and every kind of request has a name and is counted.
 func TestTrafficKnowsAllThatIsAsked(t *testing.T) {
-	if last, next := txn.Reasons-1, txn.Reasons; last.String() == fmt.Sprintf("Reason(%d)", last) || next.String() != fmt.Sprintf("Reason(%d)", next) {
+	if last, next := txn.ReasonDenied, txn.ReasonDenied+1; last.String() == fmt.Sprintf("Reason(%d)", last) || next.String() != fmt.Sprintf("Reason(%d)", next) {
 		t.Errorf("%v is the last reason with a name, or is not", last)
 	}
 	// Nodes answer a Status, and a Propose counts as what it carries.

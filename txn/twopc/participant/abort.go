@@ -29,6 +29,9 @@ func (c *Abort) provenFor(r *record) bool {
 }
 
 func (c *Abort) known(r *Reader) (Result, bool) {
+	if r.foreign(c.Message.ID.Client, c.Message.Credential) {
+		return Result{Status: txn.StatusNone}, true
+	}
 	rec := r.find(c.Message.ID)
 	switch {
 	case rec == nil, rec.status == txn.StatusYes:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -47,6 +48,7 @@ var decoders = [256]decodeFunc{
 	wire.KindCommit:      decodeCommit,
 	wire.KindAbort:       decodeAbort,
 	wire.KindResolve:     plain(twopc.ResolveBody, func(c *Resolve) *twopc.Resolve { return &c.Message }),
+	wire.KindSetUser:     plain(rights.SetUserBody, func(c *setUser) *rights.SetUser { return &c.message }),
 	// Only leaders propose these.
 	wire.KindSettle:  plain(twopc.SettleBody, func(c *Settle) *twopc.Settle { return &c.Message }),
 	wire.KindForget:  plain(twopc.ForgetBody, func(c *Forget) *twopc.Forget { return &c.Message }),

@@ -15,6 +15,9 @@ func (c *EndSession) ID() txn.ID { return txn.ID{Client: c.Message.Client, Seq: 
 func (c *EndSession) check(*Decoder) *txn.Refusal { return checkClient(c.ID()) }
 
 func (c *EndSession) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
+	if s.foreign(c.Message.Client, c.Message.Credential) {
+		return Result{Status: txn.StatusExpired}
+	}
 	if open := s.sessions[c.Message.Client]; open != nil && open.open() && open.op == c.Message.Session {
 		s.raiseLowWater(open, c.Message.LowWater)
 		s.close(open)

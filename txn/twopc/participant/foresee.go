@@ -12,7 +12,8 @@ import (
 // After StatusNo, key is the key that has changed since the transaction has read it, and later
 // entries cannot change the result. Foresee returns false if there is a result already, if the
 // transaction would get no record, if it has read a later state than this one, if another one has
-// locked its keys, or if an operation fails or returns a result.
+// locked its keys, or if an operation fails or returns a result. It also returns false for a
+// denial, because a later leader may execute the transaction after a grant.
 func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool) {
 	if _, known := t.known(r); known {
 		return 0, nil, false
@@ -28,7 +29,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 		}
 		status, op = txn.StatusYes, own.Session
 	}
-	if !r.admits(t, op) || r.isBehind(t.Work()) {
+	if !r.admits(t, op) || r.isBehind(t.Work()) || r.Denies(t) {
 		return 0, nil, false
 	}
 	if ok, key := occ.Holds(r.store, t.Work()); !ok {
@@ -51,6 +52,9 @@ func (r *Reader) isBehind(work *txn.Work) bool {
 // admits reports whether [State.admit] would admit a transaction.
 func (r *Reader) admits(t Transaction, op wire.Op) bool {
 	s := r.sessions[t.ID().Client]
+	if s != nil && s.credential != CredentialOf(t) {
+		return false
+	}
 	return s != nil && s.open() && s.op == op && t.ID().Seq >= s.lowWater && (!s.deletesOnly || t.DeletesOnly())
 }
 

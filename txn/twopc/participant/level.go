@@ -31,7 +31,7 @@ const (
 	// MembersLevel is the level from which on the members of a shard can change.
 	MembersLevel wire.Level = 9
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 9
+	NewestLevel wire.Level = 10
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
@@ -53,9 +53,15 @@ func (c *Level) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 // Level returns the feature level of the shard.
 func (r *Reader) Level() wire.Level { return r.level }
 
-// TooOldFor reports whether a command has reserved keys before the level allows them. Older
-// versions cannot read such a command, so all members must skip it.
+// TooOldFor reports whether a command has reserved keys, user records or a credential before the
+// level allows them. Older versions cannot read such a command, so all members must skip it.
 func (r *Reader) TooOldFor(c Command) bool {
+	if r.level >= twopc.UsersLevel {
+		return false
+	}
+	if _, users := c.(*setUser); users || CredentialOf(c) != 0 {
+		return true
+	}
 	if r.level >= expiryLevel {
 		return false
 	}

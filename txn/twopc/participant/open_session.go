@@ -8,11 +8,24 @@ type OpenSession struct{ Message txn.OpenSession }
 // ID returns the client and the number with which it opens the session.
 func (c *OpenSession) ID() txn.ID { return txn.ID{Client: c.Message.Client, Seq: c.Message.First} }
 
-func (c *OpenSession) check(*Decoder) *txn.Refusal { return checkClient(c.ID()) }
+func (c *OpenSession) check(*Decoder) *txn.Refusal {
+	if m := &c.Message; m.Credential != 0 && m.Client != txn.ClientOf(m.Credential, m.Salt) {
+		return Malformed("the client ID %016x does not belong to credential %v", uint64(m.Client), m.Credential)
+	}
+	return checkClient(c.ID())
+}
+
+// revocation returns the denial for a credential that is revoked, or "".
+func (c *OpenSession) revocation(r *Reader) string {
+	if user := r.users.Get(c.Message.Credential); user != nil && user.Revoked {
+		return user.Denial("begin a transaction")
+	}
+	return ""
+}
 
 func (c *OpenSession) known(r *Reader) (Result, bool) {
 	s := r.sessions[c.Message.Client]
-	if s == nil || !s.open() || s.first != c.Message.First {
+	if s == nil || !s.open() || s.first != c.Message.First || s.credential != c.Message.Credential {
 		return Result{}, false
 	}
 	return s.opened(), true
@@ -28,6 +41,12 @@ func (c *OpenSession) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return r
 	}
 	m := &c.Message
+	if why := c.revocation(&s.Reader); why != "" {
+		return Result{Denial: why}
+	}
+	if s.users.Get(m.Credential) == nil || s.foreign(m.Client, m.Credential) {
+		return Result{Status: txn.StatusExpired}
+	}
 	old := s.sessions[m.Client]
 	if old != nil && m.First <= old.first {
 		return Result{Status: txn.StatusExpired}
@@ -38,7 +57,7 @@ func (c *OpenSession) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	}
 	open := old
 	if open == nil {
-		open = &session{client: m.Client}
+		open = &session{client: m.Client, credential: m.Credential}
 		s.sessions[m.Client] = open
 	} else {
 		s.digest -= open.digest()

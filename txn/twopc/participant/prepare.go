@@ -45,6 +45,9 @@ func (c *Prepare) check(d *Decoder) *txn.Refusal {
 }
 
 func (c *Prepare) known(r *Reader) (Result, bool) {
+	if r.foreign(c.Message.ID.Client, c.Message.Credential) {
+		return Result{Status: txn.StatusExpired}, true
+	}
 	return r.repeated(c.Message.ID, c.hash, &c.Message.Secrets)
 }
 
@@ -70,7 +73,9 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	secrets := m.Secrets // a copy, because the record outlives the Prepare
 	r := s.pool.getRecord()
 	r.id, r.hash, r.status, r.secrets = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo, &secrets
-	if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
+	if key, why := s.denial(c); why != "" { // first, because a conflict tells something about a key
+		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
+	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why

@@ -66,6 +66,8 @@ type Record struct {
 	// Members are all participants while one of them may ask for the commit.
 	Members []twopc.Member
 	Sums    []int64 // see [txn.TxnReply]
+	// Credential is that of the session. An inquiry names it.
+	Credential wire.CredentialID
 }
 
 // Find returns the record of a transaction.
@@ -74,7 +76,7 @@ func (r *Reader) Find(id txn.ID) (Record, bool) {
 	if rec == nil {
 		return Record{}, false
 	}
-	return Record{rec.status, rec.time, rec.frozen, rec.members, rec.sums}, true
+	return Record{rec.status, rec.time, rec.frozen, rec.members, rec.sums, r.sessions[id.Client].credential}, true
 }
 
 // Proven reports whether a Commit is for a prepared transaction and shows its secret.

@@ -21,6 +21,8 @@ type record struct {
 	// failure and sums are those of [txn.TxnReply]. A repeated request gets the same ones.
 	failure txn.Failure
 	sums    []int64
+	// denial is that of [Result]. The digest leaves it out, so that versions may differ in words.
+	denial string
 	// prepare is set while the status is Yes. It contains what is locked.
 	prepare *prepared
 	// members are all participants while one of them may ask for the commit: in StatusYes, and in
@@ -50,7 +52,7 @@ func (r *record) needed() bool {
 
 // result is the answer to everybody who asks about the transaction.
 func (r *record) result() Result {
-	return Result{Status: r.status, Time: r.time, Key: r.key, Failure: r.failure, Sums: r.sums, Frozen: r.frozen}
+	return Result{Status: r.status, Time: r.time, Key: r.key, Failure: r.failure, Sums: r.sums, Frozen: r.frozen, Denial: r.denial}
 }
 
 // find returns the record of a transaction, or nil.

@@ -14,7 +14,30 @@ func (c *Resolve) ID() txn.ID { return c.Message.ID }
 
 func (c *Resolve) check(*Decoder) *txn.Refusal { return checkClient(c.Message.ID) }
 
+// denial returns why another client may not ask for the outcome, or "". A record has a key and
+// sums, and the question can abort the transaction.
+func (c *Resolve) denial(r *Reader) string {
+	m := &c.Message
+	if m.Session != 0 || !r.foreign(m.ID.Client, m.Credential) {
+		return ""
+	}
+	user, owner := r.users.Get(m.Credential), r.users.Get(r.sessions[m.ID.Client].credential)
+	if user.IsAdmin() || user.Valid() && owner != nil && user.Name == owner.Name {
+		return ""
+	}
+	return user.Denial("ask for the outcome of transaction %v", m.ID)
+}
+
+// stranger reports whether the transaction names a session of its own credential, while the one
+// that is here belongs to another. So the named session is closed, and has no records left.
+func (c *Resolve) stranger(r *Reader) bool {
+	return c.Message.Session != 0 && r.foreign(c.Message.ID.Client, c.Message.Credential)
+}
+
 func (c *Resolve) known(r *Reader) (Result, bool) {
+	if c.stranger(r) || c.denial(r) != "" {
+		return Result{}, false
+	}
 	rec := r.find(c.Message.ID)
 	if rec == nil || rec.conditional() || c.Message.Freeze && rec.status == txn.StatusYes && !rec.frozen {
 		return Result{}, false
@@ -24,6 +47,12 @@ func (c *Resolve) known(r *Reader) (Result, bool) {
 
 func (c *Resolve) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	m := &c.Message
+	if why := c.denial(&s.Reader); why != "" {
+		return Result{Denial: why}
+	}
+	if c.stranger(&s.Reader) {
+		return Result{Status: txn.StatusNone}
+	}
 	if r := s.find(m.ID); r != nil && !r.conditional() {
 		if m.Freeze && r.status == txn.StatusYes {
 			s.freeze(r)

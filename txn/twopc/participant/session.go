@@ -17,6 +17,8 @@ const usedPrecision = txn.Timestamp(wire.Second)
 // session is what a shard knows about one client.
 type session struct {
 	client txn.ClientID
+	// credential has opened the session. It never changes.
+	credential wire.CredentialID
 	// first is the number with which the client opened the session. op is the entry that did so, or
 	// zero if the session is closed. A closed session is kept while it has records.
 	first uint64
@@ -173,5 +175,5 @@ func (s *session) digest() uint64 {
 	binary.LittleEndian.PutUint64(b[33:], s.stated)
 	binary.LittleEndian.PutUint64(b[41:], uint64(s.lastUsed))
 	copy(b[49:], s.host)
-	return xxhash.Sum64(b[:])
+	return xxhash.Sum64(b[:]) + uint64(s.credential)*(2*uint64(s.client)+1) // as ever for "default"
 }

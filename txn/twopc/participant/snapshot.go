@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
@@ -31,6 +32,7 @@ type Snapshot struct {
 	of       *mvcc.Store
 	sessions []*session // in ascending order of client
 	changes  []history.Block
+	users    []*rights.Record
 	// cut is the item in which the last piece ended. So a long item is not encoded for each of its
 	// pieces.
 	cut cutItem
@@ -38,8 +40,8 @@ type Snapshot struct {
 	piece []byte
 }
 
-// Snapshot returns a snapshot of the present state. It costs one pointer per session, a little
-// per block of the history, and nothing per key.
+// Snapshot returns a snapshot of the present state. It costs one pointer per session and user, a
+// little per block of the history, and nothing per key.
 func (s *State) Snapshot() *Snapshot {
 	s.snapshots++
 	n := &Snapshot{op: s.applied, store: s.store.Snapshot(), of: s.store, sessions: make([]*session, 0, len(s.sessions))}
@@ -47,7 +49,7 @@ func (s *State) Snapshot() *Snapshot {
 		n.sessions = append(n.sessions, of)
 	}
 	slices.SortFunc(n.sessions, compareSessions)
-	n.head = s.snapshotHead()
+	n.head, n.users = s.snapshotHead(), slices.Collect(s.users.All())
 	if s.level >= watchLevel {
 		n.head.History, n.changes = s.history.Snapshot()
 	}
@@ -130,9 +132,24 @@ func (n *Snapshot) write(w *snapshotWriter, from snapshotCursor) bool {
 		}
 		from = snapshotCursor{Section: sectionChanges}
 		fallthrough
+	case sectionChanges:
+		if !n.writeChanges(w, from) {
+			return false
+		}
+		from = snapshotCursor{Section: sectionUsers}
+		fallthrough
 	default:
-		return n.writeChanges(w, from)
+		return n.writeUsers(w, from)
 	}
+}
+
+func (n *Snapshot) writeUsers(w *snapshotWriter, from snapshotCursor) bool {
+	for i := from.Index; i < uint32(len(n.users)); i++ {
+		if !w.item(snapshotCursor{Section: sectionUsers, Index: i}, func() any { return n.users[i] }) {
+			return false
+		}
+	}
+	return true
 }
 
 func (n *Snapshot) writeChanges(w *snapshotWriter, from snapshotCursor) bool {

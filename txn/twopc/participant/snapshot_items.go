@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
@@ -18,6 +19,7 @@ const (
 	sectionVersions
 	sectionSessions
 	sectionChanges
+	sectionUsers
 )
 
 // The kinds of items. The kind is the first byte of an item.
@@ -27,6 +29,7 @@ const (
 	itemSession
 	itemRecord
 	itemChanges
+	itemUser
 )
 
 // snapshotCursor is a position in the stream of a snapshot: an item, and how many of its bytes
@@ -35,7 +38,7 @@ type snapshotCursor struct {
 	Section uint8
 	Key     []byte       // among the versions
 	Client  txn.ClientID // among the sessions
-	Index   uint32       // of the version among those of its key; of the record in its session, from 1; or of the block
+	Index   uint32       // of the version among those of its key; of the record in its session, from 1; of the block; or of the user
 	Skip    uint32
 }
 
@@ -46,7 +49,7 @@ func parseCursor(b []byte) (c snapshotCursor, err error) {
 	if err := wire.DecodeValue(b, &c); err != nil {
 		return c, fmt.Errorf("%w: cursor: %w", ErrSnapshot, err)
 	}
-	if c.Section > sectionChanges {
+	if c.Section > sectionUsers {
 		return c, fmt.Errorf("%w: no section %d", ErrSnapshot, c.Section)
 	}
 	return c, nil
@@ -74,6 +77,7 @@ type snapshotHead struct {
 	History    *history.Head // nil below watchLevel
 	XXH3From   wire.Op       // 0 below xxh3Level
 	Steps      steps
+	Users      int
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -83,6 +87,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
 		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(), Steps: r.steps,
+		Users: r.users.Len(),
 	}
 }
 
@@ -122,14 +127,15 @@ type snapshotSession struct {
 	// DeletesOnly means that the session admits only deletes.
 	DeletesOnly bool
 	Host        string
+	Credential  wire.CredentialID
 }
 
 func (s *session) item() *snapshotSession {
-	return &snapshotSession{s.client, s.first, s.op, s.lowWater, s.stated, s.lastUsed, s.deletesOnly, s.host}
+	return &snapshotSession{s.client, s.first, s.op, s.lowWater, s.stated, s.lastUsed, s.deletesOnly, s.host, s.credential}
 }
 
 func (i *snapshotSession) session() *session {
-	return &session{client: i.Client, first: i.First, op: i.Op, lowWater: i.LowWater, stated: i.Stated, lastUsed: i.Used}
+	return &session{client: i.Client, credential: i.Credential, first: i.First, op: i.Op, lowWater: i.LowWater, stated: i.Stated, lastUsed: i.Used}
 }
 
 // snapshotRecord is a record of the preceding session. Prepare is the body of a prepared
@@ -146,10 +152,11 @@ type snapshotRecord struct {
 	Secrets *twopc.SecretHashes
 	Failure txn.Failure
 	Sums    []int64
+	Denial  string
 }
 
 func (r *record) item() *snapshotRecord {
-	i := &snapshotRecord{Seq: r.id.Seq, Hash: r.hash, Status: r.status, Time: r.time, Key: r.key, Frozen: r.frozen, Secrets: r.secrets, Failure: r.failure, Sums: r.sums}
+	i := &snapshotRecord{Seq: r.id.Seq, Hash: r.hash, Status: r.status, Time: r.time, Key: r.key, Frozen: r.frozen, Secrets: r.secrets, Failure: r.failure, Sums: r.sums, Denial: r.denial}
 	if r.prepare != nil {
 		i.Prepare = twopc.PrepareBody.Append(nil, &r.prepare.Prepare)
 	} else {
@@ -159,7 +166,7 @@ func (r *record) item() *snapshotRecord {
 }
 
 func (i *snapshotRecord) record(client txn.ClientID) (*record, error) {
-	r := &record{id: txn.ID{Client: client, Seq: i.Seq}, hash: i.Hash, status: i.Status, time: i.Time, key: i.Key, members: i.Members, frozen: i.Frozen, secrets: i.Secrets, failure: i.Failure, sums: i.Sums}
+	r := &record{id: txn.ID{Client: client, Seq: i.Seq}, hash: i.Hash, status: i.Status, time: i.Time, key: i.Key, members: i.Members, frozen: i.Frozen, secrets: i.Secrets, failure: i.Failure, sums: i.Sums, denial: i.Denial}
 	if i.Status != txn.StatusYes {
 		return r, nil
 	}
@@ -189,6 +196,8 @@ func appendItem(dst []byte, item any) []byte {
 		return wire.AppendValue(append(dst, itemRecord), i)
 	case *history.Block:
 		return wire.AppendValue(append(dst, itemChanges), i)
+	case *rights.Record:
+		return i.Append(append(dst, itemUser))
 	}
 	panic(fmt.Sprintf("participant: a snapshot has no item of type %T", item))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
@@ -26,7 +27,8 @@ type Staging struct {
 	// versions and sessions count what has arrived.
 	versions, sessions int
 	history            history.Loader
-	decoder            wire.Decoder // for versions; a local one would be allocated each time
+	users              []rights.Record // until all have arrived
+	decoder            wire.Decoder    // for versions; a local one would be allocated each time
 }
 
 // Stage begins a snapshot that can replace this state. It does not change the state before
@@ -74,6 +76,8 @@ func (g *Staging) add(item []byte) error {
 		return g.addRecord(body)
 	case itemChanges:
 		return g.addChanges(body)
+	case itemUser:
+		return g.addUser(body)
 	}
 	return fmt.Errorf("%w: an item of kind %d", ErrSnapshot, kind)
 }
@@ -171,6 +175,20 @@ func (g *Staging) addChanges(body []byte) error {
 	return nil
 }
 
+func (g *Staging) addUser(body []byte) error {
+	r, err := rights.Decode(body)
+	if err != nil {
+		return fmt.Errorf("%w: user: %w", ErrSnapshot, err)
+	}
+	if len(g.users) >= g.head.Users {
+		return fmt.Errorf("%w: too many users", ErrSnapshot)
+	}
+	if g.users = append(g.users, r); len(g.users) == g.head.Users {
+		g.state.users = g.state.users.Merge(g.users...)
+	}
+	return nil
+}
+
 // Op returns the last op that the snapshot contains. It is known when the head has arrived.
 func (g *Staging) Op() wire.Op { return g.head.Op }
 
@@ -200,7 +218,7 @@ func (g *Staging) Endings() []Ending { return g.head.Endings }
 // have the same hash as its source.
 func (g *Staging) Complete() error {
 	switch {
-	case !g.begun || len(g.pending) > 0:
+	case !g.begun || len(g.pending) > 0 || g.state.users.Len() != g.head.Users:
 		return fmt.Errorf("%w: it is not complete", ErrSnapshot)
 	case g.versions != g.head.Versions || g.sessions != g.head.Sessions || g.state.records != g.head.Records:
 		return fmt.Errorf("%w: %d versions, %d sessions, %d records of %d, %d, %d", ErrSnapshot,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/mvcc"
@@ -45,6 +46,7 @@ type Reader struct {
 	quota          map[quotaKey]int
 	deleteSessions int
 	records        int // in all sessions
+	users          rights.Table
 
 	applied wire.Op
 	level   wire.Level // see FirstLevel
@@ -133,9 +135,12 @@ type Result struct {
 	DeletesOnly bool
 	// Objection says why an outcome was not accepted.
 	Objection string
-	Released  *txn.Work // locks that the command released
-	Voted     bool      // the command is a Prepare, and this was the vote
-	Frozen    bool      // see [twopc.Resolve]
+	// Denial names the user and what it may not do. A denied transaction has StatusNo. Another
+	// denied command has no status.
+	Denial   string
+	Released *txn.Work // locks that the command released
+	Voted    bool      // the command is a Prepare, and this was the vote
+	Frozen   bool      // see [twopc.Resolve]
 }
 
 // Apply applies one entry of the log: its commands, in order, and the time at which the leader
@@ -221,7 +226,7 @@ func (s *State) checkClock(proposed txn.Timestamp) {
 func (r *Reader) Hash() uint64 {
 	var b [48]byte
 	binary.LittleEndian.PutUint64(b[:], r.store.Hash())
-	binary.LittleEndian.PutUint64(b[8:], r.digest+r.recent.digest+r.endings.digest())
+	binary.LittleEndian.PutUint64(b[8:], r.digest+r.recent.digest+r.endings.digest()+r.users.Digest())
 	binary.LittleEndian.PutUint64(b[16:], uint64(r.clock))
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.applied))
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.undated))

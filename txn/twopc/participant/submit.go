@@ -34,7 +34,12 @@ func (c *Submit) DeletesOnly() bool { return twopc.DeletesOnly(&c.Message.Work) 
 
 func (c *Submit) check(d *Decoder) *txn.Refusal { return d.checkTransaction(c, c.Message.Parts) }
 
-func (c *Submit) known(r *Reader) (Result, bool) { return r.repeated(c.Message.ID, c.hash, nil) }
+func (c *Submit) known(r *Reader) (Result, bool) {
+	if r.foreign(c.Message.ID.Client, c.Message.Credential) {
+		return Result{Status: txn.StatusExpired}, true
+	}
+	return r.repeated(c.Message.ID, c.hash, nil)
+}
 
 func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	if r, ok := c.known(&s.Reader); ok {
@@ -47,7 +52,9 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	}
 	r := s.pool.getRecord()
 	r.id, r.hash, r.status = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo
-	if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
+	if key, why := s.denial(c); why != "" { // first, because a conflict tells something about a key
+		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
+	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
