@@ -72,6 +72,8 @@ func (n *nemesis) restartAll(ctx context.Context, s Fault, meanwhile func() erro
 	if !n.restorable(ctx) {
 		return false, nil
 	}
+	n.allRestarted.Store(time.Now().UnixNano())
+	defer func() { n.allRestarted.Store(time.Now().UnixNano()) }()
 	var killed errgroup.Group
 	for _, node := range nodes {
 		killed.Go(func() error {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
@@ -44,6 +45,8 @@ type nemesis struct {
 	backups     *backups
 	// outage is held during power cuts that take data, and during changes that exclude them.
 	outage sync.Mutex
+	// allRestarted is when all nodes were last down at once, in nanoseconds of Unix time.
+	allRestarted atomic.Int64
 
 	mu sync.Mutex
 	// claimed has the nodes whose process is used by a fault. recovering has the nodes that were

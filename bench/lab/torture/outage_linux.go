@@ -116,11 +116,13 @@ func (o *outages) logOf(node int) ([]byte, error) {
 }
 
 // awaitWrites waits until all replicas take part at the newest feature level, and apply writes. If
-// they do not, the run fails.
+// they do not, the run fails. The time limit begins again when the operator restarts all nodes.
 func (o *outages) awaitWrites(ctx context.Context) {
 	const writes = 20
 	first, why := map[[2]int]uint64{}, ""
-	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
+	began := time.Now().UnixNano()
+	overdue := func() bool { return time.Since(time.Unix(0, max(began, o.nemesis.allRestarted.Load()))) > restTime }
+	for ; !overdue() && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		why = ""
 		nodes, all := o.lab.Members(), look(ctx, o.lab)
 		if o.Plan.Changes { // replicas come and go, and the operator keeps nodes down

@@ -27,7 +27,7 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 	}
 	w.redis = redis
 	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.cluster, Lossy: w.Plan.Power,
-		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed}})
+		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir}})
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,8 @@ type watchTask struct {
 	Backup  string `json:"backup"`
 	Program string `json:"program"`
 	Seed    uint64 `json:"seed"`
+	// Clocks is the directory with a file for each process whose clocks have been wrong.
+	Clocks string `json:"clocks"`
 }
 
 // watcher is the state of a [watchTask].
@@ -147,7 +149,9 @@ func (w *watcher) compareBackup(ctx context.Context) error {
 	r, times := rand.New(rand.NewPCG(w.Seed, sourceLoad)), w.trail.times
 	for range earlierRestores {
 		at := times[len(times)-1-r.IntN(len(times))*3/4] // the backups have begun a moment after the count
-		if got, err = w.restore(ctx, at); err != nil {
+		if got, err = w.restore(ctx, at); w.blamesClocks(err) {
+			continue
+		} else if err != nil {
 			return err
 		}
 		count := w.trail.countAt(at)
@@ -156,6 +160,13 @@ func (w *watcher) compareBackup(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// blamesClocks reports whether a restore has rightly refused a time of day. After clocks were
+// wrong, that can mean two states or none.
+func (w *watcher) blamesClocks(err error) bool {
+	wrong, _ := os.ReadDir(w.Clocks) // without the directory, no clock was wrong
+	return err != nil && len(wrong) > 0 && strings.Contains(err.Error(), "the clocks of its nodes were")
 }
 
 // restore restores the backup into a new cluster, and returns its keys.
