@@ -126,8 +126,14 @@ func (c *CrashConn) passes(batch []transport.Datagram) int {
 
 // carries reports whether a datagram has a frame of the point's kind.
 func (c *CrashConn) carries(data []byte) (found bool) {
-	transport.Each(data, wire.Keys{}, func(f wire.Frame) { found = found || f.Kind == c.point.kind })
-	return found
+	for !found {
+		f, _, rest, err := wire.Parse(data) // the kind is readable in encrypted frames, too
+		if err != nil {
+			return false
+		}
+		found, data = f.Kind == c.point.kind, rest
+	}
+	return true
 }
 
 // Recv implements [transport.Conn]. After the crash it returns no datagrams.

@@ -42,7 +42,7 @@ func (s *anodeSystem) Start(ctx context.Context) error {
 }
 
 func (s *anodeSystem) open(ctx context.Context) (*anode.Client, error) {
-	return anode.Open(ctx, anode.Config{Servers: s.Servers()})
+	return anode.Open(ctx, anode.Config{Servers: s.Servers(), Key: s.Key})
 }
 
 func (s *anodeSystem) Client(ctx context.Context) (client, error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -24,12 +25,19 @@ import (
 type etcdSystem struct {
 	launch.Group
 	parent string // where the system creates its directory
+	// tls encrypts between the nodes and for clients, with certificates that etcd makes itself.
+	tls    bool
 	client *clientv3.Client
 }
 
 func newEtcdSystem(parent string) *etcdSystem { return &etcdSystem{parent: parent} }
 
-func (s *etcdSystem) Name() string { return "etcd" }
+func (s *etcdSystem) Name() string {
+	if s.tls {
+		return "etcd-tls"
+	}
+	return "etcd"
+}
 
 func (s *etcdSystem) Start(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -41,13 +49,18 @@ func (s *etcdSystem) Start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	scheme, config := "http://", clientv3.Config{}
+	if s.tls {
+		scheme, config.TLS = "https://", &tls.Config{InsecureSkipVerify: true} // #nosec G402: our own processes on loopback
+	}
 	for i, addr := range urls {
-		urls[i] = "http://" + addr
+		urls[i] = scheme + addr
 	}
 	if err := s.startNodes(ctx, urls[:nodes], urls[nodes:]); err != nil {
 		return err
 	}
-	if s.client, err = clientv3.NewFromURLs(urls[nodes:]); err != nil {
+	config.Endpoints = urls[nodes:]
+	if s.client, err = clientv3.New(config); err != nil {
 		return err
 	}
 	for _, url := range urls[nodes:] {
@@ -79,6 +92,9 @@ func (s *etcdSystem) startNodes(ctx context.Context, peers, clients []string) er
 		config := fmt.Sprintf("name: %s\ndata-dir: %s\nlog-level: error\ninitial-cluster: %s\n"+
 			"listen-peer-urls: %s\ninitial-advertise-peer-urls: %[4]s\nlisten-client-urls: %s\nadvertise-client-urls: %[5]s\n",
 			name, filepath.Join(s.Dir, name), strings.Join(cluster, ","), peers[i], clients[i])
+		if s.tls {
+			config += "client-transport-security: {auto-tls: true}\npeer-transport-security: {auto-tls: true}\n"
+		}
 		if err := s.SpawnWith(config, "etcd node "+name, self, "etcd-node"); err != nil {
 			return err
 		}

@@ -42,7 +42,8 @@ type summaryCell struct {
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
 	anode := func(shards, port int) system {
-		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: "async", Parent: dir, Program: anodeProgram}, 1)
+		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: "async", Parent: dir, Program: anodeProgram,
+			Key: launch.NewKey()}, 1)
 	}
 	return []summaryRow{
 		{anode(4, launch.DefaultPort), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},

@@ -131,11 +131,12 @@ func memoryDir() string {
 func systems(o options, measured ...string) []system {
 	disk := cmp.Or(o.dir, os.TempDir())
 	o.anode.Parent = cmp.Or(o.dir, memoryDir())
-	if o.anode.Durability == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") {
+	if o.anode.Durability == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") ||
+		slices.Contains(measured, "etcd-tls") {
 		o.anode.Parent = disk
 	}
 	return []system{newRaftSystem(o.raft), newRaftWALSystem(o.raft, disk), newEtcdSystem(disk),
-		newRedisSystem(o.anode.Parent, o.redisConns), newAnodeSystem(o.anode, o.anodeClients)}
+		&etcdSystem{parent: disk, tls: true}, newRedisSystem(o.anode.Parent, o.redisConns), newAnodeSystem(o.anode, o.anodeClients)}
 }
 
 // options has the options of all systems.

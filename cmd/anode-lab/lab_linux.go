@@ -25,7 +25,7 @@ import (
 func labCommands() []*cobra.Command {
 	return []*cobra.Command{upCommand(), downCommand(), runCommand(), delayCommand(), offloadCommand(),
 		clientsCommand(offloadClients, measureOffloads), tortureCommand(), tortureClientsCommand(),
-		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure), scaleCommand()}
+		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure), scaleCommand(), encryptionCommand()}
 }
 
 func nameFlag(cmd *cobra.Command, name *string) {

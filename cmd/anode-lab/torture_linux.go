@@ -28,6 +28,7 @@ type tortureFlags struct {
 	replicas, shards int
 	nodes            int
 	power, changes   bool
+	access           bool
 	offload, commit  string
 	durability       string
 	network          netns.Network
@@ -56,6 +57,9 @@ drained, removed and replaced; shards go from three replicas to five and back; p
 A watch, a Redis server and backups run throughout, and must miss nothing. After each round the plan
 must be carried out, and the offloads in use.
 
+With --access, encryption is required, and the load has limited rights. Users are added, changed and
+revoked during the faults. Each change must hold as soon as its command has returned.
+
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
 written after each seed. It says what was tested and what was not covered.
@@ -83,6 +87,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
 	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, with durability: async")
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
+	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke rights during the faults")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
@@ -117,7 +122,7 @@ func given(cmd *cobra.Command) string {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
 	}
-	for _, name := range []string{"power", "changes"} {
+	for _, name := range []string{"power", "changes", "access"} {
 		if set, _ := cmd.Flags().GetBool(name); set {
 			b.WriteString(" --" + name)
 		}
@@ -225,7 +230,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	if t.power {
 		p = torture.DrawPower(seed)
 	}
-	p.Changes = t.changes
+	p.Changes, p.Access = t.changes, t.access
 	if t.replicas > 0 {
 		p.Replicas = t.replicas
 	}

@@ -3,8 +3,10 @@ package launch
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -29,6 +31,8 @@ type Cluster struct {
 	Parent     string   // where the cluster creates its directory; empty is the temporary directory
 	Durability string   // empty is anode's default
 	Extra      []string // further lines of the configuration files
+	// Key, if set, is the client key of a cluster that requires encryption.
+	Key []byte
 	Group
 }
 
@@ -46,6 +50,12 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if c.Key != nil {
+		keys := fmt.Appendf(nil, "client: %x\nreplica: %x\n", c.Key, NewKey())
+		if err := os.WriteFile(c.keyFile(), keys, 0o600); err != nil {
+			return err
+		}
+	}
 	c.env = []string{"ANODE_STOP_WAIT=0s"} // nobody needs the data after the stop
 	for i := range Nodes {
 		if err := c.SpawnWith(c.config(i), "anode node "+strconv.Itoa(i), c.Program, "serve", "--config"); err != nil {
@@ -55,12 +65,24 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 	return nil
 }
 
+// NewKey returns a random key.
+func NewKey() []byte {
+	key := make([]byte, 16)
+	_, _ = rand.Read(key) // never fails
+	return key
+}
+
+func (c *Cluster) keyFile() string { return filepath.Join(c.Dir, "keys") }
+
 func (c *Cluster) config(node int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: 1\nnode: n%d\nadmin: %s\ndata-dir: %s\nshards: %d\nreplicas: %d\nnodes:\n",
 		node, c.AdminOf(node), filepath.Join(c.Dir, strconv.Itoa(node)), c.Shards, Nodes)
 	for n := range Nodes {
 		fmt.Fprintf(&b, "  - {name: n%d, host: 127.0.0.1, port: %d}\n", n, c.portOf(n))
+	}
+	if c.Key != nil {
+		fmt.Fprintf(&b, "key-file: %s\nencryption: required\n", c.keyFile())
 	}
 	if c.Durability != "" {
 		fmt.Fprintln(&b, "durability:", c.Durability)

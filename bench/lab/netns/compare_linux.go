@@ -31,24 +31,25 @@ type counts struct {
 	fast, commands     uint64 // on followers
 	broadcast, unicast uint64 // log entries that leaders have sent
 	counted, acks      uint64 // acknowledgements that the leaders' kernel programs counted, and all that arrived
-	armed              int
+	// fastProposals are those of all proposals that kernel programs recorded.
+	fastProposals, proposals uint64
+	armed                    int
 }
 
 func (c counts) plus(d counts) counts {
 	return counts{c.fast + d.fast, c.commands + d.commands, c.broadcast + d.broadcast, c.unicast + d.unicast,
-		c.counted + d.counted, c.acks + d.acks, c.armed + d.armed}
+		c.counted + d.counted, c.acks + d.acks, c.fastProposals + d.fastProposals, c.proposals + d.proposals, c.armed + d.armed}
 }
 
 func (c counts) minus(d counts) counts {
 	return counts{c.fast - d.fast, c.commands - d.commands, c.broadcast - d.broadcast, c.unicast - d.unicast,
-		c.counted - d.counted, c.acks - d.acks, c.armed}
+		c.counted - d.counted, c.acks - d.acks, c.fastProposals - d.fastProposals, c.proposals - d.proposals, c.armed}
 }
 
 // share returns the share of the work that kernel programs did: of the commands that followers
 // acknowledged; without that offload, of the entries that leaders broadcast, or of the
 // acknowledgements that leaders counted.
 func (c counts) share(offload string) float64 {
-	part := func(fast, all uint64) float64 { return digits(min(1, float64(fast)/float64(max(all, 1)))) }
 	switch {
 	case offload == All || strings.Contains(offload, "ack"):
 		return part(c.fast, c.commands)
@@ -57,6 +58,8 @@ func (c counts) share(offload string) float64 {
 	}
 	return part(c.counted, c.acks)
 }
+
+func part(fast, all uint64) float64 { return digits(min(1, float64(fast)/float64(max(all, 1)))) }
 
 // count reads the counters of all nodes.
 func (l *Lab) count(ctx context.Context) (sum counts, err error) {
@@ -71,7 +74,8 @@ func (l *Lab) count(ctx context.Context) (sum counts, err error) {
 			// The programs also count the acknowledgements that they pass on to user space.
 			counted := o.Reasons["counted"] + o.Reasons["repeated"] + o.Reasons["quiet"] + o.Reasons["chosen"]
 			sum = sum.plus(counts{fast: o.KernelCommands, commands: commands, broadcast: o.Broadcasts, unicast: o.Unicasts,
-				counted: counted, acks: counted + o.Reasons["always"]})
+				counted: counted, acks: counted + o.Reasons["always"],
+				fastProposals: o.Reasons["recorded"], proposals: r.Requests.Recorded})
 			if o.Armed {
 				sum.armed++
 			}

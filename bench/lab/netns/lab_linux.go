@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -40,6 +41,8 @@ type Config struct {
 	Offload                 offload.Mode
 	// Durability is that of the nodes; the zero value is Memory.
 	Durability server.Durability
+	// Encryption is that of the nodes.
+	Encryption wire.Encryption
 	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
 	// is batched: the nodes stay at a feature level without merged transactions and silent entries.
 	BatchCommands int

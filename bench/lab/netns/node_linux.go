@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -50,6 +51,9 @@ func (l *Lab) writeConfig(i int) error {
 		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Durability, cfg.Offload, cfg.BatchCommands)
 	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
 		fmt.Fprintf(&b, "feature-level: %d\n", twopc.PartsLevel-1)
+	}
+	if cfg.Encryption != wire.EncryptionOff {
+		fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)
 	}
 	if cfg.keepsEntries() {
 		fmt.Fprintf(&b, "bpf-dir: %s\n", filepath.Join(bpfDir(cfg.Name), n.Name))

@@ -33,8 +33,15 @@ func (r *run) prepareChanges(ctx context.Context) error {
 }
 
 // disturb injects the faults of a round, and repairs them. With [Plan.Changes] it changes the
-// cluster meanwhile.
+// cluster meanwhile, and with [Plan.Access] its users.
 func (r *run) disturb(ctx context.Context, faults func() error) error {
+	if r.Plan.Access {
+		stop, err := r.admitGuests(ctx)
+		if err != nil {
+			return err
+		}
+		defer func() { r.failOn(stop()) }()
+	}
 	if r.operator == nil {
 		return errors.Join(faults(), r.nemesis.heal(ctx))
 	}

@@ -28,6 +28,8 @@ type task struct {
 	// Count and Watch are those of a run with changes.
 	Count *countTask `json:"count,omitempty"`
 	Watch *watchTask `json:"watch,omitempty"`
+	// Access is that of a run with users.
+	Access *accessTask `json:"access,omitempty"`
 }
 
 type loadTask struct {
@@ -69,6 +71,8 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 		result, err = t.Count.write(run)
 	case t.Watch != nil:
 		result, err = t.Watch.run(ctx, run)
+	case t.Access != nil:
+		result, err = t.Access.run(ctx, run)
 	case t.Load != nil:
 		result, err = history.RunLoad(run, t.Load.Spec, t.Load.Dir, t.Load.CrashSafe)
 	case t.Last != nil:

@@ -16,5 +16,8 @@
 // With [Plan.Changes], an operator changes the cluster during the faults, see [Change]. A watch, a
 // Redis server and backups run throughout, and must follow.
 //
+// With [Plan.Access], all frames are encrypted, and rights are granted and revoked during the
+// faults. Nothing may be read or written without the right, and nothing else may be denied.
+//
 // Clients are processes in a namespace of their own. Some of them are killed too.
 package torture

@@ -55,6 +55,7 @@ type Report struct {
 	Configurations int            `json:"configurations,omitempty"`
 	Repeated       int            `json:"repeated_commands,omitempty"`
 	Witnessed      Witnessed      `json:"witnessed,omitzero"`
+	Accessed       Accessed       `json:"accessed,omitzero"`
 	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
 	// plan.
 	Folder string `json:"folder,omitempty"`
@@ -72,6 +73,18 @@ type Witnessed struct {
 	// Pushed counts the elements of the Redis list, and Restores the restores of the backup.
 	Pushed   int `json:"pushed"`
 	Restores int `json:"restores"`
+}
+
+// Accessed counts the changes of users in a run with [Plan.Access], and the requests that were
+// rightly denied afterwards.
+type Accessed struct {
+	Grants      int `json:"grants"`
+	Revocations int `json:"revocations"`
+	Denials     int `json:"denials"`
+}
+
+func (a *Accessed) add(o Accessed) {
+	a.Grants, a.Revocations, a.Denials = a.Grants+o.Grants, a.Revocations+o.Revocations, a.Denials+o.Denials
 }
 
 // ReadReports reads the output of a torture run with -o json.
@@ -167,6 +180,9 @@ func (r *Report) String() string {
 	if w := r.Witnessed; r.Plan.Changes {
 		s += fmt.Sprintf(", changes (%s) in %d configurations, %d commits watched, %d Redis elements, %d restores",
 			strings.Join(countsOf(r.Changes), ", "), r.Configurations, w.Watched, w.Pushed, w.Restores)
+	}
+	if a := r.Accessed; r.Plan.Access {
+		s += fmt.Sprintf(", %d grants, %d revocations, %d denials", a.Grants, a.Revocations, a.Denials)
 	}
 	if !r.OK {
 		s += fmt.Sprintf("\n%s\nlogs and histories are in %s; repeat the run with: %s", strings.Join(r.Failures, "\n"), r.Folder, r.Repeat)

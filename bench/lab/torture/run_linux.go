@@ -16,6 +16,7 @@ import (
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -43,10 +44,11 @@ const farApart = 250 * time.Microsecond
 // run is the state of a run.
 type run struct {
 	*Config
-	lab     *netns.Lab
-	delay   *netns.Delay // nil without early decisions
-	cluster history.Cluster
-	nemesis *nemesis
+	lab   *netns.Lab
+	delay *netns.Delay // nil without early decisions
+	// cluster has the credential of the load, and admin that of the user "default".
+	cluster, admin history.Cluster
+	nemesis        *nemesis
 	// These three are nil without changes.
 	names    *netns.Names
 	operator *operator
@@ -108,6 +110,11 @@ func (r *run) up(ctx context.Context) (err error) {
 	if r.cluster, err = clusterOf(r.lab); err != nil {
 		return err
 	}
+	if r.admin = r.cluster; r.Plan.Access {
+		if err := r.prepareAccess(ctx); err != nil {
+			return err
+		}
+	}
 	if r.nemesis, err = newNemesis(r.lab, &r.Plan, clocks, r.say); err != nil {
 		return err
 	}
@@ -152,7 +159,10 @@ func (r *run) labConfig(clocks string) netns.Config {
 	if r.Plan.Way == KernelOff {
 		c.Offload = offload.Off
 	}
-	if r.Plan.Changes { // the lab would keep nodes with one command per entry at an earlier level
+	if r.Plan.Access {
+		c.Encryption = wire.EncryptionRequired
+	}
+	if r.Plan.Changes || r.Plan.Access { // the lab would keep nodes with one command per entry at an earlier level
 		c.Settings["feature-level"] = fmt.Sprint(participant.NewestLevel)
 	}
 	return c

@@ -26,7 +26,7 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 		return err
 	}
 	w.redis = redis
-	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.cluster, Lossy: w.Plan.Power,
+	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power,
 		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir}})
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 
 // write starts the writer of a round, and returns the function that stops it.
 func (w *witness) write(ctx context.Context) (stop func() error, err error) {
-	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.cluster, Next: w.next}})
+	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.admin, Next: w.next}})
 	return func() error {
 		var done countResult
 		if err := p.finish(&done); err != nil {

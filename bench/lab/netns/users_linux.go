@@ -1,0 +1,33 @@
+package netns
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/anodekv/anode/internal/wait"
+)
+
+// CredentialFile is the path of the credential that [Lab.AddUser] has made for a user.
+func (l *Lab) CredentialFile(user string) string { return filepath.Join(l.Dir(), user+".key") }
+
+// AddUser adds a user who may write the keys with the prefixes. It waits until the shards of a new
+// cluster have reached the feature level for users.
+func (l *Lab) AddUser(ctx context.Context, user string, prefixes ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	args := []string{"user", "add", user, "--out", l.CredentialFile(user)}
+	for _, p := range prefixes {
+		args = append(args, "--write", p)
+	}
+	for {
+		out, err := l.Command(ctx, l.Program(), args...).CombinedOutput()
+		if err == nil {
+			return nil
+		}
+		if !wait.Sleep(ctx, settleTime/50) {
+			return fmt.Errorf("anode %v: %w: %s", args, err, bytes.TrimSpace(out))
+		}
+	}
+}
