@@ -34,5 +34,6 @@ func TestMutantChanges(t *testing.T) {
 	mutant.Catch(t, "cold-with-normal-stayer", "the answers of five replicas", coldStartsWrongly)
 	mutant.Catch(t, "damaged-drops-change", "the answers of five replicas", coldStartsWrongly)
 	mutant.Catch(t, "notice-by-address", "a notice from a former address", takesNoticeOfAnother)
+	mutant.Catch(t, "fetch-by-address", "a request to a former address", answersForAnother)
 	mutant.Catch(t, "kept-log-vouches", "the answers of five replicas", bestOfKept)
 }

@@ -184,6 +184,10 @@ func (c *Core) stepFetchChosen(m *Message, f *Fetch) {
 		c.ignore(IgnoredWrongStatus)
 		return
 	}
+	if f.Node != "" && f.Node != c.cfg.Name {
+		c.ignore(IgnoredUnknownSender)
+		return
+	}
 	i, isNew := c.guests.read(c.now, m.From, m.Incarnation)
 	to, log := ReplicaID(c.members.size()+i), c.log.chosenPart()
 	if isNew {

@@ -130,6 +130,9 @@ type Fetch struct {
 	Skip   int
 	// Room is that of the sender, see [Core.SetRoom]. Older versions report none.
 	Room int64
+	// Node, if set, names the node that is asked for chosen entries. Another one may have its address
+	// by now.
+	Node string
 }
 
 // Entries carries the entries that follow Header.Op.

@@ -1,6 +1,11 @@
 package paxos
 
-import "testing"
+import (
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 func TestANoticeCountsForItsSenderAlone(t *testing.T) {
 	if wrong := takesNoticeOfAnother(); wrong != "" {
@@ -20,6 +25,30 @@ func takesNoticeOfAnother() string {
 		to.Step(g.now, Message{Frame: sent, From: address})
 		if k := to.guests.find(address); (k != nil && k.Formation.DiskID == from.formation.DiskID) != (address == "1") {
 			return "the notice from the address of node " + address + " is misjudged"
+		}
+	}
+	return ""
+}
+
+func TestOnlyItsSourceAnswersACopy(t *testing.T) {
+	if wrong := answersForAnother(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// answersForAnother lets node 2 ask node 1 for chosen entries, and passes the request to node 0 and
+// to node 1. It says what goes wrong.
+func answersForAnother() string {
+	g := newNamedGroup(3, 3, 1, DefaultTiming(), DefaultLimits())
+	g.startFormed()
+	from := g.hosts[2].core
+	from.copyChosen(&contact{name: "1"})
+	sent := from.out.Send[len(from.out.Send)-1].Frame
+	for _, h := range g.hosts[:2] {
+		h.core.Step(g.now, Message{Frame: sent, From: "2"})
+		answered := slices.ContainsFunc(h.core.out.Send, func(e Envelope) bool { return e.Frame.Kind == wire.KindEntries })
+		if name := h.core.cfg.Name; answered != (name == "1") {
+			return "node " + name + " misjudges a request for node 1"
 		}
 	}
 	return ""

@@ -131,14 +131,17 @@ func (r *receiver) reset() {
 func (r *receiver) setRoom(room int64) { r.room = room }
 
 // request returns the next Fetch message and its receiver. There is none while the owner is still
-// verifying the snapshot.
-func (r *receiver) request(now Time, chosen Op, t *Timing) (e Envelope, ok bool) {
+// verifying the snapshot. node is the source of a copy of chosen entries.
+func (r *receiver) request(now Time, chosen Op, node string, t *Timing) (e Envelope, ok bool) {
 	s := &r.snapshot
 	if r.timer.restart(now, t); s.done && !s.staged {
 		return e, false
 	}
 	r.timer.asked(now)
 	f := Fetch{Purpose: r.purpose, Room: r.room}
+	if r.purpose == Learn {
+		f.Node = node
+	}
 	if s.op != 0 && !s.staged {
 		f.At, f.Offset, f.Cursor, f.Skip = s.op, s.offset, s.cursor, s.skip
 		s.asked = s.offset

@@ -38,7 +38,7 @@ func (c *Core) installing() bool {
 }
 
 func (c *Core) fetch() {
-	if e, ok := c.xfer.request(c.now, c.log.chosen, &c.cfg.Timing); ok {
+	if e, ok := c.xfer.request(c.now, c.log.chosen, c.learning.source, &c.cfg.Timing); ok {
 		c.send(e.To, e.Frame)
 	}
 }
