@@ -63,7 +63,8 @@ var (
 	ErrUnsupported = errors.New("not supported yet")
 	// ErrDenied means that the user lacks the right to a key, or that its credential is revoked.
 	// The error text names the user and the key. Nothing was applied, and trying again does not
-	// help until an admin changes the rights.
+	// help until an admin changes the rights. From [Client.Outcome] it is also an
+	// [ErrOutcomeUnknown], and says nothing about the transaction.
 	ErrDenied = errors.New("denied")
 	// ErrClosed means that the client is closed. Nothing was applied.
 	ErrClosed = errors.New("client is closed")
@@ -170,6 +171,9 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	if done.Cause != (coordinator.Cause{}) {
 		e.Cause = Obstacle{done.Cause}
 		e.Shard = int64(done.Cause.Group)
+	}
+	if errors.Is(e.Kind, ErrDenied) {
+		e.Cause = errors.New(done.Cause.Detail)
 	}
 	if len(done.Key) > 0 {
 		e.Key, e.Shard = string(done.Key), int64(done.Group)

@@ -28,6 +28,7 @@ const (
 	expiryOverhead              = 8
 	requestOverhead             = wire.HeaderSize + 116
 	participantOverhead         = 20
+	credentialOverhead          = 9
 )
 
 // merger is the memory for merging the commits of a wave.
@@ -110,6 +111,9 @@ func (k *call) writes(key []byte) bool {
 // log entry must fit into a datagram, so that the kernels of followers can store it.
 func (c *Coordinator) requestRoom(participants int) int {
 	room := min(c.cfg.DatagramBytes, maxMergedBytes) - requestOverhead
+	if c.cfg.Credential != 0 {
+		room -= credentialOverhead
+	}
 	return room - participants*participantOverhead
 }
 

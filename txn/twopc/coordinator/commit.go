@@ -228,7 +228,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p.omitReadKeys()
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
-		c.pool.submit.FullQuorum = true
+		c.pool.submit.FullQuorum, c.pool.submit.Credential = true, c.cfg.Credential
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -247,6 +247,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p.omitReadKeys()
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts}
 		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
+		body.Credential = c.cfg.Credential
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}

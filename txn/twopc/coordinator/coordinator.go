@@ -16,6 +16,9 @@ import (
 type Config struct {
 	// Client identifies the client. No two clients may ever have the same ID.
 	Client txn.ClientID
+	// Credential is the one under which the owner sends all requests, and 0 for the user "default".
+	// Client is the salt of [txn.ClientOf] for it, which returns the ID that transactions have.
+	Credential wire.CredentialID
 	// First is above every sequence number that the client ever used. The default is 1, for a new
 	// client.
 	First uint64
@@ -78,6 +81,8 @@ func orElse[T comparable](field *T, value T) {
 type Coordinator struct {
 	cfg    Config
 	sender *route.Sender
+	// salt is that of [txn.OpenSession]. cfg.Client is the ID that follows from it.
+	salt uint64
 	// nextSeq is above every sequence number that was sent, for a session or a transaction.
 	nextSeq uint64
 	// nonce numbers reads and validations. It begins at the client's ID, so that an answer to
@@ -127,8 +132,14 @@ func New(cfg Config) *Coordinator {
 		panic("coordinator: Config.Secret is not set: anybody could end the transactions")
 	}
 	cfg.setDefaults()
+	var salt uint64
+	if cfg.Credential != 0 {
+		salt = uint64(cfg.Client)
+		cfg.Client = txn.ClientOf(cfg.Credential, salt)
+	}
 	c := &Coordinator{
 		cfg:        cfg,
+		salt:       salt,
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),

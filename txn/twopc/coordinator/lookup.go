@@ -38,7 +38,7 @@ func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
 		req := c.pool.getRequest()
 		req.Kind, req.Group, req.lookup = wire.KindResolve, c.group(g).route, l
 		req.Held = true
-		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id})
+		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Credential: c.cfg.Credential})
 		l.requests = append(l.requests, req)
 		c.sender.Send(now, &req.Request)
 	}

@@ -35,7 +35,9 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	c.across.votingEnds(t)
 	t.enter(stageAborting)
 	done := conflict(p, r)
-	if t.rejected != (Cause{}) {
+	if done.Result == ResultRejected {
+		t.cause = done.Cause
+	} else if t.rejected != (Cause{}) {
 		done.Result, done.Group = ResultRejected, t.rejected.Group
 		t.cause = t.rejected
 	}
@@ -46,7 +48,9 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 // conflict returns what the caller learns from a participant that does not vote yes.
 func conflict(p *participant, r *txn.TxnReply) Completion {
 	done := Completion{Result: ResultConflict, Key: r.Key, Group: p.group.id, Failure: r.Failure}
-	if r.Failure != 0 {
+	if r.Failure == txn.FailureDenied {
+		done.Result, done.Cause = ResultRejected, Cause{Group: p.group.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
+	} else if r.Failure != 0 {
 		done.Result = ResultFailed
 	}
 	return done

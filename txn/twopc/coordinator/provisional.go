@@ -3,7 +3,6 @@ package coordinator
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Provisional votes. A leader sends its final vote when the disks of its group have it, and a
@@ -98,6 +97,6 @@ func (c *Coordinator) hurry(t *transaction) {
 // without a pause for the answer to a Resolve, which changes nothing where there is a vote.
 func (c *Coordinator) hurryAt(p *participant) {
 	if p.request != nil && !p.awaited {
-		c.sender.Tell(&p.request.Request, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: c.id(p.transaction), Session: p.session}))
+		c.sender.Tell(&p.request.Request, wire.KindResolve, c.appendResolve(nil, p))
 	}
 }

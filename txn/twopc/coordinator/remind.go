@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 const (
@@ -34,7 +33,7 @@ func (c *Coordinator) remind(now wire.Time) {
 			p := &t.participants[i]
 			if g := p.group; (p.vote == voteYes || p.provisional) && now.Sub(t.begun) >= remindEvery/2 && g.remindedAt != now {
 				g.remindedAt = now
-				c.sender.TellLeader(g.route, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: c.id(t), Session: p.session}))
+				c.sender.TellLeader(g.route, wire.KindResolve, c.appendResolve(nil, p))
 			}
 		}
 	}

@@ -127,6 +127,10 @@ func (c *Coordinator) rejected(now wire.Time, req *request) {
 		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
 	case req.participant != nil && (req.Kind == wire.KindSubmit || req.Kind == wire.KindPrepare):
 		c.rejectTransaction(now, req.participant, req.Cause)
+	case req.Cause.Reason == txn.ReasonDenied && req.Kind == wire.KindOpenSession:
+		c.sessionDenied(c.groups[req.Group.ID])
+	case req.Cause.Reason == txn.ReasonDenied && req.lookup != nil: // only the question is denied
+		c.endLookup(req.lookup, Completion{Result: ResultUnknown, Group: req.Group.ID, Cause: req.Cause})
 	default:
 		// Sessions and outcomes must arrive in the end. An operator may repair what is wrong.
 		c.sender.BackOff(now, &req.Request)

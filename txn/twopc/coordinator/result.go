@@ -52,8 +52,8 @@ const (
 	// ResultOverloaded means that a limit of this client refused the operation. Nothing was sent.
 	ResultOverloaded
 	// ResultRejected means that the shard will never accept the request. Cause.Reason is
-	// WrongShard, TooLarge, Malformed, TooOld, Clock, OutOfMemory or DataLoss. None of its writes
-	// is ever applied.
+	// WrongShard, TooLarge, Malformed, TooOld, Clock, OutOfMemory, DataLoss or Denied. None of its
+	// writes is ever applied.
 	ResultRejected
 	// ResultMismatch means that the transaction's ID was used before with other content: there is a
 	// bug, or two clients have the same ID.

@@ -85,7 +85,7 @@ func (c *Coordinator) openSession(now wire.Time, g *group, deletesOnly bool) {
 	}
 	g.session, g.first, g.openingForDeletes = 0, c.nextSeq, deletesOnly
 	c.nextSeq++
-	body := txn.OpenSession{Client: c.cfg.Client, First: g.first, DeletesOnly: deletesOnly}
+	body := txn.OpenSession{Client: c.cfg.Client, First: g.first, DeletesOnly: deletesOnly, Credential: c.cfg.Credential, Salt: c.salt}
 	g.opening = c.pool.getRequest()
 	g.opening.Kind, g.opening.Group = wire.KindOpenSession, g.route
 	g.opening.Body = txn.OpenSessionBody.Append(g.opening.Body, &body)
@@ -153,6 +153,15 @@ func (c *Coordinator) sessionRefused(now wire.Time, g *group, status txn.Status)
 	}
 }
 
+// sessionDenied handles a shard that opens no session, because the credential is revoked.
+func (c *Coordinator) sessionDenied(g *group) {
+	cause := g.opening.Cause
+	c.releaseOpening(g)
+	for len(g.waiting) > 0 {
+		c.abandon(g.waiting[0], ResultRejected, cause)
+	}
+}
+
 func noPlace(g *group, status txn.Status) Cause {
 	return Cause{Group: g.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
 }
@@ -175,7 +184,7 @@ func (c *Coordinator) End(now wire.Time) {
 	}
 	slices.SortFunc(groups, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
 	for _, g := range groups {
-		body := txn.EndSession{Client: c.cfg.Client, First: g.first, Session: g.session, LowWater: c.lowWaterMark()}
+		body := txn.EndSession{Client: c.cfg.Client, First: g.first, Session: g.session, LowWater: c.lowWaterMark(), Credential: c.cfg.Credential}
 		g.session = 0
 		g.ending = c.pool.getRequest()
 		g.ending.Kind, g.ending.Group = wire.KindEndSession, g.route

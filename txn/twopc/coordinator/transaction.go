@@ -201,15 +201,20 @@ func (c *Coordinator) askOutcome(now wire.Time, p *participant, kind wire.Kind) 
 	req.Kind, req.Held = kind, true
 	switch kind {
 	case wire.KindCommit:
-		req.Body = twopc.CommitBody.Append(req.Body, &twopc.Commit{ID: id, Time: t.time, Secret: t.secrets.commit})
+		req.Body = twopc.CommitBody.Append(req.Body, &twopc.Commit{ID: id, Time: t.time, Secret: t.secrets.commit, Credential: c.cfg.Credential})
 	case wire.KindAbort:
-		req.Body = twopc.AbortBody.Append(req.Body, &twopc.Abort{ID: id, Because: t.abortedBy, Secret: t.secrets.abort})
+		req.Body = twopc.AbortBody.Append(req.Body, &twopc.Abort{ID: id, Because: t.abortedBy, Secret: t.secrets.abort, Credential: c.cfg.Credential})
 	case wire.KindResolve:
-		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Session: p.session})
+		req.Body = c.appendResolve(req.Body, p)
 	default:
 		panic(fmt.Sprintf("coordinator: %v is not about an outcome", kind))
 	}
 	c.ask(now, p, req)
+}
+
+// appendResolve appends the question about a transaction of this client.
+func (c *Coordinator) appendResolve(dst []byte, p *participant) []byte {
+	return twopc.ResolveBody.Append(dst, &twopc.Resolve{ID: c.id(p.transaction), Session: p.session, Credential: c.cfg.Credential})
 }
 
 // secrets are the two secrets of one transaction.
