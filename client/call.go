@@ -99,7 +99,7 @@ func (c *Client) do(ctx context.Context, k *call, op, key string) error {
 }
 
 func (c *Client) submit(ctx context.Context, k *call, op, key string) error {
-	if c.loop.closing.Load() || c.loop.refounded.Load() {
+	if c.loop.closing.Load() || c.loop.end.Load() != nil {
 		return c.loop.closed(op, key)
 	}
 	if err := ctx.Err(); err != nil {

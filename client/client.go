@@ -33,9 +33,10 @@ func start(d *discovery) *Client {
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
-		follower: newFollower(d), probe: probe{nonce: d.nonce},
+		follower: newFollower(d), probe: probe{nonce: d.nonce}, login: d.login,
 	}
 	l.coord = newCoordinator(d, &l.follower.known)
+	l.useLogin()
 	l.topology.Store(&d.known.Topology)
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
 	go l.run()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -36,10 +37,12 @@ type Config struct {
 	// base port. One reachable node is enough. The client then follows the nodes of the cluster by
 	// itself. If it hears none of them, it resolves these names again and asks there.
 	Servers []string
-	// Key is the cluster's client key, 16 bytes. It must be empty for a cluster without keys.
+	// Key is the cluster's client key, or the credential of a user: 16 bytes. It must be empty for
+	// a cluster without keys. The client logs in and encrypts unless the cluster's encryption is
+	// off, and also begins to do so while it is open.
 	Key []byte
 	// AlsoKey is a second client key that the client accepts in answers. Set it while the keys of
-	// the cluster are being replaced. The client never sends anything under it.
+	// the cluster are being replaced. The client logs in with it if a node does not accept Key.
 	AlsoKey []byte
 	// Cluster is the cluster's number. If it is set, the client accepts no other cluster.
 	Cluster uint64
@@ -66,7 +69,8 @@ type Config struct {
 }
 
 // Open connects to a cluster. It fails if no server answers before the context ends, or within 5 s
-// if the context has no deadline.
+// if the context has no deadline. Nodes do not answer a key that they do not know. With a revoked
+// credential Open fails at once, with [ErrDenied].
 func Open(ctx context.Context, cfg Config) (*Client, error) {
 	cfg.CloseWait = cmp.Or(cfg.CloseWait, defaultCloseWait)
 	d := &discovery{cfg: &cfg}
@@ -107,7 +111,7 @@ func readKey(b []byte) (wire.Key, error) {
 	case wire.KeySize:
 		return wire.NewKey([wire.KeySize]byte(b)), nil
 	}
-	return wire.Key{}, fmt.Errorf("the key has %d bytes: give the cluster's client key, %d bytes", len(b), wire.KeySize)
+	return wire.Key{}, fmt.Errorf("the key has %d bytes: give the cluster's client key or a user's credential, %d bytes", len(b), wire.KeySize)
 }
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
@@ -141,6 +145,8 @@ func (d *discovery) fail(ctx context.Context, err error) *Error {
 	switch {
 	case errors.Is(err, access.ErrBadServer):
 		e.Kind = ErrInvalid
+	case errors.Is(err, login.ErrRevoked):
+		e.Kind = ErrDenied
 	case ctx.Err() != nil:
 		e.Kind, e.Context = contextKind(ctx.Err()), ctx.Err()
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -35,6 +36,7 @@ type discovery struct {
 	// when the topology is. Connections read them, too.
 	founded  atomic.Pointer[wire.Keys]
 	nonce    wire.View // of the request; the answer repeats it
+	login    *login.Client
 	conn     transport.Conn
 	proof    wire.Op // of this client's address, see [wire.AddressProofs]
 	known    txn.TopologyReply
@@ -66,6 +68,7 @@ func (d *discovery) run(ctx context.Context) (err error) {
 		e.Kind = ErrInvalid
 		return e
 	}
+	d.login = login.NewClient(d.keys)
 	if err := d.askServers(ctx); err != nil {
 		return d.fail(ctx, err)
 	}
@@ -133,6 +136,8 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 			switch found, err := d.read(&in[i]); {
 			case found:
 				return nil
+			case errors.Is(err, login.ErrRevoked):
+				return err
 			case err != nil:
 				last = err
 			}
@@ -152,7 +157,7 @@ func topologyRequest(nonce wire.View, proof wire.Op, founding, digest uint64) wi
 
 // send sends a request for the topology.
 func (d *discovery) send(servers []wire.Addr) error {
-	out := transport.NewOutbox(d.cfg.DatagramBytes)
+	out := d.outbox()
 	f := topologyRequest(d.nonce, d.proof, 0, 0)
 	for _, to := range servers {
 		if err := out.Put(to, &f, d.keys.Client); err != nil {
@@ -166,9 +171,15 @@ func (d *discovery) send(servers []wire.Addr) error {
 // address, read sends the request again, with the proof.
 func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 	d.heard = true
-	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
+	if login.Concerns(in.Data) {
+		return false, d.readLogin(in)
+	}
+	_, bad := transport.EachWith(in.Data, d.keys, d.login.Cipher(), func(f wire.Frame) {
 		switch {
 		case found:
+		case prompts(&f):
+			d.login.Prompt(d.conn, time.Now(), in.Addr, f.Chosen)
+			err = errNoLogin
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce && f.Incarnation != 0 && !d.monitor:
 			err = errOutvoted
 		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
@@ -180,7 +191,7 @@ func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 			err = d.send([]wire.Addr{in.Addr})
 		}
 	})
-	if bad == transport.RejectMAC {
+	if bad == transport.RejectMAC && d.login.Cipher() == nil { // otherwise it may be a late answer in clear
 		err = errors.New("a server answered under another key: configure the cluster's client key")
 	}
 	return found, err

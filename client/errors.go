@@ -139,8 +139,8 @@ func (o Obstacle) Is(target error) bool {
 // explain adds what the client knows about the cause to the error of a call: that the cluster was
 // founded again, or that TCP seems to be blocked.
 func (l *loop) explain(e *Error) *Error {
-	if e.Context == nil || l.refounded.Load() {
-		return l.blameFounding(e)
+	if e.Context == nil || l.end.Load() != nil {
+		return l.blameEnd(e)
 	}
 	if blocked := l.conn.Stats().Stream.Blocked; len(blocked) > 0 {
 		hint := fmt.Errorf("%v answers by UDP and takes no TCP connections, which everything larger than 16 KiB needs: "+

@@ -115,7 +115,7 @@ func (c *Client) awaitExpiry(ctx context.Context, op, key string, g wire.GroupID
 				done.Result = coordinator.ResultCancelled
 			}
 			done.ID = txn.ID{}
-			return c.loop.blameFounding(failure(op, key, &done, ctx.Err()))
+			return c.loop.blameEnd(failure(op, key, &done, ctx.Err()))
 		case level > coordinator.FirstLevel || n == levelAttempts || sleep(ctx, levelPause) != nil:
 			e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry and reserved keys need feature level %d, and the shard is at level %d: "+
 				"upgrade and start all its nodes, and check feature-level in their config files", coordinator.ExpiryLevel, level))

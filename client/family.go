@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -123,11 +124,11 @@ func (d *discovery) findFamily(ctx context.Context) hosts.Family {
 func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) error {
 	race, end := context.WithCancel(ctx)
 	defer end()
-	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, monitor: d.monitor}
+	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, login: login.NewClient(d.keys), monitor: d.monitor}
 	scouted := make(chan error, 1)
 	go func() {
 		err := scout.askLater(race, other)
-		if err == nil {
+		if err == nil || errors.Is(err, login.ErrRevoked) {
 			end()
 		}
 		scouted <- err

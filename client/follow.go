@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/hosts"
@@ -117,7 +118,9 @@ func (l *loop) ask(now wire.Time, n *basePort) {
 func (l *loop) send(n *basePort) {
 	if n.addr.IsValid() {
 		f := topologyRequest(n.nonce, n.proof, l.follower.founding, l.follower.digest)
+		l.out.SetCipher(l.cipherFor(n))
 		_ = l.out.Put(n.addr, &f, l.follower.keys.Client) // the question is repeated
+		l.out.SetCipher(l.cipher)
 	}
 }
 
@@ -125,11 +128,18 @@ func (l *loop) send(n *basePort) {
 // port may be known under several names.
 func (l *loop) receiveAnswer(now wire.Time, in *transport.Datagram) (known bool) {
 	f := &l.follower
+	var answers []wire.Frame
 	for _, n := range slices.Clone(f.ports) {
 		if n.addr != in.Addr || !n.addr.IsValid() {
 			continue
 		}
-		transport.Each(in.Data, f.keys, func(answer wire.Frame) {
+		if !known {
+			answers = framesOf(in, f.keys, l.cipherFor(n))
+		}
+		for _, answer := range answers {
+			if prompts(&answer) {
+				l.login.Prompt(l.conn, time.Now(), n.addr, answer.Chosen)
+			}
 			inRound := answer.View == l.probe.nonce
 			switch {
 			case answer.Kind == wire.KindChallenge && answer.Chosen != n.proof:
@@ -145,7 +155,7 @@ func (l *loop) receiveAnswer(now wire.Time, in *transport.Datagram) (known bool)
 					l.countAnswer(n, uint64(answer.Op), answer.Body)
 				}
 			}
-		})
+		}
 		known = true
 	}
 	return known
@@ -216,6 +226,7 @@ func (l *loop) resize(bytes int) {
 	if bytes != l.follower.datagramBytes {
 		_ = l.out.Flush(l.conn) // what is lost is repeated
 		l.follower.datagramBytes, l.out = bytes, transport.NewOutbox(bytes)
+		l.out.SetCipher(l.cipher)
 		l.coord.SetDatagramBytes(bytes)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -50,9 +52,9 @@ type loop struct {
 	queue   queue
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
-	// refounded: the nodes belong to another founding, and the loop ends.
-	refounded atomic.Bool
-	topology  atomic.Pointer[shard.Topology] // that of follower, for other goroutines
+	// end is set when the client can never work again. The loop then ends.
+	end      atomic.Pointer[ending]
+	topology atomic.Pointer[shard.Topology] // that of follower, for other goroutines
 	// lookUps is the context in which names are resolved. It ends with the loop.
 	lookUps    context.Context
 	endLookUps context.CancelFunc
@@ -70,6 +72,8 @@ type loop struct {
 	coord    *share.Coordinator
 	addrs    [][]wire.Addr // by group and replica
 	out      *transport.Outbox
+	login    *login.Client
+	cipher   *seal.Cipher // for replicas; nil while the client works in clear
 	token    uint64
 	pending  map[uint64]*call // passed to the coordinator and not complete, by token
 	stats    Stats            // without Retries and InFlight
@@ -207,7 +211,11 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 		if k := wire.KindOf(in[i].Data); (k == wire.KindTopologyReply || k == wire.KindChallenge) && l.receiveAnswer(now, &in[i]) {
 			continue
 		}
-		transport.Each(in[i].Data, l.keys, func(f wire.Frame) { l.receive(now, &f) })
+		if login.Concerns(in[i].Data) {
+			l.readLogin(now, &in[i])
+			continue
+		}
+		transport.EachWith(in[i].Data, l.keys, l.cipher, func(f wire.Frame) { l.receive(now, &f) })
 	}
 	// While calls wait for the window, most new ones would only queue behind them.
 	if l.window.len == 0 && l.batcher.wait(&l.queue) {
@@ -220,7 +228,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 		l.poll(now)
 	}
 	l.flush()
-	if l.refounded.Load() {
+	if l.end.Load() != nil {
 		return 0, true
 	}
 	if l.closing.Load() {

@@ -39,3 +39,33 @@ func (l *loop) cancelAll() {
 		l.complete(&done)
 	}
 }
+
+// ending says why a client can never work again: its cluster was founded again, or its credential
+// was revoked.
+type ending struct{ kind, cause error }
+
+// endWith ends the loop. This turn may be made by the goroutine of a call.
+func (l *loop) endWith(kind, cause error) {
+	l.end.CompareAndSwap(nil, &ending{kind, cause})
+	l.wake()
+}
+
+// closed returns the error of a call that a client refuses because it has ended.
+func (l *loop) closed(op, key string) *Error {
+	if end := l.end.Load(); end != nil {
+		return newError(op, key, end.kind, end.cause)
+	}
+	return newError(op, key, ErrClosed, nil)
+}
+
+// blameEnd gives the true cause to the error of a call that the end of the loop has cancelled.
+func (l *loop) blameEnd(e *Error) *Error {
+	end := l.end.Load()
+	if end == nil || !hasKind(e, ErrUnavailable, ErrOverloaded, ErrOutcomeUnknown) {
+		return e
+	}
+	if e.Cause, e.Shard = end.cause, -1; !hasKind(e, ErrOutcomeUnknown) {
+		e.Kind = end.kind
+	}
+	return e
+}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -44,6 +45,7 @@ type Monitor struct {
 	directoryNonce wire.View
 	heard          bool
 	proofs         map[wire.Addr]wire.Op // of this client's address, for these questions
+	revoked        error                 // set when a node has said that the credential is revoked
 }
 
 // monitored is what the monitor knows about a node.
@@ -88,7 +90,7 @@ func (m *Monitor) Close() error { return m.d.conn.Close() }
 
 // Status asks all nodes at the same time. A node that does not answer within half a second counts
 // as silent. The topology is the latest that the nodes know. Status fails only if the monitor is
-// closed or the context ends.
+// closed, its credential is revoked, or the context ends.
 func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,13 +127,17 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			return ClusterStatus{}, newError("status", "", ErrClosed, err)
 		}
 		for i := range in[:n] {
-			if m.readDirectory(&in[i]) {
+			news, refused := m.receive(&in[i])
+			if news {
 				m.resolve(ctx)
 				limit, askAt = time.Now().Add(max(silentAfter, time.Until(limit))), time.Time{}
 			}
-			if m.read(&in[i]) {
+			if refused {
 				limit = time.Now().Add(busyWait)
 			}
+		}
+		if m.revoked != nil {
+			return ClusterStatus{}, newError("status", "", ErrDenied, m.revoked)
 		}
 		// The handshakes of TCP take three round trips. They prolong the wait once.
 		if m.d.conn.Stats().Stream.Dialed > dialed {
@@ -170,7 +176,7 @@ func (n *monitored) reset() {
 // but the first question have one for the topology before them, which such a node answers alone.
 func (m *Monitor) ask(first bool) error {
 	m.nonce++
-	out := transport.NewOutbox(m.d.cfg.DatagramBytes)
+	out := m.d.outbox()
 	for i := range m.nodes {
 		n := &m.nodes[i]
 		if !n.awaited() {
@@ -201,23 +207,29 @@ func (n *monitored) put(out *transport.Outbox, nonce wire.View, key wire.Key, to
 	return out.Put(n.addr, &f, key)
 }
 
-// read takes an answer. It reports whether a node has refused it, because it was asked too often.
-func (m *Monitor) read(in *transport.Datagram) (refused bool) {
+// receive takes a datagram. It reports whether the nodes are to be asked again at once, and whether
+// one has refused because it was asked too often.
+func (m *Monitor) receive(in *transport.Datagram) (news, refused bool) {
+	if login.Concerns(in.Data) {
+		return m.readLogin(in), false
+	}
+	frames := framesOf(in, m.d.keys, m.d.login.Cipher())
+	news = m.readDirectory(in.Addr, frames)
 	for i := range m.nodes {
 		if n := &m.nodes[i]; n.addr == in.Addr && n.answer == nil {
-			refused = m.readFor(n, m.d.known.Topology.Nodes[i].Name, in) || refused
+			refused = m.readFor(n, m.d.known.Topology.Nodes[i].Name, frames) || refused
 		}
 	}
-	return refused
+	return news, refused
 }
 
-func (m *Monitor) readFor(n *monitored, name string, in *transport.Datagram) (refused bool) {
-	transport.Each(in.Data, m.d.keys, func(f wire.Frame) {
+func (m *Monitor) readFor(n *monitored, name string, frames []wire.Frame) (refused bool) {
+	for _, f := range frames {
 		parts := n.parts[f.View]
 		switch {
 		case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
 			n.proof = f.Chosen
-			out := transport.NewOutbox(m.d.cfg.DatagramBytes)
+			out := m.d.outbox()
 			if n.put(out, m.nonce, m.d.keys.Client, false) == nil {
 				_ = out.Flush(m.d.conn) // the question is repeated
 			}
@@ -230,7 +242,7 @@ func (m *Monitor) readFor(n *monitored, name string, in *transport.Datagram) (re
 				n.answer, n.resolved = &NodeStatus{Err: fmt.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
 			}
 		}
-	})
+	}
 	return refused
 }
 

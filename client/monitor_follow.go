@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -47,7 +48,7 @@ func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
 // askDirectory asks for the directory. The question has a datagram of its own, because a node
 // answers only one question in each.
 func (m *Monitor) askDirectory(addrs ...wire.Addr) {
-	out := transport.NewOutbox(m.d.cfg.DatagramBytes)
+	out := m.d.outbox()
 	for _, to := range addrs {
 		f := topologyRequest(m.directoryNonce, m.proofs[to], m.d.founding, m.d.digest)
 		_ = out.Put(to, &f, m.d.keys.Client) // the question is repeated
@@ -57,12 +58,15 @@ func (m *Monitor) askDirectory(addrs ...wire.Addr) {
 
 // readDirectory takes what a datagram says about the directory. It reports whether there are nodes
 // to be asked that were not known, or not at this address.
-func (m *Monitor) readDirectory(in *transport.Datagram) (news bool) {
-	transport.Each(in.Data, m.d.keys, func(f wire.Frame) {
+func (m *Monitor) readDirectory(from wire.Addr, frames []wire.Frame) (news bool) {
+	for _, f := range frames {
+		if prompts(&f) {
+			m.d.login.Prompt(m.d.conn, time.Now(), from, f.Chosen)
+		}
 		switch {
-		case f.Kind == wire.KindChallenge && f.Chosen != m.proofs[in.Addr]:
-			m.proofs[in.Addr] = f.Chosen
-			m.askDirectory(in.Addr)
+		case f.Kind == wire.KindChallenge && f.Chosen != m.proofs[from]:
+			m.proofs[from] = f.Chosen
+			m.askDirectory(from)
 		case f.Kind != wire.KindTopologyReply || f.View != m.directoryNonce || f.Op == 0:
 		case m.d.founding == 0 || uint64(f.Op) == m.d.founding:
 			m.heard = true
@@ -74,7 +78,7 @@ func (m *Monitor) readDirectory(in *transport.Datagram) (news bool) {
 				news = m.setNodes(reply) || news
 			}
 		}
-	})
+	}
 	return news
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -27,6 +28,8 @@ type basePort struct {
 	roles role
 	addr  wire.Addr // not valid while it is not known
 	proof wire.Op
+	// foreign is for the login that a node of another founding has given here, or nil.
+	foreign *seal.Cipher
 	// looking: the name is being resolved. lookedAt is when that last began.
 	looking  bool
 	lookedAt wire.Time
@@ -155,7 +158,7 @@ func (l *loop) lookUp(now wire.Time, n *basePort, within wire.Duration) {
 			return
 		}
 		if addr := netip.AddrPortFrom(n.choose(ips, l.follower.family), n.port); addr.IsValid() && addr != n.addr {
-			n.addr = addr
+			n.addr, n.foreign = addr, nil
 			l.relocate(l.now(), &l.follower.known)
 			l.send(n)
 			l.wake()

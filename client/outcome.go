@@ -67,7 +67,7 @@ func (c *Client) Outcome(ctx context.Context, id txn.ID) (Outcome, error) {
 			e.Cause = fmt.Errorf("%w: %s", ErrDenied, done.Cause.Detail)
 			return Pending, e
 		default:
-			return Pending, c.loop.blameFounding(failure("outcome", "", done, nil))
+			return Pending, c.loop.blameEnd(failure("outcome", "", done, nil))
 		}
 	})
 }

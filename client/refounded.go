@@ -178,27 +178,5 @@ func (l *loop) countAnswer(n *basePort, founding uint64, topology []byte) {
 	}
 }
 
-// refound ends the loop. This turn may be made by the goroutine of a call.
-func (l *loop) refound() {
-	l.refounded.Store(true)
-	l.wake()
-}
-
-// closed returns the error of a call that a client refuses because it has ended.
-func (l *loop) closed(op, key string) *Error {
-	if l.refounded.Load() {
-		return newError(op, key, ErrClosed, ErrRefounded)
-	}
-	return newError(op, key, ErrClosed, nil)
-}
-
-// blameFounding gives the true cause to the error of a call that the end of the loop has cancelled.
-func (l *loop) blameFounding(e *Error) *Error {
-	if !l.refounded.Load() || !hasKind(e, ErrUnavailable, ErrOverloaded, ErrOutcomeUnknown) {
-		return e
-	}
-	if e.Cause, e.Shard = ErrRefounded, -1; !hasKind(e, ErrOutcomeUnknown) {
-		e.Kind = ErrClosed
-	}
-	return e
-}
+// refound ends the loop.
+func (l *loop) refound() { l.endWith(ErrClosed, ErrRefounded) }

@@ -64,7 +64,7 @@ func (c *Client) moment(ctx context.Context, op string, groups []wire.GroupID) (
 			// A shard has a new leader. The transaction was empty, so it can be repeated.
 			e.Kind, again = ErrUnavailable, ctx.Err() == nil
 		}
-		return again, c.loop.blameFounding(e)
+		return again, c.loop.blameEnd(e)
 	})
 	return now, err
 }

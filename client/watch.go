@@ -236,7 +236,7 @@ func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, grou
 	}
 	err := failure(op, "", &k.result, ctx.Err())
 	switch {
-	case c.loop.closing.Load(), c.loop.refounded.Load():
+	case c.loop.closing.Load(), c.loop.end.Load() != nil:
 		return c.loop.closed(op, "")
 	case ctx.Err() != nil && k.round[0].Need == 0 && k.result.Cause.Reason == 0:
 		return newError(op, "", ctx.Err(), nil) // the shards were silent because nothing has changed

@@ -76,6 +76,11 @@ const (
 	// KindFoundingReply repeats the nonce. Header.Chosen is the founding number, or 0 if the node
 	// does not know it. Header.View identifies the run of the node's process.
 	KindFoundingReply Kind = 49
+	// KindRecords asks for the user records after the ID in Header.Op, unless all of them have the
+	// digest in Header.View. KindRecordsReply repeats the ID, and has the digest and some records.
+	// Header.Chosen is the founding number.
+	KindRecords      Kind = 50
+	KindRecordsReply Kind = 51
 )
 
 // Requests of clients. Packages txn and txn/twopc define their bodies. The kinds from
@@ -85,6 +90,7 @@ const (
 	// nonce. The reply repeats it, and its Header.Op is the cluster's founding number, or 0 if
 	// there is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number
 	// than this one. If the question has the number in its Header.Op, the reply may lack its body.
+	// Header.Group of the reply, and of a base port's [KindChallenge], is the node's [Encryption].
 	KindTopology    Kind = 64
 	KindRead        Kind = 65
 	KindValidate    Kind = 66
@@ -109,6 +115,9 @@ const (
 	// KindSetUser is the command that stores user records. KindUsers reads them, and is no command.
 	KindSetUser Kind = 79
 	KindUsers   Kind = 80
+	// KindDirectory is an admin's [KindFounding]. The reply has the founding number in Header.View,
+	// and no body if the user lacks the right.
+	KindDirectory Kind = 81
 )
 
 // Messages from replicas to clients.
@@ -137,6 +146,8 @@ const (
 	// KindUnreadable answers a request that the node cannot decrypt. It has no body and no MAC, so
 	// anybody can forge it.
 	KindUnreadable Kind = 110
+
+	KindDirectoryReply Kind = 111
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -176,6 +187,7 @@ var kindNames = [256]string{
 	KindInquiry: "Inquiry", KindInquiryReply: "InquiryReply",
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
 	KindFounding: "Founding", KindFoundingReply: "FoundingReply",
+	KindRecords: "Records", KindRecordsReply: "RecordsReply", KindDirectory: "Directory", KindDirectoryReply: "DirectoryReply",
 	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire", KindSweep: "Sweep",
 	KindCollect: "Collect", KindAdvance: "Advance", KindLevel: "Level", KindScan: "Scan", KindScanReply: "ScanReply",
 	KindTopology: "Topology", KindRead: "Read", KindValidate: "Validate", KindOpenSession: "OpenSession",

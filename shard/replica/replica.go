@@ -40,6 +40,8 @@ type Config struct {
 	// for nodes are encrypted. With LoginsOnly, the replica serves no request in clear.
 	Secrets    *seal.Keys
 	LoginsOnly bool
+	// InClear, if set, gets the address of each request that the replica serves in clear.
+	InClear func(wire.Addr)
 	// Salts is nil, except in a simulation that must draw them from its seed.
 	Salts io.Reader
 	// ProofKey is the key for proofs of clients' addresses. Replicas with the same key accept each
@@ -181,6 +183,8 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			r.counters.Unproved++
 			unproved = true
 			return
+		case r.cfg.InClear != nil && f.Ticket.Clear():
+			r.cfg.InClear(d.Addr)
 		}
 		r.step(t, d.Addr, &f)
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -30,8 +31,13 @@ const (
 // cluster, and other nodes the founding number and the directory. It is the only place that uses
 // the keys of the key file as they are.
 type discovery struct {
+	node *Node
 	keys wire.Keys
-	conn transport.Conn
+	mode wire.Encryption
+	// cipher is nil without keys.
+	cipher *seal.Cipher
+	logins *loginService
+	conn   transport.Conn
 	// gateway serves the clients that use only TCP, for this port and for those of the replicas.
 	gateway *transport.Gateway
 	out     *transport.Outbox
@@ -60,6 +66,7 @@ type discovery struct {
 	view     *view  // that the peers follow
 	peers    []peer // the other nodes, in the order of founding.others
 	claim    claim
+	records  recordsReader
 	// listenUntil is the end of [Config.FoundingWait].
 	listenUntil time.Time
 	oldFounder  oldFounder
@@ -79,6 +86,8 @@ func (n *Node) openDiscovery(run context.Context) error {
 		locate: n.locate, resolved: n.names.addr, seeds: n.cfg.seeds(), report: n.reportFounding, solved: n.Solved,
 		founder: founderOf(n.cfg.Topology.Nodes), facts: &n.facts, openedAt: time.Now(),
 	}
+	d.node, d.mode, d.cipher, d.logins = n, n.cfg.Encryption, seal.NewCipher(n.secrets, nil), newLoginService(n)
+	d.out.SetCipher(d.cipher)
 	n.summary.CompareAndSwap(nil,
 		&summary{at: time.Now(), Node: status.Node{Name: n.cfg.Name, Starting: true}})
 	d.summary = func() summary { return *n.summary.Load() }
@@ -114,6 +123,7 @@ func (n *Node) openDiscovery(run context.Context) error {
 	n.cfg.Log.Info("the node listens", "address", addr.String())
 	d.ask(time.Now())
 	n.goWithDisk(run, func(run context.Context) { n.keepDirectory(run, d) })
+	n.wg.Go(func() { d.logins.run(run, d.conn.Wake) })
 	n.wg.Go(func() {
 		if err := d.serve(run); err != nil {
 			n.cfg.Log.Error("the node's base port has closed", "error", err)
@@ -132,6 +142,8 @@ func (d *discovery) serve(run context.Context) error {
 	in := make([]transport.Datagram, 16)
 	for run.Err() == nil {
 		pause := d.ask(time.Now())
+		d.askRecords(time.Now())
+		d.logins.flush(d.conn)
 		if err := d.out.Flush(d.conn); err != nil && !errors.Is(err, transport.ErrAddress) {
 			return err
 		}
@@ -152,21 +164,21 @@ func (d *discovery) answer(in *transport.Datagram) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now().UnixNano()
+	if wire.KindOf(in.Data) == wire.KindLogin && d.cipher != nil {
+		d.receiveLogin(in, now)
+		return
+	}
 	var reply wire.Frame
 	var why replica.Rejection
 	var sender string
-	_, bad := transport.Each(in.Data, d.keys, func(f wire.Frame) {
+	good, bad := transport.EachWith(in.Data, d.keys, d.cipher, func(f wire.Frame) {
 		switch {
-		case f.Kind == wire.KindTopology && d.proofs.Valid(in.Addr, now, f.Chosen):
-			d.counters.Answered++
-			reply = d.answerTopology(&f)
-		case f.Kind == wire.KindStatus && d.proofs.Valid(in.Addr, now, f.Chosen):
-			// A client that asks for the layout, too, wants to know whether this node can answer.
-			reply = wire.Frame{}
-			d.answerStatus(in.Addr, &f, d.proofs.For(in.Addr, now))
-		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus:
-			d.counters.Challenged++
-			reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge, Cluster: d.cluster}}
+		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus, f.Kind == wire.KindDirectory:
+			// Only the last one counts: a client that asks for the layout before the status wants
+			// to know whether this node can answer.
+			reply = d.answerClient(in.Addr, &f, now)
+		case (f.Kind == wire.KindRecords || f.Kind == wire.KindRecordsReply) && f.Cluster == d.cluster:
+			d.exchangeRecords(in.Addr, &f)
 		case f.Kind == wire.KindFounding && f.Cluster == d.cluster:
 			got := directory.ReadNews(f.Body)
 			reply, sender = d.answerNode(in.Addr, &f, &got), got.Name
@@ -186,6 +198,9 @@ func (d *discovery) answer(in *transport.Datagram) {
 			reply.Chosen = d.proofs.For(in.Addr, now)
 		}
 		_ = d.out.Put(in.Addr, &reply, d.keys.For(reply.Kind)) // if the outbox is full the answer is lost, and the question is repeated
+	}
+	if bad == transport.RejectMAC && good == 0 && d.cipher != nil && d.promptLogin(in, now) {
+		return
 	}
 	if bad != transport.RejectNone {
 		d.badFrames[bad]++

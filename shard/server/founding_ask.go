@@ -152,7 +152,11 @@ func (d *discovery) answerNode(from wire.Addr, question *wire.Frame, got *direct
 	}
 	number, process := d.founding.asked()
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: question.Cluster, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
-	d.merge(got)
+	if got.Disk == 0 && i < 0 {
+		d.mergeCommand(got, "by", "replica key", "from", from.String())
+	} else {
+		d.merge(got)
+	}
 	now := time.Now().UnixNano()
 	switch known := i >= 0 && d.peers[i].addr == from; {
 	case len(question.Body) == 0:

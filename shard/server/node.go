@@ -55,13 +55,15 @@ type Node struct {
 	wg       sync.WaitGroup
 	failed   error // why the replicas could not start; set before wg is done
 
-	clockLogged atomic.Pointer[time.Time] // when a change of the wall clock was last logged
-	problems    health.Reported
-	summary     atomic.Pointer[summary] // the latest status for clients
-	room        diskRoom
-	blocked     blockedPorts
-	paths       sync.Map // the last logged transport.Path, by the name of a node
-	files       fileWatch
+	clockLogged  atomic.Pointer[time.Time] // when a change of the wall clock was last logged
+	problems     health.Reported
+	summary      atomic.Pointer[summary] // the latest status for clients
+	room         diskRoom
+	clearClients clearClients
+	users        mergedUsers
+	blocked      blockedPorts
+	paths        sync.Map // the last logged transport.Path, by the name of a node
+	files        fileWatch
 	// checkpointDue gets a signal when a checkpoint should not wait for the next look.
 	checkpointDue chan struct{}
 

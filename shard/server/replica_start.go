@@ -105,6 +105,9 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
 		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock,
 	}
+	if n.cfg.Encryption == wire.EncryptionOn {
+		cfg.InClear = n.clearClients.saw
+	}
 	news.Locate(&cfg)
 	if s.journal != nil {
 		cfg.Journal = s.journal

@@ -2,8 +2,10 @@ package server
 
 import (
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -136,21 +138,32 @@ func (l *statusLimit) admit(from wire.Addr, now time.Time) bool {
 }
 
 // answerStatus sends the node's status to a client that has proved its address.
-func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.Op) {
+func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.Op, user *rights.Record) {
 	now, parts := time.Now(), []status.Reply{{}}
 	if d.statusLimit.admit(to, now) {
 		d.counters.Statuses++
 		latest := d.summary()
 		latest.Age = wire.Duration(now.Sub(latest.at))
+		latest.Replicas = readableBy(user, latest.Replicas)
 		parts = status.Split(&latest.Node, transport.LimitBytes-wire.HeaderSize)
 	}
 	for i := range parts {
 		f := wire.Frame{
 			Header: wire.Header{Kind: wire.KindStatusReply, Cluster: d.cluster,
 				View: question.View, Chosen: proof},
-			Body: status.ReplyBody.Append(nil, &parts[i]),
+			Body: status.ReplyBody.Append(nil, &parts[i]), Ticket: question.Ticket,
 		}
 		// If the outbox is full the answer is lost, and the question is repeated.
 		_ = d.out.Put(to, &f, d.keys.For(f.Kind))
 	}
+}
+
+// readableBy returns a copy of the replicas without the contended keys that a user may not read.
+func readableBy(user *rights.Record, replicas []status.Replica) []status.Replica {
+	replicas = slices.Clone(replicas)
+	for i := range replicas {
+		t := &replicas[i].Traffic
+		t.Contended = slices.DeleteFunc(slices.Clone(t.Contended), func(c status.Contended) bool { return !user.MayRead([]byte(c.Key)) })
+	}
+	return replicas
 }

@@ -1,8 +1,10 @@
 // Package remote reads the directory from the base ports of nodes, and adds facts to it. Commands
-// and joining nodes use it. It needs UDP, and both keys of the key file if the cluster has one.
+// and joining nodes use it. It needs UDP. If the cluster has keys, it needs both keys of the key
+// file, or, unless encryption is off, the credential of an admin.
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +18,8 @@ import (
 
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -35,6 +39,8 @@ var (
 	errUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes")
 	errDoubtful  = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
 	errKey       = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
+	errOtherKey  = errors.New("a node answers under another key: use the key file of the nodes")
+	errDenied    = errors.New("the user may not see or change the nodes: use the key file of the nodes, or the credential of an admin")
 	errUnstored  = errors.New("no node has stored the change: look at their disks and logs")
 )
 
@@ -42,7 +48,7 @@ var (
 type Cluster struct {
 	// Servers are some nodes, as host:port. One that answers is enough.
 	Servers []string
-	// Keys are those of the key file.
+	// Keys are those of the key file. Without a replica key, the client key is used to log in.
 	Keys wire.Keys
 	// LookUp is that of a [hosts.Resolver].
 	LookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -67,6 +73,8 @@ type State struct {
 	Directory directory.Directory
 	// Nodes lacks those that are silent.
 	Nodes map[string]Presence
+	// Encryption is the weakest mode of the nodes that have given their directory.
+	Encryption wire.Encryption
 }
 
 // Read asks the servers, and then all nodes of the directory. It waits for a first answer until the
@@ -79,7 +87,8 @@ func (c Cluster) Read(ctx context.Context) (State, error) {
 // node has synced its facts, or later ones; this node tells the others. It waits like
 // [Cluster.Read]. The caller sees in the result whether another plan has won.
 func (c Cluster) Publish(ctx context.Context, facts *directory.Directory) (State, error) {
-	v := visit{Cluster: c, facts: facts, state: State{facts.Clone(), map[string]Presence{}}, resolver: hosts.Resolver{LookUp: c.LookUp}}
+	v := visit{Cluster: c, facts: facts, state: State{Directory: facts.Clone(), Nodes: map[string]Presence{}}, resolver: hosts.Resolver{LookUp: c.LookUp},
+		login: login.NewClient(c.Keys), asNode: seal.NewCipher(seal.ForNode(c.Keys, wire.EncryptionOn), nil)}
 	if err := v.addServers(ctx); err != nil {
 		return State{}, err
 	}
@@ -104,13 +113,18 @@ type visit struct {
 	facts    *directory.Directory
 	state    State
 	resolver hosts.Resolver
-	targets  []*target
-	added    []directory.Node // the facts from which there are targets
+	// asNode is nil without the replica key. Then the visit logs in, if it can.
+	asNode  *seal.Cipher
+	login   *login.Client
+	targets []*target
+	added   []directory.Node // the facts from which there are targets
 	// answeredAt is when the first node gave its directory, and oldAt when the first old one
 	// answered.
 	answeredAt, oldAt time.Time
 	// why is the likely reason for which no node has given its directory.
 	why error
+	// refused is why no node ever will.
+	refused error
 }
 
 // target is an address to ask. A question for the topology brings the cluster ID and a proof of the
@@ -121,6 +135,7 @@ type target struct {
 	nonce   wire.Op
 	cluster wire.ClusterID
 	proof   wire.Op
+	mode    wire.Encryption
 	askAt   time.Time
 	done    bool
 }
@@ -190,14 +205,17 @@ func (v *visit) reaches(ip netip.Addr) bool {
 
 func (v *visit) run(ctx context.Context, conn transport.Conn) error {
 	out, in := transport.NewOutbox(transport.LimitBytes), make([]transport.Datagram, 16)
-	for ctx.Err() == nil && !v.over() {
+	for ctx.Err() == nil && v.refused == nil && !v.over() {
 		v.addNodes(ctx)
 		for _, t := range v.targets {
 			if now := time.Now(); !t.done && !now.Before(t.askAt) {
 				t.askAt = now.Add(askEvery)
 				f := v.question(t)
-				if len(f.Body) > wire.MaxBody {
-					return fmt.Errorf("the directory would take %d bytes, more than the %d of one frame: use shorter names, or fewer replicas", len(f.Body), wire.MaxBody)
+				if limit := wire.MaxBody - seal.ClientOverhead; len(f.Body) > limit {
+					return fmt.Errorf("the directory would take %d bytes, more than the %d of one frame: use shorter names, or fewer replicas", len(f.Body), limit)
+				}
+				if out.SetCipher(v.login.Cipher()); v.asNode != nil && t.mode != wire.EncryptionOff {
+					out.SetCipher(v.asNode)
 				}
 				_ = out.Put(t.addr, &f, v.Keys.For(f.Kind)) // what is lost is asked again
 				_ = out.Flush(conn)                         // the other addresses may have a route
@@ -208,14 +226,14 @@ func (v *visit) run(ctx context.Context, conn transport.Conn) error {
 			return err
 		}
 		for _, d := range in[:n] {
-			if _, bad := transport.Each(d.Data, v.Keys, func(f wire.Frame) { v.receive(d.Addr, &f) }); bad == transport.RejectMAC {
-				v.why = errors.New("a node answers under another key: use the key file of the nodes")
-			}
+			v.read(conn, &d)
 		}
 	}
 	switch {
 	case !v.answeredAt.IsZero():
 		return nil
+	case v.refused != nil:
+		return v.refused
 	case !v.oldAt.IsZero():
 		return ErrOld
 	case v.why != nil:
@@ -238,22 +256,73 @@ func (v *visit) question(t *target) wire.Frame {
 	if t.proof == 0 {
 		return wire.Frame{Header: wire.Header{Kind: wire.KindTopology, Sender: wire.ClientSender}}
 	}
+	kind := wire.KindFounding
+	if v.login.Cipher() != nil {
+		kind = wire.KindDirectory
+	}
 	return wire.Frame{
-		Header: wire.Header{Kind: wire.KindFounding, Cluster: t.cluster, Op: t.nonce, Chosen: t.proof},
+		Header: wire.Header{Kind: kind, Cluster: t.cluster, Op: t.nonce, Chosen: t.proof},
 		Body:   wire.AppendValue(nil, &directory.News{Directory: *v.facts}),
 	}
+}
+
+func (v *visit) read(conn transport.Conn, d *transport.Datagram) {
+	if login.Concerns(d.Data) {
+		v.readLogin(conn, d)
+		return
+	}
+	_, bad := transport.EachWith(d.Data, v.Keys, cmp.Or(v.asNode, v.login.Cipher()), func(f wire.Frame) {
+		if f.Kind == wire.KindChallenge && f.Ticket.Clear() && v.asNode == nil && login.ModeOf(&f.Header) != wire.EncryptionOff {
+			v.login.Prompt(conn, time.Now(), d.Addr, f.Chosen)
+		} else {
+			v.receive(d.Addr, &f)
+		}
+	})
+	if bad == transport.RejectMAC && v.login.Cipher() == nil {
+		v.why = errOtherKey
+	}
+}
+
+func (v *visit) readLogin(conn transport.Conn, d *transport.Datagram) {
+	switch a := v.login.Read(conn, time.Now(), d.Data); {
+	case a.Grant != nil && a.Grant.Revoked:
+		v.refused = a.Grant.Err()
+	case a.Grant != nil:
+		v.login.Use(a.Grant)
+		for _, t := range v.targets {
+			t.askAt = time.Time{}
+		}
+	case a.Unreadable == nil || !slices.ContainsFunc(v.targets, func(t *target) bool { return t.at(d.Addr) }):
+	case v.asNode != nil:
+		v.why = errOtherKey
+	case login.Outdates(a.Unreadable, v.login.Cipher()):
+		v.why = v.login.Err()
+		v.login.Prompt(conn, time.Now(), d.Addr, a.Unreadable.Chosen)
+	}
+}
+
+// at reports whether an answer from an address can be the target's.
+func (t *target) at(from wire.Addr) bool {
+	return t.addr == from || t.addr.Addr().IsUnspecified() && t.addr.Port() == from.Port()
 }
 
 func (v *visit) receive(from wire.Addr, f *wire.Frame) {
 	for _, t := range v.targets {
 		switch {
-		case f.Kind == wire.KindChallenge && t.addr.Port() == from.Port() && t.proof == 0 && (t.addr == from || t.addr.Addr().IsUnspecified()):
-			t.cluster, t.proof, t.askAt = f.Cluster, f.Chosen, time.Time{}
+		case f.Kind == wire.KindChallenge && t.proof == 0 && t.at(from):
+			t.cluster, t.proof, t.mode, t.askAt = f.Cluster, f.Chosen, login.ModeOf(&f.Header), time.Time{}
 			if v.why == nil {
 				v.why = errKey
 			}
 		case f.Kind == wire.KindFoundingReply && f.Op == t.nonce:
 			v.answered(t, uint64(f.Chosen), directory.ReadNews(f.Body))
+		case f.Kind != wire.KindDirectoryReply || f.Op != t.nonce:
+		case len(f.Body) > 0:
+			v.answered(t, uint64(f.View), directory.ReadNews(f.Body))
+		case t.mode == wire.EncryptionOff:
+			v.why = errKey
+		default:
+			v.refused = errDenied
 		}
 	}
 }
@@ -284,8 +353,9 @@ func (v *visit) answered(t *target, founding uint64, got directory.News) {
 			return
 		}
 		if t.done = true; v.answeredAt.IsZero() {
-			v.answeredAt = time.Now()
+			v.answeredAt, v.state.Encryption = time.Now(), t.mode
 		}
+		v.state.Encryption = min(v.state.Encryption, t.mode)
 		if holder, _ := known.Node(got.Name); holder.Disk == got.Disk {
 			v.state.Nodes[got.Name] = Answers
 		}

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+)
+
+// answerClient returns the answer to a request at the base port, in the form of the request. It
+// returns the zero frame if there is none, or if it has sent the answer itself.
+func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (reply wire.Frame) {
+	user, proved := d.node.userTable().Get(f.Ticket.Credential), d.proofs.Valid(from, now, f.Chosen)
+	if proved && f.Ticket.Clear() && d.mode != wire.EncryptionOff {
+		d.node.clearClients.saw(from)
+	}
+	unserved := f.Ticket.Clear() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindDirectory)
+	switch {
+	case !proved:
+		d.counters.Challenged++
+		reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge}}
+	case unserved && f.Kind == wire.KindTopology:
+		reply = d.demandLogin(f)
+	case unserved, user != nil && user.Revoked: // the login tells a revoked client why
+		d.unreadable(from, f.View, f.Ticket, now)
+	case f.Kind == wire.KindTopology:
+		d.counters.Answered++
+		// The ticket may be of an earlier founding. Its holder learns only that.
+		if reply = d.answerTopology(f); user == nil {
+			reply.Body = nil
+		}
+	case user == nil:
+	case f.Kind == wire.KindStatus:
+		d.answerStatus(from, f, d.proofs.For(from, now), user)
+	default:
+		reply = d.answerAdmin(from, f, user)
+	}
+	d.records.missed = d.records.missed || user == nil
+	reply.Cluster, reply.Ticket = d.cluster, f.Ticket
+	login.SetMode(&reply.Header, d.mode)
+	return reply
+}
+
+// demandLogin returns what a question for the layout gets in clear if encryption is required. The
+// header has the mode. An older client that is being opened does not look at that. It gets an
+// invalid layout, so that its error says what to do.
+func (d *discovery) demandLogin(question *wire.Frame) wire.Frame {
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View}}
+	if question.Op == 0 {
+		advice := shard.Group{Members: []string{"THIS CLUSTER REQUIRES ENCRYPTION: rebuild the program with a newer version of anode"}}
+		reply.Op, reply.Body = 1, txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: shard.Topology{
+			Cluster: 1, Map: shard.NewMap(1), Nodes: []shard.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []shard.Group{advice},
+		}})
+	}
+	return reply
+}
+
+// answerAdmin takes the facts of a command about nodes, and returns the directory. While encryption
+// is off, that needs the replica key: holders of the client key gain nothing by an upgrade.
+func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *rights.Record) wire.Frame {
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindDirectoryReply, Op: question.Op}}
+	if !user.IsAdmin() || d.mode == wire.EncryptionOff {
+		d.node.audit.Denied(audit.Who{User: user.Name, ID: user.ID, Addr: from}, "directory", nil)
+		return reply
+	}
+	d.mergeCommand(&directory.News{Directory: directory.ReadNews(question.Body).Directory},
+		"user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())
+	reply.View, reply.Body = wire.View(d.founding.number), d.newsForCommand()
+	return reply
+}
+
+// mergeCommand adds the facts of a command. If that changes something, it logs who has given it.
+func (d *discovery) mergeCommand(got *directory.News, who ...any) {
+	before := d.facts.currentDigest()
+	if d.merge(got); d.facts.currentDigest() != before {
+		d.node.audit.Command("change of nodes", who...)
+	}
+}
+
+// receiveLogin takes a datagram with a login. Only a proved address costs more than a hash.
+func (d *discovery) receiveLogin(in *transport.Datagram, now int64) {
+	f, _, _, err := wire.Parse(in.Data)
+	r, ok := login.ParseRequest(&f)
+	switch {
+	case err != nil || !ok:
+		d.badFrames[transport.RejectShort]++
+	case !d.proofs.Valid(in.Addr, now, f.Chosen):
+		d.counters.Challenged++
+		d.unreadable(in.Addr, f.View, wire.Ticket{}, now)
+	case !d.logins.admit(in.Addr, &r):
+		d.records.missed = true
+	}
+}
+
+// promptLogin answers a datagram for which the node has no key. It reports whether that is how the
+// holder of a credential begins: it cannot know that its key is not the client key.
+func (d *discovery) promptLogin(in *transport.Datagram, now int64) (usual bool) {
+	f, _, _, _ := wire.Parse(in.Data) // only its MAC is wrong
+	e, encrypted := seal.EnvelopeOf(&f)
+	usual = !encrypted && f.Kind == wire.KindTopology && d.mode != wire.EncryptionOff
+	if usual || encrypted && f.Kind.FromClient() {
+		d.unreadable(in.Addr, f.View, e.Ticket, now)
+	}
+	return usual
+}
+
+// unreadable sends a bare header that asks for a login, with the proof that this needs. It is
+// alone in its datagram, and goes only to the address that the proof is for.
+func (d *discovery) unreadable(to wire.Addr, nonce wire.View, t wire.Ticket, now int64) {
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindUnreadable, View: nonce, Op: wire.Op(t.Random), Chosen: d.proofs.For(to, now)}}
+	_ = d.conn.Send([]transport.Datagram{{Addr: to, Data: f.AppendHeader(nil)}}) // the question is repeated
+}

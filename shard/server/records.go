@@ -1,0 +1,110 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+const (
+	// recordsEvery is the least time between two questions for user records.
+	recordsEvery = 50 * time.Millisecond
+	// pageBytes is the size at which a page of records is full.
+	pageBytes = 4 << 10
+)
+
+// recordsReader reads the user records of other nodes, page by page, so that any node can serve
+// logins. A node without replicas asks each second. Every node asks when it meets a credential that
+// it does not know, because its replicas may be recovering.
+type recordsReader struct {
+	missed  bool // a credential was unknown since the last question
+	askedAt time.Time
+	next    int // counts the questions, so that the nodes take turns
+	// after is the last ID that was read. reading is the digest of the table that all pages so far
+	// are from, or 0. read is that of the last table that was read to its end.
+	after         wire.CredentialID
+	reading, read uint64
+}
+
+// askRecords asks a node with replicas, if it is time.
+func (d *discovery) askRecords(now time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r, since := &d.records, now.Sub(d.records.askedAt)
+	if d.mode == wire.EncryptionOff || since < recordsEvery || !r.missed && since < comparedEvery {
+		return
+	}
+	hosts := func(name string) bool { return len(d.view.topology.ReplicasOn(name)) > 0 }
+	if r.askedAt = now; r.missed || r.after != 0 || !hosts(d.claim.Self.Name) {
+		for range d.peers {
+			r.next++
+			if p := &d.peers[r.next%len(d.peers)]; p.informs && p.missed <= 1 && hosts(p.Name) {
+				d.askPage(p.addr)
+				break
+			}
+		}
+	}
+	r.missed = false
+}
+
+func (d *discovery) askPage(to wire.Addr) {
+	d.putRecords(to, wire.Header{Kind: wire.KindRecords, Op: wire.Op(d.records.after), View: wire.View(d.records.read)}, nil)
+}
+
+func (d *discovery) putRecords(to wire.Addr, h wire.Header, body []byte) {
+	h.Cluster, h.Chosen = d.cluster, wire.Op(d.founding.number)
+	_ = d.out.Put(to, &wire.Frame{Header: h, Body: body}, d.keys.Replica) // the question is repeated
+}
+
+// exchangeRecords takes a question or an answer. Records have secrets, so a node that would send
+// them in clear does not answer.
+func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
+	known := slices.ContainsFunc(d.peers, func(p peer) bool { return p.addr == from })
+	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.founding.number {
+		return
+	}
+	switch table := d.node.userTable(); {
+	case f.Kind == wire.KindRecordsReply:
+		d.takePage(from, f)
+	case uint64(f.View) != table.Digest():
+		var page []rights.Encoded
+		size := 0
+		for r := range table.After(wire.CredentialID(f.Op)) {
+			if page, size = append(page, r.Encoded()), size+len(r.Append(nil)); size >= pageBytes {
+				break
+			}
+		}
+		d.putRecords(from, wire.Header{Kind: wire.KindRecordsReply, Op: f.Op, View: wire.View(table.Digest())}, wire.AppendValue(nil, &recordsPage{page}))
+	}
+}
+
+// recordsPage is the body of a [wire.KindRecordsReply].
+type recordsPage struct{ Records []rights.Encoded }
+
+func (d *discovery) takePage(from wire.Addr, f *wire.Frame) {
+	r, digest := &d.records, uint64(f.View)
+	var page recordsPage
+	if wire.CredentialID(f.Op) != r.after || wire.DecodeValue(f.Body, &page) != nil {
+		return
+	}
+	if r.after == 0 {
+		r.reading = digest
+	} else if r.reading != digest {
+		r.reading = 0
+	}
+	var records []rights.Record
+	for i := range page.Records {
+		records = append(records, page.Records[i].Record())
+	}
+	switch d.node.mergeUsers(records); {
+	case digest == d.node.userTable().Digest():
+		r.after, r.read = 0, digest
+	case len(records) == 0:
+		r.after, r.read = 0, r.reading
+	default:
+		r.after = records[len(records)-1].ID
+		d.askPage(from)
+	}
+}
