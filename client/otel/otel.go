@@ -101,6 +101,7 @@ var errorTypes = []struct {
 	{client.ErrConflict, "conflict"},
 	{client.ErrUnavailable, "unavailable"},
 	{client.ErrOverloaded, "overloaded"},
+	{client.ErrDenied, "denied"},
 	{client.ErrTooLarge, "too_large"},
 	{client.ErrTooOld, "too_old"},
 	{client.ErrClosed, "closed"},
