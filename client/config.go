@@ -121,14 +121,15 @@ func newCoordinator(d *discovery, known *txn.TopologyReply) *share.Coordinator {
 	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
 	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
-		Client:   txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
-		Map:      known.Topology.Map,
-		Replicas: func(g wire.GroupID) int { return known.Topology.Replicas(shard.ID(g)) },
-		Epoch:    known.Epoch,
-		Proof:    d.proof,
-		Rand:     rand.New(rand.NewPCG(word(1), word(2))),
-		Secret:   [32]byte(b[24:]),
-		LogOnly:  func() bool { return tunneled(d.conn) },
+		Client:     txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
+		Credential: d.login.Cipher().Keys().Ticket().Credential,
+		Map:        known.Topology.Map,
+		Replicas:   func(g wire.GroupID) int { return known.Topology.Replicas(shard.ID(g)) },
+		Epoch:      known.Epoch,
+		Proof:      d.proof,
+		Rand:       rand.New(rand.NewPCG(word(1), word(2))),
+		Secret:     [32]byte(b[24:]),
+		LogOnly:    func() bool { return tunneled(d.conn) },
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,
 	}})

@@ -15,9 +15,9 @@ const (
 	pageBytes = 4 << 10
 )
 
-// recordsReader reads the user records of other nodes, page by page, so that any node can serve
-// logins. A node without replicas asks each second. Every node asks when it meets a credential that
-// it does not know, because its replicas may be recovering.
+// recordsReader reads the user records of other nodes, page by page, so that a node serves logins
+// even if it has no replicas, or they are recovering. It asks one node each second, and sooner when
+// it meets a credential that it does not know.
 type recordsReader struct {
 	missed  bool // a credential was unknown since the last question
 	askedAt time.Time
@@ -28,7 +28,7 @@ type recordsReader struct {
 	reading, read uint64
 }
 
-// askRecords asks a node with replicas, if it is time.
+// askRecords asks the next node that runs and has replicas, if it is time.
 func (d *discovery) askRecords(now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -36,17 +36,14 @@ func (d *discovery) askRecords(now time.Time) {
 	if d.mode == wire.EncryptionOff || since < recordsEvery || !r.missed && since < comparedEvery {
 		return
 	}
-	hosts := func(name string) bool { return len(d.view.topology.ReplicasOn(name)) > 0 }
-	if r.askedAt = now; r.missed || r.after != 0 || !hosts(d.claim.Self.Name) {
-		for range d.peers {
-			r.next++
-			if p := &d.peers[r.next%len(d.peers)]; p.informs && p.missed <= 1 && hosts(p.Name) {
-				d.askPage(p.addr)
-				break
-			}
+	r.askedAt, r.missed = now, false
+	for range d.peers {
+		r.next++
+		if p := &d.peers[r.next%len(d.peers)]; p.informs && p.missed <= 1 && len(d.view.topology.ReplicasOn(p.Name)) > 0 {
+			d.askPage(p.addr)
+			return
 		}
 	}
-	r.missed = false
 }
 
 func (d *discovery) askPage(to wire.Addr) {
