@@ -44,6 +44,7 @@ nodes:
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
 # reaches a node can read and write.
 # key-file: /etc/anode/keys
+# encryption: off
 
 # HTTP endpoint for operators and Prometheus, or "off". It needs no key: keep it on
 # loopback. Nodes on one host need different addresses.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -12,12 +13,14 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 
 // adminFlags adds the flags of commands that call the admin endpoints of nodes.
 func adminFlags(cmd *cobra.Command) {
-	cmd.Flags().StringSlice("admin", []string{admin.DefaultAddr}, "admin `address` of a node, as host:port [$ANODE_ADMIN]")
+	cmd.Flags().StringSlice("admin", []string{admin.DefaultAddr}, "admin `address` of a node, as host:port, or the path of its admin.sock [$ANODE_ADMIN]")
 	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "configuration `file` of a node, which has its admin address [$ANODE_CONFIG]")
 }
 
@@ -25,6 +28,12 @@ func adminFlags(cmd *cobra.Command) {
 const severalNodes = `
 
 To ask several nodes, separate their admin addresses by commas.`
+
+// onItsHost is added to the help of commands that change a node.
+const onItsHost = `
+
+With "encryption: required", run the command on the host of the node, as root or
+as the user of the node: it goes to admin.sock in the data directory.`
 
 // adminAddresses reads the flags, the environment and the file of --config.
 func adminAddresses(cmd *cobra.Command) ([]string, error) {
@@ -94,4 +103,13 @@ func problemLines(all []admin.Problem) (lines []string) {
 // unreadyLines formats the problems because of which a node is not ready.
 func unreadyLines(all []admin.Problem) []string {
 	return problemLines(slices.DeleteFunc(slices.Clone(all), func(p admin.Problem) bool { return p.Severity == admin.Warning }))
+}
+
+// printAccess prints for each node that encrypts what its clients do.
+func printAccess(out io.Writer, nodes []admin.NodeStatus) {
+	for i := range nodes {
+		if a := &nodes[i].Access; a.Encryption != "" && a.Encryption != wire.EncryptionOff.String() {
+			fmt.Fprintf(out, "\nnode %s: encryption %s%s\n", nodes[i].Node, a.Encryption, overview.AccessWords(a))
+		}
+	}
 }

@@ -18,7 +18,7 @@ func commitCommand() *cobra.Command {
   log    the leader replicates it first, which takes another one
 
 Only the choice of the node that leads a shard matters. A node that restarts
-does what its configuration file says.` + severalNodes + `
+does what its configuration file says.` + onItsHost + severalNodes + `
 
 Exit codes:
   0  success

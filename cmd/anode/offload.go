@@ -33,7 +33,7 @@ There are three offloads:
 ack off and leaves the others as they are.
 
 A node that restarts does what its configuration file says. A node that was
-started with "offload: off" has no offloads to switch on.` + severalNodes + `
+started with "offload: off" has no offloads to switch on.` + onItsHost + severalNodes + `
 
 Exit codes:
   0  success

@@ -38,7 +38,7 @@ nothing. If a machine is gone for good, start a node with its name and an empty
 data directory, at any address.
 
 The command covers the shards that have a replica on the node that --admin
-names.
+names.` + onItsHost + `
 
 Exit codes:
   0  no shard has lost data, or all losses were accepted

@@ -42,7 +42,8 @@ The command works wherever programs can use the cluster. It asks all nodes, and
 shows those as silent that do not answer within half a second. A replica that
 does not take part has its state in parentheses. 'anode top' shows the same
 live. While members change, it shows what each change waits for. If nodes name
-zones, it shows what the loss of one would stop.
+zones, it shows what the loss of one would stop. If nodes encrypt, it shows
+their modes, clients that send in clear, failed logins and denials.
 
 With --admin, ask single nodes at their admin endpoints, and show their
 replicas, disks and offloads in detail:
@@ -189,6 +190,7 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 		printLost(out, nodes)
 		printDisagreements(out, nodes)
 		printDurability(out, nodes)
+		printAccess(out, nodes)
 		printOffloadUse(out, nodes)
 		printEarly(out, nodes)
 	}

@@ -147,7 +147,7 @@ func TestConfigCommands(t *testing.T) {
 	if out, errs, exit := run(t, "config", "check", path); exit != 0 || !strings.Contains(out, "ok: node n1 of 3, 4 shards") || !strings.Contains(errs, "key-file is not set") {
 		t.Errorf("%d, %q, %q", exit, out, errs)
 	}
-	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"keys":false,"node":"n3","nodes":3,"shards":4}`+"\n" {
+	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"encryption":"off","keys":false,"node":"n3","nodes":3,"shards":4}`+"\n" {
 		t.Errorf("%d, %q", exit, out)
 	}
 	write(file + "heartbaet: 5ms\nwindow: 0\nlease: soon\n")

@@ -143,7 +143,7 @@ func TestOperationsConfiguration(t *testing.T) {
 		t.Errorf("the page has only %d commands that need no cluster", ran)
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		want := fmt.Sprintf("{\"keys\":true,\"node\":%q,\"nodes\":3,\"shards\":8}\n", node)
+		want := fmt.Sprintf("{\"encryption\":\"off\",\"keys\":true,\"node\":%q,\"nodes\":3,\"shards\":8}\n", node)
 		if out, errs, exit := run(t, "config", "check", "--node", node, "-o", "json", filepath.Join(dir, "anode.yaml")); exit != 0 || out != want {
 			t.Errorf("%s: %d, %q, %q", node, exit, out, errs)
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/audit"
 	"github.com/anodekv/anode/internal/wait"
 )
 
@@ -41,14 +43,18 @@ const (
 	maxRequests = 16
 )
 
-// Config configures the endpoint. Anyone who reaches it needs no key, so it belongs on loopback, or
-// behind something that authenticates its users.
+// Config configures the endpoint. Anyone who reaches it needs no key. So unless it only reads, it
+// belongs on loopback, or behind something that authenticates its users.
 type Config struct {
 	// Addr is the TCP address, as host:port; empty means that there is no endpoint. Nodes of one
 	// host need different ones.
 	Addr string
 	// Pprof adds Go's profiles under /debug/pprof/. They slow the node down while they measure.
 	Pprof bool
+	// ReadOnly makes the port refuse commands and profiles. The refusal names Socket, the path at
+	// which [Endpoint.ServeCommands] takes them. A node sets that to one in its data directory.
+	ReadOnly bool
+	Socket   string
 }
 
 // Endpoint serves operators over HTTP.
@@ -56,7 +62,11 @@ type Endpoint struct {
 	node        Node
 	names       []string // under which the endpoint may be asked
 	pprof       bool
+	readOnly    bool
+	socket      string
+	instance    string // a random name of the running node
 	log         *slog.Logger
+	audit       *audit.Log
 	listener    net.Listener
 	server      *http.Server
 	opened      chan struct{}
@@ -72,22 +82,28 @@ func Listen(ctx context.Context, cfg Config, node Node, log *slog.Logger, names 
 	if err != nil {
 		return nil, fmt.Errorf("admin endpoint: %w: choose another address: each node on a host needs its own", err)
 	}
-	e := &Endpoint{
-		node: node, pprof: cfg.Pprof, log: log, listener: listener, opened: make(chan struct{}), room: make(chan struct{}, maxRequests),
-	}
+	e := newEndpoint(cfg, node, log, listener, rand.Text())
 	configured, _, _ := net.SplitHostPort(cfg.Addr)
 	e.names = append(names, configured)
-	if !e.local() {
+	if !e.local() && !e.readOnly {
 		log.Warn("the admin endpoint is open to other machines: anyone who reaches it can read the state of this node, "+
-			"and can accept the loss of a shard's data", "admin", listener.Addr())
+			"and can accept the loss of a shard's data; with encryption: required it only reads", "admin", listener.Addr())
+	}
+	log.Info("the admin endpoint listens", "admin", listener.Addr())
+	return e, nil
+}
+
+func newEndpoint(cfg Config, node Node, log *slog.Logger, listener net.Listener, instance string) *Endpoint {
+	e := &Endpoint{
+		node: node, pprof: cfg.Pprof, readOnly: cfg.ReadOnly, socket: cfg.Socket, instance: instance, log: log, audit: audit.New(log),
+		listener: listener, opened: make(chan struct{}), room: make(chan struct{}, maxRequests),
 	}
 	e.server = &http.Server{
 		Handler: e.connections.mark(e.handler()), ConnContext: e.connections.add, ConnState: e.connections.change,
 		ReadHeaderTimeout: headerTime, ReadTimeout: readTime, WriteTimeout: profileTime, IdleTimeout: idleTime,
 		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
-	log.Info("the admin endpoint listens", "admin", listener.Addr())
-	return e, nil
+	return e
 }
 
 // Addr returns the address of the endpoint.

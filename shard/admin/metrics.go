@@ -42,6 +42,7 @@ var (
 	attachModeDesc = describe("offload_attach_mode", "1 for the way in which the kernel programs are attached; none if they are not.", "mode", "device")
 	problemsDesc   = describe("problems", "Problems of the node, as in /readyz: with severity failure or passing the node is not ready, with warning it is.", "cause", "severity")
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
+	encryptionDesc = describe("encryption", "1 for the node's mode of encryption: off, on or required.", "mode")
 	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
 	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
@@ -54,7 +55,7 @@ type collector struct{ node Node }
 
 // Describe lists the metrics.
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, changeDesc, latencyDesc} {
+	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, encryptionDesc, changeDesc, latencyDesc} {
 		out <- d
 	}
 	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields) {
@@ -78,6 +79,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	mode := cmp.Or(Label(s.Offload.AttachMode), "none")
 	out <- prometheus.MustNewConstMetric(attachModeDesc, prometheus.GaugeValue, 1, mode, s.Offload.Device)
 	out <- prometheus.MustNewConstMetric(durabilityDesc, prometheus.GaugeValue, 1, s.Durability)
+	out <- prometheus.MustNewConstMetric(encryptionDesc, prometheus.GaugeValue, 1, s.Access.Encryption)
 	type kind struct {
 		Cause
 		Severity

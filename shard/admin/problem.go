@@ -65,6 +65,8 @@ const (
 	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been
 	// started.
 	CauseFounding Cause = "founding"
+	// CauseSocket: the node cannot open the Unix socket at which it takes commands.
+	CauseSocket Cause = "admin_socket"
 	// CauseChangeWaits: a change of the shard's members waits for a node, or for a feature level.
 	CauseChangeWaits Cause = "change_waits"
 

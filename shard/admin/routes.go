@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/internal/deprecated"
 )
 
@@ -19,27 +20,28 @@ import (
 type route struct {
 	path    string
 	method  string
+	use     use
 	within  time.Duration
 	handler http.Handler
 }
 
 func (e *Endpoint) routes() []route {
 	all := []route{
-		{"/status", http.MethodGet, answerTime, inJSON(withDeprecated(deprecated.Status, e.status))},
-		{"/livez", http.MethodGet, answerTime, inJSON(e.livez)},
-		{"/readyz", http.MethodGet, answerTime, inJSON(e.readyz)},
-		{"/metrics", http.MethodGet, answerTime, e.metrics()},
-		{"/offload", http.MethodPost, answerTime, inJSON(withDeprecated(deprecated.Offload, e.switchOffloads))},
-		{"/commit", http.MethodPost, answerTime, inJSON(e.switchCommit)},
-		{"/losses", http.MethodGet, answerTime, inJSON(e.losses)},
-		{"/recover", http.MethodPost, answerTime, inJSON(withDeprecated(deprecated.Recover, e.decide))},
+		{"/status", http.MethodGet, reads, answerTime, inJSON(withDeprecated(deprecated.Status, e.status))},
+		{"/livez", http.MethodGet, reads, answerTime, inJSON(e.livez)},
+		{"/readyz", http.MethodGet, reads, answerTime, inJSON(e.readyz)},
+		{"/metrics", http.MethodGet, reads, answerTime, e.metrics()},
+		{"/offload", http.MethodPost, commands, answerTime, inJSON(withDeprecated(deprecated.Offload, e.switchOffloads))},
+		{"/commit", http.MethodPost, commands, answerTime, inJSON(e.switchCommit)},
+		{"/losses", http.MethodGet, reads, answerTime, inJSON(e.losses)},
+		{"/recover", http.MethodPost, commands, answerTime, inJSON(withDeprecated(deprecated.Recover, e.decide))},
 	}
-	if e.pprof {
+	if e.pprof { // stack traces show the arguments of functions, and so parts of keys and secrets
 		for path, h := range map[string]http.HandlerFunc{
 			"/debug/pprof/": pprof.Index, "/debug/pprof/cmdline": pprof.Cmdline, "/debug/pprof/profile": pprof.Profile,
 			"/debug/pprof/symbol": pprof.Symbol, "/debug/pprof/trace": pprof.Trace,
 		} {
-			all = append(all, route{path, http.MethodGet, profileTime, h})
+			all = append(all, route{path, http.MethodGet, commands, profileTime, h})
 		}
 	}
 	return all
@@ -50,7 +52,7 @@ func (e *Endpoint) handler() http.Handler {
 	mux := http.NewServeMux()
 	var paths []string
 	for _, r := range e.routes() {
-		mux.Handle(r.path, r.guarded())
+		mux.Handle(r.path, e.allowed(r))
 		paths = append(paths, r.path)
 	}
 	slices.Sort(paths)
@@ -64,9 +66,17 @@ func (e *Endpoint) handler() http.Handler {
 		return http.StatusForbidden, complain("%.100q is not a name of this node: use its address, localhost, "+
 			"or the name that the configuration has for the node's host or its admin endpoint", r.Host)
 	})
+	misled := inJSON(func(*http.Request) (int, any) {
+		return http.StatusMisdirectedRequest, complain("this is another node than the one at the admin address: " +
+			"run the command on the host of that one, or in its container")
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !e.named(r.Host) {
 			misnamed(w, r)
+			return
+		}
+		if meant := r.Header.Get(adminsock.InstanceHeader); meant != "" && meant != e.instance {
+			misled(w, r)
 			return
 		}
 		select {

@@ -40,7 +40,8 @@ type NodeStatus struct {
 	// Drained: the node is a member of no shard, and the plan keeps it so.
 	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the node is drained, and has no replicas left."`
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
-	DiskFree int64 `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
+	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
+	Access   AccessStatus `json:"access"`
 }
 
 // MemoryStatus describes how the node's memory is used, in bytes.
@@ -108,7 +109,7 @@ type ReplicaStatus struct {
 	Losses     LossTimes `json:"losses,omitzero"`
 	Log        LogStatus `json:"log"`
 	// Hash is the digest of the state at log.applied. Two replicas of a shard that have applied the
-	// same op have the same hash.
+	// same op have the same hash. With encryption: required it also depends on the replica key.
 	Hash         string                 `json:"hash,omitempty"`
 	Journal      JournalStatus          `json:"journal,omitzero"`
 	Store        mvcc.Stats             `json:"store"`

@@ -34,7 +34,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	out := admin.NodeStatus{
 		Node: n.cfg.Name, Cluster: n.topology().Cluster, Durability: state.Durability,
 		Commit: n.commit(), Problems: problems, Replicas: []admin.ReplicaStatus{},
-		Discovery: n.Discovery(), Offload: state.Offload,
+		Discovery: n.Discovery(), Offload: state.Offload, Access: n.describeAccess(),
 		Memory: admin.MemoryStatus{Limit: n.memory.Plan().Limit, Data: n.memory.Taken(), DataLimit: n.memory.Plan().Data},
 	}
 	n.describeChange(&out, state)
@@ -92,7 +92,7 @@ func (n *Node) describe(s *health.Replica) admin.ReplicaStatus {
 	op := func(o wire.Op) uint64 { return uint64(max(o, s.Epoch.Base()) - s.Epoch.Base()) }
 	out.Log = admin.LogStatus{Base: op(s.Base), Applied: op(s.Applied), Chosen: op(s.Chosen), Last: op(s.Last),
 		Bytes: s.LogBytes, Throttled: s.Throttled}
-	out.Hash, out.Journal = fmt.Sprintf("%016x", s.Hash), s.Journal
+	out.Hash, out.Journal = n.shownHash(s.Hash), s.Journal
 	out.Store, out.Transactions, out.Reads, out.Snapshots = s.Transactions.Store, s.Transactions, s.Reads, s.Snapshots
 	out.Requests = admin.RequestsStatus{Traffic: s.Traffic, Refused: refused(&s.Traffic)}
 	out.Frames = admin.FramesStatus{Counters: s.Counters, Malformed: byReason[transport.Reject](s.Counters.BadFrames[:])}

@@ -77,6 +77,7 @@ func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
 
 // watchFiles checks and repairs the files until the node stops.
 func (n *Node) watchFiles(run context.Context) {
+	defer n.socket.close()
 	tick := time.Tick(filesEvery)
 	for {
 		var answer chan bool
@@ -106,6 +107,9 @@ func (n *Node) repairFiles() (f findings) {
 			lost, away = away, n.data.dir.Recreate(true)
 		}
 		f.add(lost, away)
+		if away == nil {
+			n.keepSocket()
+		}
 	}
 	for _, s := range n.hosted.all() {
 		s.files.use(func() { n.repairReplica(s, away, &f) })

@@ -28,6 +28,7 @@ type Node struct {
 	// discovery is nil while the node does not know its own address.
 	discovery atomic.Pointer[discovery]
 	admin     *admin.Endpoint // nil if there is none
+	socket    commandSocket
 	audit     *audit.Log
 	names     names
 	self      shard.Node // with the address at which it listens; set by [Node.recall]
@@ -117,6 +118,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
 	}
 	if n.admin != nil {
+		n.keepSocket()
 		n.admin.Open()
 	}
 	n.wg.Go(func() { n.watch(run) })
@@ -251,7 +253,7 @@ func (n *Node) openAdmin(ctx, run context.Context) (err error) {
 	if n.cfg.Admin.Addr == "" {
 		return nil
 	}
-	if n.admin, err = admin.Listen(ctx, n.cfg.Admin, n, n.cfg.Log, n.self.Host, n.self.Name); err != nil {
+	if n.admin, err = admin.Listen(ctx, n.adminConfig(), n, n.cfg.Log, n.self.Host, n.self.Name); err != nil {
 		return err
 	}
 	n.wg.Go(func() { n.admin.Run(run) })

@@ -56,6 +56,7 @@ func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
 	}
 	n.summarizeChange(&s.Node, state)
+	n.summarizeAccess(&s.Node)
 	n.summary.Store(s)
 }
 

@@ -31,6 +31,15 @@ type Node struct {
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
 	DiskFree int64
 	Learners []Learner
+
+	// Encryption is off, on or required. It is empty if the node's version does not encrypt.
+	Encryption string
+	// Logins, FailedLogins and Denials are counted since the node has started.
+	Logins, FailedLogins, Denials uint64
+	// ClearClients counts the addresses that have sent requests in clear in the last minute, unless
+	// encryption is off. ClearHosts are some of their hosts.
+	ClearClients int
+	ClearHosts   []string
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has
@@ -79,6 +88,8 @@ type Replica struct {
 	// Memory is what the data of the replica takes. It counts towards [Node.Data].
 	Memory int64
 	Change Change
+	// Users is a digest of the user records. All shards should have the same.
+	Users uint64
 }
 
 // Member is another member of a shard that does not take part.

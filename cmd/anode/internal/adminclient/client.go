@@ -8,10 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"syscall"
 	"time"
 
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -24,14 +26,20 @@ const (
 
 // Client calls the admin endpoint of one node.
 type Client struct {
-	Addr string // host:port
+	Addr string // host:port, or the path of a socket
 	http http.Client
+	// instance names the node that a socket must belong to. It may be empty.
+	instance string
 }
 
 // New returns a client for the node at an address. It ignores the proxy settings of the
 // environment.
 func New(addr string) *Client {
-	return &Client{addr, http.Client{Transport: &http.Transport{}, Timeout: timeout}}
+	c := &Client{Addr: addr, http: http.Client{Transport: &http.Transport{}, Timeout: timeout}}
+	if isSocket(addr) {
+		c.http.Transport = dialSocket(addr)
+	}
+	return c
 }
 
 // Status returns the status of the node and its replicas.
@@ -60,24 +68,24 @@ func (c *Client) health(ctx context.Context, path string) (h admin.Health, err e
 
 // SwitchOffloads switches offloads of the node's replicas on or off.
 func (c *Client) SwitchOffloads(ctx context.Context, q admin.OffloadRequest) (r admin.OffloadReply, err error) {
-	return r, c.call(ctx, http.MethodPost, "/offload", q, &r)
+	return r, c.command(ctx, "/offload", q, &r)
 }
 
 // SetCommit sets how the node commits transactions: [admin.CommitTapir] or [admin.CommitLog].
 func (c *Client) SetCommit(ctx context.Context, commit string) error {
 	q := admin.CommitRequest{Commit: commit}
-	return c.call(ctx, http.MethodPost, "/commit", q, &q)
+	return c.command(ctx, "/commit", q, &q)
 }
 
 // call sends a request and decodes the response. The node's own error message is returned as it is.
 func (c *Client) call(ctx context.Context, method, path string, request, response any) error {
-	code, body, err := c.do(ctx, method, path, request)
+	answer, body, err := c.do(ctx, method, path, request)
 	if err != nil {
 		return err
 	}
 	var refusal admin.Error
 	switch {
-	case code == http.StatusOK && json.Unmarshal(body, response) == nil:
+	case answer.StatusCode == http.StatusOK && json.Unmarshal(body, response) == nil:
 		return nil
 	case json.Unmarshal(body, &refusal) == nil && refusal.Text != "":
 		return fmt.Errorf("node at %s: %s", c.Addr, refusal.Text)
@@ -85,30 +93,40 @@ func (c *Client) call(ctx context.Context, method, path string, request, respons
 	return c.noNode()
 }
 
-func (c *Client) do(ctx context.Context, method, path string, request any) (code int, body []byte, err error) {
+func (c *Client) do(ctx context.Context, method, path string, request any) (answer *http.Response, body []byte, err error) {
 	var encoded bytes.Buffer
 	if request != nil {
 		if err := json.NewEncoder(&encoded).Encode(request); err != nil {
-			return 0, nil, err
+			return nil, nil, err
 		}
 	}
-	r, err := http.NewRequestWithContext(ctx, method, "http://"+c.Addr+path, &encoded)
+	host := c.Addr
+	if isSocket(host) {
+		host = "localhost"
+	}
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+host+path, &encoded)
 	if err != nil {
-		return 0, nil, fmt.Errorf("admin address %q: must be host:port, such as %s", c.Addr, admin.DefaultAddr)
+		return nil, nil, fmt.Errorf("admin address %q: must be host:port, such as %s", c.Addr, admin.DefaultAddr)
 	}
 	r.Header.Set("Content-Type", "application/json")
+	if c.instance != "" {
+		r.Header.Set(adminsock.InstanceHeader, c.instance)
+	}
 	response, err := c.http.Do(r)
 	if err != nil {
-		return 0, nil, c.unreachable(err)
+		return nil, nil, c.unreachable(err)
 	}
 	defer response.Body.Close()
 	if body, err = io.ReadAll(io.LimitReader(response.Body, maxBody)); err != nil {
-		return 0, nil, c.unreachable(err)
+		return nil, nil, c.unreachable(err)
 	}
-	return response.StatusCode, body, nil
+	return response, body, nil
 }
 
 func (c *Client) unreachable(err error) error {
+	if socket, ok := errors.AsType[*fs.PathError](err); ok {
+		return socketError(socket)
+	}
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("cannot connect to the admin endpoint at %s: %w\nHint: check that the node runs, and that --admin is the address that its configuration file sets", c.Addr, syscall.ECONNREFUSED)
 	}

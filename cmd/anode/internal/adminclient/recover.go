@@ -43,7 +43,7 @@ func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard) (err error) {
 	for i := range lost {
 		l := &lost[i]
 		request := admin.RecoverRequest{Shard: &l.Shard, AcceptDataLoss: true, From: &l.From}
-		if refused := c.call(ctx, http.MethodPost, "/recover", request, &l.Loss); refused != nil {
+		if refused := c.command(ctx, "/recover", request, &l.Loss); refused != nil {
 			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(l.Shard), refused))
 			continue
 		}

@@ -3,7 +3,11 @@ package config
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -64,9 +68,20 @@ func LoadAdmin(path string, flag []string) ([]string, error) {
 	return addrs, inFile(path, s.err())
 }
 
-// AdminAddresses reads the addresses of admin endpoints, which may be URLs.
+// AdminAddresses reads the addresses of admin endpoints, which may be URLs. The path of a socket
+// for commands, or of its directory, becomes an absolute path.
 func AdminAddresses(written []string) (addrs []string, err error) {
 	for _, text := range written {
+		if strings.HasPrefix(text, "/") || strings.HasPrefix(text, "./") || strings.HasSuffix(text, adminsock.Name) {
+			if info, err := os.Stat(text); err == nil && info.IsDir() {
+				text = filepath.Join(text, adminsock.Name)
+			}
+			if text, err = filepath.Abs(text); err != nil {
+				return nil, err
+			}
+			addrs = append(addrs, text)
+			continue
+		}
 		a, err := input.HostPort(text, "http")
 		if err != nil {
 			return nil, fmt.Errorf("admin address %q: must be host:port, such as %s%s", text, admin.DefaultAddr, cause(err))

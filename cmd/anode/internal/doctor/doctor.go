@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -78,7 +79,10 @@ type Node struct {
 	// NativeXDP is the setting native-xdp.
 	NativeXDP bool
 	// Open means that there are no keys.
-	Open bool
+	Open       bool
+	Encryption wire.Encryption
+	// Admin is the address of the admin endpoint, or empty.
+	Admin string
 	// BatchBytes and DatagramBytes are as in the file. 0 depends on the interface.
 	BatchBytes, DatagramBytes int
 }
@@ -86,7 +90,7 @@ type Node struct {
 // Examine runs all checks. It returns an error only if the interface does not exist.
 func Examine(m *Machine, t Target) (Report, error) {
 	r := Report{Interface: t.Device}
-	r.Findings = slices.Concat(m.system(), m.service(t), m.disk(t), []Finding{m.ports(t)}, m.paths(t), m.loopback(t))
+	r.Findings = slices.Concat(m.system(), m.service(t), m.disk(t), []Finding{m.ports(t)}, m.paths(t), m.loopback(t), t.access())
 	if t.Device != "" {
 		d, err := m.Device(t.Device)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -71,7 +72,7 @@ func healthy() *patient {
 			return p.eth0, nil
 		},
 	}
-	p.target = Target{Device: "eth0", Members: addrs("10.0.0.2", "10.0.0.3"), Ports: []netip.AddrPort{netip.MustParseAddrPort("10.0.0.1:7000")}, Node: &Node{DataDir: "/data", BPFDir: "/bpf", Durability: server.Async, Replicas: 2}}
+	p.target = Target{Device: "eth0", Members: addrs("10.0.0.2", "10.0.0.3"), Ports: []netip.AddrPort{netip.MustParseAddrPort("10.0.0.1:7000")}, Node: &Node{DataDir: "/data", BPFDir: "/bpf", Durability: server.Async, Replicas: 2, Encryption: wire.EncryptionRequired}}
 	return p
 }
 

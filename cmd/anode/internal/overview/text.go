@@ -128,6 +128,14 @@ func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 	if text := c.durabilityLine(); text != "" {
 		add(severityColours[admin.Warning], "durability:", text)
 	}
+	if text, warn := c.encryptionLine(); warn {
+		add(severityColours[admin.Warning], "encryption:", text)
+	} else if text != "" {
+		add("", "encryption:", text)
+	}
+	if text := c.usersLine(); text != "" {
+		add(severityColours[admin.Warning], "users:", text)
+	}
 	return lines
 }
 

@@ -41,6 +41,8 @@ type Cluster struct {
 	Nodes    []Node    `json:"nodes"`
 	Problems []Problem `json:"problems"`
 	Zones    []Zone    `json:"zones,omitempty"`
+	// UsersDiffer: not all shards have the same user records.
+	UsersDiffer bool `json:"users_differ,omitempty"`
 }
 
 // Shard is the state of one shard.
@@ -106,6 +108,8 @@ type Node struct {
 	Replicas int    `json:"replicas"`
 	Leads    int    `json:"leads"`
 	DiskFree *int64 `json:"disk_free_bytes,omitempty"`
+	// Access is nil if the node has not reported it yet.
+	Access *admin.AccessStatus `json:"access,omitempty"`
 
 	// report has an empty Node if there is none.
 	report client.NodeStatus
@@ -140,7 +144,7 @@ func New(s *client.ClusterStatus) *Cluster {
 		n := &c.Nodes[i]
 		c.OK = c.OK && (n.Ready || n.retired() && c.silent(n.Node))
 	}
-	c.Problems, c.Zones = c.problems(), c.zones()
+	c.Problems, c.Zones, c.UsersDiffer = c.problems(), c.zones(), c.usersLine() != ""
 	return c
 }
 
@@ -164,6 +168,9 @@ func newNode(at shard.Node, r client.NodeStatus) Node {
 		return p.Severity != string(admin.Warning)
 	})
 	n.Durability, n.Data, n.DataLimit = r.Durability, r.Data, r.DataLimit
+	if !r.Starting {
+		n.Access = accessOf(r.Node)
+	}
 	if r.Level != 0 && r.DiskFree >= 0 {
 		n.DiskFree = &r.DiskFree
 	}
