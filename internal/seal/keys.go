@@ -189,6 +189,14 @@ func (k *Keys) Ticket() wire.Ticket {
 	return k.logins[0].Ticket
 }
 
+// OfStreams returns k if these are a client's keys for the ports of replicas, and otherwise nil.
+func (k *Keys) OfStreams() *Keys {
+	if k.Ticket().Clear() || !k.founded {
+		return nil
+	}
+	return k
+}
+
 // Issue returns a new login, which a node may give only to the holder of the credential. client is
 // the key of the key file that the user "default" has shown, so that its ticket ends with that key.
 // For other users it is the node's client key. Issue fails if the node does not accept that key.

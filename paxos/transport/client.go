@@ -138,6 +138,9 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 			first = cmp.Or(first, err)
 			continue
 		}
+		if c.udp != nil {
+			c.udp.streams.learnLogin(d) // for probes, also while the datagrams take a tunnel
+		}
 		p := c.port(d.Addr)
 		udp, tcp := c.choose(now, p)
 		if udp {

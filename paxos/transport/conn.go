@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -32,8 +33,9 @@ var (
 
 // Datagram is a datagram that was received from Addr, or is to be sent there.
 type Datagram struct {
-	Addr wire.Addr
-	Data []byte
+	Addr  wire.Addr
+	Data  []byte
+	login *seal.Keys // of the client that sends it to a replica, for the handshakes of streams
 }
 
 // Sender is the sending half of a [Conn].

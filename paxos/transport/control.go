@@ -115,8 +115,8 @@ func (s *streams) control(d *Datagram) {
 	case f.Kind == wire.KindFragmentAck:
 		s.deliverAnswer(d.Addr, f.Op, answer{arrived: int(f.Chosen)})
 	case f.Kind == wire.KindConnect && !s.isClient() && len(f.Body) == identityBytes: // the answer is no larger than the question
-		who := s.invitation(d.Addr)
-		s.reply(d.Addr, &wire.Frame{Header: wire.Header{Kind: wire.KindInvitation, Op: f.Op}, Body: who[:]})
+		who := s.invitation(d.Addr, f.Ticket.Credential)
+		s.reply(d.Addr, &wire.Frame{Header: wire.Header{Kind: wire.KindInvitation, Op: f.Op}, Body: who[:], Ticket: f.Ticket})
 	case f.Kind == wire.KindInvitation && s.isClient() && len(f.Body) == identityBytes:
 		s.deliverAnswer(d.Addr, f.Op, answer{invitation: identity(f.Body)})
 	case f.Kind == wire.KindInvitation && s.isClient():

@@ -25,14 +25,15 @@ type dialState struct {
 	blocked bool      // it answers by UDP and not by TCP, and that was reported
 }
 
-// connection waits for a connection to a peer, or returns nil if there is none in time.
-func (s *streams) connection(p *peer) *tcpConn {
+// connection waits for a connection to a peer, or returns nil if there is none in time. ticket
+// is that of the frame that waits.
+func (s *streams) connection(p *peer, ticket wire.Ticket) *tcpConn {
 	wait, ok := s.startDial(p)
 	if !ok {
 		return nil
 	}
 	if p.client { // it is asked to open one
-		repeat(s, p.addr, &wire.Frame{Header: wire.Header{Kind: wire.KindInvitation}}, p.changed, s.timeouts.dial)
+		repeat(s, p.addr, &wire.Frame{Header: wire.Header{Kind: wire.KindInvitation}, Ticket: ticket}, p.changed, s.timeouts.dial)
 	} else {
 		await(s.ctx, p.changed, wait)
 	}

@@ -30,6 +30,9 @@
 //	outbox.Put(to, frame, key) // what the core answers
 //	outbox.Flush(conn)         // one system call, if there is but one datagram or a few dozen
 //
+// With a cipher, an Outbox encrypts and [EachWith] decrypts. Streams, tunnels, fragments and pieces
+// carry the frames as they are, so they are covered, too.
+//
 // An [Outbox] packs the frames for one destination into few datagrams. It never holds a frame back
 // to wait for others: frames share a datagram because they were ready in the same turn.
 package transport

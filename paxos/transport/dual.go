@@ -118,6 +118,7 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 func (c *dualConn) Send(batch []Datagram) (first error) {
 	begin := 0
 	for i := range batch {
+		c.streams.learnLogin(&batch[i])
 		if len(batch[i].Data) <= c.limit {
 			continue
 		}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/dchest/siphash"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -72,27 +74,43 @@ func ownFeatures() wire.View {
 	return 0
 }
 
-// seal encodes a frame under the key of its kind.
+// seal encodes a frame under the key of its kind, or under its ticket. A client that has logged in
+// uses its own ticket.
 func (m *manager) seal(f *wire.Frame) []byte {
+	secrets := m.secrets()
+	if ticket := cmp.Or(f.Ticket, secrets.Ticket()); !ticket.Clear() {
+		return secrets.Sign(f, ticket)
+	}
+	return sealWith(f, m.keys().For(f.Kind))
+}
+
+func sealWith(f *wire.Frame, key wire.Key) []byte {
 	raw, err := f.Append(nil)
 	if err != nil {
 		panic(err) // ours are small
 	}
-	m.keys().For(f.Kind).Seal(raw)
+	key.Seal(raw)
 	return raw
 }
 
 // frame reads an encoded frame, and reports whether it is one, alone and under the right key.
 func (m *manager) frame(raw []byte) (f wire.Frame, ok bool) {
 	f, _, rest, err := wire.Parse(raw)
-	return f, err == nil && len(rest) == 0 && m.keys().Verify(f.Kind, raw)
+	switch {
+	case err != nil || len(rest) > 0:
+		return f, false
+	case f.Flags&wire.FlagEncrypted != 0:
+		ok = m.secrets().Verify(&f, raw)
+		return f, ok
+	}
+	return f, m.keys().Verify(f.Kind, raw)
 }
 
 // challenge does the part of the end that accepted the connection, with about 100 bytes of buffer.
 // identify tells who has sent an authentic hello from an address, or returns unauthenticated.
 func (c *tcpConn) challenge(identify func(hello *wire.Frame, remote wire.Addr) (wire.Addr, connClass)) (from wire.Addr, class connClass, err error) {
 	_ = c.conn.SetDeadline(time.Now().Add(c.m.timeouts.hello)) // fails only where reading does
-	var b [helloBytes]byte
+	var b [helloBytes + seal.SignedOverhead]byte
 	number := drawNumber()
 	copy(b[:], challengeMagic[:])
 	b[4] = helloVersion
@@ -100,22 +118,42 @@ func (c *tcpConn) challenge(identify func(hello *wire.Frame, remote wire.Addr) (
 	if _, err := c.conn.Write(b[:challengeBytes]); err != nil {
 		return from, class, timeoutError(err)
 	}
-	if _, err := io.ReadFull(c.conn, b[:]); err != nil {
+	raw, err := readHello(c.conn, b[:])
+	if err != nil {
 		return from, class, timeoutError(err)
 	}
-	hello, ok := c.m.frame(b[:])
-	if !ok || hello.Op != wire.Op(number) {
+	hello, ok := c.m.frame(raw)
+	var user wire.Key
+	if !ok {
+		user, ok = c.m.provedUser(&hello)
+	}
+	if !ok || len(hello.Body) != identityBytes || hello.Op != wire.Op(number) {
 		return from, class, errHello
 	}
 	if from, class = identify(&hello, c.addr); class == unauthenticated {
 		return from, class, errHello
 	}
 	c.features = hello.View & c.m.features
-	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(hello.Kind), View: c.features, Op: hello.Chosen}}
-	if _, err := c.conn.Write(c.m.seal(&welcome)); err != nil {
+	welcome := wire.Frame{Header: wire.Header{Kind: welcomeTo(hello.Kind), View: c.features, Op: hello.Chosen}, Ticket: hello.Ticket}
+	if raw = c.m.seal(&welcome); !user.Zero() {
+		raw = sealWith(&welcome, user)
+	}
+	if _, err := c.conn.Write(raw); err != nil {
 		return from, class, timeoutError(err)
 	}
 	return from, class, c.conn.SetDeadline(time.Time{})
+}
+
+// readHello reads a hello into b, and the ticket that follows if it announces one.
+func readHello(r io.Reader, b []byte) ([]byte, error) {
+	if _, err := io.ReadFull(r, b[:helloBytes]); err != nil {
+		return nil, err
+	}
+	if f, _, rest, err := wire.Parse(b); err != nil || len(rest) > 0 || f.Flags&wire.FlagEncrypted == 0 {
+		return b[:helloBytes], nil
+	}
+	_, err := io.ReadFull(r, b[helloBytes:])
+	return b, err
 }
 
 // welcomeTo is the answer to a hello.
@@ -133,7 +171,7 @@ func (s *streams) identify(hello *wire.Frame, remote wire.Addr) (wire.Addr, conn
 	switch {
 	case hello.Kind == wire.KindHello && from.Addr() == remote.Addr() && from.Port() != 0 && getAddr(hello.Body[addrBytes:]) == s.local:
 		return from, fromNode
-	case hello.Kind == wire.KindClientHello && s.invited((*identity)(hello.Body)):
+	case hello.Kind == wire.KindClientHello && s.invited((*identity)(hello.Body), hello.Ticket.Credential):
 		return from, fromClient
 	}
 	return remote, unauthenticated
@@ -142,7 +180,7 @@ func (s *streams) identify(hello *wire.Frame, remote wire.Addr) (wire.Addr, conn
 // hello does the part of the end that opened the connection.
 func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
 	_ = c.conn.SetDeadline(time.Now().Add(c.m.timeouts.hello)) // fails only where reading does
-	var b [max(challengeBytes, wire.HeaderSize)]byte
+	var b [max(challengeBytes, wire.HeaderSize+seal.SignedOverhead)]byte
 	if _, err := io.ReadFull(c.conn, b[:challengeBytes]); err != nil {
 		return fmt.Errorf("no challenge: %w", err)
 	}
@@ -151,14 +189,17 @@ func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
 	}
 	number := wire.Op(drawNumber())
 	hello := wire.Frame{Header: wire.Header{Kind: kind, View: c.m.features, Op: wire.Op(binary.LittleEndian.Uint64(b[8:])), Chosen: number}, Body: who[:]}
-	if _, err := c.conn.Write(c.m.seal(&hello)); err != nil {
+	user := c.m.proveUser(&hello)
+	raw := c.m.seal(&hello)
+	if _, err := c.conn.Write(raw); err != nil {
 		return err
 	}
-	if _, err := io.ReadFull(c.conn, b[:wire.HeaderSize]); err != nil {
+	welcome := b[:len(raw)-identityBytes] // with a ticket if the hello has one
+	if _, err := io.ReadFull(c.conn, welcome); err != nil {
 		return fmt.Errorf("no welcome, do both ends have the same keys? %w", err)
 	}
-	f, ok := c.m.frame(b[:wire.HeaderSize])
-	if !ok || f.Kind != welcomeTo(kind) || f.Op != number {
+	f, ok := c.m.frame(welcome)
+	if ok = ok || !user.Zero() && user.Verify(welcome); !ok || f.Kind != welcomeTo(kind) || f.Op != number {
 		return errHello
 	}
 	c.features = f.View & c.m.features
@@ -166,21 +207,21 @@ func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
 }
 
 // invitation makes an invitation. For invitationTime it proves that its holder receives what is
-// sent to an address.
-func (s *streams) invitation(to wire.Addr) (b identity) {
+// sent to an address. It travels in clear, so it is good for one credential only.
+func (s *streams) invitation(to wire.Addr, id wire.CredentialID) (b identity) {
 	putAddr(b[:], to)
 	binary.LittleEndian.PutUint64(b[addrBytes:], uint64(time.Since(s.began)))
-	binary.LittleEndian.PutUint64(b[addrBytes+8:], s.code(&b))
+	binary.LittleEndian.PutUint64(b[addrBytes+8:], s.code(&b, id))
 	return b
 }
 
 // invited reports whether an invitation is good.
-func (s *streams) invited(b *identity) bool {
+func (s *streams) invited(b *identity, id wire.CredentialID) bool {
 	age := time.Since(s.began) - time.Duration(binary.LittleEndian.Uint64(b[addrBytes:]))
-	good := s.code(b) == binary.LittleEndian.Uint64(b[addrBytes+8:])
+	good := s.code(b, id) == binary.LittleEndian.Uint64(b[addrBytes+8:])
 	return good && age >= 0 && age < invitationTime
 }
 
-func (s *streams) code(b *identity) uint64 {
-	return siphash.Hash(s.secret[0], s.secret[1], b[:addrBytes+8])
+func (s *streams) code(b *identity, id wire.CredentialID) uint64 {
+	return siphash.Hash(s.secret[0], s.secret[1], binary.LittleEndian.AppendUint64(b[:addrBytes+8:addrBytes+8], uint64(id)))
 }

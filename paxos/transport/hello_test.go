@@ -52,7 +52,7 @@ func TestNobodyTakesOverAConnection(t *testing.T) {
 	alice, bob, client := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), openClient(t, "127.0.0.1")
 	expectLarge(t, client, bob, 'x')
 	expectLarge(t, alice, bob, 'x')
-	invitation := bob.streams.invitation(client.Local())
+	invitation := bob.streams.invitation(client.Local(), 0)
 	other := wire.Keys{Replica: wire.NewKey([16]byte{8}), Client: wire.NewKey([16]byte{9})}
 	elsewhere := netip.MustParseAddrPort("127.0.0.2:7")
 	var old, forged identity

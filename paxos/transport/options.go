@@ -1,6 +1,9 @@
 package transport
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 const (
 	// defaultBufferBytes holds some thousand datagrams, while the owner is busy or paused by the
@@ -21,6 +24,8 @@ type Options struct {
 	// Keys returns the keys that authenticate streams. It is called for each stream, by any
 	// goroutine. Nil is for clusters without keys.
 	Keys func() wire.Keys
+	// Secrets is like Keys, for the streams that clients open to a node after a login. It may be nil.
+	Secrets func() *seal.Keys
 	// Blocked, if set, is called when a node answers by UDP and accepts no TCP connection, with the
 	// error as the reason, and with nil when it accepts connections again. It runs in a goroutine
 	// that may block for a while.

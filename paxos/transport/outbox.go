@@ -25,7 +25,8 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // destination. The order of the frames for a destination is kept. One goroutine owns an Outbox.
 //
 // An Accept or a proposal is alone in its datagram, because the kernel programs handle only
-// datagrams with exactly one frame. A frame above the limit is alone, too.
+// datagrams with exactly one frame. So is a frame above the limit, and an Unreadable, which would
+// make [Each] reject the frames after it.
 type Outbox struct {
 	limit  int
 	cipher *seal.Cipher // or nil
@@ -157,7 +158,7 @@ func (o *Outbox) admit(f *outgoing, tos ...wire.Addr) (err error) {
 		return err
 	}
 	f.size = f.sender.Size(f.Frame)
-	f.alone = f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.size > o.limit
+	f.alone = f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.Kind == wire.KindUnreadable || f.size > o.limit
 	if o.bytes+f.cost(len(tos)) > maxOutboxBytes {
 		return fmt.Errorf("%w: %d bytes wait, limit %d", ErrFull, o.bytes, maxOutboxBytes)
 	}
@@ -215,6 +216,11 @@ func (o *Outbox) Flush(conn Sender) error {
 		return nil
 	}
 	o.sealLarge(conn)
+	if login := o.cipher.Keys().OfStreams(); login != nil {
+		for i := range o.queue {
+			o.queue[i].login = login
+		}
+	}
 	err := conn.Send(o.queue)
 	for _, b := range o.inUse {
 		o.store.put(b)

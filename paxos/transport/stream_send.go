@@ -99,7 +99,7 @@ func (s *streams) deliver(p *peer, chunk *net.Buffers) {
 	s.mu.Unlock()
 	fresh := c == nil || !s.usable(p, c)
 	if fresh {
-		c = s.connection(p)
+		c = s.connection(p, ticketOf((*chunk)[0][streamFormat:]))
 	}
 	frame, err := (*chunk)[0][streamFormat:], errSlow
 	switch {

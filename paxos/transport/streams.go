@@ -55,6 +55,9 @@ func newStreams(socket socket, paths PathFinder, listener *net.TCPListener, o *O
 	if s.keys == nil {
 		s.keys = func() wire.Keys { return wire.Keys{} }
 	}
+	if o.Secrets != nil {
+		s.secrets = o.Secrets
+	}
 	if listener != nil {
 		s.listen(listener, s.serveAccepted)
 	}

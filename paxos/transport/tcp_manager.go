@@ -7,8 +7,10 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -79,8 +81,13 @@ type connLimits [connClasses]int
 // manager has the TCP connections of one format, and the peers that they lead to: the streams of a
 // socket, or the tunnels of a node or of a client. It accepts, opens, limits and closes them.
 type manager struct {
-	format   format
-	keys     func() wire.Keys
+	format format
+	keys   func() wire.Keys
+	// These are for users, see users.go. secrets returns a node's keys, or login at a client.
+	secrets func() *seal.Keys
+	login   atomic.Pointer[seal.Keys]
+	users   atomic.Pointer[func(wire.CredentialID) ([32]byte, bool)]
+
 	features wire.View // that this end offers
 	timeouts tcpTimeouts
 	listener *net.TCPListener // nil at a client
@@ -101,6 +108,7 @@ func newManager(f format, limits connLimits, keys func() wire.Keys, timeouts tcp
 		format: f, limits: limits, keys: keys, features: ownFeatures(), timeouts: timeouts,
 		peers: map[wire.Addr]*peer{}, usage: map[group]*usage{},
 	}
+	m.secrets = m.login.Load
 	for class := range m.open {
 		m.open[class] = map[*tcpConn]struct{}{}
 	}

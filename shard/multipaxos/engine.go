@@ -80,6 +80,11 @@ func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire
 	}
 }
 
+// RefuseClear answers a request in clear at a node that serves only logins.
+func (e *Engine) RefuseClear(from wire.Addr, f wire.Frame) {
+	e.leader.RefuseClear(from, f.Kind, f.Body)
+}
+
 // Acked passes an entry or a proposal to the core that the offload has stored.
 func (e *Engine) Acked(t replica.Instant, f wire.Frame) {
 	if f.Kind == wire.KindPropose {

@@ -17,6 +17,11 @@ type Counters struct {
 	WrongSource uint64 `json:"wrong_source" metric:"frames_rejected_total,reason=wrong_source"`
 	// Unproved counts requests without a valid proof of the client's address.
 	Unproved uint64 `json:"unproved_address" metric:"frames_rejected_total,reason=unproved_address"`
+	// ClearServed and ClearRefused count the requests of clients that have not logged in.
+	ClearServed  uint64 `json:"clear_served" metric:"clear_requests_total,result=served" help:"Requests that were not encrypted. A node refuses them if encryption is required."`
+	ClearRefused uint64 `json:"clear_refused" metric:"clear_requests_total,result=refused"`
+	// Unreadable counts the datagrams of clients that did not decrypt. They are in BadFrames, too.
+	Unreadable uint64 `json:"unreadable" metric:"unreadable_requests_total" help:"Requests that could not be decrypted. After a change of keys their clients log in again."`
 	// Dropped counts frames for which one turn had no room, and datagrams that arrived while the
 	// disk failed.
 	Dropped uint64 `json:"dropped" metric:"frames_unsent_total,reason=queue_full" help:"Frames that could not be sent."`

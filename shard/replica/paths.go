@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/anodekv/anode/internal/pathmtu"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -27,13 +28,17 @@ func (r *Replica) watchPaths(now wire.Time) {
 		return
 	}
 	r.pathsAt = now.Add(pathsEvery)
+	added := 0
+	if r.cfg.Secrets.EncryptsForNodes() {
+		added = seal.NodeOverhead
+	}
 	switch bytes := r.pathBytes(0); {
 	case bytes >= r.cfg.DatagramBytes:
 		engine.SetPathBytes(0)
 	case bytes < ethernetMTU:
-		engine.SetPathBytes(min(bytes, transport.LimitBytes))
+		engine.SetPathBytes(min(bytes, transport.LimitBytes) - added)
 	default:
-		engine.SetPathBytes(bytes)
+		engine.SetPathBytes(bytes - added)
 	}
 }
 

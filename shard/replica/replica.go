@@ -165,8 +165,8 @@ func (r *Replica) flush() error {
 
 // receive passes the valid frames of a datagram to the engine.
 func (r *Replica) receive(t Instant, d *transport.Datagram) {
-	unproved := false
-	_, bad := transport.EachWith(d.Data, r.cfg.Keys, r.cipher, func(f wire.Frame) {
+	unproved, ticket := false, wire.Ticket{}
+	good, bad := transport.EachWith(d.Data, r.cfg.Keys, r.cipher, func(f wire.Frame) {
 		r.counters.FramesIn++
 		switch {
 		case !r.acceptable(t, d.Addr, &f):
@@ -181,7 +181,9 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			}
 		case !r.proofs.Valid(d.Addr, t.Wall, f.Chosen):
 			r.counters.Unproved++
-			unproved = true
+			unproved, ticket = true, f.Ticket
+			return
+		case f.Ticket.Clear() && !r.servesClear(d.Addr, &f):
 			return
 		case r.cfg.InClear != nil && f.Ticket.Clear():
 			r.cfg.InClear(d.Addr)
@@ -192,8 +194,11 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 		r.counters.BadFrames[bad]++
 		r.reject(t.Now, d.Addr, RejectionOf(bad))
 	}
+	if bad == transport.RejectMAC && good == 0 {
+		r.answerUnreadable(d.Addr, d.Data)
+	}
 	if unproved { // one small answer for each datagram, so that nobody can use the replica to amplify traffic
-		r.reply(t, Reply{To: d.Addr, Kind: wire.KindChallenge})
+		r.reply(t, Reply{To: d.Addr, Kind: wire.KindChallenge, Ticket: ticket})
 	}
 }
 

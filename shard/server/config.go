@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -126,6 +127,9 @@ func (c *Config) setDefaults() error {
 	}
 	if c.Encryption > wire.EncryptionRequired || c.Encryption != wire.EncryptionOff && c.Keys.Open() {
 		return fmt.Errorf("node %q: encryption is %v: it must be off, or on or required with keys", c.Name, c.Encryption)
+	}
+	if err := seal.Usable(); err != nil && c.Encryption != wire.EncryptionOff {
+		return fmt.Errorf("node %q: encryption is %v: %w", c.Name, c.Encryption, err)
 	}
 	if c.Clock == nil {
 		c.Clock = replica.SystemClock{}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -11,7 +12,11 @@ func (c *Config) sizes(addr wire.Addr) {
 	if c.DatagramBytes == 0 {
 		c.DatagramBytes = transport.BytesAt(addr.Addr())
 	}
+	room := c.DatagramBytes - wire.HeaderSize
 	if c.Limits.BatchBytes == 0 {
-		c.Limits.BatchBytes = c.DatagramBytes - wire.HeaderSize
+		c.Limits.BatchBytes = room
+	}
+	if c.Encryption != wire.EncryptionOff && c.Limits.BatchBytes <= room { // it must still fit
+		c.Limits.BatchBytes = min(c.Limits.BatchBytes, room-seal.NodeOverhead)
 	}
 }

@@ -22,7 +22,7 @@ type blockedPorts struct {
 // listen opens the port of a replica.
 func (n *Node) listen(addr wire.Addr) (transport.Conn, error) {
 	conn, err := transport.Listen(addr, transport.Options{
-		DatagramBytes: n.cfg.DatagramBytes, Keys: n.keys, Blocked: n.tcpBlocked, PathChanged: n.pathChanged,
+		DatagramBytes: n.cfg.DatagramBytes, Keys: n.keys, Secrets: n.frameSecrets, Blocked: n.tcpBlocked, PathChanged: n.pathChanged,
 	})
 	if err != nil {
 		return nil, err

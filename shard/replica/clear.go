@@ -1,0 +1,35 @@
+package replica
+
+import (
+	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// refusing is implemented by an engine that can tell a client why it is not served.
+type refusing interface {
+	// RefuseClear answers a request in clear, and changes nothing.
+	RefuseClear(from wire.Addr, f wire.Frame)
+}
+
+// servesClear counts a request in clear from a proved address, and reports whether to serve it.
+func (r *Replica) servesClear(from wire.Addr, f *wire.Frame) bool {
+	if !r.cfg.LoginsOnly {
+		r.counters.ClearServed++
+		return true
+	}
+	r.counters.ClearRefused++
+	if engine, ok := r.engine.(refusing); ok && f.Kind != wire.KindPropose { // the command follows
+		engine.RefuseClear(from, *f)
+	}
+	return false
+}
+
+// answerUnreadable tells a client that its request could not be decrypted, so that it logs in
+// again. The answer is smaller than the request, and alone in its datagram.
+func (r *Replica) answerUnreadable(from wire.Addr, datagram []byte) {
+	if answer, ok := seal.Unreadable(datagram); ok {
+		r.counters.Unreadable++
+		r.counters.FramesOut++
+		r.queued(r.out.Put(from, &answer, wire.Key{}))
+	}
+}
