@@ -118,7 +118,7 @@ func TestADatagramIsFilledToTheLimitAndNotBeyond(t *testing.T) {
 	put(t, o, red, frame(wire.KindHeartbeat, 4, 501)) // one byte too many
 	put(t, o, red, frame(wire.KindEntries, 5, 1001))  // above the limit: alone
 	put(t, o, red, frame(wire.KindHeartbeat, 6, 64))
-	put(t, o, red, frame(wire.KindEntries, 7, MaxStreamed))
+	put(t, o, red, frame(wire.KindEntries, 7, wire.HeaderSize+wire.MaxStreamBody))
 	put(t, o, red, frame(wire.KindHeartbeat, 8, 64))
 	if err := o.Flush(c); err != nil {
 		t.Fatal(err)
@@ -207,7 +207,7 @@ func TestAFullOutboxRefusesUntilItIsFlushed(t *testing.T) {
 func TestTheLargestFrameToAll(t *testing.T) {
 	o, c := NewOutbox(0), new(tape)
 	all := []wire.Addr{red, green, blue, red, green, blue, red, green}
-	if err := o.PutAll(all, frame(wire.KindAccept, 1, MaxStreamed), replicaKey); err != nil {
+	if err := o.PutAll(all, frame(wire.KindAccept, 1, wire.HeaderSize+wire.MaxStreamBody), replicaKey); err != nil {
 		t.Fatal(err)
 	}
 	if err := o.Flush(c); err != nil || len(c.sent) != len(all) {

@@ -319,7 +319,7 @@ func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 		testKeys.Replica.Seal(data)
 		send(t, alice, Datagram{Addr: to, Data: data})
 	}
-	if s := alice.Stats().Stream; s.QueuedBytes != MaxStreamed || s.SendDrops != 4 {
+	if s := alice.Stats().Stream; s.QueuedBytes != wire.HeaderSize+wire.MaxStreamBody || s.SendDrops != 4 {
 		t.Errorf("%+v", s)
 	}
 }
