@@ -5,12 +5,10 @@ package login
 
 import (
 	"crypto/ecdh"
-	"crypto/hkdf"
-	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/binary"
 
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -25,11 +23,8 @@ type Credential struct {
 
 // NewCredential expands a secret. It takes one multiplication on the curve.
 func NewCredential(secret [wire.KeySize]byte) Credential {
-	c := Credential{
-		ID:      IDOf(secret),
-		PSK:     [32]byte(expand(secret, "pre-shared key", 32)),
-		private: [32]byte(expand(secret, "x25519 key", 32)),
-	}
+	c := Credential{private: [32]byte(seal.Expand(secret, "x25519 key", 32))}
+	c.ID, c.PSK = seal.Identity(secret)
 	key, err := ecdh.X25519().NewPrivateKey(c.private[:])
 	if err != nil {
 		panic(err) // all 32 bytes are a key
@@ -40,15 +35,8 @@ func NewCredential(secret [wire.KeySize]byte) Credential {
 
 // IDOf returns the ID of a secret's credential, much faster than [NewCredential].
 func IDOf(secret [wire.KeySize]byte) wire.CredentialID {
-	return wire.CredentialID(max(1, binary.BigEndian.Uint64(expand(secret, "id", 8))))
-}
-
-func expand(secret [wire.KeySize]byte, purpose string, size int) []byte {
-	b, err := hkdf.Key(sha256.New, secret[:], nil, "anode credential: "+purpose, size)
-	if err != nil {
-		panic(err) // the sizes are within the limits
-	}
-	return b
+	id, _ := seal.Identity(secret)
+	return id
 }
 
 // Record returns the first record of the credential.
