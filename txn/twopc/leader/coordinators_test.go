@@ -49,7 +49,7 @@ func misjudgedSilence(t *testing.T) string {
 		}, 1000 * ms, 1250 * ms},
 		{"it is heard, and validations fail for its locks", func(o *one) {
 			o.status(wire.KindResolve, resolveHere(2))
-			o.answerValidation(&read{readID: readID{from: peer, kind: wire.KindValidate}, work: &txn.Work{Reads: []txn.Read{{Key: []byte("k")}}}})
+			o.answerValidation(&read{readID: readID{from: wire.Caller{Addr: peer}, kind: wire.KindValidate}, work: &txn.Work{Reads: []txn.Read{{Key: []byte("k")}}}})
 			o.takeReady()
 		}, 1000 * ms, 1250 * ms},
 	} {
