@@ -84,10 +84,15 @@ func (r *Record) Supersedes(old *Record) bool {
 		return r.Revoked
 	case r.Version != old.Version:
 		return r.Version > old.Version
-	case r == old:
+	case r == old, r.sameContent(old): // hashes take a hundred times as long
 		return false
 	}
 	return bytes.Compare(r.hash(), old.hash()) > 0
+}
+
+func (r *Record) sameContent(o *Record) bool {
+	return r.ID == o.ID && r.Name == o.Name && r.Admin == o.Admin && r.PublicKey == o.PublicKey && r.PSK == o.PSK &&
+		slices.Equal(r.Read, o.Read) && slices.Equal(r.Write, o.Write)
 }
 
 func (r *Record) hash() []byte {

@@ -15,6 +15,8 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 		c.onPage(now, from, body)
 	case wire.KindWatchReply:
 		c.onChanges(now, from, body)
+	case wire.KindUsersReply:
+		c.onUsers(now, from, body)
 	case wire.KindValidateReply:
 		c.onValidated(now, from, body)
 	case wire.KindSessionReply:
@@ -41,6 +43,10 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	r := c.pool.getTxnReply()
 	if txn.TxnReplyBody.Decode(body, r) != nil {
 		c.ignore(IgnoredMalformed)
+		return
+	}
+	if r.ID.Client == 0 {
+		c.onUsersSet(now, from, r)
 		return
 	}
 	if r.ID.Client != c.cfg.Client {

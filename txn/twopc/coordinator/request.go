@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -16,6 +17,7 @@ type request struct {
 
 	read        *read
 	slots       []int // indices in the read's values, for each key of this request
+	users       *rights.UsersReply // where the answer to a request for user records goes
 	lookup      *lookup
 	participant *participant
 }
@@ -97,8 +99,10 @@ func (c *Coordinator) dataLost(now wire.Time, req *request) {
 // refusedRequest returns the unanswered request that a refusal belongs to, or nil.
 func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	switch r.Kind {
-	case wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindWatch:
+	case wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindWatch, wire.KindUsers:
 		return c.requests[r.Nonce]
+	case wire.KindSetUser:
+		return c.requests[r.ID.Seq]
 	case wire.KindOpenSession:
 		if g := c.groups[from.Group]; g != nil && r.ID.Seq == g.first {
 			return g.opening

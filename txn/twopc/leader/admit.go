@@ -25,6 +25,8 @@ func (l *Leader) RequestFrom(now wire.Time, from wire.Caller, kind wire.Kind, bo
 		l.watch(now, from, body)
 	case kind == wire.KindValidate:
 		l.validate(now, from, body)
+	case kind == wire.KindUsers:
+		l.readUsers(now, from, body)
 	case kind.FromClient() && participant.IsCommand(kind):
 		l.command(now, sender{Caller: from}, kind, body)
 	default:
@@ -72,9 +74,13 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.notLeading()
 	}
 	if bad == nil {
+		bad = l.checkSender(from, r)
+	}
+	if bad == nil {
 		bad = l.checkRequest(from, command)
 	}
 	if bad != nil {
+		l.auditRefusal(from, r, bad)
 		l.refuse(from, r, bad)
 		return false
 	}
@@ -87,6 +93,11 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		}
 		return false
 	}
+	if bad := l.checkCredential(from, r); bad != nil {
+		l.auditRefusal(from, r, bad)
+		l.refuse(from, r, bad)
+		return false
+	}
 	if c, ok := command.(*participant.Commit); ok && l.refuseCommitTime(now, from, r, c) {
 		return false
 	}
@@ -95,7 +106,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		original.addSender(from)
 		return false
 	}
-	if why := l.overloaded(now, from, command, len(r.bytes)); why != "" {
+	if why := l.overloaded(now, from, command, len(r.bytes)); why != "" && r.kind != wire.KindSetUser { // no load may delay a revocation
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false
 	}

@@ -3,6 +3,7 @@ package leader
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -124,7 +125,8 @@ func (l *Leader) Confirmed(ticket uint64) {
 	for _, b := range l.confirm.batches {
 		if confirmed(b) {
 			l.state.Prefetch(b.keys)
+			l.users.confirmedUntil = b.since.Add(rights.ConfirmedFor) // the round began later
 		}
 	}
-	l.confirm.take(confirmed, func(r *read) { l.answerOrWait(r, nil) })
+	l.confirm.take(confirmed, l.answerInTurn)
 }

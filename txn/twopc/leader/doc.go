@@ -18,6 +18,6 @@
 // # New requests
 //
 // Package participant describes how to add a command. A request that is answered from the applied
-// state, without an entry in the log, needs a case in [Leader.RequestFrom] and one in answerOrWait.
-// scan.go is an example.
+// state, without an entry in the log, needs a case in [Leader.RequestFrom], one in answerOrWait,
+// and one in read.denial. scan.go is an example.
 package leader

@@ -45,9 +45,11 @@ func (r *request) work() *txn.Work {
 	return nil
 }
 
-// acrossShards reports whether the command may be about a transaction over several shards.
+// acrossShards reports whether the command may be about a transaction over several shards, or about
+// users. No power cut may undo what its answer says.
 func (r *request) acrossShards() bool {
-	return r.kind == wire.KindPrepare || r.kind == wire.KindCommit || r.kind == wire.KindAbort || r.kind == wire.KindResolve
+	return r.kind == wire.KindPrepare || r.kind == wire.KindCommit || r.kind == wire.KindAbort || r.kind == wire.KindResolve ||
+		r.kind == wire.KindSetUser
 }
 
 // takesProvisional reports whether the command is a Prepare that asks for a provisional vote.

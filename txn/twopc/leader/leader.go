@@ -3,6 +3,7 @@ package leader
 import (
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -40,6 +41,10 @@ type Config struct {
 	// Early reports whether the leader replies early to clients that want it. If it is nil, the
 	// leader never does.
 	Early func() bool
+	// Users, if set, has the user records of the node, see users.go.
+	Users rights.Shared
+	// Audit, if set, gets the denials and the changes of users.
+	Audit func(rights.Event)
 }
 
 func (cfg *Config) setDefaults(group wire.GroupID) {
@@ -102,6 +107,7 @@ type Leader struct {
 	// reservations let transactions take turns at contended keys.
 	reservations reservations
 	watches      watches
+	users        users
 
 	answers answerLimit
 	memory  memoryLimit
@@ -120,7 +126,7 @@ type Leader struct {
 // New returns a leader for a state, which follows view 0.
 func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
-	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder()}
+	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}}
 	l.reset()
 	return l
 }
@@ -136,6 +142,7 @@ func (l *Leader) reset() {
 	l.expiry = expiry{}
 	l.advanceAt = 0
 	l.watches = watches{byID: map[watchID]*watch{}}
+	l.users.confirmedUntil, l.users.spreadAt = 0, 0
 	l.resetRecovery()
 	l.rollback = rollback{}
 	l.held = heldAnswers{}
@@ -175,6 +182,7 @@ type output struct {
 
 // Ready returns what is to be done. The next call reuses the lists Propose and Replies.
 func (l *Leader) Ready() Ready {
+	l.followUsers()
 	l.watchesTick() // once for all entries that were applied
 	l.sendHeld()
 	l.ready.Confirm = l.confirm.issueTicket()

@@ -9,7 +9,7 @@ import (
 // proposeOrWait proposes a command, or lets it wait for the locks of other transactions.
 func (l *Leader) proposeOrWait(r *request, w *waiter) {
 	if work := r.work(); work != nil {
-		if key, blocked := l.blocker(r.id(), work); blocked && l.canSucceed(w, work) {
+		if key, blocked := l.blocker(r.id(), work); blocked && !l.willBeDenied(r) && l.canSucceed(w, work) {
 			l.waitForLock(r, w, key)
 			return
 		}
@@ -57,7 +57,7 @@ func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {
 
 func (l *Leader) propose(r *request) {
 	r.waiter, r.proposed = nil, true
-	if p, ok := r.command.(*participant.Prepare); ok && l.claims.Work(p.ID()) == nil {
+	if p, ok := r.command.(*participant.Prepare); ok && l.claims.Work(p.ID()) == nil && !l.willBeDenied(r) {
 		r.claimed = true
 		l.claims.Lock(p.ID(), p.Work())
 	}
@@ -157,6 +157,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	}
 	l.finish(r, result.Status == txn.StatusYes)
 	l.countResult(r, result)
+	l.auditResult(r, result)
 	l.reservationsApplied(r.work(), result)
 	for _, to := range r.senders {
 		l.answer(to, r, result)

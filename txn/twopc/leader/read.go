@@ -3,18 +3,21 @@ package leader
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// read is a request that is answered from the applied state and not logged: a read of keys, a scan
-// or a validation.
+// read is a request that is answered from the applied state and not logged: a read of keys or of
+// user records, a scan, a validation, or a watch.
 type read struct {
 	readID
 	keys  [][]byte         // of a read of keys
 	scan  *txn.ScanRequest // of a scan
 	work  *txn.Work        // of a validation
+	watch *watch
+	users *rights.UsersRequest
 	since wire.Time        // when it arrived
 	time  txn.Timestamp    // of a read of the past, or 0
 	after uint64           // how many commands must be applied first, see readAfter
@@ -43,6 +46,10 @@ func (r *read) size() int {
 	if r.scan != nil {
 		size.Entries++
 		size.KeyBytes += len(r.scan.Start) + len(r.scan.End)
+	}
+	if r.watch != nil {
+		size.Entries++
+		size.KeyBytes += len(r.watch.Select.Prefix)
 	}
 	for _, key := range r.keys {
 		size.Entries++
@@ -101,10 +108,9 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case bad != nil:
 		l.refuseRead(r, bad)
 	case l.waiting.reads[r.readID] != nil: // a copy of a read that waits
-	case r.forUpdate && l.waitsForTurn(r):
-	case !confirm:
+	case !confirm && !l.doubtsRights(r):
 		l.state.Prefetch(r.keys)
-		l.answerOrWait(r, nil)
+		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
 	case l.confirm.len >= maxConfirming || l.tooManyWait(&usualLimits):
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait"})
@@ -113,9 +119,23 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	}
 }
 
-// answerOrWait answers a read, or lets it wait. w is its waiter if it has waited before.
+// answerInTurn answers a read that needs no further read-index round, or lets it wait.
+func (l *Leader) answerInTurn(r *read) {
+	if !r.forUpdate || l.forbids(r) || !l.waitsForTurn(r) {
+		l.answerOrWait(r, nil)
+	}
+}
+
+// answerOrWait answers a read, or lets it wait. w is its waiter if it has waited before. Every read
+// comes here before it is answered and before it waits for anything but its turn or a read-index
+// round.
 func (l *Leader) answerOrWait(r *read, w *waiter) {
 	switch {
+	case l.refuseForbidden(r):
+	case r.watch != nil:
+		l.admitWatch(r.watch)
+	case r.users != nil:
+		l.answerUsers(r, w)
 	case r.after > l.unapplied.applied:
 		l.waitForLog(r, w)
 	case r.work != nil:

@@ -51,7 +51,7 @@ func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 		l.reply(to, wire.KindTxnReply, l.replies.append(write))
 	}
 	// After a no, other participants hold locks in vain. Nobody waits for the answer to an outcome.
-	if r.kind == wire.KindResolve || r.kind == wire.KindPrepare && (!m.Provisional || m.Status == txn.StatusNo) {
+	if r.kind == wire.KindResolve || r.kind == wire.KindSetUser || r.kind == wire.KindPrepare && (!m.Provisional || m.Status == txn.StatusNo) {
 		l.hurry(l.state.Applied())
 	}
 }

@@ -179,10 +179,17 @@ func (l *Leader) answerQueued() {
 	s.queue = rest
 }
 
+// endForbiddenTurns refuses the reads in the queue that the present rights forbid.
+func (l *Leader) endForbiddenTurns() {
+	s := &l.reservations
+	s.queue = slices.DeleteFunc(s.queue, func(q *queuedRead) bool { return l.refuseForbidden(&q.read) })
+	s.due = l.now // they may have kept keys from others
+}
+
 // reservationsApplied ends the reservations of a transaction that was applied. If it has lost a key
 // that it wanted to write, this key is contended from now on.
 func (l *Leader) reservationsApplied(work *txn.Work, result *participant.Result) {
-	if work == nil {
+	if work == nil || result.Failure == txn.FailureDenied {
 		return
 	}
 	l.endReservations(work, result.Status == txn.StatusCommitted || result.Status == txn.StatusYes)

@@ -29,7 +29,8 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	}
 	m.Linearizable = m.Linearizable && m.Time == 0 && !m.Copy
 	if m.Copy && bad == nil {
-		l.answerScan(r, nil)
+		r.time = 0 // a copy waits for no clock
+		l.answerOrWait(r, nil)
 		return
 	}
 	l.admitRead(r, bad, m.Linearizable)

@@ -8,9 +8,12 @@ import (
 // Requests that several callers share. One key must not delay the callers of the others.
 
 // skips reports whether the answer to a shared read leaves a key out: if its caller would have to
-// wait for a lock, or to take turns with others.
+// wait for a lock, or to take turns with others, or is denied when it asks alone.
 func (l *Leader) skips(r *read, key []byte) bool {
 	if _, locked := l.state.Writer(key); locked {
+		return true
+	}
+	if id := r.from.Ticket.Credential; id != 0 && !l.user(id).MayRead(key) {
 		return true
 	}
 	return r.mayWrite && len(l.reservations.keys) > 0 && l.reservations.keys[string(key)] != nil

@@ -171,6 +171,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.collectGarbage(now)
 		l.advanceClock(now)
 		l.raiseLevel()
+		l.spreadUsers(now)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // Watches. A client asks for the changes after a stamp. The leader reports them up to the shard's
 // settled time. If there are none, it keeps the request for a while. It knows nothing about a watch
-// between two requests. Like reads of the past, watches need no read-index round.
+// between two requests. Like reads of the past, watches need no read-index round for their data.
 
 const (
 	// maxWatches bounds the requests that wait.
@@ -62,13 +62,24 @@ type watches struct {
 }
 
 func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
-	w, s := &watch{from: from, since: now}, &l.watches
+	w := &watch{from: from, since: now}
 	if bad := l.checkWatch(w, txn.WatchRequestBody.Decode(body, &w.WatchRequest)); bad != nil {
 		l.refuseWatch(w, bad)
 		return
 	}
+	l.pool.read = w.read()
+	l.admitRead(&l.pool.read, nil, false)
+}
+
+// read returns the request as a read.
+func (w *watch) read() read {
+	return read{readID: readID{wire.KindWatch, w.from, w.Nonce}, watch: w, since: w.since}
+}
+
+// admitWatch answers a request that its user may make, or keeps it.
+func (l *Leader) admitWatch(w *watch) {
+	s, id := &l.watches, watchID{w.from, w.Watch}
 	s.need = max(s.need, w.Need, 1)
-	id := watchID{from, w.Watch}
 	if old := s.byID[id]; old != nil {
 		if int64(w.Nonce-old.Nonce) <= 0 {
 			return // a copy, or a request that was replaced
@@ -82,7 +93,7 @@ func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 	case len(s.list) >= maxWatches:
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
 	default:
-		s.list, s.byID[id], s.due = append(s.list, w), w, min(s.due, w.due(now))
+		s.list, s.byID[id], s.due = append(s.list, w), w, min(s.due, w.due(l.now))
 	}
 }
 
@@ -119,6 +130,9 @@ func (w *watch) due(now wire.Time) wire.Time {
 
 // answerWatch answers or refuses a request. It returns false if the request waits.
 func (l *Leader) answerWatch(w *watch) bool {
+	if r := w.read(); l.refuseForbidden(&r) {
+		return true
+	}
 	late := l.now.Sub(w.since) >= txn.WatchWait
 	if w.answer != 0 && !l.answers.fits(w.from.Addr, w.answer) {
 		if late {
@@ -161,7 +175,21 @@ func (l *Leader) sendChanges(w *watch, reply txn.WatchReply) bool {
 }
 
 func (l *Leader) refuseWatch(w *watch, why *txn.Refusal) {
-	l.refuseRead(&read{readID: readID{wire.KindWatch, w.from, w.Nonce}}, why)
+	r := w.read()
+	l.refuseRead(&r, why)
+}
+
+// endForbiddenWatches refuses the waiting requests that the present rights forbid.
+func (l *Leader) endForbiddenWatches() {
+	s := &l.watches
+	s.list = slices.DeleteFunc(s.list, func(w *watch) bool {
+		r := w.read()
+		forbidden := l.refuseForbidden(&r)
+		if forbidden {
+			delete(s.byID, watchID{w.from, w.Watch})
+		}
+		return forbidden
+	})
 }
 
 // settled returns the shard's settled time.

@@ -1,0 +1,226 @@
+package leader
+
+import (
+	"fmt"
+
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Rights. The log checks transactions, see package participant. The leader checks who sends a
+// command, and everything that is not logged.
+//
+// A deposed leader has old rights, and may not know. So a user's read waits for a read-index round
+// if the last one is older than [rights.ConfirmedFor], or if the read would be denied: clients do
+// not repeat a denied request.
+
+// user returns the newest record of a credential that the shard or its node has, or nil.
+func (l *Leader) user(id wire.CredentialID) *rights.Record {
+	own := l.state.Users()
+	user := own.Get(id)
+	if id == 0 {
+		return user
+	}
+	if all := l.users.ofNode(); all.Digest() != own.Digest() {
+		if newer := all.Get(id); newer != nil && newer.Supersedes(user) {
+			return newer
+		}
+	}
+	return user
+}
+
+// denial returns why a user may not make a read, or "", and the key that it may not read. It is the
+// only function that says so. A kind without a case is denied.
+func (r *read) denial(user *rights.Record) (key []byte, why string) {
+	switch r.kind {
+	case wire.KindRead:
+		for _, key := range r.keys {
+			if !user.MayRead(key) && !(r.shared && user.Valid()) { // see skips
+				return key, user.Denial("read %.64q", key)
+			}
+		}
+	case wire.KindValidate:
+		for i := range r.work.Reads {
+			if key := r.work.Reads[i].Key; !user.MayRead(key) {
+				return key, user.Denial("read %.64q", key)
+			}
+		}
+		for _, x := range r.work.Ranges {
+			if !user.MayReadRange(x.Start, x.End) {
+				return x.Start, user.RangeDenial(x.Start, x.End)
+			}
+		}
+	case wire.KindScan:
+		s := r.scan
+		if s.Copy && !user.IsAdmin() {
+			return nil, user.Denial("read the copy of a replica")
+		}
+		if !user.MayReadRange(s.Start, s.End) {
+			return s.Start, user.RangeDenial(s.Start, s.End)
+		}
+	case wire.KindWatch:
+		s := &r.watch.Select
+		nothing := len(s.Prefix) > 0 && s.Prefix[0] == shard.ReservedByte && !s.Reserved // it waits for a stamp
+		if !nothing && !user.MayRead(s.Prefix) {
+			return s.Prefix, user.Denial("watch all keys that begin with %.64q", s.Prefix)
+		}
+	case wire.KindUsers:
+		if !user.IsAdmin() {
+			return nil, user.Denial("read the records of users")
+		}
+	default:
+		return nil, user.Denial("send a request of the kind %v", r.kind)
+	}
+	if !user.Valid() {
+		return nil, user.Denial("read")
+	}
+	return nil, ""
+}
+
+// doubtsRights reports whether a read that has just arrived needs a read-index round because of its
+// user.
+func (l *Leader) doubtsRights(r *read) bool {
+	id := r.from.Ticket.Credential
+	if id == 0 {
+		return false
+	}
+	user := l.user(id)
+	if user != nil && user.Revoked {
+		return false // it is final
+	}
+	_, why := r.denial(user)
+	return why != "" || l.now >= l.users.confirmedUntil
+}
+
+// forbids reports whether the present rights keep a read from being answered.
+func (l *Leader) forbids(r *read) bool {
+	id := r.from.Ticket.Credential
+	if id == 0 {
+		return false
+	}
+	_, why := r.denial(l.user(id))
+	return why != ""
+}
+
+// refuseForbidden refuses a read if the present rights forbid it, and reports whether they do.
+func (l *Leader) refuseForbidden(r *read) bool {
+	if !l.forbids(r) {
+		return false
+	}
+	id := r.from.Ticket.Credential
+	user := l.user(id)
+	if user == nil {
+		l.refuseRead(r, lacksRecord(id))
+		return true
+	}
+	key, why := r.denial(user)
+	l.audit(rights.Event{ID: id, From: r.from.Addr, Request: r.kind, Key: key})
+	l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonDenied, Detail: why})
+	return true
+}
+
+func lacksRecord(id wire.CredentialID) *txn.Refusal {
+	return &txn.Refusal{Reason: txn.ReasonNotReady, Detail: fmt.Sprintf("the shard does not have the present record of credential %v yet", id)}
+}
+
+// endForbidden ends the waits that the present rights forbid. Reads that wait for a read-index
+// round are checked after it.
+func (l *Leader) endForbidden() {
+	l.endForbiddenWatches()
+	l.endForbiddenTurns()
+	for _, w := range l.waiting.byTime.Items() {
+		switch {
+		case w.read != nil && l.refuseForbidden(w.read):
+			l.waiting.remove(w)
+		case w.request != nil && l.willBeDenied(w.request):
+			l.waiting.remove(w)
+			l.propose(w.request)
+		}
+	}
+}
+
+// willBeDenied reports whether the command is a transaction that the shard's present rights forbid.
+// It then waits for no lock and claims none, so it learns nothing about others and delays nobody.
+func (l *Leader) willBeDenied(r *request) bool {
+	t, ok := r.command.(participant.Transaction)
+	return ok && participant.CredentialOf(t) != 0 && l.state.Denies(t)
+}
+
+// isClient reports whether a command comes straight from a client. Other replicas have compared the
+// credential with the ticket, and only an entry in the log ends their questions and proposals.
+func (s sender) isClient() bool { return s.Addr.IsValid() && !s.replica }
+
+// checkSender returns why the sender of a command may not even learn its result, or nil.
+func (l *Leader) checkSender(from sender, r *request) *txn.Refusal {
+	id := from.Ticket.Credential
+	switch named := participant.CredentialOf(r.command); {
+	case !from.isClient():
+	case named != id:
+		return &txn.Refusal{Reason: txn.ReasonDenied, Detail: l.user(id).Denial("send a command of credential %v", named)}
+	case r.kind == wire.KindSetUser:
+		return l.checkUsersRequest(from.Caller)
+	case id != 0 && l.state.Level() < twopc.UsersLevel: // it has begun again after a loss of data
+		return lacksRecord(id)
+	}
+	return nil
+}
+
+// checkCredential returns why a command without a known result is not logged, or nil.
+func (l *Leader) checkCredential(from sender, r *request) *txn.Refusal {
+	id := from.Ticket.Credential
+	if id == 0 || !from.isClient() {
+		return nil
+	}
+	if own := l.state.Users().Get(id); own.Valid() && l.user(id).Revoked {
+		return lacksRecord(id) // an earlier copy may still commit, so this is no denial
+	}
+	bad := l.state.Refuses(r.command)
+	if t, ok := r.command.(participant.Transaction); ok && bad != nil && bad.Reason == txn.ReasonDenied && !l.state.Awaits(t) {
+		return nil // an earlier copy may have committed in a session that has ended
+	}
+	return bad
+}
+
+// auditRefusal reports a command that is refused because of its credential.
+func (l *Leader) auditRefusal(from sender, r *request, why *txn.Refusal) {
+	if why.Reason != txn.ReasonDenied {
+		return
+	}
+	e := rights.Event{ID: from.Ticket.Credential, From: from.Addr, Request: r.kind}
+	if work := r.work(); work != nil && len(work.Writes) > 0 {
+		e.Key = work.Writes[0].Key
+	}
+	l.audit(e)
+}
+
+// event returns the event for a command that was applied.
+func (r *request) event() rights.Event {
+	return rights.Event{ID: participant.CredentialOf(r.command), From: r.senders[0].Addr, Request: r.kind}
+}
+
+// auditResult reports a command that the log has denied, or that has changed users.
+func (l *Leader) auditResult(r *request, result *participant.Result) {
+	switch {
+	case len(r.senders) == 0: // the leader's own
+	case result.Denial != "":
+		e := r.event()
+		e.Key = result.Key
+		l.audit(e)
+	case r.kind == wire.KindSetUser:
+		l.auditChanges(r)
+	}
+}
+
+func (l *Leader) audit(e rights.Event) {
+	if l.cfg.Audit == nil {
+		return
+	}
+	if user := l.user(e.ID); user != nil {
+		e.User = user.Name
+	}
+	l.cfg.Audit(e)
+}

@@ -1,0 +1,122 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// User records. Every replica gives the records of its shard to its node. A leader logs those that
+// its node has and its shard lacks. So a record spreads even if its sender has reached only one
+// shard, and returns to a shard that has lost its data.
+
+// spreadInterval is how often a leader looks for records that its shard lacks, unless it has just
+// found more than fit a command.
+const spreadInterval = 50 * wire.Millisecond
+
+// users is what a leader keeps about user records.
+type users struct {
+	node rights.Shared // or nil
+	// seen is the shard's table at the last Ready.
+	seen rights.Table
+	// confirmedUntil is when the last read-index round of this term no longer vouches for rights.
+	confirmedUntil wire.Time
+	spreadAt       wire.Time
+	spreading      []byte // the last SetUser of this leader, as a command
+}
+
+func (u *users) ofNode() rights.Table {
+	if u.node == nil {
+		return rights.Table{}
+	}
+	return u.node.Table()
+}
+
+// followUsers acts on a change of the shard's records, by an entry or by a snapshot.
+func (l *Leader) followUsers() {
+	u, own := &l.users, l.state.Users()
+	if own.Digest() == u.seen.Digest() {
+		return
+	}
+	if u.seen, u.spreadAt = own, 0; u.node != nil {
+		u.node.Union(own)
+	}
+	l.endForbidden()
+}
+
+// spreadUsers proposes records that the node has and the shard lacks.
+func (l *Leader) spreadUsers(now wire.Time) {
+	u := &l.users
+	all, own := u.ofNode(), l.state.Users()
+	if all.Digest() == own.Digest() || now < u.spreadAt || l.state.Level() < twopc.UsersLevel || l.inFlight.find(u.spreading) != nil {
+		return
+	}
+	u.spreadAt = now.Add(spreadInterval)
+	page, _ := rights.Page(func(yield func(*rights.Record) bool) {
+		for r := range all.All() {
+			if own.Lacks(r) && own.Room(r) == nil && r.Check() == nil && !yield(r) {
+				return
+			}
+		}
+	})
+	if len(page) > 0 {
+		body := rights.SetUserBody.Append(nil, &rights.SetUser{Records: page})
+		u.spreading = participant.Encode(wire.KindSetUser, body)
+		l.proposeOwn(wire.KindSetUser, body)
+	}
+}
+
+// auditChanges reports the records that a client's SetUser has stored.
+func (l *Leader) auditChanges(r *request) {
+	var m rights.SetUser
+	_ = rights.SetUserBody.Decode(r.bytes[1:], &m) // it was decoded before
+	for i := range m.Records {
+		if record := m.Records[i].Record(); l.users.seen.Lacks(&record) && !l.state.Users().Lacks(&record) {
+			e := r.event()
+			e.Changed = &record
+			l.audit(e)
+		}
+	}
+}
+
+// checkUsersRequest returns why nobody may read or write records in this way, or nil.
+func (l *Leader) checkUsersRequest(from wire.Caller) *txn.Refusal {
+	level := l.state.Level()
+	switch {
+	case from.Ticket.Clear():
+		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
+	case level >= twopc.UsersLevel:
+		return nil
+	}
+	why := participant.Malformed("users need feature level %d, and the shard is at level %d: "+
+		"upgrade and start all its nodes, and check feature-level in their config files", twopc.UsersLevel, level)
+	if l.level == 0 || l.level >= twopc.UsersLevel { // the level may be about to rise
+		why.Reason = txn.ReasonNotReady
+	}
+	return why
+}
+
+func (l *Leader) readUsers(now wire.Time, from wire.Caller, body []byte) {
+	var m rights.UsersRequest
+	err := rights.UsersRequestBody.Decode(body, &m)
+	r := l.newRead(now, wire.KindUsers, from, m.Nonce)
+	if r.users = &m; err != nil {
+		l.refuseRead(r, participant.Malformed("%v", err))
+		return
+	}
+	l.admitRead(r, l.checkUsersRequest(from), true)
+}
+
+func (l *Leader) answerUsers(r *read, w *waiter) {
+	table := l.state.Users()
+	reply := rights.UsersReply{Nonce: r.nonce, Digest: table.Digest()}
+	if reply.Digest != r.users.Digest {
+		reply.Records, reply.More = rights.Page(table.After(r.users.After))
+	}
+	if body := rights.UsersReplyBody.Append(nil, &reply); l.admitAnswer(r, w, len(body)) {
+		l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
+		l.reply(r.from, wire.KindUsersReply, body)
+	}
+}
