@@ -23,6 +23,7 @@ const (
 	callMoment // a moment for a snapshot
 	callOutcome
 	callWatch // a round of a watch
+	callUsers
 )
 
 // call is one operation of one goroutine. It belongs to the loop from when it is submitted until
@@ -36,6 +37,7 @@ type call struct {
 	scanned     []coordinator.Part     // of callCommit: the ranges that the transaction has read
 	stamp       *Stamp                 // of callCommit: where to store the stamp, or nil
 	round       []watch.Request        // of callWatch
+	users       *usersCall             // of callUsers
 	groups      []wire.GroupID         // of callMoment
 	id          txn.ID                 // of callOutcome
 	text        []byte                 // memory of the keys above

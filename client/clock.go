@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 const (
@@ -62,19 +64,32 @@ func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
 
 func (c *Client) clockOf(key string) *shardClock { return &c.loop.clocks[c.ShardOf(key)] }
 
+// askTime makes the shard of a key answer, which tells its time. It scans a range without keys,
+// because every user may do that.
+func (c *Client) askTime(ctx context.Context, op, key string) error {
+	_, err := observe(ctx, c, Op{op, key}, func(ctx context.Context, _ *Result) (none struct{}, _ error) {
+		k, bound := c.pool.getCall(callScan), []byte("now")
+		k.pages = []coordinator.Page{{Group: wire.GroupID(c.ShardOf(cmp.Or(key, "now"))), ScanRequest: txn.ScanRequest{Start: bound, End: bound}}}
+		if err := c.do(ctx, k, op, key); err != nil {
+			return none, err
+		}
+		defer c.pool.putCall(k)
+		if k.result.Result != coordinator.ResultValues {
+			return none, c.loop.explain(failure(op, key, &k.result, ctx.Err()))
+		}
+		return none, nil
+	})
+	return err
+}
+
 // timeOfDay reads a clock. If it has to ask a shard, it asks the shard of key.
 func (c *Client) timeOfDay(ctx context.Context, clock *shardClock, op, key string) (txn.Timestamp, error) {
 	if t, ok := clock.at(c.loop.now(), clockValidity); ok {
 		return t, nil
 	}
-	if key == "" {
-		key = "now" // any key will do, because the value is ignored
-	}
-	k, err := c.read(ctx, op, readOptions{}, key)
-	if err != nil {
+	if err := c.askTime(ctx, op, key); err != nil {
 		return 0, err
 	}
-	c.pool.putCall(k)
 	// On a busy machine, this goroutine may run long after the answer has arrived.
 	if t, ok := clock.at(c.loop.now(), math.MaxInt64); ok {
 		return t, nil

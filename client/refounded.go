@@ -63,6 +63,11 @@ func (c *Client) Reopen(ctx context.Context) (*Client, error) {
 	if c.config.Conn != nil {
 		return nil, newError("open", "", ErrInvalid, errors.New("a client with a Conn of its own cannot be reopened: call Open with a new one"))
 	}
+	return Open(ctx, c.presentConfig())
+}
+
+// presentConfig returns the client's configuration, with the nodes that have joined or moved.
+func (c *Client) presentConfig() Config {
 	cfg := c.config
 	cfg.Servers = slices.Clone(cfg.Servers)
 	for _, n := range c.loop.topology.Load().Nodes {
@@ -70,7 +75,7 @@ func (c *Client) Reopen(ctx context.Context) (*Client, error) {
 			cfg.Servers = append(cfg.Servers, net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))))
 		}
 	}
-	return Open(ctx, cfg)
+	return cfg
 }
 
 // probe asks the nodes for their founding number, in rounds.

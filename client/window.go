@@ -72,7 +72,7 @@ func (k *call) before(other *call) bool {
 // startOrWait passes a new call to the coordinator, or lets it wait.
 func (l *loop) startOrWait(now wire.Time, k *call) {
 	w := &l.window
-	if k.class = l.coord.ClassOf(&k.work, k.scanned); k.kind == callMoment {
+	if k.class = l.coord.ClassOf(&k.work, k.scanned); k.kind == callMoment || k.kind == callUsers {
 		k.class = coordinator.ClassDelete
 	}
 	k.width = l.widthOf(k)
@@ -120,6 +120,8 @@ func (l *loop) start(now wire.Time, k *call) {
 		}
 	case callWatch:
 		l.coord.Watch(now, k.token, k.round)
+	case callUsers:
+		l.startUsers(now, k.token, k.users)
 	case callMoment:
 		l.coord.Moment(now, k.token, k.groups)
 	case callOutcome:

@@ -49,7 +49,7 @@ var table = []row{
 		may:   []string{"./paxos/wire", "./txn"},
 		never: world, pure: true},
 	{packages: []string{"./txn/twopc/coordinator"},
-		may:   []string{"./paxos/wire", "./shard", "./txn", "./txn/route", "./txn/twopc", "./txn/tapir", "./txn/watch"},
+		may:   []string{"./internal/rights", "./paxos/wire", "./shard", "./txn", "./txn/route", "./txn/twopc", "./txn/tapir", "./txn/watch"},
 		never: with(world, "./paxos"), pure: true},
 
 	// The state is a function of the log. A leader reads it, and asks other groups.
@@ -57,7 +57,7 @@ var table = []row{
 		may:   []string{"./internal/coder", "./internal/rights", "./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/history", "./txn/occ", "./txn/twopc"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./txn/twopc/leader"},
-		may:   []string{"./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/route", "./txn/tapir", "./txn/twopc", "./txn/twopc/participant"},
+		may:   []string{"./internal/rights", "./paxos/wire", "./shard", "./shard/mvcc", "./txn", "./txn/occ", "./txn/route", "./txn/tapir", "./txn/twopc", "./txn/twopc/participant"},
 		never: with(world, "./paxos"), pure: true},
 
 	{packages: []string{"./txn/tapir/..."},
@@ -106,13 +106,13 @@ var table = []row{
 		never: []string{"./bpf/...", "./client/...", "./shard/server"}},
 	{packages: []string{"./shard/internal/health"},
 		may: []string{"./paxos/...", "./shard", "./shard/admin", "./shard/offload", "./shard/replica", "./shard/status", "./txn/..."}},
-	{packages: []string{"./internal/hosting"}, may: []string{"./internal/directory", "./paxos", "./paxos/wire", "./shard/multipaxos", "./shard/replica"}},
+	{packages: []string{"./internal/hosting"}, may: []string{"./internal/rights", "./internal/directory", "./paxos", "./paxos/wire", "./shard/multipaxos", "./shard/replica"}},
 	{packages: []string{"./shard/internal/process"}, may: []string{"./internal/wait"}},
 	{packages: []string{"./shard/server"},
 		may:   []string{"./internal/adminsock", "./internal/login", "./internal/rights", "./internal/seal", "./internal/audit", "./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./internal/users/link", "./internal/rights", "./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch", "./internal/login", "./internal/seal", "./txn/tapir"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 
@@ -132,6 +132,8 @@ var table = []row{
 	{packages: []string{"./internal/rights"}, may: []string{"./internal/coder", "./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/login"}, may: []string{"./internal/seal", "./internal/rights", "./paxos/transport", "./paxos/wire"}},
 	{packages: []string{"./internal/audit"}, may: []string{"./internal/rights", "./paxos/wire"}},
+	{packages: []string{"./internal/users/link"}, may: []string{"./internal/rights", "./paxos/wire"}},
+	{packages: []string{"./internal/users"}, may: []string{"./client", "./internal/rights", "./internal/users/link", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	// Its facts hold addresses, so of net/... it may import net/netip, which does no I/O.
 	{packages: []string{"./internal/directory"}, may: []string{"./internal/mutant", "./paxos/wire", "./shard"},

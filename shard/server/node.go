@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/hosting"
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
@@ -61,7 +62,7 @@ type Node struct {
 	summary      atomic.Pointer[summary] // the latest status for clients
 	room         diskRoom
 	clearClients clearClients
-	users        mergedUsers
+	users        hosting.Users // the newest user records that the node knows
 	blocked      blockedPorts
 	paths        sync.Map // the last logged transport.Path, by the name of a node
 	files        fileWatch

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -163,7 +164,7 @@ func (n *Node) newEngine(id shard.ID, promise paxos.Promise, share func(taken in
 		Replicas:     func(g wire.GroupID) int { return n.topology().Replicas(shard.ID(g)) },
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
-		Early: n.earlyCommits.Load,
+		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 	})
 	engine.SetMemory(share, v.topology.Groups[id].Members)
 	return engine, nil

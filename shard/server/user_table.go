@@ -1,25 +1,24 @@
 package server
 
 import (
-	"sync"
-
+	"github.com/anodekv/anode/internal/audit"
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/shard"
 )
 
-// mergedUsers has the newest user records that a node knows. Any goroutine may use it.
-type mergedUsers struct {
-	mu    sync.Mutex
-	table rights.Table
-}
+func (n *Node) userTable() rights.Table { return n.users.Table() }
 
-func (n *Node) userTable() rights.Table {
-	n.users.mu.Lock()
-	defer n.users.mu.Unlock()
-	return n.users.table
-}
+func (n *Node) mergeUsers(records []rights.Record) { n.users.Merge(records...) }
 
-func (n *Node) mergeUsers(records []rights.Record) {
-	n.users.mu.Lock()
-	defer n.users.mu.Unlock()
-	n.users.table = n.users.table.Merge(records...)
+// auditEvent logs what the leader of a shard has reported.
+func (n *Node) auditEvent(id shard.ID, e *rights.Event) {
+	who := audit.Who{User: e.User, ID: e.ID}
+	if e.From.IsValid() {
+		who.Addr = e.From
+	}
+	if e.Changed != nil {
+		n.audit.UserChanged(who, e.Changed, "shard", uint32(id))
+	} else {
+		n.audit.Denied(who, e.Request.String(), e.Key)
+	}
 }

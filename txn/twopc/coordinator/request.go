@@ -16,7 +16,7 @@ type request struct {
 	known wire.Op
 
 	read        *read
-	slots       []int // indices in the read's values, for each key of this request
+	slots       []int              // indices in the read's values, for each key of this request
 	users       *rights.UsersReply // where the answer to a request for user records goes
 	lookup      *lookup
 	participant *participant

@@ -18,10 +18,10 @@ type read struct {
 	work  *txn.Work        // of a validation
 	watch *watch
 	users *rights.UsersRequest
-	since wire.Time        // when it arrived
-	time  txn.Timestamp    // of a read of the past, or 0
-	after uint64           // how many commands must be applied first, see readAfter
-	ofDay bool             // time comes from a clock, see [txn.ReadRequest]
+	since wire.Time     // when it arrived
+	time  txn.Timestamp // of a read of the past, or 0
+	after uint64        // how many commands must be applied first, see readAfter
+	ofDay bool          // time comes from a clock, see [txn.ReadRequest]
 	// forUpdate means that the read takes turns with others. began is when its transaction did.
 	forUpdate bool
 	began     wire.Time

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/anodekv/anode/internal/rights"
@@ -59,7 +60,8 @@ func (r *read) denial(user *rights.Record) (key []byte, why string) {
 		if s.Copy && !user.IsAdmin() {
 			return nil, user.Denial("read the copy of a replica")
 		}
-		if !user.MayReadRange(s.Start, s.End) {
+		nothing := len(s.End) > 0 && bytes.Equal(s.Start, s.End) // it asks for the time
+		if !nothing && !user.MayReadRange(s.Start, s.End) {
 			return s.Start, user.RangeDenial(s.Start, s.End)
 		}
 	case wire.KindWatch:

@@ -1,0 +1,25 @@
+// Package link gives package users the requests of a client that programs must not rely on.
+package link
+
+import (
+	"context"
+
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Cluster reads and writes the user records of single shards. Its errors are those of package
+// client, and name the shard.
+type Cluster interface {
+	Shards() uint32
+	// Encrypts returns an error if the client has no login.
+	Encrypts() error
+	Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error)
+	// Set returns when the records are on the disks of the shard.
+	Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error
+	// ClearNodes returns the names of the nodes that say that their encryption is off.
+	ClearNodes(ctx context.Context) ([]string, error)
+}
+
+// Of returns the cluster of a *client.Client. Package client sets it.
+var Of func(client any) Cluster
