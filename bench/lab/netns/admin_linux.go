@@ -15,7 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -99,7 +101,13 @@ func (l *Lab) ask(ctx context.Context, i int, method, path string, question, ans
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	reply, err := l.web(n.Name).Do(request)
+	web := l.web(n.Name)
+	if method != http.MethodGet && l.state.Config.Encryption == wire.EncryptionRequired { // the port only reads
+		web.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return adminsock.Dial(ctx, filepath.Join(l.dataDir(n.Name), adminsock.Name))
+		}}
+	}
+	reply, err := web.Do(request)
 	if err != nil {
 		return err
 	}
