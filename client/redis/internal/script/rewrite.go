@@ -15,7 +15,7 @@ const concatName, numberName = "(concat)", "(number)"
 // rewriter replaces the parts of a syntax tree that gopher-lua 1.1.2 would compile to something
 // else than Lua 5.1 does. The server's testdata/scripts.lua has an example of each.
 type rewriter struct {
-	functions int // how many it has seen
+	cost cost
 }
 
 // walk rewrites a tree from the leaves up. It panics if the script cannot be compiled.
@@ -23,17 +23,22 @@ func (r *rewriter) walk(v reflect.Value, depth int) {
 	switch v.Kind() {
 	case reflect.Interface:
 		if depth == maxDepth {
-			panic("chunk has too many syntax levels")
+			panic(tooDeep)
 		}
-		if before := r.functions; !v.IsNil() {
+		if before := r.cost.functions; !v.IsNil() {
 			r.walk(v.Elem(), depth+1)
-			v.Set(reflect.ValueOf(replace(v.Interface(), r.functions > before)))
+			hasFunctions := r.cost.functions > before
+			if hasFunctions && isLoop(v.Interface()) {
+				r.cost.addFunction() // see rewriteLoop
+			}
+			v.Set(reflect.ValueOf(replace(v.Interface(), hasFunctions)))
 		}
 	case reflect.Pointer:
-		if _, ok := v.Interface().(*ast.FunctionExpr); ok {
-			r.functions++
+		if before := r.cost.scope; !v.IsNil() {
+			r.cost.enter(v.Interface(), int64(depth))
+			r.walk(v.Elem(), depth)
+			r.cost.leave(v.Interface(), before)
 		}
-		r.walk(v.Elem(), depth)
 	case reflect.Slice:
 		for i := range v.Len() {
 			r.walk(v.Index(i), depth)
@@ -85,6 +90,16 @@ func replace(node any, hasFunctions bool) any {
 	}
 	return node
 }
+
+func isLoop(node any) bool {
+	switch node.(type) {
+	case *ast.NumberForStmt, *ast.GenericForStmt, *ast.WhileStmt, *ast.RepeatStmt:
+		return true
+	}
+	return false
+}
+
+func isLong(t *ast.TableExpr) bool { return len(t.Fields) > lua.FieldsPerFlush }
 
 func is[T ast.Expr](e ast.Expr) bool {
 	_, ok := e.(T)
@@ -160,7 +175,7 @@ func assignment(s *ast.AssignStmt) ast.Stmt {
 // rewriteTable gives keys to the elements of a long constructor. Elements without keys are stored
 // 50 at a time, and other fields after a full 50 overwrite them.
 func rewriteTable(t *ast.TableExpr) {
-	n, long := 0, len(t.Fields) > lua.FieldsPerFlush
+	n, long := 0, isLong(t)
 	for i, f := range t.Fields {
 		switch {
 		case f.Key != nil:

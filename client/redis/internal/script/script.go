@@ -13,15 +13,20 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
 )
 
 const (
-	// maxSourceBytes bounds a script. The compiler cannot be interrupted, and its time grows with
-	// the square of the number of constants.
+	// maxSourceBytes bounds a script.
 	maxSourceBytes = 256 << 10
+	// Scripts of more than smallSource bytes take turns at the compiler, and wait for at most
+	// turnWait.
+	smallSource = 4 << 10
+	turnWait    = 5 * time.Second
 	// maxDepth bounds everything that is handled by recursion: syntax, replies, JSON, patterns.
 	maxDepth = 1000
 	// chunkName is the name of a script in error messages.
@@ -103,19 +108,32 @@ func (s *Script) readShebang(words []string) error {
 	return nil
 }
 
+// compiling has an element for each large script that is being compiled. So their memory does not
+// grow with the number of clients.
+var compiling = make(chan struct{}, 2)
+
 func compile(source string) (proto *lua.FunctionProto, err error) {
 	if len(source) > maxSourceBytes {
 		return nil, fmt.Errorf("the script has more than %d KiB", maxSourceBytes>>10)
+	}
+	if len(source) > smallSource {
+		select {
+		case compiling <- struct{}{}:
+			defer func() { <-compiling }()
+		case <-time.After(turnWait):
+			return nil, errors.New("the server is busy compiling other scripts: try again")
+		}
 	}
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: %v", chunkName, p)
 		}
 	}()
+	checkNesting(source)
 	chunk, err := parse.Parse(strings.NewReader(source), chunkName)
 	if err != nil {
 		return nil, err
 	}
-	new(rewriter).walk(reflect.ValueOf(chunk), 0)
+	new(rewriter).walk(reflect.ValueOf(&ast.FunctionExpr{ParList: &ast.ParList{}, Stmts: chunk}), 0)
 	return lua.Compile(chunk, chunkName)
 }
