@@ -119,6 +119,7 @@ func (l *loop) granted(now wire.Time, a *login.Answer) {
 func (l *loop) useLogin() {
 	l.cipher = seal.NewCipher(l.login.Cipher().Keys().Founded(l.follower.founding), nil)
 	l.out.SetCipher(l.cipher)
+	l.coord.SetEncrypted(l.cipher != nil)
 }
 
 // cipherFor returns the cipher for a base port.

@@ -110,7 +110,7 @@ func (k *call) writes(key []byte) bool {
 // requestRoom returns the bytes of work that a merged transaction may have at each participant. Its
 // log entry must fit into a datagram, so that the kernels of followers can store it.
 func (c *Coordinator) requestRoom(participants int) int {
-	room := min(c.cfg.DatagramBytes, maxMergedBytes) - requestOverhead
+	room := min(c.datagramBytes(), maxMergedBytes) - requestOverhead
 	if c.cfg.Credential != 0 {
 		room -= credentialOverhead
 	}

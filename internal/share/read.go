@@ -72,7 +72,7 @@ func (c *Coordinator) addRead(now wire.Time, k *call) {
 
 // answerRoom returns the bytes of values that an answer to a batch should have at most.
 func (c *Coordinator) answerRoom() int {
-	return min(c.cfg.DatagramBytes, txn.MaxSharedBytes/2) - answerOverhead
+	return min(c.datagramBytes(), txn.MaxSharedBytes/2) - answerOverhead
 }
 
 // sendReads sends the reads in the queue. All their requests leave together. So what the

@@ -43,8 +43,9 @@ type Stats struct {
 // the next [Coordinator.Tick] at the earliest. All other operations pass through.
 type Coordinator struct {
 	*coordinator.Coordinator
-	cfg Config
-	now wire.Time // of the last Tick
+	encrypted bool
+	cfg       Config
+	now       wire.Time // of the last Tick
 
 	calls   map[uint64]*call  // incomplete, by token
 	batches map[uint64]*batch // under way, by token
@@ -145,6 +146,17 @@ func New(cfg Config) *Coordinator {
 
 // SetDatagramBytes changes [Config.DatagramBytes].
 func (c *Coordinator) SetDatagramBytes(bytes int) { c.cfg.DatagramBytes = bytes }
+
+// SetEncrypted says whether encryption takes some of the room in datagrams.
+func (c *Coordinator) SetEncrypted(encrypted bool) { c.encrypted = encrypted }
+
+// datagramBytes returns how much of a datagram frames may fill before they are encrypted.
+func (c *Coordinator) datagramBytes() int {
+	if c.encrypted {
+		return c.cfg.DatagramBytes - wire.MaxEncryptionBytes
+	}
+	return c.cfg.DatagramBytes
+}
 
 // Shared returns what the coordinator has shared.
 func (c *Coordinator) Shared() Stats { return c.stats }

@@ -118,6 +118,12 @@ func (n *Node) openDiscovery(run context.Context) error {
 		_ = d.conn.Close()
 		return err
 	}
+	d.gateway.SetUsers(func(id wire.CredentialID) (psk [32]byte, ok bool) {
+		if record, _ := d.logins.find(id); record != nil {
+			return record.PSK, true
+		}
+		return psk, false
+	})
 	d.conn = d.gateway.Attach(d.conn)
 	n.discovery.Store(d)
 	n.cfg.Log.Info("the node listens", "address", addr.String())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -157,11 +158,14 @@ func (d *discovery) answerNode(from wire.Addr, question *wire.Frame, got *direct
 	} else {
 		d.merge(got)
 	}
-	now := time.Now().UnixNano()
+	now, added := time.Now().UnixNano(), 0
+	if d.mode != wire.EncryptionOff { // the question may have come in clear
+		added = seal.NodeOverhead
+	}
 	switch known := i >= 0 && d.peers[i].addr == from; {
 	case len(question.Body) == 0:
 	case !known && !d.proofs.Valid(from, now, question.Chosen):
-		if body := wire.AppendValue(nil, &directory.News{Proof: d.proofs.For(from, now)}); len(body) <= len(question.Body) {
+		if body := wire.AppendValue(nil, &directory.News{Proof: d.proofs.For(from, now)}); len(body)+added <= len(question.Body) {
 			reply.Body = body
 		}
 	case got.Disk == 0:

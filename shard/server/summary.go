@@ -146,7 +146,7 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 		latest := d.summary()
 		latest.Age = wire.Duration(now.Sub(latest.at))
 		latest.Replicas = readableBy(user, latest.Replicas)
-		parts = status.Split(&latest.Node, transport.LimitBytes-wire.HeaderSize)
+		parts = status.Split(&latest.Node, transport.LimitBytes-wire.HeaderSize-wire.MaxEncryptionBytes)
 	}
 	for i := range parts {
 		f := wire.Frame{
