@@ -4,12 +4,14 @@ package bpf
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
+	sealing "github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -141,6 +143,9 @@ func (w *twins) config(self wire.ReplicaID) Config {
 	if c.ClientKey = testClientKey; w.rng.IntN(3) == 0 {
 		c.ClientKey = [wire.KeySize]byte{}
 	}
+	if c.Decrypts = w.rng.IntN(4) != 0; w.rng.IntN(2) == 0 {
+		c.NoteMaster, c.Founding = [wire.KeySize]byte{byte(w.rng.IntN(2)), 15: 1}, w.rng.Uint64()
+	}
 	for w.rng.IntN(3) == 0 {
 		c.Taken = append(c.Taken, w.cell())
 	}
@@ -152,7 +157,8 @@ func (w *twins) cell() wire.Cell { return wire.CellMask - wire.Cell(w.rng.IntN(8
 
 func toModel(c Config) model.Config {
 	m := model.Config{Cluster: c.Cluster, View: c.View, Self: c.Self, Leader: c.Leader, Key: wire.NewKey(c.Key),
-		ClientKey: wire.NewKey(c.ClientKey), Proposals: c.Proposals, Taken: c.Taken}
+		ClientKey: wire.NewKey(c.ClientKey), Proposals: c.Proposals, Taken: c.Taken,
+		Decrypts: c.Decrypts, NoteMaster: wire.NewKey(c.NoteMaster), Founding: c.Founding}
 	for _, member := range c.Members {
 		m.Members = append(m.Members, model.Member(member))
 	}
@@ -362,9 +368,11 @@ func (w *twins) packet(p *pair) []byte {
 	case len(w.sent) > 0 && w.rng.IntN(8) == 0:
 		return w.sent[w.rng.IntN(len(w.sent))]
 	case w.rng.IntN(4) == 0:
-		c := p.follow
-		c.Key = c.ClientKey
-		in = packet(clientAddr, p.key.Addr, seal(c, w.mistake(w.proposeFrame(p), c)))
+		c, f := p.follow, w.proposeFrame(p)
+		if c.Key = c.ClientKey; (c.NoteMaster != [wire.KeySize]byte{}) != (w.rng.IntN(10) == 0) {
+			c.Key = w.addTicket(&f, c)
+		}
+		in = packet(clientAddr, p.key.Addr, seal(c, w.mistake(f, c)))
 	case w.rng.IntN(6) == 0:
 		f := w.mistake(w.probeFrame(p), p.follow)
 		in = packet(w.source(p.follow, f.Sender), p.key.Addr, seal(p.follow, f))
@@ -403,7 +411,7 @@ func (w *twins) acceptFrame(p *pair, c Config) wire.Frame {
 	return wire.Frame{Header: wire.Header{
 		Kind: wire.KindAccept, Cluster: c.Cluster, Group: p.key.Group, View: c.View, Op: op,
 		Chosen: wire.Op(w.rng.IntN(40)), Sender: c.Leader, Incarnation: c.Members[c.Leader].Incarnation,
-		Flags: wire.FlagSilent * wire.Flags(w.rng.IntN(3)/2),
+		Flags: wire.FlagSilent*wire.Flags(w.rng.IntN(3)/2) | wire.FlagEncrypted*wire.Flags(w.rng.IntN(3)/2),
 	}, Body: body}
 }
 
@@ -435,6 +443,15 @@ func (w *twins) proposeFrame(p *pair) wire.Frame {
 	body[25] |= byte(w.rng.IntN(4) << 6) // a cell has 14 bits
 	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: p.follow.Cluster, Group: p.key.Group,
 		Chosen: wire.Op(w.rng.Uint64()), Sender: wire.ClientSender}, Body: body[:len(body)-w.rng.IntN(2)]}
+}
+
+// addTicket gives a proposal the form of an encrypted one, and returns the key for its MAC.
+func (w *twins) addTicket(f *wire.Frame, c Config) [wire.KeySize]byte {
+	t := wire.Ticket{Credential: wire.CredentialID(w.rng.Uint64()), Random: w.rng.Uint64()}
+	added := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(t.Credential)), t.Random)
+	added = append(added, make([]byte, sealing.NodeOverhead)...)
+	f.Flags, f.Body = wire.FlagEncrypted, slices.Insert(f.Body, min(ticketAt-wire.HeaderSize, len(f.Body)), added...)
+	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), t), c.Founding).Bytes()
 }
 
 func (w *twins) acceptedFrame(p *pair) wire.Frame {
@@ -470,6 +487,8 @@ func (w *twins) mistake(f wire.Frame, c Config) wire.Frame {
 		f.Kind = []wire.Kind{wire.KindHeartbeat, wire.KindReadIndexProbe, wire.KindReadIndexReply, wire.KindAccept}[w.rng.IntN(4)]
 	case 9:
 		f.Flags = wire.FlagSilent
+	case 10:
+		f.Flags ^= wire.FlagEncrypted
 	}
 	return f
 }

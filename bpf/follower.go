@@ -38,6 +38,9 @@ func (s *Slot) Arm(c Config, last wire.Op) error {
 		return err
 	}
 	s.configure(configFollow, g, &r)
+	if s.control.Decrypts = 0; c.Decrypts {
+		s.control.Decrypts = 1
+	}
 	s.base, s.cursor = base, end
 	storeWord(&s.control.Released, pack(g, end))
 	proposals := s.armProposals(&c, g)

@@ -50,7 +50,10 @@ type kernelControl struct {
 	Line3             [6]uint64
 	Neighbours        [9]uint64
 	ClientKey         [2]uint64
-	Line4             [5]uint64
+	NoteMaster        [2]uint64
+	Founding          uint64
+	Decrypts          uint64
+	Line4             [1]uint64
 }
 
 type kernelCounters struct {

@@ -85,6 +85,12 @@ var noticing = map[string]string{
 	"proposals-unfenced":   proposed,
 	"c-proposals-raced":    proposedInBurst,
 	"c-any-client":         twinned,
+
+	"c-both-forms":         "TestEncryptedProposals",
+	"c-any-credential":     "TestEncryptedProposals",
+	"c-zero-master":        "TestNoEncryptedProposalsWithoutANoteMaster",
+	"c-unreadable-entries": "TestEncryptedEntriesNeedAReader",
+	"c-clear-broadcast":    twinned,
 }
 
 func TestMutants(t *testing.T) {

@@ -238,8 +238,8 @@ func (a *Attacker) anotherKind() []byte {
 		b[4] += 1 + byte(a.rng.IntN(255))
 	case 2:
 		b[6] = 1 + byte(a.rng.IntN(255)) // the code does not cover the flag of the broadcast
-		if b[6] == byte(wire.FlagSilent) {
-			b[7] = 1 // alone, this flag is valid in an entry
+		if wire.Flags(b[6])&^(wire.FlagSilent|wire.FlagEncrypted) == 0 {
+			b[7] = 1 // alone, these flags are valid in an entry
 		}
 	case 3:
 		b[50] = 1 + byte(a.rng.IntN(255))
@@ -340,7 +340,7 @@ func (a *Attacker) reflected() []byte {
 // receiver than a follower.
 func (a *Attacker) falseProposal() []byte {
 	f, to, key := Propose(2+a.rng.IntN(1000)), Follower, ClientKey
-	switch a.rng.IntN(8) {
+	switch a.rng.IntN(9) {
 	case 0:
 		key = Key
 	case 1:
@@ -357,6 +357,9 @@ func (a *Attacker) falseProposal() []byte {
 		f.Body = append(f.Body, make([]byte, maxBody)...)
 	case 7:
 		to = Leader
+	case 8: // with a ticket, for which the client key does not count
+		f.Flags, f.Body = wire.FlagEncrypted, binary.LittleEndian.AppendUint64(f.Body[:proposalHead], a.rng.Uint64())
+		f.Body = append(f.Body, make([]byte, a.rng.IntN(200))...)
 	}
 	return Wrap(client, Addr(to), seal(f, key))
 }

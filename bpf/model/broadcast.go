@@ -10,7 +10,7 @@ import (
 // original packet.
 func (m *Machine) Egress(packet []byte) [][]byte {
 	d, reason := parsePacket(packet)
-	if reason != ReasonNone || d.flags&^silent != broadcast {
+	if reason != ReasonNone || d.flags&^(silent|encrypted) != broadcast {
 		return [][]byte{packet}
 	}
 	s := m.find(Key{d.from, d.Group})
@@ -106,7 +106,7 @@ func (m *Machine) Broadcast(from wire.Addr, payload []byte) (to []wire.Addr, fra
 	}
 	d := datagram{from: from, exact: true, frame: payload, header: parseHeader(payload)}
 	s := m.find(Key{from, d.Group})
-	if s == nil || d.flags&^silent != broadcast {
+	if s == nil || d.flags&^(silent|encrypted) != broadcast {
 		return nil, nil
 	}
 	c := &s.lead[s.LeadState.Generation()&1]

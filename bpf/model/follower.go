@@ -35,7 +35,7 @@ func (s *Slot) followed(d *datagram) (Reason, []byte) {
 		return reason, nil
 	}
 	s.machine.behind()
-	if reason == ReasonAcked && d.flags == silent {
+	if reason == ReasonAcked && d.flags&silent != 0 {
 		return reason, nil
 	}
 	return reason, answer
@@ -87,7 +87,7 @@ func (s *Slot) checkAccept(d *datagram, w StateWord, c *Config) Reason {
 		return ReasonWrongSender
 	case d.length > MaxEntry:
 		return ReasonTooLarge
-	case !verify(c.Key, d):
+	case d.flags&encrypted != 0 && !c.Decrypts, !verify(c.Key, d):
 		return ReasonWrongMAC
 	}
 	return s.checkOp(c.offset(d.Op), d.length > MaxBody, w)

@@ -39,7 +39,18 @@ const (
 	probe, propose   = uint8(wire.KindReadIndexProbe), uint8(wire.KindPropose)
 )
 
-const broadcast, silent = uint16(wire.FlagBroadcast), uint16(wire.FlagSilent)
+const broadcast, silent, encrypted = uint16(wire.FlagBroadcast), uint16(wire.FlagSilent), uint16(wire.FlagEncrypted)
+
+// allowedFlags returns the flags that an incoming frame of this kind may have.
+func (h *header) allowedFlags() uint16 {
+	switch h.kind {
+	case accept:
+		return silent | encrypted
+	case propose:
+		return encrypted
+	}
+	return 0
+}
 
 func parseHeader(b []byte) header {
 	le := binary.LittleEndian
@@ -95,7 +106,7 @@ func (s *Slot) decide(d *datagram) (Reason, []byte) {
 	switch {
 	case !d.exact || uint64(d.length) != uint64(len(d.frame)-wire.HeaderSize):
 		return ReasonLength, nil
-	case d.version != wire.Version || d.reserved != 0, d.flags != 0 && (d.flags != silent || d.kind != accept):
+	case d.version != wire.Version || d.reserved != 0, d.flags&^d.allowedFlags() != 0:
 		return ReasonMalformed, nil
 	case d.kind == accept:
 		return s.followed(d)

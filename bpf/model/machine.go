@@ -41,6 +41,11 @@ type Config struct {
 	ClientKey wire.Key
 	Proposals bool
 	Taken     []wire.Cell
+	// Decrypts lets a follower store encrypted entries, too. With a NoteMaster it records only
+	// encrypted proposals, under keys that follow from it, their tickets and Founding.
+	Decrypts   bool
+	NoteMaster wire.Key
+	Founding   uint64
 }
 
 func (c *Config) quorum() int { return wire.MaxFailures(len(c.Members)) }

@@ -1,10 +1,15 @@
 package model
 
 import (
+	"encoding/binary"
 	"slices"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
+
+// proposalHead is the size of a proposal without a command. In an encrypted one the ticket follows.
+const proposalHead = 40
 
 // proposed handles a proposal as a follower, in the order that bpf/src/proposal.h describes.
 func (s *Slot) proposed(d *datagram) (Reason, []byte) {
@@ -17,8 +22,7 @@ func (s *Slot) proposed(d *datagram) (Reason, []byte) {
 		return reason, nil
 	}
 	p, _ := wire.ParseProposal(d.frame[wire.HeaderSize:])
-	noted := wire.Noted{ProposalID: p.ProposalID, View: c.View, Incarnation: c.Members[c.Self].Incarnation}
-	answer := c.answerFrame(s.key, c.ClientKey, wire.Header{Kind: wire.KindNoted, View: c.View}, noted.Append(nil))
+	answer := c.notedFrame(s.key, d, p.ProposalID)
 	s.machine.between()
 	if s.Proposals != w {
 		return ReasonRaced, nil
@@ -41,11 +45,11 @@ func (s *Slot) checkProposal(d *datagram, w StateWord, c *Config) Reason {
 		return ReasonWrongDestination
 	case d.Sender != wire.ClientSender:
 		return ReasonWrongSender
-	case !ok:
+	case !ok, d.flags == encrypted && len(p.Command) <= seal.ClientOverhead:
 		return ReasonLength
 	case d.length > MaxBody:
 		return ReasonTooLarge
-	case !verify(c.ClientKey, d):
+	case (d.flags == encrypted) != (c.NoteMaster != wire.Key{}), !verify(c.proposalKey(d), d):
 		return ReasonWrongMAC
 	case d.Op != 0:
 		return ReasonOpRange
@@ -57,6 +61,31 @@ func (s *Slot) checkProposal(d *datagram, w StateWord, c *Config) Reason {
 		return ReasonFenced
 	}
 	return ReasonNone
+}
+
+// ticket returns that of an encrypted proposal.
+func (d *datagram) ticket() wire.Ticket {
+	b, le := d.frame[wire.HeaderSize+proposalHead:], binary.LittleEndian
+	return wire.Ticket{Credential: wire.CredentialID(le.Uint64(b)), Random: le.Uint64(b[8:])}
+}
+
+// proposalKey returns the key of a proposal and of its reply.
+func (c *Config) proposalKey(d *datagram) wire.Key {
+	if d.flags != encrypted {
+		return c.ClientKey
+	}
+	return seal.NoteKey(seal.TicketKey(c.NoteMaster, d.ticket()), c.Founding)
+}
+
+// notedFrame returns the reply to a proposal.
+func (c *Config) notedFrame(key Key, d *datagram, id wire.ProposalID) []byte {
+	noted := wire.Noted{ProposalID: id, View: c.View, Incarnation: c.Members[c.Self].Incarnation}
+	h, body := wire.Header{Kind: wire.KindNoted, View: c.View}, noted.Append(nil)
+	if d.flags == encrypted {
+		h.Flags = wire.FlagEncrypted
+		body = append(body, d.frame[wire.HeaderSize+proposalHead:][:seal.SignedOverhead]...)
+	}
+	return c.answerFrame(key, c.proposalKey(d), h, body)
 }
 
 func (s *Slot) taken(cell wire.Cell) bool { return s.Taken[cell/64]>>(cell%64)&1 != 0 }

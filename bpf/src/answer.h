@@ -8,11 +8,10 @@
 #include "packet.h"
 #include "siphash.h"
 
-/* Returns the size of the reply's body. */
-static __always_inline __u32 body_of(enum kind kind)
-{
-	return kind == KIND_NOTED ? sizeof(struct noted) : 0;
-}
+/* The sizes of a Noted's body, without and with a ticket. Other replies have none. The argument body
+ * of the functions below is such a size, and a constant. */
+#define NOTED        sizeof(struct noted)
+#define NOTED_TICKET (NOTED + sizeof(struct ticket))
 
 static __always_inline __u16 fold(__u64 sum)
 {
@@ -24,15 +23,16 @@ static __always_inline __u16 fold(__u64 sum)
 
 /* An Accepted claims every op up to its own. Its field chosen stays 0, because only user space
  * knows what is chosen. A read-index reply returns the nonce of the probe there. */
-static __always_inline void answer_frame(const struct frame *in, struct frame *out, enum kind kind, const struct config *c)
+static __always_inline void answer_frame(const struct frame *in, struct frame *out, enum kind kind, __u32 body,
+					 const struct config *c)
 {
 	out->magic = FRAME_MAGIC;
 	out->version = FRAME_VERSION;
 	out->kind = kind;
-	out->flags = 0;
+	out->flags = body == NOTED_TICKET ? FLAG_ENCRYPTED : 0;
 	out->cluster = c->cluster;
 	out->group = c->group;
-	out->length = body_of(kind);
+	out->length = body;
 	out->view = c->view;
 	out->op = in->op;
 	out->chosen = kind == KIND_READ_INDEX_REPLY ? in->chosen : 0;
@@ -43,9 +43,9 @@ static __always_inline void answer_frame(const struct frame *in, struct frame *o
 }
 
 /* The UDP checksum, which also covers the IP addresses. */
-static __always_inline __u16 udp_checksum(struct packet *p, enum kind kind)
+static __always_inline __u16 udp_checksum(struct packet *p, __u32 body)
 {
-	__u64 sum = bpf_csum_diff(0, 0, (__be32 *)&p->udp, sizeof(p->udp) + FRAME_BYTES + body_of(kind), 0);
+	__u64 sum = bpf_csum_diff(0, 0, (__be32 *)&p->udp, sizeof(p->udp) + FRAME_BYTES + body, 0);
 	__u16 check;
 
 	if (more(p))
@@ -64,26 +64,26 @@ static __always_inline void answer_ethernet(const struct ethhdr *in, struct ethh
 	out->h_proto = in->h_proto;
 }
 
-static __always_inline void answer_ip6(const struct packet *in, struct packet *out, enum kind kind)
+static __always_inline void answer_ip6(const struct packet *in, struct packet *out, __u32 body)
 {
 	out->more = IPV6_MORE;
 	answer_ethernet(&in->eth6, &out->eth6);
 	out->ip6.flow = in->ip6.flow;
-	out->ip6.payload_len = bpf_htons(HEADERS - UDP_OFFSET + body_of(kind));
+	out->ip6.payload_len = bpf_htons(HEADERS - UDP_OFFSET + body);
 	out->ip6.next = IPPROTO_UDP;
 	out->ip6.hop_limit = 64;
 	out->ip6.saddr = in->ip6.daddr;
 	out->ip6.daddr = in->ip6.saddr;
 }
 
-static __always_inline void answer_ip(const struct packet *in, struct packet *out, enum kind kind)
+static __always_inline void answer_ip(const struct packet *in, struct packet *out, __u32 body)
 {
 	out->more = 0;
 	answer_ethernet(&in->eth, &out->eth);
 	out->ip.version = 4;
 	out->ip.ihl = 5;
 	out->ip.tos = in->ip.tos;
-	out->ip.tot_len = bpf_htons(HEADERS - ETH_HLEN + body_of(kind));
+	out->ip.tot_len = bpf_htons(HEADERS - ETH_HLEN + body);
 	out->ip.id = in->ip.id;
 	out->ip.frag_off = bpf_htons(0x4000); /* do not fragment */
 	out->ip.ttl = 64;
@@ -94,15 +94,15 @@ static __always_inline void answer_ip(const struct packet *in, struct packet *ou
 	out->ip.check = ~fold((__u64)bpf_csum_diff(0, 0, (__be32 *)&out->ip, sizeof(out->ip), 0));
 }
 
-static __always_inline void answer_headers(const struct packet *in, struct packet *out, enum kind kind)
+static __always_inline void answer_headers(const struct packet *in, struct packet *out, __u32 body)
 {
 	if (more(in))
-		answer_ip6(in, out, kind);
+		answer_ip6(in, out, body);
 	else
-		answer_ip(in, out, kind);
+		answer_ip(in, out, body);
 	out->udp.source = in->udp.dest;
 	out->udp.dest = in->udp.source;
-	out->udp.len = bpf_htons(HEADERS - UDP_OFFSET + body_of(kind));
+	out->udp.len = bpf_htons(HEADERS - UDP_OFFSET + body);
 	out->udp.check = 0;
 }
 
@@ -114,23 +114,23 @@ static __always_inline long store_packet(void *ctx, enum hook hook, void *from, 
 }
 
 /* Writes the reply over the beginning of the packet. */
-static __always_inline long store_answer(void *ctx, enum hook hook, struct packet *out, enum kind kind)
+static __always_inline long store_answer(void *ctx, enum hook hook, struct packet *out, __u32 body)
 {
 	if (more(out))
-		return store_packet(ctx, hook, &out->eth6, HEADERS + IPV6_MORE + body_of(kind));
-	return store_packet(ctx, hook, &out->eth, HEADERS + body_of(kind));
+		return store_packet(ctx, hook, &out->eth6, HEADERS + IPV6_MORE + body);
+	return store_packet(ctx, hook, &out->eth, HEADERS + body);
 }
 
-static __always_inline long replace_xdp(void *ctx, struct packet *out, __u32 length, enum kind kind)
+static __always_inline long replace_xdp(void *ctx, struct packet *out, __u32 length, __u32 body)
 {
-	__u32 size = HEADERS + more(out) + body_of(kind);
+	__u32 size = HEADERS + more(out) + body;
 
 	/* The driver sends these bytes as they are, so the checksum must be complete, even if that
 	 * of the request was not. */
-	out->udp.check = udp_checksum(out, kind);
+	out->udp.check = udp_checksum(out, body);
 	if (length > size && bpf_xdp_adjust_tail(ctx, (int)size - (int)length))
 		return -1;
-	return store_answer(ctx, HOOK_XDP, out, kind);
+	return store_answer(ctx, HOOK_XDP, out, body);
 }
 
 /* If the device completes the checksum (CHECKSUM_PARTIAL), the field holds the sum of the pseudo
@@ -139,10 +139,10 @@ static __always_inline long replace_xdp(void *ctx, struct packet *out, __u32 len
  * BPF_F_PSEUDO_HDR to complete checksums only. So the first step replaces the length as part of the
  * pseudo header, and the second adds the rest of the difference. */
 static __always_inline long replace_tc(void *ctx, const struct packet *in, struct packet *out, __u32 length,
-				       enum kind kind)
+				       __u32 body)
 {
-	__u32 size = HEADERS + more(out) + body_of(kind);
-	__u16 old = in->udp.check, fresh = udp_checksum(out, kind);
+	__u32 size = HEADERS + more(out) + body;
+	__u16 old = in->udp.check, fresh = udp_checksum(out, body);
 	__u16 from = in->udp.len, to = out->udp.len;
 	__u32 at = UDP_OFFSET + more(out) + offsetof(struct udphdr, check);
 	__u64 never_zero = BPF_F_MARK_MANGLED_0 | BPF_F_MARK_ENFORCE;
@@ -151,7 +151,7 @@ static __always_inline long replace_tc(void *ctx, const struct packet *in, struc
 	out->udp.check = old;
 	if (length > size && bpf_skb_change_tail(ctx, size, 0))
 		return -1;
-	if (store_answer(ctx, HOOK_TC, out, kind))
+	if (store_answer(ctx, HOOK_TC, out, body))
 		return -1;
 	if (bpf_l4_csum_replace(ctx, at, from, to, never_zero | BPF_F_PSEUDO_HDR | sizeof(to)))
 		return -1;
@@ -160,23 +160,24 @@ static __always_inline long replace_tc(void *ctx, const struct packet *in, struc
 
 /* Builds the reply in the scratch memory; the packet stays unchanged. The body must be there
  * already. */
-static __always_inline void make_answer(struct scratch *s, enum kind kind, const struct config *c, const __u64 key[2])
+static __always_inline void make_answer(struct scratch *s, enum kind kind, __u32 body, const struct config *c,
+					const __u64 key[2])
 {
 	__u64 k0 = key[0], k1 = key[1];
 
-	answer_headers(&s->in, &s->out, kind);
-	answer_frame(&s->in.frame, &s->out.frame, kind, c);
+	answer_headers(&s->in, &s->out, body);
+	answer_frame(&s->in.frame, &s->out.frame, kind, body, c);
 	if (k1 == LABEL_MARK)
 		s->out.frame.mac = k0;
 	else if (k0 || k1)
-		s->out.frame.mac = siphash(frame_parts(&s->out), FRAME_BYTES + body_of(kind), k0, k1);
+		s->out.frame.mac = siphash(frame_parts(&s->out), FRAME_BYTES + body, k0, k1);
 }
 
 /* Replaces the packet by the reply. If this fails, the frame is stored already, and its sender sees a
  * lost reply. */
-static __always_inline long send_answer(void *ctx, enum hook hook, __u32 length, struct scratch *s, enum kind kind)
+static __always_inline long send_answer(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 body)
 {
 	if (hook == HOOK_XDP)
-		return replace_xdp(ctx, &s->out, length, kind);
-	return replace_tc(ctx, &s->in, &s->out, length, kind);
+		return replace_xdp(ctx, &s->out, length, body);
+	return replace_tc(ctx, &s->in, &s->out, length, body);
 }

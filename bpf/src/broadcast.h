@@ -166,7 +166,8 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	if (!s)
 		return REASON_NONE;
 	p = &s->in;
-	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE || (p->frame.flags & ~FLAG_SILENT) != FLAG_BROADCAST)
+	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE ||
+	    (p->frame.flags & ~(FLAG_SILENT | FLAG_ENCRYPTED)) != FLAG_BROADCAST)
 		return REASON_NONE;
 	reason = find_slot(p, SOURCE, slot);
 	if (reason != REASON_NONE)

@@ -164,6 +164,8 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 		reason = REASON_WRONG_SENDER;
 	if (reason == REASON_NONE)
 		reason = read_body(ctx, hook, s, MAX_ENTRY);
+	if (reason == REASON_NONE && s->in.frame.flags & FLAG_ENCRYPTED && !READ_ONCE(control->decrypts))
+		reason = REASON_WRONG_MAC;
 	if (reason == REASON_NONE)
 		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, config->key);
 	if (reason == REASON_NONE)
@@ -177,9 +179,9 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 	record = bpf_map_lookup_elem(log, &index);
 	if (!record)
 		return REASON_NO_LOG;
-	*silent = op > state_op(state) && s->in.frame.flags == FLAG_SILENT;
+	*silent = op > state_op(state) && s->in.frame.flags & FLAG_SILENT;
 	if (!*silent)
-		make_answer(s, KIND_ACCEPTED, config, config->key);
+		make_answer(s, KIND_ACCEPTED, 0, config, config->key);
 
 	reason = note_time(control);
 	if (reason != REASON_NONE)
@@ -190,7 +192,7 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 		reason = store(control, log, record, s, state, op);
 	if (reason == REASON_RACED || *silent)
 		return reason;
-	return send_answer(ctx, hook, length, s, KIND_ACCEPTED) ? REASON_UNANSWERED : reason;
+	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : reason;
 }
 
 /* Answers a read-index probe, by which a leader asks before a read whether it still leads. A
@@ -216,8 +218,8 @@ static __always_inline enum reason sign(void *ctx, enum hook hook, __u32 length,
 		reason = REASON_OP_RANGE;
 	if (reason != REASON_NONE)
 		return reason;
-	make_answer(s, KIND_READ_INDEX_REPLY, config, config->key);
+	make_answer(s, KIND_READ_INDEX_REPLY, 0, config, config->key);
 	if (!still_armed(control, state))
 		return REASON_RACED;
-	return send_answer(ctx, hook, length, s, KIND_READ_INDEX_REPLY) ? REASON_UNANSWERED : REASON_READ_INDEX;
+	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : REASON_READ_INDEX;
 }

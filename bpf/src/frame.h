@@ -33,6 +33,7 @@ enum kind {
 
 #define FLAG_BROADCAST 1
 #define FLAG_SILENT    4 /* in an Accept: the acknowledgement of a later entry covers this one */
+#define FLAG_ENCRYPTED 8 /* the body is encrypted, and the MAC covers the ciphertext */
 
 /* In the second word of a key, it says that the first one is a label; as in wire/mac.go. */
 #define LABEL_MARK 0x6c6562616c0df09dULL
@@ -89,6 +90,15 @@ struct noted {
 	__u64 view;
 	__u64 incarnation;
 };
+
+/* With FLAG_ENCRYPTED a ticket follows the head of a Propose, and the body of a Noted. Package
+ * internal/seal has the layout. */
+struct ticket {
+	__u64 credential;
+	__u64 random;
+};
+
+#define CLIENT_OVERHEAD 48 /* what encryption adds to a Propose: ticket, salt, counter and tag */
 
 _Static_assert(sizeof(struct proposal) == 40 && sizeof(struct noted) == 40, "as in wire/proposal.go");
 

@@ -91,12 +91,19 @@ struct control {
 	/* The members' hardware addresses: six bytes in memory order, then a byte that is 1 if the
 	 * address is known. */
 	__u64 neighbours[MAX_MEMBERS];
-	/* The key of clients' frames; zero for none. It changes only while the proposals are fenced. */
+	/* The key of clients' frames; zero for none. It and the following words change only while the
+	 * follower is fenced. */
 	__u64 client_key[2];
-	__u64 line4[5];
+	/* Unless this is zero, only encrypted proposals are recorded. The key of each is derived from
+	 * it, the proposal's ticket and the founding number. */
+	__u64 note_master[2];
+	__u64 founding;
+	/* Whether user space can decrypt entries. */
+	__u64 decrypts;
+	__u64 line4[1];
 };
 
-_Static_assert(sizeof(struct control) % 64 == 0, "a whole number of cache lines");
+_Static_assert(sizeof(struct control) == 7 * 64, "whole cache lines; other versions read it when it is pinned");
 
 /* Which Accepted messages are passed up. The programs update the cells and the chosen op in every
  * mode. */

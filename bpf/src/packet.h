@@ -72,10 +72,14 @@ static __always_inline __u32 more(const struct packet *p)
 struct scratch {
 	struct packet out;
 	struct noted noted;
+	struct ticket noted_ticket;
 	struct packet in;
 	union {
 		__u8 body[sizeof(struct parts) - FRAME_BYTES];
-		struct proposal proposal;
+		struct {
+			struct proposal proposal;
+			struct ticket ticket;
+		};
 	};
 };
 
@@ -220,9 +224,13 @@ static __always_inline enum reason check_lengths(const struct packet *p, __u32 l
 
 static __always_inline enum reason check_form(const struct frame *f)
 {
-	if (f->version != FRAME_VERSION || f->reserved != 0)
-		return REASON_MALFORMED;
-	if (f->flags != 0 && (f->flags != FLAG_SILENT || f->kind != KIND_ACCEPT))
+	__u16 allowed = 0;
+
+	if (f->kind == KIND_ACCEPT)
+		allowed = FLAG_SILENT | FLAG_ENCRYPTED;
+	else if (f->kind == KIND_PROPOSE)
+		allowed = FLAG_ENCRYPTED;
+	if (f->version != FRAME_VERSION || f->reserved != 0 || f->flags & ~allowed)
 		return REASON_MALFORMED;
 	return REASON_NONE;
 }

@@ -9,7 +9,10 @@
  *
  * A number can be claimed only if the record before it is published. So between claim and tag no
  * other program changes the cells, and a program that has found them free finds them free after its
- * claim. User space frees cells at any time. */
+ * claim. User space frees cells at any time.
+ *
+ * The programs never decrypt. The head of an encrypted proposal is readable, and its MAC is under a
+ * key that follows from its ticket. */
 #pragma once
 
 #include "answer.h"
@@ -63,6 +66,26 @@ static __always_inline enum reason record(struct control *control, struct record
 	return REASON_RECORDED;
 }
 
+#define FOR_NOTES 1 /* the purpose of a note key, as in package internal/seal */
+
+/* Finds the key of the proposal and of its reply. Cells are keyed by the master, so those of other
+ * masters, and those in clear, would not show a conflict. Such proposals have no valid MAC here. */
+static __always_inline enum reason find_key(struct scratch *s, struct control *control, int encrypted, struct key *key)
+{
+	key->k[0] = READ_ONCE(control->note_master[0]);
+	key->k[1] = READ_ONCE(control->note_master[1]);
+	if (encrypted != (key->k[0] || key->k[1]))
+		return REASON_WRONG_MAC;
+	if (encrypted) {
+		derive(key, s->ticket.credential, s->ticket.random);
+		derive(key, FOR_NOTES, READ_ONCE(control->founding));
+	} else {
+		key->k[0] = READ_ONCE(control->client_key[0]);
+		key->k[1] = READ_ONCE(control->client_key[1]);
+	}
+	return REASON_NONE;
+}
+
 static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 slot,
 					   struct control *control)
 {
@@ -70,19 +93,24 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 	struct config *config = config_of(slot, 0, state_generation(state));
 	struct taken *taken = bpf_map_lookup_elem(&taken_cells, &slot);
 	struct record *next = proposal_record(slot, state_op(state) + 1);
+	int encrypted = !!(s->in.frame.flags & FLAG_ENCRYPTED);
+	struct key key = {};
 	enum reason reason;
+	long failed;
 
 	if (!state_armed(state) || !config)
 		return REASON_FENCED;
 	if (!taken || !next)
 		return REASON_NO_LOG;
 	reason = check_client(&s->in, config);
-	if (reason == REASON_NONE && s->in.frame.length <= sizeof(struct proposal))
+	if (reason == REASON_NONE && s->in.frame.length <= sizeof(struct proposal) + encrypted * CLIENT_OVERHEAD)
 		reason = REASON_LENGTH;
 	if (reason == REASON_NONE)
 		reason = read_body(ctx, hook, s, MAX_BODY);
 	if (reason == REASON_NONE)
-		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, control->client_key);
+		reason = find_key(s, control, encrypted, &key);
+	if (reason == REASON_NONE)
+		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, key.k);
 	if (reason == REASON_NONE && s->in.frame.op != 0)
 		reason = REASON_OP_RANGE;
 	if (reason == REASON_NONE)
@@ -96,10 +124,18 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 	s->noted.id = s->proposal.id;
 	s->noted.view = config->view;
 	s->noted.incarnation = config->incarnation;
-	make_answer(s, KIND_NOTED, config, control->client_key);
+	s->noted_ticket = s->ticket;
+	if (encrypted)
+		make_answer(s, KIND_NOTED, NOTED_TICKET, config, key.k);
+	else
+		make_answer(s, KIND_NOTED, NOTED, config, key.k);
 
 	reason = record(control, next, taken, s, state);
 	if (reason != REASON_RECORDED)
 		return reason;
-	return send_answer(ctx, hook, length, s, KIND_NOTED) ? REASON_UNANSWERED : reason;
+	if (encrypted)
+		failed = send_answer(ctx, hook, length, s, NOTED_TICKET);
+	else
+		failed = send_answer(ctx, hook, length, s, NOTED);
+	return failed ? REASON_UNANSWERED : reason;
 }

@@ -14,6 +14,16 @@ struct sip {
 	__u64 v0, v1, v2, v3;
 };
 
+static __always_inline struct sip sip_begin(__u64 k0, __u64 k1)
+{
+	return (struct sip){
+		.v0 = k0 ^ 0x736f6d6570736575ULL,
+		.v1 = k1 ^ 0x646f72616e646f6dULL,
+		.v2 = k0 ^ 0x6c7967656e657261ULL,
+		.v3 = k1 ^ 0x7465646279746573ULL,
+	};
+}
+
 static __always_inline void sip_round(struct sip *s)
 {
 	s->v0 += s->v1;
@@ -34,6 +44,18 @@ static __always_inline void sip_word(struct sip *s, __u64 m)
 	sip_round(s);
 	sip_round(s);
 	s->v0 ^= m;
+}
+
+/* last has the length in its highest byte, and the bytes behind the whole words. */
+static __always_inline __u64 sip_end(struct sip *s, __u64 last)
+{
+	sip_word(s, last);
+	s->v2 ^= 0xff;
+	sip_round(s);
+	sip_round(s);
+	sip_round(s);
+	sip_round(s);
+	return s->v0 ^ s->v1 ^ s->v2 ^ s->v3;
 }
 
 /* Hashes the whole words among the first length bytes of a part, and returns the bytes behind them.
@@ -63,23 +85,33 @@ __noinline __u64 sip_part(struct sip *state, const struct words *m, __u32 length
 /* A separate function for the same reason. Bytes beyond the length are ignored. */
 __noinline __u64 siphash(const struct parts *m, __u32 length, __u64 k0, __u64 k1)
 {
-	struct sip s = {
-		.v0 = k0 ^ 0x736f6d6570736575ULL,
-		.v1 = k1 ^ 0x646f72616e646f6dULL,
-		.v2 = k0 ^ 0x6c7967656e657261ULL,
-		.v3 = k1 ^ 0x7465646279746573ULL,
-	};
+	struct sip s = sip_begin(k0, k1);
 	__u64 last = (__u64)length << 56;
 
 	if (!m)
 		return 0;
 	for (__u32 i = 0; i <= OVERFLOW && i * ENTRY_BYTES < length; i++)
 		last |= sip_part(&s, &m->part[i], length - i * ENTRY_BYTES);
-	sip_word(&s, last);
-	s.v2 ^= 0xff;
-	sip_round(&s);
-	sip_round(&s);
-	sip_round(&s);
-	sip_round(&s);
-	return s.v0 ^ s.v1 ^ s.v2 ^ s.v3;
+	return sip_end(&s, last);
+}
+
+struct key {
+	__u64 k[2];
+};
+
+/* Replaces a key by the one for two numbers, as package internal/seal does: each half is the hash of
+ * both numbers and a byte with its index. */
+__noinline int derive(struct key *key, __u64 a, __u64 b)
+{
+	struct sip first, second;
+
+	if (!key)
+		return 0;
+	first = sip_begin(key->k[0], key->k[1]);
+	sip_word(&first, a);
+	sip_word(&first, b);
+	second = first;
+	key->k[0] = sip_end(&first, 17ULL << 56);
+	key->k[1] = sip_end(&second, 17ULL << 56 | 1);
+	return 0;
 }
