@@ -79,8 +79,8 @@ func (p *proposals) saved() { p.added, p.settled = nil, nil }
 
 // add records a proposal unless it conflicts, and reports whether the record or the log has it.
 func (p *proposals) add(now Time, log *oplog, proposal ir.Proposal) bool {
-	if command := p.find(log, proposal.ID); command != nil {
-		return bytes.Equal(command, proposal.Command)
+	if logged, other := p.find(log, proposal); logged || other {
+		return logged
 	}
 	p.settleLogged(now, log) // the log may just have got one that conflicts
 	n := p.record.Len()
@@ -93,34 +93,43 @@ func (p *proposals) add(now Time, log *oplog, proposal ir.Proposal) bool {
 	}
 	p.lag.recorded(now, proposal.ID)
 	if p.cfg.Journal && p.record.Len() > n {
-		p.added = append(p.added, p.record.Last())
+		p.saveLast()
 	}
 	return true
 }
 
 // addAcked records a proposal that the offload has recorded, unless the log has it.
 func (p *proposals) addAcked(now Time, log *oplog, proposal ir.Proposal) {
-	switch {
-	case p.find(log, proposal.ID) != nil:
+	switch logged, _ := p.find(log, proposal); {
+	case logged:
 		p.free(proposal.Cells)
 	case !p.record.AddAcked(proposal, p.forwardTime(now)):
 		violated("the offload recorded proposal %v, which conflicts with another one", proposal.ID)
 	default:
 		if p.lag.recorded(now, proposal.ID); p.cfg.Journal {
-			p.added = append(p.added, p.record.Last())
+			p.saveLast()
 		}
 	}
 }
 
-// find returns the command with an ID among the entries that were not returned in Ready.Chosen, or
-// nil.
-func (p *proposals) find(log *oplog, id ir.ID) (found []byte) {
-	p.eachCommand(log, log.delivered, func(other ir.ID, command []byte) {
-		if other == id && found == nil {
-			found = command
+// saveLast lets the journal get the proposal that was recorded last. There it replaces an earlier
+// one with its ID. The end of that one is not written, because it would remove both.
+func (p *proposals) saveLast() {
+	last := p.record.Last()
+	p.added = append(p.added, last)
+	p.settled = slices.DeleteFunc(p.settled, func(id ir.ID) bool { return id == last.ID })
+}
+
+// find reports whether the entries that were not returned in Ready.Chosen have the command of a
+// proposal, and whether they have another one with its ID.
+func (p *proposals) find(log *oplog, proposal ir.Proposal) (logged, other bool) {
+	p.eachCommand(log, log.delivered, func(id ir.ID, command []byte) {
+		if id == proposal.ID {
+			same := bytes.Equal(command, proposal.Command)
+			logged, other = logged || same, other || !same
 		}
 	})
-	return found
+	return logged, other
 }
 
 // eachCommand calls do for each transaction in the entries after op.
@@ -140,10 +149,15 @@ func (p *proposals) eachCommand(log *oplog, op Op, do func(ir.ID, []byte)) {
 }
 
 // settleLogged removes the proposals that the log has. Their entries are written to the journal
-// before anybody can learn that the proposals are gone.
+// before anybody can learn that the proposals are gone. An ID does not suffice: a user who has
+// copied it would remove a proposal that was decided early.
 func (p *proposals) settleLogged(now Time, log *oplog) {
 	if p.record.Len() > 0 && p.identify != nil {
-		p.eachCommand(log, p.compared, func(id ir.ID, _ []byte) { p.settle(now, id) })
+		p.eachCommand(log, p.compared, func(id ir.ID, command []byte) {
+			if p.record.Holds(id, command) {
+				p.settle(now, id)
+			}
+		})
 	}
 	p.compared = log.last()
 }

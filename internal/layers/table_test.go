@@ -61,7 +61,7 @@ var table = []row{
 		never: with(world, "./paxos"), pure: true},
 
 	{packages: []string{"./txn/tapir/..."},
-		may:   transactions,
+		may:   with(transactions, "./internal/seal"),
 		never: with(world, "./paxos", "./txn/twopc/..."), pure: true},
 	// The store's index has a random seed, as Go's maps have. No result depends on it.
 	{packages: []string{"./shard/mvcc"},
@@ -75,7 +75,7 @@ var table = []row{
 		may:   with(transactions, "./internal/coder"),
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./bpf/model"},
-		may:   []string{"./shard", "./shard/mvcc", "./paxos/wire"},
+		may:   []string{"./internal/seal", "./shard", "./shard/mvcc", "./paxos/wire"},
 		never: with(world, "./paxos"), pure: true},
 
 	// Packets to attack the programs and the model with; only tests import it.
@@ -93,13 +93,13 @@ var table = []row{
 		may:   []string{"./internal/seal", "./internal/fsync", "./internal/pathmtu", "./paxos", "./paxos/transport", "./paxos/wire"},
 		never: []string{"./txn/...", "./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/multipaxos"},
-		may:   []string{"./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
+		may:   []string{"./internal/seal", "./shard", "./shard/replica", "./paxos", "./paxos/ir", "./paxos/wire", "./txn/..."},
 		never: []string{"./bpf/...", "./client/..."}},
 	{packages: []string{"./shard/journal"},
 		may:   []string{"./internal/fsync", "./internal/opendir", "./paxos", "./paxos/ir", "./paxos/wire"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/offload"},
-		may:   []string{"./bpf", "./internal/hostnet", "./internal/wait", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
+		may:   []string{"./internal/seal", "./bpf", "./internal/hostnet", "./internal/wait", "./paxos", "./paxos/ir", "./paxos/wire", "./shard/replica"},
 		never: []string{"./txn/...", "./client/..."}},
 	{packages: []string{"./shard/admin"},
 		may:   []string{"./internal/adminsock", "./internal/audit", "./internal/deprecated", "./internal/wait", "./paxos/...", "./shard", "./shard/mvcc", "./shard/offload", "./shard/replica", "./txn/..."},

@@ -209,18 +209,32 @@ func (k *Keys) Issue(id wire.CredentialID, client wire.Key, random uint64) (l Lo
 	return l, false
 }
 
-// NoteMaster returns the key from which a node's kernel programs derive note keys.
-func (k *Keys) NoteMaster() wire.Key { return k.masters[0].note }
-
-// ProposalKeys returns the keys for the cells and for the hash of proposals under a ticket. ok is
-// false if a client lacks that login, or if the ticket is not under a node's own master: cells of
-// different masters cannot be compared.
-func (k *Keys) ProposalKeys(t wire.Ticket) (cell, hash wire.Key, ok bool) {
-	ticketKey, cell, ok := k.shortKeys(t)
-	if !ok || len(k.masters) > 0 && cell != k.masters[0].cell {
-		return wire.Key{}, wire.Key{}, false
+// NoteMaster returns the key from which a node's kernel programs derive note keys. It is
+// zero if they record proposals in clear, see [Keys.CellKey].
+func (k *Keys) NoteMaster() wire.Key {
+	if k.CellKey().Zero() {
+		return wire.Key{}
 	}
-	return cell, derive(ticketKey, forHashes, 0), true
+	return k.masters[0].note
+}
+
+// ProposalKeys returns the keys for the cells and for the hash of proposals under a ticket. They
+// are zero without a ticket, and if the ticket has no keys here.
+func (k *Keys) ProposalKeys(t wire.Ticket) (cell, hash wire.Key) {
+	ticketKey, cell, ok := k.shortKeys(t)
+	if !ok {
+		return wire.Key{}, wire.Key{}
+	}
+	return cell, derive(ticketKey, forHashes, 0)
+}
+
+// CellKey returns the key of the cells that a node's followers record: that of its own master, or
+// zero if its encryption is off. Cells under different keys would not show a conflict.
+func (k *Keys) CellKey() wire.Key {
+	if !k.EncryptsForNodes() || len(k.masters) == 0 {
+		return wire.Key{}
+	}
+	return k.masters[0].cell
 }
 
 // shortKeys returns the SipHash keys of a ticket, much faster than [Keys.login].

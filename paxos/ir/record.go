@@ -47,6 +47,12 @@ func (r *Record) find(id ID) int {
 	return slices.IndexFunc(r.list, func(p recorded) bool { return p.ID == id })
 }
 
+// Holds reports whether the record has a proposal with this ID and this command.
+func (r *Record) Holds(id ID, command []byte) bool {
+	i := r.find(id)
+	return i >= 0 && bytes.Equal(r.list[i].Command, command)
+}
+
 // Add records a copy of a proposal. It is due at the given time, see [Record.Overdue]. Add returns
 // false if the proposal conflicts with a recorded one, or if there is no room. Adding it again has
 // no effect. The same ID with another command conflicts, because only one of them can take effect.
@@ -116,8 +122,8 @@ func (r *Record) Restore(p Proposal, due wire.Time) {
 }
 
 // Settle removes the proposal with an ID, if there is one, and returns its cells. It must be called
-// only if the log or the state knows the ID. It does not matter with which command: another one can
-// have no effect any more.
+// only if the log has its command, or if that can have no effect any more. Another command with the
+// ID proves neither, because any user can copy an ID.
 func (r *Record) Settle(id ID) (cells []wire.Cell, ok bool) {
 	i := r.find(id)
 	if i < 0 {

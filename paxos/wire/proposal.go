@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/cespare/xxhash/v2"
+	"github.com/dchest/siphash"
 )
 
 // The bodies of [KindPropose] and [KindNoted] have a fixed layout, because kernel programs read the
@@ -29,10 +30,19 @@ type Cell uint16
 // CellMask is the largest cell.
 const CellMask Cell = 1<<14 - 1
 
-// CellOf returns the cell of a key.
+// Hash returns a hash for the head of a proposal, which is never encrypted. Without the key nobody
+// can test a guess of the data against it. The zero Key, for proposals in clear, gives XXH64.
+func (k Key) Hash(data []byte) uint64 {
+	if k == (Key{}) {
+		return xxhash.Sum64(data)
+	}
+	return siphash.Hash(k.k0, k.k1, data)
+}
+
+// CellOf returns the cell of a key in a proposal in clear.
 func CellOf(key []byte) Cell { return Cell(xxhash.Sum64(key)) & CellMask }
 
-// CellOfID returns the cell of a transaction.
+// CellOfID returns the cell of a transaction. It needs no key, because the head shows the ID.
 func CellOfID(client, seq uint64) Cell {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:], client)

@@ -3,6 +3,7 @@ package multipaxos
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -27,6 +28,7 @@ type Engine struct {
 	decoder   participant.Decoder
 	noted     []replica.Reply
 	logged    uint64
+	secrets   *seal.Keys // see SetSecrets
 	transfers transfers
 	steady    steadyClock
 	role      paxos.Role // the last one, without Pausing
@@ -88,7 +90,7 @@ func (e *Engine) RefuseClear(from wire.Addr, f wire.Frame) {
 // Acked passes an entry or a proposal to the core that the offload has stored.
 func (e *Engine) Acked(t replica.Instant, f wire.Frame) {
 	if f.Kind == wire.KindPropose {
-		e.recordAcked(t, f.Body)
+		e.recordAcked(t, &f)
 		return
 	}
 	e.core.Step(t.Now, paxos.Message{Frame: f, Acked: true})

@@ -6,6 +6,7 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/tapir"
 )
 
 // SetDirectory passes on what the node knows about the group, see [paxos.Core.SetDirectory].
@@ -70,7 +71,7 @@ func (e *Engine) resume(t replica.Instant) {
 		if r.frame.Kind != wire.KindPropose {
 			e.Step(t, r.from, r.frame)
 		} else if p, ok := wire.ParseProposal(r.frame.Body); ok {
-			e.leader.ProposeFrom(t.Now, wire.Caller{Addr: r.from, Ticket: r.frame.Ticket}, &p)
+			e.leader.ProposeFrom(t.Now, wire.Caller{Addr: r.from, Ticket: r.frame.Ticket}, &p, tapir.KeysOf(e.secrets, r.frame.Ticket))
 		}
 	}
 }

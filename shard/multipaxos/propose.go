@@ -1,13 +1,13 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
-	"github.com/cespare/xxhash/v2"
 )
 
 // Proposals: transactions that clients send to all replicas, for early decisions. The leader
@@ -20,15 +20,19 @@ func identify(command []byte) (ir.ID, bool) {
 	return ir.ID{Client: uint64(id.Client), Seq: id.Seq}, ok
 }
 
+// SetSecrets sets the keys from which those of proposals are derived. The replica calls it before
+// the first step. Without it, the engine records proposals in clear.
+func (e *Engine) SetSecrets(secrets *seal.Keys) { e.secrets = secrets }
+
 // propose handles a transaction that a client has sent to all replicas.
 func (e *Engine) propose(t replica.Instant, from wire.Caller, body []byte) {
 	p, _ := wire.ParseProposal(body)
 	if e.leader.Leads() {
-		e.leader.ProposeFrom(t.Now, from, &p)
+		e.leader.ProposeFrom(t.Now, from, &p, tapir.KeysOf(e.secrets, from.Ticket))
 		return
 	}
 	view, incarnation := e.core.Standing()
-	proposal, ok := e.read(&p)
+	proposal, ok := e.read(&p, from.Ticket)
 	if e.state.Level() < participant.MergeLevel {
 		ok = false // another member might not merge it
 	}
@@ -42,45 +46,50 @@ func (e *Engine) propose(t replica.Instant, from wire.Caller, body []byte) {
 
 // recordAcked takes over a proposal that the offload has recorded. The offload knows only the cells
 // that the client has sent. If they are wrong, the proposal is dropped, before anybody can rely on
-// it. Only its own client has received a reply about it.
-func (e *Engine) recordAcked(t replica.Instant, body []byte) {
-	p, _ := wire.ParseProposal(body)
+// it. Only its own client has received a reply about it. The same holds if it does not decrypt.
+func (e *Engine) recordAcked(t replica.Instant, f *wire.Frame) {
+	p, _ := wire.ParseProposal(f.Body)
 	e.leader.CountProposal(true)
-	if proposal, ok := e.read(&p); ok {
+	if proposal, ok := e.read(&p, f.Ticket); ok {
 		e.core.RecordAcked(t.Now, proposal)
 	} else {
 		e.core.Free(p.Cells[:])
 	}
 }
 
-// read is checkProposal, but returns false, too, if the state has the result or will never have
-// one.
-func (e *Engine) read(p *wire.Proposal) (ir.Proposal, bool) {
-	return checkProposal(&e.decoder, p, e.settled)
+// read is checkProposal for the record. All cells there must be under one key, or they would not
+// show a conflict. Proposals under other keys are decided by the log.
+func (e *Engine) read(p *wire.Proposal, ticket wire.Ticket) (ir.Proposal, bool) {
+	keys := tapir.KeysOf(e.secrets, ticket)
+	if keys.Cell != e.secrets.CellKey() {
+		return ir.Proposal{}, false
+	}
+	return checkProposal(&e.decoder, &e.state.Reader, p, ticket.Credential, keys)
 }
 
 // checkProposal converts a proposal for the record. It returns false if the head does not belong to
-// the command, or if the transaction is settled.
-func checkProposal(d *participant.Decoder, p *wire.Proposal, settled func(participant.Transaction) bool) (proposal ir.Proposal, ok bool) {
+// the command, if the command names another credential than its sender's, or if the transaction is
+// settled. Rights play no part: this replica may not have applied a grant that the leader has.
+func checkProposal(d *participant.Decoder, state *participant.Reader, p *wire.Proposal, sender wire.CredentialID, keys tapir.Keys) (proposal ir.Proposal, ok bool) {
 	c, bad := d.Decode(p.Command)
 	if c != nil {
 		defer d.Release(c)
 	}
 	transaction, ok := c.(participant.Transaction)
-	if bad != nil || !ok || settled(transaction) {
+	if bad != nil || !ok || participant.CredentialOf(c) != sender || settled(state, transaction) {
 		return proposal, false
 	}
 	id := transaction.ID()
-	cells, ok := tapir.Cells(id, transaction.Work())
-	head := wire.ProposalID{Client: uint64(id.Client), Seq: id.Seq, Hash: xxhash.Sum64(p.Command)}
+	cells, ok := keys.Cells(id, transaction.Work())
+	head := keys.Head(id, p.Command)
 	proposal = ir.Proposal{ID: ir.ID{Client: head.Client, Seq: head.Seq}, Command: p.Command, Cells: cells[:]}
 	return proposal, ok && cells == p.Cells && head == p.ProposalID
 }
 
-// settled reports whether the state has the result of a transaction, or will never have one.
-func (e *Engine) settled(t participant.Transaction) bool {
-	_, known := e.state.Known(t)
-	return known || !e.state.Awaits(t)
+// settled reports whether a state has the result of a transaction, or will never have one.
+func settled(state *participant.Reader, t participant.Transaction) bool {
+	_, known := state.Known(t)
+	return known || !state.Awaits(t)
 }
 
 // remind sends proposals to the leader that its log should have had by now. Their clients may have
@@ -110,7 +119,7 @@ func (e *Engine) awaits(command []byte) bool {
 		defer e.decoder.Release(c)
 	}
 	t, ok := c.(participant.Transaction)
-	return ok && !e.settled(t)
+	return ok && !settled(&e.state.Reader, t)
 }
 
 // reportLogged tells the leader which of its commands are in the log, and what early replies name.

@@ -1,14 +1,16 @@
 package multipaxos
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -82,11 +84,31 @@ func (s *Saved) State() *participant.Reader { return &s.state.Reader }
 // Results returns what the commands of the last entry did. The next entry overwrites them.
 func (s *Saved) Results() []participant.Result { return s.results }
 
-// CheckProposal converts a proposal that the offload has recorded. It returns false if nobody may
-// rely on it, see [Engine.Acked].
-func (s *Saved) CheckProposal(p *wire.Proposal) (ir.Proposal, bool) {
+// AddStored adds an entry or a proposal that only the offload has stored to the records for the
+// journal, decrypted and in memory of its own. It leaves out a proposal that nobody may rely on,
+// see [Engine.Acked]. After an error the saved state is incomplete.
+//
+// The node may have had other keys, or another mode, when the offload stored the frame. So a
+// proposal is checked with the keys of its own ticket. The journal keeps no cells.
+func (s *Saved) AddStored(to *paxos.JournalRecords, c *seal.Cipher, stored wire.Frame) error {
+	f, err := c.OpenStored(stored, new([]byte))
+	switch {
+	case errors.Is(err, seal.ErrForged):
+		return nil // otherwise any user could make a replica incomplete
+	case err != nil:
+		return fmt.Errorf("%w: the key file has lost a key since the node was killed", err)
+	}
+	body := bytes.Clone(f.Body)
+	if f.Kind != wire.KindPropose {
+		to.Entries, to.Chosen = append(to.Entries, paxos.Entry{Op: f.Op, Body: body}), f.Chosen
+		return nil
+	}
+	p, _ := wire.ParseProposal(body)
 	d := s.state.NewDecoder()
-	return checkProposal(&d, p, func(participant.Transaction) bool { return false })
+	if proposal, ok := checkProposal(&d, s.State(), &p, f.Ticket.Credential, tapir.KeysOf(c.Keys(), f.Ticket)); ok {
+		to.Proposals = append(to.Proposals, proposal)
+	}
+	return nil
 }
 
 // Resume returns the engine of a replica that has started with a saved state. If the core does not

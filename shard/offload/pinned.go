@@ -1,11 +1,10 @@
 package offload
 
 import (
-	"bytes"
+	"cmp"
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -13,23 +12,17 @@ import (
 // directory.
 func CheckPins(dir string) error { return bpf.CheckPins(dir) }
 
-// ReadPinned returns the proposals, and the entries that follow an op in a view, that only the
+// ReadStored returns the proposals, and the entries that follow an op in a view, that only the
 // kernel has stored for a replica, in this process or in an earlier one. From then on the kernel
-// acknowledges nothing. The number is that of replica.Journal.SetPinned. Proposals count only if
-// check returns true.
-func ReadPinned(dir string, number uint64, view wire.View, last wire.Op, check func(*wire.Proposal) (ir.Proposal, bool)) (*paxos.JournalRecords, error) {
+// acknowledges nothing. The number is that of replica.Journal.SetPinned. add gets each frame as it
+// came, and must neither change nor keep it.
+func ReadStored(dir string, number uint64, view wire.View, last wire.Op, add func(*paxos.JournalRecords, wire.Frame) error) (*paxos.JournalRecords, error) {
 	r := &paxos.JournalRecords{}
+	var failed error
 	err := bpf.ReadPinned(dir, number, view, last, func(f wire.Frame) {
-		body := bytes.Clone(f.Body)
-		if f.Kind != wire.KindPropose {
-			r.Entries = append(r.Entries, paxos.Entry{Op: f.Op, Body: body})
-			r.Chosen = f.Chosen
-			return
-		}
-		p, _ := wire.ParseProposal(body)
-		if proposal, ok := check(&p); ok {
-			r.Proposals = append(r.Proposals, proposal)
+		if failed == nil {
+			failed = add(r, f)
 		}
 	})
-	return r, err
+	return r, cmp.Or(err, failed)
 }

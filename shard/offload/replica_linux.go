@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -64,6 +65,9 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 		l.headers = headersIPv6
 	}
 	l.fixed = bpf.Config{Cluster: c.Cluster, Key: c.Keys.Replica.Bytes(), ClientKey: c.Keys.Client.Bytes()}
+	if c.Secrets != nil && seal.Usable() == nil {
+		l.fixed.Decrypts, l.fixed.NoteMaster, l.fixed.Founding = true, c.Secrets.NoteMaster().Bytes(), c.Secrets.Founding()
+	}
 	l.Regroup(c.Self, c.Peers)
 	return l, nil
 }

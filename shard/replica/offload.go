@@ -42,9 +42,9 @@ type Offload interface {
 	Fence(take func(wire.Frame)) (acknowledged wire.Time)
 	// Drain calls take for each proposal and then for each entry that was stored since the last
 	// call, the entries in the order of their ops. It does not stop the offload. It may leave out
-	// the last entries while the kernel still stores one. A frame is valid until take returns, and
-	// take must not call the offload. Drain is called before each frame of another replica and must
-	// be cheap if there is no entry.
+	// the last entries while the kernel still stores one. A frame is as it came, perhaps encrypted.
+	// It is valid until take returns, and take must not call the offload. Drain is called before
+	// each frame of another replica and must be cheap if there is no entry.
 	//
 	// Without a journal, Drain also frees the memory of the entries.
 	Drain(take func(wire.Frame))

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"fmt"
 	"math"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -37,6 +39,7 @@ type offloadState struct {
 	drained   uint64
 	drainedAt wire.Time
 	scratch   []wire.Op
+	opened    []byte      // memory of openStored
 	batch     paxos.Batch // memory of countCommands
 	stats     OffloadStats
 	proof     proof
@@ -151,7 +154,23 @@ func (r *Replica) drainOffload(t Instant) {
 	}
 }
 
+// openStored decrypts a frame that the kernel has stored. The kernel's copy stays as it is, because
+// the next process reads it if this one is killed. Any user can send a proposal that does not
+// decrypt. That is returned as it came, without a ticket, and the engine only frees its cells.
+func (r *Replica) openStored(stored wire.Frame) wire.Frame {
+	f, err := r.cipher.OpenStored(stored, &r.offload.opened)
+	switch {
+	case err == nil:
+		return f
+	case stored.Kind == wire.KindPropose:
+		return stored
+	}
+	// The replica must not go on without an entry that was acknowledged in its name.
+	panic(fmt.Sprintf("replica: op %d has a valid MAC of the leader, and does not decrypt: %v", stored.Op, err))
+}
+
 func (r *Replica) takeStored(t Instant, f wire.Frame) {
+	f = r.openStored(f)
 	r.offload.drained += 1 + uint64(len(f.Body)/drainBytes)
 	if f.Kind == wire.KindPropose {
 		r.offload.stats.Proposals++
@@ -344,8 +363,8 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 	if f.Kind != wire.KindAccept {
 		return via, false // unicasts keep the entries of the neighbour table valid
 	}
-	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && r.arrivesWhole(f.Size()) {
-		via, ok = o.kernel.Broadcast(f.Size())
+	if size := r.acceptSize(len(f.Body)); o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && r.arrivesWhole(size) {
+		via, ok = o.kernel.Broadcast(size)
 		via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
 	}
 	if ok {
@@ -354,6 +373,14 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 		o.stats.Unicasts++
 	}
 	return via, ok
+}
+
+// acceptSize returns the size on the wire of an Accept with so many bytes in its body.
+func (r *Replica) acceptSize(body int) int {
+	if r.cfg.Secrets.EncryptsForNodes() {
+		body += seal.NodeOverhead
+	}
+	return wire.HeaderSize + body
 }
 
 // BeforeWait is called before the replica's goroutine waits for datagrams. It returns for how long

@@ -195,7 +195,7 @@ func (r *Replica) askFollowers() {
 	p.round++
 	p.leader.fresh, p.leader.in, p.leader.out = false, in, out
 	p.leader.tested = false
-	if via, ok := o.kernel.Broadcast(wire.HeaderSize + proofBodyBytes); ok && o.offered.Has(OffloadBroadcast) {
+	if via, ok := o.kernel.Broadcast(r.acceptSize(proofBodyBytes)); ok && o.offered.Has(OffloadBroadcast) {
 		f := r.proofFrame(wire.KindAccept, 0, 0)
 		f.Flags, f.Body = wire.FlagBroadcast, binary.LittleEndian.AppendUint64(nil, uint64(p.round))
 		r.sendAlone(p.leader.through(via), &f)

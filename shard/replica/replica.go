@@ -328,6 +328,9 @@ func (r *Replica) use(engine Engine) {
 		r.members.engine = engine.(Named)
 		r.setMembers(r.members.engine.Membership())
 	}
+	if e, ok := engine.(interface{ SetSecrets(*seal.Keys) }); ok {
+		e.SetSecrets(r.cfg.Secrets)
+	}
 	if e, ok := engine.(Adopting); ok {
 		e.SetAdopt(func([]byte) []byte { return nil })
 	}

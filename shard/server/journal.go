@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -165,8 +166,10 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	}
 	pinDir := s.pinDir
 	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (r *paxos.JournalRecords, err error) {
+		cipher := seal.NewCipher(n.secrets.Founded(promise.Founding), nil)
+		add := func(to *paxos.JournalRecords, f wire.Frame) error { return state.AddStored(to, cipher, f) }
 		for _, dir := range n.pinDirs(s) {
-			if r, err = offload.ReadPinned(dir, number, view, last, state.CheckProposal); err == nil {
+			if r, err = offload.ReadStored(dir, number, view, last, add); err == nil || errors.Is(err, seal.ErrKey) {
 				pinDir = dir
 				break
 			}

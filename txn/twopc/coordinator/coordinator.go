@@ -36,6 +36,8 @@ type Config struct {
 	Secret [32]byte
 	// LogOnly, if set, reports whether new transactions must do without early decisions.
 	LogOnly func() bool
+	// ProposalKeys, if set, returns the keys of the login under which the next [Ready] is sent.
+	ProposalKeys func() tapir.Keys
 
 	// FinalFirst is how many transactions over several shards, from the first one on, ask for no
 	// provisional votes. Unless one is decided early, its Commits have left when it is reported. So

@@ -4,7 +4,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
-	"github.com/cespare/xxhash/v2"
 )
 
 // Early decisions, see package tapir. A transaction is sent to all replicas of its participants. If
@@ -23,11 +22,18 @@ func (c *Coordinator) wantsEarly(t *transaction) bool {
 		if !p.group.repliesEarly {
 			return false
 		}
-		if p.cells, ok = tapir.Cells(c.id(t), &p.work); !ok || p.work.Additions() > 0 {
+		if p.cells, ok = c.proposalKeys().Cells(c.id(t), &p.work); !ok || p.work.Additions() > 0 {
 			return false
 		}
 	}
 	return c.pace(t).Propose(c.underway())
+}
+
+func (c *Coordinator) proposalKeys() tapir.Keys {
+	if c.cfg.ProposalKeys == nil {
+		return tapir.Keys{}
+	}
+	return c.cfg.ProposalKeys()
 }
 
 // pace returns what is known about transactions at one group, or at several.
@@ -44,9 +50,9 @@ func (c *Coordinator) paceAt(groups int) *tapir.Pace {
 func (c *Coordinator) propose(now wire.Time, p *participant, req *request) {
 	req.Group, req.participant = p.group.route, p
 	p.request = req
-	command, id := append([]byte{byte(req.Kind)}, req.Body...), c.id(p.transaction)
-	p.tally, p.hash = new(tapir.Tally), xxhash.Sum64(command)
-	proposal := wire.Proposal{ProposalID: wire.ProposalID{Client: uint64(id.Client), Seq: id.Seq, Hash: p.hash}, Cells: p.cells, Command: command}
+	command := append([]byte{byte(req.Kind)}, req.Body...)
+	proposal := wire.Proposal{ProposalID: c.proposalKeys().Head(c.id(p.transaction), command), Cells: p.cells, Command: command}
+	p.tally, p.hash = new(tapir.Tally), proposal.Hash
 	c.sender.Propose(now, &req.Request, proposal.Append(nil))
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/tapir"
 )
 
 // These functions are for an owner that lets its callers share requests.
@@ -78,7 +77,7 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 		return true
 	}
 	return slices.ContainsFunc(c.split(work), func(p Part) bool {
-		_, ok := tapir.Cells(txn.ID{Client: c.cfg.Client, Seq: c.nextSeq}, &p.Work)
+		_, ok := c.proposalKeys().Cells(txn.ID{Client: c.cfg.Client, Seq: c.nextSeq}, &p.Work)
 		return !ok
 	})
 }

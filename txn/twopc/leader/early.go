@@ -9,7 +9,6 @@ import (
 	"github.com/anodekv/anode/txn/occ"
 	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/participant"
-	"github.com/cespare/xxhash/v2"
 )
 
 // Early replies. A client may send a transaction to all replicas, see package tapir. As soon as the
@@ -87,14 +86,14 @@ func (u *unapplied) drop(r *request) {
 
 // Propose is [Leader.ProposeFrom] for a proposal that has arrived in clear.
 func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
-	l.ProposeFrom(now, wire.Caller{Addr: from}, p)
+	l.ProposeFrom(now, wire.Caller{Addr: from}, p, tapir.Keys{})
 }
 
 // ProposeFrom takes a transaction that its client has sent to all replicas. It is like
 // [Leader.RequestFrom] with the command, but the client also wants an early reply. It gets none if
 // the cells are wrong, because followers drop such a proposal. Without an address, a follower has
-// sent it, and nobody gets a reply.
-func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal) {
+// sent it, and nobody gets a reply. The keys are those of the caller's ticket.
+func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal, keys tapir.Keys) {
 	l.now = now
 	command := p.Command
 	if len(command) == 0 || wire.Kind(command[0]) != wire.KindSubmit && wire.Kind(command[0]) != wire.KindPrepare {
@@ -102,8 +101,12 @@ func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal) 
 		return
 	}
 	if r := l.command(now, sender{Caller: from}, wire.Kind(command[0]), command[1:]); r != nil {
-		cells, ok := tapir.Cells(r.id(), r.work())
+		cells, ok := keys.Cells(r.id(), r.work())
 		r.early = from.Addr.IsValid() && ok && cells == p.Cells
+		// Followers also drop a proposal with a wrong hash, after their kernels have answered. That
+		// happens if a client logs in again before it sends. With the right hash in the early
+		// reply, such a client ignores it.
+		r.earlyHash = keys.Head(r.id(), r.bytes).Hash
 	}
 }
 
@@ -145,9 +148,8 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 	if status != txn.StatusNo {
 		r.promised, l.unapplied.promised = true, number+1
 	}
-	// Clients compare the hash with XXH64, and r.hash may be XXH3.
 	l.reply(r.senders[0].Caller, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
-		ID: r.id(), Hash: xxhash.Sum64(r.bytes), Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
+		ID: r.id(), Hash: r.earlyHash, Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
 	}))
 }
 

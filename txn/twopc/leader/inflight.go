@@ -23,6 +23,8 @@ type request struct {
 	early    bool    // its first sender wants an early reply
 	promised bool    // an early reply has said yes
 	waiter   *waiter // while it waits to be proposed
+	// earlyHash is the hash of the proposal, under the ticket of its first sender.
+	earlyHash uint64
 
 	// Most requests have one sender and wait at most once.
 	firstSender [1]sender
