@@ -35,7 +35,7 @@ func start(d *discovery) *Client {
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.nonce}, login: d.login,
 	}
-	l.coord = newCoordinator(d, &l.follower.known)
+	l.coord = newCoordinator(d, &l.follower.known, l.proposalKeys)
 	l.useLogin()
 	l.topology.Store(&d.known.Topology)
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())

@@ -18,6 +18,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -116,7 +117,7 @@ func readKey(b []byte) (wire.Key, error) {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1. It takes the present members from known.
-func newCoordinator(d *discovery, known *txn.TopologyReply) *share.Coordinator {
+func newCoordinator(d *discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys) *share.Coordinator {
 	var b [24 + 32]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
@@ -130,6 +131,8 @@ func newCoordinator(d *discovery, known *txn.TopologyReply) *share.Coordinator {
 		Rand:       rand.New(rand.NewPCG(word(1), word(2))),
 		Secret:     [32]byte(b[24:]),
 		LogOnly:    func() bool { return tunneled(d.conn) },
+
+		ProposalKeys: proposalKeys,
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,
 	}})

@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/tapir"
 )
 
 // A client begins in clear, with a question that contains no data. It logs in when a node says that
@@ -120,6 +121,11 @@ func (l *loop) useLogin() {
 	l.cipher = seal.NewCipher(l.login.Cipher().Keys().Founded(l.follower.founding), nil)
 	l.out.SetCipher(l.cipher)
 	l.coord.SetEncrypted(l.cipher != nil)
+}
+
+// proposalKeys returns the keys for proposals under the present login.
+func (l *loop) proposalKeys() tapir.Keys {
+	return tapir.KeysOf(l.cipher.Keys(), l.cipher.Keys().Ticket())
 }
 
 // cipherFor returns the cipher for a base port.
