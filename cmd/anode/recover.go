@@ -81,6 +81,7 @@ func recoverCommand() *cobra.Command {
 				}
 			}
 			warnOfSplit(lost)
+			warnOfRevocations(lost)
 			switch {
 			case len(lost) == 0:
 				if outputOf(cmd) == "text" {
@@ -113,6 +114,14 @@ func warnOfSplit(lost []adminclient.LostShard) {
 	if slices.ContainsFunc(lost, func(l adminclient.LostShard) bool { return l.MaySplit }) {
 		fmt.Fprintln(os.Stderr, "Warning: accepting a loss can split transactions: the other shards keep their parts of what is lost here. "+
 			"Check your data afterwards, or restore all shards from a backup")
+	}
+}
+
+// warnOfRevocations says what an accepted loss does to users, before it is accepted.
+func warnOfRevocations(lost []adminclient.LostShard) {
+	if slices.ContainsFunc(lost, func(l adminclient.LostShard) bool { return l.MayUndoRevocations }) {
+		fmt.Fprintln(os.Stderr, "Warning: accepting a loss can undo recent revocations and changes of rights, unless another shard still has them. "+
+			"Check `anode user list` afterwards")
 	}
 }
 

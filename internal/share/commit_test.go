@@ -5,10 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // pair returns a key of shard 0 and one of shard 1.
@@ -297,7 +299,9 @@ func someTransactionsGoAlone() {
 // The log entry of a merged transaction fits into a datagram.
 func requestsFitIntoDatagrams() {
 	for _, size := range []int{0, 100, 300} {
-		c, p := start()
+		c, user := newCluster(participant.NewestLevel), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
+		c.setUser(user, 0, 1, 2)
+		p := c.newClient(asUser(user)) // its requests are longer
 		var works []txn.Work
 		for i := range 100 {
 			works = append(works, p.updating(strings.Repeat("v", size), c.key(0, i), c.key(1, i), c.key(2, i)))

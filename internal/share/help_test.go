@@ -36,6 +36,8 @@ type cluster struct {
 	keys    shard.Map
 	shards  []*testShard
 	clients []*client
+	// asked has the inquiries of each shard. Only recoverTransactions delivers them.
+	asked [testShards][]coordinator.Outgoing
 }
 
 type testShard struct {
@@ -52,7 +54,7 @@ func newCluster(level wire.Level) *cluster {
 	for g := range wire.GroupID(testShards) {
 		state := participant.New(participant.Config{Group: g, Map: c.keys})
 		state.Apply(1, 1, [][]byte{participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: level}))}, nil)
-		s := &testShard{Leader: leader.New(&state.Reader, leader.Config{}), state: state}
+		s := &testShard{Leader: leader.New(&state.Reader, leader.Config{Replicas: func(wire.GroupID) int { return 1 }}), state: state}
 		s.Lead(c.now, 0)
 		c.shards = append(c.shards, s)
 	}
@@ -79,7 +81,12 @@ func (c *cluster) work(g wire.GroupID) {
 	s.Tick(c.now)
 	for {
 		r := s.Ready()
+		c.asked[g] = append(c.asked[g], r.Ask...)
 		for _, m := range r.Replies {
+			if m.Kind == wire.KindInquiryReply {
+				c.shards[m.To.Port()].InquiryReply(c.now, coordinator.Target{Group: g}, m.Body)
+				continue
+			}
 			if reply := new(txn.ReadReply); m.Kind == wire.KindReadReply && s.edit != nil {
 				expect(txn.ReadReplyBody.Decode(m.Body, reply) == nil, "this is not the answer to a read")
 				s.edit(reply)
@@ -92,6 +99,21 @@ func (c *cluster) work(g wire.GroupID) {
 			s.Applied(s.state.Apply(s.state.Applied()+1, txn.Timestamp(c.now), r.Propose, s.Decoded(r.Propose)))
 		} else if r.Confirm.Reads == 0 {
 			return
+		}
+	}
+}
+
+// recoverTransactions lets the shards settle what is prepared, without any client.
+func (c *cluster) recoverTransactions() {
+	for range 100 {
+		c.now = c.now.Add(100 * wire.Millisecond)
+		for g := range wire.GroupID(testShards) {
+			c.work(g)
+			for _, m := range c.asked[g] {
+				c.shards[m.To.Group].Inquiry(c.now, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), uint16(g)), m.Body)
+				c.work(m.To.Group)
+			}
+			c.asked[g] = nil
 		}
 	}
 }
@@ -147,6 +169,11 @@ func start(change ...func(*Config)) (*cluster, *client) {
 	return c, c.newClient(change...)
 }
 
+// caller returns the client's address and its ticket, if it has a credential.
+func (p *client) caller() wire.Caller {
+	return wire.Caller{Addr: p.addr, Ticket: wire.Ticket{Credential: p.cfg.Credential, Random: uint64(p.cfg.Credential)}}
+}
+
 func (p *client) forget() { p.sent = nil }
 
 // turn is what an owner does after messages and calls.
@@ -184,7 +211,7 @@ func (p *client) arrive(i int) {
 		r.Shared = false
 		m.Body = txn.ReadRequestBody.Append(nil, &r)
 	}
-	s.Request(p.cluster.now, p.addr, m.Kind, m.Body)
+	s.RequestFrom(p.cluster.now, p.caller(), m.Kind, m.Body)
 	p.cluster.work(m.To.Group)
 }
 

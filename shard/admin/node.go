@@ -50,6 +50,9 @@ type Loss struct {
 	// MaySplit is true if the cluster has other shards. They keep their parts of the transactions
 	// that this shard has lost.
 	MaySplit bool `json:"may_split,omitempty"`
+	// MayUndoRevocations is true if the cluster can have users. The copy may be older than a change
+	// of their rights. The shard learns it again only if another shard or a running node knows it.
+	MayUndoRevocations bool `json:"may_undo_revocations,omitempty"`
 	// Blocked says why the loss cannot be accepted yet.
 	Blocked string `json:"blocked,omitempty"`
 	// Unentered names the nodes, with commas between them, for which a change of the shard's

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
@@ -97,6 +98,9 @@ func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin
 		s.losses.maySplit(time.Now())
 		n.cfg.Log.Error("data loss: transactions over several shards can be split: the other shards keep their parts of what this one has lost", "shard", uint32(id))
 	}
+	if loss.MayUndoRevocations {
+		n.cfg.Log.Warn("data loss: a revocation or a change of rights can be lost, too; check `anode user list`", "shard", uint32(id))
+	}
 	return loss, nil
 }
 
@@ -132,6 +136,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 		switch waited := s.change.since(time.Now(), &change); {
 		case notLost == nil:
 			take(&a.loss, &best, e.Membership().Names)
+			a.loss.MayUndoRevocations = a.loss.From != "" && n.cfg.Encryption != wire.EncryptionOff
 		case change.Waits == paxos.WaitsForEntry && waited > entryPatience:
 			a.loss, a.lost = admin.Loss{Shard: s.Group, Unentered: strings.Join(change.Nodes, ", ")}, true
 		default:

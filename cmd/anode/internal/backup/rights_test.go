@@ -1,0 +1,63 @@
+package backup
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// The log has denied transactions, too. Replay begins at the empty state, or at a checkpoint that
+// has the user and its session.
+func TestReplayDeniesWhatTheShardHasDenied(t *testing.T) {
+	for _, checkpoint := range []bool{false, true} {
+		w := newWorld(t, 1, 1)
+		m, user := w.shards[0], rights.Record{ID: 5, Name: "billing", Rights: rights.Rights{Write: []string{"bill/"}}}
+		client, session := txn.ClientOf(user.ID, 1), wire.Op(0)
+		store := func() {
+			m.add(wire.KindSetUser, rights.SetUserBody.Append(nil, &rights.SetUser{Records: []rights.Encoded{user.Encoded()}}), func(participant.Result) {})
+		}
+		put := func(key string) {
+			w.seq++
+			s := txn.Submit{ID: txn.ID{Client: client, Seq: w.seq}, Session: session, Credential: user.ID,
+				Work: txn.Work{Writes: []txn.Write{{Key: []byte(key), Value: fmt.Append(nil, w.seq)}}}}
+			m.add(wire.KindSubmit, txn.SubmitBody.Append(nil, &s), func(participant.Result) {})
+		}
+		store()
+		m.add(wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: client, First: 1, Credential: user.ID, Salt: 1}),
+			func(r participant.Result) { session = r.Session })
+		w.log(m)
+		if w.sync(); checkpoint {
+			w.checkpoint(m)
+		}
+		put("bill/1")
+		put("tax/1")
+		user.Version, user.Write = 1, []string{"tax/"}
+		store()
+		put("bill/1")
+		put("tax/2")
+		user.Revoked = true
+		store()
+		put("tax/2")
+		w.settle()
+
+		into, path := t.TempDir(), w.dumpPath()
+		w.backUp(into)
+		a, err := Open(into)
+		if err == nil {
+			_, err = a.Dump(time.Time{}, path, io.Discard)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := read(t, path), (map[string]string{"bill/1": "1 until 0", "tax/2": "4 until 0"}); !maps.Equal(got, want) {
+			t.Errorf("with a checkpoint %v: %v, want %v", checkpoint, got, want)
+		}
+	}
+}
