@@ -98,6 +98,7 @@ func (s *hosted) state(r *replica.Replica) report {
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
 	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Memory()
 	out.Contended, out.ContendedFor = e.Contended()
+	out.Users = e.Participant().Users().Digest()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}

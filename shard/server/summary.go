@@ -83,6 +83,7 @@ func summarize(s *health.Replica) status.Replica {
 	}
 	out.Keys, out.Bytes, out.Traffic = int64(s.Transactions.Store.Keys), s.Transactions.Store.Live, summarizeTraffic(s)
 	out.Level, out.Members, out.Memory, out.Change = uint32(s.Level), s.Members, s.Memory, s.Change
+	out.Users = s.Users
 	return out
 }
 

@@ -89,6 +89,7 @@ type Replica struct {
 	Waits        bool // the replica pauses, because its disk fails or is too slow
 	Offload      offload.ReplicaState
 	Hash         uint64 // of the applied state
+	Users        uint64 // the digest of its user records
 	Memory       int64  // that its data takes
 	Counters     replica.Counters
 	Transport    transport.Stats

@@ -212,7 +212,7 @@ func TestDisksThatHangAreExplainedAndBoundTheAnswers(t *testing.T) {
 		t.Errorf("a repeated request gets %q", got)
 	}
 	for range maxHeld {
-		o.replyFromDisk(alice, wire.KindTxnReply, func(b []byte) []byte { return append(b, 0) })
+		o.replyFromDisk(wire.Caller{Addr: alice}, wire.KindTxnReply, func(b []byte) []byte { return append(b, 0) })
 	}
 	if n := o.Stats().Held; n != maxHeld {
 		t.Errorf("%d answers are held", n)

@@ -225,7 +225,7 @@ func (p *powerCut) deliver(s *cutShard) {
 	}
 	asked, replies := slices.Clone(r.Ask), []Reply{}
 	for _, a := range r.Replies {
-		replies = append(replies, Reply{a.To, a.Kind, bytes.Clone(a.Body)})
+		replies = append(replies, Reply{a.To, a.Kind, bytes.Clone(a.Body), a.Ticket})
 	}
 	for _, c := range commands {
 		s.log = append(s.log, loggedCommand{at: txn.Timestamp(p.now), command: c})
