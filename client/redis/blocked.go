@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -145,15 +146,15 @@ func (w *waiter) leave() {
 }
 
 // try makes an attempt inside a transaction.
-func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn) (err error) {
+func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn, u *acl.User) (err error) {
 	switch {
 	case w.leaving.Load() || w.conn.ending.Load():
 		w.leaving.Store(true)
 		w.wait = &command.Wait{}
 	case w.tried:
-		w.wait, err = store.Resume(ctx, tx, w.data, w.args, &w.reply)
+		w.wait, err = store.Resume(ctx, tx, u, w.data, w.args, &w.reply)
 	default:
-		w.wait, err = store.Run(ctx, tx, w.data, w.args, &w.reply)
+		w.wait, err = store.Run(ctx, tx, u, w.data, w.args, &w.reply)
 	}
 	if err == nil && w.wait == nil && w.conn.ending.Load() {
 		return context.Canceled // the client has gone during the reads
@@ -287,7 +288,7 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 	for _, w := range slices.Compact(waiters) {
 		if w.missed = w.claimed; !w.claimed {
 			w.claimed, w.reply.Buf = true, w.reply.Buf[:0]
-			requests = append(requests, &request{w: &w.reply, single: [1]call{w.call}, waiter: w})
+			requests = append(requests, &request{w: &w.reply, user: w.conn.user.Load(), single: [1]call{w.call}, waiter: w})
 		}
 	}
 	return requests

@@ -127,8 +127,8 @@ func (c *conn) line() string {
 	l := &c.labels
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 user=default lib-name=%s lib-ver=%s\n",
-		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, l.libName, l.libVersion)
+	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 user=%s lib-name=%s lib-ver=%s\n",
+		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.user.Load().Name(), l.libName, l.libVersion)
 }
 
 // attributes are what CLIENT LIST and CLIENT KILL select connections by.
@@ -136,7 +136,7 @@ var attributes = map[string]func(*conn) string{
 	"id":    func(c *conn) string { return strconv.FormatInt(c.id, 10) },
 	"addr":  func(c *conn) string { return c.sock.RemoteAddr().String() },
 	"laddr": func(c *conn) string { return c.sock.LocalAddr().String() },
-	"user":  func(*conn) string { return "default" },
+	"user":  func(c *conn) string { return c.user.Load().Name() },
 	"type": func(c *conn) string {
 		if c.subscribed.count.Load() > 0 {
 			return "pubsub"
@@ -149,7 +149,11 @@ var attributes = map[string]func(*conn) string{
 func having(conns []*conn, attribute string, values ...[]byte) []*conn {
 	wanted := map[string]bool{}
 	for _, v := range values {
-		wanted[lower(v)] = true
+		if attribute == "user" { // names differ by case
+			wanted[string(v)] = true
+		} else {
+			wanted[lower(v)] = true
+		}
 	}
 	return slices.DeleteFunc(conns, func(c *conn) bool { return !wanted[attributes[attribute](c)] })
 }
@@ -190,8 +194,10 @@ func (c *conn) killClients(filter [][]byte) {
 	}
 	conns = slices.DeleteFunc(conns, func(other *conn) bool { return skipMe && other == c })
 	for _, other := range conns {
-		if other.end(); other != c {
-			_ = other.sock.Close()
+		if other == c {
+			c.end()
+		} else {
+			other.kill()
 		}
 	}
 	switch {

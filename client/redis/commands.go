@@ -40,6 +40,7 @@ var serverCommands = map[string]*serverCommand{}
 
 func init() {
 	for _, cmd := range []serverCommand{
+		{"acl", -2, 0, (*conn).acl},
 		{"auth", -2, beforeAuth, (*conn).auth},
 		{"client", -2, 0, (*conn).client},
 		{"command", -1, 0, (*conn).command},

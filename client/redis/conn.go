@@ -12,12 +12,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
-
-// authTimeout is how long a new client may take to send the password.
-const authTimeout = 10 * time.Second
 
 // conn is the connection of one client. One goroutine reads, runs and answers its commands.
 type conn struct {
@@ -28,7 +26,8 @@ type conn struct {
 	sock       net.Conn
 	out        *output
 	ending     atomic.Bool
-	waiter     atomic.Pointer[waiter] // while it is blocked
+	waiter     atomic.Pointer[waiter]   // while it is blocked
+	user       atomic.Pointer[acl.User] // nil for "default", and before AUTH
 	labels     labels
 	subscribed subscriptions
 
@@ -36,7 +35,8 @@ type conn struct {
 	w             resp.Writer // the replies that are not sent yet
 	replies       replyMode
 	authenticated bool
-	authTimer     *time.Timer
+	authTimer     *time.Timer // runs while the client has not logged in
+	failedAuths   int
 	// pending has the commands that have arrived together and not run yet. Their replies come
 	// before all others, so call runPending before writing to w.
 	pending []request
@@ -53,9 +53,9 @@ func (c *conn) serve() {
 	defer c.s.remove(c)
 	defer c.out.close()
 	defer c.reset()
-	if !c.authenticated {
-		c.authTimer = time.AfterFunc(authTimeout, func() { _ = c.sock.Close() })
-		defer c.authTimer.Stop()
+	defer c.stopAuthTimer()
+	if c.logOut(); !c.handshake() {
+		return
 	}
 	for !c.ending.Load() {
 		args, err := c.in.next(c.inputLimit())
@@ -104,6 +104,12 @@ func (c *conn) interrupt() { _ = c.sock.SetReadDeadline(time.Unix(1, 0)) }
 func (c *conn) end() {
 	c.ending.Store(true)
 	c.interrupt()
+}
+
+// kill ends the connection of another goroutine at once, even if its client does not read.
+func (c *conn) kill() {
+	c.end()
+	_ = c.sock.Close()
 }
 
 func (c *conn) flush() {
@@ -163,10 +169,11 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 		return cl, "ERR Can't execute '" + entry.Name + "': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	case c.multi != nil && (cl.has(notInMulti) || entry.Name == "client" && lower(args[1]) == "reply"):
 		return cl, "ERR Command not allowed inside a transaction"
-	case cl.own != nil:
+	}
+	if refusal = cl.denial(c.user.Load()); refusal == "" && cl.own != nil {
 		c.prepareScript(&cl)
 	}
-	return cl, ""
+	return cl, refusal
 }
 
 func unknownCommand(args [][]byte) string {
@@ -193,7 +200,7 @@ func (c *conn) add(cl call) {
 	from := len(c.keys)
 	c.keys = cl.appendKeys(c.keys)
 	cl.keys = c.keys[from:]
-	c.pending = append(c.pending, request{w: &c.w, single: [1]call{cl}})
+	c.pending = append(c.pending, request{w: &c.w, user: c.user.Load(), single: [1]call{cl}})
 }
 
 func (c *conn) runPending() {
@@ -211,7 +218,7 @@ func (c *conn) runAlone(cl call) {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
 	mark := len(c.w.Buf)
-	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, cl.data, cl.args, &c.w) })
+	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, c.user.Load(), cl.data, cl.args, &c.w) })
 	if err == nil {
 		return
 	}

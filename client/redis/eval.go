@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 	"github.com/anodekv/anode/client/redis/internal/script"
@@ -63,7 +64,7 @@ func (s *server) newEvaluation(name string, args [][]byte) *evaluation {
 }
 
 // evaluate runs a script inside a transaction.
-func (s *server) evaluate(ctx context.Context, tx *client.Txn, e *evaluation, args [][]byte, w *resp.Writer) error {
+func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, w *resp.Writer) error {
 	switch {
 	case e.script == nil:
 		w.Error(e.refusal)
@@ -71,22 +72,26 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, e *evaluation, ar
 	case e.stopped != nil:
 		return e.stopped
 	}
+	log := s.Log
+	if u != nil {
+		log = log.With("user", u.Name())
+	}
 	err := e.script.Run(ctx, script.Call{
-		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: s.Log,
+		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: scriptHeapBytes},
 		Command: func(args [][]byte, w *resp.Writer) error {
-			return s.guard(func() error { return s.runForScript(ctx, tx, e.readOnly, args, w) })
+			return s.guard(func() error { return s.runForScript(ctx, tx, u, e.readOnly, args, w) })
 		},
 	}, w)
 	if errors.Is(err, script.ErrLimit) {
 		e.stopped = err
-		s.Log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "error", err)
+		log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "error", err)
 	}
 	return err
 }
 
 // runForScript runs a command of redis.call.
-func (s *server) runForScript(ctx context.Context, tx *client.Txn, readOnly bool, args [][]byte, w *resp.Writer) (err error) {
+func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, readOnly bool, args [][]byte, w *resp.Writer) (err error) {
 	switch cl, entry := newCall(args); {
 	case entry.Name == "":
 		w.Error("ERR Unknown Redis command called from script")
@@ -96,10 +101,11 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, readOnly bool
 		w.Error("ERR This Redis command is not allowed from script")
 	case readOnly && cl.flags()&command.Write != 0:
 		w.Error("ERR Write commands are not allowed from read-only scripts.")
+	case cl.refused(u, w):
 	case cl.data != nil:
-		_, err = s.store.Run(ctx, tx, cl.data, args, w)
+		_, err = s.store.Run(ctx, tx, u, cl.data, args, w)
 	case cl.usesData():
-		err = s.publish(ctx, tx, args, w)
+		err = s.publish(ctx, tx, u, args, w)
 	default:
 		c := conn{s: s, w: *w}
 		cl.own.run(&c, args)

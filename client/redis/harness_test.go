@@ -19,7 +19,7 @@ import (
 )
 
 // patience is how long anything may take on a busy machine.
-const patience = time.Minute
+var patience = time.Minute
 
 // testServer is a server whose calls of the SDK a test can interrupt.
 type testServer struct {

@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
 	"fmt"
 
 	"github.com/anodekv/anode/client/redis/internal/command"
@@ -10,35 +8,6 @@ import (
 
 // version is the version of Redis whose replies the server gives. Clients choose commands by it.
 const version = "7.0.15"
-
-func (c *conn) auth(args [][]byte) {
-	user := []byte("default")
-	if len(args) == 3 {
-		user = args[1]
-	}
-	switch {
-	case len(args) > 3:
-		c.w.Error(syntaxError)
-	case len(args) == 2 && c.s.Password == "":
-		// Clients recognize this text.
-		c.w.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
-	case c.logIn(user, args[len(args)-1]):
-		c.w.OK()
-	}
-}
-
-// logIn checks a password. If it is wrong, logIn writes the error.
-func (c *conn) logIn(user, password []byte) bool {
-	got, want := sha256.Sum256(password), sha256.Sum256([]byte(c.s.Password))
-	if string(user) != "default" || c.s.Password != "" && subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
-		c.w.Error("WRONGPASS invalid username-password pair or user is disabled.")
-		return false
-	}
-	if c.authenticated = true; c.authTimer != nil {
-		c.authTimer.Stop()
-	}
-	return true
-}
 
 func (c *conn) hello(args [][]byte) {
 	protocol := int64(2)
@@ -67,7 +36,7 @@ func (c *conn) hello(args [][]byte) {
 		}
 	}
 	if !c.authenticated {
-		c.w.Error("NOAUTH send AUTH first, or use HELLO <proto> AUTH default <password>")
+		c.w.Error("NOAUTH send AUTH first, or use HELLO <proto> AUTH <user> <password>")
 		return
 	}
 	if name != nil && !c.setLabel(&c.labels.name, name) {
@@ -92,6 +61,6 @@ func (c *conn) resetAll([][]byte) {
 	c.reset()
 	c.setLabel(&c.labels.name, nil)
 	c.setRESP3(false)
-	c.authenticated = c.s.Password == ""
+	c.logOut()
 	c.w.Status("RESET")
 }

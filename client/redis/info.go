@@ -39,11 +39,14 @@ func (s *server) sections() []section {
 			"number_of_cached_scripts", s.scripts.Len()}},
 		{"Persistence", []any{"loading", 0, "rdb_bgsave_in_progress", 0, "aof_enabled", 0, "aof_rewrite_in_progress", 0}},
 		{"Stats", []any{"total_connections_received", received, "total_commands_processed", s.commands.Load(),
-			"rejected_connections", s.rejected.Load(), "evicted_keys", 0}},
+			"rejected_connections", s.rejected.Load(), "evicted_keys", 0, "acl_access_denied_auth", s.failedAuths.Load(),
+			"acl_access_denied_cmd", s.denials.Commands.Load(), "acl_access_denied_key", s.denials.Keys.Load(),
+			"acl_access_denied_channel", s.denials.Channels.Load()}},
 		{"Replication", []any{"role", "master", "connected_slaves", 0}},
 		{"Cluster", []any{"cluster_enabled", 0}},
 		{"Anode", []any{"anode_shards", s.db.Shards(), "anode_transactions", s.transactions.Load(),
-			"anode_conflicts", stats.Conflicts, "anode_unknown_outcomes", stats.UnknownOutcomes}},
+			"anode_conflicts", stats.Conflicts, "anode_unknown_outcomes", stats.UnknownOutcomes,
+			"anode_failed_tls_handshakes", s.failedHandshakes.Load()}},
 	}
 }
 

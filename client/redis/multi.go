@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/script"
 )
@@ -94,7 +96,12 @@ func (c *conn) exec([][]byte) {
 		return
 	}
 	m.watched, c.multi = c.watched, nil
+	denial := c.watchDenial()
 	c.unwatch()
+	if denial != "" {
+		c.w.Error("EXECABORT Transaction discarded because of: " + denial)
+		return
+	}
 	if m.refused || watchFailed {
 		c.w.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
@@ -103,7 +110,7 @@ func (c *conn) exec([][]byte) {
 	for _, cl := range m.calls {
 		keys = append(keys, cl.keys...)
 	}
-	requests := []request{{w: &c.w, multi: m}}
+	requests := []request{{w: &c.w, user: c.user.Load(), multi: m}}
 	if c.s.submit(requests, keys); requests[0].err == nil && len(m.deferred) > 0 {
 		c.runDeferred(m.deferred)
 	}
@@ -117,7 +124,7 @@ func (c *conn) runDeferred(calls []deferred) {
 		c.w.Buf, from = append(c.w.Buf, replies[from:d.at]...), d.at
 		if len(c.w.Buf) > maxReplies {
 			c.w.Error("ERR the replies are too large")
-		} else {
+		} else if !d.refused(c.user.Load(), &c.w) {
 			d.own.run(c, d.args)
 		}
 	}
@@ -131,14 +138,35 @@ func (c *conn) watch(args [][]byte) {
 		c.w.Error("ERR WATCH inside MULTI is not allowed")
 		return
 	}
-	if err := c.readWatched(args[1:]); err != nil {
+	refusal := watchKeys.Refusal(c.user.Load(), args)
+	if refusal == "" {
+		if err := c.readWatched(args[1:]); err != nil {
+			refusal = errorReply(err)
+		}
+	}
+	if refusal != "" {
 		// The client may have sent EXEC already, which must not run without its condition.
 		c.unwatch()
 		c.watchFailed = true
-		c.w.Error(errorReply(err))
+		c.w.Error(refusal)
 		return
 	}
 	c.w.OK()
+}
+
+// watchKeys finds the keys among the arguments of WATCH.
+var watchKeys = command.Command{Name: "watch", Positions: command.Positions{First: 1, Last: -1, Step: 1}}
+
+// watchDenial returns an error if the user has lost the right to a watched key. EXEC would tell
+// whether it has changed.
+func (c *conn) watchDenial() string {
+	u := c.user.Load()
+	for key := range c.watchedKeys {
+		if name, _ := encoding.Name(key); !u.May(acl.Read, name) {
+			return u.DenyKey("exec", acl.Read, name)
+		}
+	}
+	return ""
 }
 
 func (c *conn) readWatched(names [][]byte) error {

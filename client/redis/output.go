@@ -25,6 +25,7 @@ const (
 // take at once. Any failure closes the socket.
 type output struct {
 	sock net.Conn
+	tls  bool
 
 	mu      sync.Mutex
 	waiting []byte
@@ -35,6 +36,7 @@ type output struct {
 
 func newOutput(sock net.Conn) *output {
 	o := &output{sock: sock}
+	_, o.tls = sock.(secured)
 	o.progress.L = &o.mu
 	return o
 }
@@ -47,8 +49,8 @@ func (o *output) send(b []byte, limit int) {
 	for len(o.waiting) > limit {
 		o.progress.Wait()
 	}
-	if o.writing {
-		o.waiting = append(o.waiting, b...)
+	if o.writing || o.tls {
+		o.leave(b)
 		return
 	}
 	o.writing = true
@@ -71,6 +73,11 @@ func (o *output) push(b []byte) {
 		_ = o.sock.Close()
 		return
 	}
+	o.leave(b)
+}
+
+// leave leaves bytes to the second goroutine. The caller holds the mutex.
+func (o *output) leave(b []byte) {
 	o.waiting = append(o.waiting, b...)
 	if !o.writing {
 		o.writing = true
@@ -117,6 +124,9 @@ func (o *output) close() {
 	defer o.mu.Unlock()
 	for o.writing {
 		o.progress.Wait()
+	}
+	if sock, ok := o.sock.(secured); ok {
+		_ = sock.CloseWrite() // without it clients report a truncated connection
 	}
 	_ = o.sock.Close()
 }

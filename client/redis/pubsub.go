@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
@@ -57,10 +58,14 @@ func (p *pubsub) init() {
 
 // publish runs PUBLISH inside a transaction. Like Redis Cluster, it counts only the subscribers of
 // this server.
-func (s *server) publish(ctx context.Context, tx *client.Txn, args [][]byte, w *resp.Writer) error {
+func (s *server) publish(ctx context.Context, tx *client.Txn, u *acl.User, args [][]byte, w *resp.Writer) error {
 	p, channel, message := &s.pubsub, args[1], args[2]
 	if len(channel) > maxChannel || len(message) > encoding.MaxValueBytes {
 		w.Error(fmt.Sprintf("ERR a channel has at most %d bytes, and a message %d", maxChannel, encoding.MaxValueBytes))
+		return nil
+	}
+	if !u.May(acl.Write, string(channel)) {
+		w.Error(u.DenyChannel("publish", acl.Write, string(channel)))
 		return nil
 	}
 	key := binary.BigEndian.AppendUint64([]byte(messagePrefix), p.serverID)
@@ -88,11 +93,13 @@ func (p *pubsub) match(channel string, fn func(subs subscribers, head ...string)
 	}
 }
 
-func (p *pubsub) deliver(stamp client.Stamp, channel string, message []byte) {
+// deliver sends a message to the subscribers who may read subject: its channel, or the key of an
+// event.
+func (p *pubsub) deliver(stamp client.Stamp, subject, channel string, message []byte) {
 	var w resp.Writer
 	p.match(channel, func(subs subscribers, head ...string) {
 		for c, since := range subs {
-			if stamp.Compare(since) <= 0 {
+			if stamp.Compare(since) <= 0 || !c.user.Load().May(acl.Read, subject) {
 				continue
 			}
 			w.Buf, w.RESP3 = w.Buf[:0], c.subscribed.resp3.Load()
@@ -108,7 +115,7 @@ func (p *pubsub) deliver(stamp client.Stamp, channel string, message []byte) {
 
 func (p *pubsub) deliverMessage(stamp client.Stamp, change *client.Change) {
 	if head := len(messagePrefix) + messageID; !change.Deleted && len(change.Key) >= head {
-		p.deliver(stamp, change.Key[head:], change.Value)
+		p.deliver(stamp, change.Key[head:], change.Key[head:], change.Value)
 	}
 }
 
@@ -129,10 +136,10 @@ func (p *pubsub) deliverEvent(stamp client.Stamp, change *client.Change) {
 		return
 	}
 	if strings.Contains(p.events, "K") {
-		p.deliver(stamp, "__keyspace@0__:"+name, []byte(event))
+		p.deliver(stamp, name, keyspaceChannels+name, []byte(event))
 	}
 	if strings.Contains(p.events, "E") {
-		p.deliver(stamp, "__keyevent@0__:"+event, []byte(name))
+		p.deliver(stamp, name, keyeventChannels+event, []byte(name))
 	}
 }
 

@@ -14,8 +14,9 @@ import (
 // pingEvery is how often a server asks whether the nodes are still those of its cluster.
 const pingEvery = 500 * time.Millisecond
 
-// watchCluster returns [client.ErrRefounded] when the cluster was founded again, or nil when the
-// context ends. It also notes whether the nodes answer.
+// watchCluster returns [client.ErrRefounded] when the cluster was founded again, an error when the
+// server's credential is revoked, or nil when the context ends. It also notes whether the nodes
+// answer.
 func (s *server) watchCluster(ctx context.Context) error {
 	for {
 		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
@@ -23,6 +24,9 @@ func (s *server) watchCluster(ctx context.Context) error {
 		cancel()
 		if errors.Is(err, client.ErrRefounded) {
 			return err
+		}
+		if errors.Is(err, client.ErrDenied) {
+			return notAdmin(err)
 		}
 		if err != nil && ctx.Err() == nil {
 			s.cutOff.Store(&err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -72,6 +73,7 @@ func (cl *call) appendKeys(keys []string) []string {
 // request is what gets one reply and is never divided: a command, or the commands of an EXEC.
 type request struct {
 	w      *resp.Writer
+	user   *acl.User
 	single [1]call
 	multi  *multi  // of an EXEC
 	waiter *waiter // of a blocking command
@@ -125,12 +127,11 @@ func fail(requests []*request, err error) {
 	if err == nil {
 		return
 	}
-	text := errorReply(err)
 	for _, r := range requests {
 		if r.err = err; errors.Is(err, errWatched) {
 			r.w.NullArray()
 		} else {
-			r.w.Error(text)
+			r.w.Error(errorReply(errorFor(r.user, err)))
 		}
 	}
 }
@@ -194,7 +195,7 @@ func plan(requests []*request) (reads []string, writes bool) {
 // run runs a request inside a transaction.
 func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error) {
 	if r.waiter != nil {
-		return r.waiter.try(ctx, s.store, tx)
+		return r.waiter.try(ctx, s.store, tx, r.user)
 	}
 	if m := r.multi; m != nil {
 		r.w.Array(len(m.calls))
@@ -205,11 +206,11 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 		case len(r.w.Buf) > maxReplies:
 			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
 		case cl.data != nil:
-			_, err = s.store.Run(ctx, tx, cl.data, cl.args, r.w)
+			_, err = s.store.Run(ctx, tx, r.user, cl.data, cl.args, r.w)
 		case cl.eval != nil:
-			err = s.evaluate(ctx, tx, cl.eval, cl.args, r.w)
+			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, r.w)
 		case cl.usesData():
-			err = s.publish(ctx, tx, cl.args, r.w)
+			err = s.publish(ctx, tx, r.user, cl.args, r.w)
 		default:
 			r.multi.deferred = append(r.multi.deferred, deferred{cl, len(r.w.Buf)})
 		}

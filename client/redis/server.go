@@ -11,6 +11,7 @@ package redis
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,8 +23,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/script"
+	"github.com/anodekv/anode/internal/audit"
 )
 
 const (
@@ -40,7 +43,8 @@ var ErrNoPassword = errors.New("a Redis server without a password must listen on
 
 // Config configures a server. The zero value is valid.
 type Config struct {
-	// Password is what clients must send with AUTH or HELLO. They send it in clear text.
+	// Password is that of the user "default", who may do everything. Without it, clients are that
+	// user until they log in as another one. The password of another user is its credential.
 	Password string
 	// Timeout is how long a command waits for the cluster. The default is 10 s.
 	Timeout time.Duration
@@ -48,8 +52,10 @@ type Config struct {
 	ScriptTimeout time.Duration
 	// MaxClients limits the number of connections. The default is 10,000.
 	MaxClients int
-	// Log gets the warnings of the server. By default they are dropped.
+	// Log gets the warnings and the audit log of the server. By default they are dropped.
 	Log *slog.Logger
+	// AlsoPassword is accepted like Password, while that is being changed.
+	AlsoPassword string
 }
 
 type server struct {
@@ -67,8 +73,14 @@ type server struct {
 	pubsub   pubsub
 	settings settings
 	scripts  script.Cache
+	users    userTable
+	guesses  guesses
+	audit    *audit.Log
+	denials  acl.Denials
 
 	commands, transactions, rejected atomic.Int64
+	failedAuths, failedHandshakes    atomic.Int64
+	authTimeout                      time.Duration // authTimeout, except in tests
 	// cutOff is set while no node has answered for cutOffAfter.
 	cutOff      atomic.Pointer[error]
 	cutOffAfter time.Duration
@@ -80,7 +92,8 @@ type server struct {
 
 // Serve serves the connections of l until the context ends. Then it lets running commands finish
 // for up to 2 s, closes l and all connections, and returns nil. The client must have been opened
-// with ReservedKeys.
+// with ReservedKeys, and with the client key or the credential of an admin. Otherwise Serve fails
+// with [client.ErrDenied]. For TLS, pass a listener from [tls.NewListener].
 //
 // If the cluster is founded again, Serve closes all connections as a restart would, and goes on
 // with a client of its own from [client.Client.Reopen]. It fails if that is impossible.
@@ -126,6 +139,7 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	defer end(nil)
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
 	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
+	s.tasks.Go(func() { end(s.followUsers(ctx)) })
 	var conns sync.WaitGroup
 	err := s.accept(ctx, turn{l, ctx.Done()}, &conns)
 	for _, c := range s.connections() {
@@ -148,6 +162,9 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	s := &server{Config: cfg, db: db, store: command.New(db), addr: addr, began: time.Now(), ctx: ctx, conns: map[int64]*conn{}}
 	s.cutOffAfter = max(cfg.Timeout, defaultTimeout)
+	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
+	s.denials.Log = s.audit
+	s.users.init(db)
 	s.batches.init()
 	s.blocked.init()
 	s.pubsub.init()
@@ -180,15 +197,20 @@ func (s *server) accept(ctx context.Context, l net.Listener, conns *sync.WaitGro
 func (s *server) admit(sock net.Conn) *conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if secure, ok := sock.(*tls.Conn); ok {
+		sock = secured{secure}
+	}
 	out := newOutput(sock)
 	if len(s.conns) >= s.MaxClients {
 		s.rejected.Add(1)
-		out.write([]byte("-ERR max number of clients reached\r\n"), directWrite)
+		if !out.tls { // the handshake would wait for the client
+			out.write([]byte("-ERR max number of clients reached\r\n"), directWrite)
+		}
 		_ = sock.Close()
 		return nil
 	}
 	s.lastID++
-	c := &conn{s: s, id: s.lastID, sock: sock, out: out, began: time.Now(), authenticated: s.Password == ""}
+	c := &conn{s: s, id: s.lastID, sock: sock, out: out, began: time.Now()}
 	s.conns[c.id] = c
 	return c
 }

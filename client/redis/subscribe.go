@@ -130,7 +130,7 @@ func (c *conn) pubsub(args [][]byte) {
 		c.w.Error(fmt.Sprintf("ERR a pattern has at most %d bytes", maxChannel))
 	case sub == "channels" && len(rest) <= 1:
 		c.w.Strings(slices.DeleteFunc(slices.Sorted(maps.Keys(p.byName[channels])), func(name string) bool {
-			return len(rest) == 1 && !command.Match(string(rest[0]), name)
+			return !mayListen(c.user.Load(), name) || len(rest) == 1 && !command.Match(string(rest[0]), name)
 		}))
 	case sub == "numsub":
 		c.w.Array(2 * len(rest))

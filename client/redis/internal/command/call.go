@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -38,6 +39,7 @@ type call struct {
 	ctx     context.Context
 	store   *Store
 	tx      *client.Txn // nil for RunAlone
+	user    *acl.User
 	name    string
 	args    [][]byte
 	w       *resp.Writer
@@ -116,6 +118,9 @@ func (c *call) get(key string) []byte { return c.getAll(key)[0] }
 
 // getAll reads keys in one round trip. The transaction answers later reads of them by itself.
 func (c *call) getAll(keys ...string) [][]byte {
+	for _, key := range keys {
+		c.require(acl.Read, key)
+	}
 	values, err := c.tx.GetAll(c.ctx, keys...)
 	check(err)
 	for _, value := range values {
@@ -140,6 +145,7 @@ func (c *call) put(key string, value []byte, e expiry) {
 func (c *call) delete(key string) { c.add(write{key: key, delete: true}) }
 
 func (c *call) add(w write) {
+	c.require(acl.Write, w.key)
 	if len(c.writes) == maxWrites {
 		failf("ERR the command writes more than %d keys and elements: change fewer at a time", maxWrites)
 	}

@@ -36,6 +36,7 @@ func (c *call) open(key string, t encoding.Type) *collection {
 	if root.Type != t {
 		fail(WrongType)
 	}
+	c.requireOwner(key, root.ID)
 	return &collection{Root: root, c: c, key: key, prefix: root.Elements(), expiry: c.expiryOf(key), stored: true}
 }
 

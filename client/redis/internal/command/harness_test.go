@@ -66,9 +66,9 @@ func (h *harness) in(tx *client.Txn, line string) string {
 	h.t.Helper()
 	w, args := resp.Writer{RESP3: h.resp3}, split(line)
 	if tx == nil {
-		h.must(h.RunAlone(h.t.Context(), Lookup(args[0]), args, &w))
+		h.must(h.RunAlone(h.t.Context(), nil, Lookup(args[0]), args, &w))
 	} else {
-		_, err := h.Run(h.t.Context(), tx, Lookup(args[0]), args, &w)
+		_, err := h.Run(h.t.Context(), tx, nil, Lookup(args[0]), args, &w)
 		h.must(err)
 	}
 	return string(w.Buf)

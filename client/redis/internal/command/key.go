@@ -89,6 +89,7 @@ func rename(c *call, replace bool) (renamed bool) {
 	c.put(to, values[0], c.moved(c.expiryOf(from)))
 	c.delete(from)
 	if root, ok := encoding.DecodeRoot(values[0]); ok {
+		c.requireOwner(from, root.ID)
 		c.put(root.Owner(), []byte(to), expiry{})
 	}
 	return true

@@ -22,7 +22,8 @@ const (
 	pageKeys = 512
 )
 
-// pairs returns the Redis keys of a range with their stored values. Outside a transaction it uses a
+// pairs returns the Redis keys of a range that the user may read, with their stored values. It does
+// not look at other keys, so no limit or conflict tells of them. Outside a transaction it uses a
 // snapshot read, which never conflicts.
 func (c *call) pairs(opts client.ScanOptions) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
@@ -33,10 +34,13 @@ func (c *call) pairs(opts client.ScanOptions) iter.Seq2[string, []byte] {
 			check(err)
 			scan = snapshot.Scan
 		}
-		for pair, err := range scan(c.ctx, opts) {
-			check(err)
-			if !yield(pair.Key, pair.Value) {
-				return
+		left := opts.Limit
+		for _, opts.Prefix = range c.user.Readable(opts.Prefix) {
+			for pair, err := range scan(c.ctx, opts) {
+				check(err)
+				if left--; !yield(pair.Key, pair.Value) || left == 0 {
+					return
+				}
 			}
 		}
 	}
@@ -44,10 +48,7 @@ func (c *call) pairs(opts client.ScanOptions) iter.Seq2[string, []byte] {
 
 // literalPrefix returns a prefix of the stored form of all keys that match a pattern.
 func literalPrefix(pattern string) string {
-	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
-		pattern = pattern[:i]
-	}
-	if strings.HasPrefix(pattern, "\x00") {
+	if pattern = Literal(pattern); strings.HasPrefix(pattern, "\x00") {
 		return encoding.Escaped
 	}
 	return pattern[:min(len(pattern), encoding.MaxKeyBytes)]
@@ -143,6 +144,7 @@ func randomkey(c *call) {
 }
 
 func dbsize(c *call) {
+	c.requireAll()
 	var total int64
 	if c.tx != nil {
 		for range c.pairs(client.ScanOptions{}) {
@@ -161,6 +163,7 @@ func dbsize(c *call) {
 // flush deletes strings and roots. It leaves elements to the clean-up, so it never tears a
 // collection that another client creates meanwhile.
 func flush(c *call) {
+	c.requireAll()
 	if c.atMost(2); len(c.args) == 2 {
 		c.either(1, "sync", "async")
 	}

@@ -28,6 +28,14 @@ func Match(pattern, s string) bool {
 	return strings.TrimLeft(pattern[p:], "*") == ""
 }
 
+// Literal returns a prefix of everything that matches a pattern.
+func Literal(pattern string) string {
+	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
+		return pattern[:i]
+	}
+	return pattern
+}
+
 // matchByte matches b with the first item of a pattern, and returns the length of this item.
 func matchByte(p string, b byte) (n int, ok bool) {
 	switch {

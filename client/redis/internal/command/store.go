@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
@@ -35,23 +36,23 @@ type Wait struct {
 //
 // A command that replies with an error has written nothing, and the transaction can go on. Errors
 // of the SDK are returned instead, without a reply. The transaction must not commit then.
-func (s *Store) Run(ctx context.Context, tx *client.Txn, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
-	c := call{ctx: ctx, store: s, tx: tx, name: cmd.Name, args: args, w: w}
+func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, user: u, name: cmd.Name, args: args, w: w}
 	err := c.execute(cmd)
 	return c.wait, err
 }
 
 // Resume is [Store.Run] for a command that has waited. It goes on waiting if one of its keys has
 // got a value of another type.
-func (s *Store) Resume(ctx context.Context, tx *client.Txn, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
-	c := call{ctx: ctx, store: s, tx: tx, name: cmd.Name, args: args, w: w, resumed: true}
+func (s *Store) Resume(ctx context.Context, tx *client.Txn, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, user: u, name: cmd.Name, args: args, w: w, resumed: true}
 	err := c.execute(cmd)
 	return c.wait, err
 }
 
 // RunAlone runs a command with the flag [Alone] outside a transaction, so that it meets neither
 // conflicts nor size limits. If it returns an error, FLUSHALL may have deleted some of the keys.
-func (s *Store) RunAlone(ctx context.Context, cmd *Command, args [][]byte, w *resp.Writer) error {
-	c := call{ctx: ctx, store: s, name: cmd.Name, args: args, w: w}
+func (s *Store) RunAlone(ctx context.Context, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) error {
+	c := call{ctx: ctx, store: s, user: u, name: cmd.Name, args: args, w: w}
 	return c.execute(cmd)
 }

@@ -1,0 +1,104 @@
+// Package acl applies the rights of a user to the keys, channels and commands of Redis. It makes
+// the replies for denials, counts them, and writes them to the audit log.
+package acl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/rights"
+)
+
+// Denials counts what a server has denied.
+type Denials struct {
+	Log                      *audit.Log
+	Keys, Channels, Commands atomic.Int64
+}
+
+// User is the user of one connection. Its rights can change at any time. A nil User is "default",
+// who may do everything.
+type User struct {
+	audit.Who
+	rights  atomic.Pointer[rights.Rights]
+	denials *Denials
+}
+
+// New returns a user with rights.
+func New(who audit.Who, r rights.Rights, denials *Denials) *User {
+	u := &User{Who: who, denials: denials}
+	u.SetRights(r)
+	return u
+}
+
+// SetRights replaces the rights.
+func (u *User) SetRights(r rights.Rights) { u.rights.Store(&r) }
+
+// Name returns the name of the user.
+func (u *User) Name() string {
+	if u == nil {
+		return rights.DefaultUser
+	}
+	return u.User
+}
+
+// Access is what a command does with a key or a channel. Write includes Read.
+type Access string
+
+// The kinds of access.
+const (
+	Read  Access = "read"
+	Write Access = "write"
+)
+
+// May reports whether the user has access to a key or a channel.
+func (u *User) May(how Access, name string) bool {
+	switch {
+	case u == nil:
+		return true
+	case how == Write:
+		return u.rights.Load().MayWrite([]byte(name))
+	}
+	return u.rights.Load().MayRead([]byte(name))
+}
+
+// Limited reports whether there are keys that the user may not write.
+func (u *User) Limited() bool { return u != nil && !u.May(Write, "") }
+
+// Readable returns prefixes of the keys that begin with prefix, and that the user may read. They
+// are in order, and do not overlap.
+func (u *User) Readable(prefix string) (parts []string) {
+	if u.May(Read, prefix) {
+		return []string{prefix}
+	}
+	r := u.rights.Load()
+	for _, p := range slices.Sorted(slices.Values(slices.Concat(r.Read, r.Write))) {
+		if strings.HasPrefix(p, prefix) && (parts == nil || !strings.HasPrefix(p, parts[len(parts)-1])) {
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// DenyKey records that a command may not use a key, and returns the error for the client.
+func (u *User) DenyKey(command string, how Access, key string) string {
+	return u.deny(&u.denials.Keys, command, []byte(key), fmt.Sprintf("%s the '%.128s' key", how, key))
+}
+
+// DenyChannel is [User.DenyKey] for a channel or a pattern.
+func (u *User) DenyChannel(command string, how Access, channel string) string {
+	return u.deny(&u.denials.Channels, command, []byte(channel), fmt.Sprintf("%s the '%.128s' channel", how, channel))
+}
+
+// DenyCommand is [User.DenyKey] for a command that concerns all users.
+func (u *User) DenyCommand(command string) string {
+	return u.deny(&u.denials.Commands, command, nil, fmt.Sprintf("run the '%s' command: it needs the right to write all keys", command))
+}
+
+func (u *User) deny(count *atomic.Int64, command string, key []byte, what string) string {
+	count.Add(1)
+	u.denials.Log.Denied(u.Who, command, key)
+	return "NOPERM User " + u.User + " has no permissions to " + what
+}

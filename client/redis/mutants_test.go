@@ -1,0 +1,52 @@
+//go:build mutants
+
+package redis
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+// doomed is a test that is expected to fail.
+type doomed struct {
+	testing.TB
+	why string
+}
+
+func (d *doomed) Fatal(args ...any) { d.Fatalf("%s", fmt.Sprint(args...)) }
+
+func (d *doomed) Fatalf(format string, args ...any) {
+	d.why = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func catch(t *testing.T, name string, play func(testing.TB)) {
+	mutant.Catch(t, name, "Redis clients of a user", func() string {
+		d := new(doomed)
+		t.Run(name, func(t *testing.T) {
+			done := make(chan struct{})
+			d.TB = t
+			go func() {
+				defer close(done)
+				play(d)
+			}()
+			<-done
+		})
+		return d.why
+	})
+}
+
+func TestMutants(t *testing.T) {
+	defer func(before time.Duration) { patience = before }(patience)
+	patience = 3 * time.Second // some are noticed by waiting in vain
+	for name, play := range rightsScenarios {
+		catch(t, name, play.run)
+	}
+	for name, play := range loginScenarios {
+		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })
+	}
+}

@@ -1,0 +1,102 @@
+package redis
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/resp"
+)
+
+// The channels of keyspace events begin with these.
+const keyspaceChannels, keyeventChannels = "__keyspace@0__:", "__keyevent@0__:"
+
+// forEverybody has the commands with subcommands that concern all users, and those of their
+// subcommands that do not. A limited user may run only these.
+var forEverybody = map[string][]string{
+	"client":   {"id", "getname", "setname", "setinfo", "info", "reply", "no-evict", "no-touch"},
+	"config":   {},
+	"function": {"list"},
+	"pubsub":   {"channels", "numsub"},
+	"script":   {"load", "exists"},
+}
+
+// denial returns the error for a user who may not run a call, or "". Rights can change while a call
+// waits, so its keys are checked again when it reads and writes them.
+func (cl *call) denial(u *acl.User) string {
+	switch {
+	case !u.Limited():
+		return ""
+	case cl.data != nil:
+		return cl.data.Refusal(u, cl.args)
+	case cl.has(runsScript):
+		keys := scriptKeys
+		keys.Name = cl.own.name
+		return keys.Refusal(u, cl.args)
+	}
+	name, rest := cl.own.name, cl.args[1:]
+	if allowed, restricted := forEverybody[name]; restricted && !slices.Contains(allowed, lower(rest[0])) {
+		return u.DenyCommand(name + "|" + lower(rest[0][:min(len(rest[0]), maxHeader)]))
+	}
+	how, may := acl.Read, mayListen
+	switch {
+	case name == "publish":
+		how, may, rest = acl.Write, func(u *acl.User, channel string) bool { return u.May(acl.Write, channel) }, rest[:1]
+	case name == "psubscribe":
+		may = mayMatch
+	case name == "pubsub" && lower(rest[0]) == "numsub":
+		rest = rest[1:]
+	case name != "subscribe":
+		return ""
+	}
+	for _, channel := range rest {
+		if !may(u, string(channel)) {
+			return u.DenyChannel(name, how, string(channel))
+		}
+	}
+	return ""
+}
+
+// refused writes the denial of a call, and reports whether there is one.
+func (cl *call) refused(u *acl.User, w *resp.Writer) bool {
+	text := cl.denial(u)
+	if text != "" {
+		w.Error(text)
+	}
+	return text != ""
+}
+
+// mayListen reports whether a channel can have messages for a user. Each message is checked, too.
+func mayListen(u *acl.User, channel string) bool {
+	return u.May(acl.Read, channel) || strings.HasPrefix(channel, keyeventChannels) ||
+		u.May(acl.Read, strings.TrimPrefix(channel, keyspaceChannels))
+}
+
+// mayMatch is mayListen for a pattern. It looks only at the text before the first wildcard.
+func mayMatch(u *acl.User, pattern string) bool {
+	head := command.Literal(pattern)
+	return strings.HasPrefix(keyspaceChannels, head) || strings.HasPrefix(keyeventChannels, head) || mayListen(u, head) ||
+		u.Readable(head) != nil || u.Readable(strings.TrimPrefix(head, keyspaceChannels)) != nil
+}
+
+// errorFor returns the error of a transaction without a key that the user may not read. It can be
+// that of another client's command in the same batch.
+func errorFor(u *acl.User, err error) error {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key != "" && !u.May(acl.Read, e.Key) {
+		hidden := *e
+		hidden.Key = ""
+		return &hidden
+	}
+	return err
+}
+
+func (c *conn) acl(args [][]byte) {
+	if len(args) == 2 && lower(args[1]) == "whoami" {
+		c.w.BulkString(c.user.Load().Name())
+	} else {
+		c.w.Error("ERR anode has only ACL WHOAMI: the command 'anode user' lists and changes users")
+	}
+}
