@@ -45,7 +45,7 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 	if err != nil {
 		return config.Client{}, err
 	}
-	c, err := config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport"))
+	c, err := config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"))
 	printWarnings(c.Warnings)
 	return c, err
 }

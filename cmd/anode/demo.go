@@ -126,8 +126,9 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 		}
 	}
 	var redis net.Listener
+	var r config.Redis
 	if flag := cmd.Flag("redis"); !input.Off(flag.Value.String()) {
-		switch redis, err = listenRedis("--redis", flag.Value.String(), &c); {
+		switch redis, r, err = openRedis(ctx, "--redis", flag.Value.String(), c); {
 		case err == nil:
 			defer redis.Close()
 			at.Redis = redis.Addr().String()
@@ -144,7 +145,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 	if redis == nil {
 		return nil
 	}
-	return serveRedis(ctx, redis, &c, l.Log)
+	return serveRedis(ctx, redis, &r, l.Log)
 }
 
 // printEndpoints prints where the cluster serves and, on a terminal, how to use it.

@@ -176,7 +176,7 @@ func completeFirst(directive cobra.ShellCompDirective) cobra.CompletionFunc {
 func changed(cmd *cobra.Command, names ...string) map[string]string {
 	out := map[string]string{}
 	for _, name := range names {
-		if f := cmd.Flags().Lookup(name); f.Changed {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed {
 			out[name] = f.Value.String()
 		}
 	}

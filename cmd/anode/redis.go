@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,8 +15,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis"
+	"github.com/anodekv/anode/cmd/anode/internal/certificate"
 	"github.com/anodekv/anode/cmd/anode/internal/child"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 func redisCommand() *cobra.Command {
@@ -30,8 +33,14 @@ The server holds no data, so you can run any number of them, for example one
 beside each program. A node runs one itself if its configuration file has
 "redis: 127.0.0.1:6379".
 
-If the key file has a line "redis-password: TEXT", clients must send this
-password. Without it the server listens on loopback only.
+The key file must have the client key, or the credential of an admin. Users
+of 'anode user add' log in with their name, and their credential as password.
+The line "redis-password: TEXT" in the key file is the password of the user
+"default", who may do everything. Without it, a server on loopback needs no
+login, and one with TLS at another address takes the client key as password.
+
+If the cluster requires encryption, other addresses than loopback need
+--tls-cert and --tls-key. The server reads these files again when they change.
 
 The log is written to standard error. SIGHUP is ignored.
 
@@ -39,7 +48,7 @@ Exit codes:
   0  the server was stopped by a signal
   1  the server could not start, or failed`,
 		Example: `  anode redis
-  anode redis --listen 10.0.0.5:6379 --servers 10.0.0.1:7000 --key-file keys`,
+  anode redis --listen 10.0.0.5:6379 --key-file keys --tls-cert c.pem --tls-key k.pem`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop, log := asDaemon(cmd)
@@ -52,14 +61,21 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			l, err := listenRedis("--listen", listen, &c)
+			l, r, err := openRedis(ctx, "--listen", listen, c)
+			if ctx.Err() != nil {
+				return nil
+			}
 			if err != nil {
 				return err
 			}
-			return serveRedis(ctx, l, &c, log)
+			return serveRedis(ctx, l, &r, log)
 		},
 	}
 	cmd.Flags().StringVar(&listen, "listen", config.DefaultRedis, "`address` for Redis clients, as host:port")
+	cmd.Flags().String("tls-cert", "", "`file` with the server's certificate chain, in PEM [$ANODE_TLS_CERT]")
+	cmd.Flags().String("tls-key", "", "`file` with its private key, in PEM [$ANODE_TLS_KEY]")
+	complete(cmd, "tls-cert", cobra.ShellCompDirectiveDefault)
+	complete(cmd, "tls-key", cobra.ShellCompDirectiveDefault)
 	cmd.Flags().StringVar(&parent, "child-of", "", "`name` of the node that has started this process")
 	_ = cmd.Flags().MarkHidden("child-of")
 	clientFlags(cmd, "time limit of each Redis command")
@@ -78,12 +94,48 @@ func adaptToRedis() {
 	}
 }
 
-// listenRedis opens the socket of a Redis server. name is that of the flag or setting.
-func listenRedis(name, addr string, c *config.Client) (net.Listener, error) {
-	addr, err := config.RedisAddress(name, addr, c.RedisPassword)
-	if err != nil {
-		return nil, err
+// openRedis opens the socket of a Redis server that does not belong to a node. name is that of the
+// flag.
+func openRedis(ctx context.Context, name, addr string, c config.Client) (net.Listener, config.Redis, error) {
+	r, err := config.NewRedis(name, addr, c, false)
+	if err == nil && r.Public && r.TLS == nil {
+		var required bool
+		if required, err = requiresEncryption(ctx, &c); err == nil {
+			err = r.CheckEncryption(name, required)
+		}
 	}
+	if err != nil {
+		return nil, r, err
+	}
+	l, err := listenRedis(name, r.Listen)
+	return l, r, err
+}
+
+// requiresEncryption reports whether one of the nodes that answer has encryption: required.
+func requiresEncryption(ctx context.Context, c *config.Client) (required bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	m, err := client.OpenMonitor(ctx, clientConfig(c))
+	if err != nil {
+		return false, notConnected(c, err)
+	}
+	defer m.Close()
+	for answered := false; !answered; {
+		s, err := m.Status(ctx)
+		if err != nil {
+			return false, notConnected(c, err)
+		}
+		for _, n := range s.Nodes {
+			if n.Node != nil {
+				answered, required = true, required || n.Encryption == wire.EncryptionRequired.String()
+			}
+		}
+	}
+	return required, nil
+}
+
+// listenRedis opens the socket of a Redis server. name is that of the flag or setting.
+func listenRedis(name, addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("%w\nHint: set %s to another address", err, name)
@@ -92,29 +144,37 @@ func listenRedis(name, addr string, c *config.Client) (net.Listener, error) {
 }
 
 // serveRedis serves the Redis protocol until the context ends. It closes l.
-func serveRedis(ctx context.Context, l net.Listener, c *config.Client, log *slog.Logger) error {
+func serveRedis(ctx context.Context, l net.Listener, c *config.Redis, log *slog.Logger) error {
 	defer l.Close()
 	opening, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	cfg := clientConfig(c)
+	cfg := clientConfig(&c.Client)
 	cfg.ReservedKeys = true
 	db, err := client.Open(opening, cfg)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil
 	case err != nil:
-		return notConnected(c, err)
+		return notConnected(&c.Client, err)
 	}
 	defer db.Close()
-	log.Info("Redis server started", "address", l.Addr().String(), "pid", os.Getpid())
-	return redis.Serve(ctx, l, db, redis.Config{Password: c.RedisPassword, Timeout: c.Timeout, Log: log})
+	if c.TLS != nil {
+		source, err := certificate.NewSource(c.TLS, log)
+		if err != nil {
+			return err
+		}
+		defer background(ctx, source.Follow)()
+		l = tls.NewListener(l, source.Config())
+	}
+	log.Info("Redis server started", "address", l.Addr().String(), "tls", c.TLS != nil, "pid", os.Getpid())
+	return redis.Serve(ctx, l, db, redis.Config{Password: c.Password, AlsoPassword: c.AlsoPassword, Timeout: c.Timeout, Log: log})
 }
 
 // serveRedisForNode is what the child process of a node does.
 func serveRedisForNode(ctx context.Context, log *slog.Logger) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var c config.Client
+	var c config.Redis
 	l, err := child.Inherit(&c, cancel)
 	if err != nil {
 		return err
@@ -125,7 +185,7 @@ func serveRedisForNode(ctx context.Context, log *slog.Logger) error {
 // redisChild opens the socket for the Redis server of a node, and describes its process. The server
 // has a process of its own, so that no command of a client can crash a replica.
 func redisChild(c *config.Redis, node, output string, log *slog.Logger) (*child.Process, error) {
-	l, err := listenRedis("redis", c.Listen, &c.Client)
+	l, err := listenRedis("redis", c.Listen)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +196,7 @@ func redisChild(c *config.Redis, node, output string, log *slog.Logger) (*child.
 	}
 	return &child.Process{
 		Name: "the Redis server", Args: []string{"redis", "--child-of", node, "--output", output},
-		Settings: c.Client, Socket: socket, Log: log,
+		Settings: c, Socket: socket, Log: log,
 	}, nil
 }
 

@@ -30,6 +30,8 @@ type Client struct {
 	Keys access.Keys
 	// RedisPassword is that of the key file. It may be empty.
 	RedisPassword string
+	// TLSCert and TLSKey name the files for a Redis server with TLS.
+	TLSCert, TLSKey string
 	// Timeout is the time limit of the command.
 	Timeout time.Duration
 	// Transport is auto, udp or tcp. Empty means auto.
@@ -49,6 +51,8 @@ type clientFile struct {
 	Nodes     []Node        `key:"nodes"`
 	Join      addresses     `key:"join"`
 	Address   listener      `key:"address"`
+	TLSCert   filePath      `key:"tls-cert"`
+	TLSKey    filePath      `key:"tls-key"`
 }
 
 // LoadClient returns how to connect to a cluster. Flags override the variables ANODE_SERVERS,
@@ -62,7 +66,7 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 	}
 	var f clientFile
 	s.decode(&f, map[string]any{"timeout": DefaultTimeout})
-	s.checkVariables([]string{"servers", "key-file", "timeout", "transport"})
+	s.checkVariables([]string{"servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"})
 	if s.settleForClient(); s.err() != nil {
 		return Client{}, inFile(path, s.err())
 	}
@@ -113,7 +117,7 @@ func (c *Client) ReadKeys(path string) error {
 
 func (f *clientFile) client() (Client, error) {
 	var m mistakes
-	c := Client{Servers: f.Servers, Timeout: f.Timeout, Transport: string(f.Transport)}
+	c := Client{Servers: f.Servers, Timeout: f.Timeout, Transport: string(f.Transport), TLSCert: string(f.TLSCert), TLSKey: string(f.TLSKey)}
 	if len(c.Servers) == 0 {
 		// One node with a host that can be read is enough.
 		nodes := slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool {

@@ -75,6 +75,9 @@ type File struct {
 	AdminPprof bool     `key:"admin-pprof"`
 	// Redis is the address at which the node serves the Redis protocol, or "off".
 	Redis listener `key:"redis"`
+	// TLSCert and TLSKey make the Redis server use TLS.
+	TLSCert filePath `key:"tls-cert"`
+	TLSKey  filePath `key:"tls-key"`
 	// Join has the addresses of running nodes, whose cluster this one joins.
 	Join addresses `key:"join"`
 	// Address is the node's own host and port. It replaces those in Nodes.
@@ -102,7 +105,7 @@ func defaults() map[string]any {
 		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),
 		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
 		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
-		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "watch-history": size(16 << 20),
+		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "tls-cert": "", "tls-key": "", "watch-history": size(16 << 20),
 		"join": nil, "address": "", "zone": "", "encryption": wire.EncryptionOff,
 	}
 }

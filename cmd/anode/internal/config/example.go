@@ -131,9 +131,12 @@ nodes:
 %s
 # admin-pprof: false        # profiles at /debug/pprof/
 
-# Address for Redis clients, such as 127.0.0.1:6379. Other addresses than loopback need
-# a line "redis-password: TEXT" in the key file.
+# Address for Redis clients, such as 127.0.0.1:6379. With encryption: required, clients
+# must log in, and other addresses than loopback need TLS. The password of "default" is
+# the line "redis-password: TEXT" in the key file, or else the client key.
 # redis: off
+# tls-cert: ""              # certificate chain of the Redis server, in PEM
+# tls-key: ""
 
 # With durability: memory, a node that receives SIGTERM waits for other nodes if a shard
 # would lose its data. This limits the wait.

@@ -1,11 +1,16 @@
 package config
 
 import (
+	"encoding/hex"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 
+	"github.com/anodekv/anode/cmd/anode/internal/certificate"
+	"github.com/anodekv/anode/internal/access"
 	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 const (
@@ -15,24 +20,57 @@ const (
 	RedisOff = "off"
 )
 
-// Redis configures a server for the Redis protocol.
+// Redis configures a server for the Redis protocol. A node passes it to its child process.
 type Redis struct {
 	// Listen is its address. It is empty if there is no server.
 	Listen string
+	// Public means that other hosts can reach the address.
+	Public bool
+	// Password is that of the user "default", or empty. AlsoPassword is accepted as well.
+	Password, AlsoPassword string
+	// TLS is nil for a server without it.
+	TLS *certificate.Files
+	// Client lacks Keys, because the server must not have the replica key.
 	Client
 }
 
-// RedisAddress reads the address at which a Redis server is to listen. name is that of the flag or
-// setting.
-func RedisAddress(name, text, password string) (string, error) {
-	a, err := input.HostPort(text, "redis")
+// NewRedis returns a Redis server that listens at addr. name is that of the flag or setting.
+// required is set for the server of a node with encryption: required.
+func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
+	a, err := input.HostPort(addr, "redis")
 	if err != nil {
-		return "", fmt.Errorf("%s is %q: write host:port, as in %s%s", name, text, DefaultRedis, cause(err))
+		return r, fmt.Errorf("%s is %q: write host:port, as in %s%s", name, addr, DefaultRedis, cause(err))
 	}
-	if password == "" && !strings.EqualFold(a.Host, "localhost") && !net.ParseIP(a.Host).IsLoopback() {
-		return "", fmt.Errorf("%s is %s, which other hosts can reach: add redis-password to the key file, or listen on 127.0.0.1", name, a)
+	c.Keys = access.Keys{}
+	r = Redis{Listen: a.String(), Password: c.RedisPassword, Client: c}
+	r.Public = !strings.EqualFold(a.Host, "localhost") && !net.ParseIP(a.Host).IsLoopback()
+	if (c.TLSCert == "") != (c.TLSKey == "") {
+		return Redis{}, errors.New("only one of tls-cert and tls-key is set: TLS needs both")
+	} else if c.TLSCert != "" {
+		if r.TLS, err = certificate.Read(c.TLSCert, c.TLSKey); err != nil {
+			return Redis{}, err
+		}
 	}
-	return a.String(), nil
+	if err := r.CheckEncryption(name, required); err != nil {
+		return Redis{}, err
+	}
+	// The key of the server is a password only where no network carries it in clear.
+	if r.Password == "" && (required || r.Public && r.TLS != nil) {
+		r.Password, r.AlsoPassword = hex.EncodeToString(c.Key), hex.EncodeToString(c.AlsoKey)
+	}
+	if r.Password == "" && r.Public {
+		return Redis{}, fmt.Errorf("%s is %s, which other hosts can reach: add redis-password to the key file, or listen on 127.0.0.1", name, a)
+	}
+	return r, nil
+}
+
+// CheckEncryption returns an error if a cluster requires encryption, and the server would send its
+// data to other hosts in clear.
+func (r *Redis) CheckEncryption(name string, required bool) error {
+	if required && r.Public && r.TLS == nil {
+		return fmt.Errorf("%s is %s, which other hosts can reach, and the cluster requires encryption: set tls-cert and tls-key, or listen on 127.0.0.1", name, r.Listen)
+	}
+	return nil
 }
 
 // redis returns the Redis server of a node.
@@ -40,10 +78,11 @@ func (f *File) redis(m *mistakes) (r Redis) {
 	if f.Redis == "" || f.Redis == RedisOff {
 		return r
 	}
-	var err error
-	r.Client, err = (&clientFile{KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes, Join: f.Join, Address: f.Address}).client()
+	c, err := (&clientFile{
+		KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes, Join: f.Join, Address: f.Address, TLSCert: f.TLSCert, TLSKey: f.TLSKey,
+	}).client()
 	if err == nil {
-		r.Listen, err = RedisAddress("redis", string(f.Redis), r.RedisPassword)
+		r, err = NewRedis("redis", string(f.Redis), c, f.Encryption == wire.EncryptionRequired)
 		m.join(err)
 	} else if len(*m) == 0 { // otherwise it has been reported
 		m.join(err)
