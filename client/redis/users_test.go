@@ -22,7 +22,7 @@ func TestUsersOfACluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { cluster.Close() })
+	t.Cleanup(cluster.Stop)
 	open := func(key []byte) *client.Client {
 		db, err := client.Open(ctx, client.Config{Servers: cluster.Servers(), Key: key, ReservedKeys: true})
 		if err != nil {
