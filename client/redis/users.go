@@ -114,7 +114,7 @@ func (s *server) updateUsers(ctx context.Context) error {
 	t.mu.Lock()
 	done, began, limit := t.next, time.Now(), usersWait
 	if t.err != nil || t.confirmed.IsZero() {
-		limit = usersLast / 4
+		limit = usersLast / 2
 	}
 	t.next = make(chan struct{})
 	t.mu.Unlock()
