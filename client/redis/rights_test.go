@@ -137,7 +137,7 @@ func TestRightsOfEveryCommand(t *testing.T) {
 					return strings.Contains(reply, noRead+key+"' ") || strings.Contains(reply, noWrite+key+"' ")
 				}
 				check(c, line, denied)
-				// After a loss of rights, a command that changes nothing may succeed. WATCH sees the others.
+				// After a loss of rights it may succeed if it changes nothing. WATCH checks that.
 				if line, key = row.with(i, "r/"); word[0] == 'W' {
 					check(c, line, func(reply string) bool { return denied(reply) || strings.HasSuffix(way, "rights") })
 				}
