@@ -1,6 +1,6 @@
 // Package participant is the replicated state of one shard: its keys, the locks of prepared
-// transactions, the sessions of clients, and a record of each transaction that may be asked for
-// again.
+// transactions, the records of users, the sessions of clients, and a record of each transaction
+// that may be asked for again.
 //
 // The state is a pure function of the log. All replicas apply the same entries with [State.Apply]
 // and have the same state, of which [Reader.Hash] is a digest. Other packages change the state only
