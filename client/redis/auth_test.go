@@ -114,8 +114,8 @@ func (c *testClient) expectClosed() {
 	c.expect("closed")
 }
 
-// withTLS returns both ends of a connection of the server.
-func (s *testServer) withTLS() (ours net.Conn, theirs *tls.Config) {
+// certify returns the configurations of a server and of a client that trusts it.
+func (s *testServer) certify() (server, trusting *tls.Config) {
 	public, private, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{DNSNames: []string{"anode"}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
@@ -123,20 +123,32 @@ func (s *testServer) withTLS() (ours net.Conn, theirs *tls.Config) {
 		s.t.Fatal(err)
 	}
 	leaf, _ := x509.ParseCertificate(der)
-	theirs = &tls.Config{ServerName: "anode", RootCAs: x509.NewCertPool()}
-	theirs.RootCAs.AddCert(leaf)
-	l := tls.NewListener(listen(s.t), &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}})
+	trusting = &tls.Config{ServerName: "anode", RootCAs: x509.NewCertPool()}
+	trusting.RootCAs.AddCert(leaf)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, SessionTicketsDisabled: true}, trusting
+}
+
+// dialPlain connects to a port with TLS, without a handshake.
+func (s *testServer) dialPlain() *testClient {
+	server, _ := s.certify()
+	l := tls.NewListener(listen(s.t), server)
 	var conns sync.WaitGroup
 	conns.Go(func() { _ = s.accept(s.ctx, l, &conns) })
 	s.t.Cleanup(func() {
 		l.Close()
 		conns.Wait()
 	})
-	return dial(s.t, l.Addr()).Conn, theirs
+	return dial(s.t, l.Addr())
 }
 
-func (s *testServer) dialTLS() *testClient {
-	sock := tls.Client(s.withTLS())
+// pipeTLS connects with TLS through a pipe, which has no buffers.
+func (s *testServer) pipeTLS() *testClient {
+	server, trusting := s.certify()
+	ours, theirs := net.Pipe()
+	_ = ours.SetDeadline(time.Now().Add(patience))
+	s.t.Cleanup(func() { ours.Close() })
+	s.tasks.Go(s.admit(tls.Server(theirs, server)).serve)
+	sock := tls.Client(ours, trusting)
 	return &testClient{sock, s.t, bufio.NewReader(sock)}
 }
 
@@ -252,31 +264,28 @@ var loginScenarios = map[string]func(s *usersServer){
 			s.t.Fatal(info)
 		}
 	},
-	// The replies are larger than the buffers of the sockets, and the client reads them late.
+	// The client reads nothing before it has sent everything.
 	"redis-tls-writes-directly": func(s *usersServer) {
-		c, text := s.dialTLS(), strings.Repeat("0123456", 150_000)
+		c, text := s.pipeTLS(), strings.Repeat("012", tlsPiece)
 		c.do("AUTH secret", "OK", "BLPOP q 0.001", "nil") // this interrupts a read
-		c.send(append(slices.Repeat([]string{"ECHO " + text}, 12), "QUIT")...)
-		time.Sleep(5 * directWrite)
-		c.expect(append(slices.Repeat([]string{text}, 12), "OK")...)
+		c.send("ECHO " + text)
+		c.send("QUIT")
+		c.expect(text, "OK")
 		if _, err := c.r.ReadByte(); err != io.EOF {
 			s.t.Fatal(err)
 		}
 	},
 	"redis-handshake-has-no-limit": func(s *usersServer) {
 		s.Password, s.authTimeout = "", time.Millisecond
-		silent, _ := s.withTLS()
-		(&testClient{silent, s.t, bufio.NewReader(silent)}).expect("closed")
+		s.dialPlain().expect("closed")
 	},
 }
 
 func TestClientWithoutTLS(t *testing.T) {
 	s := startWithUsers(t, Config{MaxClients: 1})
-	sock, _ := s.withTLS()
+	c := s.dialPlain()
 	s.await("the connection", func() bool { return len(s.connections()) == 1 })
-	silent, _ := s.withTLS()
-	(&testClient{silent, t, bufio.NewReader(silent)}).expect("closed") // one too many must not hold up the server
-	c := &testClient{sock, t, bufio.NewReader(sock)}
+	s.dialPlain().expect("closed") // one too many must not hold up the server
 	c.do("AUTH my-password", "ERR this port needs TLS")
 	c.expect("closed")
 	s.expectLog("TLS handshake", "not my-password")
