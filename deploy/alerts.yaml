@@ -101,3 +101,28 @@ groups:
         annotations:
           summary: "Shard {{ $labels.shard }} can lack its part of transactions that other shards have"
           description: "Check what your data must add up to, or restore all shards from a backup."
+
+      - alert: AnodeEncryptionDiffers
+        expr: count by (job) (count by (job, mode) (anode_encryption)) > 1
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Nodes have different modes of encryption, and the weakest counts"
+          description: "`anode status` names them. Give all nodes the same."
+
+      - alert: AnodeClearClients
+        expr: max by (job) (anode_clear_clients) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Clients send keys and values in clear"
+          description: "`anode status` names their hosts. Build them with a new client library."
+
+      - alert: AnodeAccessRefused
+        expr: |
+          sum by (job) (increase(anode_logins_total{result="failed"}[5m]) + ignoring (result) increase(anode_denials_total[5m])) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Logins fail, or requests are denied"
+          description: "The logs of the nodes name users and addresses: look for audit=login-failed and audit=denied."

@@ -154,3 +154,38 @@ tests:
       - {eval_time: 20m, alertname: AnodeNodeDown}
       - {eval_time: 20m, alertname: AnodeNoLeader}
       - {eval_time: 20m, alertname: AnodeChangeStuck}
+
+  # The switch to encryption stops half way, and a program lacks a right from minute 10 to 40.
+  - name: access
+    interval: 1m
+    input_series:
+      - {series: 'anode_encryption{job="anode", instance="n1", mode="required"}', values: '1x70'}
+      - {series: 'anode_encryption{job="anode", instance="n2", mode="on"}', values: '1x70'}
+      - {series: 'anode_clear_clients{job="anode", instance="n2"}', values: '2x70'}
+      - {series: 'anode_logins_total{job="anode", instance="n1", result="failed"}', values: '3x70'}
+      - {series: 'anode_denials_total{job="anode", instance="n1"}', values: '0x10 1+1x30 31x30'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: AnodeAccessRefused}
+      - eval_time: 30m
+        alertname: AnodeAccessRefused
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode}
+            exp_annotations:
+              summary: "Logins fail, or requests are denied"
+              description: "The logs of the nodes name users and addresses: look for audit=login-failed and audit=denied."
+      - {eval_time: 50m, alertname: AnodeAccessRefused}
+      - {eval_time: 50m, alertname: AnodeEncryptionDiffers}
+      - eval_time: 65m
+        alertname: AnodeEncryptionDiffers
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode}
+            exp_annotations:
+              summary: "Nodes have different modes of encryption, and the weakest counts"
+              description: "`anode status` names them. Give all nodes the same."
+      - eval_time: 65m
+        alertname: AnodeClearClients
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode}
+            exp_annotations:
+              summary: "Clients send keys and values in clear"
+              description: "`anode status` names their hosts. Build them with a new client library."

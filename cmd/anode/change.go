@@ -26,7 +26,8 @@ const changeHelp = `
 The command shows its plan, asks, and waits until the plan is carried out. The
 nodes do that by themselves: you can interrupt the command, and repeat it to see
 the progress again. It refuses a plan that could cost a quorum, or for which a
-node has too little memory or disk. It needs UDP, and the key file of the nodes.
+node has too little memory or disk. It needs UDP, and the key file of the nodes
+or, unless encryption is off, the credential of an admin.
 
 With -o json, print lines with the field "event": plan, progress and done.
 

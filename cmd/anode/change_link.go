@@ -32,14 +32,18 @@ func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case c.Key != nil && c.Keys.Replica == [wire.KeySize]byte{}:
-		return nil, errors.New("the key file has no replica key, and clients may not change members\nHint: set --key-file to the key file of the nodes")
 	case client.Transport(c.Transport) == client.TransportTCP:
 		return nil, errors.New("the transport is tcp, and this command needs UDP\nHint: add --transport auto; if UDP is blocked, run it on the machine of a node")
 	}
 	m, err := openMonitor(ctx, &c)
 	if err != nil {
 		return nil, err
+	}
+	if c.Key != nil && c.Keys.Replica == [wire.KeySize]byte{} { // an admin can log in, unless encryption is off
+		if s, err := m.Status(ctx); err == nil && len(overview.New(&s).WithEncryption(wire.EncryptionOff)) > 0 {
+			_ = m.Close()
+			return nil, errors.New("the key file has no replica key, and with encryption: off clients may not change members\nHint: set --key-file to the key file of the nodes")
+		}
 	}
 	return &clusterLink{monitor: m, remote: remote.Cluster{Servers: slices.Clone(c.Servers), Keys: c.Keys.Wire()}, timeout: c.Timeout}, nil
 }

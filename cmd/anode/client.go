@@ -25,7 +25,7 @@ func clientFlags(cmd *cobra.Command, timeout string) {
 	f := cmd.Flags()
 	f.Var(new(serverList), "servers", "`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
 	f.Lookup("servers").DefValue = access.DefaultServer // for the help
-	fileFlag(cmd, "key-file", "", "`file` with the cluster's client key [$ANODE_KEY_FILE]")
+	fileFlag(cmd, "key-file", "", "`file` with a credential, or the cluster's client key [$ANODE_KEY_FILE]")
 	f.Duration("timeout", config.DefaultTimeout, timeout+" [$ANODE_TIMEOUT]")
 	f.String("transport", string(client.TransportAuto), "`protocol`: udp, tcp, or auto for TCP where UDP gets no answer [$ANODE_TRANSPORT]")
 	complete(cmd, "transport", cobra.ShellCompDirectiveNoFileComp, "auto", "udp", "tcp")
@@ -108,7 +108,10 @@ func runTask(cmd *cobra.Command, reservedKeys bool, fn clientTask) error {
 		return err
 	}
 	defer db.Close()
-	return explain(fn(ctx, db, c.Timeout), c.Timeout)
+	if err = fn(ctx, db, c.Timeout); reservedKeys && errors.Is(err, client.ErrDenied) {
+		return fmt.Errorf("%w\nHint: this command uses all keys: a dump needs a user with --read '', and a restore one with --write ''", err)
+	}
+	return explain(err, c.Timeout)
 }
 
 // untilSignal returns a context that ends with SIGINT or SIGTERM. It also ends with SIGHUP, when
@@ -176,9 +179,12 @@ func notConnected(c *config.Client, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return fmt.Errorf("interrupted while connecting to %s", servers)
 	}
+	if errors.Is(err, client.ErrDenied) {
+		return fmt.Errorf("cannot log in at %s: %w\nHint: ask an admin for a new credential", servers, err)
+	}
 	hint := "if the cluster has keys, set --key-file"
 	if c.Key != nil {
-		hint = "nodes ignore clients with another key than theirs; check --key-file"
+		hint = "nodes ignore clients with another key than theirs, or with an unknown credential; check --key-file"
 	}
 	if refused(c) {
 		hint = "no node answers there; start the nodes, or check --servers"
@@ -197,6 +203,8 @@ func explain(err error, timeout time.Duration) error {
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return fmt.Errorf("%w\nHint: the change may have been made; check before you repeat the command", err)
+	case errors.Is(err, client.ErrDenied):
+		return fmt.Errorf("%w\nHint: an admin sees the rights with 'anode user list', and changes them with 'anode user set'", err)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("%w (--timeout is %v)", err, timeout)
 		if why, ok := errors.AsType[client.Obstacle](err); ok && (why.Reason == txn.ReasonNotLeader || why.Silent) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 func configCommand() *cobra.Command {
@@ -61,6 +62,8 @@ Exit codes:
 			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")
+			} else if s.Learns && c.Encryption == wire.EncryptionOff && len(c.Topology.Groups) > 0 {
+				fmt.Fprintln(os.Stderr, "warning: encryption is not set, so keys and values travel in clear; see docs/access.md")
 			}
 			return nil
 		},
@@ -80,6 +83,9 @@ func configExampleCommand() *cobra.Command {
 Give one host for each node. A host that is given several times runs several
 nodes. With -o json, print the file as one line of JSON, without comments. A
 node reads that as well.
+
+The file requires encryption, and names the key file /etc/anode/keys, which
+'anode config keys' creates. ANODE_KEY_FILE or --key-file names another.
 
 Exit codes:
   0  success

@@ -40,19 +40,23 @@ Without --listen, the cluster is tested: clients move money between accounts
 and read and write single keys, while first one node and then all nodes at once
 are killed and restarted. At the end the command checks that no acknowledged
 write and no money is missing, and that the history is linearizable and strictly
-serializable. The nodes keep their data in a temporary directory.
+serializable. The nodes keep their data in a temporary directory, and all
+traffic is encrypted.
 
 With --listen, the cluster serves other programs until SIGINT or SIGTERM. When
 it is ready, its addresses are printed on one line, in the form that --servers
-and ANODE_SERVERS take. Without --key-file it listens on loopback only. It
-also serves the Redis protocol, at 127.0.0.1:6379 if that port is free.
+and ANODE_SERVERS take. It also serves the Redis protocol, at 127.0.0.1:6379 if
+that port is free. Without --key-file it listens on loopback only, and programs
+need no key, so nothing is encrypted. With --key-file it has "encryption: on",
+and 'anode user' works. It creates a key file that does not exist.
 
 Exit codes:
   0  all checks passed, or the cluster of --listen was stopped
   1  failure, or a check failed`,
 		Example: `  anode demo
   anode demo --for 20s --nodes 5 --shards 6 -o json
-  anode demo --listen 127.0.0.1:7000`,
+  anode demo --listen 127.0.0.1:7000
+  anode demo --listen 127.0.0.1:7000 --key-file demo.keys`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkDemo(cmd, &cfg); err != nil {
@@ -71,7 +75,7 @@ Exit codes:
 				if l.KeyFile, err = input.Path(l.KeyFile); err != nil {
 					return fmt.Errorf("--key-file: %w", err)
 				}
-				l.Nodes, l.Shards, l.Offload, l.Log = cfg.Nodes, cfg.Shards, offloads, log
+				l.Nodes, l.Shards, l.Offload, l.Log, l.Events = cfg.Nodes, cfg.Shards, offloads, log, os.Stderr
 				return explainStart(l.Run(ctx, func(at demo.Endpoints, c *local.Cluster) error {
 					return serveDemo(ctx, cmd, &l, at, c)
 				}))

@@ -11,6 +11,7 @@ import (
 // The example files are up to date with the command in their first line, and a node can start from
 // each.
 func TestDeployedExamplesAreFresh(t *testing.T) {
+	t.Setenv("ANODE_KEY_FILE", newKeyFile(t))
 	for _, name := range []string{"one-host.yaml", "three-hosts.yaml"} {
 		path := filepath.Join("../../deploy", name)
 		b, err := os.ReadFile(path)

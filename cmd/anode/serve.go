@@ -16,6 +16,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/privileges"
 	"github.com/anodekv/anode/cmd/anode/internal/systemd"
+	"github.com/anodekv/anode/internal/directory/remote"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -31,6 +32,7 @@ Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
 its data in ./anode-data. Give it an --address in the network if other machines
 are to reach it. With --join, a node joins a running cluster; 'anode rebalance'
 then gives it replicas. Under the name of a dead node, it replaces that one.
+Unless "encryption" is set, it takes the mode of the cluster, and keeps it.
 
 Nodes that found a cluster use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
@@ -41,6 +43,7 @@ override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
   node: n1
   data-dir: /var/lib/anode
   key-file: /etc/anode/keys
+  encryption: required
   shards: 4
   nodes:
     - {name: n1, host: 10.0.0.1, port: 7000}
@@ -49,8 +52,9 @@ override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
 
 A node uses UDP and TCP, at its port and at one more port for each shard above
 it. The admin endpoint answers HTTP at 127.0.0.1:7070 by default, without a
-key: /livez, /readyz, /status and /metrics. With "redis: 127.0.0.1:6379" the
-node also runs 'anode redis', as a child process.
+key: /livez, /readyz, /status and /metrics. With "encryption: required" it only
+reads, and commands go to admin.sock in the data directory. With
+"redis: 127.0.0.1:6379" the node also runs 'anode redis', as a child process.
 
 A node that receives SIGTERM first writes everything to its disk. A second
 signal ends it at once. With durability: memory it has no copy on disk. Then it
@@ -74,11 +78,11 @@ Exit codes:
 			if cmd.Flags().Changed("config") { // an empty name is a mistake then
 				load = config.LoadNode
 			}
-			settings, err := load(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp", "join", "address", "zone"))
+			settings, err := load(path, changed(cmd, "node", "data-dir", "key-file", "admin", "offload", "native-xdp", "join", "address", "zone", "encryption"))
 			if err != nil {
 				return err
 			}
-			c, redis := settings.Server, settings.Redis
+			c, redis := &settings.Server, settings.Redis
 			signaled, release, log := asDaemon(cmd)
 			defer release()
 			c.Log, c.Reclaim = log.With("node", c.Name), reclaim
@@ -91,13 +95,14 @@ Exit codes:
 					return err
 				}
 			}
-			return runNode(signaled, cmd, c, process)
+			return runNode(signaled, cmd, &settings, process)
 		},
 	}
 	serveFlags(cmd)
 	cmd.Flags().String("join", "", "`addresses` of running nodes, as host:port, separated by commas [$ANODE_JOIN]")
 	cmd.Flags().String("address", "", "`address` of this node, as host:port [$ANODE_ADDRESS]")
 	cmd.Flags().String("zone", "", "`name` of the rack or data center of this node [$ANODE_ZONE]")
+	choiceFlag(cmd, new(string), "encryption", "", "", "`mode` of encryption: off, on or required [$ANODE_ENCRYPTION]", "off", "on", "required")
 	cmd.Flags().BoolVar(&reclaim, "reclaim", false, "take the name back from a node that has replaced this one by mistake")
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
 	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
@@ -106,8 +111,9 @@ Exit codes:
 }
 
 // runNode runs a node until a signal ends the context. redis is its Redis server, or nil.
-func runNode(signaled context.Context, cmd *cobra.Command, c server.Config, redis *child.Process) error {
+func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Settings, redis *child.Process) error {
 	var err error
+	c := &settings.Server
 	if c.BPFDir, err = privileges.Drop(c.DataDir, c.BPFDir); err != nil {
 		return err
 	}
@@ -119,7 +125,7 @@ func runNode(signaled context.Context, cmd *cobra.Command, c server.Config, redi
 		close(signals)
 	}()
 	c.OwnProcess = true
-	node, err := server.Start(signaled, c)
+	node, err := startNode(signaled, settings)
 	switch {
 	case err != nil && signaled.Err() != nil && errors.Is(err, context.Canceled):
 		c.Log.Info("the node was stopped before it had started")
@@ -155,6 +161,21 @@ func runNode(signaled context.Context, cmd *cobra.Command, c server.Config, redi
 	})
 	c.Log.Info("node started; stop it with SIGINT or SIGTERM")
 	return node.Wait()
+}
+
+// startNode starts a node. If its settings name no mode of encryption, and it joins a cluster that
+// encrypts, it takes the mode of that.
+func startNode(ctx context.Context, s *config.Settings) (*server.Node, error) {
+	node, err := server.Start(ctx, s.Server)
+	weaker, ok := errors.AsType[*remote.WeakerError](err)
+	if !ok || !s.Learns {
+		return node, err
+	}
+	if err := s.Learn(weaker.Cluster); err != nil {
+		return nil, err
+	}
+	s.Server.Log.Info("the node takes the mode of the cluster that it joins, and keeps it in its data directory", "encryption", weaker.Cluster.String())
+	return server.Start(ctx, s.Server)
 }
 
 // explainStart adds to the error of a node that cannot start what the user can do about it.

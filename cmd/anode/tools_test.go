@@ -131,6 +131,17 @@ func TestVersion(t *testing.T) {
 	}
 }
 
+// newKeyFile returns the path of a file with new keys.
+func newKeyFile(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "keys")
+	keys, errs, exit := run(t, "config", "keys")
+	if err := os.WriteFile(path, []byte(keys), 0o600); exit != 0 || err != nil {
+		t.Fatal(errs, err)
+	}
+	return path
+}
+
 // The example passes the check. All mistakes of another file are reported.
 func TestConfigCommands(t *testing.T) {
 	file, errs, exit := run(t, "config", "example")
@@ -143,11 +154,18 @@ func TestConfigCommands(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write(file)
-	if out, errs, exit := run(t, "config", "check", path); exit != 0 || !strings.Contains(out, "ok: node n1 of 3, 4 shards") || !strings.Contains(errs, "key-file is not set") {
-		t.Errorf("%d, %q, %q", exit, out, errs)
+	file = strings.Replace(file, "/etc/anode/keys", newKeyFile(t), 1)
+	unencrypted := strings.Replace(file, "\nencryption:", "\n# encryption:", 1)
+	for _, c := range [][2]string{
+		{strings.Replace(unencrypted, "\nkey-file:", "\n# key-file:", 1), "warning: key-file is not set"}, {unencrypted, "warning: encryption is not set"}, {file, ""},
+	} {
+		write(c[0])
+		out, errs, exit := run(t, "config", "check", path)
+		if exit != 0 || !strings.Contains(out, "ok: node n1 of 3, 4 shards") || !strings.HasPrefix(errs, c[1]) || c[1] == "" && errs != "" {
+			t.Errorf("%d, %q, %q", exit, out, errs)
+		}
 	}
-	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"encryption":"off","keys":false,"node":"n3","nodes":3,"shards":4}`+"\n" {
+	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"encryption":"required","keys":true,"node":"n3","nodes":3,"shards":4}`+"\n" {
 		t.Errorf("%d, %q", exit, out)
 	}
 	write(file + "heartbaet: 5ms\nwindow: 0\nlease: soon\n")

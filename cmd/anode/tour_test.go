@@ -119,7 +119,7 @@ func TestOperationsConfiguration(t *testing.T) {
 		for _, s := range console(t, "../../docs/operations.md", section) {
 			// The other commands need root or a cluster.
 			name, _, _ := strings.Cut(strings.TrimPrefix(s.command, "(umask 077; "), " ")
-			if name != "anode" && name != "sed" && name != "grep" || strings.Contains(s.command, "greeting") {
+			if name != "anode" && name != "grep" || strings.Contains(s.command, "greeting") {
 				continue
 			}
 			ran++
@@ -128,7 +128,7 @@ func TestOperationsConfiguration(t *testing.T) {
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Fatalf("%s: %v\n%s", s.command, err, out)
 			}
-			if file := filepath.Join(dir, "anode.yaml"); name == "sed" {
+			if file := filepath.Join(dir, "anode.yaml"); strings.Contains(s.command, "config example") {
 				b, err := os.ReadFile(file)
 				if err != nil {
 					t.Fatal(err)
@@ -139,11 +139,11 @@ func TestOperationsConfiguration(t *testing.T) {
 			}
 		}
 	}
-	if ran < 5 {
+	if ran < 4 {
 		t.Errorf("the page has only %d commands that need no cluster", ran)
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		want := fmt.Sprintf("{\"encryption\":\"off\",\"keys\":true,\"node\":%q,\"nodes\":3,\"shards\":8}\n", node)
+		want := fmt.Sprintf("{\"encryption\":\"required\",\"keys\":true,\"node\":%q,\"nodes\":3,\"shards\":8}\n", node)
 		if out, errs, exit := run(t, "config", "check", "--node", node, "-o", "json", filepath.Join(dir, "anode.yaml")); exit != 0 || out != want {
 			t.Errorf("%s: %d, %q, %q", node, exit, out, errs)
 		}

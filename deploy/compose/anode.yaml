@@ -1,6 +1,8 @@
 # The nodes of docker-compose.yml, which sets ANODE_NODE and ANODE_ADMIN in each container.
 cluster: 1
 data-dir: /var/lib/anode
+key-file: /etc/anode/keys
+encryption: required
 shards: 4
 replicas: 3
 nodes:

@@ -69,11 +69,10 @@ func (n *Node) findSelf(ctx context.Context, stored *directory.Directory) (self 
 }
 
 // read asks servers for the directory.
-func (n *Node) read(ctx context.Context, servers []string, patience time.Duration) (directory.Directory, error) {
+func (n *Node) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	state, err := remote.Cluster{Servers: servers, Keys: n.cfg.Keys, LookUp: n.cfg.resolver().LookUp}.Read(ctx)
-	return state.Directory, err
+	return remote.Cluster{Servers: servers, Keys: n.cfg.Keys, LookUp: n.cfg.resolver().LookUp}.Read(ctx)
 }
 
 // join asks the other nodes of the configuration for the directory, until one gives it.
@@ -84,10 +83,12 @@ func (n *Node) join(ctx context.Context) (directory.Directory, error) {
 	}
 	var logged time.Time
 	for {
-		got, err := n.read(ctx, servers, joinPatience)
-		switch {
+		state, err := n.read(ctx, servers, joinPatience)
+		switch got := state.Directory; {
 		case ctx.Err() != nil:
 			return got, ctx.Err()
+		case err == nil && n.cfg.Encryption < state.Encryption:
+			return got, &remote.WeakerError{Own: n.cfg.Encryption, Cluster: state.Encryption}
 		case err == nil:
 			return got, n.checkCluster(ctx, &got)
 		case errors.Is(err, remote.ErrOld):
@@ -131,7 +132,7 @@ func (n *Node) checkJoin(ctx context.Context, stored *directory.Directory) error
 	switch got, err := n.read(ctx, n.cfg.Join, checkPatience); {
 	case err != nil:
 		n.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
-	case got.Founding != stored.Founding:
+	case got.Directory.Founding != stored.Founding:
 		return fmt.Errorf("%s has a cluster of its own, and cannot join that of %s: name an empty data directory; `anode dump` and `anode restore` copy keys",
 			n.dataPath(), strings.Join(n.cfg.Join, ", "))
 	}

@@ -57,6 +57,7 @@ func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 	}
 	n.summarizeChange(&s.Node, state)
 	n.summarizeAccess(&s.Node)
+	s.ClearClients, s.ClearHosts = n.clearClients.count(now)
 	n.summary.Store(s)
 }
 

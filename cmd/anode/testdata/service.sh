@@ -13,7 +13,7 @@ install -D "$1" /usr/local/bin/anode
 mkdir -p /etc/anode
 (umask 077 && anode config keys >/etc/anode/keys)
 chown anode /etc/anode/keys
-anode config example --hosts 127.0.0.1,127.0.0.1,127.0.0.1 --shards 2 | sed 's|^# key-file:|key-file:|' >/etc/anode/anode.yaml
+anode config example --hosts 127.0.0.1,127.0.0.1,127.0.0.1 --shards 2 >/etc/anode/anode.yaml
 export ANODE_SERVERS=127.0.0.1:7000 ANODE_KEY_FILE=/etc/anode/keys
 for i in 1 2 3; do
   cp "$2" "/run/units/anode$i.service"
@@ -47,6 +47,11 @@ anode doctor --unit anode1 >/run/doctor 2>&1 && fail "the doctor sees nothing wr
 grep -q 'problem: this process lacks CAP_BPF, CAP_NET_ADMIN, CAP_PERFMON' /run/doctor || fail "$(cat /run/doctor)"
 rm /run/units/anode1.service.d/poor.conf
 systemctl daemon-reload
+
+# The admin port only reads. Commands find the socket, which other users cannot use.
+anode commit tapir --admin 127.0.0.1:7071 || fail "no command at the socket"
+setpriv --reuid nobody anode commit log --admin 127.0.0.1:7071 2>/run/refused && fail "nobody has given a command"
+grep -q 'permission denied' /run/refused || fail "$(cat /run/refused)"
 
 # Restarts cost no data, one after the other or all with one command.
 for i in {1..200}; do echo "put k$i $i"; done >/run/statements

@@ -116,6 +116,8 @@ type Settings struct {
 	Redis  Redis
 	// Warnings name what the operator should mend. The node can run nevertheless.
 	Warnings []string
+	// Learns: no setting names a mode of encryption, so a node that joins takes that of the cluster.
+	Learns bool
 }
 
 // Load is [LoadNode] for commands that need only the configuration of the server.
@@ -146,6 +148,10 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	s.checkVariables(keys)
 	f.matchNode()
 	f.complete(path == "")
+	learns := !s.layers.IsSet("encryption")
+	if learns && f.DataDir != "" {
+		f.recallEncryption(&s.mistakes)
+	}
 	unread := len(s.mistakes)
 	c, err := f.server(&s.findings)
 	s.join(err)
@@ -161,7 +167,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	if err := s.err(); err != nil {
 		return Settings{}, fmt.Errorf("%s%s: %w", strings.TrimSpace("config "+path), fromEnvironment(flags), err)
 	}
-	return Settings{c, redis, s.warnings}, nil
+	return Settings{c, redis, s.warnings, learns}, nil
 }
 
 // matchNode removes spaces and quotes around the name of this node, unless they are part of it.
@@ -211,7 +217,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 	if f.KeyFile != "" {
 		keys, err := access.ReadKeys(string(f.KeyFile))
 		if c.Keys = keys.Wire(); err != nil {
-			m.join(err)
+			m.join(f.explainKeyFile(err))
 		} else if c.Keys.Replica.Zero() {
 			m.add("key file %s has no replica key: nodes need both keys", f.KeyFile)
 		}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -251,12 +250,6 @@ func exists(path string) bool {
 func hasData(dir string) bool {
 	shards, err := storedShards(dir)
 	return len(shards) > 0 || errors.Is(err, os.ErrPermission) && exists(dir)
-}
-
-func parseEncryption(text string) (wire.Encryption, error) {
-	names := []string{wire.EncryptionOff.String(), wire.EncryptionOn.String(), wire.EncryptionRequired.String()}
-	word, err := input.Choice(text, names...)
-	return wire.Encryption(max(0, slices.Index(names, word))), err
 }
 
 // ppm is a ratio in parts per million.

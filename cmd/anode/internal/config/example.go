@@ -123,11 +123,16 @@ nodes:
 
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
 # reaches a node can read and write.
-# key-file: /etc/anode/keys
-# encryption: off
+key-file: ` + exampleKeyFile + `
 
-# HTTP endpoint for operators and Prometheus, or "off". It needs no key: keep it on
-# loopback. Nodes on one host need different addresses.
+# With required, nodes and clients encrypt all keys and values. With on, holders of the
+# client key may also send in clear, as older programs do. With off, or without this line,
+# nothing is encrypted, and there are no users. docs/access.md says how to switch a cluster.
+encryption: required
+
+# HTTP endpoint for operators and Prometheus, or "off". It needs no key. With
+# encryption: required it only reads; otherwise keep it on loopback. Nodes on one host need
+# different addresses.
 %s
 # admin-pprof: false        # profiles at /debug/pprof/
 

@@ -6,10 +6,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // What the example shows can be started from, for hosts of any number.
 func TestExampleLoads(t *testing.T) {
+	t.Setenv("ANODE_KEY_FILE", write(t, "keys", goodKeys))
 	for _, hosts := range [][]string{{"10.0.0.1"}, {"h1", "h2"}, {"h1", "h2", "h3"}, {"127.0.0.1", "127.0.0.1", "127.0.0.1"}, {"a", "a", "b", "b", "c", "c", "d"}} {
 		for _, shards := range []int{1, 4, 99, 100, 250} {
 			file, err := Example(hosts, shards)
@@ -20,7 +23,7 @@ func TestExampleLoads(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v: %v\n%s", hosts, err, file)
 			}
-			if len(c.Topology.Nodes) != len(hosts) || len(c.Topology.Groups) != shards {
+			if len(c.Topology.Nodes) != len(hosts) || len(c.Topology.Groups) != shards || c.Encryption != wire.EncryptionRequired {
 				t.Errorf("%v: %+v", hosts, c.Topology)
 			}
 		}
@@ -30,6 +33,7 @@ func TestExampleLoads(t *testing.T) {
 // It names every key there is, and what is commented out shows the default: a file with all of it
 // uncommented is the same as one with nothing of it.
 func TestExampleShowsTheDefaults(t *testing.T) {
+	t.Setenv("ANODE_KEY_FILE", write(t, "keys", goodKeys))
 	file, err := Example([]string{"h1", "h2", "h3"}, 4)
 	if err != nil {
 		t.Fatal(err)
@@ -78,6 +82,7 @@ func TestExampleMistakes(t *testing.T) {
 
 // As JSON it is one line, from which a node starts in the same way.
 func TestExampleAsJSON(t *testing.T) {
+	t.Setenv("ANODE_KEY_FILE", write(t, "keys", goodKeys))
 	file, err := Example([]string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, 8)
 	if err != nil {
 		t.Fatal(err)

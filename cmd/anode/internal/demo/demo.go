@@ -13,6 +13,7 @@ import (
 
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -47,7 +48,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, fmt.Errorf("start the cluster: %w", err)
 	}
 	defer c.Stop()
-	cfg.say("started %d nodes with %d shards of %d replicas", cfg.Nodes, cfg.Shards, c.Topology.Replicas(0))
+	cfg.say("started %d nodes with %d shards of %d replicas; encryption is required", cfg.Nodes, cfg.Shards, c.Topology.Replicas(0))
 	cfg.say("offloads: %v", c.Offload(ctx))
 	var recorded bytes.Buffer
 	recorder := history.NewRecorder(&recorded)
@@ -80,7 +81,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 
 // start starts the cluster. Its data survives killed processes.
 func (cfg *Config) start(ctx context.Context) (*local.Cluster, error) {
-	c := local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, Log: cfg.Log, Offload: cfg.Offload, Durability: server.Async}
+	c := local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, Log: cfg.Log, Offload: cfg.Offload, Durability: server.Async, Encryption: wire.EncryptionRequired}
 	cluster, err := local.Start(ctx, c)
 	if err == nil || ctx.Err() != nil {
 		return cluster, err

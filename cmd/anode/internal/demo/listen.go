@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"strconv"
 	"time"
 
@@ -30,6 +33,8 @@ type Listener struct {
 	Nodes, Shards int
 	Offload       offload.Mode
 	Log           *slog.Logger
+	// Events is where it says that it has created the key file.
+	Events io.Writer
 }
 
 // Endpoints are the addresses of a cluster.
@@ -87,6 +92,9 @@ func (l *Listener) config() (cfg local.Config, err error) {
 		}
 		return cfg, nil
 	}
+	if err := l.createKeys(); err != nil {
+		return cfg, err
+	}
 	keys, err := access.ReadKeys(l.KeyFile)
 	if err != nil {
 		return cfg, err
@@ -94,8 +102,24 @@ func (l *Listener) config() (cfg local.Config, err error) {
 	if keys.Replica == [wire.KeySize]byte{} {
 		return cfg, fmt.Errorf("key file %s has no replica key: nodes need both keys", l.KeyFile)
 	}
-	cfg.Keys = local.Keys{Replica: keys.Replica, Client: keys.Client}
+	// Programs with an older client library can still use it, and the admin port takes commands.
+	cfg.Keys, cfg.Encryption = local.Keys{Replica: keys.Replica, Client: keys.Client}, wire.EncryptionOn
 	return cfg, nil
+}
+
+// createKeys writes new keys into the key file, unless it exists.
+func (l *Listener) createKeys() error {
+	if _, err := os.Lstat(l.KeyFile); !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	f, err := os.OpenFile(l.KeyFile, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("create the key file: %w", err)
+	}
+	keys := access.NewKeys()
+	_, err = fmt.Fprintf(f, "replica: %x\nclient: %x\n", keys.Replica, keys.Client)
+	fmt.Fprintf(l.Events, "created %s with new keys\n", l.KeyFile)
+	return errors.Join(err, f.Close())
 }
 
 // splitHostPort reads an address that is the first of several ports.
