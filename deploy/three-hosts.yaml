@@ -43,17 +43,25 @@ nodes:
 
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
 # reaches a node can read and write.
-# key-file: /etc/anode/keys
-# encryption: off
+key-file: /etc/anode/keys
 
-# HTTP endpoint for operators and Prometheus, or "off". It needs no key: keep it on
-# loopback. Nodes on one host need different addresses.
+# With required, nodes and clients encrypt all keys and values. With on, holders of the
+# client key may also send in clear, as older programs do. With off, or without this line,
+# nothing is encrypted, and there are no users. docs/access.md says how to switch a cluster.
+encryption: required
+
+# HTTP endpoint for operators and Prometheus, or "off". It needs no key. It only reads
+# if encryption is required; otherwise keep it on loopback. Nodes on one host need
+# different addresses.
 # admin: 127.0.0.1:7070
 # admin-pprof: false        # profiles at /debug/pprof/
 
-# Address for Redis clients, such as 127.0.0.1:6379. Other addresses than loopback need
-# a line "redis-password: TEXT" in the key file.
+# Address for Redis clients, such as 127.0.0.1:6379. With encryption: required, clients
+# must log in, and other addresses than loopback need TLS. The password of "default" is
+# the line "redis-password: TEXT" in the key file, or else the client key.
 # redis: off
+# tls-cert: ""              # certificate chain of the Redis server, in PEM
+# tls-key: ""
 
 # With durability: memory, a node that receives SIGTERM waits for other nodes if a shard
 # would lose its data. This limits the wait.

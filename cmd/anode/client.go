@@ -109,7 +109,8 @@ func runTask(cmd *cobra.Command, reservedKeys bool, fn clientTask) error {
 	}
 	defer db.Close()
 	if err = fn(ctx, db, c.Timeout); reservedKeys && errors.Is(err, client.ErrDenied) {
-		return fmt.Errorf("%w\nHint: this command uses all keys: a dump needs a user with --read '', and a restore one with --write ''", err)
+		return fmt.Errorf("%w\nHint: this command uses all keys: a dump needs a user with --read '', a restore one with --write '', "+
+			"and a dump with --incomplete an admin", err)
 	}
 	return explain(err, c.Timeout)
 }

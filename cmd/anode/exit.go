@@ -22,7 +22,7 @@ func exitCode(err error) int {
 	switch {
 	case errors.As(err, new(errNo)), errors.Is(err, statement.ErrCheck):
 		return exitNo
-	case errors.Is(err, client.ErrOutcomeUnknown):
+	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(errPartial)):
 		return exitUnknown
 	}
 	return exitFailure

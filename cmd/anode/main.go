@@ -82,7 +82,7 @@ Exit codes:
 	addGroup(root, "keys", "Keys:", append(keyCommands(), shellCommand())...)
 	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), serveCommand(), redisCommand(), configCommand(),
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
-		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand())
+		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand(), userCommand())
 	root.AddCommand(benchCommand(), versionCommand())
 	addDeprecatedFlags(root)
 	return finishRoot(root)

@@ -53,10 +53,18 @@ func TestTutorial(t *testing.T) {
 	if want := here.Replace(steps[1].prints); !alike(line, want) {
 		t.Errorf("the cluster prints %q, and the page shows %q", line, want)
 	}
-	for _, s := range steps[2:] {
+	follow(t, steps[2:], host, dir)
+}
+
+// follow runs the commands of a page in a directory, for a cluster at a host.
+func follow(t *testing.T, steps []step, host, dir string, env ...string) {
+	t.Helper()
+	here := strings.NewReplacer("127.0.0.1", host, "bin/anode", binary)
+	for _, s := range steps {
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", here.Replace(s.command))
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "ANODE_SERVERS="+host+":7000", "ANODE_ADMIN="+host+":7070", "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+		cmd.Env = append(cmd.Env, env...)
 		out, _ := cmd.CombinedOutput() // the output is compared
 		if want := here.Replace(s.prints); !alike(string(out), want) {
 			t.Errorf("$ %s\nprints\n%s\nand the page shows\n%s", s.command, out, want)
@@ -64,17 +72,18 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// Each code block of the tutorial is run: by TestTutorial, by .ci/compose, or by
-// TestSlowTutorialUnderLoad.
+// Each code block of the tutorial is run: by TestTutorial, by TestManualOfAccess, by .ci/compose,
+// or by TestSlowTutorialUnderLoad.
 func TestTutorialHasNoOtherCommands(t *testing.T) {
 	b, err := os.ReadFile("../../docs/tutorial.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	begins := map[string]string{
-		"The command line":  "console\n$ ",
-		"Three containers":  "\nmake image && docker-compose up -d\n",
-		"A test under load": "console\n$ ",
+		"The command line":     "console\n$ ",
+		"Users and encryption": "console\n$ ",
+		"Three containers":     "\nmake image && docker-compose up -d\n",
+		"A test under load":    "console\n$ ",
 	}
 	for _, section := range strings.Split(string(b), "\n## ") {
 		title, _, _ := strings.Cut(section, "\n")

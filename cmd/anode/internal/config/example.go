@@ -130,8 +130,8 @@ key-file: ` + exampleKeyFile + `
 # nothing is encrypted, and there are no users. docs/access.md says how to switch a cluster.
 encryption: required
 
-# HTTP endpoint for operators and Prometheus, or "off". It needs no key. With
-# encryption: required it only reads; otherwise keep it on loopback. Nodes on one host need
+# HTTP endpoint for operators and Prometheus, or "off". It needs no key. It only reads
+# if encryption is required; otherwise keep it on loopback. Nodes on one host need
 # different addresses.
 %s
 # admin-pprof: false        # profiles at /debug/pprof/
