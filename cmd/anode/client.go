@@ -181,7 +181,7 @@ func notConnected(c *config.Client, err error) error {
 		return fmt.Errorf("interrupted while connecting to %s", servers)
 	}
 	if errors.Is(err, client.ErrDenied) {
-		return fmt.Errorf("cannot log in at %s: %w\nHint: ask an admin for a new credential", servers, err)
+		return fmt.Errorf("cannot log in at %s: %w", servers, err)
 	}
 	hint := "if the cluster has keys, set --key-file"
 	if c.Key != nil {

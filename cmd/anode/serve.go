@@ -20,13 +20,7 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-func serveCommand() *cobra.Command {
-	var offload string
-	var reclaim bool
-	cmd := &cobra.Command{
-		Use:   "serve [--config FILE | --join HOST:PORT --node NAME]",
-		Short: "Run a node",
-		Long: `Run a node of a cluster until SIGINT or SIGTERM.
+const serveHelp = `Run a node of a cluster until SIGINT or SIGTERM.
 
 Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
 its data in ./anode-data. Give it an --address in the network if other machines
@@ -66,7 +60,15 @@ The log is written to standard error. SIGHUP is ignored.
 
 Exit codes:
   0  the node was stopped by a signal, or removed from the cluster
-  1  the node could not start, or failed`,
+  1  the node could not start, or failed`
+
+func serveCommand() *cobra.Command {
+	var offload string
+	var reclaim bool
+	cmd := &cobra.Command{
+		Use:   "serve [--config FILE | --join HOST:PORT --node NAME]",
+		Short: "Run a node",
+		Long: serveHelp,
 		Example: `  anode serve --config /etc/anode/anode.yaml
   anode serve --config anode.yaml --node n2 --data-dir n2 --admin 127.0.0.1:7071
   anode serve --join 10.0.0.1:7000 --node n4 --key-file keys --data-dir n4`,

@@ -116,7 +116,7 @@ type Settings struct {
 	Redis  Redis
 	// Warnings name what the operator should mend. The node can run nevertheless.
 	Warnings []string
-	// Learns: no setting names a mode of encryption, so a node that joins takes that of the cluster.
+	// Learns: encryption is not set, so a node that joins takes the mode of the cluster.
 	Learns bool
 }
 
