@@ -50,6 +50,10 @@ a whole or not at all, and no shard may lose more than the loss window.
 --changes adds to any of these: nodes join, get new addresses and are replaced, and an operator
 changes the plan. In the end the plan must be carried out, and no replica that has left may remain.
 
+--access adds to any of these: frames are encrypted, each client is a user, and an operator grants,
+narrows, rotates and revokes. Clients also try what they may not. In most seeds the nodes change
+their keys or their encryption mode by rolling restarts.
+
 With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that repeats it.`,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
@@ -85,6 +89,7 @@ run that fails is printed with the command that repeats it.`,
 	cmd.Flags().BoolVar(&mode.Loss, "loss", false, "simulate the loss of one shard's data")
 	cmd.Flags().BoolVar(&mode.Power, "power", false, "simulate power cuts of any hosts")
 	cmd.Flags().BoolVar(&mode.Changes, "changes", false, "let nodes join, leave and move, and the members of shards change")
+	cmd.Flags().BoolVar(&mode.Access, "access", false, "encrypt frames, and change keys and the rights of users")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")
 	less.register(cmd.Flags())
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "swarm")
@@ -110,6 +115,9 @@ func modeFlags(m sim.Mode) (flags string) {
 	}
 	if m.Changes {
 		flags += " --changes"
+	}
+	if m.Access {
+		flags += " --access"
 	}
 	return flags
 }

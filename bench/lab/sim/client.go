@@ -21,6 +21,8 @@ type process struct {
 	port    *port
 	clock   clock
 	layout  layout
+	login   login
+	merged  []txn.ID // see noteMerged
 	coord   *share.Coordinator
 	shared  share.Stats // that the situations have
 	token   uint64
@@ -73,6 +75,7 @@ func (c *client) now() wire.Time { return c.clock.read(c.s.w.now).Now }
 
 func (c *client) tick() {
 	c.restartIfOutdated()
+	c.keepLoggedIn()
 	c.plan()
 	c.s.w.after(c.tickEvery, c.tick)
 }
@@ -103,7 +106,8 @@ func (c *client) turn() {
 		}
 	}()
 	for _, d := range c.inbox {
-		_, _ = transport.Each(d.Data, wire.Keys{Client: c.s.c.keys.Client}, func(f wire.Frame) {
+		c.login.each(d.Data, func(f wire.Frame) {
+			c.countDenial(&f)
 			from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 			if c.layout.follows {
 				c.coord.Saw(c.now(), f.Group, f.View)
@@ -150,8 +154,9 @@ func (c *client) flush() {
 				c.s.c.situations[clientOutdated]++
 			}
 			c.s.stranger.overhear(&m)
+			c.noteMerged(&m)
 			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
-			if err := c.out.Put(c.layout.addrs[m.To.Group][m.To.Replica], &f, c.s.c.keys.Client); err != nil {
+			if err := c.login.put(c.out, c.layout.addrs[m.To.Group][m.To.Replica], &f); err != nil {
 				c.s.w.fail("client %d: %v", c.id, err)
 			}
 		}
@@ -223,7 +228,7 @@ func (c *client) begin() *attempt {
 // read reads keys and then calls then. If the read fails, the transaction ends without effect.
 func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 	raw := bytesOf(keys)
-	token := a.c.await(func(done coordinator.Completion) {
+	token := a.c.awaitChecked(call{callRead, a.c.s.c.reading(raw), linearizable}, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
@@ -276,7 +281,7 @@ func (a *attempt) append(key, token string) {
 
 // commit commits the transaction.
 func (a *attempt) commit() {
-	token := a.c.await(func(done coordinator.Completion) {
+	token := a.c.awaitChecked(a.committing(), func(done coordinator.Completion) {
 		a.checkConflict(&done)
 		switch done.Result {
 		case coordinator.ResultCommitted:
@@ -358,5 +363,9 @@ func (c *client) done() {
 
 func (c *client) unique() string {
 	c.written++
-	return fmt.Sprintf("c%d-%d", c.id, c.written)
+	value := fmt.Sprintf("c%d-%d", c.id, c.written)
+	if a := c.s.c.access; a != nil {
+		a.admin.born[value] = c.s.w.now
+	}
+	return value
 }

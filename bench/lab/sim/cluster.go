@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/anodekv/anode/internal/hosting"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -19,6 +20,9 @@ func newCluster(w *world, plan Plan) *cluster {
 	c.deleted = map[string]bool{}
 	c.expiries = newExpiries()
 	c.layOut()
+	if plan.Access {
+		c.secure()
+	}
 	c.powerUp()
 	return c
 }
@@ -58,6 +62,7 @@ const basePort = 7000
 
 func (c *cluster) addHost() *host {
 	h := &host{id: len(c.hosts), ip: hostIP(len(c.hosts)), clock: c.drawClock(), seats: make([]*hosted, c.plan.Groups)}
+	h.setting, h.users = &setting{keys: c.keys}, new(hosting.Users)
 	c.hosts = append(c.hosts, h)
 	return h
 }

@@ -19,11 +19,12 @@ const (
 
 // newCoordinator gives the client a new coordinator with a new name.
 func (c *client) newCoordinator() {
+	c.logIn()
 	id := c.s.w.rand.Uint64()
 	cfg := coordinator.Config{
 		Client: txn.ClientID(id), Map: c.s.c.topology.Map,
-		Replicas: c.layout.replicas,
-		Rand:     rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: sessionBound / 4,
+		Replicas: c.layout.replicas, Credential: c.login.credential, ProposalKeys: c.login.proposalKeys,
+		Rand: rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: sessionBound / 4,
 		Secret: [32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), id)), // the simulator does not guess secrets
 	}
 	if c.layout.follows {

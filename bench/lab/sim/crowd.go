@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/share"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -189,7 +190,11 @@ func (p *process) countShared() {
 // newShared returns the coordinator of a process.
 func (p *process) newShared(cfg coordinator.Config) *share.Coordinator {
 	p.shared = share.Stats{}
-	return share.New(share.Config{Config: cfg, DatagramBytes: datagramBytes, MaxConflicts: p.s.plan().maxConflicts()})
+	room := datagramBytes
+	if p.s.plan().Access {
+		room -= seal.ClientOverhead
+	}
+	return share.New(share.Config{Config: cfg, DatagramBytes: room, MaxConflicts: p.s.plan().maxConflicts()})
 }
 
 // calls are the operations that can share requests.

@@ -11,5 +11,5 @@
 // gives exactly the same run: the report has a hash of all deliveries.
 //
 // [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have
-// left of each transaction.
+// left of each transaction. [Mode.Access] adds encryption, and users whose rights change.
 package sim

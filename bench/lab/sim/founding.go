@@ -49,6 +49,7 @@ func (c *cluster) kill(h *host) {
 		c.changes.countKill(h)
 	}
 	h.down, h.node, h.killedAt = true, nil, c.w.now
+	c.reconfigure(h)
 	for _, s := range h.hosted {
 		s.forget()
 		s.kill()

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/hosting"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -57,6 +58,10 @@ type host struct {
 	kernel   *kernel // nil without offloads
 	// commitsByLog: its leaders do not reply early, see [Plan].
 	commitsByLog bool
+	// setting is that of its process, or of the next one if it is down. users has the records that
+	// the process knows.
+	setting *setting
+	users   *hosting.Users
 }
 
 // hosted is one replica of a host. The replica is nil while the host is down.
@@ -119,14 +124,14 @@ func (s *hosted) boot() {
 		panic(err)
 	}
 	cfg := replica.Config{
-		Cluster: s.c.clusterID(), Group: s.group, Keys: s.c.keys, DatagramBytes: 1400,
-		ProofKey: s.c.keys.Replica.Derive("address proofs", 0),
+		Cluster: s.c.clusterID(), Group: s.group, DatagramBytes: 1400,
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
 			return s.newEngine(p, nil, multipaxos.NewSaved(s.shardConfig(), s.levels().Known))
 		},
 		Offloads: s.c.plan.Kernel.Offloads, AwaitSync: s.c.plan.AwaitSync,
 		Forgot: func() { s.c.w.fail("%v: gives up its state, and no disk has lied", s) },
 	}
+	s.c.configure(s.host, &cfg)
 	if node == nil {
 		cfg.Self, cfg.Peers, cfg.Groups = s.self, s.c.peers(s.group), s.c.addresses()
 	} else {
@@ -200,6 +205,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		SessionTimeout: sessionBound,
 		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
 		Retention:      s.c.plan.Retention, GarbageBytes: s.c.plan.Garbage, History: s.c.plan.history(),
+		Users: s.host.users,
 	})
 	s.checked, s.seen = 0, replica.State{}
 	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {
@@ -328,6 +334,7 @@ type cluster struct {
 	// learners and former members, in any order.
 	groups  [][]*hosted
 	changes *changes // nil unless machines come and go
+	access  *access  // nil without access control
 	target  *host    // of the next fault, or nil for any
 	// accepting says that an operator decides about a loss during a change.
 	accepting bool

@@ -6,11 +6,13 @@ import (
 	"math/rand"
 	"slices"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of saved logs.
@@ -140,20 +142,29 @@ func (j *journal) last() (wire.View, wire.Op) {
 }
 
 // takePinned appends what only the kernel has. The process has ended, and has not lost
-// its memory.
+// its memory. The next one decrypts, which may have other keys.
 func (j *journal) takePinned() {
 	f := j.s.offload
 	if f == nil || !f.slot.Pinned || j.s.lost || !j.disk.begun || j.disk.replaced {
 		return
 	}
+	next, count := j.s.host.setting, j.s.c.situations
+	state, cipher := multipaxos.NewSaved(j.s.shardConfig(), participant.NewestLevel), seal.NewCipher(next.secrets, nil)
 	for _, frame := range f.slot.Rest(j.last()) {
-		if p, ok := wire.ParseProposal(frame.Body); ok && frame.Kind == wire.KindPropose {
-			j.disk.add(&paxos.JournalRecords{Proposals: []ir.Proposal{{ID: ir.ID{Client: p.Client, Seq: p.Seq}, Command: p.Command}}})
-			j.s.c.situations[savedProposal]++
-			continue
+		var records paxos.JournalRecords
+		if err := state.AddStored(&records, cipher, frame); err != nil {
+			j.s.c.w.fail("%v: a %v that only the kernel has is lost: %v", j.s, frame.Kind, err)
 		}
-		j.disk.add(&paxos.JournalRecords{Entries: []paxos.Entry{{Op: frame.Op, Body: frame.Body}}, Chosen: frame.Chosen})
-		j.s.c.situations[savedPinned]++
+		j.disk.add(&records)
+		count[savedPinned] += len(records.Entries)
+		count[savedProposal] += len(records.Proposals)
+		if frame.Flags&wire.FlagEncrypted != 0 {
+			count[pinnedOpened]++
+		}
+		if next != f.setting {
+			count[pinnedEntry] += len(records.Entries)
+			count[pinnedProposal] += len(records.Proposals)
+		}
 	}
 }
 

@@ -82,7 +82,7 @@ func (s *hosted) openOffload() replica.Offload {
 	if k == nil {
 		return replica.UserSpace{}
 	}
-	s.offload = &kernelOffload{s: s, k: k, slot: k.machine.Open(model.Key{Addr: s.port.addr, Group: s.group})}
+	s.offload = &kernelOffload{s: s, k: k, setting: s.host.setting, slot: k.machine.Open(model.Key{Addr: s.port.addr, Group: s.group})}
 	if s.c.changes == nil {
 		s.offload.self, s.offload.peers = s.self, s.c.peers(s.group)
 	}

@@ -126,7 +126,7 @@ func (l *loss) kernelGoesOn() error {
 	}
 	k, did := l.plan().Kernel, offloadWorkOf(lost)
 	did.minus(before)
-	if k.Words != 0 || did.entries() == 0 {
+	if k.Words != 0 || l.c.mixedKeys() || did.entries() == 0 {
 		return nil
 	}
 	l.c.situations[kernelAfterLoss] += int(did.stored)

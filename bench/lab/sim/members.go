@@ -96,7 +96,7 @@ func (c *client) membersAt(at txn.Timestamp) (pages []coordinator.Page) {
 
 // scanPages requests pages until all are read or a request fails.
 func (c *client) scanPages(pages []coordinator.Page, found map[string]string, note func(wire.GroupID, txn.Range), then func(coordinator.Completion)) {
-	token := c.await(func(done coordinator.Completion) {
+	token := c.awaitChecked(scanning(pages), func(done coordinator.Completion) {
 		var more []coordinator.Page
 		for i := range done.Pages {
 			page := &done.Pages[i]

@@ -7,6 +7,8 @@ type Mode struct {
 	Swarm, Loss, Power bool
 	// Changes lets machines come and go during the run.
 	Changes bool
+	// Access encrypts frames, and lets an operator change the rights of the clients.
+	Access bool
 }
 
 // Run runs one seed. Runs with a loss or with power cuts ignore the cut.
@@ -31,6 +33,9 @@ func (m Mode) newSimulation(seed int64, cut Cut) *simulation {
 }
 
 func (m Mode) plan(seed int64, p *Plan) {
+	if m.Access {
+		p.drawAccess(seed)
+	}
 	if m.Changes {
 		p.drawChanges(seed, m)
 	}
@@ -39,6 +44,8 @@ func (m Mode) plan(seed int64, p *Plan) {
 // Situations lists the situations that the runs must reach.
 func (m Mode) Situations() []Situation {
 	switch {
+	case m.Access:
+		return accessSituations(m)
 	case m.Changes:
 		return changeSituations(m)
 	case m.Power:

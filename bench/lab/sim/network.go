@@ -18,6 +18,8 @@ type network struct {
 	parted          map[[2]int]wire.Time
 	sent, lost, dup uint64
 	narrow          *narrowLinks // or nil
+	// tap, if set, sees what processes send.
+	tap func(from *port, to wire.Addr, data []byte)
 }
 
 // port is a socket of a host.
@@ -49,6 +51,9 @@ type sender struct {
 // Send copies each datagram, and may drop, delay or duplicate it.
 func (s sender) Send(batch []transport.Datagram) error {
 	for i := range batch {
+		if s.n.tap != nil {
+			s.n.tap(s.from, batch[i].Addr, batch[i].Data)
+		}
 		if s.from.prober != nil && s.from.prober.cut(&batch[i]) {
 			continue
 		}

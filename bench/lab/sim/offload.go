@@ -17,6 +17,8 @@ type kernelOffload struct {
 	s    *hosted
 	k    *kernel
 	slot *model.Slot
+	// setting is that of the process that has opened the slot.
+	setting *setting
 	// self and peers are the members, as the replica has last told them.
 	self  wire.ReplicaID
 	peers []wire.Addr
@@ -43,8 +45,8 @@ func (f *kernelOffload) Offers() replica.Offloads {
 }
 
 func (f *kernelOffload) config(a paxos.Arm) model.Config {
-	c := model.Config{Cluster: f.s.c.clusterID(), View: a.View, Self: f.self, Leader: a.Leader, Key: f.s.c.keys.Replica,
-		ClientKey: f.s.c.keys.Client, Proposals: a.Proposals, Taken: a.Taken}
+	c := model.Config{Cluster: f.s.c.clusterID(), View: a.View, Self: f.self, Leader: a.Leader, Proposals: a.Proposals, Taken: a.Taken}
+	f.setting.arm(&c)
 	for i, addr := range f.peers {
 		c.Members = append(c.Members, model.Member{Addr: addr, Incarnation: a.Vector[i]})
 	}

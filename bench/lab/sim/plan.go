@@ -47,6 +47,9 @@ type Plan struct {
 	// Spares is the number of further machines.
 	Changes bool
 	Spares  int
+	// Access says that frames are encrypted, and that clients are users with limited rights.
+	Access bool
+	Roll   Roll
 }
 
 // Minimum requirements for a run.

@@ -89,6 +89,7 @@ func (p *Plan) drawPower(seed int64) {
 // begin starts the clients, and waits until all groups serve and have something on disk.
 func (p *powerLoss) begin() error {
 	p.ledger, p.lull = newLedger(p.simulation), lull
+	p.startAccess()
 	if p.w.chance(0.2) {
 		p.startWatcher()
 	}

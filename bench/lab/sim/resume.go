@@ -79,8 +79,8 @@ func (s *simulation) goOn() error {
 	}
 	did := offloadWorkOf(s.c.groups)
 	did.minus(before)
-	if k.Words != 0 {
-		return nil // its state word may be exhausted
+	if k.Words != 0 || s.c.mixedKeys() {
+		return nil // its state word may be exhausted, or the leader may have another key
 	}
 	return did.resumed(k.Offloads)
 }

@@ -100,6 +100,9 @@ func (s *simulation) finish(err error) (Report, error) {
 	if err == nil && s.watcher != nil {
 		err = s.watcher.judge()
 	}
+	if err == nil && s.c.access != nil {
+		err = s.c.access.admin.judge()
+	}
 	s.report.Simulated = wire.Duration(s.w.now)
 	s.report.Messages, s.report.Lost, s.report.Duplicated = s.c.net.sent, s.c.net.lost, s.c.net.dup
 	s.report.Faults = s.nemesis.count
@@ -166,6 +169,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 
 // startLoad starts the watcher, the clients and the faults.
 func (s *simulation) startLoad() {
+	s.startAccess()
 	s.startWatcher()
 	for _, c := range s.clients {
 		s.w.after(s.w.between(0, 20*wire.Millisecond), c.next)
@@ -228,6 +232,9 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("client %d: busy %v, %d transactions unfinished", c.id, c.working(), c.coord.Unfinished())
 		}
 	}
+	if a := s.c.access; a != nil && s.healed && a.admin.unrest() != "" {
+		return a.admin.unrest()
+	}
 	if what, rest := s.c.atRest(); !rest {
 		return what
 	}
@@ -285,9 +292,9 @@ func (s *simulation) judge() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
 		v := verdicts[name]
-		// An empty verdict only guards against a run that tests nothing. Among changes, few
-		// operations get through, and they may all miss one counter.
-		idle := s.plan().Changes && verdicts["transactions"].Checked > 0 && slices.Contains(keysOf(counters, counter), name)
+		// An empty verdict only guards against a run that tests nothing. Among changes and
+		// denials, few operations get through, and they may all miss one counter.
+		idle := (s.plan().Changes || s.plan().Access) && verdicts["transactions"].Checked > 0 && slices.Contains(keysOf(counters, counter), name)
 		if none := (short || idle) && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none { // short runs have few operations
 			bad = append(bad, name+": "+v.String())
 		}

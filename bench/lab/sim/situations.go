@@ -65,6 +65,25 @@ func PowerSituations() []Situation {
 			sharedRead, mergedCommit, mergedAcross, mergedResent)...)
 }
 
+// accessSituations lists the situations of runs with access control.
+func accessSituations(m Mode) []Situation {
+	all := within(always, encryptedFrame, encryptedAgain, userNarrowed, userWidened, userRotated, userRevoked,
+		callRead+deniedCall, callScan+deniedCall, callCommit+deniedCall, deniedAcross, allowedRacing, forgedName, forgedSession)
+	all = append(all, within(enough, callWatch+deniedCall, callSetUser+deniedCall, deniedRevoked, earlyCommit, kernelStored, kernelRecorded)...)
+	all = append(all, within(soon, clearFrame, loginAgain, loginLate, keysChanged, modeChanged, userMissed, userElecting, deniedMerged, allowedEarly)...)
+	switch {
+	case m.Power:
+		all = append(all, within(always, userOutlived)...)
+	case !m.Loss:
+		all = append(all, within(soon, pinnedOpened)...)
+		all = append(all, within(1000, pinnedEntry, pinnedProposal)...)
+	}
+	if m.Changes {
+		all = append(all, within(enough, userMoving)...)
+	}
+	return all
+}
+
 func within(seeds int, names ...string) (all []Situation) {
 	for _, name := range names {
 		all = append(all, Situation{Name: name, Seeds: seeds})

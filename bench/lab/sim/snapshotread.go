@@ -137,7 +137,7 @@ func (c *client) recallOwn() {
 // readPast reads keys at a past time and then calls then, unless the read fails.
 func (c *client) readPast(at txn.Timestamp, keys [][]byte, then func([]txn.Value)) {
 	c.busy = true
-	token := c.await(func(done coordinator.Completion) {
+	token := c.awaitChecked(call{kind: callRead, needs: c.s.c.reading(keys)}, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			c.missed(&done)
 		} else if !c.s.memory.void {

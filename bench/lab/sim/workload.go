@@ -38,7 +38,7 @@ func bytesOf(keys []string) (raw [][]byte) {
 
 // next starts the client's next transaction.
 func (c *client) next() {
-	if c.s.stopping || c.busy {
+	if c.s.stopping || c.busy || c.trespass() {
 		return
 	}
 	r := c.s.w.rand

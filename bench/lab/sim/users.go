@@ -1,0 +1,244 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// Situations of changes of users.
+const (
+	userNarrowed = "rights narrowed"
+	userWidened  = "rights granted"
+	userRotated  = "credential rotated"
+	userRevoked  = "credential revoked"
+	userMissed   = "change of users that a shard did not confirm"
+	userElecting = "change of users during a view change"
+	userMoving   = "change of users during a change of members"
+	userOutlived = "change of users that outlived a cold start"
+)
+
+// prefixes cover the keys of the workload. Accounts, registers and the callers of a crowd have
+// several, so that a transaction can have allowed and denied keys of one kind.
+var prefixes = slices.Concat(keysOf(10, account), keysOf(10, register), []string{"l", "m", "n", "s", "e", "p", "t"},
+	keysOf(16, func(i int) string { return fmt.Sprint("o", firstOfCrowd+i) }))
+
+// fullRights lets a user run the workload. Nobody loses the receipts, and nobody gets marked keys.
+func fullRights() rights.Rights {
+	return rights.Rights{Write: append(slices.Clone(prefixes), "w", "beside")}
+}
+
+// admin is the operator who changes users, one shard after the other. There is a user for each
+// client of the workload and one for the stranger. Their processes begin as the user "default".
+type admin struct {
+	*client
+	// wanted has the newest records, and versions all that were ever sent, oldest first.
+	wanted   rights.Table
+	versions map[wire.CredentialID][]rights.Record
+	// newest has the credential of each user by its client, and current those that a shard has.
+	newest, current map[int]wire.CredentialID
+	// confirmed has the answers of each shard, oldest first.
+	confirmed [][]confirmation
+	// born is when each value was made up.
+	born     map[string]wire.Time
+	finished bool
+}
+
+// confirmation says that a shard has had some records, or later ones, since some time.
+type confirmation struct {
+	at         wire.Time
+	table      rights.Table
+	generation wire.Generation
+}
+
+// startAccess starts the roll and the operator, if the run has access control.
+func (s *simulation) startAccess() {
+	if s.c.access == nil {
+		return
+	}
+	a := &s.c.access.admin
+	*a = admin{
+		client: newClient(s, s.plan().Clients+3), confirmed: make([][]confirmation, s.plan().Groups), born: map[string]wire.Time{},
+		versions: map[wire.CredentialID][]rights.Record{}, newest: map[int]wire.CredentialID{}, current: map[int]wire.CredentialID{},
+	}
+	a.tickEvery = 10 * wire.Millisecond
+	a.later()
+	s.w.after(0, s.spreadUsers)
+	if s.plan().Roll != RollNothing {
+		s.w.after(s.w.between(0, wire.Second), s.roll)
+	}
+}
+
+// spreadUsers lets each node fetch the records of another, as their base ports do.
+func (s *simulation) spreadUsers() {
+	for _, to := range s.c.hosts {
+		if from := s.c.hosts[s.w.rand.Intn(len(s.c.hosts))]; !from.down && !from.paused && !to.down {
+			table, users := from.users.Table(), to.users
+			s.c.net.carry(from.id, to.id, func() { users.Union(table) })
+		}
+	}
+	s.w.after(wire.Second, s.spreadUsers)
+}
+
+func (a *admin) later() { a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.lull/2), a.command) }
+
+// command makes a change and sends it. After the faults it gives all users their full rights.
+func (a *admin) command() {
+	s, c := a.s, a.s.c
+	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.groups, func(group []*hosted) bool {
+		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= twopc.UsersLevel })
+	})
+	switch {
+	case s.healed:
+		for user := range len(a.newest) {
+			if r := a.wanted.Get(a.newest[user]); len(r.Write) < len(fullRights().Write) {
+				a.set(r, func(r *rights.Record) { r.Rights = fullRights() })
+			}
+		}
+		if a.finished = !slices.ContainsFunc(c.groupIDs(), func(g wire.GroupID) bool { return len(a.lacking(g)) > 0 }); a.finished {
+			return
+		}
+	case !ready:
+	case len(a.newest) == 0:
+		for user := range s.plan().Clients + 1 {
+			a.add(user, fullRights())
+		}
+	default:
+		a.change()
+	}
+	a.send(c.groupIDs())
+}
+
+// add gives a user a new credential.
+func (a *admin) add(user int, has rights.Rights) {
+	a.newest[user] = wire.CredentialID(a.s.w.rand.Uint64() | 1)
+	a.set(&rights.Record{ID: a.newest[user], Name: fmt.Sprint(marked, user), Rights: has}, func(*rights.Record) {})
+}
+
+// set makes the next version of a record.
+func (a *admin) set(old *rights.Record, change func(*rights.Record)) {
+	r := *old
+	r.Version++
+	change(&r)
+	a.wanted, a.versions[r.ID] = a.wanted.Merge(r), append(a.versions[r.ID], r)
+}
+
+// change revokes a credential that was rotated, or changes one user.
+func (a *admin) change() {
+	w, count := a.s.w, a.s.c.situations
+	user := w.rand.Intn(a.s.plan().Clients)
+	if w.chance(0.3) {
+		user = 0 // it may have a crowd
+	}
+	r := a.wanted.Get(a.newest[user])
+	for old := range a.wanted.All() {
+		if old.Name == r.Name && old != r && !old.Revoked && w.chance(0.7) {
+			count[userRevoked]++
+			a.set(old, func(r *rights.Record) { r.Revoked = true })
+			return
+		}
+	}
+	switch has := fullRights(); {
+	case w.chance(0.2):
+		count[userRotated]++
+		a.add(user, r.Rights)
+	case len(r.Write) < len(has.Write):
+		count[userWidened]++
+		a.set(r, func(r *rights.Record) { r.Rights = has })
+	default:
+		count[userNarrowed]++
+		share := []float64{0.1, 0.3, 1}[w.rand.Intn(3)]
+		has.Write = slices.DeleteFunc(has.Write, func(p string) bool {
+			lost := slices.Contains(prefixes, p) && w.chance(share)
+			if lost && w.chance(0.5) {
+				has.Read = append(has.Read, p)
+			}
+			return lost
+		})
+		a.set(r, func(r *rights.Record) { r.Rights = has })
+	}
+}
+
+// lacking returns the records that a shard has not confirmed.
+func (a *admin) lacking(g wire.GroupID) (records []rights.Encoded) {
+	has := a.tableAt(g, a.s.w.now)
+	for r := range a.wanted.All() {
+		if has.Lacks(r) {
+			records = append(records, r.Encoded())
+		}
+	}
+	return records
+}
+
+// send writes to some shards what they lack. If one does not answer, the next command tries again.
+func (a *admin) send(groups []wire.GroupID) {
+	if len(groups) == 0 {
+		a.later()
+		return
+	}
+	c, g := a.s.c, groups[0]
+	records, generation := a.lacking(g), c.epochs[g].Generation()
+	if len(records) == 0 {
+		a.send(groups[1:])
+		return
+	}
+	if slices.ContainsFunc(running(c.groups[g]), func(r *hosted) bool { return r.seen.Status == paxos.Changing }) {
+		c.situations[userElecting]++
+	}
+	if c.changes != nil && c.changes.phase(g) != unchanging {
+		c.situations[userMoving]++
+	}
+	a.coord.SetUsers(a.now(), a.await(func(done coordinator.Completion) {
+		switch done.Result {
+		case coordinator.ResultCommitted:
+			a.confirmed[g] = append(a.confirmed[g], confirmation{c.w.now, a.wanted, generation})
+			for user, id := range a.newest {
+				if !a.staysDefault(user) {
+					a.current[user] = id
+				}
+			}
+		case coordinator.ResultCancelled:
+			c.situations[userMissed]++
+		default:
+			if c.situations[userMissed]++; !a.s.memory.void {
+				c.w.fail("%v does not store users: %v, %v", g, done.Result, done.Cause)
+			}
+		}
+		a.send(groups[1:])
+	}), g, records)
+	a.plan()
+}
+
+// staysDefault reports whether a client gets no credential, so that it can work in clear.
+func (a *admin) staysDefault(user int) bool {
+	return user == 1 && (a.s.plan().Roll == RollUp || a.s.plan().Roll == RollDown)
+}
+
+// tableAt returns what a shard had confirmed at some time. An accepted loss takes confirmed
+// records, and a power cut must not.
+func (a *admin) tableAt(g wire.GroupID, at wire.Time) rights.Table {
+	for _, k := range slices.Backward(a.confirmed[g]) {
+		if k.at <= at && (a.s.ledger != nil || k.generation == a.s.c.epochs[g].Generation()) {
+			return k.table
+		}
+	}
+	return rights.Table{}
+}
+
+// unrest says what the operator or the clients have yet to do, or returns "".
+func (a *admin) unrest() string {
+	if !a.finished {
+		return "the operator has not finished the change of users"
+	}
+	for _, c := range a.s.clients {
+		if c.login.credential != a.current[c.id] {
+			return fmt.Sprintf("client %d has its old credential", c.id)
+		}
+	}
+	return ""
+}
