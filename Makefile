@@ -134,7 +134,7 @@ fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SEEDS with power cuts, and fewer with data loss and with changes of members
+sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SEEDS with power cuts, and fewer with data loss, changes of members and access control
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS)
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --swarm
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --power
@@ -143,6 +143,10 @@ sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SE
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --swarm
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --loss
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --access
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 19) / 20 )) --access --power
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 29) / 30 )) --access --changes
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 59) / 60 )) --access --loss
 
 .PHONY: torture
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4

@@ -70,13 +70,13 @@ func accessSituations(m Mode) []Situation {
 	all := within(always, encryptedFrame, encryptedAgain, userNarrowed, userWidened, userRotated, userRevoked,
 		callRead+deniedCall, callScan+deniedCall, callCommit+deniedCall, deniedAcross, allowedRacing, forgedName, forgedSession)
 	all = append(all, within(enough, callWatch+deniedCall, callSetUser+deniedCall, deniedRevoked, earlyCommit, kernelStored, kernelRecorded)...)
-	all = append(all, within(soon, clearFrame, loginAgain, loginLate, keysChanged, modeChanged, userMissed, userElecting, deniedMerged, allowedEarly)...)
+	all = append(all, within(soon, clearFrame, loginLate, userMissed, userElecting, deniedMerged, pinnedOpened, pinnedEntry, pinnedProposal)...)
 	switch {
 	case m.Power:
 		all = append(all, within(always, userOutlived)...)
-	case !m.Loss:
-		all = append(all, within(soon, pinnedOpened)...)
-		all = append(all, within(1000, pinnedEntry, pinnedProposal)...)
+	case !m.Loss: // the other runs are too short for a whole roll
+		all = append(all, within(enough, loginAgain, keysChanged, modeChanged)...)
+		all = append(all, within(soon, allowedEarly)...)
 	}
 	if m.Changes {
 		all = append(all, within(enough, userMoving)...)

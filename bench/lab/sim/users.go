@@ -42,6 +42,8 @@ type admin struct {
 	versions map[wire.CredentialID][]rights.Record
 	// newest has the credential of each user by its client, and current those that a shard has.
 	newest, current map[int]wire.CredentialID
+	// rotated is a credential that has a successor and is not revoked yet, or nil.
+	rotated *rights.Record
 	// confirmed has the answers of each shard, oldest first.
 	confirmed [][]confirmation
 	// born is when each value was made up.
@@ -136,16 +138,14 @@ func (a *admin) change() {
 		user = 0 // it may have a crowd
 	}
 	r := a.wanted.Get(a.newest[user])
-	for old := range a.wanted.All() {
-		if old.Name == r.Name && old != r && !old.Revoked && w.chance(0.7) {
-			count[userRevoked]++
-			a.set(old, func(r *rights.Record) { r.Revoked = true })
-			return
-		}
-	}
 	switch has := fullRights(); {
-	case w.chance(0.2):
+	case a.rotated != nil && w.chance(0.6): // its process may still run
+		count[userRevoked]++
+		a.set(a.rotated, func(r *rights.Record) { r.Revoked = true })
+		a.rotated = nil
+	case a.rotated == nil && w.chance(0.2):
 		count[userRotated]++
+		a.rotated = r
 		a.add(user, r.Rights)
 	case len(r.Write) < len(has.Write):
 		count[userWidened]++
