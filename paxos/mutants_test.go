@@ -109,6 +109,8 @@ var rareEarlyMistakes = []string{"majority-is-enough", "merge-while-serving", "n
 func TestMutantEarlyDecisions(t *testing.T) {
 	mutant.Catch(t, "noted-before-saved", "killed processes in paxos", killedWithProposals)
 	mutant.Catch(t, "claim-forgets-proposals", "a claim in paxos", claimWithProposals)
+	mutant.Catch(t, "offloaded-by-number", "a copied ID in paxos", copiedID)
+	mutant.Catch(t, "saved-by-number", "a copied ID in paxos", copiedID)
 	mutant.Catch(t, "early-before-saved", "killed processes in paxos", killedBeforeSync)
 	for _, name := range []string{"cold-start-without-merge", "cold-start-merges-all"} {
 		mutant.Catch(t, name, "a cold start in paxos", func() string { return startColdWithProposals(false) })

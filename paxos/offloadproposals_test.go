@@ -188,3 +188,28 @@ func TestCellsAreFreeOnce(t *testing.T) {
 		}
 	}
 }
+
+// Another user has copied the ID of a proposal. Its command is in the log, or has just left the
+// record. Neither may cost the proposal, about which the offload has answered.
+func TestACopiedIDEndsNoProposal(t *testing.T) {
+	if wrong := copiedID(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func copiedID() string {
+	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
+	g.durability = journaled
+	g.startFormed()
+	g.passAll(30 * wire.Millisecond)
+	h, copied := g.hosts[1], proposalOf("one/b")
+	h.core.RecordAcked(g.now, copied)
+	h.core.Settle(copied.ID)
+	accept(g, h, "one/b")
+	h.core.RecordAcked(g.now, proposalOf("one/a"))
+	r := h.core.Ready().Journal
+	if last := r.Proposals[len(r.Proposals)-1]; string(last.Command) != "one/a" || len(r.Settled) > 0 {
+		return fmt.Sprintf("the journal gets %q, and then removes %v", last.Command, r.Settled)
+	}
+	return ""
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -51,6 +52,7 @@ type group struct {
 	limits  paxos.Limits
 	answers []transport.Datagram // to addresses that are no member's
 	early   bool                 // leaders reply early
+	secrets *seal.Keys           // with which the members start
 	tap     func(to *member, d transport.Datagram)
 	// skew is how wrong the wall clocks of the members are, and proofSkew that of the client's
 	// proofs.
@@ -105,6 +107,7 @@ func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 	}
 	m.replica = replica.New(replica.Config{
 		Cluster: theCluster, Group: theGroup, Self: self, Peers: peers, Keys: g.keys, ProofKey: proofKey, DatagramBytes: 1400, NewEngine: newEngine,
+		Secrets: g.secrets,
 	}, engine, disk, offload)
 	return m
 }

@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"fmt"
 	"math"
 
-	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -152,21 +150,6 @@ func (r *Replica) drainOffload(t Instant) {
 	if r.offload.armed {
 		r.offload.kernel.Drain(func(f wire.Frame) { r.takeStored(t, f) })
 	}
-}
-
-// openStored decrypts a frame that the kernel has stored. The kernel's copy stays as it is, because
-// the next process reads it if this one is killed. Any user can send a proposal that does not
-// decrypt. That is returned as it came, without a ticket, and the engine only frees its cells.
-func (r *Replica) openStored(stored wire.Frame) wire.Frame {
-	f, err := r.cipher.OpenStored(stored, &r.offload.opened)
-	switch {
-	case err == nil:
-		return f
-	case stored.Kind == wire.KindPropose:
-		return stored
-	}
-	// The replica must not go on without an entry that was acknowledged in its name.
-	panic(fmt.Sprintf("replica: op %d has a valid MAC of the leader, and does not decrypt: %v", stored.Op, err))
 }
 
 func (r *Replica) takeStored(t Instant, f wire.Frame) {
@@ -373,14 +356,6 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 		o.stats.Unicasts++
 	}
 	return via, ok
-}
-
-// acceptSize returns the size on the wire of an Accept with so many bytes in its body.
-func (r *Replica) acceptSize(body int) int {
-	if r.cfg.Secrets.EncryptsForNodes() {
-		body += seal.NodeOverhead
-	}
-	return wire.HeaderSize + body
 }
 
 // BeforeWait is called before the replica's goroutine waits for datagrams. It returns for how long

@@ -24,6 +24,7 @@ var mistakes = []struct {
 	{"kernel-grant-forgotten", "a lease of one kernel", leased, keptLease},
 	{"restart-as-new", "nodes that are killed", netns.Config{Shards: 2}, killed},
 	{"pinned-ignored", "nodes that are killed at once", durable, allKilled},
+	{"pinned-ignored", "killed nodes with encryption", encrypted, killedWithEncryption},
 	{"drain-on-arrival", "a cluster without heartbeats", patient, alone},
 	{"switched-unfenced", "switching under load", netns.Config{Shards: 2}, switched},
 	{"switched-unfenced", "fences in bursts", netns.Config{Shards: 2}, bursts},
