@@ -84,7 +84,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
-	l.recovery.coordinators.hear(now, from.Addr, r.kind, r.id())
+	l.recovery.coordinators.hear(now, from.Addr, r)
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)

@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Signs of life. On a busy machine a transaction can take longer than RecoverAfter although its
@@ -45,13 +46,14 @@ type coordinator struct {
 	supervised int       // its transactions
 	addr       wire.Addr // of its last Prepare or Submit; invalid if there was none
 	heard      wire.Time
+	credential wire.CredentialID // of its session
 }
 
 // add counts a transaction that is supervised. from is its coordinator's address, if that is known.
-func (all *coordinators) add(id txn.ID, from wire.Addr) {
+func (all *coordinators) add(id txn.ID, credential wire.CredentialID, from wire.Addr) {
 	c := all.byClient[id.Client]
 	if c == nil {
-		c = &coordinator{}
+		c = &coordinator{credential: credential}
 		all.byClient[id.Client] = c
 	}
 	if c.supervised++; from.IsValid() {
@@ -72,8 +74,11 @@ func (all *coordinators) lastHeard(id txn.ID) wire.Time { return all.byClient[id
 
 // hear records a command about a transaction. Other clients and shards ask about it, too, so a
 // question counts only if it comes from the coordinator's address.
-func (all *coordinators) hear(now wire.Time, from wire.Addr, kind wire.Kind, id txn.ID) {
-	c := all.byClient[id.Client]
+func (all *coordinators) hear(now wire.Time, from wire.Addr, r *request) {
+	c, kind := all.byClient[r.id().Client], r.kind
+	if c != nil && c.credential != participant.CredentialOf(r.command) {
+		return // another user names the client
+	}
 	switch {
 	case c == nil:
 	case kind == wire.KindPrepare, kind == wire.KindSubmit:

@@ -100,7 +100,8 @@ func (l *Leader) supervise(from wire.Time, id txn.ID, since wire.Time) {
 		i, _ = slices.BinarySearchFunc(r.supervised, s.due+1, func(o supervised, due wire.Time) int { return cmp.Compare(o.due, due) })
 	}
 	r.supervised = slices.Insert(r.supervised, i, s)
-	r.coordinators.add(id, l.debts.holders[id].coordinator.Addr)
+	vote, _ := l.state.Find(id)
+	r.coordinators.add(id, vote.Credential, l.debts.holders[id].coordinator.Addr)
 }
 
 // countPrepared counts the prepared transactions that others are asked about. It includes those

@@ -71,8 +71,9 @@ type Traffic struct {
 // RequestKinds returns the kinds of requests that [Traffic] counts.
 func RequestKinds() (kinds []wire.Kind) {
 	for k := wire.KindTopology + 1; k < wire.KindTopologyReply; k++ {
-		// Nodes answer a Status and a Login, and a Propose counts as what it carries.
-		if k.Known() && k.FromClient() && k != wire.KindStatus && k != wire.KindLogin && k != wire.KindPropose {
+		// A Propose counts as what it carries.
+		atBasePort := k == wire.KindStatus || k == wire.KindLogin || k == wire.KindDirectory
+		if k.Known() && k.FromClient() && !atBasePort && k != wire.KindPropose {
 			kinds = append(kinds, k)
 		}
 	}

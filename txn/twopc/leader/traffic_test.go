@@ -98,8 +98,8 @@ func TestTrafficKnowsAllThatIsAsked(t *testing.T) {
 	if last, next := txn.ReasonDenied, txn.ReasonDenied+1; last.String() == fmt.Sprintf("Reason(%d)", last) || next.String() != fmt.Sprintf("Reason(%d)", next) {
 		t.Errorf("%v is the last reason with a name, or is not", last)
 	}
-	// Nodes answer a Status, and a Propose counts as what it carries.
-	seen := map[wire.Kind]bool{wire.KindTopology: true, wire.KindStatus: true, wire.KindPropose: true}
+	// Nodes answer the first four, and a Propose counts as what it carries.
+	seen := map[wire.Kind]bool{wire.KindTopology: true, wire.KindStatus: true, wire.KindLogin: true, wire.KindDirectory: true, wire.KindPropose: true}
 	for _, k := range RequestKinds() {
 		seen[k] = true
 	}
