@@ -40,7 +40,7 @@ var (
 	UsersReplyBody   = wire.Define[UsersReply](wire.KindUsersReply)
 )
 
-// Page returns the first records that fit a [UsersReply] or a [SetUser], and whether there are more.
+// Page returns the first records that fit a [UsersReply] or a [SetUser], and whether more follow.
 func Page(records iter.Seq[*Record]) (page []Encoded, more bool) {
 	size := 0
 	for r := range records {

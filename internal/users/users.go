@@ -64,8 +64,8 @@ func newReader(c link.Cluster) *Reader {
 // Read is [Reader.Read] for one time.
 func Read(ctx context.Context, c *client.Client) (rights.Table, error) { return NewReader(c).Read(ctx) }
 
-// Read returns the newest records that any shard has, or has had at an earlier call. It does so even
-// with an error, which is a [*ShardsError].
+// Read returns the newest records that any shard has, or has had at an earlier call. It does so
+// even with an error, which is a [*ShardsError].
 func (r *Reader) Read(ctx context.Context) (rights.Table, error) {
 	if err := r.cluster.Encrypts(); err != nil {
 		return r.merged, &ShardsError{Failed: []error{err}}

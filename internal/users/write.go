@@ -62,8 +62,8 @@ func write(ctx context.Context, c link.Cluster, records []rights.Record) error {
 	return nil
 }
 
-// writeShard sends what a shard lacks of a table. It also sends the given records that the shard has,
-// because only the answer says that they are on its disks.
+// writeShard sends what a shard lacks of a table. It also sends the given records that the shard
+// has, because only the answer says that they are on its disks.
 func (r *Reader) writeShard(ctx context.Context, g wire.GroupID, all, given rights.Table) error {
 	var rest, admins []*rights.Record
 	for u := range all.All() {

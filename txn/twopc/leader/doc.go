@@ -5,8 +5,8 @@
 //
 // # The way of a put
 //
-//  1. [Leader.RequestFrom] decodes the request. It refuses it, answers it from the applied state, or
-//     adds it to the requests in flight.
+//  1. [Leader.RequestFrom] decodes the request. It refuses it, answers it from the applied state,
+//     or adds it to the requests in flight.
 //  2. [Leader.Ready] returns the command, and the engine proposes it to the log.
 //  3. When the entry is chosen, the engine applies it with [participant.State.Apply].
 //     [Leader.Decoded] returns the commands that this leader has decoded already.

@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -158,14 +159,16 @@ func rightsRows() []rightsRow {
 // play sends the request of a row, and returns the first thing that the leader says.
 func (r *rightsRow) play(o *guarded, as wire.CredentialID, m any) string {
 	if r.kind == wire.KindPropose {
-		o.ProposeFrom(o.now, callerOf(as), o.proposal(wire.KindSubmit, enc(m)))
+		o.ProposeFrom(o.now, callerOf(as), o.proposal(wire.KindSubmit, enc(m)), tapir.Keys{})
 	} else {
 		o.RequestFrom(o.now, callerOf(as), r.kind, enc(m))
 	}
 	o.takeReady()
 	o.goOn()
-	o.now = o.now.Add(txn.WatchWait)
-	o.takeReady()
+	if r.kind == wire.KindWatch {
+		o.Tick(o.now.Add(txn.WatchWait))
+		o.takeReady()
+	}
 	for _, reply := range o.replies {
 		o.expect(r.name+": the ticket of a reply", reply.Ticket, callerOf(as).Ticket)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -131,7 +132,7 @@ var rightsScenarios = []struct {
 		o.expect("the first copy", o.as(billing, wire.KindSubmit, m), committed)
 		o.set(revoked(billing))
 		o.expect("the second copy", o.as(billing, wire.KindSubmit, m), committed)
-		o.ProposeFrom(o.now, wire.Caller{}, o.proposal(wire.KindSubmit, enc(o.submitOf(billing, writes("bill/2")))))
+		o.ProposeFrom(o.now, wire.Caller{}, o.proposal(wire.KindSubmit, enc(o.submitOf(billing, writes("bill/2")))), tapir.Keys{})
 		o.takeReady()
 		o.expect("a follower's proposal is logged", len(o.pending), 1)
 		o.as(billing, wire.KindEndSession, &txn.EndSession{Client: m.ID.Client, First: 1, Session: m.Session, LowWater: o.next(), Credential: billing})

@@ -12,7 +12,7 @@ import (
 
 // Watches. A client asks for the changes after a stamp. The leader reports them up to the shard's
 // settled time. If there are none, it keeps the request for a while. It knows nothing about a watch
-// between two requests. Like reads of the past, watches need no read-index round for their data.
+// between two requests. Like reads of the past, watches need a read-index round only for rights.
 
 const (
 	// maxWatches bounds the requests that wait.
