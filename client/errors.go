@@ -136,15 +136,18 @@ func (o Obstacle) Is(target error) bool {
 	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss
 }
 
-// explain adds what the client knows about the cause to the error of a call: that the cluster was
-// founded again, or that TCP seems to be blocked.
+// explain adds what the client knows about the cause to the error of a call: that the client has
+// ended, that a node does not accept its key, or that TCP seems to be blocked.
 func (l *loop) explain(e *Error) *Error {
 	if e.Context == nil || l.end.Load() != nil {
 		return l.blameEnd(e)
 	}
+	hint := l.loginFailure()
 	if blocked := l.conn.Stats().Stream.Blocked; len(blocked) > 0 {
-		hint := fmt.Errorf("%v answers by UDP and takes no TCP connections, which everything larger than 16 KiB needs: "+
+		hint = fmt.Errorf("%v answers by UDP and takes no TCP connections, which everything larger than 16 KiB needs: "+
 			"open the ports of the nodes for TCP, too", blocked[0])
+	}
+	if hint != nil {
 		if e.Cause != nil {
 			hint = fmt.Errorf("%w; %w", e.Cause, hint)
 		}

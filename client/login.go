@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/anodekv/anode/internal/login"
@@ -126,6 +127,16 @@ func (l *loop) useLogin() {
 // proposalKeys returns the keys for proposals under the present login.
 func (l *loop) proposalKeys() tapir.Keys {
 	return tapir.KeysOf(l.cipher.Keys(), l.cipher.Keys().Ticket())
+}
+
+// loginFailure returns an error if a node asks for a login and does not answer it.
+func (l *loop) loginFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if port, ok := l.login.Unanswered(time.Now()); ok {
+		return fmt.Errorf("%v: %w", port, login.ErrUnknown)
+	}
+	return nil
 }
 
 // cipherFor returns the cipher for a base port.

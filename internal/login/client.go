@@ -40,6 +40,7 @@ type Client struct {
 type attempt struct {
 	proof      wire.Op
 	sentAt     time.Time
+	repeated   bool
 	handshakes []*handshake // of key, and later of also
 }
 
@@ -73,6 +74,16 @@ func (c *Client) Err() error {
 	return ErrUnknown
 }
 
+// Unanswered returns the base port of a node that has lately left several requests unanswered.
+func (c *Client) Unanswered(now time.Time) (port wire.Addr, ok bool) {
+	for port, a := range c.attempts {
+		if a.repeated && now.Sub(a.sentAt) < 2*againAfter {
+			return port, true
+		}
+	}
+	return port, false
+}
+
 // Prompt logs in at the base port of a node that has asked for it. Only this node is sure to give a
 // ticket that it can read. proof is that of the client's address, as far as it is known.
 func (c *Client) Prompt(conn transport.Sender, now time.Time, port wire.Addr, proof wire.Op) {
@@ -97,7 +108,7 @@ func (c *Client) Prompt(conn transport.Sender, now time.Time, port wire.Addr, pr
 			a.handshakes = append(a.handshakes, newHandshake(c.credential(c.also), a.proof))
 		}
 	}
-	a.sentAt = now
+	a.sentAt, a.repeated = now, !a.sentAt.IsZero()
 	for _, h := range a.handshakes {
 		h.send(conn, port)
 	}
