@@ -68,7 +68,7 @@ func serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve [--config FILE | --join HOST:PORT --node NAME]",
 		Short: "Run a node",
-		Long: serveHelp,
+		Long:  serveHelp,
 		Example: `  anode serve --config /etc/anode/anode.yaml
   anode serve --config anode.yaml --node n2 --data-dir n2 --admin 127.0.0.1:7071
   anode serve --join 10.0.0.1:7000 --node n4 --key-file keys --data-dir n4`,

@@ -118,7 +118,9 @@ func (t *accessTask) visit(ctx context.Context, name string) error {
 // revoke revokes a user who has a watch open. The watch must end, and see no later write.
 func (t *accessTask) revoke(ctx context.Context, db *client.Client, name, prefix string) error {
 	ended := make(chan error, 1)
-	go func() { ended <- persist(ctx, func(context.Context) error { return watchUntilDenied(ctx, db, prefix) }) }()
+	go func() {
+		ended <- persist(ctx, func(context.Context) error { return watchUntilDenied(ctx, db, prefix) })
+	}()
 	if err := t.user(ctx, "revoke", name); err != nil {
 		return err
 	}
