@@ -14,8 +14,6 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-var billingKey = [wire.KeySize]byte{7, 8, 9}
-
 func billingRecord() rights.Record {
 	credential := login.NewCredential(billingKey)
 	return credential.Record("billing", rights.Rights{Write: []string{"bill/"}})
