@@ -20,7 +20,8 @@ import (
 //
 // A read that is not linearizable, or a watch, may reach a leader that was deposed before a change.
 // So `anode user` waits for settleWait before it returns, and until then such a call can succeed.
-// But it never returns a value that is younger than the confirmation, however early it has begun.
+// But it never returns a value that is younger than the confirmation at that value's shard, however
+// early it has begun.
 
 // settleWait is [rights.ConfirmedFor] by the slowest clock.
 const settleWait = rights.ConfirmedFor * 1000 / (1000 - maxRate)
@@ -118,13 +119,13 @@ func (a *admin) explain(id wire.CredentialID, k call, start wire.Time, done *coo
 	count := a.s.c.situations
 	denied := done.Result == coordinator.ResultRejected && done.Cause.Reason == txn.ReasonDenied
 	allowed := done.Result == coordinator.ResultValues || done.Result == coordinator.ResultCommitted
-	if allowed && !k.current {
-		start = max(start.Add(-settleWait), a.youngest(done))
-	}
 	forbidden, groups := 0, map[wire.GroupID]bool{}
-	for _, n := range k.needs {
-		versions := a.versions[id]
-		if first := a.tableAt(n.group, start).Get(id); id != 0 && first != nil {
+	for i, n := range k.needs {
+		versions, since := a.versions[id], start
+		if allowed && !k.current {
+			since = max(start.Add(-settleWait), a.youngest(done, i))
+		}
+		if first := a.tableAt(n.group, since).Get(id); id != 0 && first != nil {
 			versions = versions[first.Version-1:]
 		}
 		if allowed && id != 0 && !slices.ContainsFunc(versions, func(r rights.Record) bool { return n.in(&r) }) {
@@ -151,17 +152,18 @@ func (a *admin) explain(id wire.CredentialID, k call, start wire.Time, done *coo
 	return nil
 }
 
-// youngest returns when the youngest value of a result was made up, or 0.
-func (a *admin) youngest(done *coordinator.Completion) (at wire.Time) {
+// youngest returns when the youngest value for one need of a call was made up, or 0. The values of
+// other needs say nothing about it, because shards answer at different times.
+func (a *admin) youngest(done *coordinator.Completion, i int) (at wire.Time) {
 	see := func(value []byte) {
 		token := value[max(0, bytes.LastIndexByte(value, 'c')):] // see [client.unique]
 		at = max(at, a.born[strings.TrimSuffix(string(token), ".")])
 	}
-	for _, v := range done.Values {
-		see(v.Value)
+	if len(done.Values) > 0 {
+		see(done.Values[i].Value)
 	}
-	for _, page := range done.Pages {
-		for _, p := range page.Pairs {
+	if len(done.Pages) > 0 {
+		for _, p := range done.Pages[i].Pairs {
 			see(p.Value)
 		}
 	}
