@@ -52,7 +52,7 @@ func (c *Client) Ping(ctx context.Context) error {
 	case <-l.stopped:
 		return l.closed("ping", "")
 	case <-ctx.Done():
-		return &Error{Op: "ping", Shard: -1, Kind: contextKind(ctx.Err()), Cause: errNoAnswer, Context: ctx.Err()}
+		return l.explain(&Error{Op: "ping", Shard: -1, Kind: contextKind(ctx.Err()), Cause: errNoAnswer, Context: ctx.Err()})
 	}
 }
 

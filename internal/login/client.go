@@ -193,8 +193,8 @@ func (c *Client) usable(g *Grant, byAlso bool) bool {
 // about a request in clear if that is nil.
 func Outdates(h *wire.Header, c *seal.Cipher) bool { return uint64(h.Op) == c.Keys().Ticket().Random }
 
-// ModeOf returns the mode of the node that has sent a Challenge or a TopologyReply from its base
-// port. Versions without encryption leave the field zero, which is off.
+// ModeOf returns the mode of the node that has sent an answer from its base port. Versions without
+// encryption leave the field zero, which is off. A Challenge repeats no nonce, so it may be old.
 func ModeOf(h *wire.Header) wire.Encryption { return wire.Encryption(min(h.Group, 255)) }
 
 // SetMode is the node's counterpart of [ModeOf].

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/internal/seal"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos/wire"
@@ -153,6 +154,7 @@ func (d *discovery) answerNode(from wire.Addr, question *wire.Frame, got *direct
 	}
 	number, process := d.founding.asked()
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindFoundingReply, Cluster: question.Cluster, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
+	login.SetMode(&reply.Header, d.mode)
 	if got.Disk == 0 && i < 0 {
 		d.mergeCommand(got, "by", "replica key", "from", from.String())
 	} else {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,7 +24,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // inVain is how long a test waits for what must not happen.
@@ -34,7 +35,7 @@ var (
 	newKeys      = wire.Keys{Replica: wire.NewKey([wire.KeySize]byte{9}), Client: wire.NewKey(newClientKey)}
 )
 
-// secured is a cluster of one node whose mode and keys change.
+// secured is a cluster, usually of one node, whose mode and keys change.
 type secured struct {
 	*elastic
 	mode wire.Encryption
@@ -44,7 +45,7 @@ func startSecured(t *testing.T, mode wire.Encryption) *secured {
 	s := &secured{elastic: newElastic(t, 1, 1, server.Sync), mode: mode}
 	s.adapt = func(cfg *server.Config) { cfg.Encryption = s.mode }
 	s.run("n0")
-	s.eventually("the shard has its feature level", func() bool { return s.status(s.leader(0), 0).Level == participant.NewestLevel })
+	s.awaitLevel()
 	return s
 }
 
@@ -135,6 +136,34 @@ func (s *secured) exchange(from *socket, datagram []byte) wire.Frame {
 	return f
 }
 
+// relay returns an address at which one client reaches the base port. change sees each answer. If
+// it returns true, the answer gets a new MAC under the client key.
+func (s *secured) relay(change func(answer *wire.Frame) bool) (address string) {
+	base := netip.MustParseAddrPort(s.address("n0"))
+	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(base.Addr(), 0)))
+	s.must(err)
+	var running sync.WaitGroup
+	s.tb.Cleanup(func() { conn.Close(); running.Wait() })
+	running.Go(func() {
+		var asker wire.Addr
+		for buffer := make([]byte, 1<<16); ; {
+			n, from, err := conn.ReadFromUDPAddrPort(buffer)
+			if err != nil {
+				return
+			}
+			data, to := buffer[:n], asker
+			if from != base {
+				asker, to = from, base
+			} else if f, _, _, _ := wire.Parse(data); change(&f) {
+				data = append(f.AppendHeader(nil), f.Body...)
+				bothKeys.Client.Seal(data)
+			}
+			_, _ = conn.WriteToUDPAddrPort(data, to) // the question is repeated
+		}
+	})
+	return conn.LocalAddr().String()
+}
+
 // until repeats a step until it returns "", or the context ends.
 func until(ctx context.Context, step func() (why string)) string {
 	for {
@@ -165,12 +194,73 @@ var loginScenarios = map[string]loginScenario{
 		}
 		return ""
 	},
+	"old-answer-means-clear": func(t *testing.T, _ func() context.Context) string {
+		s := startSecured(t, wire.EncryptionOff)
+		var recorded atomic.Pointer[wire.Frame]
+		cfg := s.as(clientKey)
+		cfg.Transport, cfg.Servers = client.TransportUDP, []string{s.relay(func(f *wire.Frame) bool {
+			if f.Kind == wire.KindTopologyReply && f.Op != 0 {
+				recorded.CompareAndSwap(nil, &wire.Frame{Header: f.Header, Body: slices.Clone(f.Body)})
+			}
+			return false
+		})}
+		s.connect(cfg).Close()
+		s.restart(wire.EncryptionOn, s.keys)
+		cfg.Servers = []string{s.relay(func(f *wire.Frame) bool { *f = *recorded.Load(); return true })}
+		if db, err := client.Open(within(t, inVain), cfg); err == nil {
+			db.Close()
+			return "an answer from before the switch makes a client work in clear"
+		}
+		return ""
+	},
+	"client-returns-to-clear": func(t *testing.T, soon func() context.Context) string {
+		s := startSecured(t, wire.EncryptionOn)
+		cfg, tap := s.tapped(clientKey)
+		db := s.connect(cfg)
+		s.restart(wire.EncryptionOff, s.keys)
+		if err := errors.Join(db.Ping(soon()), db.Put(soon(), "k", nil)); err != nil || tap.clear.Load() > 0 {
+			return fmt.Sprintf("%d requests in clear after a login: %v", tap.clear.Load(), err)
+		}
+		return ""
+	},
+	"challenge-sets-the-mode": func(t *testing.T, _ func() context.Context) string {
+		s := startSecured(t, wire.EncryptionRequired)
+		via := s.relay(func(f *wire.Frame) bool {
+			login.SetMode(&f.Header, wire.EncryptionOff)
+			return f.Kind == wire.KindChallenge
+		})
+		state, err := remote.Cluster{Servers: []string{via}, Keys: s.keys}.Read(within(t, patience))
+		if s.must(err); state.Encryption != s.mode {
+			return fmt.Sprintf("a node that joins would take the mode %v", state.Encryption)
+		}
+		return ""
+	},
+	"layout-without-ticket": func(t *testing.T, soon func() context.Context) string {
+		s := startSecured(t, wire.EncryptionOn)
+		var inClear atomic.Bool
+		cfg := s.as(clientKey)
+		cfg.Transport, cfg.Servers = client.TransportUDP, []string{s.relay(func(f *wire.Frame) bool {
+			if f.Kind == wire.KindTopologyReply && f.Flags&wire.FlagEncrypted == 0 {
+				inClear.Store(true)
+			}
+			return false
+		})}
+		db, err := client.Open(soon(), cfg)
+		if err == nil {
+			db.Close()
+		}
+		if inClear.Load() {
+			return "the answer to an encrypted question travels in clear"
+		}
+		return complaint(err)
+	},
 	"open-client-stays-clear": switchUnderAClient,
 	"old-key-buys-new-ticket": func(t *testing.T, soon func() context.Context) string {
 		s, both := startSecured(t, wire.EncryptionRequired), newKeys
 		both.AcceptOnly.Client = bothKeys.Client
-		s.restart(s.mode, both)
 		old := s.connect(s.as(clientKey))
+		s.restart(s.mode, both)
+		s.must(old.Put(within(t, patience), "k", nil)) // it logs in again, because the replica key is new
 		s.restart(s.mode, newKeys)
 		s.must(s.connect(s.as(newClientKey)).Put(soon(), "k", nil))
 		if old.Put(within(t, inVain), "k", nil) == nil {
@@ -250,7 +340,7 @@ var loginScenarios = map[string]loginScenario{
 	},
 }
 
-// An open client follows the switch to required, and does not go back with the cluster.
+// An open client and a monitor follow the switch to required, and work on if the cluster goes back.
 func switchUnderAClient(t *testing.T, soon func() context.Context) string {
 	s := startSecured(t, wire.EncryptionOff)
 	cfg, tap := s.tapped(clientKey)
@@ -314,8 +404,10 @@ func changeKeysUnderClients(t *testing.T, soon func() context.Context) string {
 		return why
 	}
 	return until(soon(), func() string {
-		if err := stale.Put(within(t, inVain), "k", nil); !errors.Is(err, login.ErrUnknown) {
-			return fmt.Sprintf("a client with only the old key: %v", err)
+		for _, err := range []error{stale.Put(within(t, inVain), "k", nil), stale.Ping(within(t, inVain/5))} {
+			if !errors.Is(err, login.ErrUnknown) {
+				return fmt.Sprintf("a client with only the old key: %v", err)
+			}
 		}
 		return ""
 	})

@@ -50,12 +50,16 @@ func startElastic(t *testing.T, nodes, shards int, durability server.Durability)
 	for _, n := range e.topology.Nodes {
 		e.run(n.Name)
 	}
+	e.awaitLevel()
+	return e
+}
+
+func (e *elastic) awaitLevel() {
 	for g := range e.topology.Groups {
 		e.eventually("a new shard has raised its feature level, which takes all members", func() bool {
 			return e.status(e.leader(shard.ID(g)), shard.ID(g)).Level == participant.NewestLevel
 		})
 	}
-	return e
 }
 
 // address returns the base port of a node.

@@ -315,10 +315,10 @@ func (v *visit) receive(from wire.Addr, f *wire.Frame) {
 				v.why = errKey
 			}
 		case f.Kind == wire.KindFoundingReply && f.Op == t.nonce:
-			v.answered(t, uint64(f.Chosen), directory.ReadNews(f.Body))
+			v.answered(t, f, uint64(f.Chosen))
 		case f.Kind != wire.KindDirectoryReply || f.Op != t.nonce:
 		case len(f.Body) > 0:
-			v.answered(t, uint64(f.View), directory.ReadNews(f.Body))
+			v.answered(t, f, uint64(f.View))
 		case t.mode == wire.EncryptionOff:
 			v.why = errKey
 		default:
@@ -327,8 +327,11 @@ func (v *visit) receive(from wire.Addr, f *wire.Frame) {
 	}
 }
 
-func (v *visit) answered(t *target, founding uint64, got directory.News) {
-	known := &v.state.Directory
+func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
+	// A node that joins takes this mode. The Challenge may have been recorded, or forged with the
+	// client key.
+	t.mode = login.ModeOf(&reply.Header)
+	known, got := &v.state.Directory, directory.ReadNews(reply.Body)
 	switch {
 	case got.Proof != 0:
 		t.proof = got.Proof
