@@ -130,8 +130,8 @@ type Fetch struct {
 	Skip   int
 	// Room is that of the sender, see [Core.SetRoom]. Older versions report none.
 	Room int64
-	// Node, if set, names the node that is asked for chosen entries. Another one may have its address
-	// by now.
+	// Node, if set, names the node that is asked for chosen entries. Another one may have its
+	// address by now.
 	Node string
 }
 

@@ -48,7 +48,7 @@ Exit codes:
   0  the server was stopped by a signal
   1  the server could not start, or failed`,
 		Example: `  anode redis
-  anode redis --listen 10.0.0.5:6379 --key-file keys --tls-cert c.pem --tls-key k.pem`,
+  anode redis --listen 10.0.0.5:6379 --tls-cert cert.pem --tls-key key.pem`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop, log := asDaemon(cmd)

@@ -24,7 +24,7 @@ type Options struct {
 	// Keys returns the keys that authenticate streams. It is called for each stream, by any
 	// goroutine. Nil is for clusters without keys.
 	Keys func() wire.Keys
-	// Secrets is like Keys, for the streams that clients open to a node after a login. It may be nil.
+	// Secrets is like Keys, for the streams that clients open after a login. It may be nil.
 	Secrets func() *seal.Keys
 	// Blocked, if set, is called when a node answers by UDP and accepts no TCP connection, with the
 	// error as the reason, and with nil when it accepts connections again. It runs in a goroutine

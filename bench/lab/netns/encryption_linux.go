@@ -29,7 +29,7 @@ type EncryptionCase struct {
 
 // EncryptionSpec configures [MeasureEncryption].
 type EncryptionSpec struct {
-	// Cluster configures both clusters. One has no encryption, and the other has Cluster.Encryption.
+	// Cluster configures both clusters. One has no encryption, and the other Cluster.Encryption.
 	Cluster Config
 	Cases   []EncryptionCase
 	Pairs   int

@@ -14,7 +14,7 @@ import (
 )
 
 // Each answer to a user is compared with the records that the shards can have had during the call:
-// the last one that a shard had confirmed before the call, and all that the operator has sent since.
+// the last one that a shard had confirmed before the call, and all that the operator sent since.
 // A success needs one that allows each key, and a denial one that forbids some key. A denied
 // transaction is in the history as aborted, so its checkers find a part that was applied.
 //
@@ -81,7 +81,7 @@ func scanning(pages []coordinator.Page) call {
 	return k
 }
 
-// committing returns the call of a commit. One without writes is a validation, which returns nothing.
+// committing returns the call of a commit. One without writes validates, and returns nothing.
 func (a *attempt) committing() call {
 	c, k := a.c.s.c, call{kind: callCommit, current: len(a.write) > 0}
 	for _, w := range a.write {

@@ -152,8 +152,8 @@ type Plan struct {
 	Power bool `json:"power,omitempty"`
 	// Changes says that nodes and members change in each round, see [Change].
 	Changes bool `json:"changes,omitempty"`
-	// Access says that encryption is required, that the load has limited rights, and that users come
-	// and go in each round.
+	// Access says that encryption is required, that the load has limited rights, and that users
+	// come and go in each round.
 	Access bool `json:"access,omitempty"`
 	// Durability is that of the nodes.
 	Durability server.Durability `json:"durability"`
