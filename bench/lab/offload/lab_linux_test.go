@@ -24,7 +24,7 @@ type check func(context.Context, *netns.Lab) error
 // buildDir holds the nodes' program, once there is one.
 var buildDir string
 
-var binary = sync.OnceValues(func() (program string, err error) {
+var program = sync.OnceValues(func() (path string, err error) {
 	if buildDir, err = os.MkdirTemp("", "anode-offload-"); err != nil {
 		return "", err
 	}
@@ -45,7 +45,7 @@ func in(t *testing.T, cfg netns.Config, c check) error {
 		t.Skip("it wants the machine for itself: make bpf-test does it")
 	}
 	var err error
-	if cfg.Program, err = binary(); err != nil {
+	if cfg.Program, err = program(); err != nil {
 		t.Fatal(err)
 	}
 	cfg.Name = fmt.Sprintf("k%dx%d", os.Getpid(), labs.Add(1))
