@@ -158,7 +158,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	l.finish(r, result.Status == txn.StatusYes)
 	l.countResult(r, result)
 	l.auditResult(r, result)
-	l.reservationsApplied(r.work(), result)
+	l.reservationsApplied(r, result)
 	for _, to := range r.senders {
 		l.answer(to, r, result)
 	}

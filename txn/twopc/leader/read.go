@@ -76,6 +76,7 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 	r.keys, r.time, r.ofDay = m.Keys, m.Time, m.TimeOfDay
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
+	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
 	l.admitRead(r, l.decoder.CheckKeys(r.keys), m.Linearizable && m.Time == 0)
 }
 

@@ -188,11 +188,13 @@ func (l *Leader) endForbiddenTurns() {
 
 // reservationsApplied ends the reservations of a transaction that was applied. If it has lost a key
 // that it wanted to write, this key is contended from now on.
-func (l *Leader) reservationsApplied(work *txn.Work, result *participant.Result) {
-	if work == nil || result.Failure == txn.FailureDenied {
+func (l *Leader) reservationsApplied(r *request, result *participant.Result) {
+	work, valid := r.work(), result.Status == txn.StatusCommitted || result.Status == txn.StatusYes
+	// The log does not check the rights of a transaction that its session does not admit.
+	if work == nil || result.Failure == txn.FailureDenied || !valid && l.willBeDenied(r) {
 		return
 	}
-	l.endReservations(work, result.Status == txn.StatusCommitted || result.Status == txn.StatusYes)
+	l.endReservations(work, valid)
 	if result.Status != txn.StatusNo || result.Failure != 0 ||
 		!slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, result.Key) }) {
 		return

@@ -65,7 +65,8 @@ var rightsScenarios = []struct {
 		o.expect("at once", o.heard(), strings.Repeat(denied+", ", 3)+denied)
 		o.expect("still waiting", o.waits()+o.Stats().Watches, 1)
 	}},
-	{"a revocation ends the wait for a turn", "turn-outlives-right denied-read-reserves denied-frees-key", func(o *guarded) {
+	{"a revocation ends the wait for a turn", "turn-outlives-right denied-read-reserves denied-frees-key " +
+		"shared-read-reserves unadmitted-frees-key", func(o *guarded) {
 		outdated := o.saw("tax/1")
 		o.as(root, wire.KindSubmit, o.submitOf(root, writes("tax/1")))
 		o.as(root, wire.KindSubmit, o.submitOf(root, outdated, writes("tax/1")))
@@ -75,9 +76,15 @@ var rightsScenarios = []struct {
 			return o.as(id, wire.KindRead, m)
 		}
 		o.expect("without the right", turn(billing), denied)
+		shared := o.get("tax/1")
+		shared.ForUpdate, shared.Shared = true, true
+		o.expect("a shared read", o.as(billing, wire.KindRead, shared), "ReadReply")
 		o.expect("the first", turn(root), "ReadReply")
 		o.expect("the second", turn(everyKey), "")
 		o.expect("a stranger's transaction", o.as(billing, wire.KindSubmit, o.submitOf(billing, o.saw("tax/1"), writes("tax/1"))), denied)
+		late := o.submitOf(billing, o.saw("tax/1"))
+		late.Session = o.sessions[root]
+		o.expect("one without a session", o.as(billing, wire.KindSubmit, late), txn.StatusExpired)
 		o.set(revoked(everyKey))
 		o.expect("after the revocation", o.heard(), denied)
 	}},
