@@ -91,4 +91,14 @@ func TestResultsAreComparedWithTheRightsOfTheirTime(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	// One key can be read before the change, and another one after it.
+	both, done := call{kind: callRead, needs: []need{{key: "a1"}, {key: "b1"}}}, value("c0-1")
+	done.Values = append(done.Values, value("c0-2").Values...)
+	if err := a.explain(a.newest[0], both, 0, &done); err != nil {
+		t.Errorf("a young value of the key that is allowed: %v", err)
+	}
+	done.Values[0], done.Values[1] = done.Values[1], done.Values[0]
+	if a.explain(a.newest[0], both, 0, &done) == nil {
+		t.Error("a young value of the key that is withdrawn is accepted")
+	}
 }
