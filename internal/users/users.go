@@ -52,13 +52,15 @@ type Reader struct {
 	cluster link.Cluster
 	shards  []rights.Table // as they were last read
 	merged  rights.Table
+	// patience is how much longer than the first shard the others may take.
+	patience time.Duration
 }
 
 // NewReader returns a reader that has read nothing.
 func NewReader(c *client.Client) *Reader { return newReader(link.Of(c)) }
 
 func newReader(c link.Cluster) *Reader {
-	return &Reader{cluster: c, shards: make([]rights.Table, c.Shards())}
+	return &Reader{cluster: c, shards: make([]rights.Table, c.Shards()), patience: stragglerWait}
 }
 
 // Read is [Reader.Read] for one time.
@@ -79,7 +81,7 @@ func (r *Reader) Read(ctx context.Context) (rights.Table, error) {
 	err := r.eachShard(func(g wire.GroupID) error {
 		table, err := r.readShard(deadline, g)
 		if err == nil || errors.Is(err, client.ErrDenied) {
-			first.Do(func() { timer.Reset(stragglerWait) })
+			first.Do(func() { timer.Reset(r.patience) })
 		}
 		if e, ok := errors.AsType[*client.Error](err); ok && ctx.Err() == nil && errors.Is(e.Context, context.Canceled) {
 			e.Kind, e.Context = client.ErrUnavailable, nil // nobody has cancelled

@@ -28,9 +28,9 @@ type fake struct {
 	read, written int
 }
 
-func (*fake) Shards() uint32                                 { return 3 }
-func (*fake) Encrypts() error                                { return nil }
-func (f *fake) ClearNodes(context.Context) ([]string, error) { return f.off, nil }
+func (*fake) Shards() uint32                                     { return 3 }
+func (*fake) Encrypts() error                                    { return nil }
+func (f *fake) ClearNodes(ctx context.Context) ([]string, error) { return f.off, ctx.Err() }
 
 func (f *fake) do(ctx context.Context, g wire.GroupID, serve func(*rights.Table)) error {
 	if f.refuses[g] == client.ErrUnavailable {
@@ -142,6 +142,13 @@ var scenarios = []struct {
 		err := write(ctx, f, []rights.Record{revoked(user(1))})
 		e, ok := errors.AsType[*ShardsError](err)
 		return unless(ok && e.Reached == 2 && strings.Contains(err.Error(), "(shard 0)") && f.tables[1].Len() == 1, err, f.tables[1].Len())
+	}},
+	{"a silent shard does not use up a short time limit", "straggler-takes-all-time", func(ctx context.Context, f *fake) string {
+		ctx, cancel := context.WithTimeout(ctx, stragglerWait/2)
+		defer cancel()
+		f.refuses[0] = client.ErrUnavailable
+		err := write(ctx, f, []rights.Record{revoked(user(1))})
+		return unless(errors.As(err, new(*ShardsError)) && f.tables[1].Len() == 1, err, f.tables[1].Len())
 	}},
 	{"an admin revokes itself last", "", func(ctx context.Context, f *fake) string {
 		admin := user(1)

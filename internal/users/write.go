@@ -37,6 +37,9 @@ func write(ctx context.Context, c link.Cluster, records []rights.Record) error {
 		}
 	}
 	r := newReader(c)
+	if deadline, ok := ctx.Deadline(); ok { // a shard that is down must leave time to write to the others
+		r.patience = min(r.patience, time.Until(deadline)/4)
+	}
 	before, err := r.Read(ctx)
 	if e, ok := errors.AsType[*ShardsError](err); ok && (e.Reached == 0 || errors.Is(err, client.ErrUnsupported)) {
 		return err
@@ -47,7 +50,7 @@ func write(ctx context.Context, c link.Cluster, records []rights.Record) error {
 		return err
 	}
 	if names, err := c.ClearNodes(ctx); err != nil {
-		return err
+		return fmt.Errorf("nothing was changed, because the nodes could not be asked whether they encrypt: %w", err)
 	} else if len(names) > 0 {
 		return fmt.Errorf("%w, and it is off on %s: set encryption to on or required there, and restart", ErrOff, strings.Join(names, ", "))
 	}
