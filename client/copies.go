@@ -36,7 +36,7 @@ type Copy struct {
 
 // Copies returns the shards that have no leader. For each it names the latest copy among the nodes
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
-// copies.
+// copies. Only an admin may see them: others get [ErrDenied] if a node holds one.
 func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
 	found, errs := make([]*Copy, c.Shards()), make([]error, c.Shards())
 	var wg sync.WaitGroup
@@ -64,18 +64,24 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 		return nil, err
 	}
 	members := c.loop.topology.Load().Groups[g].Members
-	copies := make([]Copy, len(members))
+	copies, errs := make([]Copy, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	for r, node := range members {
 		wg.Go(func() {
 			page := page
 			page.Copy, page.Replica = true, wire.ReplicaID(r)
-			if reply, err := c.pageWithin(ctx, copyWait, page); err == nil && reply.At != (txn.Position{}) {
+			reply, err := c.pageWithin(ctx, copyWait, page)
+			if errs[r] = err; err == nil && reply.At != (txn.Position{}) {
 				copies[r] = Copy{Node: node, Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, at: reply.At}
 			}
 		})
 	}
 	wg.Wait()
+	for _, err := range errs {
+		if errors.Is(err, ErrDenied) { // that node may hold the latest copy
+			return nil, err
+		}
+	}
 	latest := slices.MaxFunc(copies, func(a, b Copy) int { return a.at.Compare(b.at) })
 	latest.Shard = uint32(g)
 	return &latest, ctx.Err()

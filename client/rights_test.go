@@ -198,3 +198,46 @@ func TestALimitedUserHasTheWholeSDKWithinItsPrefixes(t *testing.T) {
 		}
 	}
 }
+
+// A dump would otherwise say that no node has the data, and succeed without it.
+func TestCopiesAreDeniedAndNotHidden(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cluster, err := local.Start(ctx, local.Config{Nodes: 3, Shards: 1, Encryption: wire.EncryptionRequired})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Stop)
+	open := func(key []byte) *client.Client {
+		db, err := client.Open(ctx, client.Config{Servers: cluster.Servers(), Key: key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { db.Close() })
+		return db
+	}
+	root, secret := open(cluster.ClientKey()), [wire.KeySize]byte{1, 2, 3}
+	credential := login.NewCredential(secret)
+	if err := users.Write(ctx, root, credential.Record("reader", rights.Rights{Read: []string{""}})); err != nil {
+		t.Fatal(err)
+	}
+	db := open(secret[:])
+	// Node 2 must have applied the record before it is alone.
+	alone, err := client.Open(ctx, client.Config{Servers: cluster.Servers()[2:], Key: secret[:]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	alone.Close()
+	cluster.Kill(0)
+	cluster.Kill(1)
+	for ctx.Err() == nil {
+		copies, err := db.Copies(ctx)
+		if errors.Is(err, client.ErrDenied) {
+			return
+		} else if err != nil || len(copies) > 0 { // there are none while node 2 still takes itself for the leader
+			t.Fatalf("%+v, %v; want a denial", copies, err)
+		}
+	}
+	t.Fatal("the shard keeps its leader")
+}
