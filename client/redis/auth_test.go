@@ -304,3 +304,13 @@ func TestGuessesSlowDownTheirHost(t *testing.T) {
 		t.Error("other hosts wait, or the failures are not forgotten")
 	}
 }
+
+func TestAServerWarnsIfRightsDoNotBind(t *testing.T) {
+	const warning = "default needs no password"
+	for password, want := range map[string]string{"": warning, "secret": "not " + warning} {
+		s := startWithUsers(t, Config{Password: password})
+		s.expectLog("not " + warning)
+		s.logIn("ann", s.grant("ann", annsRights))
+		s.expectLog(want)
+	}
+}

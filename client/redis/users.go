@@ -45,6 +45,7 @@ type userTable struct {
 	confirmed time.Time     // when the last successful read began
 	err       error         // of the last read
 	next      chan struct{} // is closed after the next read that begins
+	warned    bool          // the log says that rights do not bind, because no login is needed
 }
 
 func (t *userTable) init(db *client.Client) {
@@ -174,6 +175,11 @@ func (s *server) logInUser(c *conn, name string, password []byte) (who audit.Who
 	r := t.records.Get(credential.ID)
 	if r == nil || !credential.Matches(r) {
 		return who, "unknown credential", nil
+	}
+	if s.Password == "" && !t.warned {
+		t.warned = true
+		s.Log.Warn("the Redis server has users, but default needs no password, so a client without a login, or whose AUTH has failed, " +
+			"may do everything: add redis-password to the key file")
 	}
 	switch who.User, who.ID = r.Name, r.ID; {
 	case r.Revoked:
