@@ -1,6 +1,8 @@
 package server
 
 import (
+	"fmt"
+
 	"github.com/anodekv/anode/internal/audit"
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/login"
@@ -74,11 +76,26 @@ func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *righ
 	return reply
 }
 
-// mergeCommand adds the facts of a command. If that changes something, it logs who has given it.
+// mergeCommand adds the facts of a command. If that changes something, it logs who has given it,
+// and the result.
 func (d *discovery) mergeCommand(got *directory.News, who ...any) {
 	before := d.facts.currentDigest()
-	if d.merge(got); d.facts.currentDigest() != before {
-		d.node.audit.Command("change of nodes", who...)
+	d.merge(got)
+	var what []any
+	d.facts.read(func(known *directory.Directory, digest uint64) {
+		if digest == before {
+			return
+		}
+		var removed []string
+		for i := range known.Nodes {
+			if known.Nodes[i].Removed {
+				removed = append(removed, known.Nodes[i].Name)
+			}
+		}
+		what = []any{"plan", fmt.Sprint(known.Plan.Members), "drained", fmt.Sprint(known.Plan.Drained), "removed", fmt.Sprint(removed)}
+	})
+	if what != nil {
+		d.node.audit.Command("change of nodes", append(who, what...)...)
 	}
 }
 

@@ -313,7 +313,8 @@ var loginScenarios = map[string]loginScenario{
 			return fmt.Sprintf("a user who is no admin publishes a plan: %v", err)
 		}
 		state, err := as(newClientKey).Publish(soon(), &d)
-		if err != nil || state.Directory.Plan.Counter != d.Plan.Counter || state.Encryption != s.mode || !strings.Contains(s.log.text(), `command="change of nodes" user=user8`) {
+		if err != nil || state.Directory.Plan.Counter != d.Plan.Counter || state.Encryption != s.mode ||
+			!strings.Contains(s.log.text(), `command="change of nodes" user=user8`) || !strings.Contains(s.log.text(), "plan=[[n0]] drained=[] removed=[]") {
 			return fmt.Sprintf("an admin publishes a plan: %+v, %v", state, err)
 		}
 		_, err = as(clientKey).Read(soon())

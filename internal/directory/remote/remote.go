@@ -40,7 +40,7 @@ var (
 	errDoubtful  = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
 	errKey       = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
 	errOtherKey  = errors.New("a node answers under another key: use the key file of the nodes")
-	errDenied    = errors.New("the user may not see or change the nodes: use the key file of the nodes, or the credential of an admin")
+	errDenied    = errors.New("denied: only an admin may plan or change the members of shards: use the key file of the nodes, or the credential of an admin")
 	errUnstored  = errors.New("no node has stored the change: look at their disks and logs")
 )
 
