@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -98,7 +99,9 @@ Exit codes:
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			report, err := b.run(ctx, w, &c)
-			if err != nil {
+			if errors.Is(err, client.ErrDenied) {
+				return explainDenial(err, `the keys of a benchmark begin with "user", so it needs a user with --write user`)
+			} else if err != nil {
 				return explain(err, c.Timeout)
 			}
 			return b.print(report)

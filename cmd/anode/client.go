@@ -17,6 +17,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/login"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -109,8 +110,8 @@ func runTask(cmd *cobra.Command, reservedKeys bool, fn clientTask) error {
 	}
 	defer db.Close()
 	if err = fn(ctx, db, c.Timeout); reservedKeys && errors.Is(err, client.ErrDenied) {
-		return fmt.Errorf("%w\nHint: this command uses all keys: a dump needs a user with --read '', a restore one with --write '', "+
-			"and a dump with --incomplete an admin", err)
+		return explainDenial(err, "this command uses all keys: a dump needs a user with --read '', a restore one with --write '', "+
+			"and a dump with --incomplete an admin")
 	}
 	return explain(err, c.Timeout)
 }
@@ -205,7 +206,7 @@ func explain(err error, timeout time.Duration) error {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return fmt.Errorf("%w\nHint: the change may have been made; check before you repeat the command", err)
 	case errors.Is(err, client.ErrDenied):
-		return fmt.Errorf("%w\nHint: an admin sees the rights with 'anode user list', and changes them with 'anode user set'", err)
+		return explainDenial(err, "an admin sees the rights with 'anode user list', and changes them with 'anode user set'")
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("%w (--timeout is %v)", err, timeout)
 		if why, ok := errors.AsType[client.Obstacle](err); ok && (why.Reason == txn.ReasonNotLeader || why.Silent) {
@@ -213,4 +214,18 @@ func explain(err error, timeout time.Duration) error {
 		}
 	}
 	return err
+}
+
+// explainDenial adds a hint about rights to a denial, unless no change of rights would help.
+// Shards give the reason only as a text.
+func explainDenial(err error, hint string) error {
+	switch text := err.Error(); {
+	case errors.Is(err, login.ErrRevoked): // it says what to do
+		return err
+	case strings.HasSuffix(text, " is revoked"):
+		hint = "ask an admin for a new credential"
+	case strings.Contains(text, " all keys ") && !strings.Contains(hint, "all keys"):
+		hint = "results are not filtered, so name a prefix that lies within one of the user's; " + hint
+	}
+	return fmt.Errorf("%w\nHint: %s", err, hint)
 }

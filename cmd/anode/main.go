@@ -4,6 +4,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,7 @@ func execute(root *cobra.Command, help func(*cobra.Command) string) error {
 	if err == nil {
 		return nil
 	}
-	fmt.Fprintln(cmd.ErrOrStderr(), message(suggest(root, err)))
+	fmt.Fprintln(cmd.ErrOrStderr(), message(suggest(cmd, err)))
 	if !accepted || cmd.ValidateRequiredFlags() != nil || cmd.ValidateFlagGroups() != nil { // the command line is wrong
 		if cmd.Runnable() {
 			fmt.Fprintln(os.Stderr, "Usage:", cmd.UseLine())
@@ -38,14 +39,18 @@ func execute(root *cobra.Command, help func(*cobra.Command) string) error {
 }
 
 // suggest adds to the error for an unknown command which one the user can have meant.
-func suggest(root *cobra.Command, err error) error {
+func suggest(parent *cobra.Command, err error) error {
 	var name string
-	if n, _ := fmt.Sscanf(err.Error(), "unknown command %q for \"anode\"", &name); n == 0 ||
-		!strings.HasSuffix(err.Error(), `"anode"`) {
+	if n, _ := fmt.Sscanf(err.Error(), "unknown command %q", &name); n == 0 ||
+		!strings.HasSuffix(err.Error(), fmt.Sprintf(" for %q", parent.CommandPath())) {
 		return err
 	}
 	var known []string
-	for _, c := range root.Commands() {
+	for _, c := range parent.Commands() {
+		if slices.Contains(c.SuggestFor, name) {
+			known, name = []string{c.Name()}, c.Name()
+			break
+		}
 		known = append(known, c.Name())
 	}
 	if meant := statement.Nearest(name, known); meant != "" {

@@ -80,7 +80,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{"cas a -1 5", "begin with a dash: anode cas -- a -1 NEW\n"},
 		{"cas --absent --delete a b", "[absent delete] were all set"},
 		{"demo --listen 127.0.0.1:1 --for 5s", "[for listen] were all set"},
-		{"config chek x", "unknown command \"chek\" for \"anode config\"\n"},
+		{"config chek x", "unknown command \"chek\" for \"anode config\": do you mean 'check'?\n"},
 		{"node remove", "requires at least 1 arg(s), only received 0\nUsage: anode node remove NAME... [flags]\n"},
 		{"rebalance --cancel --replicas 3", "[cancel replicas] were all set"},
 		{"demo --fro 3s", "unknown flag: --fro\nUsage: anode demo [flags]\nSee 'anode demo --help'.\n"},

@@ -60,7 +60,8 @@ func userAddCommand() *cobra.Command {
 		Long:  "Create a user and its credential." + outHelp + rightsHelp + userExitCodes,
 		Example: `  anode user add billing --write bill/ --read price/ --out billing.key
   anode user add alice --admin`,
-		Args: userArgument,
+		SuggestFor: []string{"create", "new"},
+		Args:       userArgument,
 	}
 	granted := rightsFlags(cmd)
 	outFlag(cmd)
@@ -91,11 +92,12 @@ func userRotateCommand() *cobra.Command {
 
 func userSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "set NAME",
-		Short:   "Replace the rights of a user",
-		Long:    "Replace all rights of a user by those of the flags. Running programs follow." + rightsHelp + userExitCodes,
-		Example: `  anode user set billing --write bill/ --write tax/ --read price/`,
-		Args:    userArgument,
+		Use:        "set NAME",
+		Short:      "Replace the rights of a user",
+		Long:       "Replace all rights of a user by those of the flags. Running programs follow." + rightsHelp + userExitCodes,
+		Example:    `  anode user set billing --write bill/ --write tax/ --read price/`,
+		SuggestFor: []string{"grant", "update"},
+		Args:       userArgument,
 	}
 	granted := rightsFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -104,7 +106,7 @@ func userSetCommand() *cobra.Command {
 		}
 		return withUsers(cmd, func(l *userLink) error {
 			if l.unread != nil {
-				return l.unread
+				return l.needsAll()
 			}
 			u := useradmin.Find(l.table, args[0])
 			changed, err := u.Set(*granted)
@@ -134,7 +136,8 @@ and end their watches. Redis servers close their connections within 2 seconds.
 If a shard does not answer, the credentials are revoked at the others.` + userExitCodes,
 		Example: `  anode user revoke billing
   anode user revoke billing --old`,
-		Args: userArgument,
+		SuggestFor: []string{"delete", "del", "remove", "rm", "drop"},
+		Args:       userArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			plan := (*useradmin.User).Revoke
 			if old {
@@ -257,6 +260,8 @@ func readUserList(name string) ([]rights.Record, error) {
 	all, err := useradmin.ReadList(in)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
+	} else if len(all) == 0 {
+		printWarnings([]string{name + " has no users: the cluster had none, or the command that wrote it has failed"})
 	}
 	return all, nil
 }
@@ -273,7 +278,11 @@ func printCredentials(cmd *cobra.Command, records []rights.Record, format string
 }
 
 func userArgument(cmd *cobra.Command, args []string) error {
-	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
+	if len(args) != 1 {
+		err := fmt.Errorf("expected the name of one user, and got %d", len(args))
+		if cmd.Flags().Changed("read") || cmd.Flags().Changed("write") {
+			err = fmt.Errorf("%w\nHint: each --read and --write takes the next word as its prefix: repeat the flag for each prefix", err)
+		}
 		return err
 	}
 	if args[0] == rights.DefaultUser {

@@ -55,6 +55,11 @@ func withUsers(cmd *cobra.Command, fn func(*userLink) error) error {
 	return fn(l)
 }
 
+// needsAll is the error of a command that cannot do without the records of some shards.
+func (l *userLink) needsAll() error {
+	return fmt.Errorf("nothing was changed, because the command needs all shards: %w", l.unread)
+}
+
 // refusesUsers reports whether an error would not go away if the command were repeated.
 func refusesUsers(err error) bool {
 	return errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrUnsupported) || errors.Is(err, users.ErrOff)
@@ -110,7 +115,7 @@ func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User,
 	}
 	return withUsers(cmd, func(l *userLink) error {
 		if l.unread != nil {
-			return l.unread
+			return l.needsAll()
 		}
 		r, err := plan(useradmin.Find(l.table, name), &file.Credential)
 		if errors.Is(err, useradmin.ErrPending) {

@@ -87,9 +87,9 @@ func Listen(ctx context.Context, cfg Config, node Node, log *slog.Logger, names 
 	e.names = append(names, configured)
 	if !e.local() && !e.readOnly {
 		log.Warn("the admin endpoint is open to other machines: anyone who reaches it can read the state of this node, "+
-			"and can accept the loss of a shard's data; with encryption: required it only reads", "admin", listener.Addr())
+			"and can accept the loss of a shard's data; with encryption: required it only reads", "admin", listener.Addr().String())
 	}
-	log.Info("the admin endpoint listens", "admin", listener.Addr())
+	log.Info("the admin endpoint listens", "admin", listener.Addr().String())
 	return e, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/internal/wait"
 )
 
@@ -48,7 +49,12 @@ func readFile(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxBytes) {
 		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxBytes>>20)
 	}
-	return os.ReadFile(path)
+	file, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	text, err := input.Text(file)
+	return []byte(text), err
 }
 
 func (f *Files) parse() (*tls.Certificate, error) {

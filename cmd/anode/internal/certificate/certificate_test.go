@@ -52,6 +52,10 @@ func TestFilesChange(t *testing.T) {
 	}
 	expect("first", "keeps the old one")
 	issue(t, cert, key, "second", time.Hour)
+	text, _ := os.ReadFile(cert) // as an editor on Windows saves it
+	if err := os.WriteFile(cert, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	expect("second", "has changed")
 	issue(t, cert, other, "half", time.Hour)
 	expect("second", "does not match")

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -74,7 +75,7 @@ func WriteList(w io.Writer, t rights.Table) error {
 
 // ReadList reads what [WriteList] has written. Its errors never show a line, which has secrets.
 func ReadList(in io.Reader) (all []rights.Record, err error) {
-	lines, seen := bufio.NewScanner(in), map[wire.CredentialID]int{}
+	lines, seen := bufio.NewScanner(input.NewTextReader(in)), map[wire.CredentialID]int{}
 	for n := 1; lines.Scan(); n++ {
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
@@ -88,15 +89,25 @@ func ReadList(in io.Reader) (all []rights.Record, err error) {
 		}
 		all, seen[r.ID] = append(all, r), n
 	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return nil, fmt.Errorf("a line is too long: %w", errNoRecord)
+	}
 	return all, lines.Err()
 }
+
+var errNoRecord = errors.New("expected one record of 'anode user list -o json' in each line")
 
 func readLine(text []byte) (r rights.Record, err error) {
 	var l Line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&l); err != nil || d.InputOffset() < int64(len(bytes.TrimRight(text, " \t\r"))) {
-		return r, errors.Join(errors.New("expected one record of 'anode user list -o json'"), err)
+	switch err := d.Decode(&l); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return r, fmt.Errorf("%w\nHint: the file is cut off, or was reformatted; 'jq -c .' undoes that", errNoRecord)
+	case errors.As(err, new(*json.SyntaxError)), err == nil && d.InputOffset() < int64(len(bytes.TrimRight(text, " \t\r"))):
+		return r, errNoRecord
+	case err != nil:
+		return r, fmt.Errorf("%w: %w", errNoRecord, err)
 	}
 	r = rights.Record{Name: l.User, Version: l.Version, Revoked: l.Revoked,
 		Rights: rights.Rights{Admin: l.Admin, Read: decode(l.Read, l.ReadBase64), Write: decode(l.Write, l.WriteBase64)}}
