@@ -35,7 +35,7 @@ func TestCapture(t *testing.T) {
 			cfg := netns.Config{Shards: 2, Spares: 1, Durability: server.Async, Encryption: mode, Settings: map[string]string{"zone": markedZone}}
 			holds(t, cfg, func(ctx context.Context, l *netns.Lab) (err error) {
 				c := &capture{Lab: l, t: t, clear: mode == wire.EncryptionOff, secrets: map[string][]byte{}, proposed: map[string][]uint64{}}
-				if c.tap, err = openTap(l); err != nil {
+				if c.tap, err = tapLinks(l); err != nil {
 					return err
 				}
 				defer c.tap.Close()

@@ -31,9 +31,9 @@ func namespaceOf(l *netns.Lab, member string) string {
 	return "anode-lab-" + filepath.Base(l.Dir()) + "-" + member
 }
 
-// openTap opens a packet socket in the namespace of the switch, which has only the lab's links. Its
+// tapLinks opens a packet socket in the namespace of the switch, which has only the lab's links. Its
 // buffer holds all traffic of a test, so that no reader has to keep up.
-func openTap(l *netns.Lab) (*tap, error) {
+func tapLinks(l *netns.Lab) (*tap, error) {
 	own, err := os.Open("/proc/self/ns/net")
 	if err != nil {
 		return nil, err
