@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,7 +26,8 @@ import (
 const accounts = 16
 
 // Nodes are upgraded one after the other, with offloads, while clients of both builds move money
-// between shards. No client sees an error, and each transaction takes effect exactly once.
+// between shards. Then the cluster switches to encryption as in docs/access.md. No client sees an
+// error, and each transaction takes effect exactly once.
 func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, rolling, func(t *testing.T, _ release, old, now build) {
 		c := newCluster(t, 4)
@@ -56,6 +58,14 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		c.awaitNewestLevel()
 		b.awaitProgress()
+		began := time.Now()
+		b.switchTo("on", now)
+		c.await("the status names the old programs", func() error {
+			if out, errs, _ := c.try(now, "status"); !strings.Contains(out, "sent in clear in the last minute, from 127.0.0.1") {
+				return errors.New(out + errs)
+			}
+			return nil
+		})
 		commits := b.finish()
 		c.awaitEqualReplicas()
 		c.await("the watch of the old build has seen each commit", func() error {
@@ -67,6 +77,14 @@ func TestRollingUpgrade(t *testing.T) {
 		})
 		c.must(watch.Process.Kill())
 		c.checkStamps(old, now)
+
+		checkRefusals := c.forgetAProgram(old)
+		b.work(now)
+		b.switchTo("required", now)
+		checkRefusals()
+		b.finish()
+		c.awaitEqualReplicas()
+		t.Logf("the switch took %v", time.Since(began))
 	})
 }
 
@@ -116,6 +134,7 @@ func (c *cluster) checkStamps(old, now build) (stamp string) {
 type bank struct {
 	*cluster
 	db      *client.Client
+	readers *client.Client           // another one, because conflicts keep a client from sharing
 	tellers map[string]*atomic.Int64 // acknowledged transfers
 	bursts  atomic.Int64             // of the readers
 	stop    func()
@@ -123,14 +142,20 @@ type bank struct {
 
 func account(i int) string { return fmt.Sprint("account/", i) }
 
-// startBank starts a teller for the commands and one for the Redis server of the old build, one for
-// the SDK of this tree, an auditor, and readers.
-func (c *cluster) startBank(old build) *bank {
-	b := &bank{cluster: c, db: c.open(), tellers: map[string]*atomic.Int64{}}
-	server, stopServer := c.redis(old)
+func (c *cluster) startBank(programs build) *bank {
+	b := &bank{cluster: c, db: c.open(), readers: c.open(), tellers: map[string]*atomic.Int64{}}
+	b.work(programs)
+	return b
+}
+
+// work starts a teller for the commands and one for the Redis server of a build, one for the SDK of
+// this tree, an auditor, and readers. After finish it goes on with the same clients of the SDK.
+func (b *bank) work(programs build) {
+	c := b.cluster
+	server, stopServer := c.redis(programs)
 	transfers := map[string]func(ctx context.Context, from, to, counter string) error{
 		"command": func(_ context.Context, from, to, counter string) error {
-			if _, errs, exit := c.try(old, "txn", "get "+from, "add "+from+" -3", "add "+to+" 3", "add "+counter+" 1"); exit != 0 {
+			if _, errs, exit := c.try(programs, "txn", "get "+from, "add "+from+" -3", "add "+to+" 3", "add "+counter+" 1"); exit != 0 {
 				return errors.New(errs)
 			}
 			return nil
@@ -157,7 +182,7 @@ func (c *cluster) startBank(old build) *bank {
 		})
 	}
 	for name, transfer := range transfers {
-		done := new(atomic.Int64)
+		done := cmp.Or(b.tellers[name], new(atomic.Int64))
 		b.tellers[name] = done
 		repeat(name, func(ctx context.Context) error {
 			two := rand.Perm(accounts)
@@ -169,14 +194,12 @@ func (c *cluster) startBank(old build) *bank {
 		})
 	}
 	repeat("auditor", func(ctx context.Context) error { time.Sleep(50 * time.Millisecond); return b.audit(ctx) })
-	readers := c.open() // conflicts keep a client from sharing
 	repeat("readers", func(ctx context.Context) error {
 		time.Sleep(30 * time.Millisecond)
-		return b.readTogether(ctx, readers)
+		return b.readTogether(ctx, b.readers)
 	})
 	b.stop = sync.OnceFunc(func() { stopped.Store(true); running.Wait(); stopServer() })
 	c.t.Cleanup(b.stop)
-	return b
 }
 
 func (b *bank) transfer(ctx context.Context, from, to, counter string) error {
@@ -208,11 +231,13 @@ func (b *bank) audit(ctx context.Context) error {
 }
 
 // awaitProgress waits until each teller has made more transfers, and the readers have read.
-func (b *bank) awaitProgress() {
+func (b *bank) awaitProgress() { b.t.Helper(); b.awaitTransfers(20) }
+
+func (b *bank) awaitTransfers(more int64) {
 	b.t.Helper()
 	bursts := b.bursts.Load() + 3
 	for name, done := range b.tellers {
-		goal := done.Load() + 20
+		goal := done.Load() + more
 		b.await("teller "+name+" goes on", func() error {
 			if b.t.Failed() {
 				b.t.FailNow()
