@@ -31,8 +31,8 @@ func namespaceOf(l *netns.Lab, member string) string {
 	return "anode-lab-" + filepath.Base(l.Dir()) + "-" + member
 }
 
-// tapLinks opens a packet socket in the namespace of the switch, which has only the lab's links. Its
-// buffer holds all traffic of a test, so that no reader has to keep up.
+// tapLinks opens a packet socket in the namespace of the switch, which has only the lab's links.
+// Its buffer holds all traffic of a test, so that no reader has to keep up.
 func tapLinks(l *netns.Lab) (*tap, error) {
 	own, err := os.Open("/proc/self/ns/net")
 	if err != nil {
