@@ -56,6 +56,14 @@ func TestEveryByteOfAHashedFrameIsCovered(t *testing.T) {
 	}
 }
 
+func TestAnEncryptedFrameIsNeverHashed(t *testing.T) {
+	raw := hashedFrame(t, Key{1, 2}, HashedAbove+1)
+	raw[offFlags] |= byte(FlagEncrypted)
+	if _, _, _, err := Parse(raw); !errors.Is(err, ErrReserved) {
+		t.Error(err)
+	}
+}
+
 // The input of SipHash for a hashed frame looks like a small frame with the flag.
 func TestASmallFrameIsNeverHashed(t *testing.T) {
 	if _, _, _, err := Parse(hashedFrame(t, Key{1, 2}, HashedAbove)); !errors.Is(err, ErrReserved) {

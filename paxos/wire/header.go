@@ -69,7 +69,7 @@ type Flags uint16
 const FlagBroadcast Flags = 1 << 0
 
 // FlagHashed says that the MAC covers a keyed hash of the body in place of the body, see
-// [Key.SealHashed]. Only frames of more than HashedAbove bytes may have it.
+// [Key.SealHashed]. Only frames in clear of more than HashedAbove bytes may have it.
 const FlagHashed Flags = 1 << 1
 
 // FlagSilent says that another entry follows this Accept at once. A follower stores it without an
@@ -193,7 +193,7 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 		return f, nil, nil, ErrKind
 	}
 	allowed := FlagBroadcast | FlagEncrypted
-	if size > HashedAbove {
+	if size > HashedAbove && f.Flags&FlagEncrypted == 0 {
 		allowed |= FlagHashed
 	}
 	if f.Kind == KindAccept {
