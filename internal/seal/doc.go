@@ -4,7 +4,7 @@
 // a login. HKDF uses SHA-256, and Derive is [wire.Key.Derive].
 //
 //	master     = HKDF(replica key, client key)       one for each pair of accepted keys
-//	ticket     = credential ID, 48 random bits, 16 bits that identify the master
+//	ticket     = credential ID, 47 random bits, a bit 1, 16 bits that identify the master
 //	login key  = HKDF(master, ticket)
 //	ticket key = Derive(HKDF(master, "notes"), ticket)
 //	note key   = Derive(ticket key, founding number)                 SipHash, for the kernel
@@ -25,5 +25,6 @@
 //
 // Kernel programs cannot decrypt, so what they handle also has a SipHash MAC of the encrypted
 // frame: an Accept under the replica key, and a Propose under the note key. The last form has only
-// such a MAC, under the note key. Frames without a body between nodes are never encrypted.
+// such a MAC, under the note key. Other frames of more than 8 KiB have a keyed digest in the MAC
+// field, for [wire.SameContent]. Frames without a body between nodes are never encrypted.
 package seal

@@ -31,7 +31,9 @@ var (
 	ErrAddress = errors.New("transport: unusable address")
 )
 
-// Datagram is a datagram that was received from Addr, or is to be sent there.
+// Datagram is a datagram that was received from Addr, or is to be sent there. A Conn that wraps
+// another one must pass on a copy of the whole Datagram, and not build one from Addr and Data.
+// Otherwise a user who lacks the client key cannot open streams.
 type Datagram struct {
 	Addr  wire.Addr
 	Data  []byte

@@ -29,3 +29,9 @@ func TestMutantsOfMembers(t *testing.T) {
 	mutant.Catch(t, "old-numbers", "a change of members", func() string { return changeMembers(t) })
 	mutant.Catch(t, "left-armed", "a replica that leaves", func() string { return leave(t) })
 }
+
+func TestMutantsOfEncryption(t *testing.T) {
+	for name, wrong := range encryptionRules {
+		mutant.Catch(t, name, "a replica that encrypts", func() string { return wrong(t) })
+	}
+}

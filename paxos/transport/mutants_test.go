@@ -1,0 +1,15 @@
+//go:build mutants
+
+package transport
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	for name, wrong := range encryptionRules {
+		mutant.Catch(t, name, "encrypted datagrams", func() string { return wrong(t) })
+	}
+}
