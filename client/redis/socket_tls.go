@@ -22,7 +22,7 @@ type secured struct{ *tls.Conn }
 func (s secured) Write(b []byte) (int, error) {
 	n, err := s.Conn.Write(b[:min(len(b), tlsPiece)])
 	if err != nil {
-		return n, fmt.Errorf("the connection is broken: %v", err) //nolint:errorlint // a timeout must not look temporary
+		return n, fmt.Errorf("the connection is broken: %v", err) // not wrapped: a timeout must not look temporary
 	}
 	return n, s.SetWriteDeadline(time.Time{}) // a read can write, too
 }

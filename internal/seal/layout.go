@@ -10,9 +10,9 @@ const (
 	ticketBytes, saltBytes, counterBytes, tagBytes = 16, 12, 4, 16
 	nonceBytes                                     = 12
 
-	// NodeOverhead is what encryption adds to a frame between nodes, and ClientOverhead to one from
-	// or to a client.
-	NodeOverhead   = saltBytes + counterBytes + tagBytes
+	// NodeOverhead is what encryption adds to a frame between nodes.
+	NodeOverhead = saltBytes + counterBytes + tagBytes
+	// ClientOverhead is what it adds to a frame from or to a client.
 	ClientOverhead = ticketBytes + NodeOverhead
 	// SignedOverhead is what a frame grows by that has only a MAC under the note key.
 	SignedOverhead = ticketBytes

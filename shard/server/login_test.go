@@ -358,11 +358,11 @@ func switchUnderAClient(t *testing.T, soon func() context.Context) string {
 	}); why != "" {
 		return why
 	}
-	clear := tap.clear.Load()
+	before := tap.clear.Load()
 	for _, mode := range []wire.Encryption{wire.EncryptionRequired, wire.EncryptionOff} {
 		s.restart(mode, s.keys)
-		if err := db.Put(soon(), "k", nil); err != nil || tap.clear.Load() != clear {
-			return fmt.Sprintf("with %v: %d more requests in clear: %v", mode, tap.clear.Load()-clear, err)
+		if err := db.Put(soon(), "k", nil); err != nil || tap.clear.Load() != before {
+			return fmt.Sprintf("with %v: %d more requests in clear: %v", mode, tap.clear.Load()-before, err)
 		}
 		if why := reports(soon(), m); why != "" {
 			return why

@@ -166,7 +166,7 @@ func readableBy(user *rights.Record, replicas []status.Replica) []status.Replica
 	replicas = slices.Clone(replicas)
 	for i := range replicas {
 		t := &replicas[i].Traffic
-		t.Contended = slices.DeleteFunc(slices.Clone(t.Contended), func(c status.Contended) bool { return !user.MayRead([]byte(c.Key)) })
+		t.Contended = slices.DeleteFunc(slices.Clone(t.Contended), func(c status.Contended) bool { return !user.MayRead(c.Key) })
 	}
 	return replicas
 }
