@@ -231,13 +231,13 @@ func (b *bank) audit(ctx context.Context) error {
 }
 
 // awaitProgress waits until each teller has made more transfers, and the readers have read.
-func (b *bank) awaitProgress() { b.t.Helper(); b.awaitTransfers(20) }
+func (b *bank) awaitProgress() { b.t.Helper(); b.awaitMore(20, 3) }
 
-func (b *bank) awaitTransfers(more int64) {
+func (b *bank) awaitMore(transfers, bursts int64) {
 	b.t.Helper()
-	bursts := b.bursts.Load() + 3
+	bursts += b.bursts.Load()
 	for name, done := range b.tellers {
-		goal := done.Load() + more
+		goal := done.Load() + transfers
 		b.await("teller "+name+" goes on", func() error {
 			if b.t.Failed() {
 				b.t.FailNow()

@@ -19,7 +19,7 @@ func (b *bank) switchTo(mode string, now build) {
 		b.start(i, now, "ANODE_ENCRYPTION="+mode)
 		b.awaitReady()
 		b.awaitOffloaded(i)
-		b.awaitTransfers(5)
+		b.awaitMore(10, 0) // conflicts can hold up a burst of readers for seconds
 	}
 }
 
