@@ -25,7 +25,7 @@ const (
 )
 
 // loadPrefixes begin all keys of the load: those of histories, of YCSB, and of power cuts.
-var loadPrefixes = []string{"t", "user", roundsPrefix}
+var loadPrefixes = []string{"t", "{t", "user", roundsPrefix, unusedPrefix}
 
 // prepareAccess gives the load a credential with limited rights.
 func (r *run) prepareAccess(ctx context.Context) (err error) {

@@ -67,11 +67,14 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, shards []int
 	return l.enter(r, shards, func() error { return tx.Commit(ctx) })
 }
 
+// unusedPrefix begins the keys of [ledgerLoad.unusedKeys].
+const unusedPrefix = "_"
+
 // unusedKeys makes up keys of a shard that nobody writes. A transaction that reads so many is not
 // decided early, which would keep it from being merged.
 func (l *ledgerLoad) unusedKeys(shard int) (keys []string) {
 	for len(keys) < wire.ProposalCells-1 {
-		if key := strconv.FormatInt(l.keys.Add(1), 36); int(l.db.ShardOf(key)) == shard {
+		if key := unusedPrefix + strconv.FormatInt(l.keys.Add(1), 36); int(l.db.ShardOf(key)) == shard {
 			keys = append(keys, key)
 		}
 	}
