@@ -103,14 +103,14 @@ func (ch *changes) lacks(g wire.GroupID, name string) bool {
 }
 
 // unnamed reports whether a change names an earlier disk of a replica's node. The replica then has
-// to recover once more, in the next configuration.
+// to recover once more, in the next configuration, also if the earlier disk had entered that.
 func (ch *changes) unnamed(s *hosted) bool {
 	l := &ch.groups[s.group]
 	promise, _, _ := s.disk.Load()
 	return slices.ContainsFunc(append(slices.Clip(l.proposed), l.latest()), func(k *configuration) bool {
 		i := slices.Index(k.names, s.host.name)
 		return i >= 0 && k.epoch.Configuration() > 0 && k.epoch >= l.latest().epoch && k.disks[i] != promise.Formation.DiskID &&
-			(k.epoch > l.latest().epoch || !l.latest().in[s.host.name])
+			(k.epoch > l.latest().epoch || !l.latest().in[s.host.name] || promise.Formation.Epoch < k.epoch)
 	})
 }
 
