@@ -252,7 +252,7 @@ func (l *loss) judge() error {
 	committed := 0
 	for i, t := range l.history {
 		t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return l.c.groupOf([]byte(op.Key)) == l.group })
-		touched := len(t.Ops) < len(l.history[i].Ops)
+		touched := len(t.Ops) < len(l.history[i].Ops) || scanned(t)
 		recent := t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter)
 		if touched && t.Outcome == check.Committed && (recent || l.unsettled[i]) {
 			t.Outcome = check.Unknown // may have been given up

@@ -130,3 +130,14 @@ func (a *attempt) note(g wire.GroupID, r txn.Range) {
 	}
 	a.scanned[i].Work.Ranges = append(a.scanned[i].Work.Ranges, r)
 }
+
+// scanned reports whether a transaction has read all members, as only a scan does. Every group
+// takes part in it then, also one that holds no member.
+func scanned(t check.Txn) bool {
+	for i := range candidates {
+		if !slices.ContainsFunc(t.Ops, func(op check.Op) bool { return op.Kind == check.KindRead && op.Key == member(i) }) {
+			return false
+		}
+	}
+	return true
+}
