@@ -152,9 +152,9 @@ func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn, 
 		w.leaving.Store(true)
 		w.wait = &command.Wait{}
 	case w.tried:
-		w.wait, err = store.Resume(ctx, tx, u, w.data, w.args, &w.reply)
+		w.wait, err = store.Resume(ctx, tx, u, w.db, w.data, w.args, &w.reply)
 	default:
-		w.wait, err = store.Run(ctx, tx, u, w.data, w.args, &w.reply)
+		w.wait, err = store.Run(ctx, tx, u, w.db, w.data, w.args, &w.reply)
 	}
 	if err == nil && w.wait == nil && w.conn.ending.Load() {
 		return context.Canceled // the client has gone during the reads

@@ -207,7 +207,7 @@ func (c *conn) describe(name []byte) {
 
 func (c *conn) commandKeys(args [][]byte) {
 	cl, cmd := newCall(args)
-	switch keys := cmd.AppendKeys(nil, args); {
+	switch keys := cmd.AppendKeys(nil, 0, args); {
 	case cmd.Name == "":
 		c.w.Error("ERR Invalid command specified")
 	case cl.data != nil && !cmd.Accepts(len(args)):

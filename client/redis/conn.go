@@ -28,6 +28,7 @@ type conn struct {
 	ending     atomic.Bool
 	waiter     atomic.Pointer[waiter]   // while it is blocked
 	user       atomic.Pointer[acl.User] // nil for "default", and before AUTH
+	selected   atomic.Uint32            // see database
 	labels     labels
 	subscribed subscriptions
 
@@ -154,6 +155,7 @@ func (c *conn) handle(args [][]byte) {
 // lookUp finds a command, or returns why the client cannot use it.
 func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 	cl, entry := newCall(args)
+	cl.db = c.database()
 	switch {
 	case entry.Name == "":
 		// A web page can make a browser send commands in the body of an HTTP request.
@@ -218,7 +220,7 @@ func (c *conn) runAlone(cl call) {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
 	mark := len(c.w.Buf)
-	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, c.user.Load(), cl.data, cl.args, &c.w) })
+	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, c.user.Load(), cl.db, cl.data, cl.args, &c.w) })
 	if err == nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 	"github.com/anodekv/anode/client/redis/internal/script"
 )
@@ -24,6 +25,7 @@ type evaluation struct {
 	script   *script.Script
 	refusal  string // the reply if script is nil
 	keys     int
+	db       encoding.DB // in which the script runs
 	readOnly bool
 	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
 	// halved, so the other commands of the batch still have time.
@@ -35,6 +37,7 @@ func (c *conn) prepareScript(cl *call) {
 	switch {
 	case cl.has(runsScript):
 		cl.eval = c.s.newEvaluation(cl.own.name, cl.args)
+		cl.eval.db = cl.db
 	case c.multi != nil && cl.own.name == "script" && len(cl.args) == 3 && lower(cl.args[1]) == "load":
 		// The command itself runs after the commit, too late for an EVALSHA that follows it.
 		_, _ = c.s.scripts.Load(cl.args[2])
@@ -80,7 +83,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: scriptHeapBytes},
 		Command: func(args [][]byte, w *resp.Writer) error {
-			return s.guard(func() error { return s.runForScript(ctx, tx, u, e.readOnly, args, w) })
+			return s.guard(func() error { return s.runForScript(ctx, tx, u, e, args, w) })
 		},
 	}, w)
 	if errors.Is(err, script.ErrLimit) {
@@ -91,7 +94,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 }
 
 // runForScript runs a command of redis.call.
-func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, readOnly bool, args [][]byte, w *resp.Writer) (err error) {
+func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, w *resp.Writer) (err error) {
 	switch cl, entry := newCall(args); {
 	case entry.Name == "":
 		w.Error("ERR Unknown Redis command called from script")
@@ -99,11 +102,11 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 		w.Error("ERR Wrong number of args calling Redis command from script")
 	case entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts):
 		w.Error("ERR This Redis command is not allowed from script")
-	case readOnly && cl.flags()&command.Write != 0:
+	case e.readOnly && cl.flags()&command.Write != 0:
 		w.Error("ERR Write commands are not allowed from read-only scripts.")
 	case cl.refused(u, w):
 	case cl.data != nil:
-		_, err = s.store.Run(ctx, tx, u, cl.data, args, w)
+		_, err = s.store.Run(ctx, tx, u, e.db, cl.data, args, w)
 	case cl.usesData():
 		err = s.publish(ctx, tx, u, args, w)
 	default:

@@ -175,7 +175,7 @@ func (c *conn) readWatched(names [][]byte) error {
 	}
 	var keys []string
 	for _, name := range names {
-		if key := encoding.Key(name); !c.watchedKeys[key] {
+		if key := encoding.Key(c.database(), name); !c.watchedKeys[key] {
 			keys, c.watchedKeys[key] = append(keys, key), true
 		}
 	}

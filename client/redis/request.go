@@ -10,6 +10,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
@@ -26,6 +27,7 @@ const (
 type call struct {
 	data *command.Command
 	own  *serverCommand
+	db   encoding.DB
 	args [][]byte
 	keys []string    // in their stored form
 	eval *evaluation // of EVAL and its variants
@@ -62,12 +64,12 @@ func (cl *call) flags() command.Flags {
 
 func (cl *call) appendKeys(keys []string) []string {
 	if cl.eval != nil {
-		return scriptKeys.AppendKeys(keys, cl.args)
+		return scriptKeys.AppendKeys(keys, cl.db, cl.args)
 	}
 	if cl.data == nil {
 		return keys
 	}
-	return cl.data.AppendKeys(keys, cl.args)
+	return cl.data.AppendKeys(keys, cl.db, cl.args)
 }
 
 // request is what gets one reply and is never divided: a command, or the commands of an EXEC.
@@ -206,7 +208,7 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 		case len(r.w.Buf) > maxReplies:
 			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
 		case cl.data != nil:
-			_, err = s.store.Run(ctx, tx, r.user, cl.data, cl.args, r.w)
+			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 		case cl.eval != nil:
 			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, r.w)
 		case cl.usesData():

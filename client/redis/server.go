@@ -137,6 +137,7 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
+	s.tasks.Go(func() { s.store.FollowLevel(work) })
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
 	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
 	s.tasks.Go(func() { end(s.followUsers(ctx)) })

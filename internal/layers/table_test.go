@@ -122,7 +122,7 @@ var table = []row{
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
 	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/...", "./internal/audit", "./internal/login", "./internal/rights",
-		"./internal/users", "./internal/wait", "./paxos/wire"}},
+		"./internal/users", "./internal/users/link", "./internal/wait", "./paxos/wire"}},
 	{packages: []string{"./bench/internal/rounds"}, may: []string{"./bench/runner"}},
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},
 	{packages: []string{"./cmd/..."}, may: everything},

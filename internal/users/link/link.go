@@ -1,4 +1,5 @@
-// Package link gives package users the requests of a client that programs must not rely on.
+// Package link gives package users and the Redis server the requests of a client that programs must
+// not rely on.
 package link
 
 import (
@@ -23,3 +24,7 @@ type Cluster interface {
 
 // Of returns the cluster of a *client.Client. Package client sets it.
 var Of func(client any) Cluster
+
+// Level returns the lowest feature level among the shards of a *client.Client. Package client sets
+// it.
+var Level func(ctx context.Context, client any) (wire.Level, error)

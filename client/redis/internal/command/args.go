@@ -12,10 +12,13 @@ import (
 )
 
 // key returns an argument as a stored key.
-func (c *call) key(i int) string { return storedKey(c.args[i]) }
+func (c *call) key(i int) string { return c.storedKey(c.args[i]) }
 
-func storedKey(name []byte) string {
-	key := encoding.Key(name)
+// storedKey returns the stored key of a name in the command's database.
+func (c *call) storedKey(name []byte) string { return keyIn(c.db, name) }
+
+func keyIn(db encoding.DB, name []byte) string {
+	key := encoding.Key(db, name)
 	if len(key) > encoding.MaxKeyBytes {
 		failf("ERR key is too long: %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
 	}

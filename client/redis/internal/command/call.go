@@ -40,6 +40,7 @@ type call struct {
 	store   *Store
 	tx      *client.Txn // nil for RunAlone
 	user    *acl.User
+	db      encoding.DB
 	name    string
 	args    [][]byte
 	w       *resp.Writer

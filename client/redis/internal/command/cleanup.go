@@ -29,6 +29,9 @@ const (
 // electionKey names the server that cleans up.
 var electionKey = encoding.Reserved('l', "clean-up")
 
+// allOwners selects the owner keys of both kinds.
+var allOwners = client.ScanOptions{Start: encoding.Owners, End: encoding.ExtendedOwners + "\xff"}
+
 var errNotElected = errors.New("another server cleans up")
 
 // CleanUp deletes the elements of collections that were deleted or overwritten, or have expired.
@@ -82,7 +85,7 @@ func (cl *cleaner) elect(ctx context.Context) error {
 
 // pass looks at each collection once.
 func (cl *cleaner) pass(ctx context.Context) error {
-	return cl.eachPage(ctx, client.ScanOptions{Prefix: encoding.Owners}, func(owners []string) error {
+	return cl.eachPage(ctx, allOwners, func(owners []string) error {
 		if len(owners) == 0 {
 			return nil
 		}
@@ -155,7 +158,7 @@ func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []enco
 			return nil, err
 		}
 		for i, value := range roots {
-			if root, ok := encoding.DecodeRoot(value); !ok || root.ID != ids[i] {
+			if root, ok := encoding.DecodeRoot(value); !ok || root.Elements() != ids[i].Elements() {
 				orphans = append(orphans, ids[i])
 			}
 		}

@@ -95,10 +95,10 @@ func ArityError(name string) string {
 
 // AppendKeys appends the keys among the arguments, in their stored form. It leaves out keys that
 // are too long for the SDK. The command refuses those when it runs.
-func (c *Command) AppendKeys(keys []string, args [][]byte) []string {
+func (c *Command) AppendKeys(keys []string, db encoding.DB, args [][]byte) []string {
 	add := func(first, last, step int) {
 		for i := first; i <= last && i < len(args); i += step {
-			if key := encoding.Key(args[i]); len(key) <= encoding.MaxKeyBytes {
+			if key := encoding.Key(db, args[i]); len(key) <= encoding.MaxKeyBytes {
 				keys = append(keys, key)
 			}
 		}

@@ -12,13 +12,15 @@ import (
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // harness is a store on a cluster of its own.
 type harness struct {
 	*Store
-	t     *testing.T
-	resp3 bool
+	t        *testing.T
+	resp3    bool
+	selected encoding.DB
 }
 
 func start(t *testing.T) *harness {
@@ -30,7 +32,22 @@ func start(t *testing.T) *harness {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	return &harness{Store: New(db), t: t}
+	h := &harness{Store: New(db), t: t}
+	for !h.Upgraded() {
+		h.must(h.CheckLevel(t.Context()))
+	}
+	return h
+}
+
+// holdLevel makes the cluster look like one in the middle of an upgrade, until finish is called.
+func (h *harness) holdLevel() (finish func()) {
+	ask := h.level.ask
+	h.level.ask = func(context.Context) (wire.Level, error) { return upgradeLevel - 1, nil }
+	h.level.reached.Store(false)
+	return func() {
+		h.level.ask = ask
+		h.must(h.CheckLevel(h.t.Context()))
+	}
 }
 
 func (h *harness) must(err error) {
@@ -66,9 +83,9 @@ func (h *harness) in(tx *client.Txn, line string) string {
 	h.t.Helper()
 	w, args := resp.Writer{RESP3: h.resp3}, split(line)
 	if tx == nil {
-		h.must(h.RunAlone(h.t.Context(), nil, Lookup(args[0]), args, &w))
+		h.must(h.RunAlone(h.t.Context(), nil, h.selected, Lookup(args[0]), args, &w))
 	} else {
-		_, err := h.Run(h.t.Context(), tx, nil, Lookup(args[0]), args, &w)
+		_, err := h.Run(h.t.Context(), tx, nil, h.selected, Lookup(args[0]), args, &w)
 		h.must(err)
 	}
 	return string(w.Buf)
@@ -107,10 +124,21 @@ func (h *harness) want(line, pattern string) {
 func (h *harness) wantStored(owners, elements int64) {
 	h.t.Helper()
 	for prefix, want := range map[string]int64{encoding.Owners: owners, "\x00e": elements} {
-		if n, err := h.db.Count(h.t.Context(), prefix); err != nil || n != want {
-			h.t.Fatalf("%d keys begin with %q, want %d (%v)", n, prefix, want, err)
+		n := h.countStored(prefix)
+		if prefix == encoding.Owners {
+			n += h.countStored(encoding.ExtendedOwners)
+		}
+		if n != want {
+			h.t.Fatalf("%d keys begin with %q, want %d", n, prefix, want)
 		}
 	}
+}
+
+func (h *harness) countStored(prefix string) int64 {
+	h.t.Helper()
+	n, err := h.db.Count(h.t.Context(), prefix)
+	h.must(err)
+	return n
 }
 
 // numbered repeats an item n times, with a number in the place of each "#".

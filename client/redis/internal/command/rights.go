@@ -13,7 +13,7 @@ func (c *Command) Refusal(u *acl.User, args [][]byte) string {
 	if concernsAll(c.Name) && u.Limited() {
 		return u.DenyCommand(c.Name)
 	}
-	for i, key := range c.AppendKeys(nil, args) {
+	for i, key := range c.AppendKeys(nil, 0, args) {
 		if name, how := nameOf(key), c.accessTo(i); !u.May(how, name) {
 			return u.DenyKey(c.Name, how, name)
 		}

@@ -47,7 +47,7 @@ func TestClientsCannotReachReservedKeys(t *testing.T) {
 func TestEachElementHasAKeyOnTheShardOfItsRoot(t *testing.T) {
 	h := start(t)
 	for _, name := range split(numbered("a}b# {#}x {}# a{b{#}} {# \x00{#}", 8)) {
-		key := encoding.Key(name)
+		key := encoding.Key(0, name)
 		id := encoding.NewID(key)
 		if shard := h.db.ShardOf(key); h.db.ShardOf(id.Elements()+"{f}") != shard || h.db.ShardOf(id.Owner()) != shard {
 			t.Errorf("the elements of %q are on another shard", name)
@@ -186,10 +186,10 @@ func TestABlockingCommandSaysWhatItWaitsFor(t *testing.T) {
 	h := start(t)
 	h.run("set v 1")
 	args := split("blmove v l left left 1.5")
-	if wait, err := h.Run(t.Context(), h.db.Begin(), nil, Lookup(args[0]), args, new(resp.Writer)); wait != nil || err != nil {
+	if wait, err := h.Run(t.Context(), h.db.Begin(), nil, 0, Lookup(args[0]), args, new(resp.Writer)); wait != nil || err != nil {
 		t.Errorf("a string is an error at first: %v, %v", wait, err)
 	}
-	wait, err := h.Resume(t.Context(), h.db.Begin(), nil, Lookup(args[0]), args, new(resp.Writer))
+	wait, err := h.Resume(t.Context(), h.db.Begin(), nil, 0, Lookup(args[0]), args, new(resp.Writer))
 	if wait == nil || wait.Timeout != 1500*time.Millisecond {
 		t.Errorf("resumed: %v, %v", wait, err)
 	}
@@ -199,7 +199,7 @@ func TestErrorsOfTheSDKAreNoReplies(t *testing.T) {
 	h := start(t)
 	h.db.Close()
 	var w resp.Writer
-	if _, err := h.Run(t.Context(), h.db.Begin(), nil, Lookup([]byte("MGet")), split("mget a"), &w); !errors.Is(err, client.ErrClosed) || len(w.Buf) > 0 {
+	if _, err := h.Run(t.Context(), h.db.Begin(), nil, 0, Lookup([]byte("MGet")), split("mget a"), &w); !errors.Is(err, client.ErrClosed) || len(w.Buf) > 0 {
 		t.Errorf("%v, %q", err, w.Buf)
 	}
 }

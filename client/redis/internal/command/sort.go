@@ -37,7 +37,7 @@ func (c *call) sortOptions() (o sortOptions) {
 			o.get = append(o.get, string(c.arg(i)))
 		case word == "store" && c.name == "sort":
 			i++
-			o.store = storedKey(c.arg(i))
+			o.store = c.storedKey(c.arg(i))
 		default:
 			fail(errSyntax)
 		}
@@ -144,7 +144,7 @@ func (c *call) substitute(pattern string, names []string) [][]byte {
 	}
 	keys := make([]string, len(names))
 	for i, name := range names {
-		keys[i] = storedKey([]byte(head + name + tail))
+		keys[i] = c.storedKey([]byte(head + name + tail))
 	}
 	var fieldKeys []string
 	var positions []int

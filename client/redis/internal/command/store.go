@@ -7,19 +7,27 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Store runs the commands of one server. It is safe for concurrent use.
 type Store struct {
 	db      *client.Client
+	level   level
 	cursors *cursors
 	// nextRandom is the key at which the next RANDOMKEY begins to look.
 	nextRandom atomic.Value
 }
 
 // New returns a store. The client must have been opened with ReservedKeys.
-func New(db *client.Client) *Store { return &Store{db: db, cursors: newCursors()} }
+func New(db *client.Client) *Store {
+	s := &Store{db: db, cursors: newCursors()}
+	s.level.ask = func(ctx context.Context) (wire.Level, error) { return link.Level(ctx, db) }
+	return s
+}
 
 // Wait says that a blocking command has found nothing. The command has written the reply that it
 // gives inside MULTI. To block, take that reply back, and call [Store.Resume] whenever one of its
@@ -36,23 +44,23 @@ type Wait struct {
 //
 // A command that replies with an error has written nothing, and the transaction can go on. Errors
 // of the SDK are returned instead, without a reply. The transaction must not commit then.
-func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
-	c := call{ctx: ctx, store: s, tx: tx, user: u, name: cmd.Name, args: args, w: w}
+func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w}
 	err := c.execute(cmd)
 	return c.wait, err
 }
 
 // Resume is [Store.Run] for a command that has waited. It goes on waiting if one of its keys has
 // got a value of another type.
-func (s *Store) Resume(ctx context.Context, tx *client.Txn, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
-	c := call{ctx: ctx, store: s, tx: tx, user: u, name: cmd.Name, args: args, w: w, resumed: true}
+func (s *Store) Resume(ctx context.Context, tx *client.Txn, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
+	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w, resumed: true}
 	err := c.execute(cmd)
 	return c.wait, err
 }
 
 // RunAlone runs a command with the flag [Alone] outside a transaction, so that it meets neither
 // conflicts nor size limits. If it returns an error, FLUSHALL may have deleted some of the keys.
-func (s *Store) RunAlone(ctx context.Context, u *acl.User, cmd *Command, args [][]byte, w *resp.Writer) error {
-	c := call{ctx: ctx, store: s, user: u, name: cmd.Name, args: args, w: w}
+func (s *Store) RunAlone(ctx context.Context, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) error {
+	c := call{ctx: ctx, store: s, user: u, db: db, name: cmd.Name, args: args, w: w}
 	return c.execute(cmd)
 }

@@ -20,24 +20,48 @@ const (
 const (
 	// Owners begins the owner keys. Each names the root of one collection, for the clean-up.
 	Owners = "\x00c"
-	// Escaped begins the Redis keys that are empty or begin with byte 0. They come directly before
-	// all other Redis keys, so that one scan finds both.
+	// ExtendedOwners begins the owner keys of collections with [ID.Extended]. They come between the
+	// other owner keys and the elements.
+	ExtendedOwners = "\x00d"
+	// Escaped begins the keys of database 0 that are empty or begin with byte 0. They come directly
+	// before its other keys, so that one scan finds both.
 	Escaped  = "\x00\xff"
 	elements = "\x00e"
+	// databaseKind, plus the number of a database other than 0, is the kind of its keys.
+	databaseKind = 0xe0
 
 	headBytes = 4
 )
 
-// Reserved returns the reserved key of a kind that ends with its hash tag. The kinds 'c', 'e' and
-// 0xff belong to this package.
+// Reserved returns the reserved key of a kind that ends with its hash tag. The kinds 'c', 'd', 'e',
+// and those from 0xe0 on belong to this package.
 func Reserved(kind byte, tag string) string {
 	return string([]byte{0, kind, byte(len(tag) >> 8), byte(len(tag))}) + tag
 }
 
+// DB is the number of a database.
+type DB uint8
+
+// Databases is the number of databases.
+const Databases = 16
+
+// Prefix returns the prefix of the stored keys of a database other than 0.
+func Prefix(db DB) string { return string([]byte{0, databaseKind + byte(db)}) }
+
 // Key returns the stored form of a Redis key. Every key from a client must pass through it, or the
 // client could write the elements of collections.
-func Key(name []byte) string {
-	if len(name) > 0 && name[0] != 0 {
+//
+// A name has the same hash tag in all databases. Outside database 0 the whole name follows the tag,
+// unless it is the tag.
+func Key(db DB, name []byte) string {
+	switch {
+	case db != 0:
+		whole := string(name)
+		if tag := hashTag(whole); len(tag) < len(whole) {
+			return Reserved(databaseKind+byte(db), tag) + whole
+		}
+		return Reserved(databaseKind+byte(db), whole)
+	case len(name) > 0 && name[0] != 0:
 		return string(name)
 	}
 	return Reserved(Escaped[1], string(name))
@@ -50,8 +74,31 @@ func Name(key string) (name string, ok bool) {
 		return key, true
 	case len(key) >= headBytes && strings.HasPrefix(key, Escaped):
 		return key[headBytes:], true
+	case Database(key) == 0:
+		return "", false
 	}
-	return "", false
+	if end := headBytes + int(key[2])<<8 + int(key[3]); end < len(key) {
+		return key[end:], true
+	}
+	return key[headBytes:], true
+}
+
+// Database returns the database of a stored Redis key. It returns 0 for other keys.
+func Database(key string) DB {
+	if len(key) >= headBytes && key[0] == 0 && key[1]-databaseKind < Databases {
+		return DB(key[1] - databaseKind)
+	}
+	return 0
+}
+
+// hashTag returns the part of a name that decides its shard.
+func hashTag(name string) string {
+	if _, rest, ok := strings.Cut(name, "{"); ok && name[0] != 0 {
+		if tag, _, ok := strings.Cut(rest, "}"); ok && tag != "" {
+			return tag
+		}
+	}
+	return name
 }
 
 // ID identifies a collection for as long as it exists, also when it is renamed.
@@ -60,23 +107,24 @@ type ID struct {
 	Tag string
 	// Generation is random. It keeps the elements of earlier collections at the key apart.
 	Generation uint64
+	// Extended means that servers from before feature level 10 cannot decode the root. Their
+	// clean-up would delete the elements, so the owner key is of a kind that they do not know.
+	Extended bool
 }
 
 // NewID returns the ID for a new collection at a stored key. Its elements share the key's shard.
 func NewID(key string) ID {
-	id := ID{Tag: key, Generation: rand.Uint64()}
-	if key[0] == 0 {
-		id.Tag = key[headBytes:]
-	} else if _, rest, ok := strings.Cut(key, "{"); ok {
-		if tag, _, ok := strings.Cut(rest, "}"); ok && tag != "" {
-			id.Tag = tag
-		}
-	}
-	return id
+	name, _ := Name(key)
+	return ID{Tag: hashTag(name), Generation: rand.Uint64()}
 }
 
 // Owner returns the owner key. Its value is the key of the root.
-func (id ID) Owner() string { return Reserved(Owners[1], id.Tag) + bigEndian(id.Generation) }
+func (id ID) Owner() string {
+	if id.Extended {
+		return Reserved(ExtendedOwners[1], id.Tag) + bigEndian(id.Generation)
+	}
+	return Reserved(Owners[1], id.Tag) + bigEndian(id.Generation)
+}
 
 // ParseOwner is the inverse of [ID.Owner].
 func ParseOwner(key string) (id ID, ok bool) {
@@ -85,6 +133,7 @@ func ParseOwner(key string) (id ID, ok bool) {
 		return ID{}, false
 	}
 	id = ID{Tag: key[headBytes:end], Generation: binary.BigEndian.Uint64([]byte(key[end:]))}
+	id.Extended = strings.HasPrefix(key, ExtendedOwners)
 	return id, id.Owner() == key
 }
 
