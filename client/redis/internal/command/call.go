@@ -49,6 +49,9 @@ type call struct {
 	writes []write
 	loaded int // bytes
 	wait   *Wait
+
+	effects *Effects // nil if nobody asks for them
+	events  []Event
 }
 
 type write struct {
@@ -95,10 +98,15 @@ func (c *call) execute(cmd *Command) (err error) {
 	if !cmd.Accepts(len(c.args)) {
 		fail(ArityError(c.name))
 	}
+	if cmd.Flags&Write != 0 {
+		c.effects = effectsOf(c.ctx)
+	}
 	cmd.run(c)
+	c.completeEvents()
 	for i := range c.writes {
 		check(c.writes[i].apply(c.ctx, c.tx))
 	}
+	c.addEffects()
 	return nil
 }
 
