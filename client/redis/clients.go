@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -127,8 +128,8 @@ func (c *conn) line() string {
 	l := &c.labels
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 user=%s lib-name=%s lib-ver=%s\n",
-		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.user.Load().Name(), l.libName, l.libVersion)
+	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 %s user=%s lib-name=%s lib-ver=%s\n",
+		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.subscribed.fields(), c.user.Load().Name(), l.libName, l.libVersion)
 }
 
 // attributes are what CLIENT LIST and CLIENT KILL select connections by.
@@ -146,72 +147,140 @@ var attributes = map[string]func(*conn) string{
 }
 
 // having returns the connections whose attribute has one of the values.
-func having(conns []*conn, attribute string, values ...[]byte) []*conn {
+func having(conns []*conn, attribute string, values ...string) []*conn {
 	wanted := map[string]bool{}
 	for _, v := range values {
 		if attribute == "user" { // names differ by case
-			wanted[string(v)] = true
+			wanted[v] = true
 		} else {
-			wanted[lower(v)] = true
+			wanted[strings.ToLower(v)] = true
 		}
 	}
 	return slices.DeleteFunc(conns, func(c *conn) bool { return !wanted[attributes[attribute](c)] })
 }
 
-func (c *conn) listClients(filter [][]byte) {
-	conns := c.s.connections()
+// hasIssued reports whether an ID is that of a connection of this server, now or earlier. Commands
+// about it need no other server.
+func (s *server) hasIssued(id string) bool {
+	n, _ := command.ParseInt([]byte(id))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.fleet.FirstID < n && n <= s.fleet.FirstID+s.lastID
+}
+
+func (c *conn) listClients(args [][]byte) {
+	var filter []string
+	for _, arg := range args {
+		filter = append(filter, string(arg))
+	}
 	if len(filter) > 0 {
-		if len(filter) == 1 || attributes[lower(filter[0])] == nil {
+		if filter[0] = lower(args[0]); len(filter) == 1 || attributes[filter[0]] == nil {
 			c.w.Error(syntaxError)
 			return
 		}
-		conns = having(conns, lower(filter[0]), filter[1:]...)
 	}
-	var b strings.Builder
-	for _, other := range conns {
-		if !other.ending.Load() {
-			b.WriteString(other.line())
-		}
+	if len(filter) > 0 && filter[0] == "id" && !slices.ContainsFunc(filter[1:], func(id string) bool { return !c.s.hasIssued(id) }) {
+		c.w.Verbatim(string(c.s.answerClients(filter)))
+	} else if lists, err := c.s.askAll("clients", filter...); err != nil {
+		c.w.Error(errorReply(err))
+	} else {
+		c.w.Verbatim(string(bytes.Join(lists, nil)))
 	}
-	c.w.Verbatim(b.String())
 }
 
-func (c *conn) killClients(filter [][]byte) {
-	conns, byAddress, skipMe := c.s.connections(), len(filter) == 1, true
-	if byAddress {
-		filter, skipMe = [][]byte{[]byte("addr"), filter[0]}, false
+// answerClients lists the connections of this server. A filter is an attribute and its values.
+func (s *server) answerClients(filter []string) (list []byte) {
+	conns := s.connections()
+	if len(filter) > 0 {
+		conns = having(conns, filter[0], filter[1:]...)
 	}
-	for pair := range slices.Chunk(filter, 2) {
+	for _, c := range conns {
+		if !c.ending.Load() {
+			list = append(list, c.line()...)
+		}
+	}
+	return list
+}
+
+func (c *conn) killClients(args [][]byte) {
+	byAddress, skipMe := len(args) == 1, true
+	if byAddress {
+		args, skipMe = [][]byte{[]byte("addr"), args[0]}, false
+	}
+	var filter []string
+	local := false
+	for pair := range slices.Chunk(args, 2) {
 		switch name := lower(pair[0]); {
 		case len(pair) == 2 && name == "skipme" && (lower(pair[1]) == "yes" || lower(pair[1]) == "no"):
 			skipMe = lower(pair[1]) == "yes"
 		case len(pair) == 2 && attributes[name] != nil:
-			conns = having(conns, name, pair[1])
+			value := string(pair[1])
+			filter = append(filter, name, value)
+			// An address on loopback can exist on other hosts, too, where it is another client.
+			local = local || name == "id" && c.s.hasIssued(value) || name == "addr" && len(having(c.s.connections(), name, value)) > 0
 		default:
 			c.w.Error(syntaxError)
 			return
 		}
 	}
-	conns = slices.DeleteFunc(conns, func(other *conn) bool { return skipMe && other == c })
-	for _, other := range conns {
-		if other == c {
-			c.end()
-		} else {
-			other.kill()
-		}
+	n, ok := c.s.kill(filter, c, skipMe), true
+	if !local {
+		var others int64
+		others, ok = c.actElsewhere("kill", filter...)
+		n += others
 	}
 	switch {
+	case !ok:
 	case !byAddress:
-		c.w.Int(int64(len(conns)))
-	case len(conns) == 0:
+		c.w.Int(n)
+	case n == 0:
 		c.w.Error("ERR No such client")
 	default:
 		c.w.OK()
 	}
 }
 
+// kill ends the connections that match a filter of attributes and values in turn, and returns their
+// number. me still gets its reply.
+func (s *server) kill(filter []string, me *conn, skipMe bool) (n int64) {
+	conns := s.connections()
+	for pair := range slices.Chunk(filter, 2) {
+		conns = having(conns, pair[0], pair[1])
+	}
+	for _, c := range conns {
+		switch {
+		case c != me:
+			c.kill()
+		case skipMe:
+			continue
+		default:
+			c.end()
+		}
+		n++
+	}
+	return n
+}
+
+func (s *server) answerKill(filter []string) []byte {
+	return strconv.AppendInt(nil, s.kill(filter, nil, false), 10)
+}
+
+// actElsewhere asks the other servers to do something, and returns the sum of their answers. If
+// that fails, it writes the error.
+func (c *conn) actElsewhere(topic string, args ...string) (sum int64, ok bool) {
+	answers, err := c.s.askOthers(topic, args...)
+	if err != nil {
+		c.w.Error("UNKNOWN the command may not have taken effect at all Redis servers: " + err.Error())
+	}
+	for _, answer := range answers {
+		n, _ := command.ParseInt(answer)
+		sum += n
+	}
+	return sum, err == nil
+}
+
 func (c *conn) unblockClient(args [][]byte) {
-	reply := ""
+	id, reply := string(args[0]), ""
 	switch _, valid := command.ParseInt(args[0]); {
 	case !valid:
 		c.w.Error(notInteger)
@@ -222,12 +291,25 @@ func (c *conn) unblockClient(args [][]byte) {
 		c.w.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		return
 	}
-	var w *waiter
-	for _, other := range having(c.s.connections(), "id", args[0]) {
-		if w = other.blockedBy(); w != nil {
+	if c.s.hasIssued(id) {
+		c.w.Int(c.s.unblock(id, reply))
+	} else if n, ok := c.actElsewhere("unblock", id, reply); ok {
+		c.w.Int(n)
+	}
+}
+
+// unblock ends the blocking command of a connection, and returns 1 if there is one.
+func (s *server) unblock(id, reply string) (n int64) {
+	for _, c := range having(s.connections(), "id", id) {
+		if w := c.blockedBy(); w != nil {
 			w.unblocked.Store(&reply)
 			w.leave()
+			n++
 		}
 	}
-	c.w.Bit(w != nil)
+	return n
+}
+
+func (s *server) answerUnblock(args []string) []byte {
+	return strconv.AppendInt(nil, s.unblock(args[0], args[1]), 10)
 }

@@ -168,7 +168,7 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 	case !c.authenticated && !cl.has(beforeAuth):
 		return cl, "NOAUTH Authentication required."
 	case c.onlyListens() && !cl.has(whileSubscribed):
-		return cl, "ERR Can't execute '" + entry.Name + "': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+		return cl, "ERR Can't execute '" + entry.Name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	case c.multi != nil && (cl.has(notInMulti) || entry.Name == "client" && lower(args[1]) == "reply"):
 		return cl, "ERR Command not allowed inside a transaction"
 	}

@@ -111,6 +111,7 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 		err = s.publish(ctx, tx, u, args, w)
 	default:
 		c := conn{s: s, w: *w}
+		c.user.Store(u)
 		cl.own.run(&c, args)
 		*w = c.w
 	}

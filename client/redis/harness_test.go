@@ -36,11 +36,21 @@ type hook struct {
 
 // start starts a server with a cluster of one node and two shards.
 func start(t testing.TB, cfg Config) *testServer {
-	return startAt(t, anodetest.Start(t, anodetest.Nodes(1)), cfg)
+	s := startAt(t, anodetest.Start(t, anodetest.Nodes(1)), cfg)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fleet.FirstID = 0
+	return s
 }
 
-// another starts a second server of the same cluster.
-func (s *testServer) another() *testServer { return startAt(s.t, s.cluster, Config{}) }
+// another starts a second server of the same cluster, and lets both join the fleet. Otherwise a
+// server joins only when a command needs that, so that tests can count its requests.
+func (s *testServer) another() *testServer {
+	other := startAt(s.t, s.cluster, Config{})
+	s.fleet.Join()
+	other.fleet.Join()
+	return other
+}
 
 func startAt(t testing.TB, cluster *anodetest.Cluster, cfg Config) *testServer {
 	return startWith(t, cluster, cluster.Config(), cfg)
@@ -62,6 +72,7 @@ func startWith(t testing.TB, cluster *anodetest.Cluster, sdk client.Config, cfg 
 	s.await("feature level 10", func() bool { return s.store.CheckLevel(opening) != nil || s.store.Upgraded() })
 	s.blocked.poll = time.Hour // so that it cannot hide a lost wake-up
 	s.blocked.serveWait = time.Hour
+	s.fleet.Lease, s.fleet.Grace = time.Hour, patience // a renewal would take the hook of a test
 	var conns sync.WaitGroup
 	conns.Go(func() { _ = s.accept(s.ctx, l, &conns) })
 	t.Cleanup(func() {

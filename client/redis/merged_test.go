@@ -168,7 +168,7 @@ func TestMergedMessagesHaveOneOrder(t *testing.T) {
 			}
 		}
 		for _, c := range s.clients {
-			c.expect("1", "1")
+			c.expect("1", "2")
 		}
 		for j, pair := range subscribers {
 			var got []string

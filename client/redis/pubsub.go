@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,17 +15,21 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
 // PUBLISH writes a key that expires soon, and each server with subscribers watches these keys. They
 // have one hash tag, so that all subscribers see the messages in the order of one shard's log. The
 // key ends with the channel, and the value is the message.
-var messagePrefix = encoding.Reserved('p', "messages")
+//
+// The key of SPUBLISH ends a byte before its ID does, so servers without shard channels ignore it.
+// Its value has the length of the channel in 2 bytes, the channel and the message.
+var messagePrefix = encoding.Reserved('p', fleet.Tag)
 
 const (
 	// messageID is the size of the part of the key that tells messages apart and orders those of
-	// one transaction.
+	// one transaction. Its last byte is 0.
 	messageID = 16
 	// messageTTL can be short, because a watch reads the history and not the keys.
 	messageTTL = 100 * time.Millisecond
@@ -39,10 +44,12 @@ const (
 type pubsub struct {
 	serverID  uint64
 	published atomic.Uint64
+	// synced has the running transactions that have current numbers of subscribers.
+	synced sync.Map
 
 	mu sync.Mutex
 	// byName has the subscribers of each channel and pattern.
-	byName [2]map[string]subscribers
+	byName [kinds]map[string]subscribers
 	events string // the value of eventsSetting
 	// These stop the watches. They are nil while there is none.
 	stopMessages, stopEvents context.CancelFunc
@@ -53,32 +60,57 @@ type pubsub struct {
 type subscribers map[*conn]client.Stamp
 
 func (p *pubsub) init() {
-	p.serverID, p.byName = rand.Uint64(), [2]map[string]subscribers{{}, {}}
+	p.serverID, p.byName = rand.Uint64(), [kinds]map[string]subscribers{{}, {}, {}}
 }
 
-// publish runs PUBLISH inside a transaction. Like Redis Cluster, it counts only the subscribers of
-// this server.
+// publish runs PUBLISH or SPUBLISH inside a transaction.
 func (s *server) publish(ctx context.Context, tx *client.Txn, u *acl.User, args [][]byte, w *resp.Writer) error {
-	p, channel, message := &s.pubsub, args[1], args[2]
-	if len(channel) > maxChannel || len(message) > encoding.MaxValueBytes {
-		w.Error(fmt.Sprintf("ERR a channel has at most %d bytes, and a message %d", maxChannel, encoding.MaxValueBytes))
+	p, name, channel, value := &s.pubsub, lower(args[0]), string(args[1]), args[2]
+	sharded, maxMessage := name == "spublish", encoding.MaxValueBytes
+	if sharded {
+		maxMessage -= 2 + min(len(channel), maxChannel)
+	}
+	if len(channel) > maxChannel || len(value) > maxMessage {
+		w.Error(fmt.Sprintf("ERR a channel has at most %d bytes, and a message %d", maxChannel, maxMessage))
 		return nil
 	}
-	if !u.May(acl.Write, string(channel)) {
-		w.Error(u.DenyChannel("publish", acl.Write, string(channel)))
+	if !u.May(acl.Write, channel) {
+		w.Error(u.DenyChannel(name, acl.Write, channel))
 		return nil
 	}
 	key := binary.BigEndian.AppendUint64([]byte(messagePrefix), p.serverID)
-	key = binary.BigEndian.AppendUint64(key, p.published.Add(1))
-	if err := tx.Put(ctx, string(append(key, channel...)), message, client.WithTTL(messageTTL)); err != nil {
+	key = binary.BigEndian.AppendUint64(key, p.published.Add(1)<<8)
+	if sharded {
+		key, value = key[:len(key)-1], slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(len(channel))), args[1], value)
+	} else {
+		key = append(key, channel...)
+	}
+	if err := tx.Put(ctx, string(key), value, client.WithTTL(messageTTL)); err != nil {
 		return err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	n := 0
-	p.match(string(channel), func(subs subscribers, _ ...string) { n += len(subs) })
-	w.Int(int64(n))
+	// The transaction does not read the numbers itself, or each new subscriber would be a conflict.
+	if _, synced := p.synced.LoadOrStore(tx, true); !synced {
+		context.AfterFunc(ctx, func() { p.synced.Delete(tx) })
+		s.fleet.TrySync(ctx)
+	}
+	if sharded {
+		w.Int(int64(s.fleet.Subscribers(fleet.Kind(shardChannels), channel)))
+	} else {
+		w.Int(int64(s.listeners(channel)))
+	}
 	return nil
+}
+
+// listeners returns the number of subscriptions at all servers that cover a channel. It uses the
+// server's copy, which can be a little behind.
+func (s *server) listeners(channel string) int {
+	n := s.fleet.Subscribers(fleet.Kind(channels), channel)
+	for pattern, subscribers := range s.fleet.All(fleet.Kind(patterns)) {
+		if command.Match(pattern, channel) {
+			n += subscribers
+		}
+	}
+	return n
 }
 
 // match calls fn for the subscriptions that cover a channel, with the first parts of their message.
@@ -96,26 +128,34 @@ func (p *pubsub) match(channel string, fn func(subs subscribers, head ...string)
 // deliver sends a message to the subscribers who may read subject: its channel, or the key of an
 // event.
 func (p *pubsub) deliver(stamp client.Stamp, subject, channel string, message []byte) {
+	p.match(channel, func(subs subscribers, head ...string) { subs.send(stamp, subject, message, head...) })
+}
+
+func (subs subscribers) send(stamp client.Stamp, subject string, message []byte, head ...string) {
 	var w resp.Writer
-	p.match(channel, func(subs subscribers, head ...string) {
-		for c, since := range subs {
-			if stamp.Compare(since) <= 0 || !c.user.Load().May(acl.Read, subject) {
-				continue
-			}
-			w.Buf, w.RESP3 = w.Buf[:0], c.subscribed.resp3.Load()
-			w.Push(len(head) + 1)
-			for _, part := range head {
-				w.BulkString(part)
-			}
-			w.Bulk(message)
-			c.out.push(w.Buf)
+	for c, since := range subs {
+		if stamp.Compare(since) <= 0 || !c.user.Load().May(acl.Read, subject) {
+			continue
 		}
-	})
+		w.Buf, w.RESP3 = w.Buf[:0], c.subscribed.resp3.Load()
+		w.Push(len(head) + 1)
+		for _, part := range head {
+			w.BulkString(part)
+		}
+		w.Bulk(message)
+		c.pushMessage(w.Buf)
+	}
 }
 
 func (p *pubsub) deliverMessage(stamp client.Stamp, change *client.Change) {
-	if head := len(messagePrefix) + messageID; !change.Deleted && len(change.Key) >= head {
-		p.deliver(stamp, change.Key[head:], change.Key[head:], change.Value)
+	switch head, value := len(messagePrefix)+messageID, change.Value; {
+	case change.Deleted:
+	case len(change.Key) >= head:
+		p.deliver(stamp, change.Key[head:], change.Key[head:], value)
+	case len(change.Key) == head-1 && len(value) >= 2:
+		end := min(2+int(binary.BigEndian.Uint16(value)), len(value))
+		channel := string(value[2:end])
+		p.byName[shardChannels][channel].send(stamp, channel, value[end:], "smessage", channel)
 	}
 }
 
@@ -175,7 +215,9 @@ func (s *server) stamp() (client.Stamp, error) {
 	return s.db.Stamp(ctx)
 }
 
-func (p *pubsub) isEmpty() bool { return len(p.byName[channels])+len(p.byName[patterns]) == 0 }
+func (p *pubsub) isEmpty() bool {
+	return len(p.byName[channels])+len(p.byName[patterns])+len(p.byName[shardChannels]) == 0
+}
 
 // startWatches starts the watches that the subscribers need. The caller holds the mutex.
 func (s *server) startWatches(now client.Stamp) {

@@ -13,11 +13,11 @@ func TestMessagesReachAllServers(t *testing.T) {
 	far.do("HELLO 3", "%...", "PSUBSCRIBE n*", ">[psubscribe n* 1]", "GET k", "nil")
 	c.do("WATCH k", "OK", "SET k v", "OK", "MULTI", "OK", "PUBLISH news never", "QUEUED", "EXEC", "nil")
 	c.send("PUBLISH news 1", "PUBLISH nb 2", "PUBLISH other 3", "PUBLISH news 4")
-	c.expect("1", "0", "0", "1")
+	c.expect("2", "1", "0", "2")
 	near.expect("[message news 1]", "[message news 4]")
 	far.expect(">[pmessage n* news 1]", ">[pmessage n* nb 2]", ">[pmessage n* news 4]")
 	c.do("PUBSUB CHANNELS", "[news]", "PUBSUB NUMSUB news x", "[news 1 x 0]", "KEYS *", "[k]")
-	near.do("UNSUBSCRIBE", "[unsubscribe news 0]", "UNSUBSCRIBE", "[unsubscribe nil 0]", "PUBLISH news 5", "0")
+	near.do("UNSUBSCRIBE", "[unsubscribe news 0]", "UNSUBSCRIBE", "[unsubscribe nil 0]", "PUBLISH news 5", "1")
 	if s.pubsub.stopMessages != nil {
 		t.Error("the server watches without subscribers")
 	}

@@ -20,7 +20,7 @@ var forEverybody = map[string][]string{
 	"client":   {"id", "getname", "setname", "setinfo", "info", "reply", "no-evict", "no-touch"},
 	"config":   {},
 	"function": {"list"},
-	"pubsub":   {"channels", "numsub"},
+	"pubsub":   {"channels", "numsub", "shardchannels", "shardnumsub"},
 	"script":   {"load", "exists"},
 }
 
@@ -43,13 +43,13 @@ func (cl *call) denial(u *acl.User) string {
 	}
 	how, may := acl.Read, mayListen
 	switch {
-	case name == "publish":
+	case name == "publish" || name == "spublish":
 		how, may, rest = acl.Write, func(u *acl.User, channel string) bool { return u.May(acl.Write, channel) }, rest[:1]
 	case name == "psubscribe":
 		may = mayMatch
-	case name == "pubsub" && lower(rest[0]) == "numsub":
+	case name == "pubsub" && strings.HasSuffix(lower(rest[0]), "numsub"):
 		rest = rest[1:]
-	case name != "subscribe":
+	case name != "subscribe" && name != "ssubscribe":
 		return ""
 	}
 	for _, channel := range rest {

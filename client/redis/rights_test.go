@@ -294,6 +294,10 @@ var rightsScenarios = map[string]rightsScenario{
 			"SUBSCRIBE __keyspace@0__:r/a", "[subscribe ...", "SUBSCRIBE __keyevent@0__:del", "[subscribe ...",
 			"PSUBSCRIBE __keyspace@0__:r*", "[psubscribe ...", "PSUBSCRIBE __keyevent@*__:expired", "[psubscribe ...")
 	},
+	"redis-script-sees-all-channels": func(s *usersServer, _, ann *testClient) {
+		s.dial().all("SSUBSCRIBE x/c", "SSUBSCRIBE r/c")
+		ann.do("EVAL return(redis.call('pubsub','shardchannels')) 0", "[r/c]")
+	},
 	"redis-publish-unchecked": func(s *usersServer, _, ann *testClient) {
 		ann.do("MULTI", "OK", "PUBLISH w/c m", "QUEUED")
 		s.grant("ann", rights.Rights{Read: []string{""}})

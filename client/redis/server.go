@@ -25,6 +25,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/client/redis/internal/script"
 	"github.com/anodekv/anode/internal/audit"
 )
@@ -62,6 +63,7 @@ type server struct {
 	Config
 	db    *client.Client
 	store *command.Store
+	fleet *fleet.Fleet
 	addr  net.Addr
 	began time.Time
 	// ctx ends after the connections. tasks are the goroutines that end with it.
@@ -142,7 +144,7 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
 	s.tasks.Go(func() { end(s.followUsers(ctx)) })
 	var conns sync.WaitGroup
-	err := s.accept(ctx, turn{l, ctx.Done()}, &conns)
+	err := s.accept(ctx, joining{turn{l, ctx.Done()}, s.fleet}, &conns)
 	for _, c := range s.connections() {
 		c.end()
 	}
@@ -170,6 +172,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.blocked.init()
 	s.pubsub.init()
 	s.settings.init(cfg.MaxClients)
+	s.fleet = s.newFleet()
 	return s
 }
 
@@ -211,7 +214,7 @@ func (s *server) admit(sock net.Conn) *conn {
 		return nil
 	}
 	s.lastID++
-	c := &conn{s: s, id: s.lastID, sock: sock, out: out, began: time.Now()}
+	c := &conn{s: s, id: s.fleet.FirstID + s.lastID, sock: sock, out: out, began: time.Now()}
 	s.conns[c.id] = c
 	return c
 }

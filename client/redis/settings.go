@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,12 +11,35 @@ import (
 
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/client/redis/internal/fleet"
 )
 
-// settings has the values of CONFIG GET. They belong to one server, until it stops.
+// sharedSetting is a setting that CONFIG SET can change. The cluster stores it for all servers.
+type sharedSetting struct {
+	initial string
+	// parse returns a value in the form that CONFIG GET shows, or what is wrong with it.
+	parse func(value string) (canonical, problem string)
+	// apply, if not nil, runs at every server after each change. It runs again if it fails.
+	apply func(s *server, value string) error
+}
+
+var sharedSettings = map[string]sharedSetting{
+	eventsSetting: {parse: parseEventsSetting, apply: (*server).setEvents},
+}
+
+func parseEventsSetting(value string) (canonical, problem string) {
+	if events, ok := parseEvents(value); ok {
+		return events, ""
+	}
+	return "", "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+}
+
+// settings has the values of CONFIG GET.
 type settings struct {
 	mu     sync.Mutex
 	values map[string]string
+	// failed has the settings whose apply has failed. Only applySettings uses it.
+	failed map[string]bool
 }
 
 // tuning has the settings that only choose how Redis lays out its memory. They can be set and have
@@ -25,17 +50,67 @@ var tuning = map[string]string{
 	"list-max-listpack-size": "-2", "list-max-ziplist-size": "-2", "list-compress-depth": "0", "set-max-intset-entries": "512",
 }
 
+func init() {
+	for name, initial := range tuning {
+		sharedSettings[name] = sharedSetting{initial: initial, parse: parseTuning}
+	}
+}
+
+func parseTuning(value string) (canonical, problem string) {
+	if len(value) > maxLabel {
+		return "", fmt.Sprintf("a value has at most %d bytes", maxLabel)
+	}
+	return value, ""
+}
+
 func (s *settings) init(maxClients int) {
 	s.values = map[string]string{
 		"appendonly": "no", "save": "", "databases": "1", "timeout": "0", "maxmemory": "0", "maxmemory-policy": "noeviction",
-		"maxclients": strconv.Itoa(maxClients), "proto-max-bulk-len": strconv.Itoa(encoding.MaxValueBytes), eventsSetting: "",
+		"maxclients": strconv.Itoa(maxClients), "proto-max-bulk-len": strconv.Itoa(encoding.MaxValueBytes),
 	}
-	maps.Copy(s.values, tuning)
+	for name, setting := range sharedSettings {
+		s.values[name] = setting.initial
+	}
+	s.failed = map[string]bool{}
+}
+
+// setting returns the value of a setting.
+func (s *server) setting(name string) string {
+	s.settings.mu.Lock()
+	defer s.settings.mu.Unlock()
+	return s.settings.values[name]
+}
+
+func (s *settings) all() map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.values)
+}
+
+// swap sets a value, and returns the old one.
+func (s *settings) swap(name, value string) (old string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, s.values[name] = s.values[name], value
+	return old
+}
+
+// applySettings takes over the settings that the cluster stores.
+func (s *server) applySettings(stored map[string]string) (failures error) {
+	for name, setting := range sharedSettings {
+		value, ok := stored[name]
+		if !ok {
+			value = setting.initial
+		}
+		if old := s.settings.swap(name, value); setting.apply != nil && (old != value || s.settings.failed[name]) {
+			err := setting.apply(s, value)
+			s.settings.failed[name], failures = err != nil, errors.Join(failures, err)
+		}
+	}
+	return failures
 }
 
 func (c *conn) config(args [][]byte) {
-	c.s.settings.mu.Lock()
-	defer c.s.settings.mu.Unlock()
 	switch sub, rest := lower(args[1]), args[2:]; {
 	case sub == "get" && len(rest) > 0:
 		c.getSettings(rest)
@@ -52,7 +127,7 @@ func (c *conn) config(args [][]byte) {
 }
 
 func (c *conn) getSettings(patterns [][]byte) {
-	values := c.s.settings.values
+	values := c.s.settings.all()
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool {
 		return !slices.ContainsFunc(patterns, func(p []byte) bool { return command.Match(lower(p), name) })
 	})
@@ -63,34 +138,41 @@ func (c *conn) getSettings(patterns [][]byte) {
 	}
 }
 
-// setSettings sets all settings or none.
+// setSettings sets all settings or none. One that is not shared can be set only to its value.
 func (c *conn) setSettings(pairs [][]byte) {
-	values := maps.Clone(c.s.settings.values)
+	values, changes := c.s.settings.all(), map[string]string{}
 	for pair := range slices.Chunk(pairs, 2) {
-		name, value := lower(pair[0]), string(pair[1])
+		name, value, problem := lower(pair[0]), string(pair[1]), ""
 		old, known := values[name]
-		valid := value == old
-		switch {
+		_, repeated := changes[name]
+		switch setting, shared := sharedSettings[name]; {
 		case !known:
 			c.w.Error(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%.128s'", name))
 			return
-		case name == eventsSetting:
-			value, valid = parseEvents(value)
-		case tuning[name] != "":
-			valid = len(value) <= maxLabel
+		case repeated:
+			problem = "duplicate parameter"
+		case shared:
+			changes[name], problem = setting.parse(value)
+		case value != old:
+			problem = fmt.Sprintf("anode cannot set it to '%.128s'", value)
 		}
-		if !valid {
-			c.w.Error(fmt.Sprintf("ERR CONFIG SET failed: anode cannot set '%s' to '%.128s'", name, value))
-			return
-		}
-		values[name] = value
-	}
-	if events := values[eventsSetting]; events != c.s.settings.values[eventsSetting] {
-		if err := c.s.setEvents(events); err != nil {
-			c.w.Error(errorReply(err))
+		if problem != "" {
+			c.w.Error(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, problem))
 			return
 		}
 	}
-	c.s.settings.values = values
-	c.w.OK()
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
+	defer cancel()
+	var err error
+	if len(changes) > 0 {
+		err = c.s.fleet.Configure(ctx, changes)
+	}
+	switch {
+	case errors.Is(err, fleet.ErrNotApplied):
+		c.w.Error("UNKNOWN " + err.Error())
+	case err != nil:
+		c.w.Error(errorReply(err))
+	default:
+		c.w.OK()
+	}
 }

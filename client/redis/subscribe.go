@@ -1,32 +1,48 @@
 package redis
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 
+	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/client/redis/internal/fleet"
 )
 
 // maxSubscribed bounds the memory of the subscriptions of one connection.
 const maxSubscribed = 16 << 20
 
-// subscriptionKind says what the name of a subscription is.
-type subscriptionKind int
+// subscriptionKind says what the name of a subscription is. Servers tell each other these values.
+type subscriptionKind fleet.Kind
 
 const (
 	channels subscriptionKind = iota
 	patterns
+	shardChannels
+	kinds // their number
 )
 
 // subscriptions are those of one connection.
 type subscriptions struct {
-	names [2]map[string]bool
+	names [kinds]map[string]bool
 	bytes int
 	// Other goroutines read these.
-	count atomic.Int64
-	resp3 atomic.Bool
+	count  atomic.Int64
+	byKind [kinds]atomic.Int64
+	resp3  atomic.Bool
+	// While a subscription waits for its confirmation, messages wait in held. The mutex of pubsub
+	// protects both.
+	holding bool
+	held    []byte
+}
+
+// fields returns the numbers of subscriptions as CLIENT LIST shows them.
+func (s *subscriptions) fields() string {
+	return fmt.Sprintf("sub=%d psub=%d ssub=%d", s.byKind[channels].Load(), s.byKind[patterns].Load(), s.byKind[shardChannels].Load())
 }
 
 // onlyListens reports whether the client could not tell replies from messages.
@@ -37,6 +53,8 @@ func (c *conn) setRESP3(on bool) {
 	c.subscribed.resp3.Store(on)
 }
 
+// subscribe keeps this order: the subscription gets messages, it counts at all servers, and it is
+// confirmed. So a subscriber gets every message for which it was counted.
 func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 	own, p := &c.subscribed, &c.s.pubsub
 	size := own.bytes
@@ -46,54 +64,111 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 			return
 		}
 	}
-	now, err := c.s.stamp()
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
+	defer cancel()
+	now, err := k.stamp(ctx, c.s, args[1:])
 	if err != nil {
 		c.w.Error(errorReply(err))
+		return
+	}
+	p.mu.Lock()
+	for _, name := range args[1:] {
+		k.add(c, string(name), now)
+		k.confirm(c, args[0], name)
+	}
+	own.holding = true
+	c.s.startWatches(now)
+	p.mu.Unlock()
+
+	c.s.fleet.Flush(ctx)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.out.push(append(c.w.Buf, own.held...))
+	c.w.Buf, own.holding, own.held = c.w.Buf[:0], false, nil
+}
+
+// stamp returns the moment at which subscriptions begin. Only keyspace events need all shards.
+func (k subscriptionKind) stamp(ctx context.Context, s *server, names [][]byte) (client.Stamp, error) {
+	const eventChannels = "__key"
+	coversEvents := func(name []byte) bool {
+		head := command.Literal(string(name))
+		return strings.HasPrefix(head, eventChannels) || k == patterns && strings.HasPrefix(eventChannels, head)
+	}
+	if k != shardChannels && s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents) {
+		return s.db.Stamp(ctx)
+	}
+	return s.fleet.Stamp(ctx)
+}
+
+// add adds a subscription, unless it exists. The caller holds the mutex of pubsub.
+func (k subscriptionKind) add(c *conn, name string, since client.Stamp) {
+	own, byName := &c.subscribed, c.s.pubsub.byName[k]
+	if own.names[k][name] {
 		return
 	}
 	if own.names[k] == nil {
 		own.names[k] = map[string]bool{}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, arg := range args[1:] {
-		if name := string(arg); !own.names[k][name] {
-			if p.byName[k][name] == nil {
-				p.byName[k][name] = subscribers{}
-			}
-			p.byName[k][name][c], own.names[k][name] = now, true
-			own.bytes += len(name) + overhead
-			own.count.Add(1)
-		}
-		c.confirm(args[0], arg)
+	if byName[name] == nil {
+		byName[name] = subscribers{}
 	}
-	c.s.startWatches(now)
-	c.out.push(c.w.Buf) // before the first message
-	c.w.Buf = c.w.Buf[:0]
+	byName[name][c], own.names[k][name] = since, true
+	own.bytes += len(name) + overhead
+	own.count.Add(1)
+	own.byKind[k].Add(1)
+	c.s.fleet.Set(fleet.Kind(k), name, len(byName[name]))
+}
+
+// pushMessage sends a message to a subscriber. The caller holds the mutex of pubsub.
+func (c *conn) pushMessage(b []byte) {
+	switch own := &c.subscribed; {
+	case !own.holding:
+		c.out.push(b)
+	case len(own.held) > maxOutput:
+		c.kill()
+	default:
+		own.held = append(own.held, b...)
+	}
 }
 
 func (k subscriptionKind) unsubscribe(c *conn, args [][]byte) {
-	names := args[1:]
+	names, before := args[1:], c.subscribed.count.Load()
 	if len(names) == 0 {
 		for _, name := range slices.Sorted(maps.Keys(c.subscribed.names[k])) {
 			names = append(names, []byte(name))
 		}
 	}
 	if len(names) == 0 {
-		c.confirm(args[0], nil)
+		k.confirm(c, args[0], nil)
 	}
 	for _, name := range names {
 		k.remove(c, string(name))
-		c.confirm(args[0], name)
+		k.confirm(c, args[0], name)
+	}
+	if c.subscribed.count.Load() < before {
+		c.s.flushRemovals()
 	}
 	c.flush() // CLIENT REPLY OFF does not apply to confirmations
 }
 
-func (c *conn) confirm(cmd, name []byte) {
+// flushRemovals waits until removed subscriptions count nowhere. They have ended in any case, so it
+// does not wait long.
+func (s *server) flushRemovals() {
+	ctx, cancel := context.WithTimeout(s.ctx, s.fleet.Grace)
+	defer cancel()
+	s.fleet.Flush(ctx)
+}
+
+// confirm writes a confirmation. As in Redis, shard channels have a count of their own.
+func (k subscriptionKind) confirm(c *conn, cmd, name []byte) {
+	n := c.subscribed.byKind[shardChannels].Load()
+	if k != shardChannels {
+		n = c.subscribed.count.Load() - n
+	}
 	c.w.Push(3)
 	c.w.BulkString(lower(cmd))
 	c.w.BulkOrNull(name)
-	c.w.Int(c.subscribed.count.Load())
+	c.w.Int(n)
 }
 
 func (k subscriptionKind) remove(c *conn, name string) {
@@ -104,43 +179,77 @@ func (k subscriptionKind) remove(c *conn, name string) {
 	delete(own.names[k], name)
 	own.bytes -= len(name) + overhead
 	own.count.Add(-1)
+	own.byKind[k].Add(-1)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if delete(p.byName[k][name], c); len(p.byName[k][name]) == 0 {
 		delete(p.byName[k], name)
 	}
+	c.s.fleet.Set(fleet.Kind(k), name, len(p.byName[k][name]))
 	p.stopIfEmpty()
 }
 
 func (c *conn) unsubscribeAll() {
+	subscribed := c.subscribed.count.Load() > 0
 	for k, names := range c.subscribed.names {
 		for name := range names {
 			subscriptionKind(k).remove(c, name)
 		}
 	}
+	if subscribed && !c.ending.Load() {
+		c.s.flushRemovals()
+	}
 }
 
-// pubsub answers PUBSUB, about the subscribers of this server.
+// pubsub answers PUBSUB, about the subscribers of all servers.
 func (c *conn) pubsub(args [][]byte) {
-	p := &c.s.pubsub
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch sub, rest := lower(args[1]), args[2:]; {
+	sub, sharded := strings.CutPrefix(lower(args[1]), "shard")
+	k, rest := channels, args[2:]
+	if sharded {
+		k = shardChannels
+	}
+	switch {
 	case sub == "channels" && len(rest) == 1 && len(rest[0]) > maxChannel:
 		c.w.Error(fmt.Sprintf("ERR a pattern has at most %d bytes", maxChannel))
 	case sub == "channels" && len(rest) <= 1:
-		c.w.Strings(slices.DeleteFunc(slices.Sorted(maps.Keys(p.byName[channels])), func(name string) bool {
-			return !mayListen(c.user.Load(), name) || len(rest) == 1 && !command.Match(string(rest[0]), name)
-		}))
-	case sub == "numsub":
-		c.w.Array(2 * len(rest))
-		for _, name := range rest {
-			c.w.Bulk(name)
-			c.w.Int(int64(len(p.byName[channels][string(name)])))
+		if c.syncSubscribers() {
+			c.w.Strings(slices.DeleteFunc(k.inUse(c.s), func(name string) bool {
+				return !mayListen(c.user.Load(), name) || len(rest) == 1 && !command.Match(string(rest[0]), name)
+			}))
 		}
-	case sub == "numpat" && len(rest) == 0:
-		c.w.Int(int64(len(p.byName[patterns])))
+	case sub == "numsub":
+		if c.syncSubscribers() {
+			c.w.Array(2 * len(rest))
+			for _, name := range rest {
+				c.w.Bulk(name)
+				c.w.Int(int64(c.s.fleet.Subscribers(fleet.Kind(k), string(name))))
+			}
+		}
+	case sub == "numpat" && !sharded && len(rest) == 0:
+		if c.syncSubscribers() {
+			c.w.Int(int64(len(patterns.inUse(c.s))))
+		}
 	default:
 		c.unknownSubcommand(args)
 	}
+}
+
+// syncSubscribers makes the numbers of subscribers current. If it cannot, it writes the error.
+func (c *conn) syncSubscribers() bool {
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
+	defer cancel()
+	err := c.s.fleet.Sync(ctx)
+	if err != nil {
+		c.w.Error(errorReply(err))
+	}
+	return err == nil
+}
+
+// inUse returns the names with a subscriber at some server, in order.
+func (k subscriptionKind) inUse(s *server) (names []string) {
+	for name := range s.fleet.All(fleet.Kind(k)) {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -1,0 +1,62 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/anodekv/anode/client/redis/internal/fleet"
+)
+
+// questions has the functions that answer what servers ask each other, by the question's first
+// word. They get its other words.
+var questions = map[string]func(s *server, args []string) []byte{
+	"clients": (*server).answerClients,
+	"kill":    (*server).answerKill,
+	"unblock": (*server).answerUnblock,
+}
+
+func (s *server) newFleet() *fleet.Fleet {
+	return fleet.New(s.ctx, fleet.Config{DB: s.db, Log: s.Log, Go: s.tasks.Go, Answer: s.answer, Apply: s.applySettings})
+}
+
+func (s *server) answer(question []string) (text []byte, err error) {
+	answer := questions[question[0]]
+	if answer == nil {
+		return nil, fmt.Errorf("it does not know the request %q: upgrade it", question[0])
+	}
+	err = s.guard(func() error {
+		text = answer(s, question[1:])
+		return nil
+	})
+	return text, err
+}
+
+// askAll returns the answers of all servers to one of the questions, that of this server first.
+func (s *server) askAll(topic string, args ...string) ([][]byte, error) {
+	others, err := s.askOthers(topic, args...)
+	if err != nil {
+		return nil, err
+	}
+	return append([][]byte{questions[topic](s, args)}, others...), nil
+}
+
+func (s *server) askOthers(topic string, args ...string) ([][]byte, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
+	defer cancel()
+	return s.fleet.Ask(ctx, append([]string{topic}, args...)...)
+}
+
+// joining is a listener whose server joins the fleet before it serves its first client.
+type joining struct {
+	net.Listener
+	fleet *fleet.Fleet
+}
+
+func (l joining) Accept() (net.Conn, error) {
+	sock, err := l.Listener.Accept()
+	if err == nil {
+		l.fleet.Join()
+	}
+	return sock, err
+}
