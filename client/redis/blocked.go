@@ -82,6 +82,8 @@ func (c *conn) block(cl call) {
 		c.add(cl) // the command refuses its arguments
 		return
 	}
+	c.begin()
+	defer c.finish(&cl)
 	sources := cl.keys
 	if cl.data.Name == "blmove" || cl.data.Name == "brpoplpush" {
 		sources = sources[:1]
@@ -94,6 +96,7 @@ func (c *conn) block(cl call) {
 		return
 	}
 	if timeout, answered := c.firstAttempt(w); !answered {
+		c.finishEarly(&cl)
 		c.s.followKeys(w.queues)
 		c.await(w, began, timeout)
 	}

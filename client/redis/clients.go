@@ -124,6 +124,8 @@ func (c *conn) line() string {
 		flags = "b"
 	} else if c.subscribed.count.Load() > 0 {
 		flags = "P"
+	} else if c.monitoring.Load() {
+		flags = "O"
 	}
 	l := &c.labels
 	l.mu.Lock()

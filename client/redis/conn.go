@@ -29,6 +29,7 @@ type conn struct {
 	waiter     atomic.Pointer[waiter]   // while it is blocked
 	user       atomic.Pointer[acl.User] // nil for "default", and before AUTH
 	selected   atomic.Uint32            // see database
+	monitoring atomic.Bool
 	labels     labels
 	subscribed subscriptions
 
@@ -38,6 +39,7 @@ type conn struct {
 	authenticated bool
 	authTimer     *time.Timer // runs while the client has not logged in
 	failedAuths   int
+	measure       measurement
 	// pending has the commands that have arrived together and not run yet. Their replies come
 	// before all others, so call runPending before writing to w.
 	pending []request
@@ -117,6 +119,7 @@ func (c *conn) flush() {
 	if len(c.w.Buf) == 0 {
 		return
 	}
+	c.measure.mark = 0
 	if c.authenticated {
 		c.out.send(c.w.Buf, maxOutput)
 	} else {
@@ -129,19 +132,21 @@ func (c *conn) flush() {
 
 // handle runs a command, or keeps it for later.
 func (c *conn) handle(args [][]byte) {
-	c.s.commands.Add(1)
 	cl, refusal := c.lookUp(args)
 	switch {
 	case refusal != "":
 		c.refuse(refusal)
+		c.countRejected(&cl)
 	case c.multi != nil && !cl.has(notQueued):
 		c.queue(cl)
 	case !cl.usesData():
 		c.runPending()
-		cl.own.run(c, args)
+		c.runOwn(&cl)
 	case cl.flags()&command.Alone != 0:
 		c.runPending()
+		c.begin()
 		c.runAlone(cl)
+		c.finish(&cl)
 	case cl.flags()&command.Blocking != 0:
 		c.runPending()
 		c.block(cl)
@@ -171,6 +176,8 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 		return cl, "ERR Can't execute '" + entry.Name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	case c.multi != nil && (cl.has(notInMulti) || entry.Name == "client" && lower(args[1]) == "reply"):
 		return cl, "ERR Command not allowed inside a transaction"
+	case c.monitoring.Load() && cl.usesData():
+		return cl, "ERR Replica can't interact with the keyspace"
 	}
 	if refusal = cl.denial(c.user.Load()); refusal == "" && cl.own != nil {
 		c.prepareScript(&cl)
@@ -183,7 +190,7 @@ func unknownCommand(args [][]byte) string {
 	for _, arg := range args[1:min(len(args), 4)] {
 		text += fmt.Sprintf("'%.32s' ", arg)
 	}
-	return text
+	return text + whyMissing(args[0])
 }
 
 func lower(b []byte) string { return strings.ToLower(string(b)) }
@@ -192,6 +199,7 @@ func lower(b []byte) string { return strings.ToLower(string(b)) }
 func (c *conn) refuse(text string) {
 	c.runPending()
 	c.w.Error(text)
+	c.countError(text)
 	if c.multi != nil {
 		c.multi = &multi{refused: true}
 	}
@@ -209,7 +217,9 @@ func (c *conn) runPending() {
 	if len(c.pending) == 0 {
 		return
 	}
+	c.begin()
 	c.s.submit(c.pending, c.keys)
+	c.finishPending()
 	clear(c.pending)
 	clear(c.keys)
 	c.pending, c.keys = c.pending[:0], c.keys[:0]
@@ -236,4 +246,5 @@ func (c *conn) reset() {
 	c.multi, c.replies = nil, repliesOn
 	c.unwatch()
 	c.unsubscribeAll()
+	c.stopMonitoring()
 }

@@ -30,6 +30,7 @@ type evaluation struct {
 	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
 	// halved, so the other commands of the batch still have time.
 	stopped error
+	trace   scriptTrace
 }
 
 // prepareScript looks up the script of a call that has one.
@@ -38,6 +39,7 @@ func (c *conn) prepareScript(cl *call) {
 	case cl.has(runsScript):
 		cl.eval = c.s.newEvaluation(cl.own.name, cl.args)
 		cl.eval.db = cl.db
+		cl.eval.trace.shared = &c.measure.scriptBytes
 	case c.multi != nil && cl.own.name == "script" && len(cl.args) == 3 && lower(cl.args[1]) == "load":
 		// The command itself runs after the commit, too late for an EVALSHA that follows it.
 		_, _ = c.s.scripts.Load(cl.args[2])
@@ -75,6 +77,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	case e.stopped != nil:
 		return e.stopped
 	}
+	e.trace.clear()
 	log := s.Log
 	if u != nil {
 		log = log.With("user", u.Name())
@@ -95,9 +98,11 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 
 // runForScript runs a command of redis.call.
 func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, w *resp.Writer) (err error) {
-	switch cl, entry := newCall(args); {
+	cl, entry := newCall(args)
+	cl.db = e.db
+	switch {
 	case entry.Name == "":
-		w.Error("ERR Unknown Redis command called from script")
+		w.Error("ERR Unknown Redis command called from script" + strings.TrimRight(" "+whyMissing(args[0]), " "))
 	case !entry.Accepts(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
 	case entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts):
@@ -105,6 +110,19 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 	case e.readOnly && cl.flags()&command.Write != 0:
 		w.Error("ERR Write commands are not allowed from read-only scripts.")
 	case cl.refused(u, w):
+	default:
+		began := s.clock()
+		err = s.runAllowed(ctx, tx, u, e, &cl, w)
+		e.trace.called(&s.stats, &cl, w.Buf, s.clock()-began)
+		return err
+	}
+	e.trace.rejected(&s.stats, &cl, w.Buf)
+	return nil
+}
+
+// runAllowed runs a command that a script may call.
+func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, cl *call, w *resp.Writer) (err error) {
+	switch args := cl.args; {
 	case cl.data != nil:
 		_, err = s.store.Run(ctx, tx, u, e.db, cl.data, args, w)
 	case cl.usesData():

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/tidwall/redcon"
 )
@@ -45,7 +46,8 @@ type input struct {
 	start int // of the next command
 	// The first measured bytes of the next command are valid, and missing arguments follow them.
 	measured, missing int
-	args              [][]byte // memory for the results of next
+	args              [][]byte     // memory for the results of next
+	received          atomic.Int64 // bytes, for INFO
 }
 
 // fill receives more bytes. The results of next are invalid afterwards.
@@ -67,6 +69,7 @@ func (in *input) fill(r io.Reader, limit int) error {
 	in.start, in.args = 0, in.args[:0]
 	n, err := r.Read(in.buf[len(in.buf):size])
 	in.buf = in.buf[:len(in.buf)+n]
+	in.received.Add(int64(n))
 	return err
 }
 

@@ -24,7 +24,8 @@ func TestExec(t *testing.T) {
 }
 
 func TestQueuedScriptsCountOnce(t *testing.T) {
-	c := conn{multi: &multi{}}
+	c := conn{s: new(server), multi: &multi{}}
+	c.s.stats.init()
 	a, b := &script.Script{Bytes: maxQueued}, &script.Script{Bytes: 1024}
 	a.Bytes -= b.Bytes
 	for _, s := range []*script.Script{a, a, b} {

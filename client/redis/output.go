@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,6 +27,7 @@ const (
 type output struct {
 	sock net.Conn
 	tls  bool
+	sent atomic.Int64 // bytes, for INFO
 
 	mu      sync.Mutex
 	waiting []byte
@@ -89,6 +91,7 @@ func (o *output) leave(b []byte) {
 func (o *output) write(b []byte, limit time.Duration) []byte {
 	_ = o.sock.SetWriteDeadline(time.Now().Add(limit))
 	n, err := o.sock.Write(b)
+	o.sent.Add(int64(n))
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = o.sock.Close()
 		return nil

@@ -20,8 +20,10 @@ var forEverybody = map[string][]string{
 	"client":   {"id", "getname", "setname", "setinfo", "info", "reply", "no-evict", "no-touch"},
 	"config":   {},
 	"function": {"list"},
+	"latency":  {},
 	"pubsub":   {"channels", "numsub", "shardchannels", "shardnumsub"},
 	"script":   {"load", "exists"},
+	"slowlog":  {},
 }
 
 // denial returns the error for a user who may not run a call, or "". Rights can change while a call
@@ -36,6 +38,8 @@ func (cl *call) denial(u *acl.User) string {
 		keys := scriptKeys
 		keys.Name = cl.own.name
 		return keys.Refusal(u, cl.args)
+	case cl.own.name == "monitor":
+		return u.DenyCommand(cl.own.name)
 	}
 	name, rest := cl.own.name, cl.args[1:]
 	if allowed, restricted := forEverybody[name]; restricted && !slices.Contains(allowed, lower(rest[0])) {

@@ -150,6 +150,7 @@ func TestRightsOfEveryCommand(t *testing.T) {
 				if row.needsAll {
 					return strings.Contains(reply, noRun+row.words[0])
 				}
+				reply = strings.NewReplacer("errorstat_NOPERM", "", "errorstat_ERR", "").Replace(reply)
 				return !strings.Contains(reply, "NOPERM") && (!strings.Contains(reply, "ERR") || cl.has(notQueued))
 			})
 		}

@@ -79,10 +79,12 @@ type server struct {
 	guesses  guesses
 	audit    *audit.Log
 	denials  acl.Denials
+	stats    statistics
+	keys     keyCounter
 
-	commands, transactions, rejected atomic.Int64
-	failedAuths, failedHandshakes    atomic.Int64
-	authTimeout                      time.Duration // authTimeout, except in tests
+	transactions, rejected        atomic.Int64
+	failedAuths, failedHandshakes atomic.Int64
+	authTimeout                   time.Duration // authTimeout, except in tests
 	// cutOff is set while no node has answered for cutOffAfter.
 	cutOff      atomic.Pointer[error]
 	cutOffAfter time.Duration
@@ -140,6 +142,8 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	s.tasks.Go(func() { s.store.FollowLevel(work) })
+	s.tasks.Go(func() { s.stats.followRate(work) })
+	s.tasks.Go(func() { s.countKeys(inPassing) }) // so that the first INFO has a count
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })
 	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
 	s.tasks.Go(func() { end(s.followUsers(ctx)) })
@@ -168,6 +172,8 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
 	s.denials.Log = s.audit
 	s.users.init(db)
+	s.stats.init()
+	s.keys.onRequest = onRequest
 	s.batches.init()
 	s.blocked.init()
 	s.pubsub.init()
@@ -223,6 +229,7 @@ func (s *server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.id)
+	s.stats.ended.add(c)
 }
 
 // connections returns all connections, the oldest first.

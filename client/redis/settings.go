@@ -45,7 +45,7 @@ type settings struct {
 // tuning has the settings that only choose how Redis lays out its memory. They can be set and have
 // no effect.
 var tuning = map[string]string{
-	"hash-max-listpack-entries": "128", "hash-max-listpack-value": "64", "hash-max-ziplist-entries": "128", "hash-max-ziplist-value": "64",
+	"hash-max-listpack-entries": "512", "hash-max-listpack-value": "64", "hash-max-ziplist-entries": "512", "hash-max-ziplist-value": "64",
 	"zset-max-listpack-entries": "128", "zset-max-listpack-value": "64", "zset-max-ziplist-entries": "128", "zset-max-ziplist-value": "64",
 	"list-max-listpack-size": "-2", "list-max-ziplist-size": "-2", "list-compress-depth": "0", "set-max-intset-entries": "512",
 }
@@ -117,9 +117,7 @@ func (c *conn) config(args [][]byte) {
 	case sub == "set" && len(rest) > 0 && len(rest)%2 == 0:
 		c.setSettings(rest)
 	case sub == "resetstat" && len(rest) == 0:
-		c.s.commands.Store(0)
-		c.s.transactions.Store(0)
-		c.s.rejected.Store(0)
+		c.s.resetStatistics()
 		c.w.OK()
 	default:
 		c.unknownSubcommand(args)

@@ -45,6 +45,8 @@ type call struct {
 	args    [][]byte
 	w       *resp.Writer
 	resumed bool
+	// countsLookups means that the next keys that it reads count as hits or misses.
+	countsLookups bool
 
 	writes []write
 	loaded int // bytes
@@ -101,6 +103,7 @@ func (c *call) execute(cmd *Command) (err error) {
 	if cmd.Flags&Write != 0 {
 		c.effects = effectsOf(c.ctx)
 	}
+	c.countsLookups = cmd.Flags&Write == 0
 	cmd.run(c)
 	c.completeEvents()
 	for i := range c.writes {
@@ -132,6 +135,7 @@ func (c *call) getAll(keys ...string) [][]byte {
 	}
 	values, err := c.tx.GetAll(c.ctx, keys...)
 	check(err)
+	c.countLookups(values)
 	for _, value := range values {
 		c.load(len(value))
 	}

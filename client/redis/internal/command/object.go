@@ -2,35 +2,94 @@ package command
 
 import (
 	"cmp"
-	"strings"
+	"slices"
 
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
 
-// subcommand requires that argument 1 is a certain word, and that a key follows.
-func (c *call) subcommand(word string) (key string) {
-	switch {
-	case c.word(1) != word:
-		failf("ERR unknown subcommand '%.128s'. There is only %s.", c.args[1], strings.ToUpper(c.name+" "+word))
-	case len(c.args) < 3:
-		fail(ArityError(c.name + "|" + word))
+// The sizes up to which Redis keeps a value in a compact encoding, with its default settings.
+const (
+	embeddedBytes   = 44
+	listpackBytes   = 64
+	listpackFields  = 512
+	listpackMembers = 128
+	intsetMembers   = 512
+)
+
+const errNoFrequency = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " +
+	"Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+
+// object is OBJECT. Keys never share a value, and nothing records when they were last used.
+func object(c *call) {
+	sub, arity := c.word(1), 3
+	switch sub {
+	case "encoding", "freq", "idletime", "refcount":
+	case "help":
+		arity = 2
+	default:
+		failf("ERR unknown subcommand '%.128s'. Try OBJECT HELP.", c.args[1])
 	}
-	return c.key(2)
+	switch {
+	case len(c.args) != arity:
+		fail(ArityError("object|" + sub))
+	case sub == "help":
+		c.w.Lines("OBJECT <subcommand> describes a key:",
+			"ENCODING <key>", "    The encoding that Redis would choose for its value.",
+			"FREQ <key>", "    An error, because anode does not count accesses.",
+			"IDLETIME <key>", "    Always 0, because anode does not record accesses.",
+			"REFCOUNT <key>", "    Always 1.", "HELP", "    This text.")
+	case c.get(c.key(2)) == nil:
+		c.w.Null()
+	case sub == "encoding":
+		c.w.BulkString(c.encodingOf(c.key(2)))
+	case sub == "freq":
+		fail(errNoFrequency)
+	default:
+		c.w.Bit(sub == "refcount")
+	}
 }
 
-// object is OBJECT REFCOUNT. Keys never share a value.
-func object(c *call) {
-	key := c.subcommand("refcount")
-	if c.atMost(3); c.get(key) == nil {
-		c.w.Null()
-	} else {
-		c.w.Int(1)
+// encodingOf returns the encoding that Redis chooses when it loads the value of a key.
+func (c *call) encodingOf(key string) string {
+	short := func(e element) bool { return len(e.name) <= listpackBytes && len(e.value) <= listpackBytes }
+	choose := func(t encoding.Type, most int64, fits func(element) bool, compact, general string) string {
+		if o := c.open(key, t); o.Count > most || slices.ContainsFunc(o.all(), func(e element) bool { return !fits(e) }) {
+			return general
+		}
+		return compact
+	}
+	switch t := c.typeOf(key); t {
+	case encoding.String:
+		s := c.getString(key)
+		if len(s) > embeddedBytes {
+			return "raw"
+		}
+		if _, ok := ParseInt(s); ok {
+			return "int"
+		}
+		return "embstr"
+	case encoding.List:
+		return "quicklist"
+	case encoding.Hash:
+		return choose(t, listpackFields, short, "listpack", "hashtable")
+	case encoding.Set:
+		return choose(t, intsetMembers, func(e element) bool { _, ok := ParseInt([]byte(e.name)); return ok }, "intset", "hashtable")
+	case encoding.SortedSet:
+		return choose(t, listpackMembers, short, "listpack", "skiplist")
+	default:
+		return t.String()
 	}
 }
 
 // memory is MEMORY USAGE. It estimates the bytes of stored keys and values from some elements.
 func memory(c *call) {
-	key, samples := c.subcommand("usage"), int64(5)
+	switch {
+	case c.word(1) != "usage":
+		failf("ERR unknown subcommand '%.128s'. There is only MEMORY USAGE.", c.args[1])
+	case len(c.args) < 3:
+		fail(ArityError("memory|usage"))
+	}
+	key, samples := c.key(2), int64(5)
 	for i := 3; c.option(i, "samples"); i += 2 {
 		samples = c.atLeast(i+1, 0, errSyntax)
 	}

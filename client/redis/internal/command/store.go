@@ -20,6 +20,8 @@ type Store struct {
 	cursors *cursors
 	// nextRandom is the key at which the next RANDOMKEY begins to look.
 	nextRandom atomic.Value
+	// Hits and Misses count the keys that commands without writes have found and missed.
+	Hits, Misses atomic.Int64
 }
 
 // New returns a store. The client must have been opened with ReservedKeys.

@@ -59,6 +59,14 @@ func (w *Writer) Strings(list []string) {
 	}
 }
 
+// Lines writes an array of simple strings, such as the reply to HELP.
+func (w *Writer) Lines(lines ...string) {
+	w.Array(len(lines))
+	for _, line := range lines {
+		w.Status(line)
+	}
+}
+
 // Verbatim writes a text for people, such as the reply to INFO.
 func (w *Writer) Verbatim(text string) {
 	if !w.RESP3 {

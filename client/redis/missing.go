@@ -1,0 +1,39 @@
+package redis
+
+import "strings"
+
+// missingCommands has the commands of Redis that anode does not have, with what to tell the client.
+var missingCommands = func() map[string]string {
+	byName := map[string]string{}
+	for _, group := range []struct{ reason, names string }{
+		{"anode has no HyperLogLogs", "pfadd pfcount pfmerge pfdebug pfselftest"},
+		{"anode has no geospatial commands", "geoadd geodist geohash geopos geosearch geosearchstore " +
+			"georadius georadius_ro georadiusbymember georadiusbymember_ro"},
+		{"anode has no functions: use EVAL", "fcall fcall_ro"},
+		{noModules, "module"},
+		{"anode does not have the format of DUMP: copy data with ordinary commands", "dump restore migrate"},
+		{"anode saves its data by itself, and has backups of its own", "save bgsave bgrewriteaof lastsave"},
+		{"anode replicates and shards by itself: connect without cluster mode or Sentinel",
+			"cluster asking readonly readwrite sentinel replicaof slaveof failover sync psync replconf"},
+	} {
+		for name := range strings.FieldsSeq(group.names) {
+			byName[name] = group.reason
+		}
+	}
+	return byName
+}()
+
+const noModules = "anode has no modules"
+
+// whyMissing returns what to add to the error about an unknown command, or "". The beginning of the
+// error stays that of Redis, because libraries detect features by it.
+func whyMissing(name []byte) string {
+	reason := missingCommands[lower(name[:min(len(name), maxHeader)])]
+	if reason == "" && strings.Contains(string(name), ".") { // like JSON.GET
+		reason = noModules
+	}
+	if reason == "" {
+		return ""
+	}
+	return "(" + reason + ")"
+}
