@@ -88,7 +88,7 @@ func (cl *call) access() access {
 		return updates
 	}
 	switch cl.data.Name {
-	case "get", "mget", "exists", "strlen", "type", "ttl", "pttl", "hlen", "llen", "scard", "zcard":
+	case "get", "mget", "exists", "strlen", "type", "ttl", "pttl", "hlen", "llen", "scard", "zcard", "xlen":
 		return readsKeys
 	}
 	return readsElements

@@ -20,7 +20,8 @@ const (
 	// maxBlockedKeys bounds the keys on which the clients of a server are blocked.
 	maxBlockedKeys = 1 << 16
 	// maxWoken is the number of blocked clients of one key that one transaction tries to serve.
-	// Those that wait for a list and for a sorted set count separately.
+	// Those that wait for a list and for a sorted set count separately. Readers of a stream do not
+	// count, because one entry can serve them all.
 	maxWoken = 64
 	// serveWait is how long the replies of a batch wait for its attempts to serve blocked clients.
 	serveWait = 500 * time.Millisecond
@@ -48,6 +49,7 @@ type waiter struct {
 	// These belong to the batch that has claimed the waiter.
 	reply resp.Writer
 	wait  *command.Wait // nil if the attempt has a reply
+	read  *sharedRead   // or nil
 }
 
 // queue has the waiters of one key, the oldest first.
@@ -154,8 +156,12 @@ func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn, 
 	case w.leaving.Load() || w.conn.ending.Load():
 		w.leaving.Store(true)
 		w.wait = &command.Wait{}
+	case w.read.isFrom(tx):
+		w.wait, w.reply.Buf = w.read.wait, append(w.reply.Buf, w.read.reply...)
 	case w.tried:
-		w.wait, err = store.Resume(ctx, tx, u, w.db, w.data, w.args, &w.reply)
+		if w.wait, err = store.Resume(ctx, tx, u, w.db, w.data, w.args, &w.reply); err == nil && w.read != nil {
+			*w.read = sharedRead{tx, w.wait, w.reply.Buf}
+		}
 	default:
 		w.wait, err = store.Run(ctx, tx, u, w.db, w.data, w.args, &w.reply)
 	}
@@ -280,9 +286,10 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 				if strings.HasPrefix(w.data.Name, "bz") {
 					n = &sortedSets
 				}
-				if !w.leaving.Load() && (*n < maxWoken || !w.tried) {
-					*n++
-					waiters = append(waiters, w)
+				if !w.leaving.Load() && (*n < maxWoken || !w.tried || w.data.Streams) {
+					if waiters = append(waiters, w); !w.data.Streams {
+						*n++
+					}
 				}
 			}
 		}
@@ -294,6 +301,7 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 			requests = append(requests, &request{w: &w.reply, user: w.conn.user.Load(), single: [1]call{w.call}, waiter: w})
 		}
 	}
+	shareReads(requests)
 	return requests
 }
 
@@ -306,7 +314,9 @@ func (b *blocked) release(requests []*request) (again []string) {
 		w := r.waiter
 		switch {
 		case r.err == nil && w.wait != nil:
-			w.timeout = w.wait.Timeout
+			if w.timeout = w.wait.Timeout; w.wait.Args != nil {
+				w.args = w.wait.Args
+			}
 		case w.tried && (isTemporary(r.err) || mayHaveCommitted(r.err) && w.wait != nil):
 			// It has taken nothing, and stays blocked while the cluster is unavailable.
 		default:
@@ -315,7 +325,7 @@ func (b *blocked) release(requests []*request) (again []string) {
 		}
 		// Waiters that fail would wake each other without end. They wait for a change or the poll.
 		missed, more := w.missed && (r.err == nil || !w.failed), w.failed || len(requests) >= maxWoken
-		w.claimed, w.tried, w.failed = false, true, r.err != nil
+		w.claimed, w.tried, w.failed, w.read = false, true, r.err != nil, nil
 		for _, key := range w.keys {
 			// The waiter may have moved an element to the key, or left some for waiters behind it.
 			_, source := slices.BinarySearch(w.queues, key)

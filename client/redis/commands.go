@@ -194,7 +194,7 @@ func (c *conn) describe(name []byte) {
 	if cmd.Flags&command.Blocking != 0 {
 		flags = append(flags, "blocking")
 	}
-	if cmd.Counted > 0 {
+	if cmd.Counted > 0 || cmd.Streams {
 		flags = append(flags, "movablekeys")
 	}
 	c.w.Array(10)

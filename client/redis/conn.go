@@ -147,7 +147,7 @@ func (c *conn) handle(args [][]byte) {
 		c.begin()
 		c.runAlone(cl)
 		c.finish(&cl)
-	case cl.flags()&command.Blocking != 0:
+	case cl.data != nil && cl.data.Blocks(args):
 		c.runPending()
 		c.block(cl)
 	default:

@@ -105,7 +105,9 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 		w.Error("ERR Unknown Redis command called from script" + strings.TrimRight(" "+whyMissing(args[0]), " "))
 	case !entry.Accepts(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
-	case entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts):
+	case entry.Streams && entry.Blocks(args):
+		w.Error("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
+	case entry.Blocks(args) || cl.own != nil && !cl.has(inScripts):
 		w.Error("ERR This Redis command is not allowed from script")
 	case e.readOnly && cl.flags()&command.Write != 0:
 		w.Error("ERR Write commands are not allowed from read-only scripts.")

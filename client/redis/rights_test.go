@@ -71,7 +71,8 @@ func (r rightsRow) with(place int, prefix string) (line, key string) {
 
 // fill makes a key of each type.
 func fill(c *testClient, prefix string) {
-	commands := strings.Split(strings.ReplaceAll("MULTI,DEL /v /h /s /l /z,SET /v 1,HSET /h a 1,SADD /s a,RPUSH /l a,ZADD /z 1 a,EXEC", "/", prefix), ",")
+	commands := strings.Split(strings.ReplaceAll("MULTI,DEL /v /h /s /l /z /x,SET /v 1,HSET /h a 1,SADD /s a,RPUSH /l a,ZADD /z 1 a,"+
+		"XADD /x 1-1 a b,XGROUP CREATE /x g 0,XREADGROUP GROUP g c STREAMS /x >,EXEC", "/", prefix), ",")
 	c.send(commands...)
 	for range commands {
 		c.read()
@@ -93,7 +94,7 @@ func TestRightsOfEveryCommand(t *testing.T) {
 	root, ann := s.dial(), s.logIn("ann", password)
 	fill(root, "r/")
 	fill(root, "x/")
-	root.do("WATCH r/v r/h r/s r/l r/z x/v x/h x/s x/l x/z", "OK")
+	root.do("WATCH r/v r/h r/s r/l r/z r/x x/v x/h x/s x/l x/z x/x", "OK")
 	ways := map[string]func(c *testClient, line string) string{
 		"alone": func(c *testClient, line string) string { return c.all(line) },
 		"MULTI": func(c *testClient, line string) string { return c.all("MULTI", line, "EXEC") },
@@ -113,7 +114,7 @@ func TestRightsOfEveryCommand(t *testing.T) {
 		}
 		cl, entry := newCall([][]byte{[]byte(row.words[0])})
 		for way, run := range ways {
-			if way == "Lua" && (entry.Flags&command.Blocking != 0 || cl.own != nil && !cl.has(inScripts)) ||
+			if way == "Lua" && (entry.Blocks(nil) || cl.own != nil && !cl.has(inScripts)) ||
 				strings.HasPrefix(way, "MULTI") && cl.has(notQueued|notInMulti) {
 				continue
 			}
@@ -201,6 +202,12 @@ var rightsScenarios = map[string]rightsScenario{
 		root.do("RPUSH w/q job", "1")
 		ann.expect(noWrite + "w/q' key")
 		other.expect("[w/q job]")
+	},
+	"redis-group-unchecked": func(s *usersServer, root, ann *testClient) {
+		root.all("XADD w/s 1-1 a b", "XGROUP CREATE w/s g 0")
+		ann.do("MULTI", "OK", "XREADGROUP GROUP g c STREAMS w/s >", "QUEUED")
+		s.grant("ann", rights.Rights{Read: []string{"w/"}})
+		ann.do("EXEC", "["+noWrite+"w/s' key]")
 	},
 	"redis-denial-is-late": func(_ *usersServer, root, ann *testClient) {
 		ann.do("MULTI", "OK", "SET w/a 1", "QUEUED", "SET r/a 1", noWrite+"r/a' key", "EXEC", "EXECABORT ...",

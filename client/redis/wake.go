@@ -114,7 +114,7 @@ func (s *server) signalUntilError(ctx context.Context, prefix string) {
 			return
 		}
 		for _, change := range commit.Changes {
-			if !change.Deleted {
+			if !change.Deleted || s.blocked.hasConsumer(change.Key) {
 				s.blocked.signal(change.Key)
 			}
 		}

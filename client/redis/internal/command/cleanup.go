@@ -104,15 +104,23 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		if err := workers.Wait(); err != nil {
 			return err
 		}
+		if err := cl.freeDead(ctx, owners); err != nil {
+			return err
+		}
 		wait.Sleep(ctx, time.Duration(len(owners)-len(orphans))*ownerPause)
 		return ctx.Err()
 	})
 }
 
-// free deletes the elements of a collection. The owner key goes last, so that the next pass can go
-// on after a failure. It asks only the collection's shard, whereas a snapshot read needs all.
+// free deletes the elements of a collection.
 func (cl *cleaner) free(ctx context.Context, id encoding.ID) error {
-	for opts := (client.ScanOptions{Prefix: id.Elements(), Limit: pageKeys}); ; {
+	return cl.freeRange(ctx, client.ScanOptions{Prefix: id.Elements()}, id.Owner())
+}
+
+// freeRange deletes elements. The key that names them goes last, so that the next pass can go on
+// after a failure. It asks only the collection's shard, whereas a snapshot read needs all.
+func (cl *cleaner) freeRange(ctx context.Context, opts client.ScanOptions, last string) error {
+	for opts.Limit = pageKeys; ; {
 		keys, err := client.ViewValue(ctx, cl.db, func(ctx context.Context, tx *client.Txn) ([]string, error) {
 			return keysOf(tx.Scan(ctx, opts))
 		})
@@ -120,7 +128,7 @@ func (cl *cleaner) free(ctx context.Context, id encoding.ID) error {
 			return err
 		}
 		if len(keys) < pageKeys {
-			return cl.deleteAll(ctx, append(keys, id.Owner()))
+			return cl.deleteAll(ctx, append(keys, last))
 		}
 		if err := cl.deleteAll(ctx, keys); err != nil {
 			return err

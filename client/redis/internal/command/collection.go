@@ -58,7 +58,7 @@ func (c *call) replace(key string, t encoding.Type) *collection {
 func (o *collection) save() {
 	switch c := o.c; {
 	case !o.changed:
-	case o.Count > 0:
+	case o.Count > 0 || o.Type == encoding.Stream:
 		c.put(o.key, o.Encode(), o.expiry)
 		if !o.stored {
 			c.put(o.Owner(), []byte(o.key), expiry{})

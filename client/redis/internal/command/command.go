@@ -17,7 +17,7 @@ type Flags uint8
 const (
 	// Write marks commands that may write. All others can run in a read-only transaction.
 	Write Flags = 1 << iota
-	// Blocking marks commands that may return a [Wait].
+	// Blocking marks commands that may return a [Wait]. See [Command.Blocks].
 	Blocking
 	// Alone marks commands on all keys. Outside MULTI and scripts, use [Store.RunAlone] for them.
 	Alone
@@ -29,6 +29,8 @@ type Positions struct {
 	First, Last, Step int
 	// Counted is the index of an argument that says how many further keys follow it, or 0.
 	Counted int
+	// Streams means that the keys are the first half of the arguments after the word STREAMS.
+	Streams bool
 }
 
 // Command is an entry of the command table.
@@ -65,7 +67,7 @@ var byName = func() map[string]*Command {
 // All returns all commands, ordered by name.
 func All() []*Command {
 	all := slices.Concat(keyCommands, expiryCommands, stringCommands, bitCommands,
-		hashCommands, setCommands, listCommands, sortedSetCommands)
+		hashCommands, setCommands, listCommands, sortedSetCommands, streamCommands)
 	slices.SortFunc(all, func(a, b *Command) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -113,6 +115,10 @@ func (c *Command) AppendKeys(keys []string, db encoding.DB, args [][]byte) []str
 		if n, ok := ParseInt(args[c.Counted]); ok && n > 0 && n < int64(len(args)) {
 			add(c.Counted+1, c.Counted+int(n), 1)
 		}
+	}
+	if c.Streams {
+		first, n, _ := streamKeys(args)
+		add(first, first+n-1, 1)
 	}
 	if c.Name == "sort" {
 		if i := sortTarget(args); i > 0 {

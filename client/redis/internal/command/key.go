@@ -113,6 +113,8 @@ func copyKey(c *call) {
 	case !ok:
 	case t == encoding.String:
 		c.put(to, values[0], c.moved(c.expiryOf(from)))
+	case t == encoding.Stream:
+		c.copyStream(from, to)
 	default:
 		source, target := c.open(from, t), c.replace(to, t)
 		target.Count, target.First, target.expiry = source.Count, source.First, c.moved(source.expiry)

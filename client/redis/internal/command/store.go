@@ -38,6 +38,8 @@ func New(db *client.Client) *Store {
 type Wait struct {
 	// Timeout is zero if there is no limit.
 	Timeout time.Duration
+	// Args, if set, replace the arguments from now on, provided that the transaction commits.
+	Args [][]byte
 }
 
 // Run runs a command inside a transaction and appends one reply. The reply counts only if the

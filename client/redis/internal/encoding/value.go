@@ -23,9 +23,10 @@ const (
 	Set       Type = 's'
 	List      Type = 'l'
 	SortedSet Type = 'z'
+	Stream    Type = 'x'
 )
 
-var typeNames = map[Type]string{None: "none", String: "string", Hash: "hash", Set: "set", List: "list", SortedSet: "zset"}
+var typeNames = map[Type]string{None: "none", String: "string", Hash: "hash", Set: "set", List: "list", SortedSet: "zset", Stream: "stream"}
 
 // String returns the name that the command TYPE uses.
 func (t Type) String() string { return typeNames[t] }
@@ -39,6 +40,10 @@ func TypeOf(stored []byte) Type {
 		case Hash, Set, List, SortedSet:
 			// A collection has at least one element.
 			if count := binary.BigEndian.Uint64(stored[len(magic)+1+8:]); 0 < count && count < 1<<48 {
+				return t
+			}
+		case Stream:
+			if isStream(stored) {
 				return t
 			}
 		}
@@ -72,6 +77,8 @@ type Root struct {
 	// Count is the number of elements. First is the index of the first element of a list. A sorted
 	// set keeps [Root.Lowest] there.
 	Count, First int64
+	// Stream is nil for the other types.
+	Stream *StreamRoot
 }
 
 // Lowest returns a score that no member of a sorted set is below.
@@ -85,6 +92,9 @@ const rootBytes = len(magic) + 1 + 3*8
 
 // Encode returns the stored form of a root.
 func (r *Root) Encode() []byte {
+	if r.Type == Stream {
+		return r.encodeStream()
+	}
 	b := append(make([]byte, 0, rootBytes+len(r.Tag)), magic...)
 	b = append(b, byte(r.Type))
 	b = binary.BigEndian.AppendUint64(b, r.Generation)
@@ -98,6 +108,9 @@ func DecodeRoot(stored []byte) (r Root, ok bool) {
 	t := TypeOf(stored)
 	if t == String {
 		return Root{}, false
+	}
+	if t == Stream {
+		return decodeStream(stored), true
 	}
 	b := stored[len(magic)+1:]
 	return Root{

@@ -1,0 +1,32 @@
+package command
+
+import (
+	"context"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
+)
+
+// abandon leaves the elements from start up to end to the clean-up, which costs one write. No
+// command may read or write these keys afterwards, because the clean-up can come at any time.
+func (o *collection) abandon(start, end string) {
+	key := o.Dead(start, end)
+	if len(key) > encoding.MaxKeyBytes {
+		failf("ERR key is too long: with the bounds of a range it takes %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
+	}
+	o.c.put(key, nil, expiry{})
+	o.changed = true
+}
+
+// freeDead deletes the abandoned elements that some keys among the owner keys name.
+func (cl *cleaner) freeDead(ctx context.Context, keys []string) error {
+	for _, key := range keys {
+		if id, start, end, ok := encoding.ParseDead(key); ok {
+			prefix := id.Elements()
+			if err := cl.freeRange(ctx, client.ScanOptions{Prefix: prefix, Start: prefix + start, End: prefix + end}, key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
