@@ -264,20 +264,14 @@ func (c *call) failSubcommand() {
 	failf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try %s HELP.", c.args[1], strings.ToUpper(c.name))
 }
 
-func (c *call) replyUsage(forms ...string) {
-	c.w.Array(len(forms))
-	for _, form := range forms {
-		c.w.Status(strings.ToUpper(c.name) + " " + form)
-	}
-}
-
 var xgroupArities = map[string]int{"create": -5, "setid": -5, "destroy": 4, "createconsumer": 5, "delconsumer": 5}
 
 func xgroup(c *call) {
 	sub := c.subcommandOf(xgroupArities)
 	if sub == "help" {
-		c.replyUsage("CREATE key group id|$ [MKSTREAM] [ENTRIESREAD n]", "SETID key group id|$ [ENTRIESREAD n]",
-			"DESTROY key group", "CREATECONSUMER key group consumer", "DELCONSUMER key group consumer")
+		c.w.Lines("XGROUP <subcommand> changes the consumer groups of a stream:",
+			"CREATE <key> <group> <id>|$ [MKSTREAM] [ENTRIESREAD <n>]", "SETID <key> <group> <id>|$ [ENTRIESREAD <n>]",
+			"DESTROY <key> <group>", "CREATECONSUMER <key> <group> <consumer>", "DELCONSUMER <key> <group> <consumer>", "HELP")
 		return
 	}
 	read, makes := int64(unknown), false

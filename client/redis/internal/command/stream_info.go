@@ -5,7 +5,8 @@ var xinfoArities = map[string]int{"stream": -3, "groups": 3, "consumers": 4}
 func xinfo(c *call) {
 	sub := c.subcommandOf(xinfoArities)
 	if sub == "help" {
-		c.replyUsage("STREAM key [FULL [COUNT n]]", "GROUPS key", "CONSUMERS key group")
+		c.w.Lines("XINFO <subcommand> describes a stream:",
+			"STREAM <key> [FULL [COUNT <n>]]", "GROUPS <key>", "CONSUMERS <key> <group>", "HELP")
 		return
 	}
 	switch s := c.stream(c.key(2)); {
