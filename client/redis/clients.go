@@ -130,8 +130,9 @@ func (c *conn) line() string {
 	l := &c.labels
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=0 %s user=%s lib-name=%s lib-ver=%s\n",
-		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.subscribed.fields(), c.user.Load().Name(), l.libName, l.libVersion)
+	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=%d %s user=%s lib-name=%s lib-ver=%s\n",
+		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.database(),
+		c.subscribed.fields(), c.user.Load().Name(), l.libName, l.libVersion)
 }
 
 // attributes are what CLIENT LIST and CLIENT KILL select connections by.

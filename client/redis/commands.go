@@ -102,17 +102,6 @@ func (c *conn) ping(args [][]byte) {
 	}
 }
 
-func (c *conn) selectDB(args [][]byte) {
-	switch n, ok := command.ParseInt(args[1]); {
-	case !ok:
-		c.w.Error(notInteger)
-	case n != 0:
-		c.w.Error("ERR DB index is out of range: anode has only database 0")
-	default:
-		c.w.OK()
-	}
-}
-
 func (c *conn) time([][]byte) {
 	now := time.Now()
 	c.w.Strings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})

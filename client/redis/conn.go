@@ -160,7 +160,7 @@ func (c *conn) handle(args [][]byte) {
 // lookUp finds a command, or returns why the client cannot use it.
 func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 	cl, entry := newCall(args)
-	cl.db = c.database()
+	cl.db = c.nextDatabase()
 	switch {
 	case entry.Name == "":
 		// A web page can make a browser send commands in the body of an HTTP request.

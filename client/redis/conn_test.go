@@ -111,7 +111,7 @@ func TestServerCommands(t *testing.T) {
 	s.dial().expect("ERR max number of clients reached", "closed")
 	_, _ = io.WriteString(browser, "POST / HTTP/1.1\r\nHost: localhost\r\n\r\nSET k v\r\n")
 	browser.expect("ERR unknown command...", "closed")
-	c.do("GET k", "nil", "SELECT 0", "OK", "SELECT 1", "ERR DB index...", "WAIT 1 0", "0", "HELLO 4", "NOPROTO ...",
+	c.do("GET k", "nil", "SELECT 0", "OK", "SELECT 16", "ERR DB index...", "WAIT 1 0", "0", "HELLO 4", "NOPROTO ...",
 		"COMMAND INFO mset x", "[[mset -3 [write] 1 -1 2 [] [] [] []] nil]", "COMMAND GETKEYS mset a 1 b 2", "[a b]",
 		"CONFIG SET list-compress-depth 1 maxmemory 5", "ERR ...", "CONFIG GET list-c*", "[list-compress-depth 0]",
 		"CLIENT SETNAME a\nb", "ERR ...", "CLIENT LIST ID 2", "id=2 ...", "CLIENT KILL ID 2", "1")

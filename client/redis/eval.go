@@ -22,11 +22,12 @@ var scriptKeys = command.Command{Positions: command.Positions{Counted: 2}}
 // evaluation is what a call of EVAL runs. The script is looked up when the command arrives, so that
 // all attempts of its transaction run the same.
 type evaluation struct {
-	script   *script.Script
-	refusal  string // the reply if script is nil
-	keys     int
-	db       encoding.DB // in which the script runs
-	readOnly bool
+	script  *script.Script
+	refusal string // the reply if script is nil
+	keys    int
+	// Each run begins in db. SELECT changes selected for the rest of the run.
+	db, selected encoding.DB
+	readOnly     bool
 	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
 	// halved, so the other commands of the batch still have time.
 	stopped error
@@ -82,6 +83,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	if u != nil {
 		log = log.With("user", u.Name())
 	}
+	e.selected = e.db
 	err := e.script.Run(ctx, script.Call{
 		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: scriptHeapBytes},
@@ -126,14 +128,15 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, cl *call, w *resp.Writer) (err error) {
 	switch args := cl.args; {
 	case cl.data != nil:
-		_, err = s.store.Run(ctx, tx, u, e.db, cl.data, args, w)
+		_, err = s.store.Run(ctx, tx, u, e.selected, cl.data, args, w)
 	case cl.usesData():
 		err = s.publish(ctx, tx, u, args, w)
 	default:
 		c := conn{s: s, w: *w}
 		c.user.Store(u)
+		c.selected.Store(uint32(e.selected))
 		cl.own.run(&c, args)
-		*w = c.w
+		*w, e.selected = c.w, c.database()
 	}
 	return err
 }

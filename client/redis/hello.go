@@ -61,6 +61,7 @@ func (c *conn) resetAll([][]byte) {
 	c.reset()
 	c.setLabel(&c.labels.name, nil)
 	c.setRESP3(false)
+	c.selected.Store(0)
 	c.logOut()
 	c.w.Status("RESET")
 }

@@ -11,6 +11,7 @@ var missingCommands = func() map[string]string {
 			"georadius georadius_ro georadiusbymember georadiusbymember_ro"},
 		{"anode has no functions: use EVAL", "fcall fcall_ro"},
 		{noModules, "module"},
+		{"anode would have to rewrite every key: use MOVE for single keys", "swapdb"},
 		{"anode does not have the format of DUMP: copy data with ordinary commands", "dump restore migrate"},
 		{"anode saves its data by itself, and has backups of its own", "save bgsave bgrewriteaof lastsave"},
 		{"anode replicates and shards by itself: connect without cluster mode or Sentinel",

@@ -31,6 +31,7 @@ var errWatched = errors.New("a watched key has changed")
 // multi is the commands between MULTI and EXEC.
 type multi struct {
 	calls   []call
+	db      encoding.DB // of the next call
 	bytes   int
 	scripts map[*script.Script]bool // those that bytes includes
 	refused bool                    // a command could not be queued
@@ -53,7 +54,7 @@ func (c *conn) beginMulti([][]byte) {
 		c.w.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	c.multi = &multi{}
+	c.multi = &multi{db: c.database()}
 	c.w.OK()
 }
 
@@ -76,6 +77,7 @@ func (c *conn) queue(cl call) {
 	cl.args = cloneArgs(cl.args)
 	cl.keys = cl.appendKeys(nil)
 	m.calls = append(m.calls, cl)
+	m.followSelect(&cl)
 	c.w.Status("QUEUED")
 }
 

@@ -66,7 +66,7 @@ func parseTuning(value string) (canonical, problem string) {
 
 func (s *settings) init(maxClients int) {
 	s.values = map[string]string{
-		"appendonly": "no", "save": "", "databases": "1", "timeout": "0", "maxmemory": "0", "maxmemory-policy": "noeviction",
+		"appendonly": "no", "save": "", "databases": "16", "timeout": "0", "maxmemory": "0", "maxmemory-policy": "noeviction",
 		"maxclients": strconv.Itoa(maxClients), "proto-max-bulk-len": strconv.Itoa(encoding.MaxValueBytes),
 	}
 	for name, setting := range sharedSettings {

@@ -83,6 +83,25 @@ func TestDumpAndRestoreRedisCollections(t *testing.T) {
 	}
 }
 
+func TestDumpAndRestoreRedisDatabases(t *testing.T) {
+	s, _, do := redisSession(t, 2)
+	do("SELECT 1", "+OK")
+	do("SET {t}n 1", "+OK")
+	do("HSET h f 41", ":1")
+	do("MOVE h 15", ":1")
+	file := filepath.Join(t.TempDir(), "a.dump")
+	s.json(new(counts), "dump", file)
+	s.want(1, "", "the cluster is not empty: it has the key", "restore", file)
+
+	other, _, do := redisSession(t, 3)
+	other.json(new(counts), "restore", file)
+	do("DBSIZE", ":0")
+	do("SELECT 1", "+OK")
+	do("INCR {t}n", ":2")
+	do("SELECT 15", "+OK")
+	do("HINCRBY h f 1", ":42")
+}
+
 // A clean-up that is still at work would delete the restored elements, too.
 func TestRestoreWaitsForTheCleanUp(t *testing.T) {
 	s, db, _ := redisSession(t, 1)

@@ -168,7 +168,8 @@ func TestSameRepliesAsRedis(t *testing.T) {
 			h.must(cleaner.pass(t.Context()))
 			h.wantNoOrphans()
 			h.want("flushall", "OK")
-			h.resp3 = !h.resp3
+			h.resp3, h.selected = !h.resp3, []encoding.DB{0, 1, 15}[n/100%3]
+			redis.run("select " + strconv.Itoa(int(h.selected)))
 			redis.run("flushall", map[bool]string{false: "hello 2", true: "hello 3"}[h.resp3])
 		}
 	}
@@ -176,7 +177,7 @@ func TestSameRepliesAsRedis(t *testing.T) {
 
 // wantNoOrphans requires that there are as many element keys as the roots say.
 func (h *harness) wantNoOrphans() {
-	pairs, err := h.db.Scan(h.t.Context(), client.ScanOptions{Start: encoding.Escaped})
+	pairs, err := h.db.Scan(h.t.Context(), client.ScanOptions{Start: encoding.Keys})
 	h.must(err)
 	var owners, elements int64
 	for _, pair := range pairs {

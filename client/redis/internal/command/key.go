@@ -16,6 +16,7 @@ var keyCommands = []*Command{
 	{"type", 2, 0, oneKey, func(c *call) { c.w.Status(c.typeOf(c.key(1)).String()) }},
 	{"rename", 3, Write, twoKeys, func(c *call) { rename(c, true); c.w.OK() }},
 	{"renamenx", 3, Write, twoKeys, func(c *call) { c.w.Bit(rename(c, false)) }},
+	{"move", 3, Write, oneKey, moveKey},
 	{"copy", -3, Write, twoKeys, copyKey},
 	{"sort", -2, Write, oneKey, sortKey},
 	{"sort_ro", -2, 0, oneKey, sortKey},
@@ -76,7 +77,6 @@ func (c *call) moved(e expiry) expiry {
 	return expiry{ttl: max(e.at.Sub(c.now()), 1)}
 }
 
-// rename moves only the root of a collection. The elements keep their keys and their shard.
 func rename(c *call, replace bool) (renamed bool) {
 	from, to := c.key(1), c.key(2)
 	values := c.getAll(from, to)
@@ -86,26 +86,34 @@ func rename(c *call, replace bool) (renamed bool) {
 	case from == to, values[1] != nil && !replace:
 		return false
 	}
-	c.put(to, values[0], c.moved(c.expiryOf(from)))
-	c.delete(from)
-	if root, ok := encoding.DecodeRoot(values[0]); ok {
-		c.requireOwner(from, root.ID)
-		c.put(root.Owner(), []byte(to), expiry{})
-	}
+	c.transfer(from, to, values[0])
 	return true
 }
 
+// transfer moves a value to another key. Of a collection it moves only the root. The elements keep
+// their keys and their shard.
+func (c *call) transfer(from, to string, value []byte) {
+	c.put(to, value, c.moved(c.expiryOf(from)))
+	c.delete(from)
+	if root, ok := encoding.DecodeRoot(value); ok {
+		c.requireOwner(from, root.ID)
+		c.put(root.Owner(), []byte(to), expiry{})
+	}
+}
+
 func copyKey(c *call) {
-	from, to, replace := c.key(1), c.key(2), false
+	db, replace := c.db, false
 	for i := 3; i < len(c.args); i++ {
 		if c.either(i, "replace", "db") {
 			replace = true
-		} else if i++; c.int(i) != 0 {
-			fail("ERR DB index is out of range")
+		} else {
+			i++
+			db = c.target(i)
 		}
 	}
+	from, to := c.key(1), keyIn(db, c.args[2])
 	if from == to {
-		fail("ERR source and destination objects are the same")
+		fail(errSameKey)
 	}
 	values := c.getAll(from, to)
 	ok := values[0] != nil && (replace || values[1] == nil)

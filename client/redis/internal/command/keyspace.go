@@ -5,9 +5,9 @@ import (
 	"iter"
 	"math/rand/v2"
 	"strconv"
-	"strings"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
 
@@ -22,23 +22,44 @@ const (
 	pageKeys = 512
 )
 
-// pairs returns the Redis keys of a range that the user may read, with their stored values. It does
-// not look at other keys, so no limit or conflict tells of them. Outside a transaction it uses a
+// listed is a key that a scan has come across.
+type listed struct {
+	key string
+	// hidden means that the user may not read the key. Then name and value are empty.
+	hidden bool
+	name   string
+	value  []byte
+}
+
+// scanner returns the function with which the command scans. Outside a transaction that is a
 // snapshot read, which never conflicts.
-func (c *call) pairs(opts client.ScanOptions) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		opts.Start = max(opts.Start, encoding.Escaped)
-		scan := c.tx.Scan
-		if c.tx == nil {
-			snapshot, err := c.store.db.Snapshot(c.ctx)
-			check(err)
-			scan = snapshot.Scan
+func (c *call) scanner() func(context.Context, client.ScanOptions) iter.Seq2[client.Pair, error] {
+	if c.tx != nil {
+		return c.tx.Scan
+	}
+	snapshot, err := c.store.db.Snapshot(c.ctx)
+	check(err)
+	return snapshot.Scan
+}
+
+// keyspace returns a range of the database's keys. It may leave out the names that do not begin
+// with start. In database 0 it does not look at keys that the user may not read, so no limit or
+// conflict tells of them. The other databases are not ordered by name, so it comes across such keys.
+func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] {
+	return func(yield func(listed) bool) {
+		prefixes := []string{encoding.PrefixFor(c.db, start)}
+		if c.db == 0 {
+			opts.Start, prefixes = max(opts.Start, encoding.Escaped), c.user.Readable(prefixes[0])
 		}
-		left := opts.Limit
-		for _, opts.Prefix = range c.user.Readable(opts.Prefix) {
+		scan, left := c.scanner(), opts.Limit
+		for _, opts.Prefix = range prefixes {
 			for pair, err := range scan(c.ctx, opts) {
 				check(err)
-				if left--; !yield(pair.Key, pair.Value) || left == 0 {
+				k := listed{key: pair.Key, name: nameOf(pair.Key), value: pair.Value}
+				if c.db != 0 && !c.user.May(acl.Read, k.name) {
+					k = listed{key: pair.Key, hidden: true}
+				}
+				if left--; !yield(k) || left == 0 {
 					return
 				}
 			}
@@ -46,21 +67,13 @@ func (c *call) pairs(opts client.ScanOptions) iter.Seq2[string, []byte] {
 	}
 }
 
-// literalPrefix returns a prefix of the stored form of all keys that match a pattern.
-func literalPrefix(pattern string) string {
-	if pattern = Literal(pattern); strings.HasPrefix(pattern, "\x00") {
-		return encoding.Escaped
-	}
-	return pattern[:min(len(pattern), encoding.MaxKeyBytes)]
-}
-
 func listKeys(c *call) {
 	var names []string
 	pattern := string(c.args[1])
-	for key := range c.pairs(client.ScanOptions{Prefix: literalPrefix(pattern)}) {
-		if name := nameOf(key); c.matches(pattern, name) {
-			c.load(len(name))
-			names = append(names, name)
+	for k := range c.keyspace(Literal(pattern), client.ScanOptions{}) {
+		if !k.hidden && c.matches(pattern, k.name) {
+			c.load(len(k.name))
+			names = append(names, k.name)
 		}
 	}
 	c.w.Strings(names)
@@ -105,14 +118,13 @@ func (c *call) cursor(i, bits int) uint64 {
 
 func scan(c *call) {
 	cursor, o := c.cursor(1, 64), c.scanOptions(2)
-	opts := client.ScanOptions{Prefix: literalPrefix(o.pattern), Start: c.store.cursors.key(cursor), Limit: int(o.count) + 1}
 	var names []string
 	var next uint64
-	for key, value := range c.pairs(opts) {
+	for k := range c.keyspace(Literal(o.pattern), client.ScanOptions{Start: c.position(cursor), Limit: int(o.count) + 1}) {
 		if o.count--; o.count < 0 {
-			next = c.store.cursors.add(key)
-		} else if name := nameOf(key); c.matches(o.pattern, name) && (o.typeName == "" || o.typeName == encoding.TypeOf(value).String()) {
-			names = append(names, name)
+			next = c.newCursor(k.key)
+		} else if !k.hidden && c.matches(o.pattern, k.name) && (o.typeName == "" || o.typeName == encoding.TypeOf(k.value).String()) {
+			names = append(names, k.name)
 		}
 	}
 	c.w.Array(2)
@@ -123,39 +135,49 @@ func scan(c *call) {
 // randomkey chooses from a page of keys. Shards cannot find the n-th key, so each call takes the
 // page after that of the last one.
 func randomkey(c *call) {
-	start, _ := c.store.nextRandom.Load().(string)
-	var keys []string
-	for key := range c.pairs(client.ScanOptions{Start: start, Limit: smallCollection + 1}) {
-		keys = append(keys, key)
-	}
+	position := &c.store.nextRandom[c.db]
+	start, _ := position.Load().(string)
+	keys := c.firstKeys(client.ScanOptions{Start: start}, smallCollection+1)
 	if missing := smallCollection + 1 - len(keys); missing > 0 && start != "" {
-		for key := range c.pairs(client.ScanOptions{End: start, Limit: missing}) {
-			keys = append(keys, key)
-		}
+		keys = append(keys, c.firstKeys(client.ScanOptions{End: start}, missing)...)
 	}
 	if len(keys) == 0 {
 		c.w.Null()
 		return
 	}
 	if len(keys) > smallCollection {
-		c.store.nextRandom.Store(keys[smallCollection])
+		position.Store(keys[smallCollection])
 	}
 	c.w.BulkString(nameOf(keys[rand.IntN(min(len(keys), smallCollection))]))
 }
 
+// firstKeys returns up to n keys of a range that the user may read.
+func (c *call) firstKeys(opts client.ScanOptions, n int) (keys []string) {
+	if c.db == 0 || c.user.May(acl.Read, "") { // no key is hidden
+		opts.Limit = n
+	}
+	for k := range c.keyspace("", opts) {
+		if !k.hidden {
+			keys = append(keys, k.key)
+		}
+		if len(keys) == n {
+			break
+		}
+	}
+	return keys
+}
+
 func dbsize(c *call) {
 	c.requireAll()
+	if c.tx == nil {
+		total, err := c.store.countDatabase(c.ctx, c.db)
+		check(err)
+		c.w.Int(total)
+		return
+	}
 	var total int64
-	if c.tx != nil {
-		for range c.pairs(client.ScanOptions{}) {
-			total++
-		}
-	} else {
-		for _, prefix := range []string{encoding.Escaped, ""} {
-			n, err := c.store.db.Count(c.ctx, prefix)
-			check(err)
-			total += n
-		}
+	for range c.keyspace("", client.ScanOptions{}) {
+		total++
 	}
 	c.w.Int(total)
 }
@@ -167,12 +189,18 @@ func flush(c *call) {
 	if c.atMost(2); len(c.args) == 2 {
 		c.either(1, "sync", "async")
 	}
+	opts := client.ScanOptions{Start: encoding.Escaped}
+	if c.name == "flushall" {
+		opts.Start = encoding.Keys
+	} else if c.db != 0 {
+		opts = client.ScanOptions{Prefix: encoding.Prefix(c.db)}
+	}
 	if c.tx == nil {
-		check(c.store.eachPage(c.ctx, client.ScanOptions{Start: encoding.Escaped},
-			func(keys []string) error { return c.store.deleteAll(c.ctx, keys) }))
+		check(c.store.eachPage(c.ctx, opts, func(keys []string) error { return c.store.deleteAll(c.ctx, keys) }))
 	} else {
-		for key := range c.pairs(client.ScanOptions{}) {
-			c.delete(key)
+		for pair, err := range c.tx.Scan(c.ctx, opts) {
+			check(err)
+			c.delete(pair.Key)
 		}
 	}
 	c.w.OK()

@@ -217,20 +217,6 @@ func (h *harness) iterate(line string, each func(page []string)) {
 	}
 }
 
-func TestACursorBelongsToItsServer(t *testing.T) {
-	h := start(t)
-	other := &harness{Store: New(h.db), t: t}
-	h.run("mset" + numbered("k# v", 10))
-	cursor := h.do("scan 0 count 2")[0]
-	other.do("scan 0 count 9")
-	other.want("scan "+cursor, "ERR invalid cursor: it is from another server*")
-	h.want("scan "+cursor+" count 2", "* k2 k3")
-	for range maxCursorBytes / itemBytes {
-		h.cursors.add("k9")
-	}
-	h.want("scan "+cursor, "ERR invalid cursor: it is too old*")
-}
-
 func TestALiteralPrefixLimitsAScan(t *testing.T) {
 	h := start(t)
 	h.run("mset m1 v" + numbered("a# v z# v", 20))

@@ -18,8 +18,8 @@ type Store struct {
 	db      *client.Client
 	level   level
 	cursors *cursors
-	// nextRandom is the key at which the next RANDOMKEY begins to look.
-	nextRandom atomic.Value
+	// nextRandom is the key at which the next RANDOMKEY of each database begins to look.
+	nextRandom [encoding.Databases]atomic.Value
 	// Hits and Misses count the keys that commands without writes have found and missed.
 	Hits, Misses atomic.Int64
 }

@@ -29,6 +29,8 @@ const (
 	elements = "\x00e"
 	// databaseKind, plus the number of a database other than 0, is the kind of its keys.
 	databaseKind = 0xe0
+	// Keys is below the keys of all databases, and above all other reserved keys.
+	Keys = "\x00\xe0"
 
 	headBytes = 4
 )
@@ -65,6 +67,21 @@ func Key(db DB, name []byte) string {
 		return string(name)
 	}
 	return Reserved(Escaped[1], string(name))
+}
+
+// PrefixFor returns a prefix of the stored keys of all names in a database that begin with start.
+// Outside database 0 keys are ordered by their hash tags, so start helps only if it has a whole one.
+func PrefixFor(db DB, start string) (prefix string) {
+	switch start = start[:min(len(start), MaxKeyBytes)]; {
+	case db != 0 && hashTag(start) == start:
+		return Prefix(db)
+	case db == 0 && start == "":
+		return ""
+	case db == 0 && start[0] == 0:
+		return Escaped
+	}
+	prefix = Key(db, []byte(start))
+	return prefix[:min(len(prefix), MaxKeyBytes)]
 }
 
 // Name is the inverse of [Key]. It reports false for reserved keys that are no Redis keys.

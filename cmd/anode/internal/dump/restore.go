@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -122,7 +121,7 @@ func (r *Restore) check(ctx context.Context) error {
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	pairs, err := db.Scan(ctx, client.ScanOptions{Start: Escaped, Limit: 1})
+	pairs, err := db.Scan(ctx, client.ScanOptions{Start: databases, Limit: 1})
 	if err == nil && len(pairs) > 0 {
 		err = fmt.Errorf("the cluster is not empty: it has the key %.64q; nothing was written\n"+
 			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", pairs[0].Key)
@@ -233,7 +232,7 @@ func (w *restorer) add(ctx context.Context, p client.Pair) {
 	if w.Shard != nil && id != *w.Shard {
 		return
 	}
-	if strings.HasPrefix(p.Key, Owners) != w.owners {
+	if isOwner(p.Key) != w.owners {
 		w.skipped = true
 		return
 	}
