@@ -55,6 +55,7 @@ type cleaner struct {
 	*Store
 	id      []byte
 	elected time.Time
+	untidy  []untidySet
 }
 
 func newCleaner(s *Store) *cleaner { return &cleaner{Store: s, id: []byte(rand.Text())} }
@@ -85,7 +86,7 @@ func (cl *cleaner) elect(ctx context.Context) error {
 
 // pass looks at each collection once.
 func (cl *cleaner) pass(ctx context.Context) error {
-	return cl.eachPage(ctx, allOwners, func(owners []string) error {
+	err := cl.eachPage(ctx, allOwners, func(owners []string) error {
 		if len(owners) == 0 {
 			return nil
 		}
@@ -110,6 +111,7 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		wait.Sleep(ctx, time.Duration(len(owners)-len(orphans))*ownerPause)
 		return ctx.Err()
 	})
+	return errors.Join(err, cl.tidy(ctx))
 }
 
 // free deletes the elements of a collection.
@@ -168,6 +170,8 @@ func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []enco
 		for i, value := range roots {
 			if root, ok := encoding.DecodeRoot(value); !ok || root.Elements() != ids[i].Elements() {
 				orphans = append(orphans, ids[i])
+			} else {
+				cl.noteUntidy(keys[i], root)
 			}
 		}
 		ids, keys = ids[n:], keys[n:]

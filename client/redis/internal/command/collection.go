@@ -24,6 +24,7 @@ type collection struct {
 	// stored means that the collection existed before the command.
 	stored  bool
 	changed bool
+	edits   sortedEdits
 }
 
 // open returns the collection at a key.
@@ -59,10 +60,15 @@ func (o *collection) save() {
 	switch c := o.c; {
 	case !o.changed:
 	case o.Count > 0 || o.Type == encoding.Stream:
+		if o.Type == encoding.SortedSet {
+			sortedSet{o}.saveIndex()
+		}
 		c.put(o.key, o.Encode(), o.expiry)
 		if !o.stored {
 			c.put(o.Owner(), []byte(o.key), expiry{})
 		}
+	case o.Index.Exists: // the clean-up deletes the index
+		c.delete(o.key)
 	case o.stored: // each element was deleted, so nothing is left for the clean-up
 		c.delete(o.key)
 		c.delete(o.Owner())

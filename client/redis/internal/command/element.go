@@ -46,7 +46,13 @@ func (o *collection) values(names ...string) [][]byte {
 	for i, name := range names {
 		keys[i] = o.elementKey(encoding.AtName(name))
 	}
-	return o.c.getAll(keys...)
+	values := o.c.getAll(keys...)
+	for i, value := range values {
+		if o.hides(keys[i][len(o.prefix):], value) {
+			values[i] = nil
+		}
+	}
+	return values
 }
 
 // find returns those of some elements that exist.
@@ -63,11 +69,7 @@ func (o *collection) find(names ...string) map[string]element {
 // insert adds an element that does not exist.
 func (o *collection) insert(e element) {
 	if o.Type == encoding.SortedSet {
-		e.value = encoding.EncodeScore(e.score)
-		o.put(encoding.AtScore(e.score, e.name), nil)
-		if o.Count == 0 || e.score < o.Lowest() {
-			o.SetLowest(e.score)
-		}
+		e.value = sortedSet{o}.insertScore(e)
 	}
 	o.put(encoding.AtName(e.name), e.value)
 	o.Count++
@@ -76,7 +78,7 @@ func (o *collection) insert(e element) {
 // remove deletes an element that exists.
 func (o *collection) remove(e element) {
 	if o.Type == encoding.SortedSet {
-		o.delete(encoding.AtScore(e.score, e.name))
+		sortedSet{o}.removeScore(e)
 	}
 	o.delete(encoding.AtName(e.name))
 	o.Count--
@@ -117,15 +119,18 @@ func removeNamed(c *call, t encoding.Type) {
 
 // between returns up to limit elements in the order of their hashes. A limit of 0 is none.
 func (o *collection) between(start, end string, limit int64) (elements []element) {
-	for suffix, value := range o.scan(start, end, false, limit) {
+	for suffix, value := range o.visible(start, end, false, limit) {
 		o.c.load(len(o.prefix) + len(suffix) + len(value))
 		elements = append(elements, o.element(encoding.ParseName(suffix), value))
 	}
 	return elements
 }
 
-// all returns all elements in the order of their hashes.
+// all returns all elements, in any order.
 func (o *collection) all() []element {
+	if o.Index.Hides { // only a scan by score can jump over hidden members
+		return sortedSet{o}.within(allScores, false, 0, -1)
+	}
 	return o.between(encoding.ByName, after(encoding.ByName), o.Count)
 }
 

@@ -126,6 +126,7 @@ func copyKey(c *call) {
 	default:
 		source, target := c.open(from, t), c.replace(to, t)
 		target.Count, target.First, target.expiry = source.Count, source.First, c.moved(source.expiry)
+		target.Index = source.Index
 		for suffix, value := range source.scan("", "\xff", false, 0) {
 			c.load(len(value))
 			target.put(suffix, value)

@@ -18,6 +18,7 @@ type Store struct {
 	db      *client.Client
 	level   level
 	cursors *cursors
+	shape   indexShape // defaultShape, except in tests
 	// nextRandom is the key at which the next RANDOMKEY of each database begins to look.
 	nextRandom [encoding.Databases]atomic.Value
 	// Hits and Misses count the keys that commands without writes have found and missed.
@@ -26,7 +27,7 @@ type Store struct {
 
 // New returns a store. The client must have been opened with ReservedKeys.
 func New(db *client.Client) *Store {
-	s := &Store{db: db, cursors: newCursors()}
+	s := &Store{db: db, cursors: newCursors(), shape: defaultShape}
 	s.level.ask = func(ctx context.Context) (wire.Level, error) { return link.Level(ctx, db) }
 	return s
 }

@@ -24,23 +24,17 @@ var allScores = interval{encoding.ByScore, after(encoding.ByScore)}
 // floor returns a suffix that no member is below.
 func (z sortedSet) floor() string { return encoding.AtScore(z.Lowest(), "") }
 
-func (z sortedSet) count(in interval) (n int64) {
-	for range z.scan(max(in.start, z.floor()), in.end, false, 0) {
-		n++
-	}
-	return n
-}
-
 // within returns up to n members of an interval, after skipping some. A negative n is no limit.
 func (z sortedSet) within(in interval, reverse bool, skip, n int64) (members []element) {
 	if n == 0 || skip < 0 || skip >= z.Count {
 		return nil
 	}
+	in, skip = z.seek(in, reverse, skip)
 	limit := z.Count
 	if 0 < n && n < z.Count {
 		limit = skip + n
 	}
-	for suffix := range z.scan(max(in.start, z.floor()), in.end, reverse, limit) {
+	for suffix := range z.scores(in, reverse, limit) {
 		if skip--; skip < 0 {
 			z.c.load(len(z.prefix) + len(suffix))
 			score, name := encoding.ParseScore(suffix)
@@ -121,7 +115,7 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 // not define the result, but gets the expected one if the names rise with the scores.
 func (z sortedSet) search(names interval) interval {
 	in := interval{allScores.end, allScores.end}
-	for suffix := range z.scan(z.floor(), allScores.end, false, 0) {
+	for suffix := range z.scores(allScores, false, 0) {
 		_, name := encoding.ParseScore(suffix)
 		at := encoding.AtScore(0, name)
 		if at >= names.end {
@@ -174,16 +168,15 @@ func (o *rangeOptions) parse(c *call, i int) {
 	}
 }
 
-// find returns the members between the two bounds after the sorted set at argument i. lowest means
-// that the range begins with the first member.
-func (o *rangeOptions) find(c *call, i int) (z sortedSet, members []element, lowest bool) {
+// find returns the members between the two bounds after the sorted set at argument i.
+func (o *rangeOptions) find(c *call, i int) []element {
 	if o.by == byRank {
 		start, stop, z := c.int(i+1), c.int(i+2), c.sortedSet(i)
 		first, n := span(start, stop, z.Count)
-		return z, z.ranked(first, n, o.reverse), first == 0
+		return z.ranked(first, n, o.reverse)
 	}
 	z, in := c.interval(i, o.by, o.reverse)
-	return z, z.within(in, o.reverse, o.skip, o.limit), in.start <= z.floor()
+	return z.within(in, o.reverse, o.skip, o.limit)
 }
 
 func zrange(c *call, o rangeOptions) {
@@ -192,17 +185,10 @@ func zrange(c *call, o rangeOptions) {
 		i++
 	}
 	o.parse(c, i+3)
-	_, members, _ := o.find(c, i)
+	members := o.find(c, i)
 	if o.store {
 		c.storeAll(c.key(1), encoding.SortedSet, members)
 	} else {
 		c.replyElements(encoding.SortedSet, members, o.withScores)
 	}
-}
-
-func zremrange(c *call, by order) {
-	o := rangeOptions{by: by, limit: -1}
-	z, members, lowest := o.find(c, 1)
-	z.removeRange(members, lowest)
-	c.w.Int(int64(len(members)))
 }

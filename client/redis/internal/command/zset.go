@@ -24,7 +24,7 @@ var sortedSetCommands = []*Command{
 	{"zrevrangebyscore", -4, 0, oneKey, with(zrange, rangeOptions{by: byScore, reverse: true})},
 	{"zrangebylex", -4, 0, oneKey, with(zrange, rangeOptions{by: byLex})},
 	{"zrevrangebylex", -4, 0, oneKey, with(zrange, rangeOptions{by: byLex, reverse: true})},
-	{"zremrangebyrank", 4, Write, oneKey, with(zremrange, byRank)},
+	{"zremrangebyrank", 4, Write, oneKey, zremrangebyrank},
 	{"zremrangebyscore", 4, Write, oneKey, with(zremrange, byScore)},
 	{"zremrangebylex", 4, Write, oneKey, with(zremrange, byLex)},
 	{"zpopmin", -2, Write, oneKey, with(zpop, front)},
@@ -132,22 +132,6 @@ func zrank(c *call, end side) {
 	} else {
 		c.w.Int(z.count(interval{at, allScores.end}) - 1)
 	}
-}
-
-// pop removes up to n members at one end, and saves the set.
-func (z sortedSet) pop(end side, n int64) []element {
-	members := z.ranked(0, min(n, z.Count), end == back)
-	z.removeRange(members, end == front)
-	return members
-}
-
-// removeRange removes neighbouring members, and saves the set. If they are the lowest ones, later
-// scans begin behind them: shards keep deleted keys for a while, and a queue leaves many of them.
-func (z sortedSet) removeRange(members []element, lowest bool) {
-	if lowest && len(members) > 0 {
-		z.SetLowest(members[len(members)-1].score)
-	}
-	z.removeAll(members)
 }
 
 func zpop(c *call, end side) {

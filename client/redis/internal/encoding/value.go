@@ -40,6 +40,9 @@ func TypeOf(stored []byte) Type {
 		case Hash, Set, List, SortedSet:
 			// A collection has at least one element.
 			if count := binary.BigEndian.Uint64(stored[len(magic)+1+8:]); 0 < count && count < 1<<48 {
+				if t == Hash && count&indexBit != 0 {
+					return SortedSet
+				}
 				return t
 			}
 		case Stream:
@@ -79,6 +82,7 @@ type Root struct {
 	Count, First int64
 	// Stream is nil for the other types.
 	Stream *StreamRoot
+	Index  Index // of a sorted set
 }
 
 // Lowest returns a score that no member of a sorted set is below.
@@ -96,9 +100,13 @@ func (r *Root) Encode() []byte {
 		return r.encodeStream()
 	}
 	b := append(make([]byte, 0, rootBytes+len(r.Tag)), magic...)
-	b = append(b, byte(r.Type))
+	t, count := r.Type, uint64(r.Count)
+	if r.Index.Exists {
+		t, count = Hash, r.Index.pack(r.Count)
+	}
+	b = append(b, byte(t))
 	b = binary.BigEndian.AppendUint64(b, r.Generation)
-	b = binary.BigEndian.AppendUint64(b, uint64(r.Count))
+	b = binary.BigEndian.AppendUint64(b, count)
 	b = binary.BigEndian.AppendUint64(b, uint64(r.First))
 	return append(b, r.Tag...)
 }
@@ -113,10 +121,14 @@ func DecodeRoot(stored []byte) (r Root, ok bool) {
 		return decodeStream(stored), true
 	}
 	b := stored[len(magic)+1:]
-	return Root{
+	r = Root{
 		Type:  t,
 		ID:    ID{Tag: string(stored[rootBytes:]), Generation: binary.BigEndian.Uint64(b)},
 		Count: int64(binary.BigEndian.Uint64(b[8:])),
 		First: int64(binary.BigEndian.Uint64(b[16:])),
-	}, true
+	}
+	if t == SortedSet && Type(stored[len(magic)]) == Hash {
+		r.Index, r.Count = unpackIndex(r.Count)
+	}
+	return r, true
 }
