@@ -121,7 +121,7 @@ func (w *write) apply(ctx context.Context, tx *client.Txn) error {
 	case w.expiry.ttl > 0:
 		return tx.Put(ctx, w.key, w.value, client.WithTTL(w.expiry.ttl))
 	case !w.expiry.at.IsZero():
-		return tx.Put(ctx, w.key, w.value, client.ExpiresAt(w.expiry.at))
+		return tx.Put(ctx, w.key, w.value, client.ExpiresAt(storedTime(w.expiry.at)))
 	}
 	return tx.Put(ctx, w.key, w.value)
 }

@@ -52,7 +52,7 @@ func (c *call) now() time.Time {
 func (c *call) expiryOf(key string) expiry {
 	at, err := c.tx.Expires(c.ctx, key)
 	check(err)
-	return expiry{at: at}
+	return expiry{at: namedTime(at)}
 }
 
 // parse returns the expiry that argument i names. The number must not be below least.
@@ -62,10 +62,15 @@ func (u timeUnit) parse(c *call, i int, least int64) expiry {
 	if n < least || ms/u.ms != n || !u.absolute && ms > math.MaxInt64-time.Now().UnixMilli() {
 		failf("ERR invalid expire time in '%s' command", c.name)
 	}
-	if d := milliseconds(max(ms, 0)); !u.absolute {
-		return expiry{ttl: d, past: d == 0}
+	at := time.UnixMilli(max(ms, 0))
+	if !u.absolute {
+		// A time to live of more than 145 years becomes a time of day, as it may end after farStart.
+		if d := milliseconds(max(ms, 0)); ms < farStart/2 {
+			return expiry{ttl: d, past: d == 0}
+		}
+		now := c.now().UnixMilli()
+		at = time.UnixMilli(now + min(ms, math.MaxInt64-now))
 	}
-	at := time.Unix(0, 0).Add(milliseconds(max(ms, 0)))
 	return expiry{at: at, past: !at.After(c.now())}
 }
 
@@ -96,7 +101,7 @@ func (u timeUnit) expire(c *call) {
 	ok := value != nil
 	if ok && len(c.args) > 3 {
 		old, next := c.expiryOf(key).at, e.at
-		if !u.absolute {
+		if next.IsZero() {
 			next = c.now().Add(e.ttl)
 		}
 		if old.IsZero() {
@@ -125,9 +130,10 @@ func (u timeUnit) ttl(c *call) {
 	ms := at.UnixMilli()
 	if !u.absolute {
 		// A key that is due exists until the log deletes it.
-		ms = max(at.Sub(c.now()).Milliseconds(), 0)
+		now := c.now() // a Duration would be too short for the difference
+		ms = max(at.Add(-time.Duration(now.Nanosecond())).UnixMilli()-1000*now.Unix(), 0)
 	}
-	c.w.Int((ms + u.ms/2) / u.ms)
+	c.w.Int(ms/u.ms + (ms%u.ms+u.ms/2)/u.ms)
 }
 
 func persist(c *call) {

@@ -91,8 +91,21 @@ func TestChangesKeepATimeToLive(t *testing.T) {
 func TestTheLongestTimesDoNotOverflow(t *testing.T) {
 	h := start(t)
 	h.run("set a 1 ex 9000000000000000", "set b 1 pxat 9223372036854775807")
-	h.want("expiretime a", "922337203?")
-	h.want("expiretime b", "922337203?")
+	h.want("ttl a", "[89]???????????????")
+	h.want("pexpiretime b", "9223372036854775000")
+	for _, ms := range []int64{farStart - 1, farStart, farStart + 1, 33177117420123, farStart + exactTimes - 1, 9e18} {
+		at := strconv.FormatInt(ms, 10)
+		h.run("sadd s a", "pexpireat s "+at)
+		h.run("sadd s b", "rename s t")
+		h.want("pexpiretime t", at)
+	}
+	h.want("expire a 8000000000000000 gt", "0")
+	h.want("expire a 10000000000 lt", "1")
+	if ttl, _ := strconv.ParseInt(h.do("ttl a")[0], 10, 64); ttl < 1e10-1000 || ttl > 1e10 {
+		t.Errorf("a has %d s", ttl)
+	}
+	h.must(h.db.Put(t.Context(), "sdk", nil, client.ExpiresAt(time.Unix(1e12, 0))))
+	h.want("expiretime sdk", "9223372037")
 }
 
 func TestFlushAndCleanUpTakeManyPages(t *testing.T) {
