@@ -34,8 +34,8 @@ type vm struct {
 	root    *lua.LState
 	threads [maxProtectedCalls + 1]*lua.LState
 	globals *lua.LTable
-	// frozen has the read-only tables that scripts see.
-	frozen map[*lua.LTable]bool
+	// frozen has the read-only tables that scripts see, each with the table that it shows.
+	frozen map[*lua.LTable]*lua.LTable
 	null   *lua.LUserData // cjson.null
 	guard  guard
 	reply  resp.Writer // of the latest command; its version is that of redis.setresp

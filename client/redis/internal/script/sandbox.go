@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -11,14 +12,14 @@ type functions = map[string]lua.LGFunction
 
 // keptGlobals are the globals of gopher-lua that scripts get. None reaches files, the process, or
 // the environment of a function.
-const keptGlobals = "_VERSION assert getmetatable ipairs next pairs rawequal rawget rawset select setmetatable type math string table"
+const keptGlobals = "_VERSION assert getmetatable ipairs rawequal rawset select setmetatable type math string table"
 
 func newVM() *vm {
 	l := lua.NewState(lua.Options{
 		SkipOpenLibs: true, CallStackSize: maxDepth, MinimizeStackMemory: true,
 		RegistrySize: 256, RegistryGrowStep: 2048, RegistryMaxSize: maxStackValues,
 	})
-	v := &vm{root: l, globals: l.NewTable(), frozen: map[*lua.LTable]bool{}, null: l.NewUserData()}
+	v := &vm{root: l, globals: l.NewTable(), frozen: map[*lua.LTable]*lua.LTable{}, null: l.NewUserData()}
 	for _, open := range []lua.LGFunction{lua.OpenBase, lua.OpenMath, lua.OpenString, lua.OpenTable} {
 		l.Push(l.NewFunction(open))
 		l.Call(0, 0)
@@ -27,6 +28,7 @@ func newVM() *vm {
 		v.globals.RawSetString(name, l.GetGlobal(name))
 	}
 	l.SetFuncs(v.globals, v.baseFunctions())
+	v.addRawReads()
 	for _, name := range []string{"rawset", "setmetatable"} {
 		f := v.globals.RawGetString(name).(*lua.LFunction)
 		change := f.GFunction
@@ -73,8 +75,30 @@ func (v *vm) freeze(t *lua.LTable) *lua.LTable {
 	meta.RawSetString("__index", t)
 	meta.RawSetString("__newindex", v.root.NewFunction(refuseChange))
 	meta.RawSetString("__metatable", view)
-	view.Metatable, v.frozen[view] = meta, true
+	view.Metatable, v.frozen[view] = meta, t
 	return view
+}
+
+// addRawReads adds the functions that read a table without its metatable. They look through the
+// views that freeze returns, and never hand out the table behind one.
+func (v *vm) addRawReads() {
+	readable := func(l *lua.LState) *lua.LTable { t := l.CheckTable(1); return cmp.Or(v.frozen[t], t) }
+	next := v.root.NewFunction(func(l *lua.LState) int {
+		t := readable(l)
+		key, value := t.Next(l.Get(2))
+		for t == v.globals && (key == lua.LString(concatName) || key == lua.LString(numberName)) {
+			key, value = t.Next(key)
+		}
+		if key == lua.LNil {
+			return push(l, key)
+		}
+		return push(l, key, value)
+	})
+	v.globals.RawSetString("next", next)
+	v.root.SetFuncs(v.globals, functions{
+		"pairs":  func(l *lua.LState) int { return push(l, next, l.CheckTable(1), lua.LNil) },
+		"rawget": func(l *lua.LState) int { return push(l, readable(l).RawGet(l.CheckAny(2))) },
+	})
 }
 
 func refuseChange(l *lua.LState) int {
@@ -85,7 +109,7 @@ func refuseChange(l *lua.LState) int {
 // writable returns the first argument of a function that changes a table without its metatable.
 func (v *vm) writable(l *lua.LState) *lua.LTable {
 	t := l.CheckTable(1)
-	if v.frozen[t] {
+	if v.frozen[t] != nil {
 		refuseChange(l)
 	}
 	return t

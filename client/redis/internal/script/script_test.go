@@ -65,6 +65,23 @@ func TestSandbox(t *testing.T) {
 	expectReply(t, "return type(string.__index)", "nil")
 }
 
+func TestRawReadsSeeTheLibraries(t *testing.T) {
+	for _, truth := range []string{
+		"rawget(_G, 'cjson') == cjson", "rawget(_G, 'os') == nil", "rawget(_G, 'KEYS') == KEYS", "rawget(redis, 'call') == redis.call",
+		"rawget(_G, '_G') == _G", "next(bit) ~= nil", "select(2, pairs(math)) == math", "select('#', next({})) == 1",
+	} {
+		expectReply(t, "return "+truth, ":1")
+	}
+	expectReply(t, "local s = '' for k, v in pairs(struct) do s = s .. (v == struct[k] and k) end return #s", ":14")
+	expectReply(t, "for k in pairs(_G) do assert(k:match('^[%w_]+$')) end return 1", ":1")
+	expectReply(t, `for _, t in pairs(_G) do
+		if type(t) == 'table' and t ~= KEYS and t ~= ARGV then
+			assert(not pcall(rawset, t, 'x', 1))
+			for _, v in pairs(t) do assert(t == _G or type(v) ~= 'table') end
+		end
+	end return 1`, ":1")
+}
+
 func TestNothingIsLeftForTheNextScript(t *testing.T) {
 	for range 10 { // the pool may drop interpreters
 		expectReply(t, "redis.setresp(3) cjson.encode_max_depth(1) KEYS[2] = 1\nerror('x')", "on @user_script:2.")
