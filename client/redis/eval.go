@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/anodekv/anode/client"
@@ -104,7 +105,7 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 	cl.db = e.db
 	switch {
 	case entry.Name == "":
-		w.Error("ERR Unknown Redis command called from script" + strings.TrimRight(" "+whyMissing(args[0]), " "))
+		w.Error(strings.TrimSpace(fmt.Sprintf("ERR Unknown Redis command called from script: '%.128s' %s", args[0], whyMissing(args[0]))))
 	case !entry.Accepts(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
 	case entry.Streams && entry.Blocks(args):

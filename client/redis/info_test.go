@@ -48,7 +48,8 @@ func TestCommandsAndErrorsAreCounted(t *testing.T) {
 	c.expectInfo("", "errorstat_ERR:.*", "not cmdstat.*", "not latency.*")
 	c.do("ROLE", "[master 0 []]", "PFADD k a", "ERR unknown command 'PFADD', with args beginning with: 'k' 'a' (anode has no HyperLogLogs)",
 		"JSON.GET", "ERR unknown command 'JSON.GET', with args beginning with: (anode has no modules)",
-		"EVAL return(redis.pcall('geopos','k')) 0", "ERR Unknown Redis command called from script (anode has no geospatial commands)")
+		"EVAL return(redis.pcall('geopos','k')) 0", "ERR Unknown Redis command called from script: 'geopos' (anode has no geospatial commands)",
+		"EVAL return(redis.pcall('nothing')) 0", "ERR Unknown Redis command called from script: 'nothing'")
 }
 
 // A script that meets a conflict runs twice, and counts once.

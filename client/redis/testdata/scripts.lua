@@ -10,7 +10,7 @@ return {redis.pcall(), redis.pcall('echo', {}), pcall(redis.call)}
 redis.call('del', 'h') redis.call('hset', 'h', 'a', 1) return {redis.call('hgetall', 'h'), redis.call('hmget', 'h', 'x', 'a'), redis.call('type', 'h').ok}
 redis.setresp(3) return {redis.call('hgetall', 'h').map.a, type(redis.call('get', 'none')), redis.call('hgetall', 'none')}
 redis.setresp(3) redis.call('sadd', 's', 'a') redis.call('zadd', 'z', 1.5, 'a') return {redis.call('smembers', 's'), redis.call('zscore', 'z', 'a')}
-return {redis.pcall('incr', 'h'), redis.pcall('get'), redis.pcall('nothing'), redis.pcall('blpop', 'l', 0), redis.pcall('multi'), redis.pcall('eval', '', 0)}
+return {redis.pcall('incr', 'h'), redis.pcall('get'), {err = redis.pcall('nothing').err:match('[^:]*')}, redis.pcall('blpop', 'l', 0), redis.pcall('multi'), redis.pcall('eval', '', 0)}
 return {redis.call('ping'), #redis.call('time'), redis.call('select', 0)}
 redis.call('set', 'before', 1) redis.call('incr', 'h')
 return redis.call('get', 'before')
