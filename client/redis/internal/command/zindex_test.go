@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
@@ -23,11 +24,16 @@ func (h *harness) rootOf(key string) encoding.Root {
 	return root
 }
 
-// tidyUp runs a pass of the clean-up, whoever has run the one before.
+// electedCleaner returns a clean-up that works whether or not another one does.
+func (h *harness) electedCleaner() *cleaner {
+	cl := newCleaner(h.Store)
+	cl.elected = time.Now().Add(time.Hour)
+	return cl
+}
+
 func (h *harness) tidyUp() {
 	h.t.Helper()
-	h.must(h.db.Delete(h.t.Context(), electionKey))
-	h.must(newCleaner(h.Store).pass(h.t.Context()))
+	h.must(h.electedCleaner().pass(h.t.Context()))
 }
 
 // wantTidy requires that a sorted set has no keys but those of its members and its index, and that
@@ -115,6 +121,20 @@ func (r sortedCommands) next(growing bool) string {
 	return strings.Join(words, " ")
 }
 
+// compare sends transaction n to both servers. The sets grow and shrink by turns.
+func (r sortedCommands) compare(redis *reference, n int) {
+	lines := make([]string, 1+r.IntN(4))
+	for i := range lines {
+		lines[i] = r.next(n%100 < 50)
+	}
+	got, want := redis.h.run(lines...), redis.run(lines...)
+	for i, line := range lines {
+		if canonical(line, got[i]) != canonical(line, want[i]) {
+			redis.h.t.Fatalf("transaction %d, %.200q: got %.300q, Redis says %.300q", n, line, got[i], want[i])
+		}
+	}
+}
+
 // Sorted sets begin without an index, and then grow and shrink. Members return to ranges that are
 // still hidden, because the clean-up runs seldom.
 func TestIndexedSetsReplyAsInRedis(t *testing.T) {
@@ -123,16 +143,7 @@ func TestIndexedSetsReplyAsInRedis(t *testing.T) {
 	redis, finish := startRedis(h), h.holdLevel()
 	var most, shrunk, hidden int64
 	for n := 1; n <= *transactions/3; n++ {
-		lines := make([]string, 1+r.IntN(4))
-		for i := range lines {
-			lines[i] = r.next(n%100 < 50)
-		}
-		got, want := h.run(lines...), redis.run(lines...)
-		for i, line := range lines {
-			if canonical(line, got[i]) != canonical(line, want[i]) {
-				t.Fatalf("transaction %d, %.200q: got %.300q, Redis says %.300q", n, line, got[i], want[i])
-			}
-		}
+		r.compare(redis, n)
 		if n == 40 {
 			finish()
 		}
@@ -199,12 +210,11 @@ func TestTheCleanUpSparesMembersThatHaveReturned(t *testing.T) {
 	}
 	h.want("zscan z 0", "0 18 18 19 19")
 	h.want("zadd z 1 1 30 2", "2")
-	h.must(newCleaner(h.Store).purgeKeys(t.Context(), prefix, keys))
+	h.must(h.electedCleaner().purgeKeys(t.Context(), prefix, keys))
 	h.want("zrange z 0 -1", "1 18 19 2")
 	h.tidyUp()
 	h.want("zadd z 3 3", "1") // a second clean-up is still at work on the range
-	h.must(h.db.Delete(t.Context(), electionKey))
-	h.must(newCleaner(h.Store).purgeKeys(t.Context(), prefix, keys))
+	h.must(h.electedCleaner().purgeKeys(t.Context(), prefix, keys))
 	h.want("zrange z 0 -1", "1 3 18 19 2")
 	h.want("zmscore z 1 2 3 4", "1 30 3 ")
 	h.wantTidy("z")
