@@ -64,7 +64,7 @@ func (u timeUnit) parse(c *call, i int, least int64) expiry {
 	}
 	at := time.UnixMilli(max(ms, 0))
 	if !u.absolute {
-		// A time to live of more than 145 years becomes a time of day, as it may end after farStart.
+		// A time to live above 145 years becomes a time of day, as it may end after farStart.
 		if d := milliseconds(max(ms, 0)); ms < farStart/2 {
 			return expiry{ttl: d, past: d == 0}
 		}

@@ -98,7 +98,7 @@ func (cl *cleaner) purge(ctx context.Context, prefix string) error {
 		return err
 	}
 	for _, r := range list {
-		// Members that are added to the range from now on have a later epoch, so one pass is enough.
+		// The removal hides no member that is added later, so one pass is enough.
 		opts := client.ScanOptions{Prefix: prefix, Start: prefix + r.Start, End: prefix + r.End}
 		if err := cl.eachPage(ctx, opts, func(keys []string) error { return cl.purgeKeys(ctx, prefix, keys) }); err != nil {
 			return err
