@@ -105,6 +105,9 @@ func TestNamedPages(t *testing.T) {
 		sources = append(sources, names...)
 	}
 	for _, name := range sources {
+		if info, err := os.Stat(name); err == nil && info.IsDir() {
+			continue
+		}
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
