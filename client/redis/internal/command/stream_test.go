@@ -51,6 +51,10 @@ func streamCommand(r *rand.Rand, forms []string) string {
 	}
 }
 
+// busyStream makes a stream with pending entries, which random commands seldom do.
+var busyStream = strings.Split("del x1;"+numbered("xadd x1 9-# a b;", 8)+" xgroup create x1 g 0; "+
+	"xreadgroup group g c count 3 streams x1 >; xreadgroup group g d count 3 streams x1 >", "; ")
+
 // TestSameRepliesAsRedis for streams. They need many commands on few keys to get anywhere.
 func TestSameStreamsAsRedis(t *testing.T) {
 	h, r := start(t), rand.New(rand.NewPCG(3, 4))
@@ -62,6 +66,9 @@ func TestSameStreamsAsRedis(t *testing.T) {
 		lines := make([]string, 1+r.IntN(12))
 		for i := range lines {
 			lines[i] = streamCommand(r, forms)
+		}
+		if n%5 == 1 {
+			lines = slices.Concat(busyStream, lines)
 		}
 		got, want, same := h.run(lines...), redis.run(lines...), true
 		for i := 0; i < len(lines) && same; i++ {
@@ -234,5 +241,18 @@ func TestAnOutdatedStreamEndsInAConflict(t *testing.T) {
 		if err := tx.Commit(t.Context()); !errors.Is(err, client.ErrConflict) {
 			t.Errorf("%s: %v", line, err)
 		}
+	}
+}
+
+func TestEventsOfStreams(t *testing.T) {
+	var names []string
+	for _, e := range start(t).effects("xadd s 1-1 a b", "xadd s maxlen 1 2-1 a b", "xtrim s maxlen 1", "xgroup create s g 0",
+		"xreadgroup group g c streams s >", "xack s g 2-1", "xgroup setid s g 0", "xgroup delconsumer s g c",
+		"xgroup destroy s g", "xdel s 2-1", "xsetid s 3").Events {
+		names = append(names, e.Name)
+	}
+	const want = "new xadd xadd xtrim xgroup-create xgroup-createconsumer xgroup-setid xgroup-delconsumer xgroup-destroy xdel xsetid"
+	if got := strings.Join(names, " "); got != want {
+		t.Errorf("got %s", got)
 	}
 }
