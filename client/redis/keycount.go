@@ -18,6 +18,13 @@ var (
 	onRequest = freshness{wait: time.Second}
 )
 
+// A client that names the section waits up to outdatedWait if the count is older than outdatedAge,
+// unless the last attempt has failed. Nobody has asked for long then, and much may have changed.
+const (
+	outdatedAge  = time.Minute
+	outdatedWait = 5 * time.Second
+)
+
 // keyCounter keeps the latest count of the cluster's keys. It counts only when a client asks, in
 // the background, and once at a time.
 type keyCounter struct {
@@ -48,6 +55,9 @@ func (s *server) countKeys(want freshness) keyCount {
 	k, asked := &s.keys, time.Now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if want != inPassing && !k.failing && asked.Sub(k.last.began) > outdatedAge {
+		want.wait = max(want.wait, outdatedWait)
+	}
 	for waited := false; ; waited = true {
 		if !k.last.began.Before(asked.Add(-max(want.age, k.last.Pause))) || waited && k.failing {
 			return k.last
