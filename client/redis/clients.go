@@ -56,6 +56,14 @@ func (c *conn) client(args [][]byte) {
 		c.w.Verbatim(c.line())
 	case sub == "reply" && n == 1:
 		c.setReplies(lower(args[2]))
+	case sub == "tracking" && n > 0:
+		c.track(args[2:])
+	case sub == "caching" && n == 1:
+		c.chooseCaching(lower(args[2]))
+	case sub == "getredir" && n == 0:
+		c.w.Int(c.trackingState().redirectID)
+	case sub == "trackinginfo" && n == 0:
+		c.trackingInfo()
 	case sub == "list":
 		c.listClients(args[2:])
 	case sub == "kill" && n > 0:
@@ -127,12 +135,16 @@ func (c *conn) line() string {
 	} else if c.monitoring.Load() {
 		flags = "O"
 	}
+	tracking := c.trackingState()
+	if tracking.on {
+		flags = strings.TrimPrefix(flags, "N") + tracking.flags()
+	}
 	l := &c.labels
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=%d %s user=%s lib-name=%s lib-ver=%s\n",
+	return fmt.Sprintf("id=%d addr=%v laddr=%v name=%s age=%d flags=%s db=%d %s user=%s redir=%d lib-name=%s lib-ver=%s\n",
 		c.id, c.sock.RemoteAddr(), c.sock.LocalAddr(), l.name, time.Since(c.began)/time.Second, flags, c.database(),
-		c.subscribed.fields(), c.user.Load().Name(), l.libName, l.libVersion)
+		c.subscribed.fields(), c.user.Load().Name(), tracking.redirectID, l.libName, l.libVersion)
 }
 
 // attributes are what CLIENT LIST and CLIENT KILL select connections by.

@@ -32,10 +32,12 @@ type conn struct {
 	monitoring atomic.Bool
 	labels     labels
 	subscribed subscriptions
+	tracker    tracker
 
 	in            input
 	w             resp.Writer // the replies that are not sent yet
 	replies       replyMode
+	caching       caching
 	authenticated bool
 	authTimer     *time.Timer // runs while the client has not logged in
 	failedAuths   int
@@ -116,6 +118,10 @@ func (c *conn) kill() {
 }
 
 func (c *conn) flush() {
+	if c.tracker.holding.Load() {
+		c.appendInvalidations()
+		defer c.releaseInvalidations()
+	}
 	if len(c.w.Buf) == 0 {
 		return
 	}
@@ -133,6 +139,7 @@ func (c *conn) flush() {
 // handle runs a command, or keeps it for later.
 func (c *conn) handle(args [][]byte) {
 	cl, refusal := c.lookUp(args)
+	c.setCaller(&cl)
 	switch {
 	case refusal != "":
 		c.refuse(refusal)
@@ -229,9 +236,10 @@ func (c *conn) runPending() {
 func (c *conn) runAlone(cl call) {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
+	ctx, finish := c.s.recordAlone(ctx, cl)
 	mark := len(c.w.Buf)
 	err := c.s.guard(func() error { return c.s.store.RunAlone(ctx, c.user.Load(), cl.db, cl.data, cl.args, &c.w) })
-	if err == nil {
+	if finish(err); err == nil {
 		return
 	}
 	if c.w.Buf = c.w.Buf[:mark]; cl.flags()&command.Write != 0 {
@@ -245,6 +253,7 @@ func (c *conn) runAlone(cl call) {
 func (c *conn) reset() {
 	c.multi, c.replies = nil, repliesOn
 	c.unwatch()
+	c.stopTracking()
 	c.unsubscribeAll()
 	c.stopMonitoring()
 }

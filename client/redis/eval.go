@@ -129,6 +129,7 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, cl *call, w *resp.Writer) (err error) {
 	switch args := cl.args; {
 	case cl.data != nil:
+		trackScript(ctx, cl)
 		_, err = s.store.Run(ctx, tx, u, e.selected, cl.data, args, w)
 	case cl.usesData():
 		err = s.publish(ctx, tx, u, args, w)

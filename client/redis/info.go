@@ -89,6 +89,8 @@ func (r *report) process() {
 func (r *report) clients() {
 	counts := r.s.countClients()
 	r.add("connected_clients", counts.connected, "maxclients", r.s.MaxClients, "blocked_clients", counts.blocked)
+	tracking, _, _, _ := r.s.tracking.counts()
+	r.add("tracking_clients", tracking)
 }
 
 func (r *report) memory() {
@@ -121,6 +123,8 @@ func (r *report) counters() {
 		"total_net_output_bytes", counts.sent, "rejected_connections", s.rejected.Load(), "evicted_keys", 0,
 		"keyspace_hits", s.store.Hits.Load(), "keyspace_misses", s.store.Misses.Load())
 	r.add(subscribed...)
+	_, keys, items, prefixes := s.tracking.counts()
+	r.add("tracking_total_keys", keys, "tracking_total_items", items, "tracking_total_prefixes", prefixes)
 	r.add("total_error_replies", failures, "acl_access_denied_auth", s.failedAuths.Load(),
 		"acl_access_denied_cmd", s.denials.Commands.Load(), "acl_access_denied_key", s.denials.Keys.Load(),
 		"acl_access_denied_channel", s.denials.Channels.Load())

@@ -149,7 +149,7 @@ func TestMergedWritesKeepExpiryAndWakeClients(t *testing.T) {
 // same order.
 func TestMergedMessagesHaveOneOrder(t *testing.T) {
 	s := startCrowd(t, "news")
-	channels := []string{"news", "__keyevent@0__:set"}
+	channels := []string{"news", "__keyevent@0__:incrby"}
 	var subscribers [2][]*testClient // by channel
 	for _, server := range []*testServer{s.testServer, s.another()} {
 		for i, channel := range channels {

@@ -46,6 +46,9 @@ func TestMutants(t *testing.T) {
 	for name, play := range rightsScenarios {
 		catch(t, name, play.run)
 	}
+	for name, play := range trackingScenarios {
+		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
+	}
 	for name, play := range loginScenarios {
 		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })
 	}

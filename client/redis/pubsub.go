@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,9 +34,6 @@ const (
 	messageTTL = 100 * time.Millisecond
 	// maxChannel bounds a channel or a pattern.
 	maxChannel = 4000
-	// eventsSetting selects keyspace events. eventLetters are those that Redis accepts for it.
-	eventsSetting = "notify-keyspace-events"
-	eventLetters  = "Ag$lshzxetdnKEm"
 )
 
 // pubsub has the subscriptions of a server.
@@ -50,9 +46,9 @@ type pubsub struct {
 	mu sync.Mutex
 	// byName has the subscribers of each channel and pattern.
 	byName [kinds]map[string]subscribers
-	events string // the value of eventsSetting
-	// These stop the watches. They are nil while there is none.
-	stopMessages, stopEvents context.CancelFunc
+	events events
+	// stopMessages stops the watch of messages. It is nil while there is none.
+	stopMessages context.CancelFunc
 }
 
 // subscribers has the stamp at which each connection has subscribed. A watch is a little behind, so
@@ -147,6 +143,12 @@ func (subs subscribers) send(stamp client.Stamp, subject string, message []byte,
 	}
 }
 
+func (p *pubsub) deliverMessages(commit *client.Commit) {
+	for i := range commit.Changes {
+		p.deliverMessage(commit.Stamp, &commit.Changes[i])
+	}
+}
+
 func (p *pubsub) deliverMessage(stamp client.Stamp, change *client.Change) {
 	switch head, value := len(messagePrefix)+messageID, change.Value; {
 	case change.Deleted:
@@ -157,56 +159,6 @@ func (p *pubsub) deliverMessage(stamp client.Stamp, change *client.Change) {
 		channel := string(value[2:end])
 		p.byName[shardChannels][channel].send(stamp, channel, value[end:], "smessage", channel)
 	}
-}
-
-// deliverEvent reports a change as a keyspace event. A watch does not show which command has made
-// it, so every write of a string is "set".
-func (p *pubsub) deliverEvent(stamp client.Stamp, change *client.Change) {
-	event, letters := "set", "A$"
-	switch {
-	case change.Expired:
-		event, letters = "expired", "Ax"
-	case change.Deleted:
-		event, letters = "del", "Ag"
-	case encoding.TypeOf(change.Value) != encoding.String:
-		return
-	}
-	name, ok := encoding.Name(change.Key)
-	if !ok || !strings.ContainsAny(p.events, letters) {
-		return
-	}
-	if strings.Contains(p.events, "K") {
-		p.deliver(stamp, name, keyspaceChannels+name, []byte(event))
-	}
-	if strings.Contains(p.events, "E") {
-		p.deliver(stamp, name, keyeventChannels+event, []byte(name))
-	}
-}
-
-// parseEvents returns a value of eventsSetting in the form that CONFIG GET shows.
-func parseEvents(value string) (events string, ok bool) {
-	for _, letter := range eventLetters {
-		inAll := strings.Contains(value, "A") && !strings.ContainsRune("AnKEm", letter)
-		if strings.ContainsRune(value, letter) && !inAll {
-			events += string(letter)
-		}
-	}
-	return events, strings.Trim(value, eventLetters) == ""
-}
-
-// setEvents selects the keyspace events for changes from now on.
-func (s *server) setEvents(events string) error {
-	now, err := s.stamp()
-	if err != nil {
-		return err
-	}
-	p := &s.pubsub
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.events = events
-	stopWatch(&p.stopEvents)
-	s.startWatches(now)
-	return nil
 }
 
 func (s *server) stamp() (client.Stamp, error) {
@@ -226,11 +178,9 @@ func (s *server) startWatches(now client.Stamp) {
 		return
 	}
 	if p.stopMessages == nil {
-		p.stopMessages = s.startWatch(client.WatchOptions{Prefix: messagePrefix, After: now}, p.deliverMessage)
+		p.stopMessages = s.startWatch(client.WatchOptions{Prefix: messagePrefix, After: now}, p.deliverMessages)
 	}
-	if p.stopEvents == nil && strings.ContainsAny(p.events, "KE") {
-		p.stopEvents = s.startWatch(client.WatchOptions{After: now, KeysOnly: !strings.ContainsAny(p.events, "A$")}, p.deliverEvent)
-	}
+	s.watchEvents(now)
 }
 
 func stopWatch(stop *context.CancelFunc) {
@@ -240,8 +190,8 @@ func stopWatch(stop *context.CancelFunc) {
 	}
 }
 
-// startWatch starts a goroutine that passes changes to deliver, with the mutex held.
-func (s *server) startWatch(opts client.WatchOptions, deliver func(client.Stamp, *client.Change)) context.CancelFunc {
+// startWatch starts a goroutine that passes commits to deliver, with the mutex held.
+func (s *server) startWatch(opts client.WatchOptions, deliver func(*client.Commit)) context.CancelFunc {
 	ctx, cancel := context.WithCancel(s.ctx)
 	s.tasks.Go(func() {
 		p := &s.pubsub
@@ -253,9 +203,7 @@ func (s *server) startWatch(opts client.WatchOptions, deliver func(client.Stamp,
 				s.Log.Warn("disconnecting all Redis subscribers, because they may have missed messages", "error", err)
 				p.disconnectAll()
 			default:
-				for i := range commit.Changes {
-					deliver(commit.Stamp, &commit.Changes[i])
-				}
+				deliver(&commit)
 			}
 			p.mu.Unlock()
 		}
@@ -280,6 +228,6 @@ func (p *pubsub) disconnectAll() {
 func (p *pubsub) stopIfEmpty() {
 	if p.isEmpty() {
 		stopWatch(&p.stopMessages)
-		stopWatch(&p.stopEvents)
+		stopWatch(&p.events.stop)
 	}
 }

@@ -59,20 +59,6 @@ func TestGapDisconnectsSubscribers(t *testing.T) {
 	next.expect("[message news again]")
 }
 
-func TestKeyspaceEvents(t *testing.T) {
-	s := start(t, Config{})
-	c, sub, far := s.dial(), s.dial(), s.another().dial()
-	sub.do("PSUBSCRIBE *", "...")
-	far.do("SET k unreported", "OK")
-	c.do("CONFIG SET notify-keyspace-events E?x", "ERR ...", "CONFIG SET notify-keyspace-events EgA", "OK",
-		"CONFIG GET notify*", "[notify-keyspace-events AE]")
-	far.do("DEL k", "1", "HSET k f v", "1", "SET k v PX 1", "OK")
-	sub.expect("[pmessage * __keyevent@0__:del k]", "[pmessage * __keyevent@0__:set k]", "[pmessage * __keyevent@0__:expired k]")
-	c.do("CONFIG SET notify-keyspace-events Kg", "OK")
-	far.do("SET k v", "OK", "DEL k", "1")
-	sub.expect("[pmessage * __keyspace@0__:k del]")
-}
-
 func TestLongPatternIsRefused(t *testing.T) {
 	start(t, Config{}).dial().do("PUBSUB CHANNELS "+string(make([]byte, maxChannel+1)), "ERR a pattern has at most ...")
 }

@@ -31,6 +31,8 @@ type call struct {
 	args [][]byte
 	keys []string    // in their stored form
 	eval *evaluation // of EVAL and its variants
+
+	caller caller
 }
 
 // newCall finds the command that arguments name. entry describes it, even if it is a command of the
@@ -81,6 +83,8 @@ type request struct {
 	waiter *waiter // of a blocking command
 	mark   int     // the length of w before the transaction
 	err    error   // of the transaction
+
+	journal *journal // of the transaction, or nil
 }
 
 func (r *request) calls() []call {
@@ -155,6 +159,8 @@ func (s *server) transact(ctx context.Context, requests []*request, opts []clien
 			return err
 		})
 	}
+	journal := s.newJournal(requests, writes)
+	attempt = journal.record(attempt)
 	switch {
 	case requests[0].isConditional():
 		err = s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
@@ -163,7 +169,7 @@ func (s *server) transact(ctx context.Context, requests []*request, opts []clien
 	default:
 		err = s.db.View(ctx, attempt, opts...)
 	}
-	if err != nil {
+	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
 	}
 	return err
@@ -197,6 +203,7 @@ func plan(requests []*request) (reads []string, writes bool) {
 // run runs a request inside a transaction.
 func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error) {
 	if r.waiter != nil {
+		r.journal.begin(r, &r.single[0])
 		return r.waiter.try(ctx, s.store, tx, r.user)
 	}
 	if m := r.multi; m != nil {
@@ -204,6 +211,7 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 		m.deferred = m.deferred[:0]
 	}
 	for _, cl := range r.calls() {
+		r.journal.begin(r, &cl)
 		switch {
 		case len(r.w.Buf) > maxReplies:
 			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)

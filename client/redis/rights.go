@@ -11,13 +11,10 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
-// The channels of keyspace events begin with these.
-const keyspaceChannels, keyeventChannels = "__keyspace@0__:", "__keyevent@0__:"
-
 // forEverybody has the commands with subcommands that concern all users, and those of their
 // subcommands that do not. A limited user may run only these.
 var forEverybody = map[string][]string{
-	"client":   {"id", "getname", "setname", "setinfo", "info", "reply", "no-evict", "no-touch"},
+	"client":   {"id", "getname", "setname", "setinfo", "info", "reply", "no-evict", "no-touch", "tracking", "caching", "getredir", "trackinginfo"},
 	"config":   {},
 	"function": {"list"},
 	"latency":  {},
@@ -75,15 +72,23 @@ func (cl *call) refused(u *acl.User, w *resp.Writer) bool {
 
 // mayListen reports whether a channel can have messages for a user. Each message is checked, too.
 func mayListen(u *acl.User, channel string) bool {
-	return u.May(acl.Read, channel) || strings.HasPrefix(channel, keyeventChannels) ||
-		u.May(acl.Read, strings.TrimPrefix(channel, keyspaceChannels))
+	for db, keyspace := range keyspaceChannels {
+		if strings.HasPrefix(channel, keyeventChannels[db]) || u.May(acl.Read, strings.TrimPrefix(channel, keyspace)) {
+			return true
+		}
+	}
+	return u.May(acl.Read, channel) || channel == invalidations
 }
 
 // mayMatch is mayListen for a pattern. It looks only at the text before the first wildcard.
 func mayMatch(u *acl.User, pattern string) bool {
 	head := command.Literal(pattern)
-	return strings.HasPrefix(keyspaceChannels, head) || strings.HasPrefix(keyeventChannels, head) || mayListen(u, head) ||
-		u.Readable(head) != nil || u.Readable(strings.TrimPrefix(head, keyspaceChannels)) != nil
+	for db, keyspace := range keyspaceChannels {
+		if strings.HasPrefix(keyspace, head) || strings.HasPrefix(keyeventChannels[db], head) || u.Readable(strings.TrimPrefix(head, keyspace)) != nil {
+			return true
+		}
+	}
+	return mayListen(u, head) || u.Readable(head) != nil
 }
 
 // errorFor returns the error of a transaction without a key that the user may not read. It can be

@@ -73,6 +73,7 @@ type server struct {
 	batches  batches
 	blocked  blocked
 	pubsub   pubsub
+	tracking tracking
 	settings settings
 	scripts  script.Cache
 	users    userTable
@@ -177,6 +178,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.batches.init()
 	s.blocked.init()
 	s.pubsub.init()
+	s.tracking.init()
 	s.settings.init(cfg.MaxClients)
 	s.fleet = s.newFleet()
 	return s

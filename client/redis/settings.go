@@ -24,14 +24,8 @@ type sharedSetting struct {
 }
 
 var sharedSettings = map[string]sharedSetting{
-	eventsSetting: {parse: parseEventsSetting, apply: (*server).setEvents},
-}
-
-func parseEventsSetting(value string) (canonical, problem string) {
-	if events, ok := parseEvents(value); ok {
-		return events, ""
-	}
-	return "", "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+	eventsSetting:      {parse: parseEvents, apply: (*server).setEvents},
+	trackedKeysSetting: {initial: strconv.Itoa(defaultTrackedKeys), parse: parseTrackedKeys, apply: (*server).setTrackedKeys},
 }
 
 // settings has the values of CONFIG GET.

@@ -89,12 +89,8 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 
 // stamp returns the moment at which subscriptions begin. Only keyspace events need all shards.
 func (k subscriptionKind) stamp(ctx context.Context, s *server, names [][]byte) (client.Stamp, error) {
-	const eventChannels = "__key"
-	coversEvents := func(name []byte) bool {
-		head := command.Literal(string(name))
-		return strings.HasPrefix(head, eventChannels) || k == patterns && strings.HasPrefix(eventChannels, head)
-	}
-	if k != shardChannels && s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents) {
+	coversEvents := func(name []byte) bool { return k.coversEvents(string(name)) }
+	if s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents) {
 		return s.db.Stamp(ctx)
 	}
 	return s.fleet.Stamp(ctx)
@@ -116,6 +112,7 @@ func (k subscriptionKind) add(c *conn, name string, since client.Stamp) {
 	own.bytes += len(name) + overhead
 	own.count.Add(1)
 	own.byKind[k].Add(1)
+	c.s.pubsub.events.count(k, name, 1)
 	c.s.fleet.Set(fleet.Kind(k), name, len(byName[name]))
 }
 
@@ -186,6 +183,7 @@ func (k subscriptionKind) remove(c *conn, name string) {
 		delete(p.byName[k], name)
 	}
 	c.s.fleet.Set(fleet.Kind(k), name, len(p.byName[k][name]))
+	p.events.count(k, name, -1)
 	p.stopIfEmpty()
 }
 

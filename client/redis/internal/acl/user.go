@@ -34,7 +34,19 @@ func New(who audit.Who, r rights.Rights, denials *Denials) *User {
 }
 
 // SetRights replaces the rights.
-func (u *User) SetRights(r rights.Rights) { u.rights.Store(&r) }
+func (u *User) SetRights(r rights.Rights) {
+	if old := u.rights.Load(); old == nil || old.Admin != r.Admin || !slices.Equal(old.Read, r.Read) || !slices.Equal(old.Write, r.Write) {
+		u.rights.Store(&r)
+	}
+}
+
+// Rights returns the same pointer until the rights change. It returns nil for "default".
+func (u *User) Rights() *rights.Rights {
+	if u == nil {
+		return nil
+	}
+	return u.rights.Load()
+}
 
 // Name returns the name of the user.
 func (u *User) Name() string {

@@ -75,6 +75,8 @@ const (
 	noteTag   = 3
 	noteHead  = 4 + noteTag
 	notePiece = noteHead + 8 + 2
+	// emptyNoteBytes bounds a note without events.
+	emptyNoteBytes = notePiece + 2*binary.MaxVarintLen64
 	// A word for a key begins with one of these. Keys that the commit shows anyway are hashed.
 	wholeKey, hashedKey = "k", "h"
 )

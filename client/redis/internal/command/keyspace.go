@@ -237,9 +237,14 @@ func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(k
 
 // deleteAll deletes keys in small transactions, in order.
 func (s *Store) deleteAll(ctx context.Context, keys []string) error {
+	notes := 0
+	e := effectsOf(ctx)
+	if e != nil {
+		notes = 1
+	}
 	for len(keys) > 0 {
-		n, size := 0, 0
-		for n < min(len(keys), deleteKeys) && size+len(keys[n]) <= deleteKeyBytes {
+		n, size := 0, notes*emptyNoteBytes
+		for n < min(len(keys), deleteKeys-notes) && size+len(keys[n]) <= deleteKeyBytes {
 			n, size = n+1, size+len(keys[n])
 		}
 		err := s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
@@ -247,6 +252,9 @@ func (s *Store) deleteAll(ctx context.Context, keys []string) error {
 				if err := tx.Delete(ctx, key); err != nil {
 					return err
 				}
+			}
+			if e != nil {
+				return s.noteNear(ctx, tx, e, keys[0])
 			}
 			return nil
 		})
