@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -210,13 +211,32 @@ func TestTheCleanUpSparesMembersThatHaveReturned(t *testing.T) {
 	}
 	h.want("zscan z 0", "0 18 18 19 19")
 	h.want("zadd z 1 1 30 2", "2")
-	h.must(h.electedCleaner().purgeKeys(t.Context(), prefix, keys))
+	h.must((&purge{cleaner: h.electedCleaner(), prefix: prefix}).deleteKeys(t.Context(), keys))
 	h.want("zrange z 0 -1", "1 18 19 2")
 	h.tidyUp()
 	h.want("zadd z 3 3", "1") // a second clean-up is still at work on the range
-	h.must(h.electedCleaner().purgeKeys(t.Context(), prefix, keys))
+	h.must((&purge{cleaner: h.electedCleaner(), prefix: prefix}).deleteKeys(t.Context(), keys))
 	h.want("zrange z 0 -1", "1 3 18 19 2")
 	h.want("zmscore z 1 2 3 4", "1 30 3 ")
+	h.wantTidy("z")
+}
+
+func TestARemovalStaysIfAShardLosesDeletes(t *testing.T) {
+	h := start(t)
+	h.shape = tinyShape
+	h.run("zadd z"+numbered("# #", 20), "zremrangebyscore z 0 17")
+	p := &purge{cleaner: h.electedCleaner(), prefix: h.rootOf("z").Elements()}
+	value, err := h.db.Get(t.Context(), p.prefix+encoding.AtRemovals)
+	h.must(err)
+	byScore := p.prefix + encoding.AtScore(5, "5")
+	h.must(p.deleteKeys(t.Context(), []string{byScore}))
+	h.must(h.db.Put(t.Context(), byScore, nil))
+	h.must(h.db.Put(t.Context(), p.prefix+encoding.AtName("5"), encoding.EncodeScore(5)))
+	if err := p.drop(t.Context(), encoding.DecodeRemovals(value).List); !errors.Is(err, errDeletesLost) {
+		t.Error(err)
+	}
+	h.tidyUp()
+	h.want("zscore z 5", "")
 	h.wantTidy("z")
 }
 

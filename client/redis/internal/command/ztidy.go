@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ func (cl *cleaner) tidy(ctx context.Context) (first error) {
 	for _, set := range cl.untidy {
 		var err error
 		if set.root.Index.Hides {
-			err = cl.purge(ctx, set.root.Elements())
+			err = (&purge{cleaner: cl, prefix: set.root.Elements()}).run(ctx)
 		}
 		for more := true; more && err == nil; {
 			more, err = cl.extendIndex(ctx, set)
@@ -82,72 +83,95 @@ func (cl *cleaner) extendIndex(ctx context.Context, set untidySet) (more bool, e
 	return more, err
 }
 
-// purge deletes the keys of hidden members, and then the removals that hid them. It does not read
-// the root, so it seldom conflicts with commands.
-func (cl *cleaner) purge(ctx context.Context, prefix string) error {
-	key := prefix + encoding.AtRemovals
-	var list []encoding.Removal
-	err := cl.step(ctx, func(ctx context.Context, tx *client.Txn) error {
-		values, err := tx.GetAll(ctx, key)
-		if err == nil {
-			list = encoding.DecodeRemovals(values[0]).List
-		}
+// purge deletes the keys of the hidden members of a set, and then the removals that hid them. It
+// does not read the root, so it seldom conflicts with commands.
+type purge struct {
+	*cleaner
+	prefix string
+	// last is the suffix of the last key by score that it has deleted. Each step checks that the
+	// key has not returned with a loss of data. Without its removal, it would be a member again.
+	last string
+}
+
+var errDeletesLost = errors.New("hidden members have returned, so their clean-up begins again")
+
+// read returns the removals, and the values of further keys.
+func (p *purge) read(ctx context.Context, tx *client.Txn, keys ...string) (*encoding.Removals, [][]byte, error) {
+	values, err := tx.GetAll(ctx, append([]string{p.prefix + encoding.AtRemovals, p.prefix + cmp.Or(p.last, encoding.AtRemovals)}, keys...)...)
+	if err != nil {
+		return nil, nil, err
+	}
+	rs := encoding.DecodeRemovals(values[0])
+	if p.last != "" && values[1] != nil && rs.Hides(p.last, values[1]) {
+		return nil, nil, errDeletesLost
+	}
+	return rs, values[2:], nil
+}
+
+func (p *purge) run(ctx context.Context) error {
+	var rs *encoding.Removals
+	err := p.step(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+		rs, _, err = p.read(ctx, tx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	for _, r := range list {
+	for _, r := range rs.List {
 		// The removal hides no member that is added later, so one pass is enough.
-		opts := client.ScanOptions{Prefix: prefix, Start: prefix + r.Start, End: prefix + r.End}
-		if err := cl.eachPage(ctx, opts, func(keys []string) error { return cl.purgeKeys(ctx, prefix, keys) }); err != nil {
+		opts := client.ScanOptions{Prefix: p.prefix, Start: p.prefix + r.Start, End: p.prefix + r.End}
+		if err := p.eachPage(ctx, opts, func(keys []string) error { return p.deleteKeys(ctx, keys) }); err != nil {
 			return err
 		}
 	}
-	return cl.step(ctx, func(ctx context.Context, tx *client.Txn) error {
-		values, err := tx.GetAll(ctx, key)
-		if err != nil || values[0] == nil || len(list) == 0 {
+	return p.drop(ctx, rs.List)
+}
+
+// drop takes removals from the list.
+func (p *purge) drop(ctx context.Context, done []encoding.Removal) error {
+	isDone := func(r encoding.Removal) bool {
+		return slices.ContainsFunc(done, func(d encoding.Removal) bool { return d.Epoch == r.Epoch && d.Start == r.Start && d.End == r.End })
+	}
+	return p.step(ctx, func(ctx context.Context, tx *client.Txn) error {
+		rs, _, err := p.read(ctx, tx)
+		if err != nil || !slices.ContainsFunc(rs.List, isDone) {
 			return err
 		}
-		rs := encoding.DecodeRemovals(values[0])
-		rs.List = slices.DeleteFunc(rs.List, func(r encoding.Removal) bool { return r.Epoch <= list[len(list)-1].Epoch })
-		return tx.Put(ctx, key, rs.Encode())
+		rs.List = slices.DeleteFunc(rs.List, isDone)
+		return tx.Put(ctx, p.prefix+encoding.AtRemovals, rs.Encode())
 	})
 }
 
-// purgeKeys deletes those of some keys by score that belong to no member, and their keys by name if
-// they are hidden. A member may have returned since the keys were read, so its key by name decides.
-func (cl *cleaner) purgeKeys(ctx context.Context, prefix string, byScore []string) error {
-	if len(byScore) == 0 {
-		return nil
+// deleteKeys deletes those of some keys by score that belong to no member, and their keys by name
+// if they are hidden. A member may have returned since the scan, so its key by name decides.
+func (p *purge) deleteKeys(ctx context.Context, byScore []string) error {
+	byName := make([]string, len(byScore))
+	for i, key := range byScore {
+		_, name := encoding.ParseScore(key[len(p.prefix):])
+		byName[i] = p.prefix + encoding.AtName(name)
 	}
-	keys := []string{prefix + encoding.AtRemovals}
-	for _, key := range byScore {
-		_, name := encoding.ParseScore(key[len(prefix):])
-		keys = append(keys, prefix+encoding.AtName(name))
-	}
-	err := cl.step(ctx, func(ctx context.Context, tx *client.Txn) error {
-		values, err := tx.GetAll(ctx, keys...)
-		if err != nil {
-			return err
-		}
-		rs := encoding.DecodeRemovals(values[0])
-		for i, key := range byScore {
-			byName, value := keys[i+1], values[i+1]
-			score, _ := encoding.ParseScore(key[len(prefix):])
-			if value != nil && rs.Hides(byName[len(prefix):], value) {
-				err = errors.Join(err, tx.Delete(ctx, byName))
-			} else if value != nil && encoding.DecodeScore(value) == score {
+	var last string
+	err := p.step(ctx, func(ctx context.Context, tx *client.Txn) error {
+		last = p.last
+		rs, values, err := p.read(ctx, tx, byName...)
+		for i, value := range values {
+			suffix := byScore[i][len(p.prefix):]
+			if value != nil && rs.Hides(byName[i][len(p.prefix):], value) {
+				err = errors.Join(err, tx.Delete(ctx, byName[i]))
+			} else if score, _ := encoding.ParseScore(suffix); value != nil && encoding.DecodeScore(value) == score {
 				continue
 			}
-			err = errors.Join(err, tx.Delete(ctx, key))
+			last, err = suffix, errors.Join(err, tx.Delete(ctx, byScore[i]))
 		}
 		return err
 	})
-	// The names may be long, and a full shard accepts only a few deletes at a time.
-	if half := len(byScore) / 2; half > 0 && (errors.Is(err, client.ErrTooLarge) || errors.Is(err, client.ErrOverloaded)) {
-		if err = cl.purgeKeys(ctx, prefix, byScore[:half]); err == nil {
-			err = cl.purgeKeys(ctx, prefix, byScore[half:])
+	switch half := len(byScore) / 2; {
+	case err == nil:
+		p.last = last
+	case half > 0 && (errors.Is(err, client.ErrTooLarge) || errors.Is(err, client.ErrOverloaded)):
+		// The names may be long, and a full shard accepts only a few deletes at a time.
+		if err = p.deleteKeys(ctx, byScore[:half]); err == nil {
+			err = p.deleteKeys(ctx, byScore[half:])
 		}
 	}
 	return err
