@@ -79,7 +79,11 @@ func TestDumpAndRestoreRedisCollections(t *testing.T) {
 				return
 			}
 		}
-		restored += len(commit.Changes)
+		for _, change := range commit.Changes {
+			if !dump.Omits([]byte(change.Key)) { // the server writes keys of its own
+				restored++
+			}
+		}
 	}
 }
 

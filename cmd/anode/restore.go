@@ -40,7 +40,8 @@ dump are skipped, and a key with another value ends the restore.
 With --shard, restore one shard that has lost its data, in the cluster that was
 dumped. Only missing keys are written. The other shards are newer than the
 dump: transactions over several shards can come back in part, and deleted keys
-can come back.
+can come back. A Redis collection comes back with its elements on other shards,
+unless it exists under another name. To find out, the restore reads all keys.
 
 Exit codes:
   0  success
@@ -193,6 +194,9 @@ func printRestored(cmd *cobra.Command, keys uint64, c dump.Counts) error {
 		c.Written, keys, c.Same, c.Left)
 	if c.Expired > 0 {
 		text += fmt.Sprintf("%d keys have expired and were not written\n", c.Expired)
+	}
+	if c.Renamed > 0 {
+		text += fmt.Sprintf("%d Redis keys exist under another name and were not written\n", c.Renamed)
 	}
 	return printResult(cmd, struct {
 		Result string `json:"result"`

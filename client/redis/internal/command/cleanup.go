@@ -26,8 +26,9 @@ const (
 	cleanWorkers = 16
 )
 
-// electionKey names the server that cleans up.
-var electionKey = encoding.Reserved('l', "clean-up")
+// electionKey names the server that cleans up. Servers from before feature level 10 have another
+// one, because they do only a part of the work.
+var electionKey = encoding.Reserved('l', "clean-up") + "elected"
 
 // allOwners selects the owner keys of both kinds.
 var allOwners = client.ScanOptions{Start: encoding.Owners, End: encoding.ExtendedOwners + "\xff"}
@@ -37,8 +38,8 @@ var errNotElected = errors.New("another server cleans up")
 // CleanUp deletes the elements of collections that were deleted or overwritten, or have expired.
 // Every server runs it until its context ends, and one at a time does the work.
 //
-// The election only saves work. A generation never returns once its root is gone, so any number of
-// servers can delete its elements, at any later time.
+// The election only saves work. Each delete validates its [verdict], so any number of servers can
+// clean up, however late.
 func (s *Store) CleanUp(ctx context.Context, log *slog.Logger) {
 	cl := newCleaner(s)
 	for failing := false; wait.Sleep(ctx, passPause); {
@@ -56,9 +57,12 @@ type cleaner struct {
 	id      []byte
 	elected time.Time
 	untidy  []untidySet
+	repairs repairs
 }
 
-func newCleaner(s *Store) *cleaner { return &cleaner{Store: s, id: []byte(rand.Text())} }
+func newCleaner(s *Store) *cleaner {
+	return &cleaner{Store: s, id: []byte(rand.Text()), repairs: repairs{generations: s.shardGenerations}}
+}
 
 // elect takes or renews the election key.
 func (cl *cleaner) elect(ctx context.Context) error {
@@ -97,10 +101,14 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		verdicts, err := cl.condemn(ctx, orphans)
+		if err != nil {
+			return err
+		}
 		var workers errgroup.Group
 		workers.SetLimit(cleanWorkers)
-		for _, id := range orphans {
-			workers.Go(func() error { return cl.free(ctx, id) })
+		for id, v := range verdicts {
+			workers.Go(func() error { return cl.free(ctx, v, client.ScanOptions{Prefix: id.Elements()}) })
 		}
 		if err := workers.Wait(); err != nil {
 			return err
@@ -112,31 +120,6 @@ func (cl *cleaner) pass(ctx context.Context) error {
 		return ctx.Err()
 	})
 	return errors.Join(err, cl.tidy(ctx))
-}
-
-// free deletes the elements of a collection.
-func (cl *cleaner) free(ctx context.Context, id encoding.ID) error {
-	return cl.freeRange(ctx, client.ScanOptions{Prefix: id.Elements()}, id.Owner())
-}
-
-// freeRange deletes elements. The key that names them goes last, so that the next pass can go on
-// after a failure. It asks only the collection's shard, whereas a snapshot read needs all.
-func (cl *cleaner) freeRange(ctx context.Context, opts client.ScanOptions, last string) error {
-	for opts.Limit = pageKeys; ; {
-		keys, err := client.ViewValue(ctx, cl.db, func(ctx context.Context, tx *client.Txn) ([]string, error) {
-			return keysOf(tx.Scan(ctx, opts))
-		})
-		if err != nil {
-			return err
-		}
-		if len(keys) < pageKeys {
-			return cl.deleteAll(ctx, append(keys, last))
-		}
-		if err := cl.deleteAll(ctx, keys); err != nil {
-			return err
-		}
-		opts.Start = keys[pageKeys-1]
-	}
 }
 
 // orphans returns the collections without a root. It reads owner keys and roots at one moment,

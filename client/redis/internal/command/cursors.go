@@ -17,8 +17,8 @@ const (
 	serverBits = 26
 	serialBits = 27
 	serialMask = 1<<serialBits - 1
-	// maxCursorBytes bounds the cursors of one server, in its memory and in the cluster. Each counts
-	// cursorBytes more than its key. The oldest ones are forgotten.
+	// maxCursorBytes bounds the cursors of one server, in its memory and in the cluster. Each
+	// counts cursorBytes more than its key. The oldest ones are forgotten.
 	maxCursorBytes = 32 << 20
 	cursorBytes    = 256
 	// cursorTTL is how long the cluster keeps a cursor. It removes those of servers that have gone.

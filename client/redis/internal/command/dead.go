@@ -21,11 +21,21 @@ func (o *collection) abandon(start, end string) {
 // freeDead deletes the abandoned elements that some keys among the owner keys name.
 func (cl *cleaner) freeDead(ctx context.Context, keys []string) error {
 	for _, key := range keys {
-		if id, start, end, ok := encoding.ParseDead(key); ok {
-			prefix := id.Elements()
-			if err := cl.freeRange(ctx, client.ScanOptions{Prefix: prefix, Start: prefix + start, End: prefix + end}, key); err != nil {
-				return err
-			}
+		id, start, end, ok := encoding.ParseDead(key)
+		if !ok {
+			continue
+		}
+		generations, err := cl.repairs.generations(ctx)
+		if err != nil {
+			return err
+		}
+		v, err := cl.beginVerdict(ctx, generations, id, key)
+		if err != nil {
+			return err
+		}
+		prefix := id.Elements()
+		if err := cl.free(ctx, v, client.ScanOptions{Prefix: prefix, Start: prefix + start, End: prefix + end}); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -44,7 +44,8 @@ func (c *call) scanner() func(context.Context, client.ScanOptions) iter.Seq2[cli
 
 // keyspace returns a range of the database's keys. It may leave out the names that do not begin
 // with start. In database 0 it does not look at keys that the user may not read, so no limit or
-// conflict tells of them. The other databases are not ordered by name, so it comes across such keys.
+// conflict tells of them. The other databases are not ordered by name, so there it comes across
+// such keys.
 func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] {
 	return func(yield func(listed) bool) {
 		prefixes := []string{encoding.PrefixFor(c.db, start)}
@@ -235,6 +236,15 @@ func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(k
 	}
 }
 
+// deletable returns how many keys fit into one transaction. That is at least one.
+func deletable(keys []string, limit, bytes int) int {
+	n, size := 1, len(keys[0])
+	for n < min(len(keys), limit) && size+len(keys[n]) <= bytes {
+		n, size = n+1, size+len(keys[n])
+	}
+	return n
+}
+
 // deleteAll deletes keys in small transactions, in order.
 func (s *Store) deleteAll(ctx context.Context, keys []string) error {
 	notes := 0
@@ -243,10 +253,7 @@ func (s *Store) deleteAll(ctx context.Context, keys []string) error {
 		notes = 1
 	}
 	for len(keys) > 0 {
-		n, size := 0, notes*emptyNoteBytes
-		for n < min(len(keys), deleteKeys-notes) && size+len(keys[n]) <= deleteKeyBytes {
-			n, size = n+1, size+len(keys[n])
-		}
+		n := deletable(keys, deleteKeys-notes, deleteKeyBytes-notes*emptyNoteBytes)
 		err := s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 			for _, key := range keys[:n] {
 				if err := tx.Delete(ctx, key); err != nil {

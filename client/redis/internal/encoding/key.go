@@ -70,7 +70,7 @@ func Key(db DB, name []byte) string {
 }
 
 // PrefixFor returns a prefix of the stored keys of all names in a database that begin with start.
-// Outside database 0 keys are ordered by their hash tags, so start helps only if it has a whole one.
+// Outside database 0 keys are ordered by their hash tags, so start helps only with a whole tag.
 func PrefixFor(db DB, start string) (prefix string) {
 	switch start = start[:min(len(start), MaxKeyBytes)]; {
 	case db != 0 && hashTag(start) == start:

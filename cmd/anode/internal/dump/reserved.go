@@ -15,9 +15,39 @@ const (
 
 	election = "\x00l"
 	messages = "\x00p"
+
+	// restored gets a new value with each write of owner keys. Redis servers then compare them with
+	// the roots before they delete elements.
+	restored = election + "\x00\x08clean-up" + "restored"
+
+	// A root begins with rootMagic, a letter for its type, and its generation.
+	rootMagic       = "\x00\xffA"
+	generationBytes = 8
 )
 
 func isOwner(key string) bool { return Owners <= key && key < Elements }
+
+// splitPart returns the generation in the key of an owner or an element, and what follows it. The
+// generation of other keys is "".
+func splitPart(key string) (generation, rest string) {
+	const head = 4
+	if len(key) < head || !isOwner(key) && key[:len(Elements)] != Elements {
+		return "", ""
+	}
+	if at := head + int(key[2])<<8 + int(key[3]); at+generationBytes <= len(key) {
+		return key[at : at+generationBytes], key[at+generationBytes:]
+	}
+	return "", ""
+}
+
+// generationOf returns the generation of a root, or "" for a string.
+func generationOf(value []byte) string {
+	const at, escapedString = len(rootMagic) + 1, 'v'
+	if len(value) < at+generationBytes || !bytes.HasPrefix(value, []byte(rootMagic)) || value[at-1] == escapedString {
+		return ""
+	}
+	return string(value[at : at+generationBytes])
+}
 
 // Omits reports whether dumps leave out a key, because it matters only to running Redis servers.
 func Omits(key []byte) bool {

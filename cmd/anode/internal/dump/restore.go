@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -53,6 +54,8 @@ type Counts struct {
 	Same    uint64 `json:"same"`    // existed with the value of the dump
 	Left    uint64 `json:"left"`    // existed with another value, and kept it
 	Expired uint64 `json:"expired"` // have expired, and were not written
+	// Renamed counts the Redis collections that exist under another name, and were not written.
+	Renamed uint64 `json:"renamed,omitempty"`
 }
 
 func (c *Counts) total() uint64 { return c.Written + c.Same + c.Left + c.Expired }
@@ -91,7 +94,10 @@ func (r *Restore) Run(ctx context.Context) (Counts, error) {
 	}
 	w := &restorer{Restore: r, batches: make([]batch, r.DB.Shards())}
 	w.batchBytes = max(1, min(batchBytes, pendingBytes/len(w.batches)))
-	err := w.pass(ctx)
+	err := w.prepare(ctx)
+	if err == nil {
+		err = w.pass(ctx)
+	}
 	if err == nil && w.skipped {
 		w.owners = true
 		err = w.pass(ctx)
@@ -171,6 +177,8 @@ type restorer struct {
 	// owners selects the second pass, which writes the owner keys that the first one has skipped.
 	// A Redis server that found one before its root would delete the elements.
 	owners, skipped bool
+	// collections has those that may exist in the cluster, by their generations.
+	collections map[string]*collection
 }
 
 type batch struct {
@@ -228,15 +236,14 @@ func (w *restorer) read(ctx context.Context, f io.Reader) error {
 }
 
 func (w *restorer) add(ctx context.Context, p client.Pair) {
-	id := w.DB.ShardOf(p.Key)
-	if w.Shard != nil && id != *w.Shard {
-		return
-	}
 	if isOwner(p.Key) != w.owners {
 		w.skipped = true
 		return
 	}
-	b := &w.batches[id]
+	if !w.admit(&p) {
+		return
+	}
+	b := &w.batches[w.DB.ShardOf(p.Key)]
 	b.pairs = append(b.pairs, p)
 	b.bytes += len(p.Key) + len(p.Value)
 	if len(b.pairs) == batchKeys || b.bytes >= w.batchBytes {
@@ -297,7 +304,7 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 				err = tx.Put(ctx, p.Key, p.Value, client.ExpiresAt(p.Expires))
 			case bytes.Equal(existing[i], p.Value):
 				n.Same++
-			case w.Shard != nil:
+			case w.Shard != nil || w.owners: // a Redis server may have repaired an owner key
 				n.Left++
 			default:
 				err = conflictError{p.Key}
@@ -306,6 +313,9 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 				return n, err
 			}
 		}
-		return n, nil
+		if w.owners {
+			err = tx.Put(ctx, restored, []byte(rand.Text()))
+		}
+		return n, err
 	})
 }

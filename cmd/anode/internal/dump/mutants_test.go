@@ -1,0 +1,16 @@
+//go:build mutants
+
+package dump
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	l := startLostShard(t)
+	for name, play := range lostShardScenarios {
+		mutant.Catch(t, name, "a restore of one shard", func() string { return play(l) })
+	}
+}
