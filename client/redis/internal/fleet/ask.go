@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -91,14 +92,19 @@ func (f *Fleet) collect(ctx context.Context, n uint64, question []string, got an
 	} else if err != nil {
 		return unreachable(err)
 	}
-	return unreachable(f.await(ctx, func() bool {
+	var lost error
+	err := f.await(ctx, func() bool {
+		if lost = f.own.lost; lost != nil { // then the others cannot write either
+			return true
+		}
 		for id, a := range got {
 			if _, lives := f.mirror.peers[id]; lives && !a.ended() {
 				return false
 			}
 		}
 		return true
-	}))
+	})
+	return unreachable(cmp.Or(err, lost))
 }
 
 // post shows a value to the mirrors. With StampTo, they get this server's writes in order.

@@ -106,7 +106,7 @@ func (f *Fleet) Join() {
 	f.joined.Do(func() {
 		ctx, cancel := context.WithTimeout(f.ctx, f.Grace)
 		defer cancel()
-		_ = f.await(ctx, func() bool { return f.applied && f.own.decided() }) // it goes on trying
+		_ = f.await(ctx, func() bool { return f.applied && (f.own.held || f.own.isOut()) }) // it goes on trying
 	})
 }
 

@@ -168,6 +168,17 @@ func TestServerOutOfTheFleetAnswersOnlyIfItWasAlone(t *testing.T) {
 	if _, err := b.Ask(b.ctx, "1"); !errors.Is(err, client.ErrUnavailable) {
 		t.Error(err)
 	}
+
+	// It does not take itself for the only one just because it is the first to return.
+	a.stop()
+	b.must(b.DB.Delete(b.ctx, key(leaseKey, a.id)))
+	b.must(b.catchUp(b.ctx))
+	b.record(0, nil, false)
+	soon, cancel := context.WithTimeout(b.ctx, 20*time.Millisecond)
+	defer cancel()
+	if err := b.Sync(soon); !errors.Is(err, client.ErrUnavailable) {
+		t.Error(err)
+	}
 }
 
 func TestAnswers(t *testing.T) {

@@ -39,14 +39,19 @@ type own struct {
 	waiting               map[subscription]bool
 	queued, stored, whole int
 
-	// held means that the last write has succeeded. lost says why the server is out of the fleet.
-	held bool
+	// held means that all writes after heldSince have succeeded.
+	held      bool
+	heldSince time.Time
+	// lost says why the server was out of the fleet. It stays until the server has held its lease
+	// for a renewal, so that the others have had time to return, too. Without that, a full shard
+	// would let each server in whenever the lease of another one has expired.
 	lost error
 	// alone means that there was no other server at the last write, and none has shown up since.
 	alone bool
 }
 
-func (o *own) decided() bool { return o.held || o.lost != nil }
+func (o *own) isIn() bool  { return o.held && o.lost == nil }
+func (o *own) isOut() bool { return !o.held && o.lost != nil }
 
 func (o *own) enqueue(s subscription) {
 	if !o.waiting[s] {
@@ -96,7 +101,7 @@ func (f *Fleet) Flush(ctx context.Context) {
 	o := &f.own
 	queued := o.queued
 	f.mu.Unlock()
-	_ = f.await(ctx, func() bool { return o.lost != nil || o.held && o.stored >= max(queued, o.whole) })
+	_ = f.await(ctx, func() bool { return o.isOut() || o.held && o.stored >= max(queued, o.whole) })
 }
 
 // keepLease writes the lease and the subscriptions until the server stops.
@@ -172,11 +177,17 @@ func (f *Fleet) record(written int, err error, out bool) {
 	var before, after error
 	f.update(func() {
 		o := &f.own
+		if !o.held {
+			o.heldSince = time.Now()
+		}
 		before, o.held = o.lost, err == nil
 		if o.held {
-			o.stored, o.lost, o.alone = o.stored+written, nil, len(f.mirror.peers) == 0
+			o.stored += written
 		} else if out {
 			o.lost = err
+		}
+		if o.held && (o.lost == nil || time.Since(o.heldSince) >= f.Lease/3) {
+			o.lost, o.alone = nil, len(f.mirror.peers) == 0
 		}
 		if after = o.lost; o.held && len(o.queue) > 0 {
 			wait.Wake(f.dirty)

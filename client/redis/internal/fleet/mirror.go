@@ -141,7 +141,7 @@ func (f *Fleet) Sync(ctx context.Context) error {
 	var alone bool
 	err := f.await(ctx, func() bool {
 		lost, alone = f.own.lost, f.own.alone
-		return f.own.decided()
+		return f.own.isIn() || f.own.isOut() || lost != nil && alone
 	})
 	switch {
 	case err != nil:
