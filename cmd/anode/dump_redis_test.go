@@ -49,6 +49,8 @@ func TestDumpAndRestoreRedisCollections(t *testing.T) {
 	do("ZADD z 1 a 2 b", ":2")
 	do("RENAME z renamed", "+OK")
 	do("PUBLISH channel message", ":0")
+	do("CONFIG SET list-compress-depth 1", "+OK")
+	do("SUBSCRIBE channel", "*3")
 	file := filepath.Join(t.TempDir(), "a.dump")
 	var n counts
 	if s.json(&n, "dump", file); n.Keys != 9 {
