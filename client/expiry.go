@@ -56,6 +56,7 @@ func (t *Txn) Expires(ctx context.Context, key string) (time.Time, error) {
 	if _, err := t.Get(ctx, key); err != nil {
 		return time.Time{}, err
 	}
+	t.find(key).needsVersion = true
 	e := t.find(key).expiry()
 	if now, ok := t.c.clockOf(key).at(t.c.loop.now(), math.MaxInt64); ok {
 		e = txn.Expiry(e.Time(now))

@@ -12,6 +12,9 @@ func (t *Txn) Fork() *Txn {
 	f := *t
 	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), slices.Clone(t.sorted)
 	f.valid = false // that was true of the moment of the read
+	for i := range f.entries {
+		f.entries[i].needsVersion = true
+	}
 	f.cursors = make([]*cursor, len(t.cursors))
 	for i, cur := range t.cursors {
 		f.cursors[i] = cur.clone()

@@ -124,6 +124,9 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 // the result depends on it.
 func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 	e := t.entry(key)
+	if err := t.chargeWrite(e, &w); err != nil {
+		return t.failWrite(err)
+	}
 	if !e.written {
 		e.written, e.write = true, w
 		return nil
@@ -172,6 +175,9 @@ func (t *Txn) send(ctx context.Context, writes bool) error {
 	sums, err := t.c.commit(ctx, k, "")
 	if len(sums) > 0 {
 		t.setSums(sums)
+	}
+	if t.meter != nil && hasKind(err, ErrTooLarge) {
+		return t.sendLarge(ctx, writes, err)
 	}
 	return err
 }

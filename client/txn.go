@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -47,6 +48,9 @@ type Txn struct {
 	hasQueued bool
 	place     *queuePlace
 	stamp     *Stamp // see [StampTo]
+
+	meter   large.Meter // see [large.Enable]
+	fetched int         // the bytes of the values that were read
 }
 
 // entry is what the transaction knows about one key.
@@ -59,6 +63,8 @@ type entry struct {
 	expires txn.Timestamp // of that value
 	written bool
 	write   txn.Write // without its key
+	// needsVersion means that the transaction relies on more than the value that it has read.
+	needsVersion bool
 }
 
 // known reports whether the transaction knows what the key holds.
@@ -204,28 +210,52 @@ func (t *Txn) fetch(ctx context.Context, op string, keys ...string) error {
 
 // read reads keys.
 func (t *Txn) read(ctx context.Context, op string, keys []string) error {
-	// If the transaction reads nothing else, this one read can make a validation unnecessary.
-	first := t.readOnly && t.at == 0 && len(t.entries) == 0 && len(t.cursors) == 0 && len(keys) <= txn.MaxReadKeys
-	how := readOptions{readTime: t.readTime, linearizable: first}
-	if !t.readOnly && !t.hasQueued && len(keys) <= txn.MaxReadKeys {
-		how = t.joinQueue(ctx, op, keys)
+	how := t.howToRead(ctx, op, keys)
+	if t.meter != nil && len(keys) > txn.MaxReadKeys {
+		keys = distinct(keys)
 	}
-	for rest := keys; len(rest) > 0; { // slices.Chunk would move the caller's buffer to the heap
-		chunk := rest[:min(len(rest), txn.MaxReadKeys)]
-		rest = rest[len(chunk):]
-		k, err := t.c.read(ctx, op, how, chunk...)
-		if err != nil {
+	for size := txn.MaxReadKeys; len(keys) > 0; { // slices.Chunk would move the caller's buffer to the heap
+		n, before := min(len(keys), size), t.fetched
+		switch err := t.readChunk(ctx, op, how, keys[:n]); {
+		case err == nil:
+			if keys = keys[n:]; t.fetched-before < txn.MaxReplyBytes/4 {
+				size = min(2*size, txn.MaxReadKeys)
+			}
+		case t.meter != nil && n > 1 && hasKind(err, ErrTooLarge):
+			keys, size, how = distinct(keys), n/2, readOptions{readTime: t.readTime}
+		default:
 			t.failed = err
 			return err
 		}
-		for i, key := range chunk {
-			e, v := t.entry(key), &k.values[i]
-			e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
-		}
-		t.valid = k.result.Consistent
-		t.c.pool.putCall(k)
 	}
 	return nil
+}
+
+// howToRead returns the options for a read that is about to begin.
+func (t *Txn) howToRead(ctx context.Context, op string, keys []string) readOptions {
+	if !t.readOnly && !t.hasQueued && len(keys) <= txn.MaxReadKeys {
+		return t.joinQueue(ctx, op, keys)
+	}
+	// If the transaction reads nothing else, this one read can make a validation unnecessary.
+	first := t.readOnly && t.at == 0 && len(t.entries) == 0 && len(t.cursors) == 0 && len(keys) <= txn.MaxReadKeys
+	return readOptions{readTime: t.readTime, linearizable: first}
+}
+
+// readChunk reads keys in one call.
+func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []string) error {
+	k, err := t.c.read(ctx, op, how, keys...)
+	if err != nil {
+		return err
+	}
+	bytes := 0
+	for i, key := range keys {
+		e, v := t.entry(key), &k.values[i]
+		e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
+		bytes, t.fetched = bytes+entryBytes+len(key)+len(v.Value), t.fetched+len(v.Value)
+	}
+	t.valid = k.result.Consistent
+	t.c.pool.putCall(k)
+	return t.charge(bytes)
 }
 
 // find returns the entry of a key, or nil. It is valid until the next call of entry.

@@ -97,14 +97,27 @@ func (cl *call) access() access {
 // submit runs the requests of one connection, which use the keys, and writes their replies.
 func (s *server) submit(requests []request, keys []string) {
 	how := accessOf(requests)
+	shard, oneShard := s.shardOf(keys)
 	// Such requests cannot conflict, so those of a whole shard can share a transaction.
-	if how == readsKeys || how == writesBlindly {
-		if shard, ok := s.shardOf(keys); ok && s.submitByShard(shardAccess{shard, how}, requests, keys) {
+	if oneShard && (how == readsKeys || how == writesBlindly) && s.submitByShard(shardAccess{shard, how}, requests, keys) {
+		return
+	}
+	writes := how&(writesBlindly|updates) != 0
+	needed := keys
+	for i := 0; writes && i < len(requests) && len(needed) == len(keys); i++ {
+		if requests[i].publishes() {
+			needed = append(slices.Clip(keys), messagePrefix)
+			_, oneShard = s.shardOf(needed)
+		}
+	}
+	if !oneShard && (writes || len(requests) > 1) {
+		if down := s.awaitShards(needed); down != nil {
+			s.submitAround(down, requests)
 			return
 		}
 	}
 	// Other reads take turns with writers only after a conflict.
-	if how&(writesBlindly|updates) != 0 || !s.tryRead(requests) {
+	if writes || !s.tryRead(requests) {
 		s.submitByKeys(requests, keys)
 	}
 }
@@ -124,11 +137,11 @@ func (s *server) tryRead(requests []request) bool {
 	defer cancel()
 	var b batch
 	b.add(requests)
-	err := s.transact(ctx, b.requests, []client.Option{client.Attempts(1)})
+	err := s.transact(ctx, b.requests, oneAttempt)
 	if err != nil && !errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil {
 		return false
 	}
-	fail(b.requests, err)
+	s.failOrRepeat(b.requests, err)
 	return true
 }
 

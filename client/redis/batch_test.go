@@ -60,7 +60,7 @@ func TestLargePipelineIsHalved(t *testing.T) {
 		writes, reads = append(writes, fmt.Sprintf("SETRANGE {a}%d 999999 x", i)), append(reads, fmt.Sprint("STRLEN {a}", i))
 	}
 	c.send(slices.Concat([]string{"MULTI"}, writes, []string{"EXEC"})...)
-	c.expect(slices.Concat([]string{"OK"}, slices.Repeat([]string{"QUEUED"}, 9), []string{"ERR anode: ..."})...)
+	c.expect(slices.Concat([]string{"OK"}, slices.Repeat([]string{"QUEUED"}, 9), []string{"ERR command exceeds maximum allowed size (the values of a transaction of 9000000 bytes, the limit is 8388608)"})...)
 	c.do(reads[0], "0") // EXEC is never halved
 	for _, commands := range [][]string{writes, reads} {
 		c.send(commands...)

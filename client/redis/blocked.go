@@ -114,7 +114,7 @@ func (c *conn) block(cl call) {
 
 // firstAttempt makes the first attempt for a waiter. That can take seconds, so it reads from the
 // socket meanwhile, as await does. It reads only a little ahead, because a long pipeline of
-// commands that do not block must not reach maxInput.
+// commands that do not block must not fill the memory.
 func (c *conn) firstAttempt(w *waiter) (timeout time.Duration, answered bool) {
 	done := make(chan struct{}, 1)
 	go func() {
@@ -123,7 +123,7 @@ func (c *conn) firstAttempt(w *waiter) (timeout time.Duration, answered bool) {
 		done <- struct{}{}
 		c.interrupt()
 	}()
-	for len(done) == 0 && !c.ending.Load() && len(c.in.buf)-c.in.start < keptBuffer {
+	for len(done) == 0 && !c.ending.Load() && c.in.unread() < keptBuffer {
 		c.receive()
 	}
 	<-done

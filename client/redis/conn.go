@@ -13,6 +13,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -48,14 +49,16 @@ type conn struct {
 	keys    []string    // memory for the keys of pending
 	multi   *multi      // between MULTI and EXEC
 	watched *client.Txn // has read the keys of WATCH
-	// watchedKeys has these keys, and watchedBytes is their size with that of their values.
-	watchedKeys  map[string]bool
-	watchedBytes int
-	watchFailed  bool
+	// watchedKeys has these keys.
+	watchedKeys map[string]bool
+	watchFailed bool
+
+	memory connMemory
 }
 
 func (c *conn) serve() {
 	defer c.s.remove(c)
+	defer c.closeAccounts()
 	defer c.out.close()
 	defer c.reset()
 	defer c.stopAuthTimer()
@@ -66,20 +69,21 @@ func (c *conn) serve() {
 		args, err := c.in.next(c.inputLimit())
 		switch {
 		case err != nil:
-			c.refuse("ERR Protocol error: " + err.Error())
-			c.end()
+			c.refuseInput(err)
 		case args != nil:
 			c.handle(args)
-			if c.replies != repliesOn {
-				c.dropReply()
-			}
-			if len(c.w.Buf) > keptBuffer {
-				c.flush()
-			}
 		default:
 			c.runPending()
 			c.flush()
-			c.receive()
+			c.settle()
+			c.received(c.in.fill(c.sock, c.inputLimit()))
+			continue
+		}
+		if c.replies != repliesOn {
+			c.dropReply()
+		}
+		if len(c.w.Buf) > keptBuffer {
+			c.flush()
 		}
 	}
 	c.flush()
@@ -92,9 +96,20 @@ func (c *conn) inputLimit() int {
 	return maxInputBeforeAuth
 }
 
-// receive waits for more bytes, for the read deadline or for an interrupt.
+// receive waits for more bytes, for the read deadline or for an interrupt, while a command is
+// blocked.
 func (c *conn) receive() {
-	if err := c.in.fill(c.sock, c.inputLimit()); errors.Is(err, os.ErrDeadlineExceeded) {
+	err := c.in.ahead.receive(c.sock)
+	if _, full := errors.AsType[*budget.Error](err); full {
+		c.abandon(err)
+	} else {
+		c.received(err)
+	}
+}
+
+// received handles the error of a read.
+func (c *conn) received(err error) {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = c.sock.SetReadDeadline(time.Time{})
 	} else if err != nil {
 		c.end()
@@ -126,13 +141,14 @@ func (c *conn) flush() {
 		return
 	}
 	c.measure.mark = 0
-	if c.authenticated {
-		c.out.send(c.w.Buf, maxOutput)
-	} else {
-		c.out.send(c.w.Buf, 0) // a client without the password must not take much memory
-	}
-	if c.w.Buf = c.w.Buf[:0]; cap(c.w.Buf) > 2*keptBuffer {
+	given := cap(c.w.Buf) > 2*keptBuffer
+	held := c.out.send(c.w.Buf, given)
+	if c.w.Buf = c.w.Buf[:0]; given {
 		c.w.Buf = nil
+		c.memory.replies.Release()
+	}
+	if held > 0 && held > c.outputLimit() {
+		c.awaitRoom()
 	}
 }
 
@@ -148,7 +164,10 @@ func (c *conn) handle(args [][]byte) {
 		c.queue(cl)
 	case !cl.usesData():
 		c.runPending()
-		c.runOwn(&cl)
+		mark := len(c.w.Buf)
+		if c.runOwn(&cl); !cl.has(notQueued | whileSubscribed) {
+			c.holdReply(mark)
+		}
 	case cl.flags()&command.Alone != 0:
 		c.runPending()
 		c.begin()
@@ -217,16 +236,29 @@ func (c *conn) add(cl call) {
 	from := len(c.keys)
 	c.keys = cl.appendKeys(c.keys)
 	cl.keys = c.keys[from:]
-	c.pending = append(c.pending, request{w: &c.w, user: c.user.Load(), single: [1]call{cl}})
+	c.pending = append(c.pending, request{w: &c.w, replies: &c.memory.replies, user: c.user.Load(), single: [1]call{cl}})
 }
 
 func (c *conn) runPending() {
 	if len(c.pending) == 0 {
 		return
 	}
-	c.begin()
-	c.s.submit(c.pending, c.keys)
-	c.finishPending()
+	for requests, keys := c.pending, c.keys; ; c.flush() {
+		requests[0].previous = nil
+		for i := 1; i < len(requests); i++ {
+			requests[i].previous = &requests[i-1]
+		}
+		c.begin()
+		c.s.submit(requests, keys)
+		done := 0
+		for ; done < len(requests) && !requests[done].postponed; done++ {
+			keys = keys[len(requests[done].single[0].keys):]
+		}
+		c.finishPending(requests[:done])
+		if requests = requests[done:]; len(requests) == 0 {
+			break
+		}
+	}
 	clear(c.pending)
 	clear(c.keys)
 	c.pending, c.keys = c.pending[:0], c.keys[:0]

@@ -46,15 +46,10 @@ func TestBytesAreCountedBeforeTheyAreParsed(t *testing.T) {
 		_, _ = io.WriteString(c, "AUTH secret\r\nGET k\r\n"+bad)
 		c.expect("OK", "nil", "ERR Protocol error: ...", "closed")
 	}
-	c := s.dial()
-	c.do("AUTH secret", "OK")
-	c.send("BLPOP q 0")
-	_, _ = c.Write(make([]byte, maxInput+1))
-	c.expect("closed")
 }
 
 var badInput = []string{
-	"*1\r\n$9437184\r\n", "*1\r\n$-2\r\n", "*1\r\n$9223372036854775807\r\n", "$9223372036854775807 a\r\n", "*999999999\r\n", "*\n",
+	"*1\r\n$536870913\r\n", "*1\r\n$-2\r\n", "*1\r\n$9223372036854775807\r\n", "$9223372036854775807 a\r\n", "*2147483648\r\n", "*\n",
 	"*1\r\n+a\r\n", "*1\r\n$1\r\nabc", "get \"a\r\n", "*" + strings.Repeat("0", maxHeader), strings.Repeat("a", maxInline),
 }
 
@@ -98,7 +93,7 @@ func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	ours, theirs := net.Pipe()
 	_ = ours.SetDeadline(time.Now().Add(patience))
 	o := newOutput(theirs)
-	o.waiting, o.writing = make([]byte, maxOutput+1), true
+	o.memory.Force(maxOutput + 1)
 	o.push([]byte("message"))
 	if _, err := ours.Read(make([]byte, 1)); err != io.EOF {
 		t.Error(err)

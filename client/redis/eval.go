@@ -80,6 +80,11 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 		return e.stopped
 	}
 	e.trace.clear()
+	memory := s.budget.Account()
+	defer memory.Release()
+	if err := memory.Set(scriptBytes); err != nil {
+		return err
+	}
 	log := s.Log
 	if u != nil {
 		log = log.With("user", u.Name())
@@ -87,7 +92,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	e.selected = e.db
 	err := e.script.Run(ctx, script.Call{
 		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
-		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: scriptHeapBytes},
+		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: uint64(min(scriptHeapBytes, s.budget.Limit()/2))},
 		Command: func(args [][]byte, w *resp.Writer) error {
 			return s.guard(func() error { return s.runForScript(ctx, tx, u, e, args, w) })
 		},

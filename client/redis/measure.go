@@ -85,12 +85,12 @@ func (c *conn) runOwn(cl *call) {
 	c.record(cl, reply, took)
 }
 
-// finishPending records the pending commands.
-func (c *conn) finishPending() {
+// finishPending records pending commands that have run.
+func (c *conn) finishPending(pending []request) {
 	took, replies := c.measured()
-	g := callGroup{took: took, size: len(c.pending)}
-	for i := range c.pending {
-		r := &c.pending[i]
+	g := callGroup{took: took, size: len(pending)}
+	for i := range pending {
+		r := &pending[i]
 		if e := r.single[0].eval; e != nil && r.err != nil {
 			e.trace.clear()
 		}

@@ -94,7 +94,7 @@ func pretend(s *server, replies string, commands ...string) (run func(took time.
 		c.begin()
 		c.measure.began -= took
 		c.w.Buf = append(c.w.Buf, replies...)
-		c.finishPending()
+		c.finishPending(c.pending)
 	}
 }
 

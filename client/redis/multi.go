@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
@@ -18,7 +20,7 @@ import (
 const (
 	// maxQueued bounds the memory of the commands between MULTI and EXEC, and that of watched keys.
 	maxQueued = 32 << 20
-	// overhead is about how much memory an argument or a watched key takes besides its bytes.
+	// overhead is about how much memory an argument takes besides its bytes.
 	overhead = 64
 	// The pause after a conflict of EXEC doubles from firstPause to maxPause.
 	firstPause = 200 * time.Microsecond
@@ -74,6 +76,10 @@ func (c *conn) queue(cl call) {
 		c.refuse(fmt.Sprintf("ERR the commands after MULTI take more than %d bytes", maxQueued))
 		return
 	}
+	if err := c.memory.queued.Set(2 * m.bytes); err != nil { // keys are copied again
+		c.refuse(errorReply(err))
+		return
+	}
 	cl.args = cloneArgs(cl.args)
 	cl.keys = cl.appendKeys(nil)
 	m.calls = append(m.calls, cl)
@@ -112,7 +118,7 @@ func (c *conn) exec([][]byte) {
 	for _, cl := range m.calls {
 		keys = append(keys, cl.keys...)
 	}
-	requests := []request{{w: &c.w, user: c.user.Load(), multi: m}}
+	requests := []request{{w: &c.w, replies: &c.memory.replies, user: c.user.Load(), multi: m}}
 	if c.s.submit(requests, keys); requests[0].err == nil && len(m.deferred) > 0 {
 		c.runDeferred(m.deferred)
 	}
@@ -124,8 +130,8 @@ func (c *conn) runDeferred(calls []deferred) {
 	c.w.Buf = c.w.Buf[:0]
 	for _, d := range calls {
 		c.w.Buf, from = append(c.w.Buf, replies[from:d.at]...), d.at
-		if len(c.w.Buf) > maxReplies {
-			c.w.Error("ERR the replies are too large")
+		if err := c.memory.replies.Set(cap(c.w.Buf) + len(replies)); err != nil {
+			c.w.Error(errorReply(err))
 		} else if !d.refused(c.user.Load(), &c.w) {
 			d.own.run(c, d.args)
 		}
@@ -147,13 +153,18 @@ func (c *conn) watch(args [][]byte) {
 		}
 	}
 	if refusal != "" {
-		// The client may have sent EXEC already, which must not run without its condition.
-		c.unwatch()
-		c.watchFailed = true
+		c.failWatch()
 		c.w.Error(refusal)
 		return
 	}
 	c.w.OK()
+}
+
+// failWatch makes the next EXEC fail. The client may have sent that already, and it must not run
+// without its condition.
+func (c *conn) failWatch() {
+	c.unwatch()
+	c.watchFailed = true
 }
 
 // watchKeys finds the keys among the arguments of WATCH.
@@ -174,6 +185,8 @@ func (c *conn) watchDenial() string {
 func (c *conn) readWatched(names [][]byte) error {
 	if c.watched == nil {
 		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
+		c.memory.watched.Release()
+		large.Enable(c.watched, &c.memory.watched)
 	}
 	var keys []string
 	for _, name := range names {
@@ -183,18 +196,19 @@ func (c *conn) readWatched(names [][]byte) error {
 	}
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
-	values, err := c.watched.GetAll(ctx, keys...)
-	for i, value := range values {
-		c.watchedBytes += len(keys[i]) + len(value) + overhead
+	for part := range slices.Chunk(keys, maxBatch) {
+		if _, err := c.watched.GetAll(ctx, part...); err != nil {
+			return err
+		}
+		if c.memory.watched.Held() > maxQueued {
+			return fmt.Errorf("the watched keys and their values take more than %d bytes", maxQueued)
+		}
 	}
-	if c.watchedBytes > maxQueued {
-		return fmt.Errorf("%w: the watched keys and their values take more than %d bytes", client.ErrTooLarge, maxQueued)
-	}
-	return err
+	return nil
 }
 
 func (c *conn) unwatch() {
-	c.watched, c.watchedKeys, c.watchedBytes, c.watchFailed = nil, nil, 0, false
+	c.watched, c.watchedKeys, c.watchFailed = nil, nil, false
 }
 
 // commitIfUnchanged runs fn as a transaction that also validates what watched has read. It returns

@@ -49,6 +49,10 @@ func TestMutants(t *testing.T) {
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}
+	for name, play := range largeScenarios {
+		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
+	}
+	catch(t, "redis-skipped-watch-is-forgotten", func(t testing.TB) { skippedWatch(start(t, Config{}).dial()) })
 	for name, play := range loginScenarios {
 		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })
 	}

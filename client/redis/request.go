@@ -8,16 +8,18 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
 const (
-	// maxReplies bounds the replies to one client that a batch collects. A full batch of the
-	// largest values fits.
-	maxReplies = 320 << 20
+	// batchShare is the part of the budget that a batch reads in advance, and that it fills with
+	// the replies to one client.
+	batchShare = 32
 	// sharedAttempts is the number of conflicts after which a transaction of several requests is
 	// halved. Smaller transactions meet fewer conflicts.
 	sharedAttempts = 8
@@ -85,6 +87,14 @@ type request struct {
 	err    error   // of the transaction
 
 	journal *journal // of the transaction, or nil
+
+	replies *budget.Account // counts w, or is nil
+	memory  budget.Account  // of the transaction, if this is its first request
+	// previous is the request before this one in a pipeline, or nil. postponed means that this one
+	// has not run, because the replies before it should be sent first.
+	previous  *request
+	postponed bool
+	stopped   bool // the last attempt has failed in this request
 }
 
 func (r *request) calls() []call {
@@ -94,22 +104,46 @@ func (r *request) calls() []call {
 	return r.single[:]
 }
 
+func (r *request) appendKeys(keys []string) []string {
+	for _, cl := range r.calls() {
+		keys = append(keys, cl.keys...)
+	}
+	return keys
+}
+
+// attempts says how often a transaction may run.
+type attempts uint8
+
+const (
+	anyAttempts attempts = iota
+	oneAttempt
+	someAttempts
+)
+
+var attemptOptions = [...][]client.Option{oneAttempt: {client.Attempts(1)}, someAttempts: {client.Attempts(sharedAttempts)}}
+
+func (a attempts) options() []client.Option { return attemptOptions[a] }
+
 // execute runs requests in order and writes their replies. They form one transaction. If that fails
 // for a reason that may concern only some of them, each half runs by itself.
 func (s *server) execute(ctx context.Context, requests []*request) {
-	var opts []client.Option
+	opts := anyAttempts
 	if len(requests) > 1 {
-		opts = sharedOptions
+		opts = someAttempts
 	}
 	err := s.transact(ctx, requests, opts)
-	if half := len(requests) / 2; err != nil && half > 0 && !mayHaveCommitted(err) && ctx.Err() == nil {
+	if err == nil {
+		return
+	}
+	_, outage := failedShard(err)
+	if half := len(requests) / 2; half > 0 && !outage && !mayHaveCommitted(err) && ctx.Err() == nil {
 		s.execute(ctx, requests[:half])
 		if rest := failAfter(requests[half-1], requests[half:]); len(rest) > 0 {
 			s.execute(ctx, rest)
 		}
 		return
 	}
-	fail(requests, err)
+	s.failOrRepeat(requests, err)
 }
 
 var errEarlier = fmt.Errorf("%w: an earlier command of the pipeline has failed", client.ErrUnavailable)
@@ -126,14 +160,15 @@ func failAfter(last *request, next []*request) []*request {
 	return next
 }
 
-var sharedOptions = []client.Option{client.Attempts(sharedAttempts)}
-
 // fail answers requests with the error of their transaction, if there is one.
 func fail(requests []*request, err error) {
 	if err == nil {
 		return
 	}
 	for _, r := range requests {
+		if r.postponed = r.previous != nil && r.previous.postponed; r.postponed {
+			continue
+		}
 		if r.err = err; errors.Is(err, errWatched) {
 			r.w.NullArray()
 		} else {
@@ -143,19 +178,26 @@ func fail(requests []*request, err error) {
 }
 
 // transact runs requests as one transaction. It writes no replies if it fails.
-func (s *server) transact(ctx context.Context, requests []*request, opts []client.Option) (err error) {
+func (s *server) transact(ctx context.Context, requests []*request, opts attempts) (err error) {
 	s.transactions.Add(1)
 	for _, r := range requests {
-		r.mark = len(r.w.Buf)
+		r.mark, r.stopped = len(r.w.Buf), false
 	}
 	reads, writes := plan(requests)
+	memory, how := &requests[0].memory, reading{}
+	*memory = s.budget.Account()
+	defer memory.Release()
 	attempt := func(ctx context.Context, tx *client.Txn) error {
+		memory.Release()
+		large.Enable(tx, memory)
 		takeBack(requests)
 		return s.guard(func() error {
-			_, err := tx.GetAll(ctx, reads...)
+			err := s.prefetch(ctx, tx, reads, how.pinned)
 			for i := 0; err == nil && i < len(requests); i++ {
 				err = s.run(ctx, tx, requests[i])
+				requests[i].stopped = err != nil
 			}
+			how.pages = large.Pages(tx)
 			return err
 		})
 	}
@@ -165,14 +207,25 @@ func (s *server) transact(ctx context.Context, requests []*request, opts []clien
 	case requests[0].isConditional():
 		err = s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
 	case writes:
-		err = s.db.Update(ctx, attempt, opts...)
+		err = s.db.Update(ctx, attempt, opts.options()...)
 	default:
-		err = s.db.View(ctx, attempt, opts...)
+		err = s.view(ctx, requests, &how, attempt, opts)
 	}
 	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
+		for _, r := range requests {
+			r.dropRoom()
+		}
 	}
 	return err
+}
+
+// prefetch makes the first reads of an attempt.
+func (s *server) prefetch(ctx context.Context, tx *client.Txn, reads, pinned []string) error {
+	if pinned != nil {
+		return large.Pin(ctx, tx, pinned)
+	}
+	return large.Prefetch(ctx, tx, reads, s.budget.Limit()/batchShare)
 }
 
 func takeBack(requests []*request) {
@@ -202,6 +255,9 @@ func plan(requests []*request) (reads []string, writes bool) {
 
 // run runs a request inside a transaction.
 func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error) {
+	if r.postponed = r.previous != nil && len(r.w.Buf) > s.budget.Limit()/batchShare; r.postponed {
+		return nil
+	}
 	if r.waiter != nil {
 		r.journal.begin(r, &r.single[0])
 		return r.waiter.try(ctx, s.store, tx, r.user)
@@ -213,8 +269,6 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 	for _, cl := range r.calls() {
 		r.journal.begin(r, &cl)
 		switch {
-		case len(r.w.Buf) > maxReplies:
-			err = fmt.Errorf("%w: the replies have more than %d bytes", client.ErrTooLarge, maxReplies)
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 		case cl.eval != nil:
@@ -223,6 +277,9 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 			err = s.publish(ctx, tx, r.user, cl.args, r.w)
 		default:
 			r.multi.deferred = append(r.multi.deferred, deferred{cl, len(r.w.Buf)})
+		}
+		if err == nil {
+			err = r.holdReplies()
 		}
 		if err != nil {
 			return err
@@ -264,6 +321,12 @@ func errorReply(err error) string {
 		return "UNKNOWN the command may have taken effect: " + err.Error()
 	case isTemporary(err):
 		return "UNAVAILABLE the command had no effect: " + err.Error()
+	}
+	if full, ok := errors.AsType[*budget.Error](err); ok {
+		return full.Error()
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(e, client.ErrTooLarge) && e.Cause != nil {
+		return "ERR command exceeds maximum allowed size (" + e.Cause.Error() + ")"
 	}
 	return "ERR " + err.Error()
 }

@@ -6,6 +6,9 @@
 //
 // A command that the cluster could not finish gets one of two errors. UNAVAILABLE means that it had
 // no effect. UNKNOWN means that it may have taken effect.
+//
+// All connections and commands of a server share 1 GiB of memory, or two fifths of GOMEMLIMIT if
+// that is set. A command that finds no room gets the error OOM, and has no effect.
 package redis
 
 import (
@@ -24,6 +27,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/client/redis/internal/script"
@@ -51,7 +55,8 @@ type Config struct {
 	Timeout time.Duration
 	// ScriptTimeout is how long one run of a script may take. The default is half of Timeout.
 	ScriptTimeout time.Duration
-	// MaxClients limits the number of connections. The default is 10,000.
+	// MaxClients limits the number of connections. The default is 10,000. It is lowered if they
+	// would take more than half of the server's memory.
 	MaxClients int
 	// Log gets the warnings and the audit log of the server. By default they are dropped.
 	Log *slog.Logger
@@ -70,6 +75,8 @@ type server struct {
 	ctx   context.Context
 	tasks sync.WaitGroup
 
+	budget   *budget.Budget
+	silences silences
 	batches  batches
 	blocked  blocked
 	pubsub   pubsub
@@ -86,6 +93,8 @@ type server struct {
 	transactions, rejected        atomic.Int64
 	failedAuths, failedHandshakes atomic.Int64
 	authTimeout                   time.Duration // authTimeout, except in tests
+	// stallTimeout is how long a client may read nothing while its commands find no room.
+	stallTimeout time.Duration
 	// cutOff is set while no node has answered for cutOffAfter.
 	cutOff      atomic.Pointer[error]
 	cutOffAfter time.Duration
@@ -166,9 +175,11 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config) *server {
 	cfg.ScriptTimeout = cmp.Or(cfg.ScriptTimeout, cfg.Timeout/2, defaultTimeout/2)
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
-	cfg.MaxClients = cmp.Or(cfg.MaxClients, defaultMaxClients)
+	memory := newBudget()
+	cfg.MaxClients = min(cmp.Or(cfg.MaxClients, defaultMaxClients), memory.Limit()/2/connBytes)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	s := &server{Config: cfg, db: db, store: command.New(db), addr: addr, began: time.Now(), ctx: ctx, conns: map[int64]*conn{}}
+	s.budget, s.store.Budget, s.stallTimeout = memory, memory, defaultTimeout
 	s.cutOffAfter = max(cfg.Timeout, defaultTimeout)
 	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
 	s.denials.Log = s.audit
@@ -223,6 +234,8 @@ func (s *server) admit(sock net.Conn) *conn {
 	}
 	s.lastID++
 	c := &conn{s: s, id: s.fleet.FirstID + s.lastID, sock: sock, out: out, began: time.Now()}
+	out.memory = s.budget.Account()
+	c.openAccounts()
 	s.conns[c.id] = c
 	return c
 }

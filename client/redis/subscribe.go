@@ -64,6 +64,10 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 			return
 		}
 	}
+	if err := c.memory.state.Add(subscriptionCopies * (size - own.bytes)); err != nil {
+		c.w.Error(errorReply(err))
+		return
+	}
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
 	now, err := k.stamp(ctx, c.s, args[1:])

@@ -19,6 +19,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/child"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/server"
 )
 
 func redisCommand() *cobra.Command {
@@ -53,7 +54,7 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop, log := asDaemon(cmd)
 			defer stop()
-			adaptToRedis()
+			adaptToRedis(parent != "")
 			if parent != "" {
 				return serveRedisForNode(ctx, log.With("node", parent))
 			}
@@ -84,14 +85,31 @@ Exit codes:
 
 // adaptToRedis adapts Go's runtime to a Redis server, unless the environment does. The server holds
 // no data, so by default it would collect garbage after every few megabytes. It shares its machine
-// with a node or a program, so it takes half of the processors.
-func adaptToRedis() {
+// with a node or a program, so it takes half of the processors. The server sizes its budget by the
+// memory limit.
+func adaptToRedis(ofNode bool) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(redisMemory(server.ProcessMemory(), ofNode))
+	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS((runtime.GOMAXPROCS(0) + 1) / 2)
 	}
+}
+
+// redisMemory returns the memory limit of a Redis server, given that of its control group or
+// machine, which is 0 if it is not known.
+func redisMemory(available int64, ofNode bool) int64 {
+	const enough = 2560 << 20
+	switch {
+	case available == 0:
+		return enough
+	case ofNode:
+		return min(enough, available/4)
+	}
+	return min(enough, available/4*3)
 }
 
 // openRedis opens the socket of a Redis server that does not belong to a node. name is that of the

@@ -112,7 +112,7 @@ var table = []row{
 		may:   []string{"./internal/adminsock", "./internal/login", "./internal/rights", "./internal/seal", "./internal/audit", "./internal/directory/...", "./internal/fsync", "./internal/hosting", "./internal/hosts", "./internal/opendir", "./internal/wait", "./paxos/...", "./shard/...", "./txn/..."},
 		never: []string{"./client/...", "github.com/spf13/viper/...", "go.yaml.in/yaml/..."}},
 	{packages: []string{"./client"},
-		may: []string{"./internal/users/link", "./internal/rights", "./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
+		may: []string{"./client/internal/large", "./internal/users/link", "./internal/rights", "./internal/access", "./internal/hosts", "./internal/input", "./internal/share", "./internal/wait", "./paxos/transport", "./paxos/wire", "./shard",
 			"./shard/status", "./txn", "./txn/twopc/coordinator", "./txn/watch", "./internal/login", "./internal/seal", "./txn/tapir"},
 		never: []string{"./bpf/...", "./shard/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
 
@@ -121,7 +121,8 @@ var table = []row{
 		may:   []string{"./paxos", "./paxos/wire", "./shard", "./shard/journal", "./shard/offload", "./shard/replica", "./shard/server"},
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
-	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/redis/...", "./internal/audit", "./internal/login", "./internal/rights",
+	{packages: []string{"./client/internal/large"}},
+	{packages: []string{"./client/redis/..."}, may: []string{"./client", "./client/internal/large", "./client/redis/...", "./internal/audit", "./internal/login", "./internal/rights",
 		"./internal/users", "./internal/users/link", "./internal/wait", "./paxos/wire"}},
 	{packages: []string{"./bench/internal/rounds"}, may: []string{"./bench/runner"}},
 	{packages: []string{"./bench/..."}, may: everything, never: []string{"./cmd/..."}},

@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -49,7 +51,8 @@ type call struct {
 	countsLookups bool
 
 	writes []write
-	loaded int // bytes
+	loaded int            // bytes
+	memory budget.Account // of what is loaded, and of the reply
 	wait   *Wait
 
 	effects *Effects // nil if nobody asks for them
@@ -85,7 +88,9 @@ func check(err error) {
 
 func (c *call) execute(cmd *Command) (err error) {
 	before := len(c.w.Buf)
+	c.memory = c.store.Budget.Account()
 	defer func() {
+		c.memory.Release()
 		switch f := recover().(type) {
 		case nil:
 		case failure:
@@ -134,20 +139,40 @@ func (c *call) getAll(keys ...string) [][]byte {
 	for _, key := range keys {
 		c.require(acl.Read, key)
 	}
+	c.hold(len(keys) * itemBytes) // before the transaction makes room for them
 	values, err := c.tx.GetAll(c.ctx, keys...)
 	check(err)
-	c.countLookups(values)
+	var hits int64
 	for _, value := range values {
-		c.load(len(value))
+		if c.load(len(value)); value != nil {
+			hits++
+		}
 	}
+	c.countLookups(len(keys), hits)
 	return values
 }
 
-// load counts an item that the command holds in memory.
+// exist reports which keys exist, whatever the size of their values.
+func (c *call) exist(keys ...string) []bool {
+	for _, key := range keys {
+		c.require(acl.Read, key)
+	}
+	found, err := large.Exist(c.ctx, c.tx, keys)
+	check(err)
+	c.countLookups(len(keys), existing(found))
+	return found
+}
+
+// hold takes memory from the budget until the command ends. Without room the transaction fails, so
+// that no EXEC or script has only a part of its effects.
+func (c *call) hold(bytes int) { check(c.memory.Add(bytes)) }
+
+// load counts an item that the command holds in memory, and may copy into its reply.
 func (c *call) load(bytes int) {
 	if c.loaded += bytes + itemBytes; c.loaded > maxLoadedBytes {
 		failf("ERR the command reads more than %d MiB: ask for less at a time", maxLoadedBytes>>20)
 	}
+	c.hold(2 * (bytes + itemBytes))
 }
 
 func (c *call) put(key string, value []byte, e expiry) {
@@ -163,6 +188,7 @@ func (c *call) add(w write) {
 	if len(c.writes) == maxWrites {
 		failf("ERR the command writes more than %d keys and elements: change fewer at a time", maxWrites)
 	}
+	c.hold(len(w.key) + 2*itemBytes)
 	c.writes = append(c.writes, w)
 }
 

@@ -151,16 +151,15 @@ func (s *Store) countDatabase(ctx context.Context, db encoding.DB) (sum int64, e
 
 // countLookups counts the keys that a command has found and missed, if it only reads, and if they
 // are the first that it reads. Later ones are elements, or the same keys again.
-func (c *call) countLookups(values [][]byte) {
+func (c *call) countLookups(keys int, hits int64) {
 	if !c.countsLookups {
 		return
 	}
 	c.countsLookups = false
-	hits := existing(values)
 	if hits > 0 {
 		c.store.Hits.Add(hits)
 	}
-	if misses := int64(len(values)) - hits; misses > 0 {
+	if misses := int64(keys) - hits; misses > 0 {
 		c.store.Misses.Add(misses)
 	}
 }

@@ -40,18 +40,18 @@ func (c *call) typeOf(key string) encoding.Type {
 // deleteExisting deletes keys, and returns how many existed. It does not write the others, because
 // WATCH would take that for a change.
 func (c *call) deleteExisting(keys ...string) int64 {
-	values := c.getAll(keys...)
-	for i, value := range values {
-		if value != nil {
-			c.delete(keys[i])
+	found := c.exist(keys...)
+	for i, key := range keys {
+		if found[i] {
+			c.delete(key)
 		}
 	}
-	return existing(values)
+	return existing(found)
 }
 
-func existing(values [][]byte) (n int64) {
-	for _, value := range values {
-		if value != nil {
+func existing(found []bool) (n int64) {
+	for _, exists := range found {
+		if exists {
 			n++
 		}
 	}
@@ -64,7 +64,7 @@ func del(c *call) {
 	c.w.Int(c.deleteExisting(slices.Compact(keys)...))
 }
 
-func exists(c *call) { c.w.Int(existing(c.getAll(c.keys(1, len(c.args))...))) }
+func exists(c *call) { c.w.Int(existing(c.exist(c.keys(1, len(c.args))...))) }
 
 // moved returns the expiry of the command's key as another key must get it. Shards report a time to
 // live as a time of day, and as that it would not follow a step of the clocks. Redis clients name

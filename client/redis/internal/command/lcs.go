@@ -29,6 +29,7 @@ func lcs(c *call) {
 	if length && indexes {
 		fail("ERR If you want both the length and indexes, please just use IDX.")
 	}
+	c.hold(2 * int(min(int64(len(a)+1)*int64(len(b)+1), maxLCSCells)))
 	runs := commonRuns(a, b)
 	var common []byte
 	for _, r := range slices.Backward(runs) {

@@ -50,7 +50,18 @@ func (c *call) list(i int) list { return list{c.open(c.key(i), encoding.List)} }
 
 func (c *call) end(i int) side { return side(c.either(i, "right", "left")) }
 
+// growReply makes room for values at once. A long reply would be copied many times as it grows.
+func (c *call) growReply(values [][]byte) {
+	const framing = len("$1048576\r\n\r\n")
+	n := 0
+	for _, value := range values {
+		n += len(value) + framing
+	}
+	c.w.Buf = slices.Grow(c.w.Buf, n)
+}
+
 func (c *call) replyValues(values [][]byte) {
+	c.growReply(values)
 	c.w.Array(len(values))
 	for _, value := range values {
 		c.w.Bulk(value)

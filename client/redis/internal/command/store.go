@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 	"github.com/anodekv/anode/internal/users/link"
@@ -15,6 +16,9 @@ import (
 
 // Store runs the commands of one server. It is safe for concurrent use.
 type Store struct {
+	// Budget bounds what commands hold while they run, unless it is nil. Set it before the first.
+	Budget *budget.Budget
+
 	db      *client.Client
 	level   level
 	cursors *cursors

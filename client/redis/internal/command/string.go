@@ -157,7 +157,9 @@ func getset(c *call) {
 
 func mget(c *call) {
 	c.w.Array(len(c.args) - 1)
-	for _, value := range c.getAll(c.keys(1, len(c.args))...) {
+	values := c.getAll(c.keys(1, len(c.args))...)
+	c.growReply(values)
+	for _, value := range values {
 		s, _ := encoding.DecodeString(value)
 		c.w.BulkOrNull(s)
 	}
@@ -187,7 +189,7 @@ func mset(c *call) {
 
 func msetnx(c *call) {
 	keys := c.pairedKeys()
-	ok := existing(c.getAll(keys...)) == 0
+	ok := existing(c.exist(keys...)) == 0
 	if ok {
 		c.putPairs(keys)
 	}

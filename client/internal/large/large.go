@@ -1,0 +1,40 @@
+// Package large gives the Redis server what it needs from the SDK for large commands. Programs must
+// not rely on it. Package client sets the variables, and each tx is a *client.Txn.
+package large
+
+import "context"
+
+// Meter counts the memory of a transaction.
+type Meter interface {
+	// Add adds bytes, or subtracts them. It returns an error if there is no room.
+	Add(bytes int) error
+}
+
+var (
+	// Enable makes a transaction count its reads and writes with a meter. Because that bounds its
+	// memory, the transaction may exceed some limits of a request:
+	//
+	//   - A read is divided if its values do not fit into one answer.
+	//   - Without writes, the transaction can have any number of reads.
+	//   - A key that it reads and then writes counts as one entry, if the values are small. The
+	//     commit may then compare the value in place of the version.
+	Enable func(tx any, m Meter)
+
+	// Prefetch reads keys that a transaction will probably need. It leaves out keys whose values do
+	// not fit into one answer, and stops when the transaction has read limit bytes.
+	Prefetch func(ctx context.Context, tx any, keys []string, limit int) error
+
+	// Exist reports which keys exist. It reads only a bounded amount of their values.
+	Exist func(ctx context.Context, tx any, keys []string) ([]bool, error)
+
+	// Pages returns how often the scans of a transaction have asked for pages.
+	Pages func(tx any) int
+
+	// Pin makes a new read-only transaction read at one time, so that it meets no more conflicts.
+	// It needs only the shards of the keys. It returns a conflict if there are several keys, and
+	// one changes during the call.
+	//
+	// The transaction stays strictly serializable if it reads only these keys, and others that
+	// change only together with one of them.
+	Pin func(ctx context.Context, tx any, keys []string) error
+)

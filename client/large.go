@@ -1,0 +1,230 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/anodekv/anode/client/internal/large"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// This file implements package large, which describes the functions.
+
+const (
+	// entryBytes is about the memory of an entry until its transaction ends, without key and value.
+	entryBytes = 384
+	// writeCopies is how often a commit holds a write: in its entry, its request and its frame.
+	writeCopies = 3
+	// countedKeys is the number of keys that one call counts. Each needs a request of its own.
+	countedKeys = 100
+)
+
+func init() {
+	large.Enable = func(tx any, m large.Meter) { tx.(*Txn).meter = m }
+	large.Prefetch = func(ctx context.Context, tx any, keys []string, limit int) error {
+		return tx.(*Txn).prefetch(ctx, keys, limit)
+	}
+	large.Exist = func(ctx context.Context, tx any, keys []string) ([]bool, error) { return tx.(*Txn).exist(ctx, keys) }
+	large.Pin = func(ctx context.Context, tx any, keys []string) error { return tx.(*Txn).pin(ctx, keys) }
+	large.Pages = func(tx any) (n int) {
+		for _, cur := range tx.(*Txn).cursors {
+			n += cur.rounds
+		}
+		return n
+	}
+}
+
+// charge counts memory that the transaction takes or gives back.
+func (t *Txn) charge(bytes int) error {
+	if t.meter == nil {
+		return nil
+	}
+	return t.meter.Add(bytes)
+}
+
+// chargeWrite counts a write that is about to replace that of an entry.
+func (t *Txn) chargeWrite(e *entry, w *txn.Write) error {
+	bytes := writeCopies * (len(w.Value) - len(e.write.Value))
+	if !e.written {
+		bytes += entryBytes + writeCopies*len(e.key)
+	}
+	return t.charge(bytes)
+}
+
+// distinct returns each key once.
+func distinct(keys []string) []string {
+	keys = slices.Clone(keys)
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+func (t *Txn) prefetch(ctx context.Context, keys []string, limit int) error {
+	var missing []string
+	for i, key := range keys {
+		if err := t.checkWithKey("get", key); err != nil {
+			return err
+		}
+		if e := t.find(key); e == nil || !e.known() {
+			missing = append(slices.Grow(missing, len(keys)-i), key)
+		}
+	}
+	if len(missing) == 0 || t.fetched >= limit {
+		return nil
+	}
+	how := t.howToRead(ctx, "get", missing)
+	for len(missing) > 0 && t.fetched < limit {
+		n := min(len(missing), txn.MaxReadKeys)
+		t.entries = slices.Grow(t.entries, n)
+		if err := t.readChunk(ctx, "get", how, missing[:n]); err != nil && !hasKind(err, ErrTooLarge) {
+			t.failed = err
+			return err
+		}
+		missing = missing[n:]
+	}
+	return nil
+}
+
+// exist reads keys while their values are small, because that takes one request for many keys. For
+// the others it lets the shards count.
+func (t *Txn) exist(ctx context.Context, keys []string) ([]bool, error) {
+	if err := t.prefetch(ctx, keys, txn.MaxReplyBytes); err != nil {
+		return nil, err
+	}
+	found := make([]bool, len(keys))
+	var unknown []string
+	for i, key := range keys {
+		if e := t.find(key); e != nil && (e.read || e.written) {
+			_, found[i], _ = e.now()
+		} else {
+			unknown = append(unknown, key)
+		}
+	}
+	if len(unknown) == 0 {
+		return found, nil
+	}
+	counted := map[string]bool{}
+	for part := range slices.Chunk(distinct(unknown), countedKeys) {
+		if err := t.countEach(ctx, part, counted); err != nil {
+			t.failed = err
+			return nil, err
+		}
+	}
+	for i, key := range keys {
+		found[i] = found[i] || counted[key]
+	}
+	return found, nil
+}
+
+// countEach records in found which keys exist. It counts the range of each single key, and the
+// commit validates these ranges like those of a scan.
+func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]bool) error {
+	pages, bytes := make([]coordinator.Page, len(keys)), 0
+	for i, key := range keys {
+		pages[i] = coordinator.Page{Group: wire.GroupID(t.c.ShardOf(key)), ScanRequest: txn.ScanRequest{
+			Start: []byte(key), End: txn.NextKey([]byte(key)), CountOnly: true, Time: t.at, TimeOfDay: t.timeOfDay,
+		}}
+		bytes += entryBytes + 2*len(key)
+	}
+	if err := t.charge(bytes); err != nil {
+		return err
+	}
+	replies, _, err := t.c.pages(ctx, pages)
+	if err != nil {
+		return err
+	}
+	cur := &cursor{c: t.c, ended: true}
+	for i := range replies {
+		if replies[i].More {
+			return newError("scan", keys[i], ErrInternal, errors.New("a page does not cover a single key"))
+		}
+		found[keys[i]] = replies[i].Count > 0
+		cur.shards = append(cur.shards, shardCursor{next: pages[i], ranges: []txn.Range{replies[i].Covered(&pages[i].ScanRequest)}})
+	}
+	if t.valid = false; t.at == 0 {
+		t.cursors = append(t.cursors, cur)
+	}
+	return nil
+}
+
+// sendLarge is send for a transaction that has failed with the error tooLarge.
+func (t *Txn) sendLarge(ctx context.Context, writes bool, tooLarge error) error {
+	if writes && slices.ContainsFunc(t.entries, func(e entry) bool { return e.written }) {
+		return t.sendCompared(ctx, tooLarge)
+	}
+	n, m := len(t.entries)/2, len(t.cursors)/2
+	if n+m == 0 {
+		return tooLarge
+	}
+	// All reads have ended. If each part is unchanged some time later, all were current until now.
+	first := Txn{c: t.c, meter: t.meter, entries: t.entries[:n], cursors: t.cursors[:m]}
+	second := Txn{c: t.c, meter: t.meter, entries: t.entries[n:], cursors: t.cursors[m:]}
+	if err := first.send(ctx, false); err != nil {
+		return err
+	}
+	return second.send(ctx, false)
+}
+
+// sendCompared commits the transaction with one conditional write in place of the read and the
+// write of a key, for as many old values as fit. If the key has that value at the commit, a read at
+// the commit would have returned the same.
+func (t *Txn) sendCompared(ctx context.Context, tooLarge error) error {
+	compared := Txn{c: t.c, stamp: t.stamp, entries: slices.Clone(t.entries), cursors: t.cursors}
+	room := txn.MaxTransactionBytes
+	var both []*entry
+	for i := range compared.entries {
+		e := &compared.entries[i]
+		if e.write.Op != txn.OpSet { // its failure would look like a conflict
+			return tooLarge
+		}
+		if room -= len(e.write.Value); e.read && e.written && !e.needsVersion {
+			both = append(both, e)
+		}
+	}
+	slices.SortFunc(both, func(a, b *entry) int { return cmp.Compare(len(a.value), len(b.value)) })
+	for _, e := range both {
+		if room -= len(e.value); room < 0 {
+			break
+		}
+		if e.read, e.write.Op = false, txn.OpIfAbsent; e.found {
+			e.write.Op, e.write.Old = txn.OpIfEqual, e.value
+		}
+	}
+	err := compared.send(ctx, true)
+	if hasKind(err, errUnsupported) {
+		return tooLarge
+	}
+	if e, ok := asError(err); ok && hasKind(err, ErrConditionFailed) {
+		e.Kind = ErrConflict
+	}
+	return err
+}
+
+// pin reads the keys first. That waits for all acknowledged writes of them, so the moment of their
+// shards is later than those. The versions of one key are ordered by their times, so its version at
+// that moment is current at some point of the call. Different keys have no such order, and are
+// validated.
+func (t *Txn) pin(ctx context.Context, keys []string) error {
+	present := &Txn{c: t.c, readOnly: true, meter: t.meter}
+	if _, err := present.GetAll(ctx, keys...); err != nil {
+		return err
+	}
+	var groups []wire.GroupID
+	for _, key := range keys {
+		groups = append(groups, wire.GroupID(t.c.ShardOf(key)))
+	}
+	slices.Sort(groups)
+	now, err := t.c.moment(ctx, "snapshot", slices.Compact(groups))
+	if err != nil {
+		return err
+	}
+	t.at = now.at.Time
+	// After this read, each further write of the keys gets a later time.
+	if err := t.fetch(ctx, "get", keys...); err != nil || len(keys) == 1 {
+		return err
+	}
+	return present.send(ctx, false)
+}
