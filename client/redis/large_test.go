@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -103,6 +104,24 @@ func writerDoesNotStarveAReader(s *testServer) {
 	values := strings.Fields(strings.Trim(c.ask("HVALS h"), "[]"))
 	if len(values) != n || len(slices.Compact(values)) != 1 || s.db.Stats().Conflicts != 1 {
 		s.t.Fatalf("%d values, %d conflicts", len(values), s.db.Stats().Conflicts)
+	}
+}
+
+func TestPopsShareTheirReads(t *testing.T) {
+	s := start(t, Config{})
+	c := s.dial()
+	c.do("RPUSH q"+each("#", 0, 100), "100")
+	var reads atomic.Int64
+	s.always("get", func() { reads.Add(1) })
+	if c.do("LPOP q", "0", "BRPOP q 0", "99", "LMOVE q done LEFT RIGHT", "1"); reads.Swap(0) != 4 {
+		t.Error("a single pop reads more than its list and its element together, and the target")
+	}
+	c.send(slices.Repeat([]string{"RPOP q"}, 64)...)
+	for i := range 64 {
+		c.expect(fmt.Sprint(98 - i))
+	}
+	if n, transactions := reads.Load(), s.transactions.Load()-4; n > 2*transactions {
+		t.Errorf("%d reads in %d transactions", n, transactions)
 	}
 }
 

@@ -192,7 +192,7 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 		large.Enable(tx, memory)
 		takeBack(requests)
 		return s.guard(func() error {
-			err := s.prefetch(ctx, tx, reads, how.pinned)
+			err := s.prefetch(ctx, tx, requests, reads, how.pinned)
 			for i := 0; err == nil && i < len(requests); i++ {
 				err = s.run(ctx, tx, requests[i])
 				requests[i].stopped = err != nil
@@ -221,11 +221,20 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 }
 
 // prefetch makes the first reads of an attempt.
-func (s *server) prefetch(ctx context.Context, tx *client.Txn, reads, pinned []string) error {
+func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*request, reads, pinned []string) error {
 	if pinned != nil {
 		return large.Pin(ctx, tx, pinned)
 	}
-	return large.Prefetch(ctx, tx, reads, s.budget.Limit()/batchShare)
+	var pops command.Pops
+	for _, r := range requests {
+		calls := r.calls()
+		for i := range calls {
+			if cl := &calls[i]; cl.data != nil {
+				pops = pops.Add(cl.data, cl.args, cl.keys)
+			}
+		}
+	}
+	return s.store.Prefetch(ctx, tx, reads, pops, s.budget.Limit()/batchShare)
 }
 
 func takeBack(requests []*request) {

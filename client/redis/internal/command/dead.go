@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"strings"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
@@ -23,6 +24,12 @@ func (cl *cleaner) freeDead(ctx context.Context, keys []string) error {
 	for _, key := range keys {
 		id, start, end, ok := encoding.ParseDead(key)
 		if !ok {
+			continue
+		}
+		if strings.HasPrefix(start, encoding.ByIndex) {
+			if err := cl.freeCut(ctx, key, id, start, end); err != nil {
+				return err
+			}
 			continue
 		}
 		generations, err := cl.repairs.generations(ctx)

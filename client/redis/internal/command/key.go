@@ -127,7 +127,11 @@ func copyKey(c *call) {
 		source, target := c.open(from, t), c.replace(to, t)
 		target.Count, target.First, target.expiry = source.Count, source.First, c.moved(source.expiry)
 		target.Index = source.Index
-		for suffix, value := range source.scan("", "\xff", false, 0) {
+		start, end := "", "\xff"
+		if t == encoding.List { // without what was cut off
+			start, end = list{source}.at(0), list{source}.at(source.Count)
+		}
+		for suffix, value := range source.scan(start, end, false, 0) {
 			c.load(len(value))
 			target.put(suffix, value)
 		}

@@ -22,6 +22,7 @@ type Store struct {
 	db      *client.Client
 	level   level
 	cursors *cursors
+	recent  recentLists
 	shape   indexShape // defaultShape, except in tests
 	// nextRandom is the key at which the next RANDOMKEY of each database begins to look.
 	nextRandom [encoding.Databases]atomic.Value
