@@ -113,7 +113,7 @@ func TestPopsShareTheirReads(t *testing.T) {
 	c.do("RPUSH q"+each("#", 0, 100), "100")
 	var reads atomic.Int64
 	s.always("get", func() { reads.Add(1) })
-	if c.do("LPOP q", "0", "BRPOP q 0", "99", "LMOVE q done LEFT RIGHT", "1"); reads.Swap(0) != 4 {
+	if c.do("LPOP q", "0", "BRPOP q 0", "[q 99]", "LMOVE q done LEFT RIGHT", "1"); reads.Swap(0) != 4 {
 		t.Error("a single pop reads more than its list and its element together, and the target")
 	}
 	c.send(slices.Repeat([]string{"RPOP q"}, 64)...)

@@ -18,7 +18,7 @@ const (
 	connBytes = 32 << 10
 	// requestBytes is about the memory of a pending command, and scriptBytes that of an
 	// interpreter.
-	requestBytes = 256
+	requestBytes = 320
 	scriptBytes  = 128 << 10
 	// subscriptionCopies is the number of tables in which a server has a subscription.
 	subscriptionCopies = 4

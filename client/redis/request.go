@@ -89,7 +89,9 @@ type request struct {
 	journal *journal // of the transaction, or nil
 
 	replies *budget.Account // counts w, or is nil
-	memory  budget.Account  // of the transaction, if this is its first request
+	// memory and reading belong to the transaction, if this is its first request.
+	memory  budget.Account
+	reading reading
 	// previous is the request before this one in a pipeline, or nil. postponed means that this one
 	// has not run, because the replies before it should be sent first.
 	previous  *request
@@ -184,8 +186,8 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 		r.mark, r.stopped = len(r.w.Buf), false
 	}
 	reads, writes := plan(requests)
-	memory, how := &requests[0].memory, reading{}
-	*memory = s.budget.Account()
+	memory, how := &requests[0].memory, &requests[0].reading
+	*memory, *how = s.budget.Account(), reading{}
 	defer memory.Release()
 	attempt := func(ctx context.Context, tx *client.Txn) error {
 		memory.Release()
@@ -209,7 +211,7 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 	case writes:
 		err = s.db.Update(ctx, attempt, opts.options()...)
 	default:
-		err = s.view(ctx, requests, &how, attempt, opts)
+		err = s.view(ctx, requests, how, attempt, opts)
 	}
 	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
