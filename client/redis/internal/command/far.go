@@ -30,7 +30,7 @@ func storedTime(at time.Time) time.Time {
 }
 
 // namedTime is the inverse of storedTime. Other programs store the shards' very last time for all
-// later ones. It stays as it is.
+// later ones. It stands for itself, a time in 2262.
 func namedTime(stored time.Time) time.Time {
 	switch n := int64(stored.Sub(time.UnixMilli(farStart))); {
 	case n < 0, n-exactTimes > math.MaxInt64/1000-roundedStart:

@@ -24,11 +24,8 @@ const (
 
 // listed is a key that a scan has come across.
 type listed struct {
-	key string
-	// hidden means that the user may not read the key. Then name and value are empty.
-	hidden bool
-	name   string
-	value  []byte
+	key, name string
+	value     []byte
 }
 
 // scanner returns the function with which the command scans. Outside a transaction that is a
@@ -42,25 +39,29 @@ func (c *call) scanner() func(context.Context, client.ScanOptions) iter.Seq2[cli
 	return snapshot.Scan
 }
 
-// keyspace returns a range of the database's keys. It may leave out the names that do not begin
-// with start. In database 0 it does not look at keys that the user may not read, so no limit or
-// conflict tells of them. The other databases are not ordered by name, so there it comes across
-// such keys.
+// keyspace returns the keys in a range of the database that the user may read. Only these count
+// towards the limit, so no reply tells of others. It may leave out the names that do not begin with
+// start. Databases other than 0 are not ordered by name, so there it has to read past foreign keys.
 func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] {
 	return func(yield func(listed) bool) {
-		prefixes := []string{encoding.PrefixFor(c.db, start)}
-		if c.db == 0 {
+		prefixes, left := []string{encoding.PrefixFor(c.db, start)}, opts.Limit
+		switch {
+		case c.db == 0:
 			opts.Start, prefixes = max(opts.Start, encoding.Escaped), c.user.Readable(prefixes[0])
+		case c.user.Readable(start) == nil:
+			return
+		case !c.user.May(acl.Read, ""):
+			opts.Limit = 0
 		}
-		scan, left := c.scanner(), opts.Limit
+		scan := c.scanner()
 		for _, opts.Prefix = range prefixes {
 			for pair, err := range scan(c.ctx, opts) {
 				check(err)
-				k := listed{key: pair.Key, name: nameOf(pair.Key), value: pair.Value}
-				if c.db != 0 && !c.user.May(acl.Read, k.name) {
-					k = listed{key: pair.Key, hidden: true}
+				name := nameOf(pair.Key)
+				if c.db != 0 && !c.user.May(acl.Read, name) {
+					continue
 				}
-				if left--; !yield(k) || left == 0 {
+				if left--; !yield(listed{pair.Key, name, pair.Value}) || left == 0 {
 					return
 				}
 			}
@@ -72,7 +73,7 @@ func listKeys(c *call) {
 	var names []string
 	pattern := string(c.args[1])
 	for k := range c.keyspace(Literal(pattern), client.ScanOptions{}) {
-		if !k.hidden && c.matches(pattern, k.name) {
+		if c.matches(pattern, k.name) {
 			c.load(len(k.name))
 			names = append(names, k.name)
 		}
@@ -124,7 +125,7 @@ func scan(c *call) {
 	for k := range c.keyspace(Literal(o.pattern), client.ScanOptions{Start: c.position(cursor), Limit: int(o.count) + 1}) {
 		if o.count--; o.count < 0 {
 			next = c.newCursor(k.key)
-		} else if !k.hidden && c.matches(o.pattern, k.name) && (o.typeName == "" || o.typeName == encoding.TypeOf(k.value).String()) {
+		} else if c.matches(o.pattern, k.name) && (o.typeName == "" || o.typeName == encoding.TypeOf(k.value).String()) {
 			names = append(names, k.name)
 		}
 	}
@@ -154,16 +155,9 @@ func randomkey(c *call) {
 
 // firstKeys returns up to n keys of a range that the user may read.
 func (c *call) firstKeys(opts client.ScanOptions, n int) (keys []string) {
-	if c.db == 0 || c.user.May(acl.Read, "") { // no key is hidden
-		opts.Limit = n
-	}
+	opts.Limit = n
 	for k := range c.keyspace("", opts) {
-		if !k.hidden {
-			keys = append(keys, k.key)
-		}
-		if len(keys) == n {
-			break
-		}
+		keys = append(keys, k.key)
 	}
 	return keys
 }

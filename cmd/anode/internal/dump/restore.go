@@ -117,8 +117,11 @@ func (r *Restore) check(ctx context.Context) error {
 	case r.Shard != nil && (r.Whole.Cluster != r.DB.Cluster() || r.Whole.Shards != r.DB.Shards()):
 		return fmt.Errorf("--shard needs a dump of the same cluster: the dump is of cluster %d with %d shards, and this is %s; nothing was written",
 			r.Whole.Cluster, r.Whole.Shards, here)
-	case r.Shard != nil || r.Resume:
+	case r.Shard != nil:
 		return nil
+	}
+	if err := r.checkLevel(ctx); err != nil || r.Resume {
+		return err
 	}
 	return CheckEmpty(ctx, r.DB, r.Timeout)
 }
@@ -158,7 +161,7 @@ func (r *Restore) interrupted(ctx context.Context, err error) error {
 	}
 	// The error is not wrapped: an unknown outcome of a batch does not matter, because the next
 	// restore finds out.
-	return fmt.Errorf("%s: %v\nHint: to continue, run: %s", progress, err, again)
+	return fmt.Errorf("%s: %v\nHint: keep Redis servers stopped until the restore has ended\nHint: to continue, run: %s", progress, err, again)
 }
 
 // conflictError means that a key has another value than in the dump.

@@ -1,0 +1,50 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/anodekv/anode/internal/users/link"
+)
+
+// redisLevel is the feature level of Redis streams, indexes of sorted sets, and databases.
+const redisLevel = 10
+
+// checkLevel refuses Redis data that the older Redis servers of a cluster would not understand.
+func (r *Restore) checkLevel(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	level, err := link.Level(ctx, r.DB)
+	if err != nil || level >= redisLevel {
+		return err
+	}
+	f, err := open(r.Path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	in, err := NewReader(f)
+	for err == nil {
+		var key, value []byte
+		if key, value, err = in.Next(); err == nil && needsRedisLevel(string(key), value) {
+			return fmt.Errorf("the dump has Redis data that needs feature level %d, and the cluster is at level %d; nothing was written\n"+
+				"Hint: upgrade and start all nodes, and check feature-level in their config files", redisLevel, level)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// needsRedisLevel reports whether a pair is the owner key of a stream, a key of a database other
+// than 0, or the root of a sorted set with an index. That is a hash with bit 47 in its count.
+func needsRedisLevel(key string, value []byte) bool {
+	const letter, bit47 = len(rootMagic), len(rootMagic) + 1 + generationBytes + 2
+	if key >= Escaped {
+		return generationOf(value) != "" && len(value) > bit47 && value[letter] == 'h' && value[bit47]&0x80 != 0
+	}
+	return key >= databases || isOwner(key) && key[:len(Owners)] != Owners
+}
