@@ -98,12 +98,19 @@ func (c *conn) awaitRoom() {
 	}
 }
 
-// abandon ends a connection whose commands find no room, and whose client reads nothing. It lets
-// the client finish its writing, so that it gets the replies so far and learns the reason.
+// abandon ends a connection whose commands find no room, and whose client reads nothing. No further
+// command of it may run.
 func (c *conn) abandon(why error) {
 	c.s.Log.Warn("a Redis client is disconnected: its pipeline is too long for the memory of the server", "client", c.id, "error", why)
 	c.in.ahead.clear()
-	c.w.Error(errorReply(why) + ": the connection is closed; read replies before you send more commands")
+	c.abandoned = why
+	c.end()
+}
+
+// explainEnd sends the error of an abandoned connection, behind the replies of all commands that
+// have had an effect. It lets the client finish its writing, so that it gets to read them.
+func (c *conn) explainEnd() {
+	c.w.Error(errorReply(c.abandoned) + ": the connection is closed; read replies before you send more commands")
 	c.out.send(c.w.Buf, false)
 	c.w.Buf = c.w.Buf[:0]
 	for dropped := make([]byte, smallBuffer); c.out.holdsMore(0, c.interrupt); {
@@ -113,6 +120,4 @@ func (c *conn) abandon(why error) {
 			break
 		}
 	}
-	c.end()
-	c.out.close()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
+	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 )
@@ -47,9 +48,10 @@ type waiter struct {
 	failed          bool // the cluster has failed its last attempt
 
 	// These belong to the batch that has claimed the waiter.
-	reply resp.Writer
-	wait  *command.Wait // nil if the attempt has a reply
-	read  *sharedRead   // or nil
+	reply  resp.Writer
+	memory budget.Account // counts reply
+	wait   *command.Wait  // nil if the attempt has a reply
+	read   *sharedRead    // or nil
 }
 
 // queue has the waiters of one key, the oldest first.
@@ -84,6 +86,9 @@ func (c *conn) block(cl call) {
 		c.add(cl) // the command refuses its arguments
 		return
 	}
+	if c.tracker.holding.Load() {
+		c.flush() // or invalidations that wait for an earlier reply would wait for this one, too
+	}
 	c.begin()
 	defer c.finish(&cl)
 	sources := cl.keys
@@ -91,7 +96,8 @@ func (c *conn) block(cl call) {
 		sources = sources[:1]
 	}
 	w := &waiter{call: cl, conn: c, queues: slices.Compact(slices.Sorted(slices.Values(sources)))}
-	w.reply.RESP3 = c.w.RESP3
+	w.reply.RESP3, w.memory = c.w.RESP3, c.s.budget.Account()
+	defer w.memory.Release()
 	b, began := &c.s.blocked, time.Now()
 	if !b.add(w) {
 		c.w.Error(fmt.Sprintf("ERR clients of this server are blocked on more than %d keys", maxBlockedKeys))
@@ -105,6 +111,7 @@ func (c *conn) block(cl call) {
 	switch text := w.unblocked.Load(); {
 	case b.remove(w):
 		c.w.Buf = append(c.w.Buf, w.reply.Buf...)
+		c.memory.replies.Force(cap(c.w.Buf))
 	case text != nil && *text != "":
 		c.w.Error(*text)
 	case !c.ending.Load():
@@ -157,10 +164,10 @@ func (w *waiter) try(ctx context.Context, store *command.Store, tx *client.Txn, 
 		w.leaving.Store(true)
 		w.wait = &command.Wait{}
 	case w.read.isFrom(tx):
-		w.wait, w.reply.Buf = w.read.wait, append(w.reply.Buf, w.read.reply...)
+		w.wait, w.reply.Buf = w.read.wait, append(w.reply.Buf, w.read.reply.Buf...)
 	case w.tried:
 		if w.wait, err = store.Resume(ctx, tx, u, w.db, w.data, w.args, &w.reply); err == nil && w.read != nil {
-			*w.read = sharedRead{tx, w.wait, w.reply.Buf}
+			*w.read = sharedRead{tx, w.wait, &w.reply}
 		}
 	default:
 		w.wait, err = store.Run(ctx, tx, u, w.db, w.data, w.args, &w.reply)
@@ -298,7 +305,9 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 	for _, w := range slices.Compact(waiters) {
 		if w.missed = w.claimed; !w.claimed {
 			w.claimed, w.reply.Buf = true, w.reply.Buf[:0]
-			requests = append(requests, &request{w: &w.reply, user: w.conn.user.Load(), single: [1]call{w.call}, waiter: w})
+			requests = append(requests, &request{
+				w: &w.reply, replies: &w.memory, user: w.conn.user.Load(), single: [1]call{w.call}, waiter: w,
+			})
 		}
 	}
 	shareReads(requests)

@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/client/redis/internal/resp"
 )
 
 // sharedRead is the result of an XREAD, for the waiters that have asked the same. Without it, each
@@ -15,7 +16,7 @@ import (
 type sharedRead struct {
 	tx    *client.Txn // the result holds only there
 	wait  *command.Wait
-	reply []byte
+	reply *resp.Writer // not its bytes, which would outlive a failed transaction without an account
 }
 
 func (r *sharedRead) isFrom(tx *client.Txn) bool { return r != nil && r.tx == tx }

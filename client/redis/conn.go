@@ -42,6 +42,7 @@ type conn struct {
 	authenticated bool
 	authTimer     *time.Timer // runs while the client has not logged in
 	failedAuths   int
+	abandoned     error // see abandon
 	measure       measurement
 	// pending has the commands that have arrived together and not run yet. Their replies come
 	// before all others, so call runPending before writing to w.
@@ -86,7 +87,9 @@ func (c *conn) serve() {
 			c.flush()
 		}
 	}
-	c.flush()
+	if c.flush(); c.abandoned != nil {
+		c.explainEnd()
+	}
 }
 
 func (c *conn) inputLimit() int {
@@ -162,24 +165,30 @@ func (c *conn) handle(args [][]byte) {
 		c.countRejected(&cl)
 	case c.multi != nil && !cl.has(notQueued):
 		c.queue(cl)
+	case cl.usesData() && cl.flags()&command.Alone == 0 && (cl.data == nil || !cl.data.Blocks(args)):
+		if c.add(cl); len(c.pending) == maxBatch {
+			c.runPending()
+		}
+	default:
+		c.runAfterPending(cl)
+	}
+}
+
+// runAfterPending runs a command that cannot join the pending ones.
+func (c *conn) runAfterPending(cl call) {
+	switch c.runPending(); {
+	case c.abandoned != nil:
 	case !cl.usesData():
-		c.runPending()
 		mark := len(c.w.Buf)
 		if c.runOwn(&cl); !cl.has(notQueued | whileSubscribed) {
 			c.holdReply(mark)
 		}
 	case cl.flags()&command.Alone != 0:
-		c.runPending()
 		c.begin()
 		c.runAlone(cl)
 		c.finish(&cl)
-	case cl.data != nil && cl.data.Blocks(args):
-		c.runPending()
-		c.block(cl)
 	default:
-		if c.add(cl); len(c.pending) == maxBatch {
-			c.runPending()
-		}
+		c.block(cl)
 	}
 }
 
@@ -223,7 +232,9 @@ func lower(b []byte) string { return strings.ToLower(string(b)) }
 
 // refuse answers a command that cannot run. Inside MULTI, it makes EXEC fail.
 func (c *conn) refuse(text string) {
-	c.runPending()
+	if c.runPending(); c.abandoned != nil {
+		return
+	}
 	c.w.Error(text)
 	c.countError(text)
 	if c.multi != nil {
@@ -243,7 +254,7 @@ func (c *conn) runPending() {
 	if len(c.pending) == 0 {
 		return
 	}
-	for requests, keys := c.pending, c.keys; ; c.flush() {
+	for requests, keys := c.pending, c.keys; c.abandoned == nil; c.flush() {
 		requests[0].previous = nil
 		for i := 1; i < len(requests); i++ {
 			requests[i].previous = &requests[i-1]

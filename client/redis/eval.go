@@ -107,7 +107,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 // runForScript runs a command of redis.call.
 func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, w *resp.Writer) (err error) {
 	cl, entry := newCall(args)
-	cl.db = e.db
+	cl.db = e.selected
 	switch {
 	case entry.Name == "":
 		w.Error(strings.TrimSpace(fmt.Sprintf("ERR Unknown Redis command called from script: '%.128s' %s", args[0], whyMissing(args[0]))))
@@ -135,7 +135,7 @@ func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e 
 	switch args := cl.args; {
 	case cl.data != nil:
 		trackScript(ctx, cl)
-		_, err = s.store.Run(ctx, tx, u, e.selected, cl.data, args, w)
+		_, err = s.store.Run(ctx, tx, u, cl.db, cl.data, args, w)
 	case cl.usesData():
 		err = s.publish(ctx, tx, u, args, w)
 	default:

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,6 +61,93 @@ func TestCommandsOfAPipelineExceedTheMemory(t *testing.T) {
 		t.Errorf("%.100q", reply)
 	}
 	c.expect("closed")
+}
+
+// flood sends commands, and behind them more than a budget of 1 MiB can keep.
+func (c *testClient) flood(commands ...string) {
+	c.t.Helper()
+	c.send(append(commands, slices.Repeat([]string{"ECHO " + strings.Repeat("v", 1000)}, 2000)...)...)
+}
+
+func TestAbandonedPipelineHasNoFurtherEffect(t *testing.T) {
+	s, value := startWithin(t, 1<<20), strings.Repeat("v", 50_000)
+	s.stallTimeout = time.Millisecond
+	other := s.dial()
+	other.do("SET k "+value, "OK")
+	for _, last := range []string{"FLUSHALL", "NOSUCHCOMMAND"} {
+		c := s.pipe(t)
+		c.flood(append(slices.Repeat([]string{"GET k"}, 20), "INCR n", last)...)
+		c.expect(value)
+		reply := c.read()
+		for reply == value {
+			reply = c.read()
+		}
+		if !strings.HasPrefix(reply, "OOM ") || !strings.Contains(reply, "the connection is closed") {
+			t.Errorf("%.100q", reply)
+		}
+		c.expect("closed")
+		s.await("the end of the connection", func() bool { return len(s.connections()) == 1 })
+		other.do("EXISTS k", "1", "EXISTS n", "0")
+	}
+}
+
+func TestAbandonedWaiterTakesNoElement(t *testing.T) {
+	s := startWithin(t, 1<<20)
+	c := s.pipe(t)
+	c.send("PING", "BLPOP q 0")
+	c.expect("PONG")
+	c.flood()
+	s.dial().do("RPUSH q job", "1", "LLEN q", "1")
+	c.expect("OOM ...", "closed")
+}
+
+// The connection is abandoned while a transaction takes an element. The client must get that.
+func TestAbandonedWaiterLosesNoElement(t *testing.T) {
+	s := startWithin(t, 1<<20)
+	s.blocked.queues["q"] = &queue{followed: true}
+	c := s.pipe(t)
+	c.send("PING", "BLPOP q 0")
+	c.expect("PONG")
+	ending := &s.connections()[0].ending
+	push := s.pause("commit", s.dial(), "RPUSH q job")
+	s.hook.Store(&hook{"commit", func(ctx context.Context) context.Context {
+		for !ending.Load() && ctx.Err() == nil {
+			time.Sleep(time.Millisecond)
+		}
+		return ctx
+	}})
+	push()
+	s.await("the commit of the waiter", func() bool { return s.hook.Load() == nil })
+	c.flood()
+	c.expect("[q job]", "OOM ...", "closed")
+}
+
+// One round serves all waiters, so their replies exist at the same time. They do not all fit.
+func TestRepliesOfWaitersShareTheBudget(t *testing.T) {
+	const n = 24
+	value := strings.Repeat("v", 200_000)
+	for _, line := range []string{"XREAD BLOCK 0 STREAMS s 0", "XREADGROUP GROUP g# c BLOCK 0 STREAMS s >"} {
+		s := startWithin(t, 4<<20)
+		s.blocked.queues["s"] = &queue{followed: true}
+		c, readers, refused := s.dial(), make([]*testClient, n), 0
+		for i := range readers {
+			c.do(fmt.Sprintf("XGROUP CREATE s g%d $ MKSTREAM", i), "OK")
+			readers[i] = s.block(strings.ReplaceAll(line, "#", fmt.Sprint(i)))
+		}
+		c.do("XADD s 1-1 f "+value, "1-1")
+		for i, r := range readers {
+			if reply := r.read(); strings.HasPrefix(reply, "OOM ") {
+				refused++
+				c.do(fmt.Sprint("XPENDING s g", i), "[0 ...")
+			} else if reply != "[[s [[1-1 [f "+value+"]]]]]" {
+				t.Fatalf("%s: %.100q", line, reply)
+			}
+			r.do("PING", "PONG")
+		}
+		if refused == 0 || refused == n {
+			t.Errorf("%s: %d of %d are refused", line, refused, n)
+		}
+	}
 }
 
 func TestBlockedClientSendsMoreThanACommand(t *testing.T) {

@@ -43,6 +43,17 @@ func TestMonitor(t *testing.T) {
 	m.do("GET n", "1")
 }
 
+func TestMonitorShowsTheDatabaseThatAScriptSelects(t *testing.T) {
+	const eval = "EVAL redis.call('get','a');redis.call('select',3);redis.call('get','b') 0"
+	s := start(t, Config{})
+	m, c := s.dial(), s.dial()
+	m.do("MONITOR", "OK")
+	c.do(eval, "nil", "GET c", "nil")
+	m.expectShown("[0] "+eval, "[0 lua] get a")
+	m.read() // the SELECT
+	m.expectShown("[3 lua] get b", "[0] GET c")
+}
+
 func TestAMonitorThatDoesNotReadIsDisconnected(t *testing.T) {
 	s := start(t, Config{})
 	m, c := s.dial(), s.dial()

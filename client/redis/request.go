@@ -271,7 +271,10 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 	}
 	if r.waiter != nil {
 		r.journal.begin(r, &r.single[0])
-		return r.waiter.try(ctx, s.store, tx, r.user)
+		if err := r.waiter.try(ctx, s.store, tx, r.user); err != nil {
+			return err
+		}
+		return r.holdReplies()
 	}
 	if m := r.multi; m != nil {
 		r.w.Array(len(m.calls))

@@ -189,7 +189,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.batches.init()
 	s.blocked.init()
 	s.pubsub.init()
-	s.tracking.init()
+	s.tracking.init(memory.Limit())
 	s.settings.init(cfg.MaxClients)
 	s.fleet = s.newFleet()
 	return s

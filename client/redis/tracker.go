@@ -115,12 +115,21 @@ func (k *tracker) push(names []string) {
 		w.Push(2)
 		w.BulkString("tracking-redir-broken")
 		w.Int(k.redirect.id)
-	case w.RESP3 || k.redirect != nil && to.subscribed.count.Load() > 0:
+		to.out.push(w.Buf)
+	case w.RESP3:
 		writeInvalidation(&w, names)
-	default:
-		return
+		to.out.push(w.Buf)
+	case k.redirect != nil:
+		// The message must come between the confirmations of SUBSCRIBE and UNSUBSCRIBE.
+		// Nobody takes the mutex of tracking after this one.
+		p := &to.s.pubsub
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if to.subscribed.count.Load() > 0 {
+			writeInvalidation(&w, names)
+			to.pushMessage(w.Buf)
+		}
 	}
-	to.out.push(w.Buf)
 }
 
 func writeInvalidation(w *resp.Writer, names []string) {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// trackedKeysSetting bounds the keys in the table, unless it is 0. maxTrackedBytes always does.
+	// trackedKeysSetting bounds the keys in the table, unless it is 0. maxTrackedBytes always does,
+	// or a quarter of the server's budget if that is less.
 	trackedKeysSetting = "tracking-table-max-keys"
 	defaultTrackedKeys = 1_000_000
 	maxTrackedBytes    = 128 << 20
@@ -42,6 +43,8 @@ type tracking struct {
 	// changes counts the reports.
 	changes atomic.Uint64
 	maxLag  time.Duration // maxLag, except in tests
+	// maxBytes bounds bytes.
+	maxBytes int
 
 	mu sync.Mutex
 	// trackers has the clients that track, and broadcast those of them with BCAST.
@@ -56,9 +59,9 @@ type tracking struct {
 	stop      context.CancelFunc // of the watch; nil while nobody tracks
 }
 
-func (t *tracking) init() {
+func (t *tracking) init(budgetBytes int) {
 	t.trackers, t.broadcast, t.readers = map[*tracker]bool{}, map[*tracker]bool{}, map[string][]*tracker{}
-	t.maxLag, t.maxKeys = maxLag, defaultTrackedKeys
+	t.maxLag, t.maxKeys, t.maxBytes = maxLag, defaultTrackedKeys, min(maxTrackedBytes, budgetBytes/4)
 }
 
 func parseTrackedKeys(value string) (canonical, problem string) {
@@ -195,7 +198,7 @@ func (t *tracking) invalidate(name string, writer *tracker) {
 
 // shrink invalidates random keys while the table is too large.
 func (t *tracking) shrink() {
-	full := func() bool { return t.bytes > maxTrackedBytes || t.maxKeys > 0 && len(t.readers) > t.maxKeys }
+	full := func() bool { return t.bytes > t.maxBytes || t.maxKeys > 0 && len(t.readers) > t.maxKeys }
 	if !full() {
 		return
 	}

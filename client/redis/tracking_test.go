@@ -159,6 +159,16 @@ func init() {
 	}
 }
 
+func TestInvalidationReachesAClientThatBlocksAgain(t *testing.T) {
+	s := start(t, Config{})
+	c := s.pipe(t).track() // a pipe keeps the commands of one write together
+	c.do("GET k", "nil", "RPUSH a 1", "1")
+	c.send("BLPOP a 0", "BLPOP b 0")
+	c.expect("[a 1]")
+	s.dial().do("SET k v", "OK")
+	c.expect(invalid("k"))
+}
+
 func TestTrackingOptions(t *testing.T) {
 	s := start(t, Config{})
 	c, other, sub := s.dial().track("OPTIN"), s.dial(), s.dial()
