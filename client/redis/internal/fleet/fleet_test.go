@@ -26,6 +26,7 @@ type server struct {
 	t       *testing.T
 	stop    func()
 	updates atomic.Int64
+	paused  atomic.Pointer[chan struct{}] // if set, updates wait until it is closed
 }
 
 func join(t *testing.T, cluster *anodetest.Cluster) *server {
@@ -63,6 +64,12 @@ func pair(t *testing.T) (a, b *server) {
 func (s *server) Begin(ctx context.Context, op client.Op) context.Context {
 	if op.Name == "update" {
 		s.updates.Add(1)
+		if resume := s.paused.Load(); resume != nil {
+			select {
+			case <-*resume:
+			case <-ctx.Done():
+			}
+		}
 	}
 	return ctx
 }
@@ -130,11 +137,15 @@ func TestKilledServerStopsCounting(t *testing.T) {
 func TestServerReturnsAfterItsLeaseHasExpired(t *testing.T) {
 	a, b := pair(t)
 	b.subscribe(3)
+	a.expect("0", 1)
+	resume := make(chan struct{})
+	b.paused.Store(&resume) // or it could return at once
 	a.must(a.DB.Delete(a.ctx, key(leaseKey, b.id)))
 	a.expect("0", 0)
 	if !a.sweepOnce() {
 		t.Fatal("nothing was deleted")
 	}
+	close(resume)
 	b.Set(0, "0", 2)
 	b.Flush(b.ctx)
 	a.expect("0", 2)
