@@ -90,7 +90,9 @@ func TestSettingsOfAllServers(t *testing.T) {
 	late := dial(t, l.Addr())
 	s.await("the setting", func() bool { return late.ask("CONFIG GET list-c*") == "[list-compress-depth 4]" })
 	stop()
-	<-done
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
 }
 
 // The transactions of PUBLISH ask once for the numbers of subscribers, however many they have.

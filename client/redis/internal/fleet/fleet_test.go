@@ -129,8 +129,12 @@ func TestKilledServerStopsCounting(t *testing.T) {
 	a.must(a.DB.Put(a.ctx, pairs[0].Key, pairs[0].Value, client.WithTTL(time.Millisecond)))
 	a.must(<-asked)
 	a.expect("0", 0)
-	if !a.sweepOnce() || !a.sweepOnce() || a.sweepOnce() || a.storedSubscriptions() != 0 {
-		t.Errorf("%d subscriptions are left", a.storedSubscriptions())
+	sweeps := 0
+	for sweeps < 3 && a.sweepOnce() {
+		sweeps++
+	}
+	if left := a.storedSubscriptions(); sweeps != 2 || left != 0 {
+		t.Errorf("%d subscriptions are left after %d sweeps", left, sweeps)
 	}
 }
 
