@@ -57,7 +57,8 @@ type Host struct {
 	failing []bool
 	// plan is the one that leaders and spread are about. The zero plan never moves a leader.
 	plan    [2]uint64
-	leaders []string // computed when needed
+	leaders []string   // computed when needed
+	wanted  [][]string // by shard, the members for which leaders holds
 	spread  []spreading
 }
 
@@ -105,6 +106,7 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 func (h *Host) followPlan(now wire.Time, d *Directory) {
 	if h.copying == nil {
 		h.copying, h.failing = make([]wire.Time, len(d.Shards)), make([]bool, len(d.Shards))
+		h.wanted = make([][]string, len(d.Shards))
 	}
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.changing()
@@ -112,7 +114,12 @@ func (h *Host) followPlan(now wire.Time, d *Directory) {
 	}
 	for g, s := range d.Shards {
 		if !h.spread[g].begun && SameMembers(s.Members, d.Wanted(s.ID)) {
-			h.spread[g], h.leaders = spreading{true, now.Add(spreadTime)}, nil
+			h.spread[g] = spreading{true, now.Add(spreadTime)}
+		}
+		// After a cancel the wanted members follow the steps that still end. Nodes that kept
+		// leaders from different moments would hand a shard back and forth.
+		if wanted := d.Wanted(s.ID); !slices.Equal(wanted, h.wanted[g]) {
+			h.wanted[g], h.leaders = slices.Clone(wanted), nil
 		}
 	}
 }

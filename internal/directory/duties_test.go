@@ -86,6 +86,21 @@ func TestLeadersMoveOnlyAfterAChange(t *testing.T) {
 	check("after a restart", planned(2, "abc", "abc"), "", false)
 }
 
+func TestNodesAgreeOnLeadersWhenAStepEndsAfterACancel(t *testing.T) {
+	before, after := planned(2, "abc", "abd"), planned(2, "dbc", "abd")
+	before.Plan.Members, after.Plan.Members = nil, nil
+	h, now := Host{Name: "b"}, wire.Time(1)
+	h.Duties(now, planned(2, "abc", ""), nil)
+	for _, d := range []*Directory{before, after} {
+		h.Duties(now, d, nil)
+		for g, want := range d.Leaders() {
+			if got := h.Leader(now, d, wire.GroupID(g)); got != want {
+				t.Errorf("members %v: shard %d is to be led by %q, and other nodes say %q", d.Shards[g].Members, g, got, want)
+			}
+		}
+	}
+}
+
 // The sum of the squares is least for the most even choice. All choices are tried.
 func TestNoLeadersAreSpreadMoreEvenly(t *testing.T) {
 	cost := func(leaders []string) (sum int) {
