@@ -293,8 +293,9 @@ func (s *simulation) judge() error {
 	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
 		v := verdicts[name]
 		// An empty verdict only guards against a run that tests nothing. Among changes and
-		// denials, few operations get through, and they may all miss one counter.
-		idle := (s.plan().Changes || s.plan().Access) && verdicts["transactions"].Checked > 0 && slices.Contains(keysOf(counters, counter), name)
+		// denials, few operations get through, and they may all miss one counter, or the lists.
+		idle := (s.plan().Changes || s.plan().Access) && verdicts["transactions"].Checked > 0 &&
+			(name == "lists" || slices.Contains(keysOf(counters, counter), name))
 		if none := (short || idle) && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none { // short runs have few operations
 			bad = append(bad, name+": "+v.String())
 		}
