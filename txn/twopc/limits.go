@@ -25,6 +25,9 @@ const PartsLevel wire.Level = 8
 // it they skip every command that names a credential.
 const UsersLevel wire.Level = 10
 
+// LargeLevel is the feature level from which on values and transactions can be larger.
+const LargeLevel wire.Level = 11
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

@@ -31,7 +31,7 @@ const (
 	// MembersLevel is the level from which on the members of a shard can change.
 	MembersLevel wire.Level = 9
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 10
+	NewestLevel wire.Level = 11
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
