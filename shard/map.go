@@ -14,6 +14,9 @@ const (
 	// MapVersion is the version of the rules by which [Map] places keys. It must rise when they
 	// change, because clients and nodes with different rules must not work together.
 	MapVersion = 2
+	// ReshardedVersion is the version in the topology of a cluster whose shards or slots have
+	// changed since its founding. Such a map only counts the shards, removed ones included.
+	ReshardedVersion = 3
 	// ReservedByte is the first byte of reserved keys. The Redis protocol uses them. Their form is
 	//
 	//	00 kind len tag rest
@@ -56,6 +59,19 @@ func (m Map) OfPrefix(prefix []byte) (id ID, ok bool) {
 		return 0, false
 	}
 	return m.owner(slotOf(tag)), true
+}
+
+// SlotOf returns the hash slot of a key.
+func SlotOf(key []byte) uint32 {
+	tag, _ := hashTag(key)
+	return slotOf(tag)
+}
+
+// SlotOfPrefix returns the hash slot of all keys with a prefix. ok is false if the prefix contains
+// no whole hash tag.
+func SlotOfPrefix(prefix []byte) (slot uint32, ok bool) {
+	tag, whole := hashTag(prefix)
+	return slotOf(tag), whole
 }
 
 func (m Map) owner(slot uint32) ID { return ID(slot * m.Shards / Slots) }

@@ -133,7 +133,7 @@ func (v *validator) checkMap() {
 	if v.t.Cluster == 0 {
 		v.mistake("the cluster id is 0: choose any other number, the same on all nodes")
 	}
-	if v.t.Map.Version != MapVersion {
+	if v.t.Map.Version != MapVersion && v.t.Map.Version != ReshardedVersion {
 		v.mistake("the map has version %d, and this program knows version %d: run the same version of anode everywhere", v.t.Map.Version, MapVersion)
 	}
 	if v.t.Map.Shards == 0 || v.t.Map.Shards > Slots {
@@ -170,6 +170,7 @@ func (v *validator) checkNodes() {
 func (v *validator) checkGroup(g ID) {
 	members := v.t.Groups[g].Members
 	switch n := len(members); {
+	case n == 0 && g > 0 && v.t.Map.Version == ReshardedVersion: // it is removed
 	case n == 0:
 		v.mistake("shard %d has no replicas", g)
 	case n%2 == 0:

@@ -71,7 +71,7 @@ func (w *Work) fields(c coder.Coder) []byte {
 }
 
 func (s *Submit) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0)
+	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0)
 	c.Nested(s.ID.fields)
 	coder.Uint(&c, &s.Session)
 	coder.Uint(&c, &s.LowWater)
@@ -84,6 +84,9 @@ func (s *Submit) fields(c coder.Coder) []byte {
 	}
 	if optional > 1 {
 		coder.Uint(&c, &s.Credential)
+	}
+	if optional > 2 {
+		coder.Uint(&c, &s.Ownership)
 	}
 	return c.End()
 }
@@ -105,7 +108,7 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	c.Struct(8)
+	optional := c.StructWithOptional(8, r.Ownership != 0)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -114,6 +117,9 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	c.Bool(&r.ForUpdate)
 	coder.Int(&c, &r.Age)
 	c.Bool(&r.Shared)
+	if optional > 0 {
+		coder.Uint(&c, &r.Ownership)
+	}
 	return c.End()
 }
 

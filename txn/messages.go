@@ -33,6 +33,9 @@ type ReadRequest struct {
 	// Shared: the keys belong to several callers. The leader skips those that are locked or too
 	// large, and, unless the read is linearizable, those that are contended. Older servers do not.
 	Shared bool
+	// Ownership is the ownership version that the client knows of the shard. If the shard's slots
+	// have changed since, the request is refused with [ReasonWrongShard].
+	Ownership wire.Op
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -64,6 +67,8 @@ type ReadReply struct {
 type ValidateRequest struct {
 	Nonce uint64
 	Work  Work // without writes
+	// Ownership is that of [ReadRequest].
+	Ownership wire.Op
 }
 
 // ValidateReply answers a [ValidateRequest]. If Valid is false, Key is a key that has changed.
@@ -136,6 +141,8 @@ type Submit struct {
 	Parts Parts
 	// Credential is that of the session. The transaction needs its rights.
 	Credential wire.CredentialID
+	// Ownership is that of [ReadRequest].
+	Ownership wire.Op
 }
 
 // Status is the state of a transaction at a shard.
@@ -233,7 +240,7 @@ const (
 	ReasonOverloaded
 	// ReasonWaited: the request has waited too long for the outcome of another transaction.
 	ReasonWaited
-	// ReasonWrongShard: a key belongs to Shard, and not to this group.
+	// ReasonWrongShard: a key does not belong to this group, or its slots have changed.
 	ReasonWrongShard
 	// ReasonTooLarge: a key, value or transaction exceeds a limit. Detail names it.
 	ReasonTooLarge
@@ -290,7 +297,7 @@ var (
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
 	ReadRequestBody     = coder.Define(wire.KindRead, (*ReadRequest).fields)
 	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
-	ValidateRequestBody = wire.Define[ValidateRequest](wire.KindValidate)
+	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 1)
 	ValidateReplyBody   = wire.Define[ValidateReply](wire.KindValidateReply)
 	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)

@@ -38,6 +38,8 @@ type ScanRequest struct {
 	// Linearizable asks the leader to confirm that it still leads, see [ReadRequest]. It has no
 	// effect with Time or Copy.
 	Linearizable bool
+	// Ownership is that of [ReadRequest].
+	Ownership wire.Op
 }
 
 // Pair is a key with its value.
@@ -99,6 +101,6 @@ func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.Define[ScanRequest](wire.KindScan)
+	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 1)
 	ScanReplyBody   = wire.Define[ScanReply](wire.KindScanReply)
 )

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 )
@@ -34,6 +35,10 @@ type TopologyReply struct {
 	Epochs []wire.Epoch
 	// Versions has the version of the address of each of Topology.Nodes.
 	Versions []NodeVersion
+	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if the
+	// map has [shard.ReshardedVersion]. A removed shard has no members.
+	Founded uint32
+	Slots   slots.Facts
 }
 
 // NodeVersion orders the addresses that a node has had. Its fields are compared in their order.

@@ -86,6 +86,8 @@ type WatchRequest struct {
 	Skip uint32
 	// Need, if not 0, is a time that the shard is to settle. The leader moves the clock there.
 	Need Timestamp
+	// Ownership is that of [ReadRequest].
+	Ownership wire.Op
 }
 
 // WatchReply answers a [WatchRequest].
@@ -103,6 +105,6 @@ type WatchReply struct {
 
 // Message bodies.
 var (
-	WatchRequestBody = wire.Define[WatchRequest](wire.KindWatch)
+	WatchRequestBody = wire.DefineWithTail[WatchRequest](wire.KindWatch, 1)
 	WatchReplyBody   = wire.Define[WatchReply](wire.KindWatchReply)
 )

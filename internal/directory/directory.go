@@ -14,6 +14,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 )
@@ -31,12 +32,17 @@ type Directory struct {
 	Founders []uint64
 	// Shards are in ascending order of ID. A directory that is [Directory.Complete] has all.
 	Shards []Shard
-	// Cluster and Map are those of the topology. Earlier versions lack them, and all that follows.
+	// Cluster and Map are those of the founding. Earlier versions lack them, and all that follows.
 	Cluster uint64
 	Map     shard.Map
 	// Nodes are in ascending order of name. Removed ones stay.
 	Nodes []Node
 	Plan  Plan
+	// Slots has the shards whose slots have changed, and Added those that came after the founding.
+	Slots slots.Facts
+	Added []Addition
+	// SlotsPlanned: a plan has named slots, so they may have moved even if no fact says so.
+	SlotsPlanned bool
 }
 
 // New returns the directory of a cluster that is founded with a topology. It has no founding number
@@ -54,7 +60,7 @@ func New(top *shard.Topology) Directory {
 
 // Complete reports whether the directory describes a cluster. That of an earlier version does not.
 func (d *Directory) Complete() bool {
-	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards) {
+	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards)+int64(len(d.Added)) {
 		return false
 	}
 	for g, s := range d.Shards {
@@ -75,7 +81,13 @@ func (d *Directory) Clone() Directory {
 // Topology returns the present layout. A removed node is part of it only while it is a member.
 func (d *Directory) Topology() shard.Topology {
 	top := shard.Topology{Cluster: d.Cluster, Map: d.Map}
+	if d.Resharded() {
+		top.Map = shard.Map{Version: shard.ReshardedVersion, Shards: uint32(len(d.Shards))}
+	}
 	for _, s := range d.Shards {
+		if d.Slots.Removed(s.ID) {
+			s.Members = nil
+		}
 		top.Groups = append(top.Groups, shard.Group{Members: s.Members})
 	}
 	for _, n := range d.Nodes {
@@ -123,6 +135,11 @@ func (d *Directory) Merge(other *Directory) (news bool) {
 	for _, n := range other.Nodes {
 		news = d.AddNode(n) || news
 	}
+	for _, a := range other.Added {
+		news = d.AddAddition(a) || news
+	}
+	news = d.AddSlots(other.Slots...) || other.SlotsPlanned && !d.SlotsPlanned || news
+	d.SlotsPlanned = d.SlotsPlanned || other.SlotsPlanned
 	for _, s := range other.Shards {
 		news = d.AddShard(s) || news
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 )
@@ -179,6 +180,9 @@ type Plan struct {
 	Members [][]string
 	// Drained are the nodes to which no later plan is to give replicas.
 	Drained []string
+	// Slots are the wanted slots, by shard. Shards that do not exist yet are added, with their
+	// Members. Without a list the slots stay where they are.
+	Slots []slots.Set
 }
 
 // AddPlan adds a plan, and reports whether it is news.
@@ -186,7 +190,7 @@ func (d *Directory) AddPlan(p Plan) bool {
 	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID)) <= 0 {
 		return false
 	}
-	d.Plan = p
+	d.Plan, d.SlotsPlanned = p, d.SlotsPlanned || len(p.Slots) > 0
 	return true
 }
 

@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -38,6 +38,9 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	}
 	if optional > 1 {
 		coder.Uint(&c, &p.Credential)
+	}
+	if optional > 2 {
+		coder.Uint(&c, &p.Ownership)
 	}
 	return c.End()
 }

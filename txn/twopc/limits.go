@@ -28,6 +28,9 @@ const UsersLevel wire.Level = 10
 // LargeLevel is the feature level from which on values and transactions can be larger.
 const LargeLevel wire.Level = 11
 
+// SlotsLevel is the feature level from which on hash slots can move between shards.
+const SlotsLevel wire.Level = 12
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

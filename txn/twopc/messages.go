@@ -35,6 +35,8 @@ type Prepare struct {
 	// Parts and Credential are those of [txn.Submit].
 	Parts      txn.Parts
 	Credential wire.CredentialID
+	// Ownership is that of [txn.ReadRequest].
+	Ownership wire.Op
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.
@@ -71,6 +73,8 @@ type Resolve struct {
 	// Credential is that of the session, if Session is set. Otherwise another client asks, and it
 	// must be one of the same user or of an admin.
 	Credential wire.CredentialID
+	// Ownership is that of [txn.ReadRequest]. It counts only if another client asks.
+	Ownership wire.Op
 }
 
 // Settle is a command of leaders. It ends a prepared transaction after transaction recovery. It has
@@ -208,7 +212,7 @@ var (
 	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
 	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
 	AbortBody        = wire.DefineWithTail[Abort](wire.KindAbort, 1)
-	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 1)
+	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 2)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)
 	ForgetBody       = wire.Define[Forget](wire.KindForget)
 	ExpireBody       = wire.Define[Expire](wire.KindExpire)
