@@ -116,7 +116,7 @@ func (n Node) shares(running Node) bool {
 func (d *Directory) Overlap(self Node) (Node, bool) {
 	i := slices.IndexFunc(d.Nodes, func(n Node) bool {
 		apart := max(n.Port, self.Port) - min(n.Port, self.Port)
-		return !n.Removed && !n.Displaced && n.shares(self) && apart > 0 && uint32(apart) <= d.Map.Shards
+		return !n.Removed && !n.Displaced && n.shares(self) && apart > 0 && int(apart) <= max(int(d.Map.Shards)+len(d.Added), len(d.Plan.Slots))
 	})
 	if i < 0 {
 		return Node{}, false

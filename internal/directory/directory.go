@@ -136,12 +136,15 @@ func (d *Directory) Merge(other *Directory) (news bool) {
 		news = d.AddNode(n) || news
 	}
 	for _, a := range other.Added {
-		news = d.AddAddition(a) || news
+		news = d.AddAddition(a) || d.settleAddition(a) || news
 	}
 	news = d.AddSlots(other.Slots...) || other.SlotsPlanned && !d.SlotsPlanned || news
 	d.SlotsPlanned = d.SlotsPlanned || other.SlotsPlanned
+	complete := d.Complete()
 	for _, s := range other.Shards {
-		news = d.AddShard(s) || news
+		if !complete || int64(s.ID) < int64(len(d.Shards)) { // an earlier version drops the additions
+			news = d.AddShard(s) || news
+		}
 	}
 	return d.AddPlan(other.Plan) || news
 }
@@ -155,8 +158,13 @@ func (d *Directory) Supersedes(configured *Directory, disk uint64) bool {
 	return d.Founding == configured.Founding && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.Founder(disk)
 }
 
-// Digest is the same for directories with the same facts. It is never 0.
+// Digest is the same for directories with the same facts. It is never 0. Until a plan names slots,
+// it is the digest of versions that know nothing of them.
 func (d *Directory) Digest() uint64 {
+	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
+		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",
+			d.Founding, d.Layout, d.Founders, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
+	}
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
 }
 

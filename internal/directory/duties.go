@@ -37,7 +37,7 @@ const (
 	// Learn starts a replica on a node that is no member, and so a learner.
 	Learn
 	// Delete ends the replica, and deletes its journal and its promise. If the node is wanted all
-	// the same, another start follows.
+	// the same, another start follows. The replica of a removed shard may be stopped.
 	Delete
 )
 
@@ -78,6 +78,9 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 	held, copies := make([]*Held, len(d.Shards)), false
 	for i := range replicas {
 		r := &replicas[i]
+		if int64(r.Shard) >= int64(len(held)) {
+			continue // the node has lost the fact about an added shard, and will hear it again
+		}
 		if held[r.Shard] = r; r.Copies {
 			h.copying[r.Shard] = now.Add(copyPatience)
 		}
@@ -88,6 +91,10 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 		learns := r == nil && s.Served && slices.Contains(Learners(s.Members, d.Wanted(s.ID)), h.Name)
 		h.failing[s.ID] = h.failing[s.ID] && learns
 		switch {
+		case d.Slots.Removed(s.ID):
+			if r != nil {
+				duties = append(duties, Duty{s.ID, Delete})
+			}
 		case r == nil && slices.Contains(s.Members, h.Name), r != nil && r.Stopped:
 			duties = append(duties, Duty{s.ID, Run})
 		case h.failing[s.ID]:
@@ -104,30 +111,31 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 // followPlan begins the spreading of the shards that have got the members of the plan. A process
 // that starts after the end of all changes moves no leader.
 func (h *Host) followPlan(now wire.Time, d *Directory) {
-	if h.copying == nil {
-		h.copying, h.failing = make([]wire.Time, len(d.Shards)), make([]bool, len(d.Shards))
-		h.wanted = make([][]string, len(d.Shards))
-	}
+	h.copying, h.failing = extend(h.copying, len(d.Shards)), extend(h.failing, len(d.Shards))
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.changing()
 		h.plan, h.spread = plan, slices.Repeat([]spreading{{begun: over}}, len(d.Shards))
 	}
+	h.spread = extend(h.spread, len(d.Shards))
 	for g, s := range d.Shards {
 		if !h.spread[g].begun && SameMembers(s.Members, d.Wanted(s.ID)) {
 			h.spread[g] = spreading{true, now.Add(spreadTime)}
 		}
-		// After a cancel the wanted members follow the steps that still end. Nodes that kept
-		// leaders from different moments would hand a shard back and forth.
-		if wanted := d.Wanted(s.ID); !slices.Equal(wanted, h.wanted[g]) {
-			h.wanted[g], h.leaders = slices.Clone(wanted), nil
-		}
+	}
+	// After a cancel the wanted members follow the steps that still end. Nodes that kept leaders
+	// from different moments would hand a shard back and forth.
+	if wanted := d.finalMembers(); !slices.EqualFunc(wanted, h.wanted, slices.Equal) {
+		h.wanted, h.leaders = wanted, nil
 	}
 }
+
+// extend appends zero values until a list has n.
+func extend[T any](list []T, n int) []T { return append(list, make([]T, max(0, n-len(list)))...) }
 
 // Leader returns the member that is to lead a shard now, or nothing for any. Until the shard has
 // its wanted members the leader stays, because learners copy from it.
 func (h *Host) Leader(now wire.Time, d *Directory, id wire.GroupID) string {
-	if h.spread == nil || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
+	if int64(id) >= int64(len(h.spread)) || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
 		return ""
 	}
 	if h.leaders == nil {

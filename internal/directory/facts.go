@@ -2,6 +2,7 @@ package directory
 
 import (
 	"cmp"
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -132,6 +133,17 @@ func (d *Directory) findShard(id wire.GroupID) (int, bool) {
 	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.GroupID) int { return cmp.Compare(s.ID, id) })
 }
 
+// Live returns the facts about the shards that are not removed.
+func (d *Directory) Live() iter.Seq[Shard] {
+	return func(yield func(Shard) bool) {
+		for _, s := range d.Shards {
+			if !d.Slots.Removed(s.ID) && !yield(s) {
+				return
+			}
+		}
+	}
+}
+
 // Served reports whether some shard has served.
 func (d *Directory) Served() bool {
 	return slices.ContainsFunc(d.Shards, func(s Shard) bool { return s.Served })
@@ -141,10 +153,15 @@ func (d *Directory) Served() bool {
 // directories that its members have now, as far as they are known.
 //
 // The news that a shard has served may never have left its nodes. So a shard also counts as served
-// unless a member still has the data directory with which the cluster was founded. That member
-// would remember it. Of several members whose directories are replaced, the last one finds none.
+// unless a member still has the data directory with which the cluster was founded, or the shard was
+// added. That member would remember it. Of several members whose directories are replaced, the last
+// one finds none.
 func (d *Directory) MayHaveServed(id wire.GroupID, disks []uint64) bool {
-	return d.Shard(id).Served || !slices.ContainsFunc(disks, d.Founder)
+	first := d.Founder
+	if i := slices.IndexFunc(d.Added, func(a Addition) bool { return a.ID == id }); i >= 0 {
+		first = func(disk uint64) bool { return disk != 0 && slices.Contains(d.Added[i].Disks, disk) }
+	}
+	return d.Shard(id).Served || d.SlotsOf(id).Version != 0 || !slices.ContainsFunc(disks, first)
 }
 
 // AddShard adds a fact, and reports whether it is news.
@@ -185,19 +202,23 @@ type Plan struct {
 	Slots []slots.Set
 }
 
-// AddPlan adds a plan, and reports whether it is news.
+// AddPlan adds a plan, and reports whether it is news. An earlier version passes a plan on without
+// its slots.
 func (d *Directory) AddPlan(p Plan) bool {
-	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID)) <= 0 {
+	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID), cmp.Compare(len(p.Slots), len(d.Plan.Slots))) <= 0 {
 		return false
 	}
 	d.Plan, d.SlotsPlanned = p, d.SlotsPlanned || len(p.Slots) > 0
 	return true
 }
 
-// Wanted returns the members that the plan gives to a shard, or else the present ones.
+// Wanted returns the members that the plan gives to a shard, or else the present ones. A removed
+// shard wants no change. A single member counts only until the shard is added: that may happen by
+// an earlier plan, and no step leads to a single member.
 func (d *Directory) Wanted(id wire.GroupID) []string {
-	if int64(id) < int64(len(d.Plan.Members)) && len(d.Plan.Members[id]) > 0 {
+	present := d.Shard(id).Members
+	if int64(id) < int64(len(d.Plan.Members)) && len(d.Plan.Members[id]) > min(len(present), 1) && !d.Slots.Removed(id) {
 		return d.Plan.Members[id]
 	}
-	return d.Shard(id).Members
+	return present
 }

@@ -1,21 +1,28 @@
 package directory
 
-import (
-	"slices"
-
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "slices"
 
 // Leaders returns, by shard, the wanted member that is to lead it. No other choice spreads the
 // leaders more evenly. The result depends only on the wanted members, so that all nodes agree on
-// it. Where it can, a shard gets the first of its list.
+// it. Where it can, a shard gets the first of its list. It includes the shards that the plan has
+// yet to add. Those that do not stay get no name.
 func (d *Directory) Leaders() []string {
-	l := leadership{leaders: make([]string, len(d.Shards)), led: map[string][]int{}}
-	for g := range d.Shards {
-		l.members = append(l.members, d.Wanted(wire.GroupID(g)))
+	l := leadership{members: d.finalMembers(), led: map[string][]int{}}
+	l.leaders = make([]string, len(l.members))
+	for g := range l.members {
 		l.add(g)
 	}
 	return l.leaders
+}
+
+// finalMembers returns the members of each shard when the plan is carried out, and the empty shards
+// are removed.
+func (d *Directory) finalMembers() [][]string {
+	members := make([][]string, max(len(d.Shards), len(d.Plan.Slots)))
+	for _, g := range d.Staying() {
+		members[g] = d.Wanted(g)
+	}
+	return members
 }
 
 // leadership gives shards to their leaders, one after the other.

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -17,7 +18,8 @@ import (
 type Planner struct {
 	// Nodes are those that may have replicas.
 	Nodes []Candidate
-	// Members are the present members of each shard.
+	// Members are the present members of each shard. A shard without any is new, and by default
+	// gets as many as the first.
 	Members [][]string
 	// Wanted are the members of the plan that is under way. The planner changes it as little as it
 	// can, so the same question gets the same answer while that plan is carried out. A shard
@@ -148,15 +150,12 @@ func (p *Planner) wanted(g int) []string {
 }
 
 func (p *Planner) replicas(g int) int {
-	if p.Replicas != 0 {
-		return p.Replicas
-	}
-	return len(p.wanted(g))
+	return cmp.Or(p.Replicas, len(p.wanted(g)), len(p.wanted(0)))
 }
 
 // may reports whether a node may be a member of a shard.
 func (p *Planner) may(g int, n Candidate) bool {
-	return slices.Contains(p.Members[g], n.Name) || !n.Down && p.replicas(g) > 1
+	return slices.Contains(p.Members[g], n.Name) || !n.Down && (p.replicas(g) > 1 || len(p.Members[g]) == 0)
 }
 
 // check returns why no members can be chosen for a shard.
@@ -168,7 +167,7 @@ func (p *Planner) check(g int) error {
 		}
 	}
 	switch r := p.replicas(g); {
-	case r == 1 && (len(p.Members[g]) > 1 || len(names) == 0):
+	case r == 1 && (len(p.Members[g]) > 1 || len(names) < len(p.Members[g])):
 		return &SingleError{Shard: g, Members: p.Members[g]}
 	case len(names) < r:
 		return &TooFewError{Replicas: r, Nodes: names}

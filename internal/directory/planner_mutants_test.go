@@ -15,4 +15,5 @@ func TestMutantsOfPlans(t *testing.T) {
 	for _, name := range []string{"plan-ignores-zones", "plan-is-greedy"} {
 		mutant.Catch(t, name, "a search of all plans", betterPlan)
 	}
+	mutant.Catch(t, "added-trusts-founders", "the first disks of an added shard", addedShardIsWrong)
 }

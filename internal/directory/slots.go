@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/anodekv/anode/internal/slots"
@@ -35,6 +36,18 @@ func (d *Directory) AddAddition(a Addition) bool {
 		return false
 	}
 	d.Added = append(slices.Clip(d.Added), a)
+	return true
+}
+
+// settleAddition decides between two additions of one number, so that all nodes agree, and reports
+// whether a has won. Shard 0 gives out a number twice only if it has lost its data.
+func (d *Directory) settleAddition(a Addition) bool {
+	i := slices.IndexFunc(d.Added, func(known Addition) bool { return known.ID == a.ID })
+	if i < 0 || cmp.Or(slices.Compare(a.Members, d.Added[i].Members), slices.Compare(a.Disks, d.Added[i].Disks)) <= 0 {
+		return false
+	}
+	d.Added = slices.Clone(d.Added)
+	d.Added[i] = a
 	return true
 }
 
