@@ -75,21 +75,14 @@ func (r *TopologyReply) node(name string) (n shard.Node, v NodeVersion, ok bool)
 // Merge returns what is known after another reply of the same founding. The members of each group
 // are those of the later epoch, and each address is that of the higher version. So a node that is
 // behind takes nothing back. A node that the other reply lacks is dropped, unless it is a member or
-// that reply is behind. A reply with other shards is ignored. Merge changes neither reply.
+// that reply is behind. Shards and facts about slots are those of both. A reply of a cluster that
+// was founded with other shards is ignored. Merge changes neither reply.
 func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 	t, o := &r.Topology, &other.Topology
-	if o.Cluster != t.Cluster || o.Map != t.Map || len(o.Groups) != len(t.Groups) {
+	if o.Cluster != t.Cluster || other.founding() != r.founding() || int64(len(o.Groups)) != int64(o.Map.Shards) {
 		return *r
 	}
-	out, behind := TopologyReply{Topology: shard.Topology{Cluster: t.Cluster, Map: t.Map}}, false
-	for i := range t.Groups {
-		from, g := r, wire.GroupID(i)
-		if other.Epoch(g) > r.Epoch(g) {
-			from = other
-		}
-		behind = behind || other.Epoch(g) < r.Epoch(g)
-		out.Topology.Groups, out.Epochs = append(out.Topology.Groups, from.Topology.Groups[g]), append(out.Epochs, from.Epoch(g))
-	}
+	out, behind := r.mergeShards(other)
 	add := func(n shard.Node, v NodeVersion) {
 		out.Topology.Nodes, out.Versions = append(out.Topology.Nodes, n), append(out.Versions, v)
 	}
@@ -108,4 +101,39 @@ func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 		}
 	}
 	return out
+}
+
+// mergeShards returns the result of Merge without nodes, and whether the other reply is behind.
+func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, behind bool) {
+	t, o := &r.Topology, &other.Topology
+	out.Topology = shard.Topology{Cluster: t.Cluster, Map: shard.Map{Version: max(t.Map.Version, o.Map.Version), Shards: max(t.Map.Shards, o.Map.Shards)}}
+	out.Founded = max(r.Founded, other.Founded)
+	out.Slots, _ = r.Slots.With(other.Slots...)
+	for i := range max(len(t.Groups), len(o.Groups)) {
+		from, g := r, wire.GroupID(i)
+		if i >= len(t.Groups) || i < len(o.Groups) && other.Epoch(g) > r.Epoch(g) {
+			from = other
+		}
+		group := from.Topology.Groups[g]
+		if out.Slots.Removed(g) {
+			group.Members = nil
+		} else {
+			behind = behind || other.Epoch(g) < r.Epoch(g) || i >= len(o.Groups)
+		}
+		out.Topology.Groups, out.Epochs = append(out.Topology.Groups, group), append(out.Epochs, from.Epoch(g))
+	}
+	return out, behind
+}
+
+// founding returns the map with which the cluster was founded.
+func (r *TopologyReply) founding() shard.Map {
+	if r.Topology.Map.Version == shard.ReshardedVersion {
+		return shard.Map{Version: shard.MapVersion, Shards: r.Founded}
+	}
+	return r.Topology.Map
+}
+
+// Layout returns the owners of the slots.
+func (r *TopologyReply) Layout() *slots.Layout {
+	return slots.NewLayout(r.founding(), len(r.Topology.Groups), r.Slots)
 }

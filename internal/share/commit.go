@@ -64,8 +64,10 @@ func (c *Coordinator) mergeable(k *call) bool {
 		c.ClassOf(w, nil) != coordinator.ClassWrite {
 		return false
 	}
+	owned := true
 	add := func(key []byte, size int) {
-		g := c.owner(key)
+		g, ok := k.layout.Of(key)
+		owned = owned && ok
 		i, found := slices.BinarySearch(k.groups, g)
 		if !found {
 			k.groups, k.bytes = slices.Insert(k.groups, i, g), slices.Insert(k.bytes, i, 0)
@@ -90,7 +92,7 @@ func (c *Coordinator) mergeable(k *call) bool {
 		}
 		add(x.Key, size)
 	}
-	return 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
+	return owned && 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
 }
 
 // uintBytes returns the size of an encoded number.
@@ -122,6 +124,9 @@ func (c *Coordinator) requestRoom(participants int) int {
 func (c *Coordinator) sendCommits(now wire.Time) {
 	m, calls, limit := &c.merger, c.commits.calls, c.load.maxParts()
 	for _, k := range calls {
+		if c.outdated(k) {
+			continue
+		}
 		c.load.begin(k)
 		if len(calls) == 1 && len(k.failed) == 0 || !m.claimKeys(k) {
 			k.sent = now
@@ -251,6 +256,8 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 		case coordinator.ResultConflict, coordinator.ResultRejected, coordinator.ResultFailed, coordinator.ResultOverloaded,
 			coordinator.ResultUnsupported, coordinator.ResultNoExpiry, coordinator.ResultCancelled:
 			c.retry(k, done)
+		case coordinator.ResultMoved: // its caller repeats it
+			c.complete(k, done)
 		default: // it may be committed, so nobody is sent again
 			c.complete(k, done)
 		}

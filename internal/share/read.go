@@ -61,7 +61,7 @@ func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, 
 
 func (c *Coordinator) addRead(now wire.Time, k *call) {
 	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > c.answerRoom()
-	if len(k.keys) == 0 || large || c.load.contended() {
+	if len(k.keys) == 0 || large || c.load.contended() || !c.owned(k.keys) {
 		c.load.fade()
 		c.load.begin(k)
 		c.sendAlone(now, k)
@@ -82,6 +82,9 @@ func (c *Coordinator) sendReads(now wire.Time) {
 	// A busy client shares even a single read, to learn whether its keys are contended.
 	single := len(calls) == 1 && !c.busy()
 	for _, k := range calls {
+		if c.outdated(k) {
+			continue
+		}
 		if c.load.begin(k); single {
 			c.separate(k)
 			continue
@@ -89,7 +92,8 @@ func (c *Coordinator) sendReads(now wire.Time) {
 		k.values = slices.Grow(k.values, len(k.keys))[:len(k.keys)]
 		k.consistent = k.linearizable
 		for i, key := range k.keys {
-			c.readBatch(c.owner(key), k.linearizable, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
+			g, _ := k.layout.Of(key)
+			c.readBatch(g, k.linearizable, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
 		}
 	}
 	for _, b := range r.open {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -73,8 +74,9 @@ type completions struct {
 
 // call is a read or a commit of one caller.
 type call struct {
-	token uint64
-	state state
+	token  uint64
+	state  state
+	layout *slots.Layout // in which it was made
 	// period is that of the load in which the call counts as under way, or 0.
 	period uint64
 	sent   wire.Time // alone, if its time is a sample of the round trip; otherwise 0
@@ -161,10 +163,6 @@ func (c *Coordinator) datagramBytes() int {
 // Shared returns what the coordinator has shared.
 func (c *Coordinator) Shared() Stats { return c.stats }
 
-func (c *Coordinator) owner(key []byte) wire.GroupID {
-	return wire.GroupID(c.cfg.Map.Of(key))
-}
-
 // newCall adds a call.
 func (c *Coordinator) newCall(now wire.Time, token uint64) *call {
 	if token >= firstBatchToken || c.calls[token] != nil {
@@ -172,7 +170,7 @@ func (c *Coordinator) newCall(now wire.Time, token uint64) *call {
 	}
 	c.load.advance(now)
 	k := c.pool.getCall()
-	k.token, c.calls[token] = token, k
+	k.token, k.layout, c.calls[token] = token, c.Layout(), k
 	return k
 }
 
@@ -210,6 +208,7 @@ func (c *Coordinator) register(now wire.Time, b *batch) {
 func (c *Coordinator) sendAlone(now wire.Time, k *call) {
 	k.state = alone
 	switch {
+	case c.outdated(k):
 	case k.commits:
 		c.Coordinator.Commit(now, k.token, k.work)
 	case k.forUpdate:

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -51,6 +52,7 @@ func (e *GenerationError) Error() string {
 // source is what a watch has of one shard.
 type source struct {
 	Shard
+	version wire.Op // of its ownership
 	// changes are received and not returned, in the order of stamps. Invariant: none is missing up
 	// to through. Those after it are the beginning of one commit.
 	changes []txn.Change
@@ -61,9 +63,14 @@ type source struct {
 
 // Watch is the state of one watch. It is not safe for concurrent use.
 type Watch struct {
-	request txn.WatchRequest // After is where the watch began
+	request txn.WatchRequest // After is where the watch began, or took its layout
 	sources []source         // in ascending order of group
 	need    txn.Timestamp    // all shards are to settle this time
+	// layout and slots are those of SetLayout. Some sources are needed only up to the time
+	// narrowAt, unless that is 0.
+	layout   *slots.Layout
+	slots    slots.Set
+	narrowAt txn.Timestamp
 }
 
 // New returns a watch of the commits after a stamp. The shards must be in ascending order of group,
@@ -76,7 +83,7 @@ func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Wa
 	return w
 }
 
-// Shards returns the shards. All generations are known when [Watch.Settled] is not zero.
+// Shards returns the present shards. All generations are known if [Watch.Settled] is not zero.
 func (w *Watch) Shards() []Shard {
 	shards := make([]Shard, len(w.sources))
 	for i := range w.sources {
@@ -114,9 +121,11 @@ func (w *Watch) Behind() bool {
 
 // Requests returns the requests of the next round, at least one. Next must have returned false.
 func (w *Watch) Requests() (requests []Request) {
+	w.narrow()
 	idle := !w.Behind() && !w.Settled().Before(txn.EndOf(w.need))
 	for i := range w.sources {
 		s, q := &w.sources[i], w.request
+		q.Ownership = s.version
 		if q.After.Before(s.through) {
 			q.After = s.through
 		}

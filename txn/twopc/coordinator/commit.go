@@ -38,7 +38,7 @@ func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
 func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool) {
 	defer c.check()
 	deletesOnly := len(parts) == 1 && twopc.DeletesOnly(&parts[0].Work)
-	if !c.admit(token, c.limitFor(deletesOnly).callers) {
+	if !c.admit(token, c.limitFor(deletesOnly).callers) || c.suspendFor(now, token, parts) {
 		return
 	}
 	if !slices.ContainsFunc(parts, func(p Part) bool { return len(p.Work.Writes) > 0 }) {
@@ -61,7 +61,9 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 	for i, g := range groups {
 		parts[i].Group = g
 	}
-	c.begin(now, token, parts, true, true)
+	if !c.suspendFor(now, token, parts) {
+		c.begin(now, token, parts, true, true)
+	}
 }
 
 // begin starts a transaction that was admitted.
@@ -82,7 +84,7 @@ func (c *Coordinator) newOperation(token uint64, parts []Part, deletesOnly bool)
 	t := c.pool.getTransaction(token, len(parts))
 	t.deletesOnly = deletesOnly
 	for i := range parts {
-		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work}
+		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work, version: c.layout.Version(parts[i].Group)}
 	}
 	c.operations[token] = operation{transaction: t}
 	return t
@@ -216,7 +218,9 @@ func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
 func (c *Coordinator) encode(t *transaction) []*request {
 	requests := c.pool.getRequests(len(t.participants))
 	for i, req := range requests {
-		req.makeRoom(&t.participants[i].work)
+		p := &t.participants[i]
+		req.makeRoom(&p.work)
+		req.version, p.scansFromStart = p.version, slices.ContainsFunc(p.work.Ranges, func(r txn.Range) bool { return len(r.Start) == 0 })
 	}
 	mark := t.seq
 	if c.launched.len() > 0 {
@@ -226,7 +230,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p, req := &t.participants[0], requests[0]
 		p.session, p.additions = p.group.session, p.work.Additions()
 		p.omitReadKeys()
-		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts}
+		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
 		c.pool.submit.FullQuorum, c.pool.submit.Credential = true, c.cfg.Credential
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
@@ -247,7 +251,7 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p.omitReadKeys()
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts}
 		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
-		body.Credential = c.cfg.Credential
+		body.Credential, body.Ownership = c.cfg.Credential, p.version
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}
@@ -276,7 +280,7 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	next := newTransaction(t.token, 1)
 	next.deletesOnly, next.resubmitted = t.deletesOnly, true
 	next.stamped = t.stamped
-	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work}
+	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work, version: p.version}
 	c.dropRequest(p)
 	c.retire(t)
 	c.operations[next.token] = operation{transaction: next}

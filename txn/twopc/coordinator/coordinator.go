@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -22,7 +23,8 @@ type Config struct {
 	// First is above every sequence number that the client ever used. The default is 1, for a new
 	// client.
 	First uint64
-	Map   shard.Map
+	// Map is that of the founding. See [Coordinator.SetLayout].
+	Map shard.Map
 	// Replicas returns the present number of replicas of a group.
 	Replicas func(wire.GroupID) int
 	// Epoch returns the epoch of those replicas. An owner that follows changes of the members sets
@@ -83,6 +85,8 @@ func orElse[T comparable](field *T, value T) {
 type Coordinator struct {
 	cfg    Config
 	sender *route.Sender
+	layout *slots.Layout
+	moves  moves
 	// salt is that of [txn.OpenSession]. cfg.Client is the ID that follows from it.
 	salt uint64
 	// nextSeq is above every sequence number that was sent, for a session or a transaction.
@@ -141,6 +145,7 @@ func New(cfg Config) *Coordinator {
 	}
 	c := &Coordinator{
 		cfg:        cfg,
+		layout:     slots.NewLayout(cfg.Map, 0, nil),
 		salt:       salt,
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
@@ -166,6 +171,8 @@ type operation struct {
 	// a transaction of another client.
 	outcomeOf *transaction
 	lookup    *lookup
+	// suspended is why the operation waits for another layout.
+	suspended *Cause
 }
 
 // admit checks the token of a new operation. If too many callers wait, it completes the operation
@@ -200,6 +207,8 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		c.cancelOutcome(token, o.outcomeOf)
 	case o.lookup != nil:
 		c.cancelLookup(o.lookup)
+	case o.suspended != nil:
+		c.complete(Completion{Token: token, Result: ResultCancelled, Group: o.suspended.Group, Cause: *o.suspended})
 	}
 	c.sendDue(now)
 	c.check()
@@ -221,6 +230,7 @@ func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocat
 // Tick sends delayed Commits, and repeats overdue requests. It has no effect before
 // [Coordinator.NextDeadline].
 func (c *Coordinator) Tick(now wire.Time) {
+	c.tickMoves(now)
 	c.sendDue(now)
 	c.remind(now)
 	c.sender.Tick(now)
@@ -233,6 +243,9 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 	if ok && c.remindAt != 0 && len(c.unfinished) > 0 {
 		due = min(due, c.remindAt)
 	}
+	if m := &c.moves; m.resumeAt != 0 && (!ok || min(m.askAt, m.resumeAt) < due) {
+		due, ok = min(m.askAt, m.resumeAt), true
+	}
 	if len(c.delaying) > 0 && (!ok || c.delaying[0].delayedUntil < due) {
 		return c.delaying[0].delayedUntil, true
 	}
@@ -244,7 +257,7 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 // belong to the caller.
 func (c *Coordinator) Ready() Ready {
 	r := c.ready
-	r.AskDirectory = c.sender.AskDirectory()
+	r.AskDirectory, c.moves.ask = c.sender.AskDirectory() || c.moves.ask, false
 	for i := range c.last.Done {
 		clear(c.last.Done[i].Values) // so that the values can be freed
 	}

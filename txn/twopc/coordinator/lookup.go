@@ -1,15 +1,17 @@
 package coordinator
 
 import (
+	"errors"
 	"slices"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
 // lookup finds the outcome of another client's transaction. That client may be dead. The ID does
-// not say which shards take part, so the coordinator asks all of them.
+// not say which shards take part, so the coordinator asks all that have ever had slots.
 //
 // The question settles the transaction. A shard without a record logs a refusal, so a Prepare that
 // arrives later fails. If the transaction is prepared at a shard, the lookup waits until
@@ -18,7 +20,7 @@ import (
 //
 // A shard that answers "none" has no record and never will. It may have committed the transaction
 // and forgotten it, after all participants had applied it and the client knew. If no other shard
-// knows more, the outcome is forgotten.
+// knows more, the outcome is forgotten. A removed shard counts as one that answers "none".
 type lookup struct {
 	token    uint64
 	id       txn.ID
@@ -31,14 +33,22 @@ type lookup struct {
 const recoveryPause = 100 * wire.Millisecond
 
 func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
+	groups, err := c.layout.OwnersSince(slots.All(), 1)
+	if errors.Is(err, slots.ErrMoving) {
+		c.suspend(now, token, noOwner)
+		return
+	}
 	l := &lookup{token: token, id: id}
+	if errors.Is(err, slots.ErrRemoved) {
+		l.answered++
+	}
 	c.operations[token] = operation{lookup: l}
 	c.lookups[id] = append(c.lookups[id], l)
-	for g := range wire.GroupID(c.cfg.Map.Shards) {
+	for _, g := range groups {
 		req := c.pool.getRequest()
 		req.Kind, req.Group, req.lookup = wire.KindResolve, c.group(g).route, l
-		req.Held = true
-		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Credential: c.cfg.Credential})
+		req.Held, req.version = true, c.layout.Version(g)
+		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Credential: c.cfg.Credential, Ownership: req.version})
 		l.requests = append(l.requests, req)
 		c.sender.Send(now, &req.Request)
 	}
@@ -56,7 +66,7 @@ func (c *Coordinator) endLookup(l *lookup, done Completion) {
 		delete(c.lookups, l.id)
 	}
 	done.Token, done.ID = l.token, l.id
-	c.complete(done)
+	c.completeOrSuspend(done, true)
 }
 
 func (c *Coordinator) cancelLookup(l *lookup) {

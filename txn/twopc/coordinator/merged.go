@@ -19,7 +19,8 @@ func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= twopc
 // two parts have in common. It does not keep the list works.
 //
 // The result is [ResultUnsupported] if a participant takes no merged transactions. A
-// [ResultConflict] without a key is the fault of no part.
+// [ResultConflict] without a key is the fault of no part. [ResultMoved] comes without a wait, and
+// [Coordinator.MayMerge] then keeps the parts apart.
 func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work) {
 	defer c.check()
 	if len(works) > txn.MaxParts {
@@ -29,6 +30,10 @@ func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work
 		return
 	}
 	parts, numbers := c.splitMerged(works)
+	if slices.ContainsFunc(parts, func(p Part) bool { return c.unusable(p.Group) }) {
+		c.complete(Completion{Token: token, Result: ResultMoved})
+		return
+	}
 	t := c.newOperation(token, parts, false)
 	if t == nil {
 		return

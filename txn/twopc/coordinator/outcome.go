@@ -34,6 +34,10 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	t.abortedBy = p.group.id
 	c.across.votingEnds(t)
 	t.enter(stageAborting)
+	if c.refusedByLog(p, r) {
+		t.rejected = wrongShard(p.group.id)
+		c.refusedVersion(now, p.group.id, p.version)
+	}
 	done := conflict(p, r)
 	if done.Result == ResultRejected {
 		t.cause = done.Cause
@@ -138,7 +142,7 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 		}
 	} else if c.operations[t.token].transaction == t {
 		done.Token = t.token
-		c.complete(done)
+		c.completeOrSuspend(done, !t.merged)
 	} else {
 		missed = true
 	}

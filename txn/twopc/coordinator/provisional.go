@@ -47,6 +47,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 	}
 	switch {
 	case r.Status == txn.StatusNo && t.merged: // its parts are sent again, which needs a final no
+	case c.refusedByLog(p, r): // it is sent again, too
 	case r.Status == txn.StatusNo:
 		c.reportEarly(now, t, conflict(p, r))
 	case r.Status != txn.StatusYes:

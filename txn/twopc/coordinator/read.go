@@ -58,6 +58,10 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	}
 	rd := &read{token: token}
 	parts, body := c.splitKeys(keys), &c.pool.readRequest
+	if n := len(parts); n > 0 && parts[n-1].group == nobody {
+		c.suspend(now, token, noOwner)
+		return
+	}
 	body.ForUpdate = body.ForUpdate && len(parts) == 1
 	rd.shared = body.Shared
 	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
@@ -65,8 +69,15 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
 	}
 	for i := range parts {
-		part, req := &parts[i], c.addRequest(rd, wire.KindRead, parts[i].group)
-		body.Nonce, body.Keys = req.nonce, part.keys
+		part := &parts[i]
+		if body.Time > 0 && c.layout.Fact(part.group).Changed >= int64(body.Time) {
+			if !c.askFormerOwners(now, rd, part, body) {
+				return
+			}
+			continue
+		}
+		req := c.addRequest(rd, wire.KindRead, part.group)
+		body.Nonce, body.Keys, body.Ownership = req.nonce, part.keys, req.version
 		req.Body = txn.ReadRequestBody.Append(req.Body, body)
 		req.slots = append(req.slots, part.slots...)
 		if !rd.shared { // it waits for no lock
@@ -83,7 +94,7 @@ func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
 	rd := &read{token: token}
 	for i := range parts {
 		req := c.addRequest(rd, wire.KindValidate, parts[i].Group)
-		body := txn.ValidateRequest{Nonce: req.nonce, Work: parts[i].Work}
+		body := txn.ValidateRequest{Nonce: req.nonce, Work: parts[i].Work, Ownership: req.version}
 		req.Body = txn.ValidateRequestBody.Append(req.Body, &body)
 	}
 	c.sendRead(now, rd, ResultCommitted)
@@ -94,6 +105,7 @@ func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.GroupID) *req
 	c.nonce++
 	req, g := c.pool.getRequest(), c.group(to)
 	req.Kind, req.Group, req.nonce, req.read, req.known = kind, g.route, c.nonce, rd, g.applied
+	req.version = c.layout.Version(to)
 	rd.requests = append(rd.requests, req)
 	return req
 }
@@ -102,6 +114,10 @@ func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.GroupID) *req
 // with the result empty.
 func (c *Coordinator) sendRead(now wire.Time, rd *read, empty Result) {
 	for _, req := range rd.requests {
+		if req.Kind != wire.KindRead && c.removed(req.Group.ID) {
+			c.complete(Completion{Token: rd.token, Result: ResultMoved})
+			return
+		}
 		if len(req.Body) > c.cfg.MaxBody {
 			c.complete(Completion{Token: rd.token, Result: ResultRejected, Cause: c.tooLarge(req.Group.ID, len(req.Body))})
 			return
@@ -134,7 +150,7 @@ func (c *Coordinator) completeRead(rd *read, done Completion) {
 	if rd.round != nil {
 		c.watching--
 	}
-	c.complete(done)
+	c.completeOrSuspend(done, true)
 }
 
 func (c *Coordinator) cancelRead(rd *read) {

@@ -14,6 +14,8 @@ type request struct {
 	nonce uint64 // of reads and validations
 	// known is the group's applied op as it was known before any request of the read was sent.
 	known wire.Op
+	// version is the ownership version that the request names.
+	version wire.Op
 
 	read        *read
 	slots       []int              // indices in the read's values, for each key of this request
@@ -126,6 +128,9 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 
 // rejected handles a refusal that will not change if the request is repeated.
 func (c *Coordinator) rejected(now wire.Time, req *request) {
+	if req.Cause.Reason == txn.ReasonWrongShard {
+		c.refusedVersion(now, req.Group.ID, req.version)
+	}
 	switch {
 	case req.read != nil:
 		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
@@ -135,6 +140,8 @@ func (c *Coordinator) rejected(now wire.Time, req *request) {
 		c.sessionDenied(c.groups[req.Group.ID])
 	case req.Cause.Reason == txn.ReasonDenied && req.lookup != nil: // only the question is denied
 		c.endLookup(req.lookup, Completion{Result: ResultUnknown, Group: req.Group.ID, Cause: req.Cause})
+	case req.Cause.Reason == txn.ReasonWrongShard && req.lookup != nil && c.moves.followed:
+		c.endLookup(req.lookup, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
 	default:
 		// Sessions and outcomes must arrive in the end. An operator may repair what is wrong.
 		c.sender.BackOff(now, &req.Request)

@@ -22,8 +22,9 @@ type (
 type Ready struct {
 	Done []Completion
 	Send []Outgoing
-	// AskDirectory tells the owner to ask all nodes for the directory: a group has other members,
-	// or has not answered for a while. It is set only with [Config.Epoch].
+	// AskDirectory tells the owner to ask all nodes for the directory: a group has other members
+	// or slots, or has not answered for a while. It is set only with [Config.Epoch], or after
+	// [Coordinator.SetLayout].
 	AskDirectory bool
 }
 
@@ -64,9 +65,12 @@ const (
 	// ResultNoExpiry means that the last answer of Group had a feature level without expiry.
 	// Nothing was sent.
 	ResultNoExpiry
+	// ResultMoved means that the operation had no effect, because slots have moved. Repeat it at
+	// once with [Coordinator.Layout]. The coordinator has done the waiting.
+	ResultMoved
 )
 
-var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unsupported", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten", "no expiry"}
+var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unsupported", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten", "no expiry", "moved"}
 
 func (r Result) String() string {
 	if int(r) < len(resultNames) && r > 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// Page requests one page of a scan from one group. The coordinator sets the nonce.
+// Page requests one page of a scan from one group. The coordinator sets the nonce and the version.
 type Page struct {
 	Group wire.GroupID
 	// Replica is the replica whose copy is read, if Copy is set. Otherwise the leader answers.
@@ -33,7 +33,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 			req.Group = route.OnlyReplica(Target{Group: pages[i].Group, Replica: pages[i].Replica})
 		}
 		body := pages[i].ScanRequest
-		body.Nonce = req.nonce
+		body.Nonce, body.Ownership = req.nonce, req.version
 		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
 		req.slots = append(req.slots, i)
 	}
@@ -51,6 +51,10 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 		return
 	}
 	rd := req.read
+	if rd.pages == nil {
+		c.onFormerValue(now, from, req, &r)
+		return
+	}
 	rd.pages[req.slots[0]] = r
 	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
 	if g := c.group(from.Group); req.Group == g.route { // a copy may still await a rollback

@@ -32,6 +32,9 @@ func (c *Coordinator) CauseOfRead(token uint64) Cause {
 	if rd := c.operations[token].read; rd != nil {
 		return firstCause(rd.requests)
 	}
+	if cause := c.operations[token].suspended; cause != nil {
+		return *cause
+	}
 	return Cause{}
 }
 
@@ -67,6 +70,9 @@ func (c *Coordinator) Skips(g wire.GroupID) bool { return c.group(g).skips }
 func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.Work) bool {
 	early := c.cfg.LogOnly == nil || !c.cfg.LogOnly()
 	for _, id := range groups {
+		if c.unusable(id) {
+			return false
+		}
 		g := c.group(id)
 		if !c.CanMerge(id) || !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
 			return false

@@ -55,7 +55,13 @@ func (c *Coordinator) onlyGroup(work *txn.Work) (g wire.GroupID, ok bool) {
 	return g, len(work.Reads)+len(work.Writes) > 0
 }
 
-func (c *Coordinator) owner(key []byte) wire.GroupID { return wire.GroupID(c.cfg.Map.Of(key)) }
+// owner returns the owner of a key, or nobody.
+func (c *Coordinator) owner(key []byte) wire.GroupID {
+	if g, ok := c.layout.Of(key); ok {
+		return g
+	}
+	return nobody
+}
 
 // workFor returns the work of the group that owns key. It adds the part if it is missing.
 func (c *Coordinator) workFor(parts *[]Part, key []byte) *txn.Work {
@@ -125,11 +131,16 @@ func (c *Coordinator) Participants(work *txn.Work) (n int) {
 
 // Stuck returns the longest [route.Group.Stuck] of the groups that own the keys of the work.
 func (c *Coordinator) Stuck(now wire.Time, work *txn.Work) (longest wire.Duration) {
+	add := func(key []byte) {
+		if g := c.groups[c.owner(key)]; g != nil {
+			longest = max(longest, g.route.Stuck(now))
+		}
+	}
 	for i := range work.Reads {
-		longest = max(longest, c.group(c.owner(work.Reads[i].Key)).route.Stuck(now))
+		add(work.Reads[i].Key)
 	}
 	for i := range work.Writes {
-		longest = max(longest, c.group(c.owner(work.Writes[i].Key)).route.Stuck(now))
+		add(work.Writes[i].Key)
 	}
 	return longest
 }

@@ -66,6 +66,7 @@ type participant struct {
 	transaction *transaction
 	group       *group
 	session     wire.Op
+	version     wire.Op   // of its ownership, in the layout by which the work was split
 	work        txn.Work  // until it is sent
 	parts       txn.Parts // of the work
 	vote        vote
@@ -78,6 +79,8 @@ type participant struct {
 	// written has the keys that it writes, and awaited means that a request waits for them.
 	written keyFilter
 	awaited bool
+	// scansFromStart means that the work has a range without a start.
+	scansFromStart bool
 	// tally counts the early replies about the request with this hash. It is nil if the request was
 	// sent to the leader alone.
 	tally *tapir.Tally

@@ -26,7 +26,7 @@ func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Reques
 	rd := &read{token: token, round: &Watched{idle: requests[0].Need == 0}}
 	for i := range requests {
 		req, body := c.addRequest(rd, wire.KindWatch, requests[i].Group), requests[i].WatchRequest
-		body.Nonce = req.nonce
+		body.Nonce, req.version = req.nonce, body.Ownership
 		req.Body = txn.WatchRequestBody.Append(req.Body, &body)
 		if rd.round.idle {
 			req.Wait = txn.WatchWait
