@@ -150,7 +150,7 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 // the digest of an earlier answer, only a change is answered with a body.
 func topologyRequest(nonce wire.View, proof wire.Op, founding, digest uint64) wire.Frame {
 	return wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Chosen: proof, Sender: wire.ClientSender},
+		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Chosen: proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
 		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{Known: digest}),
 	}
 }

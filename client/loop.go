@@ -358,7 +358,7 @@ func (l *loop) carryOut() int {
 			continue // the group has shrunk
 		}
 		f := wire.Frame{
-			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender},
+			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
 			Body:   m.Body,
 		}
 		// The coordinator repeats what is lost here, as it does for what the network loses.

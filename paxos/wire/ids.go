@@ -42,6 +42,9 @@ const (
 	MaxReplicas = 9
 	// ClientSender is the Header.Sender of a client.
 	ClientSender ReplicaID = 0xFFFF
+	// FollowsSlots is the Header.Incarnation of a client that follows hash slots to other shards.
+	// Older clients send 0, and nodes count them for the operator.
+	FollowsSlots Incarnation = 1
 )
 
 const (
