@@ -84,6 +84,7 @@ func (c *Core) openLog(source *Source) bool {
 	c.recordSnapshot(c.log.delivered)
 	own := &formAnswer{FormReply: FormReply{Copy: c.carried.describe(), Proposals: c.proposals.recorded().Commands()}}
 	c.out.Begin, c.out.Merged = c.log.delivered, c.loss.copies(&c.members, own).merge(source)
+	c.out.Cold = c.loss.copies(&c.members, own).complete(source)
 	c.merged += uint64(len(c.out.Merged))
 	return true
 }

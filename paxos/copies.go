@@ -163,6 +163,12 @@ func (all *copies) undamaged(r ReplicaID) bool {
 	return !held.empty() && !held.Damaged
 }
 
+// complete reports whether a source has every entry that f+1 disks have held, see tickColdStart.
+func (all *copies) complete(source *Source) bool {
+	best := all.best().Source
+	return all.members.majority(all.undamaged) && best.View == source.View && best.Op <= source.Op
+}
+
 // best chooses among the copies of the replicas that answer.
 func (all *copies) best() (best BestCopy) {
 	for _, r := range all.members.all() {

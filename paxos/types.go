@@ -302,6 +302,8 @@ type Ready struct {
 	// commands that may have been decided early, and that the copy's log may lack.
 	Begin  Op
 	Merged [][]byte
+	// Cold: the copy of Begin has every entry that f+1 disks have held, as after a cold start.
+	Cold bool
 	// Unstage drops the staged parts of a snapshot.
 	Unstage bool
 	// Stage has parts of a snapshot, in order. After the last one is staged, Staged is called.

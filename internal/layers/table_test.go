@@ -132,7 +132,7 @@ var table = []row{
 		may:   []string{"./internal/slots", "./internal/rtt", "./paxos/wire", "./txn", "./txn/twopc/coordinator"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/slots"}, may: []string{"./paxos/wire", "./shard"}, never: with(world, "./paxos"), pure: true},
-	{packages: []string{"./internal/move"}, may: []string{"./internal/coder", "./internal/directory", "./internal/slots", "./paxos/wire", "./txn"},
+	{packages: []string{"./internal/move"}, may: []string{"./internal/coder", "./internal/directory", "./internal/slots", "./paxos/wire", "./shard/mvcc", "./txn"},
 		never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/rights"}, may: []string{"./internal/coder", "./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/login"}, may: []string{"./internal/seal", "./internal/rights", "./paxos/transport", "./paxos/wire"}},

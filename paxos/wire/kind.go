@@ -49,6 +49,12 @@ const (
 	// KindRollbackInquiry asks what another group has lost, and how far it rolls back.
 	KindRollbackInquiry Kind = 34
 	KindRollbackReply   Kind = 35
+	// KindLoad carries keys of slots that move. KindSurvey asks which slots another group has. Both
+	// are also commands. Package internal/move defines their bodies.
+	KindLoad        Kind = 36
+	KindLoadReply   Kind = 37
+	KindSurvey      Kind = 38
+	KindSurveyReply Kind = 39
 )
 
 // Commands that only a leader writes into its log; they are never sent as frames. Package txn/twopc
@@ -66,6 +72,11 @@ const (
 	KindRollback Kind = 46
 	// KindSweep deletes keys that have expired.
 	KindSweep Kind = 47
+	// These are about slots and shards. Package internal/move defines their bodies.
+	KindMove     Kind = 52
+	KindPurge    Kind = 53
+	KindOwn      Kind = 54
+	KindAddShard Kind = 55
 )
 
 // Messages between the base ports of nodes, authenticated with the keys of the key file. Their
@@ -186,6 +197,8 @@ var kindNames = [256]string{
 	KindForward: "Forward", KindNotice: "Notice", KindPropose: "Propose", KindEarly: "Early", KindNoted: "Noted",
 	KindInquiry: "Inquiry", KindInquiryReply: "InquiryReply",
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
+	KindLoad: "Load", KindLoadReply: "LoadReply", KindSurvey: "Survey", KindSurveyReply: "SurveyReply",
+	KindMove: "Move", KindPurge: "Purge", KindOwn: "Own", KindAddShard: "AddShard",
 	KindFounding: "Founding", KindFoundingReply: "FoundingReply",
 	KindRecords: "Records", KindRecordsReply: "RecordsReply", KindDirectory: "Directory", KindDirectoryReply: "DirectoryReply",
 	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire", KindSweep: "Sweep",

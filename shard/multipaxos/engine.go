@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -71,6 +72,8 @@ func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire
 		e.leader.RollbackInquiry(t.Now, from, f.Body)
 	case f.Kind == wire.KindRollbackReply:
 		e.leader.RollbackReply(t.Now, route.Target{Group: f.Group, Replica: f.Sender}, f.Body)
+	case f.Kind.AcrossGroups():
+		e.leader.AboutSlots(t.Now, from, route.Target{Group: f.Group, Replica: f.Sender}, f.Kind, f.Body)
 	case f.Kind == wire.KindForward:
 		e.forwarded(t, f.Body)
 	case f.Kind == wire.KindPropose:
@@ -176,7 +179,9 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	if len(r.Chosen) > 0 {
 		e.followSteady(t.Now)
 	}
-	if r.Begin != 0 {
+	if r.Cold {
+		e.state.RestoreCold(r.Begin, r.Merged)
+	} else if r.Begin != 0 {
 		e.state.RestoreCopy(r.Begin, r.Merged)
 	}
 	e.transfer(t, &r)
@@ -321,6 +326,9 @@ func (e *Engine) Transactions() leader.Stats { return e.leader.Stats() }
 
 // Rollback describes the rollback after a power cut.
 func (e *Engine) Rollback() leader.RollbackState { return e.leader.Rollback() }
+
+// Slots describes what the shard does about its slots.
+func (e *Engine) Slots() slots.Progress { return e.leader.Slots() }
 
 // Traffic counts the requests of clients.
 func (e *Engine) Traffic() leader.Traffic { return *e.leader.Traffic() }

@@ -67,7 +67,7 @@ func (s *Store) expiryOf(c *chain) (*btree.BTreeG[expiry], expiry) {
 func (s *Store) addExpiry(c *chain) {
 	if tree, e := s.expiryOf(c); tree != nil {
 		tree.Set(e)
-		s.stats.Expiring = s.expiries.Len() + s.steady.Len()
+		s.countExpiry(c)
 	}
 }
 
@@ -75,8 +75,16 @@ func (s *Store) addExpiry(c *chain) {
 func (s *Store) removeExpiry(c *chain) {
 	if tree, e := s.expiryOf(c); tree != nil {
 		tree.Delete(e)
-		s.stats.Expiring = s.expiries.Len() + s.steady.Len()
+		s.countExpiry(c)
 	}
+}
+
+// countExpiry updates the statistics after a chain has entered or left a tree.
+func (s *Store) countExpiry(c *chain) {
+	if len(s.hidden.overdue) > 0 {
+		delete(s.hidden.overdue, string(c.key()))
+	}
+	s.stats.Expiring = s.expiries.Len() + s.steady.Len() + len(s.hidden.overdue)
 }
 
 // NextExpiry returns the earliest time of day at which a key expires, and false if none does.
@@ -94,10 +102,16 @@ func (s *Store) NextExpiry() (txn.Timestamp, bool) {
 // store must not change during the iteration. The keys remain valid.
 func (s *Store) Due(until txn.Timestamp) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		var hidden []*chain
+		defer func() { s.setAside(hidden) }()
 		fixed := s.expiries.Iter()
 		defer fixed.Release()
 		left, more := fixed.First(), true
 		due := func(e expiry) bool {
+			if e.time <= until && s.hidden.has(e.chain.key()) {
+				hidden = append(hidden, e.chain)
+				return true
+			}
 			more = e.time <= until && yield(e.chain.key())
 			return more
 		}

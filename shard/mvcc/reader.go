@@ -55,6 +55,7 @@ type Reader struct {
 	// xxh3From is the first op whose large values are hashed with XXH3, or 0 if there is none.
 	xxh3From wire.Op
 	age      uint64 // number of snapshots that were taken, see chain
+	hidden   hiding
 }
 
 // Latest returns the newest version of key, which may be a tombstone. ok is false if there is none.
@@ -95,7 +96,7 @@ func (r *Reader) Changed(key []byte, since txn.Position) bool {
 // position. An empty end means no upper bound.
 func (r *Reader) ChangedIn(start, end []byte, since txn.Position) (key []byte, changed bool) {
 	r.ascend(start, end, func(c *chain) bool {
-		if c.newest.at().Compare(since) > 0 {
+		if c.newest.at().Compare(since) > 0 && !r.hidden.has(c.key()) {
 			key, changed = c.key(), true
 		}
 		return !changed

@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"fmt"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -77,6 +79,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.checkSender(from, r)
 	}
 	if bad == nil {
+		bad = l.checkSlots(from, command)
+	}
+	if bad == nil {
 		bad = l.checkRequest(from, command)
 	}
 	if bad != nil {
@@ -104,6 +109,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	if original := l.inFlight.findHashed(r.hash, r.bytes); original != nil {
 		l.traffic.Repeated++
 		original.addSender(from)
+		return false
+	}
+	if bad := l.checkOwner(from, command); bad != nil {
+		l.refuse(from, r, bad)
 		return false
 	}
 	if why := l.overloaded(now, from, command, len(r.bytes)); why != "" && r.kind != wire.KindSetUser { // no load may delay a revocation
@@ -167,12 +176,16 @@ func (l *Leader) checkParts(parts txn.Parts, work *txn.Work) *txn.Refusal {
 	return nil
 }
 
-// checkGroups requires that all participants exist. Otherwise the transaction could not be settled
-// if its client dies.
+// checkGroups requires that all participants exist, or are removed. Otherwise the transaction could
+// not be settled if its client dies.
 func (l *Leader) checkGroups(members []twopc.Member) *txn.Refusal {
 	for i := range members {
-		if g := members[i].Group; l.cfg.Replicas(g) == 0 {
+		switch g := members[i].Group; {
+		case l.cfg.Replicas(g) > 0:
+		case l.cfg.Directory == nil:
 			return participant.Malformed("%v takes part, but this cluster has no such shard", g)
+		case !l.cfg.Directory().Slots.Removed(g): // it may be new
+			return &txn.Refusal{Reason: txn.ReasonWaited, Detail: fmt.Sprintf("%v takes part, but this node knows of no such shard", g)}
 		}
 	}
 	return nil

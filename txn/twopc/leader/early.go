@@ -51,6 +51,9 @@ type unapplied struct {
 
 func (u *unapplied) at(number uint64) *request { return u.list[u.removed+int(number-u.applied)] }
 
+// proposed returns the number of the next command.
+func (u *unapplied) proposed() uint64 { return u.applied + uint64(len(u.list)-u.removed) }
+
 func (u *unapplied) add(r *request) {
 	// More than half is unused: move instead of growing.
 	if len(u.list) == cap(u.list) && 2*u.removed > len(u.list) {
@@ -125,7 +128,7 @@ func (l *Leader) Logged(n uint64, terms Terms) {
 	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()
 	first := max(u.logged, u.applied)
-	u.logged = min(u.logged+n, u.applied+uint64(len(u.list)-u.removed))
+	u.logged = min(u.logged+n, u.proposed())
 	for i := first; i < u.logged; i++ {
 		if r := u.at(i); r.early {
 			l.replyEarly(r, i, terms)
@@ -167,6 +170,9 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 	}
 	for i := u.applied; i < number; i++ {
 		before := u.at(i)
+		if before.harmless {
+			continue
+		}
 		if before.id() == r.id() {
 			return &count.EarlyConflicts
 		}

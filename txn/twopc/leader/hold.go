@@ -54,9 +54,9 @@ func (l *Leader) SetDiskOp(op wire.Op) { l.disk = diskOp{true, op} }
 // which requests wait. Zero means none.
 func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 	if n := len(l.held.list); n > 0 {
-		return l.held.list[n-1].op, l.held.urgent
+		all, urgent = l.held.list[n-1].op, l.held.urgent
 	}
-	return 0, 0
+	return max(all, l.mover.awaited), max(urgent, l.mover.awaited)
 }
 
 // onDisk reports whether no power cut can take a part of the applied state.

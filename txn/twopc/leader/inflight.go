@@ -25,6 +25,9 @@ type request struct {
 	waiter   *waiter // while it waits to be proposed
 	// earlyHash is the hash of the proposal, under the ticket of its first sender.
 	earlyHash uint64
+	// harmless and then are those of [Leader.proposeThen].
+	harmless bool
+	then     func()
 
 	// Most requests have one sender and wait at most once.
 	firstSender [1]sender

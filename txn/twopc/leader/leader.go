@@ -3,6 +3,7 @@ package leader
 import (
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -45,6 +46,13 @@ type Config struct {
 	Users rights.Shared
 	// Audit, if set, gets the denials and the changes of users.
 	Audit func(rights.Event)
+	// Directory, if set, returns the facts on the node's disk. The leader then moves slots as their
+	// plan says, and adds its own facts with Publish, which must not block.
+	Directory func() *directory.Directory
+	Publish   func(update func(*directory.Directory) (news bool))
+	// MoveBytes is about the size of a move, by default 256 MiB. BatchBytes is that of one of its
+	// batches, by default 1 MiB.
+	MoveBytes, BatchBytes int64
 }
 
 func (cfg *Config) setDefaults(group wire.GroupID) {
@@ -54,6 +62,8 @@ func (cfg *Config) setDefaults(group wire.GroupID) {
 	orElse(&cfg.SessionTimeout, defaultSessionTimeout)
 	orElse(&cfg.Retention, defaultRetention)
 	orElse(&cfg.GarbageBytes, defaultGarbageBytes)
+	orElse(&cfg.MoveBytes, defaultMoveBytes)
+	orElse(&cfg.BatchBytes, defaultBatchBytes)
 	if cfg.Replicas == nil {
 		cfg.Replicas = func(wire.GroupID) int { return 1 }
 	}
@@ -108,6 +118,7 @@ type Leader struct {
 	reservations reservations
 	watches      watches
 	users        users
+	mover        mover
 
 	answers answerLimit
 	memory  memoryLimit
@@ -146,6 +157,7 @@ func (l *Leader) reset() {
 	l.resetRecovery()
 	l.rollback = rollback{}
 	l.held = heldAnswers{}
+	l.mover.reset(l)
 	l.ready.Propose, l.ready.Ask = nil, nil
 }
 
@@ -183,6 +195,7 @@ type output struct {
 // Ready returns what is to be done. The next call reuses the lists Propose and Replies.
 func (l *Leader) Ready() Ready {
 	l.followUsers()
+	l.mover.tick()
 	l.watchesTick() // once for all entries that were applied
 	l.sendHeld()
 	l.ready.Confirm = l.confirm.issueTicket()

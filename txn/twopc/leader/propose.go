@@ -56,6 +56,9 @@ func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {
 }
 
 func (l *Leader) propose(r *request) {
+	if l.mover.source.hold.add(r) {
+		return
+	}
 	r.waiter, r.proposed = nil, true
 	if p, ok := r.command.(*participant.Prepare); ok && l.claims.Work(p.ID()) == nil && !l.willBeDenied(r) {
 		r.claimed = true
@@ -65,11 +68,11 @@ func (l *Leader) propose(r *request) {
 	l.unapplied.add(r)
 }
 
-// proposeOwn proposes a command of this leader.
-func (l *Leader) proposeOwn(kind wire.Kind, body []byte) {
+// proposeOwn proposes a command of this leader. It returns nil if the same one is in flight.
+func (l *Leader) proposeOwn(kind wire.Kind, body []byte) *request {
 	b := participant.Encode(kind, body)
 	if l.inFlight.find(b) != nil {
-		return
+		return nil
 	}
 	c, bad := l.decoder.Decode(b)
 	if bad != nil {
@@ -78,6 +81,7 @@ func (l *Leader) proposeOwn(kind wire.Kind, body []byte) {
 	r := &request{command: c, kind: kind, hash: participant.HashCommand(b), bytes: b}
 	l.inFlight.add(r)
 	l.propose(r)
+	return r
 }
 
 // NotProposed returns a command from [Ready] that the log did not accept.
@@ -129,6 +133,7 @@ func (l *Leader) Applied(results []participant.Result) {
 	if l.role != leading {
 		return
 	}
+	l.mover.source.attempt.copy.Note(l.state.Written())
 	requests := l.pool.entry.requests
 	for i := range results {
 		var r *request
@@ -161,6 +166,9 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	l.reservationsApplied(r, result)
 	for _, to := range r.senders {
 		l.answer(to, r, result)
+	}
+	if r.then != nil {
+		r.then()
 	}
 	if result.Voted {
 		l.reportIfAwaited(r)

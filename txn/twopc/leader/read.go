@@ -28,6 +28,7 @@ type read struct {
 	// shared means that the keys belong to several callers, and mayWrite that they are in
 	// transactions.
 	shared, mayWrite bool
+	ownership        wire.Op // see [txn.ReadRequest]
 }
 
 // readID is equal for the copies of one read.
@@ -77,19 +78,20 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
-	l.admitRead(r, l.decoder.CheckKeys(r.keys), m.Linearizable && m.Time == 0)
+	r.ownership = m.Ownership
+	l.admitRead(r, l.decoder.CheckKeysAt(r.keys, r.ownership), m.Linearizable && m.Time == 0)
 }
 
 func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ValidateRequest
 	err := txn.ValidateRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindValidate, from, m.Nonce)
-	r.work = &m.Work
+	r.work, r.ownership = &m.Work, m.Ownership
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
-	bad := l.decoder.CheckWork(&m.Work)
+	bad := l.decoder.CheckWorkAt(&m.Work, m.Ownership)
 	if bad == nil && len(m.Work.Writes) > 0 {
 		bad = participant.Malformed("a validation cannot write: submit the transaction")
 	}
@@ -133,6 +135,7 @@ func (l *Leader) answerInTurn(r *read) {
 func (l *Leader) answerOrWait(r *read, w *waiter) {
 	switch {
 	case l.refuseForbidden(r):
+	case l.refuseMisdirected(r):
 	case r.watch != nil:
 		l.admitWatch(r.watch)
 	case r.users != nil:

@@ -64,7 +64,7 @@ type loss struct {
 func (l *Leader) beginRollback(now wire.Time) {
 	b := rollback{until: now.Add(rollbackPatience), commits: l.state.EndingCommits(), cuts: []txn.Timestamp{twopc.Never}}
 	for g := range wire.GroupID(l.state.Shards()) {
-		if g != l.state.Group() && len(b.commits) > 0 {
+		if g != l.state.Group() && len(b.commits) > 0 && l.cfg.Replicas(g) > 0 {
 			b.others = append(b.others, rollbackPeer{group: g, cut: twopc.Never})
 		}
 	}

@@ -18,7 +18,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ScanRequest
 	err := txn.ScanRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindScan, from, m.Nonce)
-	r.scan, r.time, r.ofDay = &m, m.Time, m.TimeOfDay
+	r.scan, r.time, r.ofDay, r.ownership = &m, m.Time, m.TimeOfDay, m.Ownership
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
@@ -95,7 +95,11 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		limit = txn.MaxScanVisits
 	}
 	visits, room := 0, txn.MaxPageBytes-pageBytes
+	hidden := l.hiddenFrom(s)
 	for key, v := range l.state.Store().Walk(start, end, time, s.Reverse) {
+		if hidden.HasKey(key) {
+			v = mvcc.Version{Deleted: true}
+		}
 		if !v.Deleted && !s.CountOnly {
 			room -= pairBytes + len(key) + len(v.Value)
 		}

@@ -224,6 +224,9 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	if due, waits := l.watchesDeadline(); waits && (!ok || due < at) {
 		at, ok = due, true
 	}
+	if due, moves := l.mover.deadline(); moves && (!ok || due < at) {
+		at, ok = due, true
+	}
 	if s := &l.reservations; len(s.queue) > 0 && (!ok || s.due < at) {
 		at, ok = s.due, true
 	}
@@ -240,6 +243,9 @@ func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	l.confirm.take(func(*readBatch) bool { return true }, func(r *read) { l.refuseRead(r, why) })
 	for _, w := range l.watches.list {
 		l.refuseWatch(w, why)
+	}
+	for _, r := range l.mover.source.hold.requests {
+		l.refuseAll(r, why)
 	}
 	for _, q := range l.reservations.queue {
 		l.refuseRead(&q.read, why)

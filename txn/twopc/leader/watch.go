@@ -73,7 +73,7 @@ func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 
 // read returns the request as a read.
 func (w *watch) read() read {
-	return read{readID: readID{wire.KindWatch, w.from, w.Nonce}, watch: w, since: w.since}
+	return read{readID: readID{wire.KindWatch, w.from, w.Nonce}, watch: w, since: w.since, ownership: w.Ownership}
 }
 
 // admitWatch answers a request that its user may make, or keeps it.
@@ -133,6 +133,9 @@ func (l *Leader) answerWatch(w *watch) bool {
 	if r := w.read(); l.refuseForbidden(&r) {
 		return true
 	}
+	if r := w.read(); l.refuseMisdirected(&r) {
+		return true
+	}
 	late := l.now.Sub(w.since) >= txn.WatchWait
 	if w.answer != 0 && !l.answers.fits(w.from.Addr, w.answer) {
 		if late {
@@ -140,14 +143,15 @@ func (l *Leader) answerWatch(w *watch) bool {
 		}
 		return late
 	}
-	history := l.state.History()
-	reply, ok := history.Read(&w.WatchRequest, w.empty, l.settled())
+	l.skipForeignPast(w)
+	history, last := l.state.History(), l.state.Ownership().ValidThrough(w.Ownership)
+	reply, ok := history.Read(&w.WatchRequest, w.empty, min(l.settled(), last))
 	if !ok {
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf(
 			"the shard has only the changes of the last %.1f s", float64(max(l.wall(), l.state.Clock())-history.Forgotten())/1e9)})
 		return true
 	}
-	reached := w.Need != 0 && reply.Through.Time >= w.Need && history.Watched()
+	reached := w.Need != 0 && reply.Through.Time >= w.Need && history.Watched() || reply.Through.Time == last
 	if len(reply.Changes) == 0 && !reply.More && !reached && !late {
 		if w.Skip == 0 {
 			w.empty = reply.Through

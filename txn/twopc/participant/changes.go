@@ -32,6 +32,9 @@ func (s *State) write(writes []txn.Write, parts txn.Parts, at txn.Position, vote
 		s.history.Add(at.Op, &c)
 	}
 	s.store.Retain(s.history.FirstShared())
+	if s.own.Out.Number != 0 {
+		s.own.noteWrites(at.Op, writes)
+	}
 }
 
 // partsOf returns the parts of a command if they count, and otherwise nil. Leaders refuse the other

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/move"
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
@@ -17,7 +19,7 @@ type Command interface {
 	// number First of the session. Commands about the whole shard return the zero ID.
 	ID() txn.ID
 	// check returns why the command can never be applied at this shard, or nil. The answer depends
-	// only on the command and on the shard's part of the keys, so that all replicas agree.
+	// only on the command and on the shard's slots at the founding, so that all replicas agree.
 	check(*Decoder) *txn.Refusal
 	// known returns the result without the log, if the applied state determines it already.
 	known(*Reader) (Result, bool)
@@ -59,6 +61,12 @@ var decoders = [256]decodeFunc{
 	wire.KindLevel:   plain(twopc.LevelBody, func(c *Level) *twopc.Level { return &c.Message }),
 
 	wire.KindRollback: plain(twopc.RollbackBody, func(c *Rollback) *twopc.Rollback { return &c.Message }),
+	wire.KindMove:     plain(move.StepBody, func(c *moveStep) *move.Step { return &c.message }),
+	wire.KindLoad:     decodeLoad,
+	wire.KindPurge:    plain(move.PurgeBody, func(c *purge) *move.Purge { return &c.message }),
+	wire.KindSurvey:   plain(move.SurveyBody, func(c *survey) *move.Survey { return &c.message }),
+	wire.KindOwn:      plain(move.OwnBody, func(c *own) *move.Own { return &c.message }),
+	wire.KindAddShard: plain(move.AddShardBody, func(c *addShard) *directory.Addition { return &c.message }),
 }
 
 // plain returns the function for a command of type C that needs neither its hash nor the pool.
@@ -157,7 +165,7 @@ func (d *Decoder) checkTransaction(t Transaction, parts txn.Parts) *txn.Refusal 
 	if t.LowWater() > id.Seq {
 		return Malformed("the low-water mark %d is higher than the number of %v", t.LowWater(), id)
 	}
-	return d.CheckWork(t.Work())
+	return d.CheckWorkAt(t.Work(), OwnershipOf(t))
 }
 
 // restoreKeys gives the writes of a merged transaction the keys that only its reads name, see
@@ -197,17 +205,21 @@ func memberOf(members []twopc.Member, group wire.GroupID) *twopc.Member {
 
 // CheckWork requires that work is within the limits and that all of its keys belong to this shard.
 // Ranges extend over all shards, and are valid at each.
-func (d *Decoder) CheckWork(w *txn.Work) *txn.Refusal {
+func (d *Decoder) CheckWork(w *txn.Work) *txn.Refusal { return d.CheckWorkAt(w, 0) }
+
+// CheckWorkAt is CheckWork for a request that names an ownership version. Only the state knows the
+// slots of another version than 0.
+func (d *Decoder) CheckWorkAt(w *txn.Work, version wire.Op) *txn.Refusal {
 	if err := w.Check(); err != nil {
 		return RefusalOf(err)
 	}
 	for i := range w.Reads {
-		if bad := d.checkOwner(w.Reads[i].Key); bad != nil {
+		if bad := d.checkOwner(w.Reads[i].Key, version); bad != nil {
 			return bad
 		}
 	}
 	for i := range w.Writes {
-		if bad := d.checkOwner(w.Writes[i].Key); bad != nil {
+		if bad := d.checkOwner(w.Writes[i].Key, version); bad != nil {
 			return bad
 		}
 	}
@@ -215,7 +227,10 @@ func (d *Decoder) CheckWork(w *txn.Work) *txn.Refusal {
 }
 
 // CheckKeys requires the same of the keys of a read.
-func (d *Decoder) CheckKeys(keys [][]byte) *txn.Refusal {
+func (d *Decoder) CheckKeys(keys [][]byte) *txn.Refusal { return d.CheckKeysAt(keys, 0) }
+
+// CheckKeysAt is CheckKeys for a read that names an ownership version.
+func (d *Decoder) CheckKeysAt(keys [][]byte, version wire.Op) *txn.Refusal {
 	if len(keys) > txn.MaxReadKeys {
 		return &txn.Refusal{Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a read of %d keys, the limit is %d", len(keys), txn.MaxReadKeys)}
 	}
@@ -223,14 +238,17 @@ func (d *Decoder) CheckKeys(keys [][]byte) *txn.Refusal {
 		if err := txn.CheckKey(key); err != nil {
 			return RefusalOf(err)
 		}
-		if bad := d.checkOwner(key); bad != nil {
+		if bad := d.checkOwner(key, version); bad != nil {
 			return bad
 		}
 	}
 	return nil
 }
 
-func (d *Decoder) checkOwner(key []byte) *txn.Refusal {
+func (d *Decoder) checkOwner(key []byte, version wire.Op) *txn.Refusal {
+	if version != 0 {
+		return nil
+	}
 	owner := d.keys.Of(key)
 	if wire.GroupID(owner) == d.group {
 		return nil

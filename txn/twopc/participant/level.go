@@ -31,7 +31,7 @@ const (
 	// MembersLevel is the level from which on the members of a shard can change.
 	MembersLevel wire.Level = 9
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 11
+	NewestLevel wire.Level = 12
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
@@ -56,6 +56,9 @@ func (r *Reader) Level() wire.Level { return r.level }
 // TooOldFor reports whether a command has reserved keys, user records or a credential before the
 // level allows them. Older versions cannot read such a command, so all members must skip it.
 func (r *Reader) TooOldFor(c Command) bool {
+	if r.tooOldForSlots(c) {
+		return true
+	}
 	if r.level >= twopc.UsersLevel {
 		return false
 	}

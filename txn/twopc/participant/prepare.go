@@ -75,6 +75,8 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	r.id, r.hash, r.status, r.secrets = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo, &secrets
 	if key, why := s.denial(c); why != "" { // first, because a conflict tells something about a key
 		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
+	} else if s.Misdirected(c) {
+		r.key = nil // a conflict with a move
 	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
@@ -85,6 +87,7 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 		p := s.getPrepared(m, e.writes)
 		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, p, p.Members
 		s.locks.Lock(m.ID, &p.Work)
+		s.noteMoment(&m.Work)
 	}
 	s.addRecord(open, r)
 	result := r.result()

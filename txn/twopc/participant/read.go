@@ -17,7 +17,7 @@ func (r *Reader) NewDecoder() Decoder { return NewDecoder(r.group, r.decoder.key
 // Group returns the group whose state it is.
 func (r *Reader) Group() wire.GroupID { return r.group }
 
-// Shards returns the number of shards of the cluster.
+// Shards returns the number of shards with which the cluster was founded.
 func (r *Reader) Shards() uint32 { return r.decoder.keys.Shards }
 
 // Generation returns the group's generation.

@@ -75,8 +75,12 @@ func (r *Reader) Ending() *Ending {
 func (r *Reader) RollbackDue() bool { return len(r.endings) > 0 && len(r.Ending().Cuts) == 0 }
 
 // EndingCommits returns the commits over several shards in the last moment before the ending. A
-// rollback goes no further back.
+// rollback goes no further back. A shard that has taken part in a move has none, and so never rolls
+// back: it lacks the earlier versions of the keys that it has loaded.
 func (r *Reader) EndingCommits() []RecentCommit {
+	if r.own.Moved() {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(r.recent.list), func(c RecentCommit) bool { return c.Time < r.Ending().Time-recentTime })
 }
 

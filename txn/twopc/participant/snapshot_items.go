@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/move"
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -78,6 +79,7 @@ type snapshotHead struct {
 	XXH3From   wire.Op       // 0 below xxh3Level
 	Steps      steps
 	Users      int
+	Ownership  *move.Ownership // nil below twopc.SlotsLevel
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -87,7 +89,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
 		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(), Steps: r.steps,
-		Users: r.users.Len(),
+		Users: r.users.Len(), Ownership: r.ownershipItem(),
 	}
 }
 

@@ -99,6 +99,10 @@ func (g *Staging) addHead(body []byte) error {
 	}
 	s.store.LoadFloor(txn.Position{Op: h.FloorOp, Index: h.FloorIndex})
 	s.store.LoadHorizon(h.Horizon)
+	if h.Ownership != nil {
+		*s.own.change() = *h.Ownership
+		s.slotsChanged()
+	}
 	if h.History == nil {
 		h.History = &history.Head{Forgotten: h.Clock}
 	}

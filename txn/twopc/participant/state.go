@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/anodekv/anode/internal/move"
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/mvcc"
@@ -19,7 +21,7 @@ import (
 // Config identifies a shard. All replicas of its group have the same one, except for HistoryBytes.
 type Config struct {
 	Group wire.GroupID
-	Map   shard.Map
+	Map   shard.Map // of the founding
 	// Generation is the group's generation when the log begins.
 	Generation wire.Generation
 	// HistoryBytes bounds the changes that this replica keeps for watches. 0 is the default.
@@ -47,6 +49,7 @@ type Reader struct {
 	deleteSessions int
 	records        int // in all sessions
 	users          rights.Table
+	own            ownership
 
 	applied wire.Op
 	level   wire.Level // see FirstLevel
@@ -115,6 +118,7 @@ func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader
 		decoder: d, group: d.group, generation: generation, level: FirstLevel, history: history.New(historyBytes),
 		store: mvcc.New(), locks: occ.NewSet(), sessions: map[txn.ClientID]*session{}, quota: map[quotaKey]int{},
 		orphans: btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
+		own:     ownership{Ownership: move.Ownership{Slots: slots.AtFounding(d.keys, d.group)}},
 	}
 }
 
@@ -162,6 +166,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 		s.passTime(proposed)
 	}
 	s.pool.nextEntry()
+	s.own.written = nil
 	clear(s.results)
 	s.results = s.results[:0]
 	var ahead []Command
@@ -231,5 +236,5 @@ func (r *Reader) Hash() uint64 {
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.applied))
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.undated))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.level))
-	return xxhash.Sum64(b[:]) + r.steps.digest()
+	return xxhash.Sum64(b[:]) + r.steps.digest() + r.ownershipDigest()
 }

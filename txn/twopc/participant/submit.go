@@ -54,6 +54,8 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	r.id, r.hash, r.status = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo
 	if key, why := s.denial(c); why != "" { // first, because a conflict tells something about a key
 		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
+	} else if s.Misdirected(c) {
+		r.key = nil // a conflict with a move
 	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e := s.evaluate(&m.Work); e.why != 0 {
@@ -62,6 +64,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
 		s.write(e.writes, s.partsOf(m.Parts, e.writes), at, time, txn.StampOf(m.ID, time), false)
+		s.noteMoment(&m.Work)
 	}
 	s.addRecord(open, r)
 	return r.result()

@@ -1,0 +1,76 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+const (
+	// tightDivisor is the divisor of the memory limit below which free memory is short.
+	tightDivisor = 4
+	// returnDivisor is the divisor of the retention in which a snapshot read finds a new leader.
+	returnDivisor = 8
+	// purgePause is the time between two purges, which the shard has for its clients.
+	purgePause = 5 * wire.Millisecond
+)
+
+// purger deletes foreign keys. Those that have left the shard stay for as long as old versions do,
+// so that snapshot reads span a move.
+type purger struct {
+	l *Leader
+	// kept is about the slots that have left, by the time of their Release.
+	kept map[txn.Timestamp]*keptKeys
+	// neededUntil is until when another shard is known to wait for a purge.
+	neededUntil wire.Time
+	last        []byte // the last Purge, as a command
+}
+
+// keptKeys says until when a snapshot read may begin that needs keys, and one may be open.
+type keptKeys struct{ usual, open wire.Time }
+
+func (p *purger) of(c move.Change) *keptKeys {
+	if p.kept[c.Time] == nil {
+		if p.kept == nil {
+			p.kept = map[txn.Timestamp]*keptKeys{}
+		}
+		l, retention := p.l, p.l.cfg.Retention
+		left := func(since txn.Timestamp) wire.Duration {
+			return retention - min(max(wire.Duration(l.wall()-since), 0), retention)
+		}
+		p.kept[c.Time] = &keptKeys{l.now.Add(max(left(c.Time), retention/returnDivisor)), l.now.Add(left(c.Moment))}
+	}
+	return p.kept[c.Time]
+}
+
+// read keeps the keys that a snapshot read at a time needs.
+func (p *purger) read(time txn.Timestamp) {
+	if o := p.l.state.Ownership(); time <= o.Changed && time >= p.l.state.Store().Horizon() {
+		for c := range o.Kept(time) {
+			p.of(c).open = p.l.now.Add(p.l.cfg.Retention)
+		}
+	}
+}
+
+// tick proposes the next Purge, if there is something to delete.
+func (p *purger) tick() {
+	l, o := p.l, p.l.state.Ownership()
+	if len(o.Foreign) == 0 {
+		p.kept = nil
+		return
+	}
+	m, horizon := move.Purge{}, l.state.Store().Horizon()
+	needed := l.now < p.neededUntil || l.memory.bytes > 0 && l.memory.bytes-l.state.Memory() < l.memory.bytes/tightDivisor
+	for c := range o.Kept(horizon) {
+		if k := p.of(c); c.Time == o.Out.Time || l.now < k.open || l.now < k.usual && !needed {
+			break
+		}
+		m.Through = c.Time
+	}
+	if len(o.Needless(max(horizon, m.Through+1))) > 0 && l.inFlight.find(p.last) == nil {
+		body := move.PurgeBody.Append(nil, &m)
+		p.last = participant.Encode(wire.KindPurge, body)
+		l.proposeThen(wire.KindPurge, body, true, func() { l.mover.lookAt = min(l.mover.lookAt, l.now.Add(purgePause)) })
+	}
+}

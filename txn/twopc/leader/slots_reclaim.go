@@ -1,0 +1,185 @@
+package leader
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// reclaim finds the slots of a shard after an accepted loss. Its copy may own slots that have left
+// since, and lack others. So it asks all other shards, in rounds. If two rounds agree, they show one
+// moment, and what nobody has at that moment is free.
+type reclaim struct {
+	l *Leader
+	// doubts: the shard has to log an Own. closed: it serves no client until then, because slots may
+	// have moved.
+	doubts, closed bool
+	fence          wire.Op
+	// round is the present one, and before the last complete one.
+	round, before surveyRound
+}
+
+type surveyRound struct {
+	nonce uint64
+	// surveys is [move.Ownership.Surveys] when the round began.
+	surveys uint64
+	// claims and requests are by shard. A shard that has answered has no request.
+	claims   move.Claims
+	requests []*route.Request
+}
+
+// awaited returns the first shard that has not answered, or -1.
+func (r *surveyRound) awaited() int {
+	return slices.IndexFunc(r.requests, func(q *route.Request) bool { return q != nil })
+}
+
+// check finds out whether the shard knows its slots. It does not if an earlier generation has
+// published a later version, which a node with an old directory may learn late.
+func (c *reclaim) check(d *directory.Directory) {
+	state, o := c.l.state, c.l.state.Ownership()
+	published := d.SlotsOf(state.Group()).Version
+	c.doubts = !o.Removed && (o.Generation < state.Generation() || published > o.Version && published.Generation() < state.Generation())
+	if c.closed = c.doubts && (d.SlotsPlanned || o.Moved()); !c.doubts {
+		*c = reclaim{l: c.l}
+	}
+}
+
+// tick ends a complete round, and begins the next one or logs the result.
+func (c *reclaim) tick(d *directory.Directory) {
+	l, o, r := c.l, c.l.state.Ownership(), &c.round
+	if !c.closed {
+		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), l.mover.wake)
+		return
+	}
+	for g, q := range r.requests {
+		if fact := d.SlotsOf(wire.GroupID(g)); q != nil && fact.Removed {
+			l.recovery.sender.Stop(q)
+			r.claims[g], r.requests[g] = move.Claim{Fact: fact}, nil
+		}
+	}
+	switch {
+	case r.awaited() >= 0:
+	case c.agree():
+		own := r.claims.Decide(l.state.Group(), d.SlotsOf)
+		own.Version, own.Surveys = r.claims[l.state.Group()].Fact.Version, c.before.surveys
+		c.round, c.before = surveyRound{}, surveyRound{}
+		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &own), l.mover.wake)
+	default:
+		c.before, *r = *r, surveyRound{l.cfg.Rand.Uint64(), o.Surveys, make(move.Claims, len(d.Shards)), make([]*route.Request, len(d.Shards))}
+		c.ask(d)
+	}
+}
+
+func (c *reclaim) ask(d *directory.Directory) {
+	l, r := c.l, &c.round
+	if c.fence == 0 {
+		c.fence = l.state.Applied()
+	}
+	for g := range wire.GroupID(len(r.claims)) {
+		if g == l.state.Group() {
+			r.claims[g] = c.claim(d)
+			continue
+		}
+		question := move.Survey{From: l.state.Group(), Of: g, Fence: c.fence, Nonce: r.nonce}
+		r.requests[g] = l.mover.ask(g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
+	}
+}
+
+// agree reports whether the last two rounds show all shards at one moment, at which it is this
+// shard's turn. Shards that have lost data decide in the order of their numbers.
+func (c *reclaim) agree() bool {
+	claims := c.round.claims
+	if len(claims) == 0 || len(claims) != len(c.before.claims) {
+		return false
+	}
+	for g := range claims {
+		now := &claims[g]
+		if !c.before.claims[g].Same(now) || int(now.Shards) > len(claims) || now.Unsure && g < int(c.l.state.Group()) {
+			return false
+		}
+	}
+	return true
+}
+
+// claim describes the applied state.
+func (c *reclaim) claim(d *directory.Directory) move.Claim {
+	state, o := c.l.state, c.l.state.Ownership()
+	c.check(d)
+	claim := move.Claim{
+		Fact: o.Fact(state.Group()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
+		Op: state.Applied(), Clock: state.Clock(), Shards: uint32(len(d.Shards)),
+	}
+	if o.Out.Released != 0 {
+		claim.Out = o.Out
+	}
+	if n := len(o.Peers); n > 0 {
+		claim.Shards = max(claim.Shards, uint32(o.Peers[n-1].Shard)+1)
+	}
+	if n := len(o.Added); n > 0 {
+		claim.Shards = max(claim.Shards, uint32(o.Added[n-1].ID)+1)
+	}
+	return claim
+}
+
+// answer takes the survey of another shard, and reports whether it could read it. The answer goes
+// through the log, so no deposed leader gives one.
+func (c *reclaim) answer(from wire.Caller, asker wire.GroupID, body []byte) bool {
+	l, m := c.l, move.Survey{}
+	if move.SurveyBody.Decode(body, &m) != nil || m.From != asker || m.Of != l.state.Group() {
+		return false
+	}
+	reply := move.SurveyReply{Nonce: m.Nonce}
+	if !l.mover.enabled() || l.state.Level() < twopc.SlotsLevel {
+		reply.Reason, reply.View = l.notLeading().Reason, l.view
+		l.reply(from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
+		return true
+	}
+	l.proposeThen(wire.KindSurvey, body, true, func() {
+		reply.Claim = c.claim(l.cfg.Directory())
+		l.replyFromDisk(from, wire.KindSurveyReply, func(to []byte) []byte { return move.SurveyReplyBody.Append(to, &reply) })
+		l.hurry(l.state.Applied())
+	})
+	return true
+}
+
+// receive takes the answer to a survey, and reports whether it could read it.
+func (c *reclaim) receive(from route.Target, body []byte) bool {
+	l, r, m := c.l, &c.round, move.SurveyReply{}
+	switch {
+	case move.SurveyReplyBody.Decode(body, &m) != nil:
+		return false
+	case m.Nonce != r.nonce || int(from.Group) >= len(r.requests) || r.requests[from.Group] == nil: // a late answer
+	case m.Reason != 0:
+		l.mover.refused(r.requests[from.Group], from, m.Reason, m.View)
+	default:
+		r.requests[from.Group].Answered(l.now, from.Replica)
+		l.recovery.sender.Stop(r.requests[from.Group])
+		r.claims[from.Group], r.requests[from.Group] = m.Claim, nil
+	}
+	return true
+}
+
+// waits says what keeps a closed shard from serving.
+func (c *reclaim) waits() string {
+	switch g := c.round.awaited(); {
+	case !c.closed:
+		return ""
+	case g >= 0:
+		return fmt.Sprintf("the shard has lost data, and must ask shard %d which slots it owns: start or recover that shard", g)
+	}
+	return "the shard has lost data, and finds out which slots it owns"
+}
+
+// refusal returns why the shard serves no client, or nil.
+func (c *reclaim) refusal() *txn.Refusal {
+	if !c.closed {
+		return nil
+	}
+	return &txn.Refusal{Reason: txn.ReasonNotReady, Detail: c.waits()}
+}

@@ -1,0 +1,314 @@
+package leader
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/route"
+)
+
+const (
+	// busyPause is the pause before a batch is repeated that the target could not take, and fullPause
+	// that before another move if a single slot did not fit.
+	busyPause = 50 * wire.Millisecond
+	fullPause = 60 * wire.Second
+	// leastRoomDivisor is the divisor of the memory limit that a move may have at a full source. Its
+	// target is usually on other nodes.
+	leastRoomDivisor = 16
+	// maxBehind is for how many batches the backlog may grow before writers have to wait.
+	maxBehind = 4
+)
+
+// source gives away the slots that the plan wants elsewhere, one move at a time.
+type source struct {
+	l       *Leader
+	attempt attempt
+	hold    holdBack
+	// restUntil is when the next batch may leave, or the next move begin.
+	restUntil wire.Time
+	// lastTarget is that of the last move. maxSlots, unless 0, bounds the next one.
+	lastTarget wire.GroupID
+	maxSlots   int
+	waits      string
+	counts     slots.Progress
+}
+
+// attempt is the copy that this leader makes. The zero value is none.
+type attempt struct {
+	op   wire.Op // of its Offer
+	copy move.Copy
+	// shift is that of the steady clock. After a step of the wall clocks, the times of day in earlier
+	// batches no longer say when keys expire.
+	shift txn.Timestamp
+	// batches and bytes count what the target has on disk. request is the next batch, or nil.
+	batches uint64
+	bytes   int64
+	request *route.Request
+	// sentAt is the applied op when the request was made. reply is the last answer.
+	sentAt wire.Op
+	reply  move.LoadReply
+	// backlog is what was left to send again after the last batch. behind counts how often it grew.
+	backlog int64
+	behind  int
+}
+
+// due reports whether tick has something to do before the next look at the directory.
+func (s *source) due() bool {
+	return s.hold.active() || s.attempt.op != 0 && s.attempt.request == nil && s.l.now >= s.restUntil
+}
+
+// stop ends the attempt. The move stays open.
+func (s *source) stop() {
+	if s.attempt.request != nil {
+		s.l.recovery.sender.Stop(s.attempt.request)
+	}
+	s.attempt = attempt{}
+	s.hold.end(s.l)
+}
+
+// tick takes the next step. No command about slots is in flight.
+func (s *source) tick(d *directory.Directory) {
+	a, out := &s.attempt, &s.l.state.Ownership().Out
+	switch {
+	case out.Number == 0:
+		s.begin(d)
+	case out.Released == 0 && (len(out.Slots.Minus(d.WantedSlots(out.Target))) > 0 || s.stuck()):
+		s.cancel(out)
+	case d.Slots.Removed(out.Target):
+		s.targetRemoved(out, d.SlotsOf(out.Target))
+	case a.reply.Verdict == move.Taken:
+		s.finish(out, a.reply.Op, a.reply.Clock)
+	case a.op == 0 && out.Batches > 0: // an earlier leader has completed the copy
+		*a = attempt{op: out.Attempt, batches: out.Batches}
+		s.send(out)
+	case a.op != out.Attempt || a.reply.Verdict == move.Missing || out.Batches == 0 && a.shift != s.l.state.Store().Shift():
+		s.counts.Restarted++
+		s.offer(move.Step{Attempt: out.Attempt})
+	case a.request != nil || s.l.now < s.restUntil:
+	case out.Released != 0:
+		s.send(out)
+	default:
+		s.continueCopy(out)
+	}
+}
+
+// begin offers slots to the next shard that is to get some and can take them. A change of members
+// comes first, because a new leader would begin the copy again.
+func (s *source) begin(d *directory.Directory) {
+	l, self := s.l, s.l.state.Group()
+	ready := func(g wire.GroupID) bool {
+		return d.Shard(g).Served && directory.SameMembers(d.Shard(g).Members, d.Wanted(g))
+	}
+	waits := ""
+	for i := range len(d.Plan.Slots) {
+		g := wire.GroupID((int(cmp.Or(s.lastTarget, self)) + 1 + i) % len(d.Plan.Slots))
+		switch set := l.state.Ownership().Slots.Intersect(d.WantedSlots(g)); {
+		case g == self || len(set) == 0:
+		case l.now < s.restUntil:
+			return
+		case !ready(g) || !ready(self):
+			waits = fmt.Sprintf("shards %d and %d do not both serve with their planned members yet", self, g)
+		default:
+			s.lastTarget, s.hold = g, holdBack{}
+			s.offer(move.Step{Target: g, Slots: set.First(s.slotsPerMove())})
+			return
+		}
+	}
+	s.waits, s.restUntil = waits, 0
+}
+
+// slotsPerMove returns how many slots a move has. Its keys are in memory twice, perhaps on the same
+// nodes.
+func (s *source) slotsPerMove() int {
+	l, o := s.l, s.l.state.Ownership()
+	bytes, taken := l.cfg.MoveBytes, l.state.Memory()
+	if limit := l.memory.bytes; limit > 0 {
+		bytes = min(bytes, max((limit-taken)/2, limit/leastRoomDivisor))
+	}
+	n := min(bytes, taken+1) * int64(o.Slots.Count()+o.Foreign.Count()) / (taken + 1)
+	return max(1, min(int(n), cmp.Or(s.maxSlots, math.MaxInt)))
+}
+
+// offer begins an attempt.
+func (s *source) offer(step move.Step) {
+	s.stop()
+	step.Action = move.Offer
+	s.l.mover.proposeStep(step, func() {
+		if state := s.l.state; state.Ownership().Out.Attempt == state.Applied() {
+			s.attempt = attempt{op: state.Applied(), shift: state.Store().Shift()}
+		}
+	})
+}
+
+// continueCopy sends the next batch before the Release, or logs that.
+func (s *source) continueCopy(out *move.Outgoing) {
+	l, a, h := s.l, &s.attempt, &s.hold
+	small := a.copy.Backlog() <= l.cfg.BatchBytes
+	ending := small && a.copy.Walked() && s.mayRelease(out)
+	switch {
+	case ending || a.behind >= maxBehind:
+		h.begin(l, out.Slots)
+	case small:
+		h.end(l)
+	}
+	switch h.final = ending; {
+	case !ending || !h.active():
+		s.send(out)
+	case !h.drained(l):
+	case a.copy.Backlog() > 0 || !h.answered: // nobody would serve the slots if the target is down
+		s.send(out)
+	default:
+		l.mover.proposeStep(move.Step{Action: move.Release, Attempt: a.op, Batches: a.batches, Op: l.state.Applied(), Users: a.reply.Users}, func() {
+			if out.Released != 0 {
+				h.end(l)
+				l.mover.wake()
+			}
+		})
+	}
+}
+
+// mayRelease reports whether holding back writers can lead to a Release.
+func (s *source) mayRelease(out *move.Outgoing) bool {
+	l := s.l
+	if s.attempt.reply.Users != l.state.Users().Digest() {
+		s.waits = fmt.Sprintf("shard %d does not have the same user records yet", out.Target)
+		return false
+	}
+	for _, id := range l.state.PreparedIn(out.Slots) {
+		if l.now.Sub(l.debts.holders[id].since) > longestHold {
+			s.waits = "a transaction in the slots waits for another shard"
+			return false
+		}
+	}
+	s.waits = ""
+	return true
+}
+
+func (s *source) load(out *move.Outgoing) move.Load {
+	state := s.l.state
+	return move.Load{
+		Source: state.Group(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
+		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(),
+	}
+}
+
+// send sends the next batch. The first one only asks whether the target is ready. Only the last one
+// waits for this shard's disks: after a power cut a new attempt replaces the others.
+func (s *source) send(out *move.Outgoing) {
+	l, a, m := s.l, &s.attempt, s.load(out)
+	switch m.Last = out.Batches > 0 || out.Released != 0 && a.copy.Walked(); {
+	case m.Last && !l.mover.onDisk(out.Released):
+		return
+	case !m.Last && a.batches > 0:
+		m.Keys = a.copy.Batch(l.state.Store(), out.Slots, l.cfg.BatchBytes)
+	}
+	if backlog := a.copy.Backlog(); backlog > 0 && backlog >= a.backlog {
+		a.behind++
+	} else if backlog == 0 {
+		a.behind = 0
+	}
+	a.backlog, a.sentAt, a.reply.Verdict = a.copy.Backlog(), l.state.Applied(), 0
+	a.request = l.mover.ask(out.Target, wire.KindLoad, move.LoadBody.Append(nil, &m))
+}
+
+// receive takes the answer to a batch, and reports whether it could read it.
+func (s *source) receive(from route.Target, body []byte) bool {
+	var m move.LoadReply
+	if move.LoadReplyBody.Decode(body, &m) != nil {
+		return false
+	}
+	l, a := s.l, &s.attempt
+	switch {
+	case a.request == nil || from.Group != a.request.Group.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
+	case m.Reason != 0:
+		l.mover.refused(a.request, from, m.Reason, m.View)
+	case m.Verdict == move.Busy || m.Verdict == move.Full:
+		a.request.Answered(l.now, from.Replica)
+		l.recovery.sender.Postpone(l.now, a.request, busyPause)
+		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Group, m.Detail)
+	default:
+		a.request.Answered(l.now, from.Replica)
+		l.recovery.sender.Stop(a.request)
+		a.batches, a.bytes = a.batches+1, a.bytes+int64(len(a.request.Body))
+		s.counts.Sent += uint64(len(a.request.Body))
+		s.restUntil, s.hold.answered = l.now.Add(s.rest(l.now.Sub(a.request.Begun()))), true
+		if a.request, a.reply = nil, m; !a.copy.Walked() {
+			s.waits = ""
+		}
+	}
+	return true
+}
+
+// rest returns the pause after a batch that has taken some time. While clients write, the copy
+// leaves them half of the time.
+func (s *source) rest(took wire.Duration) wire.Duration {
+	l, a := s.l, &s.attempt
+	switch {
+	case s.hold.active() || l.state.Ownership().Out.Released != 0 || a.copy.Backlog() > l.cfg.BatchBytes/2:
+		return 0
+	case a.copy.Walked() && (s.waits != "" || l.now < s.hold.next):
+		return busyPause
+	case a.copy.Walked() || a.sentAt == l.state.Applied():
+		return 0
+	}
+	return min(took, busyPause)
+}
+
+// stuck reports whether a batch has waited for too long. A target that answers may wait for a purge.
+func (s *source) stuck() bool {
+	a, patience := &s.attempt, movePatience
+	if a.reply.Verdict != 0 {
+		patience += s.l.cfg.Retention
+	}
+	return a.request != nil && s.l.now.Sub(a.request.Begun()) > patience
+}
+
+func (s *source) cancel(out *move.Outgoing) {
+	l, m := s.l, s.load(out)
+	if s.attempt.reply.Verdict == move.Full {
+		if s.maxSlots = (out.Slots.Count() + 1) / 2; out.Slots.Count() == 1 {
+			s.restUntil = l.now.Add(fullPause)
+		}
+	}
+	s.stop()
+	m.Cancelled = true
+	l.recovery.sender.TellLeader(l.recovery.sender.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
+	s.counts.Cancelled++
+	l.mover.proposeStep(move.Step{Action: move.Cancel, Attempt: out.Attempt}, l.mover.wake)
+}
+
+// finish ends a move that the target has taken by its op and time.
+func (s *source) finish(out *move.Outgoing, op wire.Op, time txn.Timestamp) {
+	s.stop()
+	s.l.mover.proposeStep(move.Step{Action: move.Finish, Attempt: out.Attempt, Op: op, Time: time}, func() {
+		if out.Number == 0 {
+			s.counts.Finished++
+			s.waits, s.maxSlots = "", min(2*s.maxSlots, slots.All().Count())
+			s.l.mover.wake()
+		}
+	})
+}
+
+// targetRemoved ends a released move whose target cannot be asked any more.
+func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
+	if target.Took(s.l.state.Group(), out.Number) {
+		s.finish(out, math.MaxUint64, txn.Timestamp(target.Changed))
+		return
+	}
+	s.stop()
+	s.l.mover.proposeStep(move.Step{Action: move.TakeBack, Attempt: out.Attempt}, s.l.mover.wake)
+}
+
+// waitsFor says what keeps the source from going on.
+func (s *source) waitsFor() string {
+	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && s.l.now.Sub(a.request.Begun()) > idleLook {
+		return fmt.Sprintf("shard %d does not answer", a.request.Group.ID)
+	}
+	return s.waits
+}

@@ -1,0 +1,105 @@
+package leader
+
+import (
+	"fmt"
+
+	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// spareDivisor is the divisor of the memory limit that a copy leaves to the writes of clients.
+const spareDivisor = 10
+
+// target logs the batches that other shards send. It may drop a copy at any time, because the source
+// keeps its keys until the slots are taken.
+type target struct {
+	l *Leader
+	// dropAt is when the copy of attempt is given up.
+	attempt wire.Op
+	dropAt  wire.Time
+}
+
+// tick drops a copy whose source is silent, or has given it up.
+func (t *target) tick() {
+	switch in := &t.l.state.Ownership().In; {
+	case in.Attempt != t.attempt:
+		t.attempt, t.dropAt = in.Attempt, t.l.now.Add(movePatience)
+	case in.Attempt != 0 && t.l.now >= t.dropAt:
+		t.l.mover.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.l.mover.wake)
+	}
+}
+
+// receive takes a batch, and reports whether it could read it.
+func (t *target) receive(from wire.Caller, source wire.GroupID, body []byte) bool {
+	l, m := t.l, new(move.Load)
+	if move.LoadBody.DecodeShared(body, m) != nil || m.Source != source || m.Check(l.state.Group()) != nil {
+		return false
+	}
+	hasKeys := len(m.Keys) > 0
+	m.Keys = nil // they lie in body
+	if !l.mover.enabled() {
+		reply := move.LoadReply{Attempt: m.Attempt, Number: m.Number, Reason: l.notLeading().Reason, View: l.view}
+		l.reply(from, wire.KindLoadReply, move.LoadReplyBody.Append(nil, &reply))
+		return true
+	}
+	t.hear(m)
+	switch limit := l.memory.bytes; {
+	case m.Cancelled:
+	case l.state.Level() < twopc.SlotsLevel:
+		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d: upgrade and start all its nodes", twopc.SlotsLevel))
+	case l.mover.reclaim.doubts:
+		t.answer(from, m, move.Busy, "has lost data, and finds out which slots it owns")
+	case l.state.Ownership().Judge(m) != move.Next:
+		t.judge(from, m)
+	case hasKeys && m.Released == 0 && limit > 0 && l.state.Memory()+int64(len(body)) > limit-limit/spareDivisor:
+		t.answer(from, m, move.Full, fmt.Sprintf("has no room for the keys on node %s: delete something, or raise memory-limit there", l.memory.node))
+	default:
+		l.proposeThen(wire.KindLoad, body, !m.Last, func() {
+			if t.judge(from, m); m.Last {
+				l.mover.wake()
+			}
+		})
+	}
+	return true
+}
+
+// hear records what a batch says about the present copy.
+func (t *target) hear(m *move.Load) {
+	l, o := t.l, t.l.state.Ownership()
+	switch in := &o.In; {
+	case in.Attempt == 0 || in.Source != m.Source || m.Attempt < in.Attempt:
+	case m.Attempt == in.Attempt && !m.Cancelled:
+		t.attempt, t.dropAt = in.Attempt, l.now.Add(movePatience)
+	default:
+		t.attempt, t.dropAt = in.Attempt, l.now
+		l.mover.wake()
+	}
+}
+
+// judge answers a batch from the applied state.
+func (t *target) judge(to wire.Caller, m *move.Load) {
+	switch o := t.l.state.Ownership(); {
+	case o.Judge(m) == move.Next: // a later command of the same entry has made room for it
+	case o.Judge(m) != move.Busy:
+		t.answer(to, m, o.Judge(m), "")
+	case o.Removed:
+		t.answer(to, m, move.Busy, "is removed")
+	case o.In.Attempt != 0:
+		t.answer(to, m, move.Busy, fmt.Sprintf("is receiving slots from shard %d", o.In.Source))
+	default:
+		t.l.mover.purger.neededUntil = t.l.now.Add(idleLook)
+		t.answer(to, m, move.Busy, "still has old keys of the slots, which snapshot reads may need")
+	}
+}
+
+// answer sends a verdict when the state that it describes is on disk.
+func (t *target) answer(to wire.Caller, m *move.Load, v move.Verdict, detail string) {
+	l := t.l
+	reply := move.LoadReply{
+		Attempt: m.Attempt, Number: m.Number, Verdict: v, Detail: detail,
+		Op: l.state.Applied(), Clock: l.state.Clock(), Users: l.state.Users().Digest(),
+	}
+	l.replyFromDisk(to, wire.KindLoadReply, func(to []byte) []byte { return move.LoadReplyBody.Append(to, &reply) })
+	l.hurry(l.state.Applied())
+}

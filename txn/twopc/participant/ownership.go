@@ -1,0 +1,147 @@
+package participant
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// ownership is the state of the shard's slots. Below [twopc.SlotsLevel] it is that of the founding.
+type ownership struct {
+	move.Ownership
+	sum uint64 // its digest, or 0 if that has to be computed
+	// written are the keys of the outgoing move that the last entry has written.
+	written []move.Written
+}
+
+// change returns the state for a command that may change it.
+func (o *ownership) change() *move.Ownership {
+	o.sum = 0
+	return &o.Ownership
+}
+
+// noteWrites records the writes of an op that the target of a move has to get.
+func (o *ownership) noteWrites(op wire.Op, writes []txn.Write) {
+	for i := range writes {
+		if w := &writes[i]; o.Out.Slots.HasKey(w.Key) {
+			o.change().Out.Written = op
+			o.written = append(o.written, move.Written{Key: string(w.Key), ValueBytes: len(w.Value)})
+		}
+	}
+}
+
+// noteMoment records an empty transaction. With one, a client begins a snapshot read.
+func (s *State) noteMoment(w *txn.Work) {
+	if w.Empty() && s.level >= twopc.SlotsLevel {
+		s.own.change().Moment = s.clock
+	}
+}
+
+func (r *Reader) ownershipDigest() uint64 {
+	if r.level >= twopc.SlotsLevel && r.own.sum == 0 {
+		r.own.sum = r.own.Digest()
+	}
+	return r.own.sum
+}
+
+// ownershipItem returns what a snapshot has of the slots.
+func (r *Reader) ownershipItem() *move.Ownership {
+	if r.level < twopc.SlotsLevel {
+		return nil
+	}
+	return new(r.own.Ownership)
+}
+
+// slotsChanged must follow each change of the owned or the foreign slots.
+func (s *State) slotsChanged() {
+	if s.own.Forgotten != 0 {
+		s.raiseHorizon(s.own.Forgotten + 1)
+	}
+	if len(s.own.Foreign) == 0 {
+		s.store.Hide(nil)
+	} else {
+		s.store.Hide(s.own.Foreign.HasKey)
+	}
+}
+
+func (s *State) raiseHorizon(to txn.Timestamp) { s.store.LoadHorizon(max(s.store.Horizon(), to)) }
+
+// Ownership returns the state of the shard's slots. The caller must only read it.
+func (r *Reader) Ownership() *move.Ownership { return &r.own.Ownership }
+
+// Ownership is that of the state. It is known when the head has arrived.
+func (g *Staging) Ownership() *move.Ownership { return g.state.Ownership() }
+
+// Written returns the keys of the outgoing move that the last entry has written.
+func (r *Reader) Written() []move.Written { return r.own.written }
+
+// RestoreCold is [State.RestoreCopy] for a copy with every entry that f+1 disks have held. Nobody
+// has acted on a later change of the slots, so the shard still knows them.
+func (s *State) RestoreCold(op wire.Op, merged [][]byte) {
+	sure := s.level >= twopc.SlotsLevel && s.own.Generation == s.generation
+	if s.RestoreCopy(op, merged); sure {
+		s.own.change().Generation = s.generation
+	}
+}
+
+// OwnershipOf returns the ownership version that a transaction names.
+func OwnershipOf(t Transaction) wire.Op {
+	if p, ok := t.(*Prepare); ok {
+		return p.Message.Ownership
+	}
+	return t.(*Submit).Message.Ownership
+}
+
+// Misdirected reports whether a transaction names another version than the shard's, or has a key of
+// another shard. It is then voted down. At version 0 the decoder has checked the keys.
+func (r *Reader) Misdirected(t Transaction) bool {
+	version := OwnershipOf(t)
+	if version|r.own.Version == 0 || r.level < twopc.SlotsLevel {
+		return false
+	}
+	return version != r.own.Version || !r.Owns(t.Work())
+}
+
+// Owns reports whether the shard owns all keys of some work.
+func (r *Reader) Owns(w *txn.Work) bool {
+	return !slices.ContainsFunc(w.Reads, func(x txn.Read) bool { return !r.own.Slots.HasKey(x.Key) }) &&
+		!slices.ContainsFunc(w.Writes, func(x txn.Write) bool { return !r.own.Slots.HasKey(x.Key) })
+}
+
+// PreparedIn returns the prepared transactions that may have locks in some slots, in no order.
+func (r *Reader) PreparedIn(set slots.Set) (ids []txn.ID) {
+	for id, work := range r.locks.All() {
+		if move.Touches(work, set) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// aboutSlots is part of the commands that need [twopc.SlotsLevel].
+type aboutSlots struct{ wholeShard }
+
+func (aboutSlots) needsSlotsLevel() {}
+
+// tooOldForSlots reports whether a version without moves skips a command that this one can read.
+func (r *Reader) tooOldForSlots(c Command) bool {
+	if r.level >= twopc.SlotsLevel {
+		return false
+	}
+	if t, ok := c.(Transaction); ok {
+		return OwnershipOf(t) != 0 && !r.Owns(t.Work())
+	}
+	_, about := c.(interface{ needsSlotsLevel() })
+	return about
+}
+
+func checkSlots(set slots.Set) *txn.Refusal {
+	if !set.Valid() {
+		return Malformed("the ranges of slots are not in order")
+	}
+	return nil
+}
