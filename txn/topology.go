@@ -35,8 +35,8 @@ type TopologyReply struct {
 	Epochs []wire.Epoch
 	// Versions has the version of the address of each of Topology.Nodes.
 	Versions []NodeVersion
-	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if the
-	// map has [shard.ReshardedVersion]. A removed shard has no members.
+	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if
+	// the map has [shard.ReshardedVersion]. A removed shard has no members.
 	Founded uint32
 	Slots   slots.Facts
 }

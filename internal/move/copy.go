@@ -35,8 +35,8 @@ func Touches(w *txn.Work, set slots.Set) bool {
 // Copy makes the batches of one attempt, in the memory of the source's leader. It walks the store
 // once, and sends a key again if it was written after its batch. The zero value has sent nothing.
 //
-// Invariant: the batches so far have the newest version of each key before next, except for those in
-// queue.
+// Invariant: the batches so far have the newest version of each key before next, except for those
+// in queue.
 type Copy struct {
 	next    string
 	walked  bool // next is after all keys
@@ -64,8 +64,8 @@ func (c *Copy) Walked() bool { return c.walked }
 // Backlog returns about how many bytes have to be sent again. It is 0 only if there are none.
 func (c *Copy) Backlog() int64 { return c.backlog }
 
-// Batch returns the next keys: about so many bytes, and at most one value more. They are valid until
-// the store changes.
+// Batch returns the next keys: about so many bytes, and at most one value more. They are valid
+// until the store changes.
 func (c *Copy) Batch(store *mvcc.Reader, set slots.Set, bytes int64) (keys []Key) {
 	room := bytes
 	add := func(key []byte, v *mvcc.Version) {

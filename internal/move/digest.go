@@ -8,7 +8,8 @@ import (
 	"github.com/anodekv/anode/internal/slots"
 )
 
-// Digest is a hash of the state. Checkpoints contain it, so a new field may count only if it is set.
+// Digest is a hash of the state. Checkpoints contain it, so a new field may count only if it is
+// set.
 func (o *Ownership) Digest() uint64 {
 	var b []byte
 	add := func(set slots.Set, flag bool, numbers ...uint64) {

@@ -56,7 +56,8 @@ type Load struct {
 	Move, Attempt wire.Op
 	Number        uint64
 	Slots         slots.Set
-	// Released is the op of the Release, or 0. Time is its time, and before that the source's clock.
+	// Released is the op of the Release, or 0. Time is its time, and before that the source's
+	// clock.
 	Released wire.Op
 	Time     txn.Timestamp
 	// Last: the copy is complete, and the target takes the slots. Cancelled: it can drop the copy.
@@ -83,7 +84,8 @@ func (m *Load) Check(target wire.GroupID) error {
 type Key struct {
 	Key, Value []byte
 	Deleted    bool
-	// Time is that of its commit. Expires is a time of day, and comes from a time to live if Steady.
+	// Time is that of its commit. Expires is a time of day, and comes from a time to live if
+	// Steady.
 	Time, Expires txn.Timestamp
 	Steady        bool
 }

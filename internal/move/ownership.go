@@ -30,8 +30,8 @@ type Ownership struct {
 	// Peers are in ascending order of shard.
 	Peers []Peer
 
-	// Foreign are the slots of all stored keys that the shard does not own. Those of Purging, a part
-	// of it, have no keys left before PurgeFrom.
+	// Foreign are the slots of all stored keys that the shard does not own. Those of Purging, a
+	// part of it, have no keys left before PurgeFrom.
 	Foreign, Purging slots.Set
 	PurgeFrom        []byte
 

@@ -19,8 +19,8 @@ type Change struct {
 	Before wire.Op
 	Slots  slots.Set
 	Gained bool
-	// Time is that of the Release, at the source and at the target. Up to that time the slots belong
-	// to the source. Clocks differ, so only the times of changes of the same slot ascend.
+	// Time is that of the Release, at the source and at the target. Up to that time the slots
+	// belong to the source. Clocks differ, so only the times of changes of the same slot ascend.
 	Time txn.Timestamp
 	// Moment is what [Ownership.Moment] was.
 	Moment txn.Timestamp

@@ -16,7 +16,8 @@ type Claim struct {
 	Out Outgoing
 	// Unsure: it has lost data, too, so this describes an old copy. HasKeys: the copy is not empty.
 	Unsure, HasKeys bool
-	// Op and Clock describe its applied state. Shards is above the number of each shard that it knows.
+	// Op and Clock describe its applied state. Shards is above the number of each shard that it
+	// knows.
 	Op     wire.Op
 	Clock  txn.Timestamp
 	Shards uint32
@@ -72,8 +73,9 @@ func (all Claims) Decide(self wire.GroupID, last func(wire.GroupID) slots.Fact) 
 	return own
 }
 
-// share divides free slots among unsure shards, and returns the part of one. A slot goes to the copy
-// that had it last, or else where the directory has it. The shard that decides last gets the rest.
+// share divides free slots among unsure shards, and returns the part of one. A slot goes to the
+// copy that had it last, or else where the directory has it. The shard that decides last gets the
+// rest.
 func share(free slots.Set, self wire.GroupID, unsure []*Claim, last func(wire.GroupID) slots.Fact) (own slots.Set) {
 	type wish struct {
 		shard wire.GroupID

@@ -35,7 +35,8 @@ type mover struct {
 	target  target
 	purger  purger
 	reclaim reclaim
-	// lookAt is when to look at the directory again. awaited is an op that the disks must reach first.
+	// lookAt is when to look at the directory again. awaited is an op that the disks must reach
+	// first.
 	lookAt  wire.Time
 	awaited wire.Op
 	// step is the last command of this leader about slots, other than a Load or a Purge.

@@ -13,12 +13,12 @@ import (
 )
 
 // reclaim finds the slots of a shard after an accepted loss. Its copy may own slots that have left
-// since, and lack others. So it asks all other shards, in rounds. If two rounds agree, they show one
-// moment, and what nobody has at that moment is free.
+// since, and lack others. So it asks all other shards, in rounds. If two rounds agree, they show
+// one moment, and what nobody has at that moment is free.
 type reclaim struct {
 	l *Leader
-	// doubts: the shard has to log an Own. closed: it serves no client until then, because slots may
-	// have moved.
+	// doubts: the shard has to log an Own. closed: it serves no client until then, because slots
+	// may have moved.
 	doubts, closed bool
 	fence          wire.Op
 	// round is the present one, and before the last complete one.

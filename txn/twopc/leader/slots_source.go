@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// busyPause is the pause before a batch is repeated that the target could not take, and fullPause
-	// that before another move if a single slot did not fit.
+	// busyPause is the pause before a batch is repeated that the target could not take, and
+	// fullPause that before another move if a single slot did not fit.
 	busyPause = 50 * wire.Millisecond
 	fullPause = 60 * wire.Second
-	// leastRoomDivisor is the divisor of the memory limit that a move may have at a full source. Its
-	// target is usually on other nodes.
+	// leastRoomDivisor is the divisor of the memory limit that a move may have at a full source.
+	// Its target is usually on other nodes.
 	leastRoomDivisor = 16
 	// maxBehind is for how many batches the backlog may grow before writers have to wait.
 	maxBehind = 4
@@ -43,8 +43,8 @@ type source struct {
 type attempt struct {
 	op   wire.Op // of its Offer
 	copy move.Copy
-	// shift is that of the steady clock. After a step of the wall clocks, the times of day in earlier
-	// batches no longer say when keys expire.
+	// shift is that of the steady clock. After a step of the wall clocks, the times of day in
+	// earlier batches no longer say when keys expire.
 	shift txn.Timestamp
 	// batches and bytes count what the target has on disk. request is the next batch, or nil.
 	batches uint64
@@ -260,7 +260,8 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 	return min(took, busyPause)
 }
 
-// stuck reports whether a batch has waited for too long. A target that answers may wait for a purge.
+// stuck reports whether a batch has waited for too long. A target that answers may wait for a
+// purge.
 func (s *source) stuck() bool {
 	a, patience := &s.attempt, movePatience
 	if a.reply.Verdict != 0 {

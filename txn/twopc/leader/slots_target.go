@@ -11,8 +11,8 @@ import (
 // spareDivisor is the divisor of the memory limit that a copy leaves to the writes of clients.
 const spareDivisor = 10
 
-// target logs the batches that other shards send. It may drop a copy at any time, because the source
-// keeps its keys until the slots are taken.
+// target logs the batches that other shards send. It may drop a copy at any time, because the
+// source keeps its keys until the slots are taken.
 type target struct {
 	l *Leader
 	// dropAt is when the copy of attempt is given up.
