@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -24,6 +25,7 @@ const (
 	callOutcome
 	callWatch // a round of a watch
 	callUsers
+	callLayout // it waits for another layout
 )
 
 // call is one operation of one goroutine. It belongs to the loop from when it is submitted until
@@ -45,6 +47,8 @@ type call struct {
 	result      coordinator.Completion // valid after done
 	values      []txn.Value            // of result
 	done        chan struct{}          // has a buffer of one
+	// layout is the one in which the call was made. If any will do, it is nil until the start.
+	layout *slots.Layout
 	// cancelled means that the queue may refer to the call even after done, so it is not reused.
 	cancelled bool
 
@@ -83,6 +87,14 @@ func (k *call) key(key string) []byte {
 // do submits a call and waits for its result. If the context ends first, the loop completes the
 // call at once. If do fails, nothing was submitted, and the call is back in the pool.
 func (c *Client) do(ctx context.Context, k *call, op, key string) error {
+	for repeat := k.layout == nil && k.kind != callWatch && k.kind != callUsers; ; k.layout = nil {
+		if err := c.doOnce(ctx, k, op, key); err != nil || k.result.Result != coordinator.ResultMoved || !repeat || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+func (c *Client) doOnce(ctx context.Context, k *call, op, key string) error {
 	if err := c.submit(ctx, k, op, key); err != nil {
 		c.pool.putCall(k)
 		return err

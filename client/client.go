@@ -30,12 +30,13 @@ func start(d *discovery) *Client {
 	cfg := d.cfg
 	l := &loop{
 		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.known.Topology.Cluster), addrs: d.addrs,
-		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(), clocks: make([]shardClock, len(d.addrs)),
+		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.nonce}, login: d.login,
 	}
 	l.coord = newCoordinator(d, &l.follower.known, l.proposalKeys)
+	l.setLayout(0)
 	l.useLogin()
 	l.topology.Store(&d.known.Topology)
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
@@ -148,6 +149,7 @@ func (c *Client) readKeys(ctx context.Context, op Op, how readOptions, keys []st
 // does not retry. It returns the sums of [coordinator.Completion].
 func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64, err error) {
 	const op = "commit"
+	layout := k.layout
 	if err := checkSize(op, key, &k.work, k.scanned); err != nil {
 		c.pool.putCall(k)
 		return nil, err
@@ -160,6 +162,7 @@ func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64,
 			c.pool.putCall(k)
 			return nil, err
 		}
+		k.layout = layout
 		if err := c.do(ctx, k, op, key); err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -62,24 +63,40 @@ func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
 	return time.Unix(0, int64(t)), err
 }
 
-func (c *Client) clockOf(key string) *shardClock { return &c.loop.clocks[c.ShardOf(key)] }
+func (c *Client) clockOf(key string) *shardClock {
+	p := c.loop.placement.Load()
+	return p.clocks[p.shardOf(key)]
+}
 
-// askTime makes the shard of a key answer, which tells its time. It scans a range without keys,
-// because every user may do that.
-func (c *Client) askTime(ctx context.Context, op, key string) error {
-	_, err := observe(ctx, c, Op{op, key}, func(ctx context.Context, _ *Result) (none struct{}, _ error) {
-		k, bound := c.pool.getCall(callScan), []byte("now")
-		k.pages = []coordinator.Page{{Group: wire.GroupID(c.ShardOf(cmp.Or(key, "now"))), ScanRequest: txn.ScanRequest{Start: bound, End: bound}}}
-		if err := c.do(ctx, k, op, key); err != nil {
-			return none, err
+// askTime makes the shard of a key answer, and returns its clock.
+func (c *Client) askTime(ctx context.Context, op, key string) (*shardClock, error) {
+	return observe(ctx, c, Op{op, key}, func(ctx context.Context, _ *Result) (*shardClock, error) {
+		for {
+			p := c.loop.placement.Load()
+			g := p.shardOf(cmp.Or(key, "now"))
+			if err := c.touch(ctx, Op{op, key}, p.layout, false, g); !hasKind(err, errMoved) {
+				return p.clocks[g], err
+			}
 		}
-		defer c.pool.putCall(k)
-		if k.result.Result != coordinator.ResultValues {
-			return none, c.loop.explain(failure(op, key, &k.result, ctx.Err()))
-		}
-		return none, nil
 	})
-	return err
+}
+
+// touch makes shards answer, if a layout has their versions. It scans a range without keys, because
+// every user may do that.
+func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable bool, groups ...wire.GroupID) error {
+	k, bound := c.pool.getCall(callScan), []byte("now")
+	k.layout = l
+	for _, g := range groups {
+		k.pages = append(k.pages, coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Start: bound, End: bound, Linearizable: linearizable}})
+	}
+	if err := c.do(ctx, k, op.Name, op.Key); err != nil {
+		return err
+	}
+	defer c.pool.putCall(k)
+	if k.result.Result != coordinator.ResultValues {
+		return c.loop.explain(failure(op.Name, op.Key, &k.result, ctx.Err()))
+	}
+	return nil
 }
 
 // timeOfDay reads a clock. If it has to ask a shard, it asks the shard of key.
@@ -87,7 +104,8 @@ func (c *Client) timeOfDay(ctx context.Context, clock *shardClock, op, key strin
 	if t, ok := clock.at(c.loop.now(), clockValidity); ok {
 		return t, nil
 	}
-	if err := c.askTime(ctx, op, key); err != nil {
+	clock, err := c.askTime(ctx, op, key)
+	if err != nil {
 		return 0, err
 	}
 	// On a busy machine, this goroutine may run long after the answer has arrived.

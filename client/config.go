@@ -124,7 +124,7 @@ func newCoordinator(d *discovery, known *txn.TopologyReply, proposalKeys func() 
 	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
 		Client:     txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
 		Credential: d.login.Cipher().Keys().Ticket().Credential,
-		Map:        known.Topology.Map,
+		Map:        known.Layout().Founding(),
 		Replicas:   func(g wire.GroupID) int { return known.Topology.Replicas(shard.ID(g)) },
 		Epoch:      known.Epoch,
 		Proof:      d.proof,

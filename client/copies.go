@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -38,10 +39,11 @@ type Copy struct {
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
 // copies. Only an admin may see them: others get [ErrDenied] if a node holds one.
 func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
-	found, errs := make([]*Copy, c.Shards()), make([]error, c.Shards())
+	_, groups := c.holders(ctx, slots.All(), 0)
+	found, errs := make([]*Copy, len(groups)), make([]error, len(groups))
 	var wg sync.WaitGroup
-	for g := range found {
-		wg.Go(func() { found[g], errs[g] = c.copyOf(ctx, wire.GroupID(g)) })
+	for i, g := range groups {
+		wg.Go(func() { found[i], errs[i] = c.copyOf(ctx, g) })
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
@@ -64,6 +66,9 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 		return nil, err
 	}
 	members := c.loop.topology.Load().Groups[g].Members
+	if len(members) == 0 { // it was removed meanwhile
+		return nil, nil
+	}
 	copies, errs := make([]Copy, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	for r, node := range members {
@@ -91,21 +96,51 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordinator.Page) (txn.ScanReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	replies, _, err := c.pages(ctx, []coordinator.Page{page})
+	replies, _, err := c.pages(ctx, nil, []coordinator.Page{page})
 	if err != nil {
 		return txn.ScanReply{}, err
 	}
 	return replies[0], nil
 }
 
-// groupsWithout returns the groups of which copies contains none.
-func (c *Client) groupsWithout(copies []Copy) (groups []wire.GroupID) {
-	for g := range c.Shards() {
-		if !slices.ContainsFunc(copies, func(held Copy) bool { return held.Shard == g }) {
-			groups = append(groups, wire.GroupID(g))
+// holders is [Client.owners] for a cluster in which a move may never end, because one of its shards
+// has no leader. After a short wait it returns all shards, since any of them may be the target.
+func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*slots.Layout, []wire.GroupID) {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	l, groups, err := c.owners(ctx, "scan", of, at)
+	if err == nil {
+		return l, groups
+	}
+	groups = nil
+	for g := range wire.GroupID(l.Shards()) {
+		if !l.Fact(g).Removed {
+			groups = append(groups, g)
 		}
 	}
-	return groups
+	return l, groups
+}
+
+func hasCopy(copies []Copy, g wire.GroupID) bool {
+	return slices.ContainsFunc(copies, func(held Copy) bool { return held.Shard == uint32(g) })
+}
+
+// dropForeign drops the pairs of a copy that another shard has taken. If the facts of two shards
+// name a slot, it belongs to the one that has changed last.
+func (c *cursor) dropForeign(s *shardCursor) {
+	if !s.next.Copy {
+		return
+	}
+	own := c.layout.Fact(s.next.Group)
+	var taken slots.Set
+	for g := range wire.GroupID(c.layout.Shards()) {
+		if other := c.layout.Fact(g); other.Changed > own.Changed {
+			taken = taken.Union(other.Slots)
+		} else {
+			taken = taken.Union(other.Slots.Minus(own.Slots))
+		}
+	}
+	s.pairs = slices.DeleteFunc(s.pairs, func(p txn.Pair) bool { return taken.HasKey(p.Key) })
 }
 
 // lastWrite returns the time of the last write in any copy.
@@ -120,8 +155,8 @@ func lastWrite(copies []Copy) txn.Timestamp {
 }
 
 // readCopies makes a cursor read the copies of some shards.
-func (c *cursor) readCopies(copies []Copy) {
-	for _, held := range copies {
+func (c *cursor) readCopies() {
+	for _, held := range c.copies {
 		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Group == wire.GroupID(held.Shard) })
 		if i < 0 {
 			continue // the range has no keys there

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-
-	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 // Count returns how many keys begin with a prefix, over all shards. An empty prefix counts all
@@ -29,35 +27,20 @@ func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
 // countPages counts the keys of a snapshot, because it takes several steps and keys change between
 // them.
 func (c *Client) countPages(ctx context.Context, prefix string) (int64, error) {
-	cur, err := c.newCursor(&ScanOptions{Prefix: prefix}, readTime{})
-	if err != nil {
-		return 0, err
-	}
-	s, err := c.Snapshot(ctx)
-	if err != nil {
-		return 0, err
-	}
-	var pages []coordinator.Page
-	for i := range cur.shards {
-		page := cur.shards[i].next
-		page.CountOnly, page.Time = true, s.at
-		pages = append(pages, page)
-	}
-	var n int64
-	for len(pages) > 0 {
-		replies, _, err := c.pages(ctx, pages)
+	for {
+		cur, err := c.newCursor(&ScanOptions{Prefix: prefix}, readTime{})
 		if err != nil {
 			return 0, err
 		}
-		var rest []coordinator.Page
-		for i := range replies {
-			n += int64(replies[i].Count)
-			if replies[i].More {
-				pages[i].ScanRequest = replies[i].Rest(pages[i].ScanRequest)
-				rest = append(rest, pages[i])
-			}
+		s, err := c.Snapshot(ctx)
+		if err != nil {
+			return 0, err
 		}
-		pages = rest
+		cur.request.CountOnly, cur.request.Time = true, s.at
+		if err := cur.fetch(ctx); err == nil { // without pairs it goes on to the end
+			return cur.count, nil
+		} else if !c.lostByMove(err, s.at) {
+			return 0, err
+		}
 	}
-	return n, nil
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -30,7 +30,15 @@ type cursor struct {
 	c          *Client
 	reverse    bool
 	start, end string // an empty end is no bound
-	shards     []shardCursor
+	// request is that of the first pages, and slots are those of the range. shards have been the
+	// right ones up to layout, which is nil before the first page. moved means that some keys
+	// have come from others. copies replace the shards that have no leader.
+	request txn.ScanRequest
+	slots   slots.Set
+	shards  []shardCursor
+	layout  *slots.Layout
+	moved   bool
+	copies  []Copy
 	// last is the last key that was passed: returned, or skipped because the transaction deleted
 	// it. started says that there is one.
 	last    string
@@ -40,6 +48,7 @@ type cursor struct {
 	// its pages show one moment within it.
 	rounds     int
 	consistent bool
+	count      int64 // of the keys in pages that are CountOnly
 }
 
 // shardCursor is one shard's part of a cursor.
@@ -70,22 +79,12 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	if opts.Limit > 0 {
 		request.Limit = uint32(min(opts.Limit, txn.MaxScanVisits))
 	}
-	first, end := uint32(0), c.Shards()
-	if owner, ok := c.topology.Map.OfPrefix([]byte(opts.Prefix)); ok {
-		first, end = uint32(owner), uint32(owner)+1
-	}
-	for g := first; g < end; g++ {
-		cur.shards = append(cur.shards, shardCursor{more: true, next: coordinator.Page{Group: wire.GroupID(g), ScanRequest: request}})
-	}
+	cur.request, cur.slots = request, slots.OfPrefix([]byte(opts.Prefix))
 	return cur, nil
 }
 
 // linearize makes the first pages linearizable, so that they can be consistent.
-func (c *cursor) linearize() {
-	for i := range c.shards {
-		c.shards[i].next.Linearizable = true
-	}
-}
+func (c *cursor) linearize() { c.request.Linearizable = true }
 
 // bounds returns the intersection of Prefix, Start and End. It contains reserved keys only if they
 // are allowed and asked for.
@@ -138,18 +137,24 @@ func (c *cursor) peek(ctx context.Context) (*txn.Pair, error) {
 // fetch requests pages until each shard has a pair or no more keys. The next key is known only
 // then.
 func (c *cursor) fetch(ctx context.Context) error {
-	for {
+	for c.needsPage() {
+		if err := c.place(ctx); err != nil {
+			return err
+		}
 		var pages []coordinator.Page
 		var of []*shardCursor
 		for i := range c.shards {
-			if s := &c.shards[i]; s.more && len(s.pairs) == 0 {
+			if s := &c.shards[i]; s.needsPage() {
 				pages, of = append(pages, s.next), append(of, s)
 			}
 		}
 		if len(pages) == 0 {
 			return nil
 		}
-		replies, consistent, err := c.c.pages(ctx, pages)
+		replies, consistent, err := c.c.pages(ctx, c.layout, pages)
+		if hasKind(err, errMoved) {
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -160,9 +165,24 @@ func (c *cursor) fetch(ctx context.Context) error {
 				return err
 			}
 			s.add(&replies[i])
+			c.dropForeign(s)
+			c.count += int64(replies[i].Count)
 		}
 	}
+	return nil
 }
+
+// needsPage reports whether the next key of some shard is unknown.
+func (c *cursor) needsPage() bool {
+	for i := range c.shards {
+		if c.shards[i].needsPage() {
+			return true
+		}
+	}
+	return c.layout == nil
+}
+
+func (s *shardCursor) needsPage() bool { return s.more && len(s.pairs) == 0 }
 
 // add adds the page that next has requested.
 func (s *shardCursor) add(page *txn.ScanReply) {
@@ -261,10 +281,10 @@ func (c *cursor) close() {
 }
 
 // pages requests pages of a scan. consistent is [coordinator.Completion.Consistent].
-func (c *Client) pages(ctx context.Context, pages []coordinator.Page) (replies []txn.ScanReply, consistent bool, err error) {
+func (c *Client) pages(ctx context.Context, l *slots.Layout, pages []coordinator.Page) (replies []txn.ScanReply, consistent bool, err error) {
 	replies, err = observe(ctx, c, Op{Name: "page"}, func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) {
 		k := c.pool.getCall(callScan)
-		k.pages = pages
+		k.layout, k.pages = l, pages
 		if err := c.do(ctx, k, "scan", ""); err != nil {
 			return nil, err
 		}

@@ -14,8 +14,10 @@ import (
 
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -214,6 +216,10 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 	if err := r.Topology.Validate(); err != nil {
 		return fmt.Errorf("a server sent an invalid topology: %w", err)
 	}
+	if m := r.Topology.Map; m.Version == shard.ReshardedVersion && (r.Founded == 0 || r.Founded > m.Shards) {
+		return fmt.Errorf("a server sent an invalid topology: it has %d shards, and was founded with %d", m.Shards, r.Founded)
+	}
+	r.Slots, _ = slots.Facts{}.With(r.Slots...) // only valid ones
 	if d.cfg.Cluster != 0 && r.Topology.Cluster != d.cfg.Cluster {
 		return fmt.Errorf("a server belongs to cluster %d, not %d", r.Topology.Cluster, d.cfg.Cluster)
 	}

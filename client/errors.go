@@ -16,8 +16,8 @@ import (
 var (
 	// ErrNotFound means that the key does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrConflict means that another transaction has changed what this one has read. Nothing was
-	// applied. Run it again as a new transaction.
+	// ErrConflict means that another transaction has changed what this one has read, or that those
+	// keys have moved to another shard. Nothing was applied. Run it again as a new transaction.
 	ErrConflict = errors.New("conflict with another transaction")
 	// ErrConditionFailed means that a key does not have the value that a PutIfAbsent or
 	// CompareAndSwap expects. Nothing was applied.
@@ -166,14 +166,20 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	e := newError(op, key, cmp.Or(resultKinds[done.Result], contextKind(ctxErr)), nil)
 	e.Txn, e.Context = done.ID, ctxErr
 	switch done.Result {
-	case coordinator.ResultRejected: // for other reasons the topology has changed since Open
+	case coordinator.ResultRejected:
 		e.Kind = cmp.Or(rejectionKinds[done.Cause.Reason], ErrUnavailable)
+	case coordinator.ResultMoved:
+		if ctxErr == nil {
+			e.Kind = errMoved
+		}
 	case coordinator.ResultForgotten:
 		e.Cause = errForgotten
 	}
 	if done.Cause != (coordinator.Cause{}) {
 		e.Cause = Obstacle{done.Cause}
-		e.Shard = int64(done.Cause.Group)
+		if done.Cause.Group < shard.Slots { // otherwise the key has no owner
+			e.Shard = int64(done.Cause.Group)
+		}
 	}
 	if errors.Is(e.Kind, ErrDenied) {
 		e.Cause = errors.New(done.Cause.Detail)

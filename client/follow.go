@@ -177,6 +177,9 @@ func (l *loop) learn(now wire.Time, from *basePort, body []byte) {
 	f.known = before.Merge(&reply)
 	f.ports.setNodes(&f.known.Topology)
 	l.relocate(now, &before)
+	if _, news := before.Slots.With(f.known.Slots...); news || before.Topology.Map != f.known.Topology.Map {
+		l.setLayout(now)
+	}
 	for i, node := range f.known.Topology.Nodes {
 		n := f.ports.find(node.Host, node.Port)
 		if n.nonce == 0 && n.awaited { // it is new
@@ -192,9 +195,9 @@ func decodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
 	if len(body) == 0 || txn.TopologyReplyBody.Decode(body, &r) != nil {
 		return r, false
 	}
-	for _, g := range r.Topology.Groups {
+	for id, g := range r.Topology.Groups {
 		unlisted := func(name string) bool { _, ok := r.Topology.Node(name); return !ok }
-		if len(g.Members) == 0 || len(g.Members) > shard.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
+		if len(g.Members) == 0 && !r.Slots.Removed(wire.GroupID(id)) || len(g.Members) > shard.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
 			return r, false
 		}
 	}
@@ -211,7 +214,7 @@ func (l *loop) relocate(now wire.Time, before *txn.TopologyReply) {
 	f.ports.announce(l.conn, &top, l.addrs)
 	moved := false
 	for g := range wire.GroupID(len(l.addrs)) {
-		if !slices.Equal(l.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
+		if int(g) >= len(old) || !slices.Equal(l.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
 			moved = true
 			l.coord.Relocate(now, g)
 		}

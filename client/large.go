@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/anodekv/anode/client/internal/large"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
@@ -122,32 +123,52 @@ func (t *Txn) exist(ctx context.Context, keys []string) ([]bool, error) {
 // countEach records in found which keys exist. It counts the range of each single key, and the
 // commit validates these ranges like those of a scan.
 func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]bool) error {
-	pages, bytes := make([]coordinator.Page, len(keys)), 0
-	for i, key := range keys {
-		pages[i] = coordinator.Page{Group: wire.GroupID(t.c.ShardOf(key)), ScanRequest: txn.ScanRequest{
-			Start: []byte(key), End: txn.NextKey([]byte(key)), CountOnly: true, Time: t.at, TimeOfDay: t.timeOfDay,
-		}}
+	cur, bytes := &cursor{c: t.c, slots: slots.OfKeys(keys), ended: true}, 0
+	for _, key := range keys {
 		bytes += entryBytes + 2*len(key)
 	}
 	if err := t.charge(bytes); err != nil {
 		return err
 	}
-	replies, _, err := t.c.pages(ctx, pages)
+	var pages []coordinator.Page
+	var replies []txn.ScanReply
+	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
+		if pages, err = t.countingPages(l, keys); err == nil {
+			cur.layout = l
+			replies, _, err = t.c.pages(ctx, l, pages)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	cur := &cursor{c: t.c, ended: true}
 	for i := range replies {
+		key := string(pages[i].Start)
 		if replies[i].More {
-			return newError("scan", keys[i], ErrInternal, errors.New("a page does not cover a single key"))
+			return newError("scan", key, ErrInternal, errors.New("a page does not cover a single key"))
 		}
-		found[keys[i]] = replies[i].Count > 0
+		found[key] = found[key] || replies[i].Count > 0
 		cur.shards = append(cur.shards, shardCursor{next: pages[i], ranges: []txn.Range{replies[i].Covered(&pages[i].ScanRequest)}})
 	}
 	if t.valid = false; t.at == 0 {
 		t.cursors = append(t.cursors, cur)
 	}
 	return nil
+}
+
+// countingPages returns the pages that count each key.
+func (t *Txn) countingPages(l *slots.Layout, keys []string) (pages []coordinator.Page, _ error) {
+	for _, key := range keys {
+		q := txn.ScanRequest{Start: []byte(key), End: txn.NextKey([]byte(key)), CountOnly: true, Time: t.at, TimeOfDay: t.timeOfDay}
+		groups, err := l.OwnersSince(slots.OfKey(q.Start), cmp.Or(int64(t.at), math.MaxInt64))
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range groups {
+			pages = append(pages, coordinator.Page{Group: g, ScanRequest: q})
+		}
+	}
+	return pages, nil
 }
 
 // sendLarge is send for a transaction that has failed with the error tooLarge.
@@ -212,12 +233,7 @@ func (t *Txn) pin(ctx context.Context, keys []string) error {
 	if _, err := present.GetAll(ctx, keys...); err != nil {
 		return err
 	}
-	var groups []wire.GroupID
-	for _, key := range keys {
-		groups = append(groups, wire.GroupID(t.c.ShardOf(key)))
-	}
-	slices.Sort(groups)
-	now, err := t.c.moment(ctx, "snapshot", slices.Compact(groups))
+	now, err := t.c.moment(ctx, "snapshot", slots.OfKeys(keys))
 	if err != nil {
 		return err
 	}

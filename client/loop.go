@@ -47,14 +47,14 @@ type loop struct {
 	cluster wire.ClusterID
 	epoch   time.Time // where the loop's clock begins
 
-	clock   shardClock   // of the shard that has answered last
-	clocks  []shardClock // of each shard
+	clock   shardClock // of the shard that has answered last
 	queue   queue
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
 	// end is set when the client can never work again. The loop then ends.
-	end      atomic.Pointer[ending]
-	topology atomic.Pointer[shard.Topology] // that of follower, for other goroutines
+	end       atomic.Pointer[ending]
+	topology  atomic.Pointer[shard.Topology] // that of follower, for other goroutines
+	placement atomic.Pointer[placement]
 	// lookUps is the context in which names are resolved. It ends with the loop.
 	lookUps    context.Context
 	endLookUps context.CancelFunc
@@ -308,7 +308,7 @@ func (l *loop) receive(now wire.Time, f *wire.Frame) {
 	}
 	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 	l.clock.record(now, int64(f.Op))
-	l.clocks[f.Group].record(now, int64(f.Op))
+	l.placement.Load().clocks[f.Group].record(now, int64(f.Op))
 	l.coord.Saw(now, f.Group, f.View)
 	l.coord.Proved(now, from, f.Kind, f.Chosen)
 	l.coord.Step(now, from, f.Kind, f.Body)
@@ -355,7 +355,7 @@ func (l *loop) carryOut() int {
 	for i := range r.Send {
 		m := &r.Send[i]
 		if int(m.To.Replica) >= len(l.addrs[m.To.Group]) {
-			continue // the group has shrunk
+			continue // the group has shrunk, or is removed
 		}
 		f := wire.Frame{
 			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},

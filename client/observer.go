@@ -66,7 +66,9 @@ func observe[T any](ctx context.Context, c *Client, op Op, do func(context.Conte
 		c.observer.End(ctx, r)
 	}()
 	v, err := do(ctx, &r)
-	r.Err = err
+	if r.Err = err; hasKind(err, errMoved) { // it is repeated, and the caller gets no error
+		r.Err = nil
+	}
 	r.record(err)
 	return v, err
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -169,12 +171,23 @@ func (t *Txn) commit(ctx context.Context) error {
 
 // send sends what the transaction has read and, if writes is set, what it writes.
 func (t *Txn) send(ctx context.Context, writes bool) error {
+	for {
+		if err := t.sendIn(ctx, t.c.layout(), writes); !hasKind(err, errMoved) {
+			return err
+		}
+	}
+}
+
+func (t *Txn) sendIn(ctx context.Context, l *slots.Layout, writes bool) error {
+	if err := t.checkMoves(l); err != nil {
+		return err
+	}
 	k := t.c.pool.getCall(callCommit)
-	k.stamp = t.stamp
+	k.layout, k.stamp = l, t.stamp
 	t.addWork(k, writes)
 	sums, err := t.c.commit(ctx, k, "")
 	if len(sums) > 0 {
-		t.setSums(sums)
+		t.setSums(l, sums)
 	}
 	if t.meter != nil && hasKind(err, ErrTooLarge) {
 		return t.sendLarge(ctx, writes, err)
@@ -183,14 +196,15 @@ func (t *Txn) send(ctx context.Context, writes bool) error {
 }
 
 // setSums replaces the additions by their results, which come by shard.
-func (t *Txn) setSums(sums []int64) {
+func (t *Txn) setSums(l *slots.Layout, sums []int64) {
 	var added []*entry
 	for i := range t.entries {
 		if e := &t.entries[i]; e.written && e.write.Op == txn.OpAdd {
 			added = append(added, e)
 		}
 	}
-	slices.SortStableFunc(added, func(a, b *entry) int { return cmp.Compare(t.c.ShardOf(a.key), t.c.ShardOf(b.key)) })
+	owner := func(e *entry) wire.GroupID { g, _ := l.Of([]byte(e.key)); return g }
+	slices.SortStableFunc(added, func(a, b *entry) int { return cmp.Compare(owner(a), owner(b)) })
 	for i, e := range added {
 		e.write = txn.Write{Value: txn.Number(sums[i])}
 	}

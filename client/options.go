@@ -17,7 +17,8 @@ type options struct {
 }
 
 // Attempts limits how often the function runs. It must be at least 1. Without this option, only the
-// context limits it. If the last attempt meets a conflict, the error is [ErrConflict].
+// context limits it. If the last attempt meets a conflict, the error is [ErrConflict]. A run does
+// not count if it fails because keys that it has read have moved to another shard.
 func Attempts(n int) Option {
 	return func(o *options) {
 		o.attempts = n

@@ -68,7 +68,7 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		return err
 	}
 	defer cur.close()
-	cur.readCopies(copies)
+	cur.copies = copies
 	if t.at == 0 {
 		// If the transaction reads nothing else, the first pages can make a validation unnecessary.
 		if t.readOnly && len(t.entries) == 0 && len(t.cursors) == 0 {

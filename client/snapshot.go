@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -32,25 +34,51 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) { return c.Sna
 // [Client.Copies] finds them. The copies show older data than the other shards. Only
 // [Snapshot.Scan] reads them. It fails if one of these shards has a leader again.
 func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, error) {
-	s := &Snapshot{c: c, copies: copies}
-	groups := c.groupsWithout(copies)
-	if len(groups) == 0 {
-		s.at = lastWrite(copies)
-		return s, nil
+	if len(copies) > 0 {
+		return c.snapshotBeside(ctx, copies)
 	}
-	now, err := c.moment(ctx, "snapshot", groups)
+	now, err := c.moment(ctx, "snapshot", slots.All())
 	if err != nil {
 		return nil, err
 	}
-	s.at = now.at.Time
-	return s, nil
+	return &Snapshot{c: c, readTime: readTime{at: now.at.Time}}, nil
 }
 
-// moment returns a stamp after everything that some groups have acknowledged.
-func (c *Client) moment(ctx context.Context, op string, groups []wire.GroupID) (now Stamp, err error) {
+// snapshotBeside returns a snapshot with a moment of the shards that have no copy.
+func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, error) {
+	for {
+		s := &Snapshot{c: c, copies: copies, readTime: readTime{at: lastWrite(copies)}}
+		l, groups := c.holders(ctx, slots.All(), 0)
+		if groups = slices.DeleteFunc(groups, func(g wire.GroupID) bool { return hasCopy(copies, g) }); len(groups) == 0 {
+			return s, nil
+		}
+		now, err := c.momentAt(ctx, "snapshot", l, groups)
+		if s.at = now.at.Time; err == nil {
+			return s, nil
+		}
+		if !hasKind(err, errMoved) {
+			return nil, err
+		}
+	}
+}
+
+// moment returns a stamp after everything that was acknowledged in some slots.
+func (c *Client) moment(ctx context.Context, op string, of slots.Set) (now Stamp, err error) {
+	err = c.withLayout(ctx, op, func(l *slots.Layout) error {
+		groups, err := l.Owners(of)
+		if err == nil {
+			now, err = c.momentAt(ctx, op, l, groups)
+		}
+		return err
+	})
+	return now, err
+}
+
+// momentAt returns a stamp after everything that some groups of a layout have acknowledged.
+func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID) (now Stamp, err error) {
 	err = c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		k := c.pool.getCall(callMoment)
-		k.groups = groups
+		k.layout, k.groups = l, groups
 		if err := c.do(ctx, k, op, ""); err != nil {
 			return false, err
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/watch"
@@ -25,7 +26,8 @@ type Stamp struct {
 	// cluster is a part of the cluster's founding number.
 	cluster uint32
 	// generations are those of the shards when the stamp was given, as decimal numbers with dots
-	// between them. The last one is that of all further shards.
+	// between them. The last one is that of all further shards of the founding. Later shards are
+	// listed, or unknown.
 	generations string
 }
 
@@ -36,21 +38,25 @@ const unknownGeneration = "x"
 func (c *Client) newStamp(at txn.Stamp, shards []watch.Shard) Stamp {
 	all := slices.Repeat([]string{unknownGeneration}, int(c.Shards()))
 	for _, s := range shards {
-		all[s.Group] = strconv.Itoa(int(s.Generation))
+		if s.Known {
+			all[s.Group] = strconv.Itoa(int(s.Generation))
+		}
 	}
-	for n := len(all); n > 1 && all[n-1] == all[n-2]; n-- {
+	founded := int(c.layout().Founding().Shards)
+	for n := len(all); n > founded && all[n-1] == unknownGeneration || n > 1 && n <= founded && all[n-1] == all[n-2]; n-- {
 		all = all[:n-1]
 	}
 	return Stamp{at, uint32(c.founding), strings.Join(all, ".")}
 }
 
-// shards returns groups with the generations that they had.
-func (s Stamp) shards(groups []wire.GroupID) []watch.Shard {
+// shards returns all shards of a layout with the generations that they had.
+func (s Stamp) shards(l *slots.Layout) []watch.Shard {
 	all := strings.Split(s.generations, ".")
-	shards := make([]watch.Shard, len(groups))
-	for i, g := range groups {
-		n, err := strconv.ParseUint(all[min(int(g), len(all)-1)], 10, 16)
-		shards[i] = watch.Shard{Group: g, Generation: wire.Generation(n), Known: err == nil}
+	shards := make([]watch.Shard, l.Shards())
+	for g := range shards {
+		n, err := strconv.ParseUint(all[min(g, len(all)-1)], 10, 16)
+		listed := g < max(len(all), int(l.Founding().Shards))
+		shards[g] = watch.Shard{Group: wire.GroupID(g), Generation: wire.Generation(n), Known: err == nil && listed}
 	}
 	return shards
 }

@@ -31,6 +31,9 @@ func (c *Client) Stats() Stats {
 
 // count counts a finished operation.
 func (s *Stats) count(kind callKind, result coordinator.Result) {
+	if result == coordinator.ResultMoved { // it is repeated
+		return
+	}
 	s.Operations++
 	if kind != callCommit {
 		return

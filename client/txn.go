@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client/internal/large"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/txn"
 )
 
 const (
 	// firstEntries is the initial capacity for entries. Few transactions have more keys.
 	firstEntries = 4
+	// formerKeys bounds the keys of a read from before a move. Each may need several requests.
+	formerKeys = 64
 	// maxUnindexed is the number of entries up to which a linear search is faster than a map.
 	maxUnindexed = 12
 )
@@ -59,6 +62,7 @@ type entry struct {
 	read    bool
 	found   bool // by the read
 	at      txn.Position
+	layout  *slots.Layout // of the read
 	value   []byte        // that was read
 	expires txn.Timestamp // of that value
 	written bool
@@ -144,7 +148,8 @@ func (t *Txn) Delete(ctx context.Context, key string) error {
 }
 
 // Commit commits the transaction. It returns [ErrConflict] if another transaction has changed what
-// this one has read. Commit validates transactions that only read, too.
+// this one has read, or if those keys have moved to another shard. Commit validates transactions
+// that only read, too.
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.done {
 		return newError("commit", "", ErrTxnDone, nil)
@@ -215,6 +220,9 @@ func (t *Txn) read(ctx context.Context, op string, keys []string) error {
 		keys = distinct(keys)
 	}
 	for size := txn.MaxReadKeys; len(keys) > 0; { // slices.Chunk would move the caller's buffer to the heap
+		if t.at != 0 && t.c.layout().ChangedSince(int64(t.at)) {
+			size = min(size, formerKeys)
+		}
 		n, before := min(len(keys), size), t.fetched
 		switch err := t.readChunk(ctx, op, how, keys[:n]); {
 		case err == nil:
@@ -251,6 +259,7 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 	for i, key := range keys {
 		e, v := t.entry(key), &k.values[i]
 		e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
+		e.layout = k.layout
 		bytes, t.fetched = bytes+entryBytes+len(key)+len(v.Value), t.fetched+len(v.Value)
 	}
 	t.valid = k.result.Consistent

@@ -48,10 +48,10 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {
 		tx := &Txn{c: c, readOnly: readOnly, staleness: o.staleness, place: place, stamp: o.stamp}
 		again, err := c.attempt(ctx, tx, fn)
-		if conflict, ok := asError(err); ok && again && !readOnly {
+		if conflict, ok := asError(err); ok && again && !readOnly && !errors.Is(err, errReadMoved) {
 			place, atOnce = tx.placeAfter(conflict, began, o.priority)
 		}
-		if !errors.Is(tx.failed, ErrClock) {
+		if !errors.Is(tx.failed, ErrClock) && (o.staleness == 0 || !c.lostByMove(tx.failed, tx.at)) {
 			return again, err
 		}
 		// The shard cannot tell what it held at that time of day. The present is recent enough.
@@ -116,6 +116,9 @@ func (c *Client) attempts(ctx context.Context, op Op, o options, atOnce *bool, t
 	for n := 1; ; n++ {
 		began := time.Now()
 		again, err := try(ctx)
+		for again && errors.Is(err, errReadMoved) && ctx.Err() == nil { // it costs no attempt
+			again, err = try(ctx)
+		}
 		e, ok := asError(err)
 		if ok && e.Op == "commit" {
 			e.Op, e.Attempts = op.Name, n

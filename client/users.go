@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/internal/users/link"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -30,6 +31,28 @@ func (l *loop) startUsers(now wire.Time, token uint64, u *usersCall) {
 	} else {
 		l.coord.Users(now, token, u.group, u.page, &u.reply)
 	}
+}
+
+func (c userRecords) Serving() (groups []wire.GroupID) {
+	l := c.layout()
+	for g := range wire.GroupID(l.Shards()) {
+		if f := l.Fact(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+func (c userRecords) ConfirmServing(ctx context.Context) ([]wire.GroupID, error) {
+	const op = "write users"
+	err := c.withLayout(ctx, op, func(l *slots.Layout) error {
+		groups, err := l.OwnersSince(slots.All(), 1)
+		if errors.Is(err, slots.ErrMoving) {
+			return err
+		}
+		return c.touch(ctx, Op{Name: op}, l, true, groups...)
+	})
+	return c.Serving(), err
 }
 
 func (c userRecords) Encrypts() error {
@@ -63,6 +86,9 @@ func (c userRecords) call(ctx context.Context, op string, u *usersCall) error {
 	defer c.pool.putCall(k)
 	done := &k.result
 	if done.Result == coordinator.ResultValues || done.Result == coordinator.ResultCommitted {
+		return nil
+	}
+	if done.Result == coordinator.ResultMoved { // the shard is removed: it has no records, and needs none
 		return nil
 	}
 	e := failure(op, "", done, ctx.Err())

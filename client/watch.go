@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -114,21 +116,21 @@ func (c *Client) Follow(ctx context.Context, opts WatchOptions) iter.Seq2[Commit
 // after the call has returned, and none that was acknowledged before the call. It does not depend
 // on correct clocks. All shards must have a leader.
 func (c *Client) Stamp(ctx context.Context) (Stamp, error) {
-	return c.stamp(ctx, "stamp", c.groupsOf(""))
+	return c.stamp(ctx, "stamp", slots.All())
 }
 
-// stamp returns the stamp of the present moment at some groups. It waits until their clocks have
-// reached it. Otherwise a later commit of another client could get an earlier time.
-func (c *Client) stamp(ctx context.Context, op string, groups []wire.GroupID) (Stamp, error) {
+// stamp returns the stamp of the present moment in some slots. It waits until the clocks of their
+// shards have reached it. Otherwise a later commit of another client could get an earlier time.
+func (c *Client) stamp(ctx context.Context, op string, of slots.Set) (Stamp, error) {
 	for {
-		s, err := c.moment(ctx, op, groups)
+		s, err := c.moment(ctx, op, of)
 		if err != nil {
 			return Stamp{}, err
 		}
 		nothing := txn.Selection{Prefix: []byte{shard.ReservedByte}}
-		w := watch.New(rand.Uint64(), nothing, s.at, s.shards(groups))
+		w, err := c.newWatch(ctx, op, of, nothing, s)
 		for err == nil && w.Settled().Before(s.at) {
-			err = c.watchRound(ctx, op, w, groups)
+			err = c.watchRound(ctx, op, w, of)
 		}
 		if err == nil {
 			return s, nil
@@ -139,12 +141,18 @@ func (c *Client) stamp(ctx context.Context, op string, groups []wire.GroupID) (S
 	}
 }
 
-// groupsOf returns the groups that hold keys with a prefix.
-func (c *Client) groupsOf(prefix string) []wire.GroupID {
-	if owner, ok := c.topology.Map.OfPrefix([]byte(prefix)); ok {
-		return []wire.GroupID{wire.GroupID(owner)}
-	}
-	return c.groupsWithout(nil)
+// newWatch returns a watch of some slots that has an answer from each of its shards. If the layout
+// is outdated, it begins anew, because the stamp may have generations of shards that it lacks.
+func (c *Client) newWatch(ctx context.Context, op string, of slots.Set, selected txn.Selection, after Stamp) (w *watch.Watch, err error) {
+	err = c.withLayout(ctx, op, func(l *slots.Layout) error {
+		w = watch.New(rand.Uint64(), selected, after.at, after.shards(l))
+		err := w.SetLayout(l, of)
+		for err == nil && w.Settled() == (txn.Stamp{}) {
+			err = c.roundIn(ctx, op, w)
+		}
+		return err
+	})
+	return w, err
 }
 
 func (c *Client) checkWatch(opts *WatchOptions) error {
@@ -166,9 +174,9 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 	if c.watches.Add(1) > maxWatches {
 		return newError("watch", "", ErrOverloaded, fmt.Errorf("this client has %d watches: use fewer, with shorter prefixes", maxWatches))
 	}
-	groups, last := c.groupsOf(opts.Prefix), opts.After
+	of, last := slots.OfPrefix([]byte(opts.Prefix)), opts.After
 	if last.IsZero() {
-		if last, err = c.moment(ctx, "watch", groups); err != nil {
+		if last, err = c.moment(ctx, "watch", of); err != nil {
 			return err
 		}
 	}
@@ -176,14 +184,15 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 		return newError("watch", "", ErrTooOld, errors.New("the stamp is from another cluster"))
 	}
 	selected := txn.Selection{Prefix: []byte(opts.Prefix), Reserved: c.reservedKeys, KeysOnly: opts.KeysOnly}
-	w := watch.New(rand.Uint64(), selected, last.at, last.shards(groups))
-	for w.Settled() == (txn.Stamp{}) {
-		if err := c.watchRound(ctx, "watch", w, groups); err != nil {
-			return err
-		}
+	w, err := c.newWatch(ctx, "watch", of, selected, last)
+	if err != nil {
+		return err
 	}
-	last = c.newStamp(last.at, w.Shards())
+	var shards []watch.Shard // of last
 	for yielded := time.Now(); ; {
+		if now := w.Shards(); !slices.Equal(now, shards) {
+			shards, last = now, c.newStamp(last.at, now)
+		}
 		before := last.at
 		for changes, ok := w.Next(); ok && ctx.Err() == nil; changes, ok = w.Next() {
 			if last.at = changes[0].Stamp; !yield(c.newCommit(last, changes), nil) {
@@ -206,7 +215,7 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 				return nil
 			}
 		}
-		if err := c.watchRound(ctx, "watch", w, groups); err != nil {
+		if err := c.watchRound(ctx, "watch", w, of); err != nil {
 			return err
 		}
 	}
@@ -220,8 +229,16 @@ func (c *Client) newCommit(stamp Stamp, changes []txn.Change) Commit {
 	return commit
 }
 
-// watchRound makes one round of a watch.
-func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, groups []wire.GroupID) error {
+// watchRound makes one round of a watch of some slots, or lets it follow a move.
+func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, of slots.Set) error {
+	if err := c.roundIn(ctx, op, w); !hasKind(err, errMoved) {
+		return err
+	}
+	return c.withLayout(ctx, op, func(l *slots.Layout) error { return w.SetLayout(l, of) })
+}
+
+// roundIn makes one round in the layout that a watch has.
+func (c *Client) roundIn(ctx context.Context, op string, w *watch.Watch) error {
 	k := c.pool.getCall(callWatch)
 	k.round = w.Requests()
 	if err := c.do(ctx, k, op, ""); err != nil {
@@ -242,7 +259,11 @@ func (c *Client) watchRound(ctx context.Context, op string, w *watch.Watch, grou
 		return newError(op, "", ctx.Err(), nil) // the shards were silent because nothing has changed
 	case hasKind(err, ErrClock):
 		// The clock of one shard is far ahead. The others believe that only in a transaction.
-		if now, failed := c.moment(ctx, op, groups); failed != nil || now.at.Time >= w.Need() {
+		var groups []wire.GroupID
+		for _, s := range w.Shards() {
+			groups = append(groups, s.Group)
+		}
+		if now, failed := c.momentAt(ctx, op, c.layout(), groups); failed != nil || now.at.Time >= w.Need() {
 			time.Sleep(watchInterval)
 			return failed
 		}
@@ -276,7 +297,7 @@ func (c *Client) follow(ctx context.Context, opts WatchOptions, yield func(Commi
 
 // readAll returns the selected keys as they are now.
 func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error) {
-	stamp, err := c.stamp(ctx, "watch", c.groupsOf(opts.Prefix))
+	stamp, err := c.stamp(ctx, "watch", slots.OfPrefix([]byte(opts.Prefix)))
 	if err != nil {
 		return Commit{}, err
 	}

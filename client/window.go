@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -89,6 +90,10 @@ func (l *loop) startOrWait(now wire.Time, k *call) {
 
 // start passes a call to the coordinator.
 func (l *loop) start(now wire.Time, k *call) {
+	if k.layout = cmp.Or(k.layout, l.coord.Layout()); k.layout != l.coord.Layout() {
+		l.deliver(k, &coordinator.Completion{Token: k.token, Result: coordinator.ResultMoved})
+		return
+	}
 	l.pending[k.token] = k
 	if k.kind != callWatch { // it would keep its place while nothing changes
 		k.started, k.inWindow = now, true
@@ -124,6 +129,8 @@ func (l *loop) start(now wire.Time, k *call) {
 		l.startUsers(now, k.token, k.users)
 	case callMoment:
 		l.coord.Moment(now, k.token, k.groups)
+	case callLayout:
+		l.coord.AwaitLayout(now, k.token)
 	case callOutcome:
 		l.coord.Outcome(now, k.token, k.id)
 	}

@@ -127,8 +127,8 @@ func (s *server) shardOf(keys []string) (shard uint32, ok bool) {
 	if len(keys) == 0 {
 		return 0, false
 	}
-	shard = s.db.ShardOf(keys[0])
-	return shard, !slices.ContainsFunc(keys[1:], func(key string) bool { return s.db.ShardOf(key) != shard })
+	shard = s.ownerOf(keys[0])
+	return shard, !slices.ContainsFunc(keys[1:], func(key string) bool { return s.ownerOf(key) != shard })
 }
 
 // tryRead makes one attempt at requests that only read. It reports whether it has answered them.

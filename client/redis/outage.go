@@ -4,16 +4,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/users/link"
 )
 
 // A shard that is down should fail only the commands that need it. A batch whose commit has gone to
 // that shard cannot be divided any more, so a batch over several shards begins only if all of them
 // have answered lately. If its reads fail nevertheless, the other commands run again.
+
+// moving counts as the shard of the keys that have left one shard and not reached the next. That
+// lasts if the target is down, and the keys that stay must not wait for them.
+const moving = math.MaxUint32
+
+// ownerOf returns the shard of a key, or moving.
+func (s *server) ownerOf(key string) uint32 {
+	if g, ok := link.Layout(s.db).Of([]byte(key)); ok {
+		return uint32(g)
+	}
+	return moving
+}
 
 // silence is a shard that has been asked for a sign of life.
 type silence struct {
@@ -40,11 +54,11 @@ var noWait = func() context.Context {
 // returns the errors of the shards that are down.
 func (s *server) awaitShards(keys []string) (down map[uint32]error) {
 	var silent []*silence
-	seen := make([]bool, s.db.Shards())
+	seen := make([]uint32, 0, 16)
 	for _, key := range keys {
-		if shard := s.db.ShardOf(key); !seen[shard] {
-			seen[shard] = true
-			if _, err := s.db.NowFor(noWait, key); err != nil {
+		if shard := s.ownerOf(key); !slices.Contains(seen, shard) {
+			seen = append(seen, shard)
+			if _, err := s.db.NowFor(noWait, key); err != nil || shard == moving {
 				silent = append(silent, s.ask(shard, key))
 			}
 		}
@@ -74,7 +88,11 @@ func (s *server) ask(shard uint32, key string) *silence {
 	q := &silence{shard: shard, since: time.Now(), over: make(chan struct{})}
 	all.byShard[shard] = q
 	s.tasks.Go(func() {
-		_, q.err = s.db.NowFor(s.ctx, key)
+		if shard == moving {
+			q.err = link.AwaitOwner(s.ctx, s.db, key)
+		} else {
+			_, q.err = s.db.NowFor(s.ctx, key)
+		}
 		all.mu.Lock()
 		defer all.mu.Unlock()
 		delete(all.byShard, shard)
@@ -90,6 +108,9 @@ func (q *silence) await(timeout time.Duration) error {
 	case <-q.over:
 		return q.err
 	case <-time.After(max(timeout-time.Since(q.since), timeout/10)):
+		if q.shard == moving {
+			return fmt.Errorf("%w: the key moves to a shard that has not taken it yet", client.ErrUnavailable)
+		}
 		return fmt.Errorf("%w: shard %d has not answered for %v", client.ErrUnavailable, q.shard, time.Since(q.since).Round(time.Millisecond))
 	}
 }
@@ -134,6 +155,9 @@ func (s *server) failOrRepeat(requests []*request, err error) {
 // failedShard returns the shard whose outage has failed a transaction without an effect.
 func failedShard(err error) (shard uint32, ok bool) {
 	e, ok := errors.AsType[*client.Error](err)
+	if o, is := errors.AsType[client.Obstacle](err); is && o.Group == moving {
+		return moving, true
+	}
 	if !ok || e.Shard < 0 || mayHaveCommitted(err) {
 		return 0, false
 	}
@@ -143,12 +167,12 @@ func failedShard(err error) (shard uint32, ok bool) {
 // outageOf returns the error of a shard that is down and that a request needs, or nil.
 func (s *server) outageOf(r *request, down map[uint32]error) error {
 	for _, key := range r.appendKeys(nil) {
-		if err := down[s.db.ShardOf(key)]; err != nil {
+		if err := down[s.ownerOf(key)]; err != nil {
 			return err
 		}
 	}
 	if r.publishes() {
-		return down[s.db.ShardOf(messagePrefix)]
+		return down[s.ownerOf(messagePrefix)]
 	}
 	return nil
 }

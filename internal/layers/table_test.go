@@ -137,7 +137,7 @@ var table = []row{
 	{packages: []string{"./internal/rights"}, may: []string{"./internal/coder", "./paxos/wire"}, never: with(world, "./paxos"), pure: true},
 	{packages: []string{"./internal/login"}, may: []string{"./internal/seal", "./internal/rights", "./paxos/transport", "./paxos/wire"}},
 	{packages: []string{"./internal/audit"}, may: []string{"./internal/rights", "./paxos/wire"}},
-	{packages: []string{"./internal/users/link"}, may: []string{"./internal/rights", "./paxos/wire"}},
+	{packages: []string{"./internal/users/link"}, may: []string{"./internal/rights", "./internal/slots", "./paxos/wire"}},
 	{packages: []string{"./internal/users"}, may: []string{"./client", "./internal/rights", "./internal/users/link", "./paxos/wire"}},
 	{packages: []string{"./internal/hostnet"}},
 	// Its facts hold addresses, so of net/... it may import net/netip, which does no I/O.

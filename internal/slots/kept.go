@@ -15,6 +15,16 @@ func OfKey(key []byte) Set {
 	return Between(slot, slot+1)
 }
 
+// OfKeys returns the slots of some keys.
+func OfKeys(keys []string) Set {
+	ranges := make(Set, len(keys))
+	for i, key := range keys {
+		slot := shard.SlotOf([]byte(key))
+		ranges[i] = Range{slot, slot + 1}
+	}
+	return ranges.Union(nil) // it sorts and joins them
+}
+
 // Kept reports whether some slots have stayed with their owners ever since an earlier layout. If an
 // owner has taken any slots meanwhile, these may have left and returned.
 func (l *Layout) Kept(since *Layout, of Set) bool {

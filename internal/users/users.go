@@ -36,7 +36,9 @@ func (e *ShardsError) Error() string {
 	}
 	var names []string
 	for _, err := range e.Failed {
-		if of, ok := errors.AsType[*client.Error](err); ok {
+		if of, ok := errors.AsType[*client.Error](err); ok && of.Shard < 0 {
+			names = append(names, "the target of a move")
+		} else if ok {
 			names = append(names, fmt.Sprintf("shard %d", of.Shard))
 		}
 	}
@@ -60,7 +62,7 @@ type Reader struct {
 func NewReader(c *client.Client) *Reader { return newReader(link.Of(c)) }
 
 func newReader(c link.Cluster) *Reader {
-	return &Reader{cluster: c, shards: make([]rights.Table, c.Shards()), patience: stragglerWait}
+	return &Reader{cluster: c, patience: stragglerWait}
 }
 
 // Read is [Reader.Read] for one time.
@@ -78,7 +80,7 @@ func (r *Reader) Read(ctx context.Context) (rights.Table, error) {
 	var mu sync.Mutex
 	timer := time.AfterFunc(time.Hour, stop)
 	defer timer.Stop()
-	err := r.eachShard(func(g wire.GroupID) error {
+	err := r.eachShard(r.cluster.Serving(), func(g wire.GroupID) error {
 		table, err := r.readShard(deadline, g)
 		if err == nil || errors.Is(err, client.ErrDenied) {
 			first.Do(func() { timer.Reset(r.patience) })
@@ -116,16 +118,19 @@ func (r *Reader) readShard(ctx context.Context, g wire.GroupID) (rights.Table, e
 	}
 }
 
-// eachShard calls do for all shards at the same time.
-func (r *Reader) eachShard(do func(wire.GroupID) error) error {
-	errs := make([]error, len(r.shards))
+// eachShard calls do for some shards, which ascend, at the same time.
+func (r *Reader) eachShard(groups []wire.GroupID, do func(wire.GroupID) error) error {
+	for len(r.shards) <= int(groups[len(groups)-1]) {
+		r.shards = append(r.shards, rights.Table{})
+	}
+	errs := make([]error, len(groups))
 	var wg sync.WaitGroup
-	for g := range errs {
-		wg.Go(func() { errs[g] = do(wire.GroupID(g)) })
+	for i, g := range groups {
+		wg.Go(func() { errs[i] = do(g) })
 	}
 	wg.Wait()
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {
-		return &ShardsError{Reached: len(r.shards) - len(errs), Failed: errs}
+		return &ShardsError{Reached: len(groups) - len(errs), Failed: errs}
 	}
 	return nil
 }

@@ -26,9 +26,17 @@ type fake struct {
 	sender  wire.CredentialID
 	// read and written count records.
 	read, written int
+	// unknown counts the shards that serve without the knowledge of the client.
+	unknown int
 }
 
-func (*fake) Shards() uint32                                     { return 3 }
+func (f *fake) Serving() []wire.GroupID { return []wire.GroupID{0, 1, 2}[:3-f.unknown] }
+
+func (f *fake) ConfirmServing(context.Context) ([]wire.GroupID, error) {
+	f.unknown = 0
+	return f.Serving(), nil
+}
+
 func (*fake) Encrypts() error                                    { return nil }
 func (f *fake) ClearNodes(ctx context.Context) ([]string, error) { return f.off, ctx.Err() }
 
@@ -111,6 +119,12 @@ var scenarios = []struct {
 		f.give(user(1))
 		table, err := r.Read(ctx)
 		return unless(err == nil && table.Get(1).Revoked, err, table.Get(1))
+	}},
+	{"a revocation reaches a shard that has taken slots meanwhile", "new-shard-not-written", func(ctx context.Context, f *fake) string {
+		f.give(user(1))
+		f.unknown = 1
+		err := write(ctx, f, []rights.Record{revoked(user(1))})
+		return unless(err == nil && f.tables[2].Get(1).Revoked, err, f.tables[2].Get(1))
 	}},
 	{"a silent shard is named, and delays a read little", "", func(ctx context.Context, f *fake) string {
 		f.give(user(1))

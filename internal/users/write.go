@@ -55,12 +55,30 @@ func write(ctx context.Context, c link.Cluster, records []rights.Record) error {
 		return fmt.Errorf("%w, and it is off on %s: set encryption to on or required there, and restart", ErrOff, strings.Join(names, ", "))
 	}
 	given := rights.Table{}.Merge(records...)
-	if err := r.eachShard(func(g wire.GroupID) error { return r.writeShard(ctx, g, after, given) }); err != nil {
+	if err := r.writeServing(ctx, after, given); err != nil {
 		return err
 	}
 	narrows := func(u rights.Record) bool { return before.Get(u.ID) != nil }
 	if !complete || len(records) == 0 || slices.ContainsFunc(records, narrows) {
 		time.Sleep(settleWait)
+	}
+	return nil
+}
+
+// writeServing writes to the shards that serve, and then to those that have begun to meanwhile. A
+// shard that takes slots after that gets the records of their source first.
+func (r *Reader) writeServing(ctx context.Context, all, given rights.Table) error {
+	var written []wire.GroupID
+	for groups := r.cluster.Serving(); len(groups) > 0; {
+		if err := r.eachShard(groups, func(g wire.GroupID) error { return r.writeShard(ctx, g, all, given) }); err != nil {
+			return err
+		}
+		written = append(written, groups...)
+		serving, err := r.cluster.ConfirmServing(ctx)
+		if err != nil && !errors.Is(err, client.ErrDenied) { // a sender that has revoked itself learns no more
+			return &ShardsError{Reached: len(written), Failed: []error{err}}
+		}
+		groups = slices.DeleteFunc(serving, func(g wire.GroupID) bool { return slices.Contains(written, g) })
 	}
 	return nil
 }

@@ -61,7 +61,9 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 	for i, g := range groups {
 		parts[i].Group = g
 	}
-	if !c.suspendFor(now, token, parts) {
+	if slices.ContainsFunc(groups, c.removed) {
+		c.complete(Completion{Token: token, Result: ResultMoved})
+	} else if !c.suspendFor(now, token, parts) {
 		c.begin(now, token, parts, true, true)
 	}
 }

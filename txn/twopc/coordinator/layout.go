@@ -28,7 +28,7 @@ const (
 )
 
 // noOwner is the cause of an operation for which the layout lacks an owner.
-var noOwner = Cause{Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
+var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
 
 // moves is what the coordinator knows about moves of slots.
 type moves struct {

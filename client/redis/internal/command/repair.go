@@ -3,10 +3,13 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 var (
@@ -35,6 +38,14 @@ type repairs struct {
 func (s *Store) shardGenerations(ctx context.Context) (string, error) {
 	stamp, err := s.db.Stamp(ctx)
 	text := stamp.String()
+	// A stamp leaves out a shard that has lost data and has then given all its slots away. The
+	// version of such a shard has its generation.
+	layout := link.Layout(s.db)
+	for g := range wire.GroupID(layout.Shards()) {
+		if f := layout.Fact(g); len(f.Slots) == 0 && f.Version.Generation() > 0 {
+			text += fmt.Sprintf(",%d:%d", uint32(g), uint32(f.Version.Generation()))
+		}
+	}
 	return text[strings.LastIndexByte(text, '-')+1:], err
 }
 

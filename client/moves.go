@@ -1,0 +1,174 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// Slots move between shards. A call that names only keys takes the layout that is in force when it
+// starts, and [Client.do] repeats it after a move. A call that names shards, or positions in their
+// logs, belongs to the layout in which it was made. In any other it fails with errMoved, and its
+// caller makes it anew.
+
+var (
+	// errMoved is the kind of such an error. It never leaves this package.
+	errMoved = errors.New("hash slots have moved")
+	// errReadMoved is the cause of a conflict that is no other transaction's fault.
+	errReadMoved = errors.New("keys that the transaction has read may have moved to another shard")
+)
+
+func init() {
+	link.Layout = func(c any) *slots.Layout { return c.(*Client).layout() }
+	link.AwaitOwner = func(ctx context.Context, c any, key string) error {
+		_, _, err := c.(*Client).owners(ctx, "get", slots.OfKey([]byte(key)), 0)
+		return err
+	}
+}
+
+// placement is what all goroutines know about the shards. It is replaced as a whole.
+type placement struct {
+	// layout is that of the coordinator, and complete the last one in which each slot had an owner.
+	layout, complete *slots.Layout
+	clocks           []*shardClock // of each shard
+}
+
+// setLayout takes over the layout of the known directory.
+func (l *loop) setLayout(now wire.Time) {
+	var p placement
+	if old := l.placement.Load(); old != nil {
+		p = *old
+	}
+	if p.layout = l.follower.known.Layout(); p.complete == nil || p.layout.Complete() {
+		p.complete = p.layout
+	}
+	for len(p.clocks) < p.layout.Shards() {
+		p.clocks = append(p.clocks, new(shardClock))
+	}
+	l.placement.Store(&p)
+	l.coord.SetLayout(now, p.layout)
+}
+
+// shardOf returns the owner of a key. For a key that is on its way it returns the last one.
+func (p *placement) shardOf(key string) wire.GroupID {
+	g, ok := p.layout.Of([]byte(key))
+	if !ok {
+		if g, _ = p.complete.Of([]byte(key)); p.layout.Fact(g).Removed {
+			return 0
+		}
+	}
+	return g
+}
+
+func (c *Client) layout() *slots.Layout { return c.loop.placement.Load().layout }
+
+// owners returns the shards that a read of some slots must ask, and their layout. The time 0 is the
+// present. It waits while a slot has no owner.
+func (c *Client) owners(ctx context.Context, op string, of slots.Set, at txn.Timestamp) (l *slots.Layout, groups []wire.GroupID, err error) {
+	err = c.withLayout(ctx, op, func(present *slots.Layout) (err error) {
+		l = present
+		groups, err = l.OwnersSince(of, cmp.Or(int64(at), math.MaxInt64))
+		return err
+	})
+	return l, groups, err
+}
+
+// withLayout calls use with the present layout. It does so again after errMoved, and waits for
+// another layout after [slots.ErrMoving].
+func (c *Client) withLayout(ctx context.Context, op string, use func(*slots.Layout) error) error {
+	for {
+		l := c.layout()
+		switch err := use(l); {
+		case hasKind(err, errMoved):
+		case errors.Is(err, slots.ErrMoving):
+			if err := c.awaitLayout(ctx, op, l); err != nil {
+				return err
+			}
+		case errors.Is(err, slots.ErrRemoved):
+			return newError(op, "", ErrTooOld, err)
+		default:
+			return err
+		}
+	}
+}
+
+// awaitLayout asks the nodes for the successor of a layout, for a short while.
+func (c *Client) awaitLayout(ctx context.Context, op string, l *slots.Layout) error {
+	k := c.pool.getCall(callLayout)
+	k.layout = l
+	if err := c.do(ctx, k, op, ""); err != nil {
+		return err
+	}
+	defer c.pool.putCall(k)
+	if k.result.Result == coordinator.ResultMoved && ctx.Err() == nil {
+		return nil
+	}
+	return c.loop.explain(failure(op, "", &k.result, ctx.Err()))
+}
+
+// checkMoves returns a conflict unless the owners in a layout can validate all reads. Equal values
+// would not do: a program may rely on the commit to fail after any write of a key that it has read.
+func (t *Txn) checkMoves(l *slots.Layout) error {
+	for i := range t.entries {
+		if e := &t.entries[i]; e.layout != nil && e.layout != l && t.at == 0 && !l.KeptKey(e.layout, []byte(e.key), e.found) {
+			return newError("commit", e.key, ErrConflict, errReadMoved)
+		}
+	}
+	if slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return cur.moved || cur.layout != nil && !l.Kept(cur.layout, cur.slots) }) {
+		return newError("commit", "", ErrConflict, errReadMoved)
+	}
+	return nil
+}
+
+// lostByMove reports whether a move may be why the versions of a time are gone. A shard that needs
+// room drops the keys that it has given away.
+func (c *Client) lostByMove(err error, at txn.Timestamp) bool {
+	return at != 0 && errors.Is(err, ErrTooOld) && c.layout().ChangedSince(int64(at))
+}
+
+// place lets a cursor ask the shards of the present layout.
+//
+// A cursor that has pages goes on with its shards if it shows the past, which stays where it was,
+// or if they have kept its slots. Otherwise it begins again behind the last key. Its transaction
+// then ends with a conflict, but the scan itself does not fail.
+func (c *cursor) place(ctx context.Context) (err error) {
+	l, q := c.c.layout(), c.request
+	if l == c.layout || c.slots == nil {
+		return nil
+	}
+	if c.rounds > 0 && (q.Time != 0 || l.Kept(c.layout, c.slots)) {
+		if slices.ContainsFunc(c.shards, func(s shardCursor) bool { return s.more && l.Fact(s.next.Group).Removed }) {
+			return newError("scan", "", ErrTooOld, slots.ErrRemoved)
+		}
+		c.layout = l
+		return nil
+	}
+	var groups []wire.GroupID
+	if len(c.copies) > 0 {
+		l, groups = c.c.holders(ctx, c.slots, q.Time)
+	} else if l, groups, err = c.c.owners(ctx, "scan", c.slots, q.Time); err != nil {
+		return err
+	}
+	if c.started {
+		if c.moved = true; c.reverse {
+			q.End = []byte(c.last)
+		} else {
+			q.Start = txn.NextKey([]byte(c.last))
+		}
+	}
+	q.Linearizable = q.Linearizable && c.rounds == 0
+	c.layout, c.shards = l, make([]shardCursor, len(groups))
+	for i, g := range groups {
+		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Group: g, ScanRequest: q}}
+	}
+	c.readCopies()
+	return nil
+}
