@@ -36,7 +36,7 @@ func withValue[T any](ctx context.Context, c *Client, op string, readOnly bool, 
 // Each value is what [Client.Get] would return. Keys of one shard show one moment. Keys of
 // different shards may not. If that matters, use [Client.View] and [Txn.GetAll], which may take a
 // second round trip. One call can read up to 1024 keys of each shard. If there are more, it fails
-// with [ErrTooLarge].
+// with [ErrTooLarge], unless keys have moved between shards: then it reads them in a transaction.
 func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error) {
 	for _, key := range keys {
 		if err := c.checkKey("get", key); err != nil {
@@ -46,6 +46,14 @@ func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error)
 	if len(keys) == 0 {
 		return nil, nil
 	}
+	values, err := c.getMulti(ctx, keys)
+	if hasKind(err, ErrTooLarge) && c.layout().ChangedSince(1) { // it may have worked with more shards
+		return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) })
+	}
+	return values, err
+}
+
+func (c *Client) getMulti(ctx context.Context, keys []string) ([][]byte, error) {
 	if err := c.checkRead(keys); err != nil {
 		return nil, err
 	}

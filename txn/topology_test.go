@@ -1,10 +1,13 @@
 package txn_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -64,5 +67,18 @@ func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
 	var q txn.TopologyRequest
 	if err := txn.TopologyRequestBody.Decode(wire.AppendValue(nil, &struct{}{}), &q); err != nil || q.Known != 0 {
 		t.Errorf("%v, %v", q, err)
+	}
+}
+
+// Whichever of two replies comes first, the result has the shards and facts of both.
+func TestMergeOfAddedAndRemovedShards(t *testing.T) {
+	founded, later := reply("a1 b1", "0a", "1b"), reply("a1 c1", "0a", "0", "0c")
+	later.Topology.Map.Version, later.Founded = shard.ReshardedVersion, 2
+	later.Slots = slots.Facts{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtFounding(shard.NewMap(2), 1)}}
+	for _, got := range []txn.TopologyReply{founded.Merge(later), later.Merge(founded)} {
+		owners, err := got.Layout().Owners(slots.All())
+		if err = errors.Join(err, got.Topology.Validate()); err != nil || !slices.Equal(owners, []wire.GroupID{0, 2}) || got.Topology.Replicas(1) != 0 {
+			t.Errorf("%+v has the owners %v: %v", got, owners, err)
+		}
 	}
 }

@@ -63,6 +63,8 @@ var scenarios = []struct {
 	{"congestion ends early decisions", congestionEndsEarlyDecisions, nil},
 	{"slow calls are not under way", slowCallsAreNotUnderWay, []string{"slow-is-under-way"}},
 	{"commits wait for the next prepare", commitsWaitForTheNextPrepare, nil},
+	{"calls stay in their layout", callsStayInTheirLayout, []string{"call-changes-layout"}},
+	{"moving keys delay only their callers", movingKeysDelayOnlyTheirCallers, []string{"moving-key-is-shared"}},
 }
 
 func TestScenarios(t *testing.T) {
