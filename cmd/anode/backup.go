@@ -50,8 +50,8 @@ journal in the meantime; --follow makes sure of that.
 
 If each node has only some of the shards, back up several nodes. They can use
 the same DIR, or you can copy their directories into one. The backup follows
-when shards come to the node or leave it. Start it on a new node before the
-node gets shards, or it has a gap there.
+when shards come to the node or leave it, also new and removed ones. Start it on
+a new node before the node gets shards, or it has a gap there.
 
 On the file system of the data directory, files are linked, which takes no time.
 They take space as soon as the node does not need them any more, and they are
@@ -264,7 +264,7 @@ func (r *backupRun) print(begin, end time.Time) error {
 	if time.Until(end) > silence {
 		fmt.Fprintln(r.cmd.ErrOrStderr(), "the backup is complete, but its end is no time of day: the clocks of the shards are ahead; see `anode status`")
 	}
-	shards := r.Topology().Map.Shards
+	shards := r.ClusterShards()
 	result := map[string]any{"result": "backed up", "node": r.node.Name, "shards": r.Shards(), "of": shards, "from": begin, "to": end}
 	if err := r.stranded(); err != nil {
 		result["stranded"] = r.Stranded()
@@ -289,7 +289,8 @@ func (r *backupRun) stranded() (err error) {
 		return nil
 	}
 	return fmt.Errorf("%w\nHint: no later time can be restored from there, and --keep deletes nothing that the last one needs. "+
-		"Back up one of these nodes into the same directory. If that happens elsewhere, move the shard's directory there", err)
+		"Back up one of these nodes into the same directory. If that happens elsewhere, move the shard's directory there; "+
+		"for a new shard, create the empty directory NODE/shard-N here", err)
 }
 
 // follow continues the backup until the context ends. Failures are reported and tried again,

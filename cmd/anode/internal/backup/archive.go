@@ -1,13 +1,11 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -17,54 +15,13 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-const (
-	// infoFile describes the backup of a node, in its directory. The journals are in shard-N.
-	infoFile      = "backup.json"
-	formatVersion = 1
-	// headBytes is more than the head of a checkpoint usually has, and maxHead more than it can
-	// have.
-	headBytes, maxHead = 1 << 16, 1 << 24
-)
-
-// info is what infoFile contains.
-type info struct {
-	Version  int    `json:"version"`
-	Cluster  uint64 `json:"cluster"`
-	Founding uint64 `json:"founding"`
-	Shards   uint32 `json:"shards"`
-	Map      uint64 `json:"map"`
-}
-
-// ErrNoBackup means that a directory has no backup.
-var ErrNoBackup = errors.New("there is no backup")
-
-func readInfo(dir string) (i info, err error) {
-	path := filepath.Join(dir, infoFile)
-	b, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return i, fmt.Errorf("%w in %s", ErrNoBackup, dir)
-	}
-	if err != nil {
-		return i, err
-	}
-	if err := json.Unmarshal(b, &i); err != nil {
-		return i, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if i.Version > formatVersion || i.Map > shard.MapVersion {
-		return i, isNewer(path)
-	}
-	return i, nil
-}
-
-// isNewer replaces [journal.ErrNewer], whose advice is for nodes: to empty the directory.
-func isNewer(path string) error {
-	return fmt.Errorf("%s was written by a newer version of anode: use that version", path)
-}
+// headBytes is more than the head of a checkpoint usually has, and maxHead more than it can have.
+const headBytes, maxHead = 1 << 16, 1 << 24
 
 // Archive is a directory with the backups of one or more nodes of a cluster.
 type Archive struct {
 	info info
-	// replicas are the journals of each shard.
+	// replicas are the journals of each shard. If slots have moved, a shard may have none.
 	replicas [][]*replica
 	// Damaged says what cannot be read. Other replicas may have it.
 	Damaged []error
@@ -115,19 +72,26 @@ func Open(dir string) (*Archive, error) {
 			return nil, err
 		}
 		if i == 0 {
-			a.info, a.replicas = of, make([][]*replica, of.Shards)
+			a.info = of
 		}
-		if of != a.info {
+		if of.origin != a.info.origin {
 			return nil, fmt.Errorf("%s and %s are backups of different clusters: move one of them to another directory", nodes[0], node)
 		}
+		a.info = a.info.with(of)
+	}
+	a.replicas = make([][]*replica, a.info.allShards())
+	for _, node := range nodes {
 		if err := a.addNode(node); err != nil {
 			return nil, err
 		}
 	}
 	for id, all := range a.replicas {
-		if len(all) == 0 {
+		if len(all) == 0 && len(a.info.Resharded) == 0 {
 			return nil, errors.Join(fmt.Errorf("shard %d is missing in %s: add the backup of a node that has it", id, dir), errors.Join(a.Damaged...))
 		}
+	}
+	if len(slices.Concat(a.replicas...)) == 0 {
+		return nil, errors.Join(fmt.Errorf("all shards are missing in %s: add the backups of nodes that have them", dir), errors.Join(a.Damaged...))
 	}
 	return a, nil
 }
@@ -229,24 +193,53 @@ func (a *Archive) headOf(h *journal.History, checkpoint uint64) (*participant.St
 
 func (a *Archive) shardMap() shard.Map { return shard.Map{Version: a.info.Map, Shards: a.info.Shards} }
 
-// Range returns the times at which the backup can be used. The end can be a moment too late, if
-// transactions were under way.
+// Range returns the times at which the backup can be used, as far as it has the shards. A shard
+// counts only while it has slots. The end can be too late, if transactions or moves were under way.
 func (a *Archive) Range() (begin, end time.Time) {
 	first, last, written := txn.Timestamp(0), txn.Timestamp(math.MaxInt64), txn.Timestamp(math.MaxInt64)
-	for _, all := range a.replicas {
-		b, e := txn.Timestamp(math.MaxInt64), txn.Timestamp(0)
+	for id, all := range a.replicas {
+		if len(all) > 0 && !a.info.vacant(shard.ID(id)) {
+			last = min(last, lastEnd(all))
+		}
+	}
+	last = a.limit(min(last, lastEnd(slices.Concat(a.replicas...))))
+	for id, all := range a.replicas {
+		b := txn.Timestamp(math.MaxInt64)
 		for _, r := range all {
-			b, e = min(b, r.starts[0].clock), max(e, r.end)
-			if r.first > 0 {
+			if b = min(b, r.starts[0].clock); r.first > 0 {
 				written = min(written, r.first)
 			}
 		}
-		first, last = max(first, b), min(last, e)
+		if a.info.vacant(shard.ID(id)) {
+			if left := a.info.Resharded[id].Changed; b > left || lastEnd(all) < min(left, last) {
+				b = left // its last move
+			}
+		}
+		if b < math.MaxInt64 {
+			first = max(first, b)
+		}
 	}
 	if first == 0 {
 		first = written // nobody asks for the time before the cluster
 	}
-	return timeOf(first), timeOf(a.limit(last))
+	return timeOf(first), timeOf(last)
+}
+
+// earliest returns the first time that any journal has.
+func (a *Archive) earliest() txn.Timestamp {
+	first := txn.Timestamp(math.MaxInt64)
+	for _, r := range slices.Concat(a.replicas...) {
+		first = min(first, max(r.first, r.starts[0].clock))
+	}
+	return first
+}
+
+// lastEnd returns the latest end of some journals, or 0.
+func lastEnd(replicas []*replica) (end txn.Timestamp) {
+	for _, r := range replicas {
+		end = max(end, r.end)
+	}
+	return end
 }
 
 func timeOf(t txn.Timestamp) time.Time { return time.Unix(0, int64(t)).UTC() }

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -46,20 +45,21 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 	if inside(into, node.DataDir) {
 		return nil, fmt.Errorf("%s is in the data directory of the node: choose a directory outside of it, best on another disk", into)
 	}
-	top, founding, err := layout(node)
+	top, known, err := layout(node)
 	if err != nil {
 		return nil, err
 	}
-	b := &Backup{dir: filepath.Join(into, node.Name), node: node, top: top, founding: founding,
-		info: info{formatVersion, top.Cluster, founding, top.Map.Shards, top.Map.Version}}
+	b := &Backup{dir: filepath.Join(into, node.Name), node: node, top: top, founding: known.Founding, info: known}
 	own := top.ReplicasOn(node.Name)
-	if len(own) == 0 && founding == 0 {
+	if len(own) == 0 && known.Founding == 0 {
 		return nil, fmt.Errorf("node %s has no shard in %s: check the data-dir, and whether the node has joined its cluster", node.Name, node.DataDir)
 	}
 	for _, s := range own {
 		from := server.JournalDir(node.DataDir, s.Group)
 		h, err := journal.OpenHistory(from)
 		switch {
+		case b.notFormed(s.Group, err):
+			continue
 		case errors.Is(err, journal.ErrNone):
 			return nil, fmt.Errorf("%w: check the data-dir, and whether the node has ever run with it", err)
 		case errors.Is(err, journal.ErrNewer):
@@ -112,36 +112,16 @@ func (b *Backup) prepareDir() error {
 	found, err := readInfo(b.dir)
 	switch {
 	case errors.Is(err, ErrNoBackup):
-		err = b.writeInfo()
-	case err == nil && found != b.info:
+		err = b.info.write(b.dir)
+	case err == nil && found.origin != b.info.origin:
 		err = fmt.Errorf("%s has the backup of another cluster, or of this one before it began again: choose another directory", b.dir)
+	case err == nil:
+		b.info = found // each update adds what is new
 	}
 	if err != nil {
 		b.Close()
 	}
 	return err
-}
-
-// writeInfo writes the description of the backup to stable storage. Without it, nothing in the
-// backup can be read.
-func (b *Backup) writeInfo() error {
-	path := filepath.Join(b.dir, infoFile)
-	text, err := json.Marshal(&b.info)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_SYNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return fsync.Dir(b.dir)
 }
 
 // Close lets another process continue the backup.
@@ -152,8 +132,18 @@ func (b *Backup) Close() {
 	_ = b.lock.Close()
 }
 
-// Shards returns how many shards the node had at the last update.
-func (b *Backup) Shards() int { return len(b.shards) }
+// Shards returns how many shards with slots the node had at the last update.
+func (b *Backup) Shards() int { return len(b.owners()) }
+
+// ClusterShards returns how many shards with slots the cluster had at the last update.
+func (b *Backup) ClusterShards() (n int) {
+	for id := range shard.ID(b.info.allShards()) {
+		if !b.info.vacant(id) {
+			n++
+		}
+	}
+	return n
+}
 
 // Update adds what the journals have gained. If one of them fails, it continues with the others.
 func (b *Backup) Update() error {
@@ -167,17 +157,17 @@ func (b *Backup) Update() error {
 			continue
 		}
 		err := s.Update()
-		if err != nil && (b.followLayout() != nil || slices.Contains(b.shards, s)) { // or it has just left
+		if err != nil && !b.notFormed(s.id, err) && (b.followLayout() != nil || slices.Contains(b.shards, s)) { // or it has just left
 			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", s.id, err))
 		}
 	}
 	return failed
 }
 
-// Written returns until when the node has written to all of its journals.
+// Written returns until when the node has written to the journals of all its shards with slots.
 func (b *Backup) Written() time.Time {
 	first := time.Now()
-	for _, s := range b.shards {
+	for _, s := range b.owners() {
 		if t := s.Written(); t.Before(first) {
 			first = t
 		}
@@ -187,36 +177,47 @@ func (b *Backup) Written() time.Time {
 
 // Range reads the backup, and returns the times for which it has all shards of the node.
 func (b *Backup) Range() (begin, end time.Time, err error) {
-	if len(b.shards) == 0 {
+	if b.Shards() == 0 {
 		return begin, end, fmt.Errorf("node %s has no shard", b.node.Name)
 	}
-	a := &Archive{info: b.info, replicas: make([][]*replica, len(b.shards))}
-	for i, s := range b.shards {
+	a := &Archive{info: b.info, replicas: make([][]*replica, b.info.allShards())}
+	for _, s := range b.owners() {
 		r, err := a.openReplica(s.Dir())
 		if err != nil {
 			return begin, end, errors.Join(err, errors.Join(a.Damaged...))
 		}
-		a.replicas[i] = []*replica{r}
+		a.replicas[s.id] = []*replica{r}
+	}
+	for id := range shard.ID(len(a.replicas)) {
+		if b.info.vacant(id) {
+			a.replicas[id] = b.replicasOf(id)
+		}
 	}
 	begin, end = a.Range()
 	return begin, end, nil
 }
 
 // Drop removes what is not needed to restore the shards at a time, or later. If the backup of a
-// shard has ended before then because it has moved, Drop keeps what is needed for that end.
+// shard has ended before then because it has moved, Drop keeps what is needed for that end. If a
+// new shard has no backup, Drop keeps everything.
 func (b *Backup) Drop(before time.Time) error {
 	at := txn.Timestamp(before.UnixNano())
 	for _, id := range b.Stranded() {
+		if b.leftOut(id) {
+			return nil
+		}
 		if end := b.endOf(id); end > 0 {
 			at = min(at, end-undecidedTime)
 		}
 	}
 	a := &Archive{info: b.info}
 	var failed error
-	for id := range shard.ID(b.info.Shards) {
+	for id := range shard.ID(b.info.allShards()) {
 		i := slices.IndexFunc(b.shards, func(s followed) bool { return s.id == id })
 		for _, dir := range journalsIn(shardDir(b.dir, id)) {
-			replaced := func(r *replica) bool { return i >= 0 && b.shards[i].Dir() != "" || b.endOf(id) > r.end }
+			replaced := func(r *replica) bool {
+				return i >= 0 && b.shards[i].Dir() != "" || b.info.vacant(id) || b.endOf(id) > r.end
+			}
 			if i >= 0 && dir == b.shards[i].Dir() {
 				replaced = nil
 			}

@@ -163,7 +163,13 @@ func (a *Archive) commitTime(at, end txn.Timestamp, then shifts) (txn.Timestamp,
 	var clock, written txn.Timestamp
 	last := end
 	for id, replicas := range a.replicas {
+		if len(replicas) == 0 {
+			continue
+		}
 		d := dateBest(replicas, at)
+		if len(d.crossings) == 0 && (a.info.vacant(shard.ID(id)) || a.info.added(shard.ID(id)) && d.wall > at) {
+			continue // it may have had no slots then
+		}
 		c, err := d.crossing()
 		if err != nil {
 			return 0, fmt.Errorf("nobody can tell what %v held at %s: %w%s", shard.ID(id), formatTime(at), err, hint)
@@ -192,6 +198,9 @@ func (a *Archive) commitTime(at, end txn.Timestamp, then shifts) (txn.Timestamp,
 func (a *Archive) Lacks(end time.Time) (err error) {
 	t := txn.Timestamp(end.UnixNano())
 	for id, replicas := range a.replicas {
+		if len(replicas) == 0 {
+			continue
+		}
 		r := slices.MaxFunc(replicas, func(x, y *replica) int { return cmp.Compare(x.end, y.end) })
 		if r.undated <= t {
 			continue

@@ -27,6 +27,16 @@
 // last possible time is just before the vote. A shard settles its transactions within a second, so
 // a backup can be used up to a moment before its end.
 //
+// # Moves of slots
+//
+// Each slot comes from the shard that owned it at T by its own log. Between the source's release
+// and the target's last load nobody owns it, and nobody writes to it. Then it comes from the source,
+// if the target's log shows that it has not taken the slot yet. Of two such sources the later one
+// counts. A shard that has lost data and is unsure of its slots gets only those that no other shard
+// claims.
+//
+// So a shard whose backup lacks T is no error by itself. A slot without an owner is one.
+//
 // # Power cuts
 //
 // After a power cut, shards remove transactions that another shard has lost (coordinated rollback).

@@ -24,7 +24,9 @@ import (
 func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Summary, err error) {
 	begin, end := a.Range()
 	t := txn.Timestamp(end.UnixNano())
-	if begin.After(end) {
+	// If slots have moved, the shard that begins last may not be needed.
+	fixed := len(a.info.Resharded) == 0
+	if fixed && begin.After(end) {
 		return s, fmt.Errorf("the backup is not complete yet: one shard begins at %s, and another one ends at %s", begin.Format(timeFormat), end.Format(timeFormat))
 	}
 	asked, then := txn.Timestamp(at.UnixNano()), shifts{}
@@ -33,7 +35,7 @@ func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Su
 			return s, err
 		}
 	}
-	if t < txn.Timestamp(begin.UnixNano()) || t > txn.Timestamp(end.UnixNano()) {
+	if fixed && timeOf(t).Before(begin) || t < a.earliest() || t > txn.Timestamp(end.UnixNano()) {
 		return s, outside(t, begin, end)
 	}
 	parts, err := os.MkdirTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
@@ -42,18 +44,23 @@ func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Su
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(parts)) }()
 	for {
-		late, undecided, err := a.writeParts(parts, t, then, progress)
+		c, err := a.cutAt(parts, t, then, progress)
 		switch {
 		case err != nil:
 			return s, err
-		case undecided == 0 && !at.IsZero():
-			return a.merge(parts, late, asked, path)
-		case undecided == 0:
-			return a.merge(parts, late, t, path)
-		case !at.IsZero():
-			return s, outside(t, begin, timeOf(undecided-1))
+		case len(c.orphans) == 0 && !at.IsZero():
+			return a.merge(parts, c, asked, path)
+		case len(c.orphans) == 0:
+			return a.merge(parts, c, t, path)
+		case c.undecided() > 0 && !at.IsZero():
+			return s, outside(t, begin, timeOf(c.undecided()-1))
+		case c.undecided() > 0:
+			t = c.undecided() - 1
+		case at.IsZero() && a.beforeMove(c) > 0:
+			t = a.beforeMove(c)
+		default:
+			return s, c.incomplete()
 		}
-		t = undecided - 1
 	}
 }
 
@@ -74,30 +81,10 @@ func also(reasons []error) error {
 	return errors.New(b.String())
 }
 
-// writeParts writes the keys of each shard to a file of its own. It returns what has to be written
-// over them, or the time of the first vote whose outcome is not in the backup.
-func (a *Archive) writeParts(dir string, at txn.Timestamp, then shifts, progress io.Writer) (late []txn.Write, undecided txn.Timestamp, err error) {
-	for i := range a.replicas {
-		id := shard.ID(i)
-		fmt.Fprintf(progress, "reading %v of %d at %s\n", id, len(a.replicas), formatTime(at))
-		writes, first, err := a.replayShard(id, at, then, func(state *participant.Reader) error {
-			return a.writePart(partPath(dir, id), state, at, then.of(id, state))
-		})
-		if err != nil {
-			return nil, 0, err
-		}
-		if first > 0 && (undecided == 0 || first < undecided) {
-			undecided = first
-		}
-		late = append(late, writes...)
-	}
-	return late, undecided, nil
-}
-
 func partPath(dir string, id shard.ID) string { return filepath.Join(dir, fmt.Sprint(uint32(id))) }
 
 func (a *Archive) writePart(path string, state *participant.Reader, at, shift txn.Timestamp) error {
-	_, err := a.create(path, at, func(w *dump.Writer) error {
+	_, err := a.create(path, at, 1, func(w *dump.Writer) error {
 		for key, v := range state.Store().Walk(nil, nil, at, false) {
 			if v.Deleted || dump.Omits(key) {
 				continue
@@ -114,18 +101,22 @@ func (a *Archive) writePart(path string, state *participant.Reader, at, shift tx
 	return err
 }
 
-func (a *Archive) create(path string, at txn.Timestamp, fill func(*dump.Writer) error) (s dump.Summary, err error) {
+func (a *Archive) create(path string, at txn.Timestamp, shards int, fill func(*dump.Writer) error) (s dump.Summary, err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return s, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	return dump.Write(f, dump.Head{Cluster: a.info.Cluster, Shards: a.info.Shards, Time: int64(at)}, fill)
+	return dump.Write(f, dump.Head{Cluster: a.info.Cluster, Shards: uint32(shards), Time: int64(at)}, fill)
 }
 
 // merge joins the parts, which are in the order of keys, into one dump. The late writes replace
 // what the parts have.
-func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path string) (dump.Summary, error) {
+func (a *Archive) merge(dir string, c *cut, at txn.Timestamp, path string) (dump.Summary, error) {
+	var late []txn.Write
+	for i, p := range c.parts {
+		late = append(late, slices.DeleteFunc(p.late, func(w txn.Write) bool { return !c.shares[i].HasKey(w.Key) })...)
+	}
 	slices.SortFunc(late, func(x, y txn.Write) int { return bytes.Compare(x.Key, y.Key) })
 	sources := []*source{{next: func() (w txn.Write, err error) {
 		if len(late) == 0 {
@@ -134,7 +125,10 @@ func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path str
 		w, late = late[0], late[1:]
 		return w, nil
 	}}}
-	for i := range a.replicas {
+	for i, share := range c.shares {
+		if len(share) == 0 {
+			continue
+		}
 		f, err := os.Open(partPath(dir, shard.ID(i)))
 		if err != nil {
 			return dump.Summary{}, err
@@ -146,11 +140,14 @@ func (a *Archive) merge(dir string, late []txn.Write, at txn.Timestamp, path str
 		}
 		sources = append(sources, &source{next: func() (w txn.Write, err error) {
 			w.Key, w.Value, err = r.Next()
+			for err == nil && !share.HasKey(w.Key) {
+				w.Key, w.Value, err = r.Next()
+			}
 			w.Expiry = txn.Expiry(r.Expires())
 			return w, err
 		}})
 	}
-	s, err := a.create(path, at, func(w *dump.Writer) error { return merge(sources, w) })
+	s, err := a.create(path, at, len(sources)-1, func(w *dump.Writer) error { return merge(sources, w) })
 	if err != nil {
 		err = errors.Join(err, os.Remove(path))
 	}

@@ -3,6 +3,7 @@
 package backup
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/internal/mutant"
@@ -41,4 +42,12 @@ func TestMutantsOfMoves(t *testing.T) {
 		mutant.Catch(t, name, "a backup that follows a move", func() string { return followsAMove(t) })
 	}
 	mutant.Catch(t, "keep-forgets-moves", "a backup now and then", func() string { return keepsWhatHasMoved(t) })
+}
+
+func TestMutantsOfSlots(t *testing.T) {
+	for scenario, s := range slotScenarios {
+		for name := range strings.FieldsSeq(s.mutants) {
+			mutant.Catch(t, name, scenario, func() string { return s.play(t) })
+		}
+	}
 }

@@ -36,6 +36,8 @@ type replay struct {
 	waiting map[txn.ID]txn.Timestamp
 	// late are the writes of those that committed at the time or earlier.
 	late []txn.Write
+	// claim is that of the time, once it is reached.
+	claim claim
 }
 
 func (r *replay) done() bool {
@@ -56,6 +58,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 	if r.done() {
 		return
 	}
+	before := claimOf(r.id, r.State())
 	r.Saved.Apply(op, body)
 	switch passed := r.State().Clock() > r.at; {
 	case r.reached:
@@ -65,13 +68,14 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 		r.early = true
 	case passed:
 		r.reach()
+		r.claim = before.until(r.at, r.claim)
 	}
 	r.begun = true
 }
 
 // reach is called when the state contains everything that belongs to the time.
 func (r *replay) reach() {
-	r.reached, r.waiting = true, map[txn.ID]txn.Timestamp{}
+	r.reached, r.waiting, r.claim = true, map[txn.ID]txn.Timestamp{}, claimOf(r.id, r.State())
 	for _, id := range r.State().Prepared() {
 		if vote, _ := r.State().Find(id); vote.Time <= r.at {
 			r.waiting[id] = vote.Time
@@ -113,9 +117,12 @@ func (r *replay) undecided() (first txn.Timestamp) {
 }
 
 // replayShard calls keep with the state of a shard at a time, perhaps several times: the last call
-// counts. It returns the writes that belong to the time and are not in that state. If the log ends
-// too early to know them, it returns the time of the first vote that is undecided.
-func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep func(*participant.Reader) error) (late []txn.Write, undecided txn.Timestamp, err error) {
+// counts. It is no error if the backup lacks the time, because the shard may have had no slots.
+func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep func(*participant.Reader) error) (part, error) {
+	if len(a.replicas[id]) == 0 {
+		return part{gap: fmt.Errorf("%v is missing%w", id, also(a.Damaged))}, nil
+	}
+	var undecided txn.Timestamp
 	replicas := slices.Clone(a.replicas[id])
 	slices.SortStableFunc(replicas, func(x, y *replica) int { return cmp.Compare(y.end, x.end) })
 	bad, lost := slices.Clone(a.Damaged), lossesOf(replicas)
@@ -128,7 +135,7 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep f
 				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {
-				return nil, 0, isNewer(from.dir)
+				return part{}, isNewer(from.dir)
 			}
 			if err != nil {
 				bad = append(bad, err)
@@ -138,9 +145,9 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep f
 			}
 			switch first := r.undecided(); {
 			case r.err != nil:
-				return nil, 0, r.err
+				return part{}, r.err
 			case r.reached && first == 0:
-				return r.late, 0, nil
+				return part{claim: new(r.claim), late: r.late}, nil
 			case r.reached:
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state
@@ -152,7 +159,7 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep f
 		}
 	}
 	if undecided > 0 {
-		return nil, undecided, nil
+		return part{undecided: undecided}, nil
 	}
 	next := txn.Timestamp(math.MaxInt64)
 	for _, r := range replicas {
@@ -166,5 +173,5 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep f
 	if next < math.MaxInt64 {
 		until = formatTime(next)
 	}
-	return nil, 0, fmt.Errorf("the backup of %v has a gap from %s or earlier to %s%w", id, formatTime(at), until, also(bad))
+	return part{gap: fmt.Errorf("the backup of %v has a gap from %s or earlier to %s%w", id, formatTime(at), until, also(bad))}, nil
 }

@@ -24,26 +24,28 @@ import (
 // undecidedTime is longer than the end of a backup in which outcomes of transactions are missing.
 const undecidedTime = txn.Timestamp(60e9)
 
-// layout returns the topology and the founding number that the node has stored. An earlier version
-// stores no topology, and has that of its configuration. The number is 0 then.
-func layout(node *server.Config) (top shard.Topology, founding uint64, err error) {
+// layout returns what the node has stored about its cluster. An earlier version stores no topology,
+// and has that of its configuration. The founding number is 0 then.
+func layout(node *server.Config) (top shard.Topology, known info, err error) {
+	top = node.Topology
+	known = info{Version: firstVersion, origin: origin{Cluster: top.Cluster, Shards: top.Map.Shards, Map: top.Map.Version}}
 	path := filepath.Join(node.DataDir, directory.FileName)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return node.Topology, 0, nil
+		return top, known, nil
 	}
 	if err != nil {
-		return top, 0, err
+		return top, known, err
 	}
 	switch f, err := directory.Decode(b); {
 	case err != nil:
-		return top, 0, fmt.Errorf("%s: %w: restart the node, which gets it from the others", path, err)
+		return top, known, fmt.Errorf("%s: %w: restart the node, which gets it from the others", path, err)
 	case f.Name != "" && f.Name != node.Name:
-		return top, 0, fmt.Errorf("%s is the data directory of node %s, not of %s: name the node with --node", node.DataDir, f.Name, node.Name)
+		return top, known, fmt.Errorf("%s is the data directory of node %s, not of %s: name the node with --node", node.DataDir, f.Name, node.Name)
 	case f.Directory.Complete() && f.Directory.Founding != 0:
-		return f.Directory.Topology(), f.Directory.Founding, nil
+		return f.Directory.Topology(), infoOf(&f.Directory), nil
 	}
-	return node.Topology, 0, nil
+	return top, known, nil
 }
 
 // Topology returns the layout of the cluster at the last update.
@@ -51,14 +53,15 @@ func (b *Backup) Topology() *shard.Topology { return &b.top }
 
 // followLayout begins to back up the shards that have come, and ends with those that have left.
 func (b *Backup) followLayout() (failed error) {
-	switch top, founding, err := layout(b.node); {
+	switch top, known, err := layout(b.node); {
 	case err != nil:
 		failed = err
-	case founding == 0: // a running node writes the file again
-	case b.founding != 0 && founding != b.founding:
+	case known.Founding == 0: // a running node writes the file again
+	case b.founding != 0 && known.Founding != b.founding:
 		return fmt.Errorf("%s: %w, of a cluster that was founded later or earlier", b.node.DataDir, journal.ErrForeign)
 	default:
-		b.top, b.founding = top, founding
+		b.top, b.founding = top, known.Founding
+		failed = b.learn(known)
 	}
 	var shards []followed
 	for _, s := range b.top.ReplicasOn(b.node.Name) {
@@ -70,12 +73,35 @@ func (b *Backup) followLayout() (failed error) {
 		shards = append(shards, followed{journal.NewBackup(from, shardDir(b.dir, s.Group), b.info.Founding), s.Group})
 	}
 	for _, left := range b.shards {
-		if err := left.Finish(); err != nil {
+		if err := left.Finish(); err != nil && (left.Dir() != "" || !b.notFormed(left.id, err)) {
 			failed = errors.Join(failed, fmt.Errorf("back up the end of %v, which has left the node: %w", left.id, err))
 		}
 	}
 	b.shards = shards
 	return failed
+}
+
+// learn adds to the description of the backup what is new about shards and their slots.
+func (b *Backup) learn(known info) error {
+	next := b.info.with(known)
+	if slices.Equal(next.Resharded, b.info.Resharded) {
+		return nil
+	}
+	if err := next.write(b.dir); err != nil {
+		return err
+	}
+	b.info = next
+	return nil
+}
+
+// owners returns the shards of the node that have slots.
+func (b *Backup) owners() []followed {
+	return slices.DeleteFunc(slices.Clone(b.shards), func(s followed) bool { return b.info.vacant(s.id) })
+}
+
+// notFormed reports whether an error only means that a new shard has no journal yet.
+func (b *Backup) notFormed(id shard.ID, err error) bool {
+	return errors.Is(err, journal.ErrNone) && b.info.vacant(id)
 }
 
 // journalsOf returns the backups of a shard that some nodes have in the directory of all nodes.
@@ -117,25 +143,46 @@ func lastWritten(dirs []string) (last time.Time) {
 
 // Stranded returns the shards that the directory of all nodes has only from former members, or
 // longer from them than from a present one. Nothing can be restored from there after they have
-// left.
+// left. New shards that are left out count, too.
 func (b *Backup) Stranded() (ids []shard.ID) {
 	for g, group := range b.top.Groups {
 		member := func(node string) bool { return slices.Contains(group.Members, node) }
-		if id := shard.ID(g); !member(b.node.Name) &&
-			lastWritten(b.journalsOf(id, anyNode)).Sub(lastWritten(b.journalsOf(id, member))) > time.Duration(undecidedTime) {
+		id := shard.ID(g)
+		if member(b.node.Name) || b.info.vacant(id) {
+			continue
+		}
+		if b.leftOut(id) || lastWritten(b.journalsOf(id, anyNode)).Sub(lastWritten(b.journalsOf(id, member))) > time.Duration(undecidedTime) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// endOf returns the last time that any node's backup has of a shard, or 0.
-func (b *Backup) endOf(id shard.ID) (end txn.Timestamp) {
+// leftOut reports whether the directory of all nodes has the shards of the founding, and lacks a
+// later one. An empty directory for that shard says that it is backed up elsewhere.
+func (b *Backup) leftOut(id shard.ID) bool {
+	lacks := func(id shard.ID) bool {
+		found, _ := fs.Glob(os.DirFS(filepath.Dir(b.dir)), shardDir("*", id)) // the pattern is valid
+		return len(found) == 0 && !b.info.vacant(id)
+	}
+	for founder := range shard.ID(b.info.Shards) {
+		if lacks(founder) {
+			return false
+		}
+	}
+	return lacks(id)
+}
+
+// replicasOf returns the usable backups that all nodes have of a shard.
+func (b *Backup) replicasOf(id shard.ID) (all []*replica) {
 	a := &Archive{info: b.info}
 	for _, dir := range b.journalsOf(id, anyNode) {
 		if r, err := a.openReplica(dir); err == nil {
-			end = max(end, r.end)
+			all = append(all, r)
 		}
 	}
-	return end
+	return all
 }
+
+// endOf returns the last time that any node's backup has of a shard, or 0.
+func (b *Backup) endOf(id shard.ID) txn.Timestamp { return lastEnd(b.replicasOf(id)) }

@@ -20,16 +20,16 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// move is a world with two shards on node a, of which shard 1 moves to the new node d.
-type move struct {
+// handover is a world with two shards on node a, of which shard 1 moves to the new node d.
+type handover struct {
 	*world
 	known directory.Directory
 	d     server.Config // it has joined, so its configuration has no topology
 	into  string
 }
 
-func newMove(t *testing.T, into string, segmentBytes int) *move {
-	m := &move{world: newWorldWith(t, 2, 2, segmentBytes), d: server.Config{Name: "d", DataDir: t.TempDir(), Durability: server.Async}, into: into}
+func newMove(t *testing.T, into string, segmentBytes int) *handover {
+	m := &handover{world: newWorldWith(t, 2, 2, segmentBytes), d: server.Config{Name: "d", DataDir: t.TempDir(), Durability: server.Async}, into: into}
 	m.known = directory.New(&m.node.Topology)
 	m.known.Founding = 77
 	m.known.AddNode(directory.Node{Name: "d", Host: "127.0.0.2", Port: 7000})
@@ -37,13 +37,13 @@ func newMove(t *testing.T, into string, segmentBytes int) *move {
 	return m
 }
 
-func (m *move) must(err error) {
+func (m *handover) must(err error) {
 	if m.t.Helper(); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *move) publish() {
+func (m *handover) publish() {
 	for _, node := range []*server.Config{&m.node, &m.d} {
 		f := directory.File{Directory: m.known, Name: node.Name}
 		m.must(os.WriteFile(filepath.Join(node.DataDir, directory.FileName), f.Encode(), 0o600))
@@ -51,7 +51,7 @@ func (m *move) publish() {
 }
 
 // work runs transactions, and returns a time at which all have ended.
-func (m *move) work() txn.Timestamp {
+func (m *handover) work() txn.Timestamp {
 	for range 100 {
 		m.step()
 	}
@@ -64,7 +64,7 @@ func (m *move) work() txn.Timestamp {
 }
 
 // handOver gives d a journal that begins with a checkpoint. a has a little more, and deletes it.
-func (m *move) handOver() {
+func (m *handover) handOver() {
 	s := m.shards[1]
 	learner, _, err := journal.Open(journal.Config{Dir: server.JournalDir(m.d.DataDir, 1), Incarnation: 1, SegmentBytes: 16 << 10,
 		Owner: journal.Owner{Cluster: 9, Founding: 77, Group: 1, Replica: journal.AnyReplica}}, &span{})
@@ -81,7 +81,7 @@ func (m *move) handOver() {
 	m.must(err)
 }
 
-func (m *move) begin(node *server.Config) *Backup {
+func (m *handover) begin(node *server.Config) *Backup {
 	b, err := Begin(node, m.into)
 	m.must(err)
 	m.t.Cleanup(b.Close)
@@ -90,7 +90,7 @@ func (m *move) begin(node *server.Config) *Backup {
 }
 
 // restore returns an error unless the backup has the state at a time.
-func (m *move) restore(at txn.Timestamp) error {
+func (m *handover) restore(at txn.Timestamp) error {
 	a, err := Open(m.into)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (m *move) restore(at txn.Timestamp) error {
 		return err
 	}
 	if got, want := read(m.t, path), m.at(at); !maps.Equal(got, want) {
-		m.t.Errorf("at %v: %s", timeOf(at), difference(got, want))
+		return fmt.Errorf("at %v: %s", timeOf(at), difference(got, want))
 	}
 	return nil
 }

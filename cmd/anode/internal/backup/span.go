@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/anodekv/anode/internal/move"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -117,8 +118,33 @@ func (s *span) command(kind wire.Kind, body []byte) (writes bool) {
 		if twopc.SettleBody.Decode(body, &m) == nil && m.Commit {
 			s.clock, s.least = max(s.clock, m.Time), max(s.least, m.Time)
 		}
+	default:
+		t := s.clockOfMove(kind, body)
+		s.clock, s.least = max(s.clock, t), max(s.least, t)
 	}
 	return kind == wire.KindSweep
+}
+
+// clockOfMove returns where a command about slots moves the clock, or 0.
+func (s *span) clockOfMove(kind wire.Kind, body []byte) txn.Timestamp {
+	switch kind {
+	case wire.KindLoad:
+		var m move.Load
+		if move.LoadBody.DecodeShared(body, &m) == nil {
+			return m.Time + 1
+		}
+	case wire.KindMove:
+		var m move.Step
+		if move.StepBody.Decode(body, &m) == nil && m.Action == move.Finish {
+			return m.Time + 1
+		}
+	case wire.KindOwn:
+		var m move.Own
+		if move.OwnBody.Decode(body, &m) == nil && !m.Unchanged {
+			return max(s.least, m.Clock) + 1
+		}
+	}
+	return 0
 }
 
 // follow moves the clock past a time that a client has seen.

@@ -81,22 +81,28 @@ func newWorldWith(t testing.TB, seed uint64, shards int, segmentBytes int) *worl
 	w.node = server.Config{Name: "a", DataDir: t.TempDir(), Durability: server.Async, Topology: shard.Topology{
 		Cluster: 9, Map: shard.NewMap(uint32(shards)), Nodes: []shard.Node{node}, Groups: shard.Place([]shard.Node{node}, shards, 1)}}
 	skew := 3_000_000 >> (seed % 4 * 3)
-	for i := range shards {
-		m := &member{state: participant.New(participant.Config{Group: wire.GroupID(i), Map: w.node.Topology.Map}), skew: txn.Timestamp(w.r.IntN(skew)), view: 1}
-		cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, shard.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
-			Owner: journal.Owner{Cluster: 9, Founding: 77, Group: wire.GroupID(i)}}
-		var err error
-		if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(m.Abandon)
-		w.append(m, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, Begins: paxos.Empty}})
-		w.shards = append(w.shards, m)
-		m.add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: participant.NewestLevel}), func(participant.Result) {})
-		m.add(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: 7, First: 1}), func(r participant.Result) { m.session = r.Session })
-		w.log(m)
+	for range shards {
+		w.addMember(txn.Timestamp(w.r.IntN(skew)), segmentBytes)
 	}
 	return w
+}
+
+// addMember starts the next shard.
+func (w *world) addMember(skew txn.Timestamp, segmentBytes int) {
+	i := len(w.shards)
+	m := &member{state: participant.New(participant.Config{Group: wire.GroupID(i), Map: w.node.Topology.Map}), skew: skew, view: 1}
+	cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, shard.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
+		Owner: journal.Owner{Cluster: 9, Founding: 77, Group: wire.GroupID(i)}}
+	var err error
+	if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Cleanup(m.Abandon)
+	w.append(m, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, Begins: paxos.Empty}})
+	w.shards = append(w.shards, m)
+	m.add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: participant.NewestLevel}), func(participant.Result) {})
+	m.add(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: 7, First: 1}), func(r participant.Result) { m.session = r.Session })
+	w.log(m)
 }
 
 func (w *world) append(m *member, r *paxos.JournalRecords) {
@@ -145,7 +151,7 @@ func (w *world) key(id int) []byte {
 		if k[len(k)-1] == '7' { // an element of a Redis collection
 			k = append([]byte{0, 'e', 0, byte(len(k))}, k...)
 		}
-		if w.node.Topology.Map.Of(k) == shard.ID(id) {
+		if w.shards[id].state.Ownership().Slots.HasKey(k) {
 			return k
 		}
 	}
@@ -160,19 +166,27 @@ func (w *world) write(id int) txn.Write {
 
 // step does one thing at random.
 func (w *world) step() {
-	m := w.r.IntN(len(w.shards))
+	var owners []int
+	for id, m := range w.shards {
+		if len(m.state.Ownership().Slots) > 0 {
+			owners = append(owners, id)
+		}
+	}
+	i := w.r.IntN(len(owners))
+	m := owners[i]
 	switch w.r.IntN(4) {
 	case 0:
 		w.seq++
 		id, writes := txn.ID{Client: 7, Seq: w.seq}, []txn.Write{w.write(m)}
 		s := &txn.Submit{ID: id, Session: w.shards[m].session, LowWater: w.lowWater(), Work: txn.Work{Writes: writes}}
+		s.Ownership = w.shards[m].state.Ownership().Version
 		w.shards[m].add(wire.KindSubmit, txn.SubmitBody.Append(nil, s), func(r participant.Result) {
 			if r.Status == txn.StatusCommitted {
 				w.truth = append(w.truth, committed{r.Time, writes})
 			}
 		})
 	case 1:
-		w.prepare(m, (m+1+w.r.IntN(len(w.shards)-1))%len(w.shards))
+		w.prepare(m, owners[(i+1+w.r.IntN(len(owners)-1))%len(owners)])
 	default:
 		if len(w.shards[m].queue) > 0 {
 			w.log(w.shards[m])
@@ -190,7 +204,7 @@ func (w *world) prepare(a, b int) {
 	}
 	w.open = append(w.open, x)
 	for i, id := range x.parts {
-		p.Work = txn.Work{Writes: x.writes[i : i+1]}
+		p.Work, p.Ownership = txn.Work{Writes: x.writes[i : i+1]}, w.shards[id].state.Ownership().Version
 		w.shards[id].add(wire.KindPrepare, twopc.PrepareBody.Append(nil, p), func(r participant.Result) { w.voted(x, id, r) })
 	}
 }
@@ -240,6 +254,9 @@ func (w *world) checkpoint(m *member) {
 func (w *world) settle() {
 	for range 5 {
 		for _, m := range w.shards {
+			if len(m.state.Ownership().Slots) == 0 {
+				continue
+			}
 			m.add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{}), func(participant.Result) {})
 			w.log(m)
 		}
