@@ -150,7 +150,7 @@ func (c *Client) readKeys(ctx context.Context, op Op, how readOptions, keys []st
 func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64, err error) {
 	const op = "commit"
 	layout := k.layout
-	if err := checkSize(op, key, &k.work, k.scanned); err != nil {
+	if err := c.checkSize(ctx, op, key, &k.work, k.scanned); err != nil {
 		c.pool.putCall(k)
 		return nil, err
 	}

@@ -94,34 +94,14 @@ const (
 	levelPause    = 10 * time.Millisecond
 )
 
-// awaitExpiry asks a shard for its feature level, which may have risen since its last answer. It
-// returns nil if keys expire there.
+// awaitExpiry returns nil if keys expire at a shard.
 func (c *Client) awaitExpiry(ctx context.Context, op, key string, g wire.GroupID) error {
-	for n := 1; ; n++ {
-		k := c.pool.getCall(callMoment)
-		k.groups = []wire.GroupID{g}
-		if err := c.do(ctx, k, op, key); err != nil {
-			return err
-		}
-		done := k.result
-		c.pool.putCall(k)
-		c.loop.mu.Lock()
-		level := c.loop.coord.Level(g)
-		c.loop.mu.Unlock()
-		switch {
-		case level >= coordinator.ExpiryLevel:
-			return nil
-		case done.Result != coordinator.ResultCommitted:
-			if done.Result == coordinator.ResultUnknown { // the caller's transaction was not sent
-				done.Result = coordinator.ResultCancelled
-			}
-			done.ID = txn.ID{}
-			return c.loop.blameEnd(failure(op, key, &done, ctx.Err()))
-		case level > coordinator.FirstLevel || n == levelAttempts || sleep(ctx, levelPause) != nil:
-			e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry and reserved keys need feature level %d, and the shard is at level %d: "+
-				"upgrade and start all its nodes, and check feature-level in their config files", coordinator.ExpiryLevel, level))
-			e.Shard = int64(g)
-			return e
-		}
+	level, err := c.awaitLevel(ctx, op, key, g, coordinator.ExpiryLevel)
+	if err != nil || level >= coordinator.ExpiryLevel {
+		return err
 	}
+	e := newError(op, key, ErrUnsupported, fmt.Errorf("expiry and reserved keys need feature level %d, and the shard is at level %d: %s",
+		coordinator.ExpiryLevel, level, upgradeHint))
+	e.Shard = int64(g)
+	return e
 }

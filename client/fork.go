@@ -10,7 +10,7 @@ import (
 // commit something on the condition that these reads still hold.
 func (t *Txn) Fork() *Txn {
 	f := *t
-	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), slices.Clone(t.sorted)
+	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), sortedKeys{}
 	f.valid = false // that was true of the moment of the read
 	for i := range f.entries {
 		f.entries[i].needsVersion = true

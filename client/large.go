@@ -194,7 +194,7 @@ func (t *Txn) sendLarge(ctx context.Context, writes bool, tooLarge error) error 
 // the commit would have returned the same.
 func (t *Txn) sendCompared(ctx context.Context, tooLarge error) error {
 	compared := Txn{c: t.c, stamp: t.stamp, entries: slices.Clone(t.entries), cursors: t.cursors}
-	room := txn.MaxTransactionBytes
+	room := txn.BasicTransactionBytes
 	var both []*entry
 	for i := range compared.entries {
 		e := &compared.entries[i]

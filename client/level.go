@@ -2,13 +2,18 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"math"
+	"slices"
 
 	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/internal/users/link"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
+
+const upgradeHint = "upgrade and start all its nodes, and check feature-level in their config files"
 
 func init() {
 	link.Level = func(ctx context.Context, c any) (wire.Level, error) { return c.(*Client).lowestLevel(ctx) }
@@ -38,4 +43,78 @@ func (c *Client) lowestLevel(ctx context.Context) (wire.Level, error) {
 			return lowest, nil
 		}
 	}
+}
+
+// levelOf returns the feature level in the last answer of a shard.
+func (c *Client) levelOf(g wire.GroupID) wire.Level {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	return c.loop.coord.Level(g)
+}
+
+// awaitLevel asks a shard for its feature level, which may have risen since its last answer. It
+// gives a new shard time to reach the wanted one.
+func (c *Client) awaitLevel(ctx context.Context, op, key string, g wire.GroupID, wanted wire.Level) (wire.Level, error) {
+	for n := 1; ; n++ {
+		k := c.pool.getCall(callMoment)
+		k.groups = []wire.GroupID{g}
+		if err := c.do(ctx, k, op, key); err != nil {
+			return 0, err
+		}
+		done := k.result
+		c.pool.putCall(k)
+		switch level := c.levelOf(g); {
+		case level >= wanted:
+			return level, nil
+		case done.Result != coordinator.ResultCommitted:
+			if done.Result == coordinator.ResultUnknown { // the caller's transaction was not sent
+				done.Result = coordinator.ResultCancelled
+			}
+			done.ID = txn.ID{}
+			return 0, c.loop.blameEnd(failure(op, key, &done, ctx.Err()))
+		case level > coordinator.FirstLevel || n == levelAttempts || sleep(ctx, levelPause) != nil:
+			return level, nil
+		}
+	}
+}
+
+// awaitLarge returns nil if all groups take a transaction that exceeds a basic limit. A node of an
+// older version could not even receive it, and so would not refuse it.
+func (c *Client) awaitLarge(ctx context.Context, op, key string, groups []wire.GroupID, limit error) error {
+	for _, g := range groups {
+		if c.levelOf(g) >= coordinator.LargeLevel {
+			continue
+		}
+		level, err := c.awaitLevel(ctx, op, key, g, coordinator.LargeLevel)
+		if hasKind(err, errMoved) { // moves need a higher level
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if level < coordinator.LargeLevel {
+			return tooLarge(op, key, fmt.Errorf("%w before feature level %d, and shard %d is at level %d: %s",
+				limit, coordinator.LargeLevel, g, level, upgradeHint))
+		}
+	}
+	return nil
+}
+
+// groupsOfWork returns the participants of a transaction.
+func (c *Client) groupsOfWork(work *txn.Work, scanned []coordinator.Part) (groups []wire.GroupID) {
+	add := func(g wire.GroupID) {
+		if i, found := slices.BinarySearch(groups, g); !found {
+			groups = slices.Insert(groups, i, g)
+		}
+	}
+	for i := range work.Reads {
+		add(wire.GroupID(c.ShardOf(string(work.Reads[i].Key))))
+	}
+	for i := range work.Writes {
+		add(wire.GroupID(c.ShardOf(string(work.Writes[i].Key))))
+	}
+	for i := range scanned {
+		add(scanned[i].Group)
+	}
+	return groups
 }

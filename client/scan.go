@@ -100,7 +100,7 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		if cur.rounds > rounds { // otherwise the loop may have read something else since
 			t.valid = cur.consistent
 		}
-		own, hasOwn := cur.nextOf(t.sortedKeys())
+		own, hasOwn := t.sorted.next(t.entries, cur)
 		switch {
 		case stored == nil && !hasOwn:
 			cur.ended = true

@@ -39,7 +39,7 @@ type Txn struct {
 
 	entries []entry
 	index   map[string]int // into entries, if there are more than maxUnindexed
-	sorted  []string       // the keys of entries in order; see sortedKeys
+	sorted  sortedKeys     // of entries, for scans
 	cursors []*cursor      // of the scans
 	// valid means that there was a single read, whose values show one moment within the call. So
 	// there is nothing to validate.
@@ -172,7 +172,7 @@ func (t *Txn) Rollback() {
 		return
 	}
 	t.done = true
-	t.entries, t.index, t.cursors, t.sorted = nil, nil, nil, nil
+	t.entries, t.index, t.cursors, t.sorted = nil, nil, nil, sortedKeys{}
 }
 
 // check returns an error if the transaction cannot continue.
@@ -229,7 +229,7 @@ func (t *Txn) read(ctx context.Context, op string, keys []string) error {
 			if keys = keys[n:]; t.fetched-before < txn.MaxReplyBytes/4 {
 				size = min(2*size, txn.MaxReadKeys)
 			}
-		case t.meter != nil && n > 1 && hasKind(err, ErrTooLarge):
+		case n > 1 && hasKind(err, ErrTooLarge):
 			keys, size, how = distinct(keys), n/2, readOptions{readTime: t.readTime}
 		default:
 			t.failed = err
@@ -302,15 +302,6 @@ func (t *Txn) entry(key string) *entry {
 		}
 	}
 	return &t.entries[len(t.entries)-1]
-}
-
-// sortedKeys returns the keys of all entries in ascending order.
-func (t *Txn) sortedKeys() []string {
-	for _, e := range t.entries[len(t.sorted):] {
-		i, _ := slices.BinarySearch(t.sorted, e.key)
-		t.sorted = slices.Insert(t.sorted, i, e.key)
-	}
-	return t.sorted
 }
 
 // hasRead reports whether the commit validates what the transaction has read.

@@ -72,6 +72,7 @@
 //	proposals        record.go      what clients have proposed to all replicas
 //	formPoll         poll.go        what the others say about their disks
 //	lossDetector     loss.go        which replicas have lost their state
+//	patience         patience.go    how much longer timeouts are while the group has large work
 //	strain           strain.go      how much longer timeouts are while the machines are busy
 //	carriedCopy      copies.go      the state that is kept from an earlier generation
 //	recoveryState    recovery.go    the answers to a replica that recovers

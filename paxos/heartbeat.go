@@ -51,6 +51,7 @@ func (c *Core) startLeading() {
 		c.leases.start(c.cfg.Limits.Window)
 	}
 	c.start = c.log.last()
+	c.presence.strain.patience.keep(c.now) // the work may be in the log that it takes over
 	c.lead.sealed = c.lastChange()
 	c.advanceChosen()
 }
@@ -125,6 +126,7 @@ func (c *Core) sendHeartbeat() {
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
+	hb.Patience = c.presence.strain.patience.extra
 	c.claims.learn(&c.members, claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -139,6 +141,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if c.joinOffered(m, hb.Start) || !c.fromLeader(m) {
 		return
 	}
+	c.presence.strain.patience.learn(hb.Patience)
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
 	if hb.Wall != 0 {

@@ -6,13 +6,14 @@ import "github.com/anodekv/anode/internal/coder"
 // second for each shard. A field that is added to one of these types must be added here, too.
 
 func (h *Heartbeat) fields(c coder.Coder) []byte {
-	c.Struct(6)
+	c.Struct(7)
 	coder.Uint(&c, &h.Nonce)
 	coder.Uint(&c, &h.Start)
 	coder.UintList(&c, &h.Vector)
 	coder.UintList(&c, &h.Claims)
 	coder.Int(&c, &h.Wall)
 	coder.Uint(&c, &h.Write)
+	coder.Int(&c, &h.Patience)
 	return c.End()
 }
 

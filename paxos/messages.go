@@ -39,6 +39,8 @@ type Heartbeat struct {
 	// Write asks the followers to write their logs to disk up to this op, and then to repeat their
 	// echoes. 0 asks for nothing.
 	Write Op
+	// Patience is by how much timeouts are longer while the group has large work.
+	Patience Duration
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is

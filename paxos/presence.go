@@ -137,7 +137,7 @@ func (c *Core) Presence() Presence {
 
 // member returns the state of another replica, judged by the messages that it should have sent.
 func (c *Core) member(r ReplicaID, led bool) Member {
-	p, bound := &c.presence, max(silentAfter, 2*c.cfg.Timing.Election)
+	p, bound := &c.presence, max(silentAfter, 2*c.cfg.Timing.Election)+c.presence.strain.patience.extra
 	present := func(at Time) bool { return c.now.Sub(at) <= bound }
 	if p.outdatedSince[r] != 0 && present(p.outdatedAt[r]) && p.outdatedAt[r].Sub(p.outdatedSince[r]) >= outdatedAfter {
 		return Member{State: MemberOutdated, Since: p.outdatedSince[r]}

@@ -23,6 +23,9 @@ import (
 // tracker has the progress of all other replicas in one view. A voter uses it, too, when it sends
 // its log to a new leader.
 type tracker struct {
+	// patience is for how much longer the log is kept for a silent follower, see patience.go.
+	patience Duration
+
 	members *members
 	timing  *Timing
 	limits  *Limits

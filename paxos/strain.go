@@ -32,6 +32,7 @@ type strain struct {
 	silenceEnded Time
 	// listenUntil is when a replica that has not run has listened for long enough.
 	listenUntil Time
+	patience    patience
 }
 
 // extra returns by how much timeouts are longer.
@@ -39,7 +40,7 @@ func (s *strain) extra(now Time) Duration { return max(0, s.added-now.Sub(s.adde
 
 // heard records a message of a replica whose last one has arrived at the time since.
 func (s *strain) heard(now, since Time, election Duration) {
-	silence := now.Sub(since)
+	silence := now.Sub(since) - s.patience.extra
 	if silence <= election/2 || silence > maxElections*election {
 		return
 	}
@@ -52,12 +53,15 @@ func (s *strain) heard(now, since Time, election Duration) {
 
 // overdue reports whether a replica that was heard at a time counts as failed.
 func (s *strain) overdue(now, heard Time, timeout, election Duration) bool {
-	silence := now.Sub(heard)
+	silence := now.Sub(heard) - s.patience.extra
 	return silence > timeout+s.extra(now) && (now >= s.listenUntil || silence > maxElections*election)
 }
 
-// Strain returns by how much this replica's timeouts are longer because the machines are busy.
-func (c *Core) Strain() Duration { return c.presence.strain.extra(c.now) }
+// Strain returns by how much this replica's timeouts are longer because the machines are busy, or
+// because the group has large work.
+func (c *Core) Strain() Duration {
+	return c.presence.strain.extra(c.now) + c.presence.strain.patience.extra
+}
 
 // missed reports whether a replica that was heard at a time has been silent for too long.
 func (c *Core) missed(heard Time, timeout Duration) bool {

@@ -25,6 +25,13 @@ func (g *group) lull(ms Duration) {
 	g.passAll(50 * wire.Millisecond)
 }
 
+// announce tells replica 0 of large work.
+func (g *group) announce(ms Duration) {
+	h := g.hosts[0]
+	h.core.Expect(h.clock(g.now), ms*wire.Millisecond)
+	g.passAll(50 * wire.Millisecond)
+}
+
 // kept complains if replica 0 does not serve any more.
 func (g *group) kept() string {
 	g.passAll(wire.Second / 2)
@@ -59,6 +66,32 @@ var strainScenarios = map[string]func(*group) string{
 			g.lull(ms)
 		}
 		return g.kept()
+	},
+	"patience-unannounced": func(g *group) string {
+		g.announce(2000)
+		g.lull(1500)
+		return g.kept()
+	},
+	"patience-ends-with-the-work": func(g *group) string {
+		g.announce(2000)
+		g.announce(0)
+		g.lull(1500)
+		return g.kept()
+	},
+	"patience-ends-in-silence": func(g *group) string {
+		g.announce(2000)
+		g.passAll(1500 * wire.Millisecond)
+		g.lose = func(p packet) bool { return p.frame.Sender != 0 }
+		g.passAll(wire.Second)
+		g.announce(0)
+		g.lose = nil
+		return g.kept()
+	},
+	"patience-stays": func(g *group) string {
+		g.announce(2000)
+		g.passAll(2 * wire.Second)
+		g.announce(0)
+		return g.replaced(160, func() {})
 	},
 	"one-silence-counts": func(g *group) string {
 		g.freeze(400)

@@ -30,6 +30,9 @@ func (t *tracker) repairing(now Time, p *progress, log *oplog) bool {
 // keepsLogFor reports whether the log may exceed Limits.KeepBytes for a follower, to spare it a
 // snapshot. With large values that limit is reached after a lag of some milliseconds.
 func (t *tracker) keepsLogFor(now Time, p *progress, log *oplog) bool {
+	if t.patience > 0 && p.known && p.acked >= log.base && now.Sub(p.heard) <= t.patience {
+		return true
+	}
 	return p.known && p.acked >= log.base && p.acked+Op(t.limits.KeepEntries) >= log.delivered &&
 		log.kept >= int(log.delivered-log.base)*lagEntryBytes &&
 		now.Sub(p.heard) <= lagElections*t.timing.Election

@@ -14,24 +14,33 @@ const (
 	// MaxKeyBytes bounds a key. Locks and waiting queues copy keys, so they must be small.
 	MaxKeyBytes = 4096
 	// MaxValueBytes bounds a value. Store larger data elsewhere, and its name here.
-	MaxValueBytes = 1 << 20
+	MaxValueBytes = 8 << 20
 	// MaxTransactionBytes bounds the values that a transaction writes. A transaction is sent,
 	// logged and applied as a whole, and others have to wait for that.
-	MaxTransactionBytes = 8 << 20
+	MaxTransactionBytes = 16 << 20
 	// MaxTransactionKeyBytes bounds the total size of the keys, and of the bounds of ranges, that a
 	// transaction reads or writes.
-	MaxTransactionKeyBytes = 1 << 20
+	MaxTransactionKeyBytes = 24 << 20
 	// MaxEntries bounds the number of reads, ranges and writes of a transaction, and so the time
 	// for validation and locking.
-	MaxEntries = 1 << 14
+	MaxEntries = 1 << 19
 	// MaxCommandBytes bounds one command. A log entry with this command alone must fit into one
 	// frame. The largest transaction fits, including its list of participants.
 	MaxCommandBytes = wire.MaxStreamBody - 4096
 	// MaxReadKeys bounds the keys of one read request, and so the time to answer it.
 	MaxReadKeys = 1024
-	// MaxReplyBytes bounds the values of a read reply. Everything that one transaction has written
-	// can be read at once.
-	MaxReplyBytes = MaxTransactionBytes + MaxReadKeys*64
+	// MaxReplyBytes bounds the values of a read reply. The largest value fits, and clients of all
+	// versions can receive the frame.
+	MaxReplyBytes = MaxValueBytes + MaxReadKeys*64
+)
+
+// The basic limits apply to a shard below feature level 11. Work beyond them is called large.
+const (
+	BasicValueBytes          = 1 << 20
+	BasicTransactionBytes    = 8 << 20
+	BasicTransactionKeyBytes = 1 << 20
+	BasicEntries             = 1 << 14
+	BasicCommandBytes        = wire.BasicStreamBody - 4096
 )
 
 // Errors of work that no shard accepts. They are wrapped with the details.
@@ -120,13 +129,28 @@ func (s Size) Memory() int {
 
 // Check returns a [LimitError] if a transaction of this size exceeds a limit.
 func (s Size) Check() error {
-	if s.Entries > MaxEntries {
-		return &LimitError{"a transaction", "entries", s.Entries, MaxEntries}
+	return s.check(Size{MaxEntries, MaxTransactionKeyBytes, MaxTransactionBytes})
+}
+
+func (s Size) check(limit Size) error {
+	if s.Entries > limit.Entries {
+		return &LimitError{"a transaction", "entries", s.Entries, limit.Entries}
 	}
-	if err := within("the keys of a transaction", s.KeyBytes, MaxTransactionKeyBytes); err != nil {
+	if err := within("the keys of a transaction", s.KeyBytes, limit.KeyBytes); err != nil {
 		return err
 	}
-	return within("the values of a transaction", s.ValueBytes, MaxTransactionBytes)
+	return within("the values of a transaction", s.ValueBytes, limit.ValueBytes)
+}
+
+// CheckBasic returns a [LimitError] if a transaction of this size, with these writes, exceeds a
+// basic limit.
+func (s Size) CheckBasic(writes []Write) error {
+	for i := range writes {
+		if err := within("a value", len(writes[i].Value), BasicValueBytes); err != nil {
+			return err
+		}
+	}
+	return s.check(Size{BasicEntries, BasicTransactionKeyBytes, BasicTransactionBytes})
 }
 
 // Check returns an error for work that no shard accepts: [ErrMalformed] or [ErrTooLarge], wrapped.

@@ -45,15 +45,15 @@ func TestTheLargestTransactionFitsOneCommand(t *testing.T) {
 // The error names the limit of a whole transaction, its size and the limit.
 func TestATransactionIsTooLarge(t *testing.T) {
 	for what, grow := range map[string]func(*Work){
-		"a transaction of 16385 entries, the limit is 16384": func(w *Work) { w.Reads = append(w.Reads, Read{Key: nil}) },
-		"the keys of a transaction of 1048580 bytes, the limit is 1048576": func(w *Work) {
+		"a transaction of 524289 entries, the limit is 524288": func(w *Work) { w.Reads = append(w.Reads, Read{Key: nil}) },
+		"the keys of a transaction of 25165828 bytes, the limit is 25165824": func(w *Work) {
 			w.Ranges[0].Start = make([]byte, 4+MaxTransactionKeyBytes-keyBytes(w)+len(w.Ranges[0].Start))
 		},
-		"the values of a transaction of 8388609 bytes, the limit is 8388608": func(w *Work) {
+		"the values of a transaction of 16777217 bytes, the limit is 16777216": func(w *Work) {
 			w.Ranges = w.Ranges[1:]
 			w.Writes = append(w.Writes, Write{Key: []byte("k"), Value: []byte("v")})
 		},
-		"a value of 1048577 bytes, the limit is 1048576": func(w *Work) { w.Writes = []Write{{Key: []byte("k"), Value: make([]byte, MaxValueBytes+1)}} },
+		"a value of 8388609 bytes, the limit is 8388608": func(w *Work) { w.Writes = []Write{{Key: []byte("k"), Value: make([]byte, MaxValueBytes+1)}} },
 	} {
 		w := largest()
 		grow(&w)

@@ -98,7 +98,7 @@ const (
 	// MaxKeys limits the number of keys.
 	MaxKeys = 1 << 31
 	// MaxValueBytes is the limit of the store.
-	MaxValueBytes = 1 << 20
+	MaxValueBytes = 8 << 20
 )
 
 // The workloads. Those of YCSB follow its files workloada to workloadf, except for ycsb-a-blind,

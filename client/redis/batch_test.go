@@ -57,14 +57,14 @@ func TestLargePipelineIsHalved(t *testing.T) {
 	c := s.dial()
 	var writes, reads []string
 	for i := range 9 {
-		writes, reads = append(writes, fmt.Sprintf("SETRANGE {a}%d 999999 x", i)), append(reads, fmt.Sprint("STRLEN {a}", i))
+		writes, reads = append(writes, fmt.Sprintf("SETRANGE {a}%d 1999999 x", i)), append(reads, fmt.Sprint("STRLEN {a}", i))
 	}
 	c.send(slices.Concat([]string{"MULTI"}, writes, []string{"EXEC"})...)
-	c.expect(slices.Concat([]string{"OK"}, slices.Repeat([]string{"QUEUED"}, 9), []string{"ERR command exceeds maximum allowed size (the values of a transaction of 9000000 bytes, the limit is 8388608)"})...)
+	c.expect(slices.Concat([]string{"OK"}, slices.Repeat([]string{"QUEUED"}, 9), []string{"ERR command exceeds maximum allowed size (the values of a transaction of 18000000 bytes, the limit is 16777216)"})...)
 	c.do(reads[0], "0") // EXEC is never halved
 	for _, commands := range [][]string{writes, reads} {
 		c.send(commands...)
-		c.expect(slices.Repeat([]string{"1000000"}, 9)...)
+		c.expect(slices.Repeat([]string{"2000000"}, 9)...)
 	}
 }
 

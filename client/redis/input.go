@@ -17,7 +17,7 @@ import (
 
 const (
 	// maxInput bounds one command. The largest transaction fits.
-	maxInput = 9 << 20
+	maxInput = 48 << 20
 	// maxBulk is the length above which Redis takes an argument for an error of the protocol.
 	maxBulk = 512 << 20
 	// maxInputBeforeAuth bounds a command of a client that has not shown the password.
@@ -26,7 +26,7 @@ const (
 	// the rest of the line.
 	maxInline = 4 << 10
 	// maxArgs bounds the arguments of a command, which take sliceBytes each.
-	maxArgs    = 1 << 18
+	maxArgs    = 1 << 20
 	sliceBytes = 24
 	// A command with more than fewArgs arguments needs room in the budget before it is parsed.
 	fewArgs = 64

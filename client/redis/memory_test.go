@@ -205,10 +205,10 @@ func TestConnectionsShareTheBudget(t *testing.T) {
 
 func TestTooLargeCommandLeavesTheConnectionOpen(t *testing.T) {
 	c := start(t, Config{}).dial()
-	huge := strings.Repeat(" "+strings.Repeat("v", 100_000), 100)
-	const tooLarge = "ERR command exceeds maximum allowed size (9437184 bytes)"
+	huge := strings.Repeat(" "+strings.Repeat("v", 100_000), 504)
+	const tooLarge = "ERR command exceeds maximum allowed size (50331648 bytes)"
 	c.send("INCR n", "MSET"+huge, "INCR n", "DEL"+strings.Repeat(" n", maxArgs), "INCR n")
-	c.expect("1", tooLarge, "2", "ERR command exceeds maximum allowed number of arguments (262144)", "3")
+	c.expect("1", tooLarge, "2", "ERR command exceeds maximum allowed number of arguments (1048576)", "3")
 	c.do("MULTI", "OK", "INCR n", "QUEUED", "MSET"+huge, tooLarge, "EXEC", "EXECABORT ...")
 	skippedWatch(c)
 }

@@ -19,7 +19,7 @@ import (
 
 const (
 	// maxQueued bounds the memory of the commands between MULTI and EXEC, and that of watched keys.
-	maxQueued = 32 << 20
+	maxQueued = 128 << 20
 	// overhead is about how much memory an argument takes besides its bytes.
 	overhead = 64
 	// The pause after a conflict of EXEC doubles from firstPause to maxPause.

@@ -81,7 +81,7 @@ func TestKeyCommands(t *testing.T) {
 	s.want(1, "", "anode: put: invalid request: the key is empty", "put", "", "x")
 	s.want(1, "", "anode: get: invalid request: the key is empty", "get", "")
 	s.want(1, "", "too large", "put", strings.Repeat("k", 5000), "x")
-	s.wantFrom(strings.Repeat("v", 1<<20+1), 1, "", "too large: the limit is 1048576 bytes", "put", "k", "-")
+	s.wantFrom(strings.Repeat("v", 8<<20+1), 1, "", "too large: the limit is 8388608 bytes", "put", "k", "-")
 	s.want(2, "", "not found", "get", "bytes", "--stale", "1h") // it did not exist then
 }
 

@@ -19,7 +19,7 @@ import (
 // Limits of one transaction of `anode delete --prefix`. A scan also reads the values.
 const (
 	deleteBatchKeys       = 1000
-	deleteBatchKeyBytes   = txn.MaxTransactionKeyBytes / 2
+	deleteBatchKeyBytes   = txn.BasicTransactionKeyBytes / 2
 	deleteBatchValueBytes = 16 << 20
 )
 

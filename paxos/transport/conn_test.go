@@ -207,6 +207,7 @@ func testSizes(t *testing.T, w world) {
 // The sender may reuse a large datagram when Send has returned. The receiver may use it until the
 // next Recv.
 func testLargeBothWays(t *testing.T, w world) {
+	w.largest = min(w.largest, basicStreamed)
 	alice, bob := w.listen(), w.listen()
 	data := content('a', w.largest)
 	send(t, alice, Datagram{Addr: bob.Local(), Data: data})

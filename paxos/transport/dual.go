@@ -15,6 +15,9 @@ import (
 const (
 	// MaxStreamed is the largest datagram of a Conn with streams: the largest frame.
 	MaxStreamed = wire.HeaderSize + wire.MaxStreamBody + wire.MaxEncryptionBytes
+	// basicStreamed is the size of frames for which queues are laid out. A larger one is rare. In
+	// a queue for sending it counts as if it had this size.
+	basicStreamed = wire.HeaderSize + wire.BasicStreamBody + wire.MaxEncryptionBytes
 	// streamAboveBytes is the size up to which data is sent as datagrams unless the options say
 	// more. A larger datagram is in many pieces, which are lost together, and a few of them fill
 	// a socket's buffer.

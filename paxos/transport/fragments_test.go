@@ -45,7 +45,7 @@ func TestLargeFramesWithoutTCP(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for i, size := range []int{20_000, 300_000, MaxStreamed} {
+		for i, size := range []int{20_000, 300_000, basicStreamed} {
 			transfer(t, alice, bob, bob.Local(), content(byte(i), size))
 		}
 		if n := receiving(t, alice, bob, reports); n.node != bob.Local() || n.why == nil {

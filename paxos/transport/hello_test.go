@@ -148,7 +148,7 @@ func TestSlowConnectionsDelayNobody(t *testing.T) {
 	alice, bob, client, slow := listenHasty(t, defaultTimeouts), listenHasty(t, endless), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.1")
 	for range 12 {
 		stranger(t, bob)
-		friend(t, slow, bob, length(MaxStreamed), make([]byte, 1000))
+		friend(t, slow, bob, length(basicStreamed), make([]byte, 1000))
 	}
 	expectNoDelay(t, alice, bob, client)
 }
@@ -158,8 +158,8 @@ func TestSlowConnectionsDelayNobody(t *testing.T) {
 func TestOneHostDoesNotUseUpTheRoom(t *testing.T) {
 	alice, bob, client, slow := listenHasty(t, defaultTimeouts), listenHasty(t, endless), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.2")
 	for range 4 {
-		c := friend(t, slow, bob, length(MaxStreamed))
-		go func() { _, _ = c.Write(make([]byte, MaxStreamed-1)) }()
+		c := friend(t, slow, bob, length(basicStreamed))
+		go func() { _, _ = c.Write(make([]byte, basicStreamed-1)) }()
 	}
 	eventually(t, "the room is not used", func() bool {
 		bob.streams.inbox.mu.Lock()

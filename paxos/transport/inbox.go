@@ -17,8 +17,8 @@ const (
 	// nodeInboxBytes bounds the bytes of frames from nodes that are being received or wait for the
 	// owner. clientInboxBytes does the same for clients. One frame may exceed each bound, so that
 	// frames which wait for each other's memory do not wait for ever.
-	nodeInboxBytes   = 3 * MaxStreamed
-	clientInboxBytes = 3 * MaxStreamed
+	nodeInboxBytes   = 3 * basicStreamed
+	clientInboxBytes = 3 * basicStreamed
 	// firstBytes is the memory of a frame when it begins to arrive. Whenever that is full, the
 	// frame gets growth times as much.
 	firstBytes = 32 << 10

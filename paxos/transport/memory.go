@@ -17,7 +17,7 @@ const (
 	memoryQueueBytes     = 4 << 20
 	memoryQueueDatagrams = 4096
 	// memoryLargeBytes bounds the datagrams in the queue that would use a stream in a real network.
-	memoryLargeBytes = nodeInboxBytes + clientInboxBytes
+	memoryLargeBytes = 2 * MaxStreamed
 	// firstEphemeralPort is the first port that is assigned automatically, as on Linux.
 	firstEphemeralPort = 32768
 )

@@ -178,7 +178,7 @@ func TestAFullOutboxRefusesUntilItIsFlushed(t *testing.T) {
 	o, c := NewOutbox(0), new(tape)
 	f := frame(wire.KindEntries, 1, 60000)
 	taken := 0
-	for ; taken < 1000; taken++ {
+	for ; taken < 4000; taken++ {
 		if err := o.Put(red, f, replicaKey); err != nil {
 			if !errors.Is(err, ErrFull) {
 				t.Fatal(err)

@@ -233,7 +233,7 @@ func TestTrickledBytesAreCutOff(t *testing.T) {
 	for i, open := range []func() net.Conn{
 		func() net.Conn { return stranger(t, bob) },
 		func() net.Conn { return friend(t, alice, bob) },
-		func() net.Conn { return friend(t, alice, bob, length(MaxStreamed)) },
+		func() net.Conn { return friend(t, alice, bob, length(basicStreamed)) },
 	} {
 		expired, c := bob.Stats().Stream.Expired, open()
 		for begin := time.Now(); bob.Stats().Stream.Expired == expired; time.Sleep(hasty.step) {
@@ -255,7 +255,7 @@ func TestAnnouncedFramesTakeNoMemory(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	const slow = 50
 	for range slow {
-		friend(t, alice, bob, length(MaxStreamed), []byte("that was all"))
+		friend(t, alice, bob, length(basicStreamed), []byte("that was all"))
 	}
 	room := func() int {
 		bob.streams.inbox.mu.Lock()
@@ -291,7 +291,7 @@ func TestAnInboxIsBounded(t *testing.T) {
 	bob.streams.inbox.mu.Lock()
 	taken := bob.streams.inbox.nodes.taken
 	bob.streams.inbox.mu.Unlock()
-	if queued := alice.Stats().Stream.QueuedBytes; taken > nodeInboxBytes+MaxStreamed || queued > maxPeerBytes {
+	if queued := alice.Stats().Stream.QueuedBytes; taken > nodeInboxBytes+basicStreamed || queued > maxPeerBytes {
 		t.Errorf("%d bytes received, %d queued", taken, queued)
 	}
 	for i, d := range collect(t, bob, sent-1) { // what waited comes in order, and whole
@@ -311,7 +311,7 @@ func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 	defer deaf.Close()
 	to := netip.MustParseAddrPort(deaf.Addr().String())
 	for i := range 5 {
-		f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Op: 7, Chosen: wire.Op(i)}, Body: make([]byte, wire.MaxStreamBody)}
+		f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Op: 7, Chosen: wire.Op(i)}, Body: make([]byte, wire.BasicStreamBody)}
 		data, err := f.Append(nil)
 		if err != nil {
 			t.Fatal(err)
@@ -319,7 +319,7 @@ func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 		testKeys.Replica.Seal(data)
 		send(t, alice, Datagram{Addr: to, Data: data})
 	}
-	if s := alice.Stats().Stream; s.QueuedBytes != wire.HeaderSize+wire.MaxStreamBody || s.SendDrops != 4 {
+	if s := alice.Stats().Stream; s.QueuedBytes != wire.HeaderSize+wire.BasicStreamBody || s.SendDrops != 4 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -433,14 +433,14 @@ func TestCloseInTheMiddleOfEverything(t *testing.T) {
 	defer deaf.Close()
 	for range 3 {
 		alice, bob, client := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), openClient(t, "127.0.0.1")
-		friend(t, alice, bob, length(MaxStreamed))
+		friend(t, alice, bob, length(basicStreamed))
 		for _, to := range []Conn{alice, bob} {
 			for _, from := range []Conn{alice, bob, client} {
-				send(t, from, Datagram{Addr: to.Local(), Data: content(0, MaxStreamed)})
+				send(t, from, Datagram{Addr: to.Local(), Data: content(0, basicStreamed)})
 			}
 		}
-		send(t, alice, Datagram{Addr: netip.MustParseAddrPort(deaf.Addr().String()), Data: content(0, MaxStreamed)})
-		send(t, alice, Datagram{Addr: client.Local(), Data: contentOf(wire.KindReadReply, 0, MaxStreamed)})
+		send(t, alice, Datagram{Addr: netip.MustParseAddrPort(deaf.Addr().String()), Data: content(0, basicStreamed)})
+		send(t, alice, Datagram{Addr: client.Local(), Data: contentOf(wire.KindReadReply, 0, basicStreamed)})
 		expectQuick(t, "closing", func() {
 			var wg sync.WaitGroup
 			for _, c := range []Conn{alice, bob, alice, client} {

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// maxPeerBytes bounds the queue for one address: two of the largest frames. A peer that has not
+	// maxPeerBytes bounds the queue for one address: two large frames. A peer that has not
 	// taken them does not gain by a third.
-	maxPeerBytes = 2 * MaxStreamed
-	// maxNodeBytes bounds the queues for all nodes together: one of the largest frames for each of
+	maxPeerBytes = 2 * basicStreamed
+	// maxNodeBytes bounds the queues for all nodes together: one large frame for each of
 	// the other replicas. maxClientBytes does the same for clients; one host has at most half of
 	// it.
-	maxNodeBytes   = wire.MaxReplicas * MaxStreamed
-	maxClientBytes = 6 * MaxStreamed
+	maxNodeBytes   = wire.MaxReplicas * basicStreamed
+	maxClientBytes = 6 * basicStreamed
 	// maxPeerAnswers is how much may be queued for a client when another answer is made for it, and
 	// maxAnswers is how much may be queued for all clients. One host has at most half of it.
 	maxPeerAnswers = 1 << 20
@@ -95,7 +95,7 @@ func (m *manager) removeIfUnused(p *peer) {
 // hasRoom reports whether n more bytes may be queued for a peer. Clients and nodes have separate
 // limits, and a host with many clients has half of theirs.
 func (p *peer) hasRoom(n int) bool {
-	if p.client {
+	if n = min(n, basicStreamed); p.client {
 		return p.all.bytes()+n <= maxClientBytes && p.host.bytes()+n <= maxClientBytes/2
 	}
 	return p.all.bytes()+n <= maxNodeBytes
@@ -126,7 +126,7 @@ func (q *sendQueue) push(offset uint16, data []byte) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	same := func(chunk []byte) bool { return wire.SameContent(chunk[q.format:], data) }
-	if q.ctx.Err() != nil || q.own.bytes()+len(data) > maxPeerBytes || len(data) > chunkBytes && slices.ContainsFunc(q.chunks, same) {
+	if q.ctx.Err() != nil || q.own.bytes()+min(len(data), basicStreamed) > maxPeerBytes || len(data) > chunkBytes && slices.ContainsFunc(q.chunks, same) {
 		return false
 	}
 	n, last := int(q.format)+len(data), len(q.chunks)-1
@@ -146,7 +146,7 @@ func (q *sendQueue) push(offset uint16, data []byte) bool {
 func (q *sendQueue) count(chunk []byte, sign int) {
 	cost := cap(chunk)
 	if q.format == streamFormat {
-		cost = len(chunk) - int(streamFormat)
+		cost = min(len(chunk)-int(streamFormat), basicStreamed)
 	}
 	for _, u := range [...]*usage{q.all, q.host, &q.own} {
 		u.queued.Add(int64(sign * cost))

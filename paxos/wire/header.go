@@ -18,8 +18,11 @@ const (
 	// MaxBody bounds the body of a frame in a datagram. The largest UDP datagram over IPv4 holds
 	// 65,507 bytes.
 	MaxBody = 65507 - HeaderSize
-	// MaxStreamBody bounds the body of a frame in a stream: 8 MiB of values, and their metadata.
-	MaxStreamBody = 10 << 20
+	// MaxStreamBody bounds the body of a frame in a stream. The largest transaction fits.
+	MaxStreamBody = 54 << 20
+	// BasicStreamBody is the largest body that all versions can receive. Only frames with a large
+	// transaction exceed it.
+	BasicStreamBody = 10 << 20
 	// MaxEncryptionBytes bounds what encryption adds to a body. It comes on top of MaxStreamBody.
 	MaxEncryptionBytes = 48
 )

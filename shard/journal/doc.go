@@ -17,7 +17,7 @@
 //
 // An entry extends the log. When the replica enters a view, a part of its log may be replaced. The
 // new entries are staged, and count only when the enter record follows. So the change counts as a
-// whole or not at all.
+// whole or not at all. An entry that is larger than the ring is staged, too, in several parts.
 //
 // A proposal that a follower has recorded (see paxos/proposals.go) has a record, and so has its
 // end. When the replica enters another view, all end.

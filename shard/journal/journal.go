@@ -41,8 +41,7 @@ type Config struct {
 	// time, and a majority works at full speed.
 	CheckpointOffset float64
 	// SegmentBytes, RingBytes and KeepBytes are the size of a segment, that of the ring, and that
-	// of the applied entries in a saved state. Zero is the default. An entry that is larger than
-	// the ring never fits.
+	// of the applied entries in a saved state. Zero is the default.
 	SegmentBytes, RingBytes, KeepBytes int
 }
 
@@ -110,8 +109,7 @@ func (j *Journal) Incomplete() error { return j.incomplete }
 func (j *Journal) Complete() bool { return j.entered && !j.needsCheckpoint() }
 
 // Append copies records into the ring. It returns ErrFull if there is no room. Then nothing was
-// appended, and the caller tries again later. Only an entry that is larger than the ring never
-// fits.
+// appended, and the caller tries again later.
 func (j *Journal) Append(r *paxos.JournalRecords) error {
 	if r.Empty() {
 		return nil // the next entry tells what is chosen

@@ -18,10 +18,38 @@ func TestLargestEntries(t *testing.T) {
 	modes(t, func(t *testing.T, ring bool) {
 		h := newHost(t, ring, func(c *Config) { c.SegmentBytes, c.RingBytes, c.KeepBytes = 0, 0, 0 })
 		h.enter(0, 0, 0, paxos.Empty)
-		h.extend(4, wire.MaxStreamBody)
+		h.extend(3, wire.BasicStreamBody)
+		h.extend(1, wire.MaxStreamBody)
 		h.awaitDurable()
 		h.Abandon()
 		h.restart(4)
+	})
+}
+
+func TestAPartOfAnEntryDoesNotCount(t *testing.T) {
+	modes(t, func(t *testing.T, ring bool) {
+		h := newHost(t, ring)
+		h.enter(0, 0, 0, paxos.Empty)
+		size := 3 * len(h.ring.data)
+		interrupt := func() {
+			h.awaitDurable()
+			var p partial
+			for r, n := (&paxos.JournalRecords{Entries: h.entries(1, 1, size)}), 0; n < 2; {
+				if p.stageNext(h.ring, r) {
+					n++
+				}
+				h.writer.rouse()
+			}
+		}
+		interrupt()
+		h.extend(1, size+1)
+		interrupt()
+		h.Abandon()
+		h.restart(1)
+		h.extend(1, size)
+		h.awaitDurable()
+		h.Abandon()
+		h.restart(2)
 	})
 }
 

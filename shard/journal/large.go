@@ -7,30 +7,31 @@ import (
 	"github.com/anodekv/anode/paxos"
 )
 
+// ringParts is the divisor of the ring for the parts of an entry that is larger than the ring.
+const ringParts = 4
+
 // partial is a set of records that is larger than the ring. Its entries are staged one by one, as
 // the disk makes room, and an enter record completes it. Until then it does not count.
 type partial struct {
 	entries []paxos.Entry // that are staged
 	begin   uint64        // the position of the first one
+	rest    []byte        // what is not staged yet of the body of the last one
 }
 
 // appendLarge stages as many entries as there is room for. It returns ErrFull until it is called
 // again with the same records, and has staged the last one.
 func (j *Journal) appendLarge(r *paxos.JournalRecords) (begin uint64, err error) {
-	p, end := &j.partial, j.ring.end.Load()
+	p := &j.partial
 	if len(p.entries) > len(r.Entries) || !slices.EqualFunc(p.entries, r.Entries[:len(p.entries)], sameEntry) {
 		*p = partial{}
 	}
 	if len(p.entries) == 0 {
-		p.begin = end
+		p.begin = j.ring.end.Load()
 	}
-	for _, e := range r.Entries[len(p.entries):] {
-		if entryHead+len(e.Body) > j.ring.free() {
+	for len(p.entries) < len(r.Entries) || len(p.rest) > 0 {
+		if !p.stageNext(j.ring, r) {
 			return 0, ErrFull
 		}
-		end = j.ring.putEntry(end, stagedRecord, &e, r.Chosen)
-		j.ring.end.Store(end)
-		p.entries = append(p.entries, e)
 	}
 	if enterSize+proposalsSize(r) > j.ring.free() {
 		return 0, ErrFull
@@ -39,9 +40,34 @@ func (j *Journal) appendLarge(r *paxos.JournalRecords) (begin uint64, err error)
 	if enter == nil { // the same view again, with a longer log
 		enter = &paxos.Enter{View: j.view, From: r.Entries[0].Op - 1}
 	}
-	j.ring.end.Store(j.ring.putProposals(j.ring.putEnter(end, enter, len(r.Entries), r.Chosen), r))
+	j.ring.end.Store(j.ring.putProposals(j.ring.putEnter(j.ring.end.Load(), enter, len(r.Entries), r.Chosen), r))
 	begin, *p = p.begin, partial{}
 	return begin, nil
+}
+
+// stageNext stages the next entry of the records, or its next part. It reports whether there was
+// room.
+func (p *partial) stageNext(ring *ring, r *paxos.JournalRecords) bool {
+	end, partBytes := ring.end.Load(), len(ring.data)/ringParts
+	if n := min(len(p.rest), partBytes); n > 0 {
+		if recordHead+n > ring.free() {
+			return false
+		}
+		ring.end.Store(ring.putContinued(end, p.rest[:n]))
+		p.rest = p.rest[n:]
+		return true
+	}
+	whole := r.Entries[len(p.entries)]
+	first := whole
+	if entryHead+len(whole.Body) > len(ring.data) {
+		first.Body = whole.Body[:partBytes]
+	}
+	if entryHead+len(first.Body) > ring.free() {
+		return false
+	}
+	ring.end.Store(ring.putEntry(end, stagedRecord, &first, r.Chosen))
+	p.entries, p.rest = append(p.entries, whole), whole.Body[len(first.Body):]
+	return true
 }
 
 // sameEntry compares the memory of the bodies, which is never changed.

@@ -27,6 +27,8 @@ const (
 	proposalRecord
 	// settledRecord: the ID of a proposal that is not recorded any more.
 	settledRecord
+	// continuedRecord has more of the body of the last staged entry, which is larger than the ring.
+	continuedRecord
 )
 
 const (
@@ -124,6 +126,14 @@ func (r *ring) putEntry(at uint64, kind byte, e *paxos.Entry, chosen paxos.Op) u
 	r.write(at, b[:])
 	r.write(at+entryHead, e.Body)
 	return at + entryHead + uint64(len(e.Body))
+}
+
+func (r *ring) putContinued(at uint64, part []byte) uint64 {
+	b := [recordHead]byte{continuedRecord}
+	le.PutUint32(b[1:], uint32(len(part)))
+	r.write(at, b[:])
+	r.write(at+recordHead, part)
+	return at + recordHead + uint64(len(part))
 }
 
 func (r *ring) putEnter(at uint64, e *paxos.Enter, staged int, chosen paxos.Op) uint64 {

@@ -79,7 +79,7 @@ func (r *replay) feed(data []byte) {
 			r.incomplete, r.detached, r.pending = err, true, false
 			r.damaged = true
 		}
-		if b[0] != stagedRecord && !r.pending {
+		if b[0] != stagedRecord && b[0] != continuedRecord && !r.pending {
 			r.whole = r.next - uint64(len(b)-n)
 		}
 		b = b[n:]
@@ -100,6 +100,13 @@ func (r *replay) record(kind byte, b []byte) error {
 			return nil
 		}
 		return r.extend([]paxos.Entry{e}, chosen)
+	case continuedRecord:
+		if len(r.staged) == 0 {
+			return errBadRecord
+		}
+		e := &r.staged[len(r.staged)-1]
+		e.Body = append(e.Body, b...)
+		return nil
 	case enterRecord:
 		e, chosen, staged, err := parseEnter(b)
 		if err != nil || staged > uint64(len(r.staged)) {

@@ -160,6 +160,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.watchSteps(t.Now)
 	e.stageDeferred(t)
 	e.core.AwaitDisks(e.leader.AwaitedOps())
+	e.core.Expect(t.Now, e.leader.Silence())
 	r := e.core.Ready()
 	e.leader.SetDiskOp(e.core.DiskOp())
 	if !r.Ended && !e.core.HoldsCopy() {

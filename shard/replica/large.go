@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -18,4 +19,25 @@ type roomy interface {
 func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
 	conn, ok := r.conn.(roomy)
 	return !ok || conn.HasRoom(to, bytes)
+}
+
+// announcing is implemented by an engine that warns its group before it handles a large request.
+type announcing interface {
+	// Expect reports whether the engine needs a turn before it gets a request of so many bytes.
+	Expect(t Instant, bytes int) bool
+}
+
+// announces reports whether the engine needs a turn before it gets these datagrams. Even the check
+// of a large frame takes long, so it comes later. Such frames arrive on authenticated connections.
+func (r *Replica) announces(t Instant, in []transport.Datagram) (needed bool) {
+	for i := range in {
+		if len(in[i].Data) <= transport.MaxDatagram || r.withheld != nil || r.members.left {
+			continue
+		}
+		f, _, _, err := wire.Parse(in[i].Data)
+		if e, ok := r.engine.(announcing); ok && err == nil && f.Kind.FromClient() {
+			needed = e.Expect(t, len(f.Body)) || needed
+		}
+	}
+	return needed
 }

@@ -42,7 +42,7 @@ func TestLargeValuesOutliveANode(t *testing.T) {
 		case 2 * rounds / 3:
 			c.start(killed) // without its memory: it copies the state
 		}
-		key, value := fmt.Sprint("large", i), large(i, txn.MaxValueBytes)
+		key, value := fmt.Sprint("large", i), large(i, txn.BasicValueBytes)
 		if err := db.Put(ctx, key, value); err != nil {
 			t.Fatalf("put %d: %v", i, err)
 		}
@@ -54,13 +54,13 @@ func TestLargeValuesOutliveANode(t *testing.T) {
 	c.stop(c.leader(0)) // the one that has copied is needed now
 	other := c.open()
 	for i := range uint64(rounds) {
-		if got, err := other.Get(ctx, fmt.Sprint("large", i)); err != nil || !bytes.Equal(got, large(i, txn.MaxValueBytes)) {
+		if got, err := other.Get(ctx, fmt.Sprint("large", i)); err != nil || !bytes.Equal(got, large(i, txn.BasicValueBytes)) {
 			t.Errorf("value %d: %d bytes, %v", i, len(got), err)
 		}
 	}
 	n := 0
 	for pair, err := range other.Begin().Scan(ctx, client.ScanOptions{Prefix: "large"}) {
-		if err != nil || len(pair.Value) != txn.MaxValueBytes {
+		if err != nil || len(pair.Value) != txn.BasicValueBytes {
 			t.Fatalf("scan: %d bytes, %v", len(pair.Value), err)
 		}
 		n++
@@ -79,7 +79,7 @@ func TestTheLargestTransaction(t *testing.T) {
 	db, ctx := c.open(), within(t, largePatience)
 	for _, one := range []bool{false, true} { // over all shards, and in one
 		var keys []string
-		for i := range uint64(txn.MaxTransactionBytes / txn.MaxValueBytes) {
+		for i := range uint64(txn.BasicTransactionBytes / txn.BasicValueBytes) {
 			g := shard.ID(i % 3)
 			if one {
 				g = 0
@@ -88,7 +88,7 @@ func TestTheLargestTransaction(t *testing.T) {
 		}
 		if err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 			for i, key := range keys {
-				if err := tx.Put(ctx, key, large(uint64(i), txn.MaxValueBytes)); err != nil {
+				if err := tx.Put(ctx, key, large(uint64(i), txn.BasicValueBytes)); err != nil {
 					return err
 				}
 			}
@@ -101,7 +101,7 @@ func TestTheLargestTransaction(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, v := range values {
-			if !bytes.Equal(v, large(uint64(i), txn.MaxValueBytes)) {
+			if !bytes.Equal(v, large(uint64(i), txn.BasicValueBytes)) {
 				t.Errorf("value %d: %d bytes", i, len(v))
 			}
 		}
@@ -146,7 +146,7 @@ func TestStrangersAtTheStreams(t *testing.T) {
 		})
 	}
 	for i := range uint64(10) {
-		key, value := fmt.Sprint("k", i), large(i, txn.MaxValueBytes)
+		key, value := fmt.Sprint("k", i), large(i, txn.BasicValueBytes)
 		if err := db.Put(ctx, key, value); err != nil {
 			t.Fatal(err)
 		}
@@ -192,9 +192,9 @@ func TestManyLargeReadsAreAllAnswered(t *testing.T) {
 	c := startCluster(t, layOut(1, 1, 1), bothKeys)
 	db, ctx := c.open(), within(t, largePatience)
 	var keys []string
-	for i := range uint64(txn.MaxTransactionBytes / txn.MaxValueBytes) {
+	for i := range uint64(txn.BasicTransactionBytes / txn.BasicValueBytes) {
 		keys = append(keys, fmt.Sprint("large", i))
-		if err := db.Put(ctx, keys[i], large(i, txn.MaxValueBytes)); err != nil {
+		if err := db.Put(ctx, keys[i], large(i, txn.BasicValueBytes)); err != nil {
 			t.Fatal(err)
 		}
 	}

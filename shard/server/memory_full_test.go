@@ -30,7 +30,7 @@ func TestASmallNodeIsNotFilledBeyondItsMemory(t *testing.T) {
 		c.nodes[n.Name] = node
 	}
 	db, ctx := c.open(), within(t, patience)
-	value := large(1, txn.MaxValueBytes)
+	value := large(1, txn.BasicValueBytes)
 	fill := func() (n int, err error) {
 		for ; n < 100 && err == nil; n++ {
 			err = db.Put(ctx, fmt.Sprint("k", n), value)

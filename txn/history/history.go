@@ -29,6 +29,14 @@ type History struct {
 	bytes     int64 // of all blocks
 	snapshots uint64
 	pool      pool
+	// newest is the commit of the last change, and largest the largest one that is still complete.
+	newest, largest commit
+}
+
+// commit is the size of the changes with one time.
+type commit struct {
+	time  txn.Timestamp
+	bytes int64
 }
 
 // New returns an empty history that keeps so many bytes. 0 means [DefaultBytes].
@@ -76,7 +84,11 @@ func (h *History) Add(op wire.Op, c *txn.Change) {
 	}
 	b := &h.blocks[len(h.blocks)-1]
 	b.add(c)
-	h.bytes += b.count(c)
+	size := b.count(c)
+	if h.bytes += size; h.newest.time != c.Stamp.Time {
+		h.newest = commit{time: c.Stamp.Time}
+	}
+	h.newest.bytes += size
 	h.trim()
 }
 
@@ -97,13 +109,24 @@ func (h *History) begin(op wire.Op, memory Block) {
 	h.blocks = append(h.blocks, block{Block: memory, low: never, high: high, first: op, age: h.snapshots})
 }
 
+// room returns how many bytes the history may have. One large commit comes on top of the limit.
+// Otherwise it could displace its own beginning, and so end every watch of the shard.
+func (h *History) room() int64 {
+	if !h.watched {
+		return min(h.limit, unwatchedBytes)
+	}
+	if h.largest.time <= h.forgotten || h.newest.bytes >= h.largest.bytes {
+		h.largest = h.newest
+	}
+	if h.largest.bytes <= txn.BasicValueBytes {
+		return h.limit
+	}
+	return h.limit + h.largest.bytes
+}
+
 // trim forgets the oldest blocks that exceed the limit. It keeps the last one.
 func (h *History) trim() {
-	limit := h.limit
-	if !h.watched {
-		limit = min(limit, unwatchedBytes)
-	}
-	for h.bytes > limit && len(h.blocks) > 1 {
+	for h.bytes > h.room() && len(h.blocks) > 1 {
 		b := &h.blocks[0]
 		h.forgotten = b.high
 		h.bytes -= b.bytes

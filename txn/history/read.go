@@ -34,10 +34,10 @@ func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timesta
 	if !from.Before(reply.Through) {
 		return reply, true
 	}
-	changes := h.collect(&q.Select, from, upTo)
-	reply.Changes = changes[min(uint64(q.Skip), uint64(len(changes))):]
+	runs := h.collect(&q.Select, from, upTo)
+	reply.Changes = changesOf(runs, &q.Select, uint64(q.Skip))
 	// No client skips everything. If such a request waited, each turn would collect all again.
-	reply.More = reply.More || len(changes) > 0 && len(reply.Changes) == 0
+	reply.More = reply.More || len(runs) > 0 && len(reply.Changes) == 0
 	cut(&reply)
 	return reply, true
 }
@@ -47,28 +47,68 @@ func (h *History) search(after txn.Stamp) int {
 	return sort.Search(len(h.blocks), func(i int) bool { return after.Before(txn.EndOf(h.blocks[i].high)) })
 }
 
+// run stands for the first n selected changes of the rest of a block. They have one stamp. A large
+// commit takes many replies, and each copies only its own changes.
+type run struct {
+	rest  Block
+	stamp txn.Stamp
+	n     uint64
+}
+
 // collect returns the selected changes after a stamp and up to a time, in the order of their
 // stamps. Those of one commit are in the order of the log, which is the same at all replicas.
-func (h *History) collect(s *txn.Selection, after txn.Stamp, upTo txn.Timestamp) (changes []txn.Change) {
+func (h *History) collect(s *txn.Selection, after txn.Stamp, upTo txn.Timestamp) (runs []run) {
 	var c txn.Change
 	sorted := true
 	for i := h.search(after); i < len(h.blocks); i++ {
 		if h.blocks[i].low > upTo {
 			continue
 		}
-		for rest := h.blocks[i].Block; rest.take(&c); {
+		rest, open := h.blocks[i].Block, false
+		for from := rest; rest.take(&c); from = rest {
+			open = open && c.Stamp == runs[len(runs)-1].stamp
 			if c.Stamp.Time > upTo || !after.Before(c.Stamp) || !s.Covers(c.Key) {
+				continue
+			}
+			if !open {
+				sorted = sorted && (len(runs) == 0 || !c.Stamp.Before(runs[len(runs)-1].stamp))
+				runs, open = append(runs, run{rest: from, stamp: c.Stamp}), true
+			}
+			runs[len(runs)-1].n++
+		}
+	}
+	if !sorted {
+		slices.SortStableFunc(runs, func(a, b run) int { return a.stamp.Compare(b.stamp) })
+	}
+	return runs
+}
+
+// changesOf returns the changes of runs without the first skip ones. It ends when it has more than
+// fit into a reply.
+func changesOf(runs []run, s *txn.Selection, skip uint64) (changes []txn.Change) {
+	var c txn.Change
+	changes, bytes := slices.Grow(changes, len(runs)), 0
+	for _, r := range runs {
+		if skip >= r.n {
+			skip -= r.n
+			continue
+		}
+		for r.n > 0 && r.rest.take(&c) {
+			if !s.Covers(c.Key) {
+				continue
+			}
+			if r.n--; skip > 0 {
+				skip--
 				continue
 			}
 			if s.KeysOnly || c.Deleted {
 				c.Value = nil
 			}
-			sorted = sorted && (len(changes) == 0 || !c.Stamp.Before(changes[len(changes)-1].Stamp))
-			changes = append(changes, c)
+			changes, bytes = append(changes, c), bytes+c.Size()
 		}
-	}
-	if !sorted {
-		slices.SortStableFunc(changes, func(a, b txn.Change) int { return a.Stamp.Compare(b.Stamp) })
+		if bytes > txn.MaxWatchBytes && len(changes) > 1 {
+			break
+		}
 	}
 	return changes
 }

@@ -8,7 +8,21 @@ import (
 
 // Conflict reports whether the order of two transactions matters: one writes what the other reads
 // or writes.
-func Conflict(a, b *txn.Work) bool { return overwrites(a, b, true) || overwrites(b, a, false) }
+func Conflict(a, b *txn.Work) bool {
+	const few = 256 // entries, each of which is compared with all of the other transaction
+	if entries(a) > entries(b) {
+		a, b = b, a
+	}
+	if entries(a) <= few {
+		return overwrites(a, b, true) || overwrites(b, a, false)
+	}
+	locks := NewSet()
+	locks.Lock(txn.ID{Seq: 1}, a)
+	_, blocked := locks.Blocker(txn.ID{Seq: 2}, b)
+	return blocked
+}
+
+func entries(w *txn.Work) int { return len(w.Reads) + len(w.Ranges) + len(w.Writes) }
 
 // overwrites reports whether a writes what b has read or, if writes is set, what b writes.
 func overwrites(a, b *txn.Work, writes bool) bool {

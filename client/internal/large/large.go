@@ -14,7 +14,6 @@ var (
 	// Enable makes a transaction count its reads and writes with a meter. Because that bounds its
 	// memory, the transaction may exceed some limits of a request:
 	//
-	//   - A read is divided if its values do not fit into one answer.
 	//   - Without writes, the transaction can have any number of reads.
 	//   - A key that it reads and then writes counts as one entry, if the values are small. The
 	//     commit may then compare the value in place of the version.

@@ -174,7 +174,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	early := c.wantsEarly(t)
 	requests := c.encode(t)
 	for i, req := range requests {
-		if len(req.Body) > c.cfg.MaxBody {
+		if len(req.Body) > c.maxBody(t.participants[i].group) {
 			t.seq = 0 // it was not sent, and its number is not used again
 			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].group.id, len(req.Body)))
 			return
@@ -212,7 +212,7 @@ func (c *Coordinator) tooFarAhead(t *transaction) bool {
 }
 
 func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
-	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
+	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.maxBody(c.group(g)))}
 }
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of

@@ -94,15 +94,15 @@ func TestNumbersDoNotRunAwayFromTheMark(t *testing.T) {
 
 func TestWhatDoesNotFitIsNotSent(t *testing.T) {
 	c := single(t, func(*Config) {})
-	work := txn.Work{Writes: make([]txn.Write, txn.MaxCommandBytes/txn.MaxValueBytes+1)}
+	work := txn.Work{Writes: make([]txn.Write, txn.BasicCommandBytes/txn.BasicValueBytes+1)}
 	for i := range work.Writes {
-		work.Writes[i] = txn.Write{Key: fmt.Append(nil, "k", i), Value: make([]byte, txn.MaxValueBytes)}
+		work.Writes[i] = txn.Write{Key: fmt.Append(nil, "k", i), Value: make([]byte, txn.BasicValueBytes)}
 	}
 	c.Commit(0, 1, work)
 	if done := wantDone(t, c, 1, ResultRejected); done.Cause.Reason != txn.ReasonTooLarge {
 		t.Errorf("%v", done.Cause)
 	}
-	c.Commit(0, 2, txn.Work{Writes: work.Writes[:txn.MaxTransactionBytes/txn.MaxValueBytes]})
+	c.Commit(0, 2, txn.Work{Writes: work.Writes[:txn.BasicTransactionBytes/txn.BasicValueBytes]})
 	if r := c.Ready(); len(r.Send) != 1 {
 		t.Errorf("the largest transaction fits: %+v", r)
 	}

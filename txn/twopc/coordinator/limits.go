@@ -30,6 +30,10 @@ const reserve = 64
 // overloaded. The next copy is refused well before transaction recovery begins.
 const maxOverloadedWait = 40 * wire.Millisecond
 
+// entryTime is how much later a large transaction is sent again, for each of its entries. A copy
+// would keep the leader from the original.
+const entryTime = 5 * wire.Millisecond / 1000
+
 // stuckAfter is much longer than a transaction takes, even with a change of leader under load.
 const stuckAfter = 3 * wire.Second
 
@@ -121,3 +125,14 @@ func (c *Coordinator) stuck(now wire.Time) bool {
 
 // Obstacle returns why transactions have no room.
 func (c *Coordinator) Obstacle() Cause { return c.oldestCause() }
+
+// LargeLevel is the feature level that work beyond the basic limits of package txn needs.
+const LargeLevel = twopc.LargeLevel
+
+// maxBody bounds a request to a group. Nodes of older versions cannot receive the largest ones.
+func (c *Coordinator) maxBody(g *group) int {
+	if g.level < LargeLevel {
+		return min(c.cfg.MaxBody, txn.BasicCommandBytes-1)
+	}
+	return c.cfg.MaxBody
+}

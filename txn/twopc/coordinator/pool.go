@@ -110,11 +110,14 @@ func (p *pool) putTransaction(t *transaction) {
 }
 
 // makeRoom gives a new request a buffer for work with large values. If that is too small after all,
-// it grows like any slice.
+// it grows like any slice. Work with many entries also gets more time.
 func (req *request) makeRoom(work *txn.Work) {
 	const perEntry = 32 // about the most that the encoding adds
 	var size txn.Size
-	if size.Add(work); size.ValueBytes > maxPooledBody {
+	if size.Add(work); size.Entries > txn.BasicEntries {
+		req.Wait = wire.Duration(size.Entries) * entryTime
+	}
+	if size.KeyBytes+size.ValueBytes > maxPooledBody {
 		req.Body = wire.GetBuffer(newBody + size.Entries*perEntry + size.KeyBytes + size.ValueBytes)
 	}
 }

@@ -42,6 +42,9 @@ func (l *Leader) command(now wire.Time, from sender, kind wire.Kind, body []byte
 	if kind == wire.KindOpenSession {
 		body = withHost(from.Addr, body)
 	}
+	if l.refuseUnread(from, kind, body) {
+		return nil
+	}
 	r := l.pool.getRequest(kind, body)
 	if !l.admit(now, from, r) {
 		l.release(r)
@@ -84,6 +87,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	if bad == nil {
 		bad = l.checkRequest(from, command)
 	}
+	if bad == nil {
+		bad = l.checkLarge(r)
+	}
 	if bad != nil {
 		l.auditRefusal(from, r, bad)
 		l.refuse(from, r, bad)
@@ -119,7 +125,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false
 	}
-	if bad := l.outOfMemory(r.work(), len(r.bytes)); bad != nil {
+	if bad := l.outOfMemory(r.work(), max(len(r.bytes), r.room)); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}

@@ -11,7 +11,7 @@ import (
 // holdsLarge returns a leader with eight values of the largest size, and their keys.
 func holdsLarge(t *testing.T) (o *one, keys []string) {
 	o = newOne(t)
-	for i := range uint64(txn.MaxTransactionBytes / txn.MaxValueBytes) {
+	for i := range uint64(txn.BasicTransactionBytes / txn.BasicValueBytes) {
 		keys = append(keys, fmt.Sprint("k", i))
 		o.want(o.status(wire.KindSubmit, submit(i+1, large(keys[i]))), txn.StatusCommitted, keys[i])
 	}

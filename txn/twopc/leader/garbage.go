@@ -27,6 +27,10 @@ const (
 	// collectAhead is about how much a Collect removes beyond the excess. If it freed many large
 	// values at once, the store could not keep their memory for the next ones.
 	collectAhead = 1 << 20
+	// freeDivisor is the divisor of a shard's free memory that old versions may take.
+	freeDivisor = 2
+	// wantedTime is for how long old versions make room for a write that was refused.
+	wantedTime = wire.Second
 )
 
 // garbageCollection is the state of the removal of old versions.
@@ -37,6 +41,9 @@ type garbageCollection struct {
 	next       wire.Time
 	// past has readings of the shard's clock, the oldest first, while it is ahead.
 	past []clockReading
+	// wanted is the memory for lack of which a write was refused. It counts until wantedUntil.
+	wanted      int64
+	wantedUntil wire.Time
 }
 
 // clockReading is what the shard's clock showed at a time of the boot-time clock.
@@ -106,6 +113,11 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	live := s.Live + int64(s.Keys)*bytesPerVersion
 	garbage := s.Bytes - s.Live + int64(s.Versions-s.Keys)*bytesPerVersion
 	limit := max(live/garbageDivisor, l.cfg.GarbageBytes)
+	each := garbage / int64(max(s.Versions-s.Keys, 1))
+	if room, limited := l.garbageRoom(garbage); limited && garbage > room {
+		n, below := l.state.Garbage(l.state.Clock(), int((garbage-room+collectAhead)/max(each, 1))+1)
+		return below, n > 0
+	}
 	if garbage <= limit {
 		return 0, false
 	}
@@ -117,7 +129,16 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	if excess > historyBytes && l.cfg.History > 0 {
 		excess -= historyBytes
 	}
-	each := garbage / int64(max(s.Versions-s.Keys, 1))
 	n, below := l.state.Garbage(upTo, int((excess+collectAhead)/each)+1)
 	return below, n > 0
+}
+
+// garbageRoom returns what the memory limit leaves for old versions, which take so many bytes. They
+// give way to new data, or a delete would make no room on a full shard before the retention ends.
+func (l *Leader) garbageRoom(garbage int64) (room int64, limited bool) {
+	free := l.memory.bytes - l.state.Memory()
+	if g := &l.garbage; l.now < g.wantedUntil && g.wanted <= free+2*garbage { // otherwise it cannot help
+		free -= g.wanted
+	}
+	return max(free, 0) / freeDivisor, l.memory.bytes != 0
 }

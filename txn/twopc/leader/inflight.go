@@ -28,6 +28,9 @@ type request struct {
 	// harmless and then are those of [Leader.proposeThen].
 	harmless bool
 	then     func()
+	// silence and room are the time and the memory that a large transaction needs, or 0.
+	silence wire.Duration
+	room    int
 
 	// Most requests have one sender and wait at most once.
 	firstSender [1]sender
@@ -78,8 +81,9 @@ func (r *request) addSender(from sender) {
 
 // inFlight is the set of the requests in flight.
 type inFlight struct {
-	byHash map[uint64]*request
-	bytes  int // of their commands
+	byHash  map[uint64]*request
+	bytes   int           // of their commands
+	silence wire.Duration // the sum of theirs
 	// replaced means that a request of this term left the set for another one with the same hash.
 	// See pool.putRequest.
 	replaced bool
@@ -112,6 +116,7 @@ func (f *inFlight) add(r *request) {
 	}
 	f.byHash[r.hash] = r
 	f.bytes += len(r.bytes)
+	f.silence += r.silence
 }
 
 // remove removes a request if it is in the set.
@@ -119,5 +124,6 @@ func (f *inFlight) remove(r *request) {
 	if f.byHash[r.hash] == r {
 		delete(f.byHash, r.hash)
 		f.bytes -= len(r.bytes)
+		f.silence -= r.silence
 	}
 }

@@ -191,7 +191,7 @@ func TestASubmitWaitsForTransactionRecovery(t *testing.T) {
 func TestSubmitsWaitBrieflyIfMuchIsInFlight(t *testing.T) {
 	o := hold(t, writes("k"))
 	large := writes("k")
-	large.Writes[0].Value = make([]byte, txn.MaxValueBytes)
+	large.Writes[0].Value = make([]byte, txn.BasicValueBytes)
 	seq := uint64(2)
 	for ; o.inFlight.bytes <= maxInFlightBytes/2; seq++ {
 		o.send(wire.KindSubmit, submit(seq, large))
@@ -489,7 +489,7 @@ func TestValidate(t *testing.T) {
 }
 
 func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
-	long, big := strings.Repeat("k", txn.MaxKeyBytes+1), make([]byte, txn.MaxValueBytes)
+	long, big := strings.Repeat("k", txn.MaxKeyBytes+1), make([]byte, txn.BasicValueBytes)
 	many := func(n int, value []byte) (w txn.Work) {
 		for i := range n {
 			w.Writes = append(w.Writes, txn.Write{Key: fmt.Append(nil, "k", i), Value: value})
@@ -518,7 +518,7 @@ func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
 		"large value":       {wire.KindSubmit, submit(1, many(1, append(big, 0))), 1, txn.ReasonTooLarge},
 		"large transaction": {wire.KindSubmit, submit(1, many(9, big)), 1, txn.ReasonTooLarge},
 		"large command":     {wire.KindSubmit, submit(1, many(10, big)), 1, txn.ReasonTooLarge},
-		"many entries":      {wire.KindPrepare, prepare(1, many(txn.MaxEntries+1, nil)), 1, txn.ReasonTooLarge},
+		"many entries":      {wire.KindPrepare, prepare(1, many(txn.BasicEntries+1, nil)), 1, txn.ReasonTooLarge},
 		"empty key":         {wire.KindSubmit, submit(1, writes("")), 1, txn.ReasonMalformed},
 		"empty key read":    {wire.KindRead, readKeys(""), 1, txn.ReasonMalformed},
 		"reserved key":      {wire.KindSubmit, submit(1, writes("\x00k")), 1, txn.ReasonMalformed},
@@ -559,9 +559,9 @@ func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
 func TestAnAnswerFitsItsFrame(t *testing.T) {
 	o := newOne(t)
 	var keys []string
-	for i := range uint64(txn.MaxTransactionBytes/txn.MaxValueBytes + 1) {
+	for i := range uint64(txn.BasicTransactionBytes/txn.BasicValueBytes + 1) {
 		keys = append(keys, fmt.Sprint("k", i))
-		w := txn.Work{Writes: []txn.Write{{Key: []byte(keys[i]), Value: make([]byte, txn.MaxValueBytes)}}}
+		w := txn.Work{Writes: []txn.Write{{Key: []byte(keys[i]), Value: make([]byte, txn.BasicValueBytes)}}}
 		o.want(o.status(wire.KindSubmit, submit(i+1, w)), txn.StatusCommitted, keys[i])
 	}
 	o.send(wire.KindRead, readKeys(keys[1:]...))

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -76,7 +77,7 @@ func (l *Leader) overloaded(now wire.Time, from sender, c participant.Command, s
 	switch {
 	case l.inFlight.len() >= limit.inFlight:
 		return "too many commands in flight"
-	case l.inFlight.bytes > limit.inFlightBytes-size:
+	case l.inFlight.bytes > limit.inFlightBytes-min(size, txn.BasicCommandBytes): // one large command may exceed it
 		return fmt.Sprintf("commands of %d bytes are in flight, the limit is %d", l.inFlight.bytes, limit.inFlightBytes)
 	case !isTransaction:
 		return ""

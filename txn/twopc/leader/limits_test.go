@@ -11,7 +11,7 @@ import (
 
 // large returns work that writes one value of the largest size.
 func large(key string) txn.Work {
-	return txn.Work{Writes: []txn.Write{{Key: []byte(key), Value: make([]byte, txn.MaxValueBytes)}}}
+	return txn.Work{Writes: []txn.Write{{Key: []byte(key), Value: make([]byte, txn.BasicValueBytes)}}}
 }
 
 // wantOverload expects that the last reply is a refusal that names a limit.
@@ -32,7 +32,7 @@ func TestCommandsInFlightAreBoundedInBytes(t *testing.T) {
 		o.send(wire.KindSubmit, submit(seq, large(fmt.Sprint("k", seq))))
 	}
 	o.wantOverload("bytes are in flight")
-	if o.inFlight.bytes > maxInFlightBytes || o.inFlight.bytes < maxInFlightBytes-2*txn.MaxValueBytes {
+	if o.inFlight.bytes > maxInFlightBytes || o.inFlight.bytes < maxInFlightBytes-2*txn.BasicValueBytes {
 		t.Errorf("%d bytes are in flight", o.inFlight.bytes)
 	}
 	before := len(o.pending)
@@ -77,7 +77,7 @@ func lockedBytes(o *one) int {
 func TestThePreparedAreBoundedInBytes(t *testing.T) {
 	o := newOne(t)
 	seq := uint64(1)
-	for ; seq < 2*maxPreparedBytes/txn.MaxValueBytes; seq++ {
+	for ; seq < 2*maxPreparedBytes/txn.BasicValueBytes; seq++ {
 		o.replies = nil
 		o.send(wire.KindPrepare, prepare(seq, large(fmt.Sprint("k", seq))))
 		o.flush()
@@ -86,7 +86,7 @@ func TestThePreparedAreBoundedInBytes(t *testing.T) {
 		}
 	}
 	o.wantOverload("prepared transactions take more")
-	if n := lockedBytes(o); n > maxPreparedBytes || n < maxPreparedBytes-2*txn.MaxValueBytes {
+	if n := lockedBytes(o); n > maxPreparedBytes || n < maxPreparedBytes-2*txn.BasicValueBytes {
 		t.Errorf("%d bytes are prepared", n)
 	}
 	o.want(o.status(wire.KindSubmit, submit(seq+1, writes("other"))), txn.StatusCommitted, "what is not prepared")

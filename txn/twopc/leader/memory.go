@@ -24,7 +24,16 @@ func (l *Leader) outOfMemory(work *txn.Work, size int) *txn.Refusal {
 	if l.memory.bytes == 0 || l.state.Memory()+int64(l.inFlight.bytes+size) <= l.memory.bytes || !writesValues(work) {
 		return nil
 	}
-	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: fmt.Sprintf(
+	l.garbage.wanted, l.garbage.wantedUntil = int64(l.inFlight.bytes+size), l.now.Add(wantedTime)
+	return l.noRoomFor(size)
+}
+
+func (l *Leader) noRoomFor(size int) *txn.Refusal {
+	needs := ""
+	if size > quickBytes {
+		needs = fmt.Sprintf("the transaction needs %d MB, ", size/1e6)
+	}
+	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: needs + fmt.Sprintf(
 		"the shard's data takes %d MB, and its node %s has room for %d MB: delete something, or raise memory-limit there",
 		l.state.Memory()/1e6, l.memory.node, l.memory.bytes/1e6)}
 }

@@ -10,6 +10,26 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
+// Old versions give way long before their retention ends.
+func TestADeleteMakesRoom(t *testing.T) {
+	for _, free := range []int64{0, 3 << 20} {
+		o := newOne(t)
+		o.raiseTo(twopc.LargeLevel)
+		o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
+		o.SetMemory(o.s.Memory()+free, "n2")
+		o.want(o.status(wire.KindSubmit, submit(2, deletes("k"))), txn.StatusCommitted, "delete")
+		if free > 0 {
+			if _, some := o.excessGarbage(); some {
+				t.Error("old versions go although there is room")
+			}
+			o.send(wire.KindSubmit, submit(3, join(join(large("a"), large("b")), large("c"))))
+		}
+		if _, some := o.excessGarbage(); !some {
+			t.Errorf("with %d bytes free, the deleted value stays", free)
+		}
+	}
+}
+
 // At the memory limit only new values are refused. Deletes, outcomes and new sessions are accepted.
 func TestOnlyValuesNeedMemory(t *testing.T) {
 	o := newOne(t)
@@ -39,7 +59,7 @@ func TestOnlyValuesNeedMemory(t *testing.T) {
 	o.want(o.status(wire.KindSubmit, submit(6, deletes("k"))), txn.StatusCommitted, "a delete")
 	before := o.s.Memory()
 	o.log(participant.Encode(wire.KindCollect, enc(&twopc.Collect{Below: 1 << 62})))
-	if o.s.Memory() > before-txn.MaxValueBytes {
+	if o.s.Memory() > before-txn.BasicValueBytes {
 		t.Errorf("%d bytes after the delete, %d before", o.s.Memory(), before)
 	}
 	o.want(o.status(wire.KindSubmit, submit(7, writes("a"))), txn.StatusCommitted, "there is room again")

@@ -126,7 +126,7 @@ func TestAPageIsSmall(t *testing.T) {
 	o := newOne(t)
 	for i := range uint64(5) {
 		key := []byte(fmt.Sprint("k", i, strings.Repeat("x", txn.MaxKeyBytes-2)))
-		w := txn.Work{Writes: []txn.Write{{Key: key, Value: make([]byte, txn.MaxValueBytes)}}}
+		w := txn.Work{Writes: []txn.Write{{Key: key, Value: make([]byte, txn.BasicValueBytes)}}}
 		o.want(o.status(wire.KindSubmit, submit(1+i, w)), txn.StatusCommitted, "put")
 	}
 	r, n := txn.ScanRequest{Reverse: true}, 0

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // evaluated is what the operations of a transaction come to: writes that only set keys, and the
@@ -24,12 +25,16 @@ func (r *Reader) evaluate(work *txn.Work) evaluated {
 	if r.level < operationsLevel || !work.HasOperations() {
 		return evaluated{writes: work.Writes}
 	}
+	maxValue, maxValues := txn.MaxValueBytes, txn.MaxTransactionBytes
+	if r.level < twopc.LargeLevel {
+		maxValue, maxValues = txn.BasicValueBytes, txn.BasicTransactionBytes
+	}
 	e, size := evaluated{writes: slices.Clone(work.Writes)}, 0
 	for i := range e.writes {
 		w := &e.writes[i]
 		now, found := r.store.Latest(w.Key)
 		set, why := w.Evaluate(now.Value, found && !now.Deleted, txn.Expiry(now.Expires))
-		if size += len(set.Value); size > txn.MaxTransactionBytes {
+		if size += len(set.Value); size > maxValues || len(set.Value) > maxValue {
 			why = txn.FailureTooLarge // short appends can make long values
 		}
 		if why != 0 {

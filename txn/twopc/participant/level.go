@@ -71,3 +71,21 @@ func (r *Reader) TooOldFor(c Command) bool {
 	t, ok := c.(Transaction)
 	return ok && t.Work().HasReservedKeys()
 }
+
+// CheckBasic returns a [txn.LimitError] if a command of so many bytes needs [twopc.LargeLevel].
+// Below that level all members skip it, as older versions do.
+func CheckBasic(c Command, bytes int) error {
+	if bytes <= txn.BasicEntries { // an entry takes more than a byte
+		return nil
+	}
+	if bytes > txn.BasicCommandBytes {
+		return &txn.LimitError{What: "a request", Unit: "bytes", Size: bytes, Limit: txn.BasicCommandBytes}
+	}
+	t, ok := c.(Transaction)
+	if !ok {
+		return nil
+	}
+	var size txn.Size
+	size.Add(t.Work())
+	return size.CheckBasic(t.Work().Writes)
+}

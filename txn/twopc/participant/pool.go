@@ -107,6 +107,7 @@ func (s *State) getPrepared(m *twopc.Prepare, writes []txn.Write) *prepared {
 	p := s.pool.prepared.get()
 	p.ID, p.LowWater, p.Members, p.Secrets, p.snapshots = m.ID, m.LowWater, slices.Clone(m.Members), m.Secrets, s.snapshots
 	w := &p.Work
+	w.Reads, w.Writes = slices.Grow(w.Reads, len(m.Work.Reads)), slices.Grow(w.Writes, len(writes))
 	for _, r := range m.Work.Reads {
 		r.Key = p.hold(r.Key)
 		w.Reads = append(w.Reads, r)

@@ -213,11 +213,11 @@ func TestSnapshotsKeepLocks(t *testing.T) {
 // Items longer than a piece are split, and every cursor in between is valid.
 func TestSnapshotsSplitLongItems(t *testing.T) {
 	o := newOne(t)
-	long := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Value: bytes.Repeat([]byte("v"), txn.MaxValueBytes)}}}
+	long := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Value: bytes.Repeat([]byte("v"), txn.BasicValueBytes)}}}
 	o.want(o.status(wire.KindSubmit, submit(1, long)), txn.StatusCommitted, "submit")
 	snapshot, to := o.Snapshot(), newState()
 	whole, _, last, err := snapshot.Piece(nil, 1<<30)
-	if err != nil || !last || len(whole) < txn.MaxValueBytes {
+	if err != nil || !last || len(whole) < txn.BasicValueBytes {
 		t.Fatalf("%d bytes, last %v, %v", len(whole), last, err)
 	}
 	whole = bytes.Clone(whole)

@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
 	"github.com/anodekv/anode/txn/occ"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/cespare/xxhash/v2"
 	"github.com/tidwall/btree"
 )
@@ -181,7 +182,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 			s.results = append(s.results, s.apply(c, wire.Kind(b[0]), at, time))
 			continue
 		}
-		if c == nil || s.TooOldFor(c) {
+		if c == nil || s.TooOldFor(c) || s.level < twopc.LargeLevel && CheckBasic(c, len(b)) != nil {
 			s.unreadable++
 			s.results = append(s.results, Result{})
 			continue

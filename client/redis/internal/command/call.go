@@ -26,7 +26,9 @@ const (
 
 const (
 	// maxWrites is the SDK's limit for the reads and writes of a transaction.
-	maxWrites = 1 << 14
+	maxWrites = 1 << 19
+	// basicWrites is the same before feature level 11.
+	basicWrites = 1 << 14
 	// maxLoadedBytes bounds the data that one command holds. Each item counts itemBytes more.
 	maxLoadedBytes = 256 << 20
 	itemBytes      = 64

@@ -157,7 +157,7 @@ func (l list) pop(end side, n int64) [][]byte {
 // keep removes all but n elements, and saves the list. If few of many remain and the list cannot be
 // cut, it copies those to a new generation and leaves the rest to the clean-up.
 func (l list) keep(first, n int64) {
-	if n == 0 && l.Count > maxDropped || l.Count-n > max(n, maxWrites/4) && !l.canCut() {
+	if n == 0 && l.Count > maxDropped || l.Count-n > max(n, basicWrites/4) && !l.canCut() {
 		rest := list{l.c.replace(l.key, encoding.List)}
 		rest.expiry = l.expiry
 		rest.push(back, l.slice(first, n)...)

@@ -173,7 +173,7 @@ func TestAnOutdatedRootEndsInAConflict(t *testing.T) {
 
 func TestAListLargerThanATransaction(t *testing.T) {
 	h := start(t)
-	const n = maxWrites + 16
+	const n = basicWrites + 16
 	for range 2 {
 		h.run("rpush l" + numbered("#", n/2))
 	}
@@ -289,7 +289,7 @@ func TestTheCleanUpDeletesOnlyOrphans(t *testing.T) {
 func TestTheCleanUpGetsPastLongStrings(t *testing.T) {
 	h := start(t)
 	for _, key := range strings.Fields(numbered("{t}#", 9)) {
-		h.run("sadd "+key+" a", "set "+key+" "+strings.Repeat("v", encoding.MaxValueBytes))
+		h.run("sadd "+key+" a", "set "+key+" "+strings.Repeat("v", 1<<20))
 	}
 	h.must(newCleaner(h.Store).pass(t.Context()))
 	h.wantStored(0, 0)

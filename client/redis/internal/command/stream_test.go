@@ -114,7 +114,7 @@ func (h *harness) addEntries(key string, first, last int) {
 	for i := first; i <= last; i++ {
 		lines = append(lines, fmt.Sprintf("xadd %s %d-1 n %[2]d", key, i))
 	}
-	for part := range slices.Chunk(lines, maxWrites/2) {
+	for part := range slices.Chunk(lines, basicWrites/2) {
 		h.run(part...)
 	}
 }

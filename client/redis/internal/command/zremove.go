@@ -15,8 +15,9 @@ import (
 const (
 	// maxDeletedBytes bounds the keys by score that a removal of a range deletes by itself.
 	maxDeletedBytes = 128 << 10
-	// maxRemovals bounds the hidden ranges of a set, so that they fit into one value.
-	maxRemovals = encoding.MaxValueBytes / (5 * encoding.MaxKeyBytes)
+	// maxRemovals bounds the hidden ranges of a set, so that they fit into a value at any
+	// feature level.
+	maxRemovals = (1 << 20) / (5 * encoding.MaxKeyBytes)
 )
 
 // removals returns the hidden ranges of a sorted set, or nil if the root says that there are none.

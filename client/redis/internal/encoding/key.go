@@ -12,7 +12,7 @@ import (
 // The SDK's limits for stored keys and values.
 const (
 	MaxKeyBytes   = 4096
-	MaxValueBytes = 1 << 20
+	MaxValueBytes = 8 << 20
 )
 
 // A reserved key consists of byte 0, a kind, the length of its hash tag in 2 bytes, the tag, and

@@ -7,17 +7,21 @@ import (
 	"io"
 
 	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/txn"
 )
 
 // redisLevel is the feature level of Redis streams, indexes of sorted sets, and databases.
 const redisLevel = 10
 
-// checkLevel refuses Redis data that the older Redis servers of a cluster would not understand.
+// largeLevel is the feature level of values above [txn.BasicValueBytes].
+const largeLevel = 11
+
+// checkLevel refuses data that the older nodes or Redis servers of a cluster would not understand.
 func (r *Restore) checkLevel(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	level, err := link.Level(ctx, r.DB)
-	if err != nil || level >= redisLevel {
+	if err != nil || level >= largeLevel {
 		return err
 	}
 	f, err := open(r.Path)
@@ -28,9 +32,14 @@ func (r *Restore) checkLevel(ctx context.Context) error {
 	in, err := NewReader(f)
 	for err == nil {
 		var key, value []byte
-		if key, value, err = in.Next(); err == nil && needsRedisLevel(string(key), value) {
-			return fmt.Errorf("the dump has Redis data that needs feature level %d, and the cluster is at level %d; nothing was written\n"+
-				"Hint: upgrade and start all nodes, and check feature-level in their config files", redisLevel, level)
+		const refusal = "the dump has %s that needs feature level %d, and the cluster is at level %d; nothing was written\n" +
+			"Hint: upgrade and start all nodes, and check feature-level in their config files"
+		switch key, value, err = in.Next(); {
+		case err != nil:
+		case len(value) > txn.BasicValueBytes:
+			return fmt.Errorf(refusal, "a large value", largeLevel, level)
+		case level < redisLevel && needsRedisLevel(string(key), value):
+			return fmt.Errorf(refusal, "Redis data", redisLevel, level)
 		}
 	}
 	if errors.Is(err, io.EOF) {

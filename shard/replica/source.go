@@ -1,0 +1,50 @@
+package replica
+
+import (
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// acceptable checks the cluster, group, kind and source address of a frame.
+func (r *Replica) acceptable(t Instant, from wire.Addr, f *wire.Frame) bool {
+	switch {
+	case f.Cluster != r.cfg.Cluster:
+		r.counters.WrongCluster++
+		r.reject(t.Now, from, OtherCluster)
+	case f.Kind.AcrossGroups():
+		if a, known := r.address(f.Group, f.Sender); known && a == from && f.Group != r.cfg.Group {
+			return true
+		}
+		r.counters.WrongSource++
+	case f.Group != r.cfg.Group:
+		r.counters.WrongGroup++
+	case f.Kind.FromReplica() && !r.fromMember(from, f) && !r.fromGuest(from, f):
+		r.counters.WrongSource++
+		r.misplaced(t, f.Sender, from)
+	case !f.Kind.FromReplica() && !f.Kind.FromClient():
+		r.counters.NotForServers++
+	default:
+		return true
+	}
+	return false
+}
+
+// misplaced reports a frame from an unexpected address. The frame has a valid MAC, so the cause is
+// more likely a mistake in a configuration file, or a host with several addresses, than an attack.
+func (r *Replica) misplaced(t Instant, who wire.ReplicaID, from wire.Addr) {
+	if who == paxos.Guest || int(who) < len(r.cfg.Peers) && !r.cfg.Peers[who].IsValid() {
+		return // the address of this replica is not known
+	}
+	if r.cfg.Misplaced != nil && t.Now >= r.misplacedAt {
+		r.misplacedAt = t.Now.Add(misplacedEvery)
+		r.cfg.Misplaced(who, from)
+	}
+}
+
+// address returns the address of a replica of any group, and whether it is known.
+func (r *Replica) address(g wire.GroupID, i wire.ReplicaID) (wire.Addr, bool) {
+	if int64(g) >= int64(len(r.cfg.Groups)) || int(i) >= len(r.cfg.Groups[g]) {
+		return wire.Addr{}, false
+	}
+	return r.cfg.Groups[g][i], r.cfg.Groups[g][i].IsValid()
+}

@@ -1,0 +1,102 @@
+package leader
+
+import (
+	"fmt"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Large transactions. They take the same way as others, as one command. But they need a feature
+// level, they keep each replica busy for long, and they are in its memory several times.
+
+const (
+	// quickBytes is the size up to which a request is handled well within an election timeout.
+	quickBytes = txn.BasicValueBytes + 64<<10
+	// silencePerEntry and silencePerByte are enough for a step of a transaction on a busy machine.
+	silencePerEntry = 40 * wire.Millisecond / 1000
+	silencePerByte  = 100 * wire.Millisecond / (1 << 20)
+	// requestFactor allows for the entries of a request that is not decoded yet.
+	requestFactor = 2
+	// A large command needs room for largeCopies times its bytes, and largeEntryBytes for each
+	// entry. A node has as much again beside the room for its data.
+	largeCopies     = 3
+	largeEntryBytes = 256
+	// usualEntries is how many entries of each prepared transaction do not count as large work.
+	usualEntries = 16
+	// headBytes is the beginning of a request that has its ID.
+	headBytes = 64
+)
+
+// SilenceOfRequest returns for how long a request of so many bytes may keep the leader silent until
+// it is in the log.
+func SilenceOfRequest(bytes int) wire.Duration {
+	if bytes <= quickBytes {
+		return 0
+	}
+	return requestFactor * wire.Duration(bytes) * silencePerByte
+}
+
+// Silence returns for how long the transactions that are in flight or prepared may keep a member of
+// the group silent. It is 0 unless they are large.
+func (l *Leader) Silence() wire.Duration {
+	silence := l.inFlight.silence
+	if n, held := l.state.Locked(); n > 0 && held.Entries-n*usualEntries > txn.BasicEntries {
+		silence = max(silence, silenceOf(held))
+	}
+	return silence
+}
+
+func silenceOf(s txn.Size) wire.Duration {
+	return wire.Duration(s.Entries)*silencePerEntry + wire.Duration(s.KeyBytes+s.ValueBytes)*silencePerByte
+}
+
+// checkLarge refuses a large transaction below the feature level, because members of an older
+// version would skip it. Otherwise it notes what the transaction needs.
+func (l *Leader) checkLarge(r *request) *txn.Refusal {
+	switch err := participant.CheckBasic(r.command, len(r.bytes)); {
+	case err == nil:
+	case l.state.Level() < twopc.LargeLevel:
+		return participant.RefusalOf(fmt.Errorf("%w before feature level %d", err, twopc.LargeLevel))
+	case r.work() != nil:
+		var size txn.Size
+		size.Add(r.work())
+		r.silence, r.room = silenceOf(size), largeCopies*len(r.bytes)+largeEntryBytes*size.Entries
+	}
+	return nil
+}
+
+// refuseUnread refuses a large transaction before it is copied and decoded, if this replica does
+// not lead, or if that alone could exhaust its memory. It reports whether it did.
+func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
+	if len(body) <= quickBytes || !from.Addr.IsValid() {
+		return false
+	}
+	id, ok := participant.Identify(participant.Encode(kind, body[:headBytes]))
+	var why *txn.Refusal
+	switch room := largeCopies * len(body); {
+	case !ok:
+		return false
+	case l.role != leading:
+		why = l.notLeading()
+	case l.memory.bytes != 0 && int64(room) > l.memory.bytes && len(body) > txn.BasicCommandBytes && !l.knows(id):
+		why = l.noRoomFor(room)
+	default:
+		return false
+	}
+	l.refuse(from, &request{kind: kind, command: &participant.Submit{Message: txn.Submit{ID: id}}}, why)
+	return true
+}
+
+// knows reports whether a transaction is in flight or has a record.
+func (l *Leader) knows(id txn.ID) bool {
+	for _, r := range l.inFlight.byHash {
+		if r.id() == id {
+			return true
+		}
+	}
+	_, found := l.state.Find(id)
+	return found
+}

@@ -1,0 +1,77 @@
+package leader
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+func (o *one) raiseTo(level wire.Level) {
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
+}
+
+func manyDeletes(n int) (w txn.Work) {
+	for i := range int64(n) {
+		w.Writes = append(w.Writes, txn.Write{Key: strconv.AppendInt(nil, i, 36), Delete: true})
+	}
+	return w
+}
+
+func TestLargeWorkNeedsItsLevel(t *testing.T) {
+	o := newOne(t)
+	o.raiseTo(twopc.LargeLevel - 1)
+	longer := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Op: txn.OpAppend, Value: []byte("v")}}}
+	o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
+	o.want(o.status(wire.KindSubmit, submit(2, longer)), txn.StatusNo, "append")
+	o.replies = nil
+	many := submit(4, manyDeletes(100_000))
+	o.send(wire.KindSubmit, many)
+	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonTooLarge || !strings.Contains(f.Detail, "16384 before feature level 11") {
+		t.Errorf("%+v", f)
+	}
+	o.raiseTo(twopc.LargeLevel)
+	o.want(o.status(wire.KindSubmit, submit(3, longer)), txn.StatusCommitted, "append")
+	o.want(o.status(wire.KindSubmit, many), txn.StatusCommitted, "deletes")
+}
+
+func TestSilenceLastsUntilTheCommit(t *testing.T) {
+	o := newOne(t)
+	o.raiseTo(twopc.LargeLevel)
+	o.want(o.status(wire.KindPrepare, prepare(1, large("usual"))), txn.StatusYes, "prepare")
+	if o.Silence() > 0 {
+		t.Error("silence for usual work")
+	}
+	o.want(o.status(wire.KindPrepare, prepare(2, manyDeletes(30_000))), txn.StatusYes, "prepare")
+	if o.Silence() < wire.Second {
+		t.Error("no silence while prepared")
+	}
+	o.want(o.status(wire.KindCommit, commit(2)), txn.StatusCommitted, "commit")
+	if o.Silence() > 0 {
+		t.Error("silence afterwards")
+	}
+	o.send(wire.KindSubmit, submit(3, manyDeletes(30_000)))
+	if o.Silence() < wire.Second {
+		t.Error("no silence in flight")
+	}
+}
+
+func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
+	o := newOne(t)
+	o.raiseTo(twopc.LargeLevel)
+	value := make([]byte, txn.MaxValueBytes)
+	work := txn.Work{Writes: []txn.Write{{Key: []byte("a"), Value: value}, {Key: []byte("b"), Value: value}}}
+	o.want(o.status(wire.KindSubmit, submit(1, work)), txn.StatusCommitted, "with room")
+	o.SetMemory(20<<20, "n2")
+	o.want(o.status(wire.KindSubmit, submit(1, work)), txn.StatusCommitted, "its repetition")
+	o.replies = nil
+	body := submit(2, work)
+	o.send(wire.KindSubmit, body[:len(body)-100]) // a decoder would find it malformed
+	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOutOfMemory || f.ID.Seq != 2 || !strings.Contains(f.Detail, "needs 50 MB") {
+		t.Errorf("%+v", f)
+	}
+}
