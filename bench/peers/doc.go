@@ -8,7 +8,8 @@
 // "peers versions" compares two binaries of anode. Each measurement has a fresh cluster, which runs
 // alone.
 //
-// "peers redis-protocol" sends the same Redis commands to anode and to Redis.
+// "peers redis-protocol" sends the same Redis commands to anode and to Redis. "peers queues" passes
+// jobs through BullMQ and through a list on both.
 //
 // Every system consists of three processes on loopback. Keys have 16 bytes and values 100 bytes.
 // Each client waits for an answer before it sends the next request. The workloads are those of

@@ -33,7 +33,8 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), protocolCommand(), raftNodeCommand(), etcdNodeCommand())
+	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), protocolCommand(), queuesCommand(),
+		raftNodeCommand(), etcdNodeCommand())
 	return root
 }
 

@@ -91,11 +91,28 @@ each run, with its steal time.`,
 	f.IntVar(&c.pairs, "pairs", 5, "pairs of runs for each workload")
 	f.IntVar(&c.keys, "keys", 100_000, "different keys, each of 16 bytes")
 	f.DurationVar(&c.length, "for", time.Second, "length of a run")
-	f.IntVar(&c.anode.Shards, "anode-shards", 1, "shards of anode")
-	f.IntVar(&c.anode.Port, "anode-port", launch.DefaultPort, "first port of anode's nodes")
-	f.StringVar(&c.anode.Program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
-	f.StringArrayVar(&c.anode.Extra, "anode-config", nil, "further lines of anode's configuration file")
+	protocolFlags(cmd, &c.anode)
 	return cmd
+}
+
+func protocolFlags(cmd *cobra.Command, anode *launch.Cluster) {
+	f := cmd.Flags()
+	f.IntVar(&anode.Shards, "anode-shards", 1, "shards of anode")
+	f.IntVar(&anode.Port, "anode-port", launch.DefaultPort, "first port of anode's nodes")
+	f.StringVar(&anode.Program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
+	f.StringArrayVar(&anode.Extra, "anode-config", nil, "further lines of anode's configuration file")
+}
+
+// startProtocolServers starts anode and Redis. Call stop also after an error.
+func startProtocolServers(ctx context.Context, anode launch.Cluster) (servers []*protocolServer, stop func(), err error) {
+	anode.Parent = memoryDir()
+	ours, theirs := newAnodeSystem(anode, 0), newRedisSystem(memoryDir(), 0)
+	addr, err := ours.startWithRedis(ctx)
+	if err == nil {
+		err = theirs.Start(ctx)
+	}
+	servers = []*protocolServer{{"anode", addr, ours.Processes, false}, {"redis", theirs.primary, theirs.Processes, true}}
+	return servers, func() { theirs.Stop(); ours.Stop() }, err
 }
 
 func (c *protocolComparison) run(ctx context.Context, w, progress io.Writer) error {
@@ -110,18 +127,11 @@ func (c *protocolComparison) run(ctx context.Context, w, progress io.Writer) err
 		}
 		loads = append(loads, protocolLoads[i])
 	}
-	c.anode.Parent = memoryDir()
-	ours, theirs := newAnodeSystem(c.anode, 0), newRedisSystem(memoryDir(), 0)
-	defer ours.Stop()
-	defer theirs.Stop()
-	addr, err := ours.startWithRedis(ctx)
-	if err == nil {
-		err = theirs.Start(ctx)
-	}
+	servers, stop, err := startProtocolServers(ctx, c.anode)
+	defer stop()
 	if err != nil {
 		return err
 	}
-	servers := []*protocolServer{{"anode", addr, ours.Processes, false}, {"redis", theirs.primary, theirs.Processes, true}}
 	for _, s := range servers {
 		if err := c.fill(ctx, s.addr); err != nil {
 			return err

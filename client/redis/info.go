@@ -179,7 +179,8 @@ func (r *report) keyspace() {
 func (r *report) anode() {
 	s, sdk := r.s, r.s.db.Stats()
 	r.add("anode_shards", s.db.Shards(), "anode_transactions", s.transactions.Load(), "anode_conflicts", sdk.Conflicts,
-		"anode_unknown_outcomes", sdk.UnknownOutcomes, "anode_failed_tls_handshakes", s.failedHandshakes.Load())
+		"anode_unknown_outcomes", sdk.UnknownOutcomes, "anode_failed_tls_handshakes", s.failedHandshakes.Load(),
+		"anode_round_trips", sdk.Operations)
 	age, estimated := int64(-1), 0
 	count := s.keys.latest()
 	if !count.began.IsZero() {
