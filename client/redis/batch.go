@@ -166,7 +166,8 @@ func (s *server) submitByShard(at shardAccess, requests []request, keys []string
 	bs.mu.Unlock()
 
 	runtime.Gosched() // lets the other connections that are ready join
-	s.runBatch(b, shardWait)
+	bs.close(b, shardWait)
+	s.runRequests(b.requests)
 	bs.mu.Lock()
 	if bs.byShard[at] == b {
 		delete(bs.byShard, at)
@@ -195,8 +196,8 @@ func (s *server) submitByKeys(requests []request, keys []string) {
 		return
 	}
 
-	s.runBatch(b, bs.keyWait)
-	s.serveBlocked(b.keys)
+	bs.close(b, bs.keyWait)
+	s.runWithBlocked(b)
 	bs.mu.Lock()
 	for _, key := range b.keys {
 		if bs.byKey[key] == b {
@@ -215,6 +216,23 @@ func (bs *batches) newest(keys []string) (newest *batch) {
 		}
 	}
 	return newest
+}
+
+// awaitIdle waits until a key has no batch, up to a limit.
+func (bs *batches) awaitIdle(key string, limit time.Duration) {
+	for timeout := time.After(limit); ; {
+		bs.mu.Lock()
+		b := bs.byKey[key]
+		bs.mu.Unlock()
+		if b == nil {
+			return
+		}
+		select {
+		case <-b.done:
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // join adds requests to b, or to a new batch if b cannot take them. An EXEC after WATCH gets a
@@ -241,24 +259,28 @@ func (b *batch) waitFor(before *batch) {
 	}
 }
 
-// runBatch waits for earlier batches, up to a limit, and then closes and runs b.
-func (s *server) runBatch(b *batch, limit time.Duration) {
+// close waits for earlier batches, up to a limit, and then closes b.
+func (bs *batches) close(b *batch, limit time.Duration) {
 	var timeout <-chan time.Time
-	for before := s.batches.next(b, false); before != nil; {
+	for before := bs.next(b, false); before != nil; {
 		if timeout == nil {
 			timeout = time.After(limit)
 		}
 		select {
 		case <-before.done:
-			before = s.batches.next(b, false)
+			before = bs.next(b, false)
 		case <-timeout:
-			before = s.batches.next(b, true)
+			before = bs.next(b, true)
 		}
 	}
-	if len(b.requests) > 0 {
+}
+
+// runRequests runs the requests of a batch, if there are any.
+func (s *server) runRequests(requests []*request) {
+	if len(requests) > 0 {
 		ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
 		defer cancel()
-		s.execute(ctx, b.requests)
+		s.execute(ctx, requests)
 	}
 }
 

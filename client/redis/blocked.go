@@ -281,7 +281,11 @@ func (b *blocked) remove(w *waiter) (answered bool) {
 }
 
 // claim returns requests for the first waiters of the keys and for all new ones, the oldest first.
-func (b *blocked) claim(keys []string) (requests []*request) {
+func (b *blocked) claim(keys []string) []*request { return b.claimIf(keys, nil) }
+
+// claimIf is claim, but claims nobody unless they fit into a batch and ok is true for them all. A
+// nil function sets no condition.
+func (b *blocked) claimIf(keys []string, ok func(*waiter) bool) (requests []*request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var waiters []*waiter
@@ -300,6 +304,9 @@ func (b *blocked) claim(keys []string) (requests []*request) {
 				}
 			}
 		}
+	}
+	if ok != nil && (len(waiters) > maxBatch || slices.ContainsFunc(waiters, func(w *waiter) bool { return !ok(w) })) {
+		return nil
 	}
 	slices.SortFunc(waiters, func(a, b *waiter) int { return cmp.Compare(a.number, b.number) })
 	for _, w := range slices.Compact(waiters) {

@@ -144,11 +144,27 @@ func TestWaitersOfAnotherTypeHideNobody(t *testing.T) {
 	last.expect("[q job]")
 }
 
+func TestPushAndBlockedPopShareATransaction(t *testing.T) {
+	s := start(t, Config{})
+	s.blocked.queues["q"] = &queue{followed: true}
+	waiting, c, watcher := s.block("BLPOP q 0"), s.dial(), s.dial()
+	watcher.do("WATCH q", "OK", "MULTI", "OK", "PING", "QUEUED")
+	before := s.transactions.Load()
+	c.do("RPUSH q job", "1")
+	waiting.expect("[q job]")
+	if n := s.transactions.Load() - before; n != 1 {
+		t.Errorf("%d transactions", n)
+	}
+	watcher.do("EXEC", "nil", "EXISTS q", "0")
+}
+
 func TestStalledWaiterDelaysNoReply(t *testing.T) {
 	s := start(t, Config{})
 	s.blocked.serveWait = time.Millisecond
 	s.blocked.queues["q"] = &queue{followed: true}
-	waiting, c := s.block("BLPOP q 0"), s.dial()
+	far := s.keyAt(1 - s.db.ShardOf("q"))
+	s.blocked.queues[far] = &queue{followed: true}
+	waiting, c := s.block("BLPOP q "+far+" 0"), s.dial()
 	push := s.pause("commit", c, "RPUSH q job")
 	resume := make(chan struct{})
 	s.hook.Store(&hook{"update", func(ctx context.Context) context.Context {

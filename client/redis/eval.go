@@ -33,6 +33,7 @@ type evaluation struct {
 	// halved, so the other commands of the batch still have time.
 	stopped error
 	trace   scriptTrace
+	guesses *command.Guesses // of the present attempt, or nil
 }
 
 // prepareScript looks up the script of a call that has one.
@@ -71,7 +72,7 @@ func (s *server) newEvaluation(name string, args [][]byte) *evaluation {
 }
 
 // evaluate runs a script inside a transaction.
-func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, w *resp.Writer) error {
+func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *evaluation, args [][]byte, keys []string, w *resp.Writer) error {
 	switch {
 	case e.script == nil:
 		w.Error(e.refusal)
@@ -90,6 +91,7 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 		log = log.With("user", u.Name())
 	}
 	e.selected = e.db
+	e.guesses.BeginScript(s.db, e.script.SHA, keys)
 	err := e.script.Run(ctx, script.Call{
 		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: uint64(min(scriptHeapBytes, s.budget.Limit()/2))},
@@ -135,7 +137,7 @@ func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e 
 	switch args := cl.args; {
 	case cl.data != nil:
 		trackScript(ctx, cl)
-		_, err = s.store.Run(ctx, tx, u, cl.db, cl.data, args, w)
+		err = s.store.RunInScript(ctx, tx, e.guesses, u, cl.db, cl.data, args, w)
 	case cl.usesData():
 		err = s.publish(ctx, tx, u, args, w)
 	default:

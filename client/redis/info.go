@@ -180,7 +180,7 @@ func (r *report) anode() {
 	s, sdk := r.s, r.s.db.Stats()
 	r.add("anode_shards", s.db.Shards(), "anode_transactions", s.transactions.Load(), "anode_conflicts", sdk.Conflicts,
 		"anode_unknown_outcomes", sdk.UnknownOutcomes, "anode_failed_tls_handshakes", s.failedHandshakes.Load(),
-		"anode_round_trips", sdk.Operations)
+		"anode_round_trips", sdk.Operations, "anode_script_reruns", s.wrongGuesses.Load())
 	age, estimated := int64(-1), 0
 	count := s.keys.latest()
 	if !count.began.IsZero() {

@@ -52,6 +52,9 @@ func TestMutants(t *testing.T) {
 	for name, play := range largeScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}
+	for _, name := range []string{"redis-guess-is-not-compared", "redis-guess-misses-a-field"} {
+		catch(t, name, wrongGuesses[name].run)
+	}
 	catch(t, "redis-skipped-watch-is-forgotten", func(t testing.TB) { skippedWatch(start(t, Config{}).dial()) })
 	for name, play := range loginScenarios {
 		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })

@@ -209,7 +209,7 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 	case requests[0].isConditional():
 		err = s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
 	case writes:
-		err = s.db.Update(ctx, attempt, opts.options()...)
+		err = s.update(ctx, requests, attempt, opts)
 	default:
 		err = s.view(ctx, requests, how, attempt, opts)
 	}
@@ -286,7 +286,7 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 		case cl.eval != nil:
-			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, r.w)
+			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, cl.keys, r.w)
 		case cl.usesData():
 			err = s.publish(ctx, tx, r.user, cl.args, r.w)
 		default:

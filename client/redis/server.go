@@ -83,6 +83,7 @@ type server struct {
 	tracking tracking
 	settings settings
 	scripts  script.Cache
+	hints    *command.Hints
 	users    userTable
 	guesses  guesses
 	audit    *audit.Log
@@ -91,6 +92,7 @@ type server struct {
 	keys     keyCounter
 
 	transactions, rejected        atomic.Int64
+	wrongGuesses                  atomic.Int64
 	failedAuths, failedHandshakes atomic.Int64
 	authTimeout                   time.Duration // authTimeout, except in tests
 	// stallTimeout is how long a client may read nothing while its commands find no room.
@@ -183,6 +185,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.cutOffAfter = max(cfg.Timeout, defaultTimeout)
 	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
 	s.denials.Log = s.audit
+	s.hints = command.NewHints(memory.Limit() / hintShare)
 	s.users.init(db)
 	s.stats.init()
 	s.keys.onRequest = onRequest

@@ -92,7 +92,7 @@ func (s *server) countClients() clientCounts {
 func (s *server) resetStatistics() {
 	s.stats.commands.Reset()
 	for _, n := range []*atomic.Int64{
-		&s.transactions, &s.rejected, &s.failedAuths, &s.failedHandshakes, &s.store.Hits, &s.store.Misses,
+		&s.transactions, &s.wrongGuesses, &s.rejected, &s.failedAuths, &s.failedHandshakes, &s.store.Hits, &s.store.Misses,
 		&s.denials.Commands, &s.denials.Keys, &s.denials.Channels,
 	} {
 		n.Store(0)

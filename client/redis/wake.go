@@ -16,6 +16,10 @@ const (
 	// pollInterval is how often blocked clients try again without a signal. A watch stands still
 	// while any of its shards has no leader.
 	pollInterval = 2 * time.Second
+	// Each batch of a key makes attempts for its blocked clients. So while batches follow each
+	// other, the watch of the key rests for up to watchRest. Then it has watchTurn to catch up.
+	watchRest = 50 * time.Millisecond
+	watchTurn = time.Millisecond
 )
 
 // watches counts the keys whose changes a server follows for its blocked clients.
@@ -109,9 +113,14 @@ func (s *server) signalUntilError(ctx context.Context, prefix string) {
 		return
 	}
 	s.blocked.signal(prefix) // for the changes before the stamp
+	var rested time.Time
 	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Prefix: prefix, After: after, KeysOnly: true}) {
 		if err != nil {
 			return
+		}
+		if prefix != "" && time.Since(rested) > watchTurn {
+			s.batches.awaitIdle(prefix, watchRest)
+			rested = time.Now()
 		}
 		for _, change := range commit.Changes {
 			if !change.Deleted || s.blocked.hasConsumer(change.Key) {

@@ -49,6 +49,7 @@ type call struct {
 	args    [][]byte
 	w       *resp.Writer
 	resumed bool
+	guesses *Guesses // nil outside scripts
 	// countsLookups means that the next keys that it reads count as hits or misses.
 	countsLookups bool
 
@@ -142,6 +143,7 @@ func (c *call) getAll(keys ...string) [][]byte {
 		c.require(acl.Read, key)
 	}
 	c.hold(len(keys) * itemBytes) // before the transaction makes room for them
+	c.guess(keys)
 	values, err := c.tx.GetAll(c.ctx, keys...)
 	check(err)
 	var hits int64
@@ -159,6 +161,7 @@ func (c *call) exist(keys ...string) []bool {
 	for _, key := range keys {
 		c.require(acl.Read, key)
 	}
+	c.guess(keys)
 	found, err := large.Exist(c.ctx, c.tx, keys)
 	check(err)
 	c.countLookups(len(keys), existing(found))

@@ -131,6 +131,9 @@ func (o *collection) all() []element {
 	if o.Index.Hides { // only a scan by score can jump over hidden members
 		return sortedSet{o}.within(allScores, false, 0, -1)
 	}
+	if o.c.guesses != nil && o.stored && o.Count <= fewKeys {
+		return o.allByName()
+	}
 	return o.between(encoding.ByName, after(encoding.ByName), o.Count)
 }
 

@@ -77,7 +77,7 @@ func (l list) slice(first, n int64) (values [][]byte) {
 			return [][]byte{value}
 		}
 	}
-	for _, value := range l.scan(l.at(first), l.at(first+n), false, n) {
+	for value := range l.elements(first, n, front, true) {
 		l.c.load(len(value))
 		values = append(values, value)
 	}
@@ -91,7 +91,7 @@ func (l list) slice(first, n int64) (values [][]byte) {
 // from one end.
 func (l list) search(value []byte, end side, n, limit int64) (positions []int64) {
 	var seen int64
-	for _, v := range l.scan(l.at(0), l.at(l.Count), end == back, 0) {
+	for v := range l.elements(0, l.Count, end, false) {
 		if bytes.Equal(v, value) {
 			l.c.load(0)
 			if end == back {

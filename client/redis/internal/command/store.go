@@ -60,6 +60,13 @@ func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, db encodin
 	return c.wait, err
 }
 
+// RunInScript is [Store.Run] for a command of a script. g may be nil.
+func (s *Store) RunInScript(ctx context.Context, tx *client.Txn, g *Guesses, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) error {
+	g.beginCommand(cmd.Name)
+	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w, guesses: g}
+	return c.execute(cmd)
+}
+
 // Resume is [Store.Run] for a command that has waited. It goes on waiting if one of its keys has
 // got a value of another type.
 func (s *Store) Resume(ctx context.Context, tx *client.Txn, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {

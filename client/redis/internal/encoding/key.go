@@ -164,6 +164,19 @@ const (
 	ByIndex = "i"
 )
 
+// IsElement reports whether a key belongs to the elements of a collection.
+func IsElement(key string) bool { return len(key) >= headBytes && strings.HasPrefix(key, elements) }
+
+// OnlyScanned reports whether a key is a member by its score or an entry of a stream. Commands find
+// those by scans.
+func OnlyScanned(key string) bool {
+	if !IsElement(key) {
+		return false
+	}
+	suffix := key[min(headBytes+int(key[2])<<8+int(key[3])+8, len(key)):]
+	return strings.HasPrefix(suffix, ByScore) || strings.HasPrefix(suffix, byEntry)
+}
+
 // NameHash returns the number by which fields and members are ordered. This order spreads them
 // evenly, so a number can serve as a cursor, and a random number finds a random element.
 func NameHash(name string) uint32 { return uint32(xxhash.Sum64String(name) >> 32) }
