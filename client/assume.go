@@ -16,6 +16,10 @@ func init() {
 		e := tx.(*Txn).find(key)
 		return e != nil && e.known()
 	}
+	assume.Written = func(tx any, key string) bool {
+		e := tx.(*Txn).find(key)
+		return e != nil && e.written
+	}
 	assume.Value = func(tx any, key string, value []byte) {
 		e := tx.(*Txn).entry(key)
 		e.read, e.found, e.value = true, value != nil, value

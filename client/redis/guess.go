@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
@@ -21,7 +22,10 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 	}
 	var guesses *command.Guesses
 	cautious := false
+	turns := contender{s: s, requests: requests, began: time.Now()}
+	defer turns.endTurn()
 	guessing := func(ctx context.Context, tx *client.Txn) error {
+		turns.awaitTurn(ctx, tx)
 		guesses = s.hints.Guesses(tx, cautious)
 		for _, e := range scripts {
 			e.guesses = guesses
@@ -41,6 +45,7 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 	err := s.db.Update(ctx, guessing, opts.options()...)
 	if cautious = errors.Is(err, command.ErrWrongGuess); cautious {
 		s.wrongGuesses.Add(1)
+		turns.last = nil // it has met no conflict
 		for _, e := range scripts {
 			e.stopped = nil
 		}

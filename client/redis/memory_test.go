@@ -109,14 +109,13 @@ func TestAbandonedWaiterLosesNoElement(t *testing.T) {
 	c.send("PING", "BLPOP q 0")
 	c.expect("PONG")
 	ending := &s.connections()[0].ending
-	push := s.pause("commit", s.dial(), "RPUSH q job")
 	s.hook.Store(&hook{"commit", func(ctx context.Context) context.Context {
 		for !ending.Load() && ctx.Err() == nil {
 			time.Sleep(time.Millisecond)
 		}
 		return ctx
 	}})
-	push()
+	s.dial().send("RPUSH q job")
 	s.await("the commit of the waiter", func() bool { return s.hook.Load() == nil })
 	c.flood()
 	c.expect("[q job]", "OOM ...", "closed")

@@ -9,6 +9,9 @@ var (
 	// Known reports whether the transaction answers a read of the key by itself.
 	Known func(tx any, key string) bool
 
+	// Written reports whether the transaction writes the key. It also works after the commit.
+	Written func(tx any, key string) bool
+
 	// Value makes the transaction answer reads of a key that is not known with a value that never
 	// expires. The transaction may commit only after Read, and only if Holds is true.
 	Value func(tx any, key string, value []byte)

@@ -1,5 +1,5 @@
 // Package fleet lets the Redis servers of a cluster act as one. They share the numbers of their
-// subscribers and their settings, and ask each other questions.
+// subscribers and their settings, ask each other questions, and take turns at contended keys.
 //
 // Servers talk only through the store. Each writes a lease and its subscriptions, and keeps a copy
 // of what all have written. All these keys are on one shard.
@@ -30,6 +30,7 @@ const (
 	settingKey  = 's' // name
 	questionKey = 'q' // asking server, number
 	answerKey   = 'a' // asking server, number, answering server, part
+	turnKey     = 't' // a random number; the value is the followers and the hashes of keys
 	unusedKey   = 'u'
 )
 

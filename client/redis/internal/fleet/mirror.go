@@ -48,6 +48,7 @@ type mirror struct {
 	peers    map[uint64]lease // the other servers
 	terms    map[uint64]table
 	settings map[string]string
+	turns    turns
 	// stalled means that somebody has waited for the next commit in vain.
 	stalled bool
 }
@@ -91,6 +92,8 @@ func (f *Fleet) receive(commit *client.Commit) {
 			m.peers[first], f.own.alone = decodeLease(change.Value), false
 		case letter == countKey && len(rest) > 8:
 			m.set(first, subscription{Kind(rest[8]), rest[9:]}, int(number(change.Value, 0)))
+		case letter == turnKey:
+			m.turns.receive(&change)
 		case change.Deleted:
 		case letter == settingKey:
 			m.settings[rest] = string(change.Value)
