@@ -34,8 +34,7 @@ var wrongGuesses = map[string]wrongGuess{
 	"an empty value": {"PING", "return r('exists', '{t}a') + r('exists', '{t}b')", "0", "SET {t}b ", "1"},
 	"a deleted key":  {"MSET {t}a 1 {t}b 1", "return r('exists', '{t}a') + r('exists', '{t}b')", "2", "DEL {t}b", "1"},
 	"an error":       {"MSET {t}a x {t}b 1", "r('get', '{t}b'); return r('incr', '{t}a')", "ERR ...", "SET {t}a 1", "2"},
-	"a list": {"RPUSH {t}l a b a", "r('lindex', '{t}l', 0); r('lindex', '{t}l', 1); r('lindex', '{t}l', 2); return r('lpos', '{t}l', 'a', 'rank', -1)", "2",
-		"LSET {t}l 2 c", "0"},
+	"a list":         {"RPUSH {t}l a b a", "return r('lpos', '{t}l', 'a', 'rank', -1)", "2", "LSET {t}l 2 c", "0"},
 	"a loop that misses its end": {"MSET {t}2 x {t}unused 0", "local i = r('get', KEYS[2]) + 0; while r('exists', '{t}' .. i) == 0 do i = i + 1 end; return i", "2",
 		"MSET {t}unused 3 {t}5 x", "5"},
 	"a limit": {"MSET {t}a 99999999 {t}b 1 {t}unused 0", "return #string.rep('x', r('get', KEYS[2]) * r('get', '{t}a') * r('get', '{t}b'))", "0",
@@ -76,12 +75,12 @@ func TestCommitValidatesGuessedKeys(t *testing.T) {
 }
 
 // A script reads the ends of the list by their keys, and scans the rest.
-func TestScriptReadsAListThatIsPartlyAtHand(t *testing.T) {
+func TestScriptReadsALongList(t *testing.T) {
 	c := start(t, Config{}).dial()
-	c.do("RPUSH l m m m", "3",
-		"EVAL "+lua(`local r = redis.call; r('lpush', 'l', 'm', 'a'); r('rpush', 'l', 'y', 'm');`+
-			`return {r('lrange', 'l', 0, -1), r('lrange', 'l', 1, 2), r('lpos', 'l', 'm', 'rank', -1, 'count', 0)}`)+" 1 l",
-		"[[a m m m m y m] [m m] [6 4 3 2 1]]")
+	c.do("RPUSH l"+strings.Repeat(" a b b", 30), "90")
+	for _, command := range []string{"LPOS l a COUNT 0", "LPOS l a RANK -1 COUNT 0", "LPOS l a RANK -2", "LRANGE l 1 50", "LRANGE l 0 -1"} {
+		c.do("EVAL "+lua("return redis.call(unpack(ARGV))")+" 1 l "+command, c.ask(command))
+	}
 }
 
 func TestScriptsGuessOnlyAtTheShardsOfTheirKeys(t *testing.T) {

@@ -6,11 +6,18 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client/internal/assume"
+	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
 
-// maxNameBytes bounds the names that a site keeps, together.
-const maxNameBytes = 512
+const (
+	// maxNameBytes bounds the names that a site keeps, together.
+	maxNameBytes = 512
+	// A command reads up to maxByIndex elements of a list by their keys, until its transaction has
+	// read maxByIndexBytes.
+	maxByIndex      = 2 * fewKeys
+	maxByIndexBytes = 1 << 20
+)
 
 // atHand reports whether a read of a key will probably need no round trip.
 func (g *Guesses) atHand(key string) bool { return assume.Known(g.tx, key) || g.hints.get(key) != nil }
@@ -44,33 +51,18 @@ func (o *collection) allByName() []element {
 	return elements
 }
 
-// elements returns n elements of a list, from one end of their range. In a script it reads the
-// first ones by their keys while they are at hand, because a scan cannot be guessed. whole means
-// that the caller takes them all.
+// elements returns n elements of a list, from one end of their range. whole means that the caller
+// takes them all.
 func (l list) elements(first, n int64, end side, whole bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		var keys []string
-		for g := l.c.guesses; g != nil && n > 0 && len(keys) < fewKeys; n-- {
-			next, rest := first, first+1
-			if end == back {
-				next, rest = first+n-1, first
-			}
-			key := l.elementKey(l.at(next))
-			if !g.atHand(key) {
-				break
-			}
-			keys, first = append(keys, key), rest
-		}
-		l.c.guess(keys)
-		values, err := l.c.tx.GetAll(l.c.ctx, keys...)
-		check(err)
-		for _, value := range values {
-			if value != nil && !yield(value) {
+		if l.c.guesses != nil && (!whole || n <= maxByIndex) {
+			done, more := l.byIndex(first, n, end, yield)
+			if n -= done; !more || n <= 0 {
 				return
 			}
-		}
-		if n <= 0 {
-			return
+			if end == front {
+				first += done
+			}
 		}
 		var limit int64
 		if whole {
@@ -82,4 +74,34 @@ func (l list) elements(first, n int64, end side, whole bool) iter.Seq[[]byte] {
 			}
 		}
 	}
+}
+
+// byIndex yields the first of [list.elements] for a script, and returns their number. Unlike a
+// scan, reads of their keys can be guessed, and also serve the later scripts of the transaction.
+func (l list) byIndex(first, n int64, end side, yield func([]byte) bool) (done int64, more bool) {
+	c := l.c
+	keyOf := func(i int64) string {
+		if end == back {
+			i = n - 1 - i
+		}
+		return l.elementKey(l.at(first + i))
+	}
+	for ; done < min(n, maxByIndex); done++ {
+		key := keyOf(done)
+		if !assume.Known(c.tx, key) {
+			var keys []string
+			for i := done; i < min(n, done+fewKeys); i++ {
+				keys = append(keys, keyOf(i))
+			}
+			c.guess(keys)
+			if check(large.Prefetch(c.ctx, c.tx, keys, maxByIndexBytes)); !assume.Known(c.tx, key) {
+				break
+			}
+		}
+		values, err := c.tx.GetAll(c.ctx, key)
+		if check(err); values[0] != nil && !yield(values[0]) {
+			return done, false
+		}
+	}
+	return done, true
 }
