@@ -2,10 +2,12 @@ package main_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -17,6 +19,12 @@ import (
 // redisSession starts a cluster with a Redis server. do checks a command whose reply is one line.
 func redisSession(t *testing.T, shards int) (s *session, db *client.Client, do func(command, reply string)) {
 	cfg := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(shards)).Config()
+	db, do, _ = serveRedis(t, cfg)
+	return sessionWith(t, cfg), db, do
+}
+
+// serveRedis runs a Redis server until stop, or the end of the test.
+func serveRedis(t *testing.T, cfg client.Config) (db *client.Client, do func(command, reply string), stop func()) {
 	cfg.ReservedKeys = true
 	db, err := client.Open(t.Context(), cfg)
 	if err != nil {
@@ -27,20 +35,23 @@ func redisSession(t *testing.T, shards int) (s *session, db *client.Client, do f
 		t.Fatal(err)
 	}
 	served := make(chan error)
-	go func() { served <- redis.Serve(t.Context(), l, db, redis.Config{Timeout: patience}) }()
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	go func() { served <- redis.Serve(ctx, l, db, redis.Config{Timeout: patience}) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { conn.Close(); <-served; db.Close() })
+	stop = sync.OnceFunc(func() { cancel(); conn.Close(); <-served; db.Close() })
+	t.Cleanup(stop)
 	in := bufio.NewReader(conn)
-	return sessionWith(t, cfg), db, func(command, reply string) {
+	return db, func(command, reply string) {
 		t.Helper()
 		fmt.Fprintf(conn, "%s\r\n", command)
 		if got, err := in.ReadString('\n'); got != reply+"\r\n" {
 			t.Fatalf("%s: %q, %v", command, got, err)
 		}
-	}
+	}, stop
 }
 
 func TestDumpAndRestoreRedisCollections(t *testing.T) {
