@@ -113,7 +113,7 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 func (h *Host) followPlan(now wire.Time, d *Directory) {
 	h.copying, h.failing = extend(h.copying, len(d.Shards)), extend(h.failing, len(d.Shards))
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
-		over := d.Plan.Counter == 0 || h.spread == nil && !d.changing()
+		over := d.Plan.Counter == 0 || h.spread == nil && !d.Changing()
 		h.plan, h.spread = plan, slices.Repeat([]spreading{{begun: over}}, len(d.Shards))
 	}
 	h.spread = extend(h.spread, len(d.Shards))
@@ -149,7 +149,7 @@ func (h *Host) Busy(now wire.Time) bool {
 	return slices.ContainsFunc(h.spread, func(s spreading) bool { return !s.begun || now < s.until })
 }
 
-// changing reports whether a shard lacks the members of the plan.
-func (d *Directory) changing() bool {
+// Changing reports whether a shard lacks the members of the plan.
+func (d *Directory) Changing() bool {
 	return slices.ContainsFunc(d.Shards, func(s Shard) bool { return !SameMembers(s.Members, d.Wanted(s.ID)) })
 }

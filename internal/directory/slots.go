@@ -74,3 +74,8 @@ func (d *Directory) WantedSlots(id wire.GroupID) slots.Set {
 
 // Resharded reports whether the founding map no longer describes the cluster.
 func (d *Directory) Resharded() bool { return len(d.Slots) > 0 || len(d.Added) > 0 }
+
+// Unused reports whether a shard came after the founding, and has never had slots.
+func (d *Directory) Unused(id wire.GroupID) bool {
+	return uint32(id) >= d.Map.Shards && d.SlotsOf(id).Version == 0
+}

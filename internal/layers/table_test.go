@@ -118,7 +118,7 @@ var table = []row{
 
 	// A cluster in one process, for tests and the demo. It starts nodes and knows no clients.
 	{packages: []string{"./shard/local"},
-		may:   []string{"./paxos", "./paxos/wire", "./shard", "./shard/journal", "./shard/offload", "./shard/replica", "./shard/server"},
+		may:   []string{"./internal/directory/...", "./internal/wait", "./paxos", "./paxos/wire", "./shard", "./shard/journal", "./shard/offload", "./shard/replica", "./shard/server"},
 		never: []string{"./client/...", "./bench/..."}},
 	{packages: []string{"./client/anodetest"}, may: []string{"./client", "./shard/local"}, never: []string{"./bench/..."}},
 	{packages: []string{"./client/internal/assume", "./client/internal/large"}},

@@ -69,6 +69,10 @@ const (
 	CauseSocket Cause = "admin_socket"
 	// CauseChangeWaits: a change of the shard's members waits for a node, or for a feature level.
 	CauseChangeWaits Cause = "change_waits"
+	// CauseMoveWaits: the shard is to give hash slots to another one, and makes no progress.
+	CauseMoveWaits Cause = "move_waits"
+	// CauseReclaiming: after a loss of data, the shard asks the others which hash slots it owns.
+	CauseReclaiming Cause = "reclaiming"
 
 	// The following are about another member, or about this node if no member is named.
 

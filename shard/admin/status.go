@@ -42,6 +42,8 @@ type NodeStatus struct {
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
 	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
 	Access   AccessStatus `json:"access"`
+	// OldClients counts the addresses of recent clients that cannot follow slots to other shards.
+	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
 }
 
 // MemoryStatus describes how the node's memory is used, in bytes.
@@ -78,8 +80,8 @@ type ReplicaStatus struct {
 	// Error is why the replica does not answer, if it does not; then nothing else is known.
 	Error string `json:"error,omitempty"`
 	// Status is normal when the replica takes part in its shard and the shard has a leader.
-	// Otherwise it is forming, recovering, changing (its leader), no_leader, no_quorum or
-	// rolling_back.
+	// Otherwise it is forming, recovering, changing (its leader), no_leader, no_quorum,
+	// rolling_back or reclaiming.
 	Status string `json:"status,omitempty"`
 	// Protocol is the status of the replica by itself.
 	Protocol paxos.Status `json:"-"`
@@ -126,6 +128,7 @@ type ReplicaStatus struct {
 	Members       []string     `json:"members,omitempty" metric:"members" help:"Members of the shard."`
 	Configuration uint32       `json:"configuration" metric:"configuration" help:"Number of the shard's list of members; it rises with every change."`
 	Change        ChangeStatus `json:"change,omitzero"`
+	Slots         SlotsStatus  `json:"slots"`
 }
 
 // LossTimes says when a shard has lost data since the node started. A zero time is never.

@@ -16,7 +16,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
@@ -53,6 +52,9 @@ type Config struct {
 	Encryption wire.Encryption
 	// Log is the logger of the nodes; nil discards their messages.
 	Log *slog.Logger
+	// MaxShards is how many shards the nodes leave ports for, removed ones included, if that is
+	// more than Shards. See [Cluster.Rebalance].
+	MaxShards int
 }
 
 // Keys are the two keys of a cluster, as bytes.
@@ -61,12 +63,13 @@ type Keys struct{ Replica, Client [wire.KeySize]byte }
 // Cluster is a set of nodes in this process. Their promises are in memory, and outlive a node that
 // is killed, as on a disk. Only one goroutine may use a cluster.
 type Cluster struct {
+	// Topology has the shards and members of the founding, and all nodes.
 	Topology shard.Topology
 
 	cfg Config
 	// founding is the founding number. All disks begin with it, so the nodes need not agree on one.
 	founding uint64
-	disks    map[shard.ReplicaRef]*replica.MemoryDisk
+	disks    []*disk        // by node
 	nodes    []*server.Node // nil while killed
 	// dir has a directory for each node. It is empty if the data is only in memory.
 	dir string
@@ -94,7 +97,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		_, _ = rand.Read(cfg.Keys.Client[:])
 	}
 	for try := 0; ; try++ {
-		c := &Cluster{cfg: cfg, Topology: cfg.layOut(), disks: map[shard.ReplicaRef]*replica.MemoryDisk{}, founding: mrand.Uint64() | 1}
+		c := &Cluster{cfg: cfg, Topology: cfg.layOut(), founding: mrand.Uint64() | 1}
 		err := c.start(ctx)
 		if err == nil {
 			return c, nil
@@ -116,7 +119,18 @@ func loopback() string {
 }
 
 // Ports returns the number of consecutive ports that the cluster uses.
-func (cfg *Config) Ports() int { return cfg.Nodes * (cfg.Shards + 1) }
+func (cfg *Config) Ports() int { return cfg.Nodes * cfg.nodePorts() }
+
+func (cfg *Config) nodePorts() int { return max(cfg.Shards, cfg.MaxShards) + 1 }
+
+// node returns the node with an index, given the port of the first.
+func (cfg *Config) node(port, i int) shard.Node {
+	n := shard.Node{Name: "node" + strconv.Itoa(i+1), Host: cfg.Host, Port: uint16(port + i*cfg.nodePorts())}
+	if cfg.HostOf != nil {
+		n.Host = cfg.HostOf(i)
+	}
+	return n
+}
 
 // layOut places every shard on three nodes, or on all if there are fewer.
 func (cfg *Config) layOut() shard.Topology {
@@ -126,11 +140,7 @@ func (cfg *Config) layOut() shard.Topology {
 		port = firstPort + mrand.IntN(max(1, lastPort-firstPort-cfg.Ports()))
 	}
 	for i := range cfg.Nodes {
-		host := cfg.Host
-		if cfg.HostOf != nil {
-			host = cfg.HostOf(i)
-		}
-		t.Nodes = append(t.Nodes, shard.Node{Name: "node" + strconv.Itoa(i+1), Host: host, Port: uint16(port + i*(cfg.Shards+1))})
+		t.Nodes = append(t.Nodes, cfg.node(port, i))
 	}
 	t.Groups = shard.Place(t.Nodes, cfg.Shards, min(cfg.Nodes, 3))
 	return t
@@ -144,6 +154,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 		}
 	}
 	for i := range c.nodes {
+		c.disks = append(c.disks, founderDisk(&c.Topology, c.Topology.Nodes[i].Name, c.founding))
 		if err := c.StartNode(ctx, i); err != nil {
 			return err
 		}
@@ -153,11 +164,11 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 
 // StartNode starts a node that was killed.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
-	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disk, Offload: c.cfg.Offload,
+	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disks[i].promise, DirectoryFile: &c.disks[i].directory, Offload: c.cfg.Offload,
 		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption,
-		MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
-	if !c.cfg.Open {
-		cfg.Keys = wire.Keys{Replica: wire.NewKey(c.cfg.Keys.Replica), Client: wire.NewKey(c.cfg.Keys.Client)}
+		Keys: c.keys(), MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
+	if cfg.Topology.Nodes = c.Topology.Nodes[:c.cfg.Nodes]; i >= c.cfg.Nodes {
+		cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, c.Servers()[i], c.Servers()[:i]
 	}
 	if c.dir != "" {
 		cfg.DataDir = filepath.Join(c.dir, cfg.Name)
@@ -180,15 +191,11 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 // SetEncryption sets the mode of the nodes that start from now on.
 func (c *Cluster) SetEncryption(mode wire.Encryption) { c.cfg.Encryption = mode }
 
-// disk returns the memory that replaces a replica's disk. Nodes are started one after another.
-func (c *Cluster) disk(s shard.ReplicaRef) replica.Disk {
-	if c.disks[s] == nil {
-		c.disks[s] = &replica.MemoryDisk{}
-		_ = c.disks[s].Save(paxos.Promise{ // memory takes it
-			Cluster: wire.ClusterID(c.Topology.Cluster), Group: wire.GroupID(s.Group), Replica: wire.ReplicaID(s.Replica), Founding: c.founding,
-		})
+func (c *Cluster) keys() wire.Keys {
+	if c.cfg.Open {
+		return wire.Keys{}
 	}
-	return c.disks[s]
+	return wire.Keys{Replica: wire.NewKey(c.cfg.Keys.Replica), Client: wire.NewKey(c.cfg.Keys.Client)}
 }
 
 // Kill ends a node as if its process were killed. With Durability Memory the node loses its data.
@@ -273,7 +280,7 @@ func (c *Cluster) replicas(ctx context.Context) (all []server.ReplicaState) {
 
 // Views returns the sum of the views of all shards. Each change of a leader increases it.
 func (c *Cluster) Views(ctx context.Context) (sum uint64) {
-	highest := make([]wire.View, len(c.Topology.Groups))
+	highest := map[shard.ID]wire.View{}
 	for _, s := range c.replicas(ctx) {
 		highest[s.Group] = max(highest[s.Group], s.LastNormal)
 	}
@@ -297,5 +304,10 @@ func (c *Cluster) Serves(ctx context.Context) bool {
 			serving[s.Group] = true
 		}
 	}
-	return len(serving) == len(c.Topology.Groups)
+	for _, n := range c.nodes {
+		if n != nil && slices.ContainsFunc(n.Shards(), func(id shard.ID) bool { return !serving[id] }) {
+			return false
+		}
+	}
+	return len(serving) > 0
 }

@@ -42,6 +42,9 @@ type Config struct {
 	LoginsOnly bool
 	// InClear, if set, gets the address of each request that the replica serves in clear.
 	InClear func(wire.Addr)
+	// OldClient, if set, gets the addresses of clients without [wire.FollowsSlots], each about once
+	// a second.
+	OldClient func(wire.Addr)
 	// Salts is nil, except in a simulation that must draw them from its seed.
 	Salts io.Reader
 	// ProofKey is the key for proofs of clients' addresses. Replicas with the same key accept each
@@ -109,6 +112,7 @@ type Replica struct {
 	wall        wall
 	counters    Counters
 	rejected    [wire.MaxReplicas]Rejected
+	oldClients  oldClients
 }
 
 // New returns a replica that has not started.
@@ -196,6 +200,9 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			return
 		case r.cfg.InClear != nil && f.Ticket.Clear():
 			r.cfg.InClear(d.Addr)
+		}
+		if f.Incarnation < wire.FollowsSlots && r.cfg.OldClient != nil && f.Kind.FromClient() && r.oldClients.due(t.Now, d.Addr) {
+			r.cfg.OldClient(d.Addr)
 		}
 		r.step(t, d.Addr, &f)
 	})

@@ -32,6 +32,9 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 		d.unreadable(from, f.View, f.Ticket, now)
 	case f.Kind == wire.KindTopology:
 		d.counters.Answered++
+		if f.Op != 0 && f.Incarnation < wire.FollowsSlots { // an open client, which may be idle
+			d.node.oldClients.saw(from)
+		}
 		// The ticket may be of an earlier founding. Its holder learns only that.
 		if reply = d.answerTopology(f); user == nil {
 			reply.Body = nil
@@ -93,6 +96,9 @@ func (d *discovery) mergeCommand(got *directory.News, who ...any) {
 			}
 		}
 		what = []any{"plan", fmt.Sprint(known.Plan.Members), "drained", fmt.Sprint(known.Plan.Drained), "removed", fmt.Sprint(removed)}
+		if len(known.Plan.Slots) > 0 {
+			what = append(what, "shards", len(known.Staying()))
+		}
 	})
 	if what != nil {
 		d.node.audit.Command("change of nodes", append(who, what...)...)

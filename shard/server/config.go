@@ -44,6 +44,9 @@ type Config struct {
 	// Disks, if set, replaces the promise files. A demo stores its promises in memory. It is called
 	// once for each shard. The replica number is shard.MaxReplicas if the node is no member then.
 	Disks func(shard.ReplicaRef) replica.Disk
+	// DirectoryFile, if set with Disks, replaces the file with the layout of the cluster. It begins
+	// empty. Without it a node that restarts must hear of all changes from the others.
+	DirectoryFile *[]byte
 	// Clock, if set, replaces the clocks of this machine.
 	Clock replica.Clock
 	// LookUp, if set, replaces the system's resolver. It returns the address of a host.

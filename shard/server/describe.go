@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -28,6 +30,9 @@ func (n *Node) commit() string {
 	return admin.CommitLog
 }
 
+// closingCauses take the place of the status of a replica, because its shard does not serve.
+var closingCauses = []admin.Cause{admin.CauseNoQuorum, admin.CauseNoLeader, admin.CauseRollingBack, admin.CauseReclaiming}
+
 // Describe returns the status of the node and of all its replicas, as the admin endpoint shows it.
 func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	state, problems := n.examine(ctx)
@@ -38,6 +43,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 		Memory: admin.MemoryStatus{Limit: n.memory.Plan().Limit, Data: n.memory.Taken(), DataLimit: n.memory.Plan().Data},
 	}
 	n.describeChange(&out, state)
+	out.OldClients, _ = n.oldClients.count(time.Now())
 	out.Normal = admin.Ready(out.Problems)
 	if number := n.Founding(); number != 0 {
 		out.Founding = fmt.Sprintf("%016x", number)
@@ -49,7 +55,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 			one.Losses = h.losses.describe()
 		}
 		for i := range out.Problems {
-			if p := &out.Problems[i]; (p.Cause == admin.CauseNoQuorum || p.Cause == admin.CauseNoLeader || p.Cause == admin.CauseRollingBack) && *p.Shard == s.Group {
+			if p := &out.Problems[i]; slices.Contains(closingCauses, p.Cause) && *p.Shard == s.Group {
 				one.Status = string(p.Cause)
 			}
 		}
@@ -69,6 +75,7 @@ func (n *Node) describe(s *health.Replica) admin.ReplicaStatus {
 	out.Generation, out.View, out.Incarnation = uint32(s.Epoch.Generation()), uint64(s.Promised-s.Epoch.First()), uint32(s.Incarnation)
 	out.Members, out.Configuration = s.Members, uint32(s.Epoch.Configuration())
 	out.Change = admin.ChangeStatus{Wanted: s.Change.Wanted, Waits: string(s.Change.Waits), Nodes: s.Change.Nodes}
+	out.Slots = describeSlots(&n.view().directory, wire.GroupID(s.Group), &s.Slots)
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
 	if s.Presence.Led {

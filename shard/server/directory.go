@@ -84,6 +84,10 @@ func (n *Node) readDirectory() (file directory.File, found bool) {
 		if !errors.Is(err, fs.ErrNotExist) {
 			n.cfg.Log.Warn("the node cannot read its file "+directoryName+", and asks the other nodes for its content", "data_dir", n.dataPath(), "error", err)
 		}
+	} else if n.cfg.DirectoryFile != nil {
+		if file, err := directory.Decode(*n.cfg.DirectoryFile); err == nil {
+			return file, true
+		}
 	}
 	return directory.File{Disk: drawNumber()}, false
 }
@@ -108,6 +112,8 @@ func (n *Node) saveDirectory() {
 		if f.saved, f.failed = digest, err != nil; f.failed {
 			f.saved = 0
 		}
+	} else if n.cfg.DirectoryFile != nil && digest != f.saved {
+		*n.cfg.DirectoryFile, f.saved = file.Encode(), digest
 	}
 	if last := n.view(); f.failed && last.directory.Founding != 0 {
 		file.Directory = last.directory

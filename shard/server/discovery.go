@@ -67,6 +67,7 @@ type discovery struct {
 	peers    []peer // the other nodes, in the order of founding.others
 	claim    claim
 	records  recordsReader
+	reply    topologyReply
 	// listenUntil is the end of [Config.FoundingWait].
 	listenUntil time.Time
 	oldFounder  oldFounder
@@ -220,7 +221,8 @@ func (d *discovery) answer(in *transport.Datagram) {
 // client takes it.
 func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 	v := d.facts.latest.Load()
-	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: v.reply}
+	d.reply.renew(v, d.facts)
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: d.reply.body}
 	if wait.Closed(d.claim.taken) { // until then the view may have only what the configuration says
 		reply.Op = wire.Op(v.directory.Founding)
 	}
@@ -229,7 +231,7 @@ func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 	switch {
 	case d.founding.number != 0 && d.outvoted():
 		reply.Op, reply.Incarnation = 0, 1
-	case question.Op != 0 && question.Op == reply.Op && (request.Known == 0 || request.Known == v.replyDigest):
+	case question.Op != 0 && question.Op == reply.Op && (request.Known == 0 || request.Known == d.reply.digest):
 		reply.Body = nil
 	case d.unconfirmed():
 		reply.Op = 0

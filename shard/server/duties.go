@@ -36,6 +36,8 @@ type keeper struct {
 	failed map[shard.ID]failure
 	// discardedAt is when a journal was last discarded. It is zero when all of them are deleted.
 	discardedAt time.Time
+	// shards is how many shards the directory had when the keeper last looked for promises.
+	shards int
 }
 
 // failure is a duty that is tried again.
@@ -55,6 +57,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		if d := n.device.Load(); d != nil {
 			d.SetPeers(n.hosts())
 		}
+		k.findStopped(v)
 		now := n.cfg.Clock.Now().Now
 		held := k.addFailed(k.tellAll(run, now, v))
 		duties := k.host.Duties(now, &v.directory, held)
@@ -74,6 +77,18 @@ func (n *Node) keepReplicas(run context.Context) {
 		case <-run.Done():
 		case <-v.outdated:
 		case <-time.After(pause):
+		}
+	}
+}
+
+// findStopped finds the replicas that are on the disk, and have not started with the node: those of
+// removed shards, and of added ones that the node had forgotten. They count as failed starts.
+func (k *keeper) findStopped(v *view) {
+	known := k.shards
+	k.shards = len(v.directory.Shards)
+	for id := shard.ID(known); v.directory.Resharded() && int(id) < k.shards; id++ {
+		if k.n.hosted.find(id) == nil && k.n.keeps(id) {
+			k.failed[id] = failure{action: directory.Run}
 		}
 	}
 }
@@ -173,6 +188,9 @@ func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
 	p := undone(id)
 	switch duty.Action {
 	case directory.Delete:
+		if s == nil {
+			s = n.newHosted(id)
+		}
 		k.discardedAt, err = time.Now(), n.deleteReplica(s)
 		p.Text = fmt.Sprintf("the node cannot delete its replica, which the shard no longer needs, and tries again: %v", err)
 	default:

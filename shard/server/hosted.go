@@ -40,6 +40,7 @@ type hosted struct {
 	// copies: it is a learner that is getting the state.
 	copies atomic.Bool
 	change changeClock
+	move   moveClock
 	losses lossRecord
 	// end ends the replica, and done is closed when it has ended.
 	end  context.CancelFunc
@@ -126,15 +127,16 @@ func (n *Node) hostFirst() {
 	n.divideMemory()
 }
 
-// keptShards returns the shards of which the node has a promise. [Config.Disks] is asked only for
-// those that the configuration or the directory gives to the node.
+// keptShards returns the shards of which the node has a promise. Unless the node stores its
+// directory, [Config.Disks] is asked only for those that the configuration or the directory gives
+// to the node.
 func (n *Node) keptShards() (ids []shard.ID) {
 	d := &n.view().directory
 	for _, s := range d.Shards {
 		id := shard.ID(s.ID)
 		given := slices.Contains(s.Members, n.cfg.Name) || slices.Contains(d.Wanted(s.ID), n.cfg.Name) ||
 			n.cfg.Topology.Replicas(id) > 0 && slices.Contains(n.cfg.Topology.Groups[id].Members, n.cfg.Name)
-		if (given || n.data != nil) && n.keeps(id) {
+		if (given || n.data != nil || n.cfg.DirectoryFile != nil) && n.keeps(id) {
 			ids = append(ids, id)
 		}
 	}

@@ -255,7 +255,7 @@ func (s *hosted) describeJournal() admin.JournalStatus {
 
 // shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(id shard.ID) participant.Config {
-	return participant.Config{Group: wire.GroupID(id), Map: n.topology().Map, HistoryBytes: n.historyBytes()}
+	return participant.Config{Group: wire.GroupID(id), Map: n.view().directory.Map, HistoryBytes: n.historyBytes()}
 }
 
 // writeCheckpoints writes checkpoints, one at a time, until the context ends. Those for which a

@@ -117,6 +117,9 @@ func (n *Node) notHere(id shard.ID) error {
 	if int64(id) >= int64(len(groups)) {
 		return fmt.Errorf("shard %d: %w: the cluster has the shards 0 to %d", id, admin.ErrNotHere, len(groups)-1)
 	}
+	if len(groups[id].Members) == 0 {
+		return fmt.Errorf("shard %d: %w: it was removed, and other shards have its keys", id, admin.ErrNotHere)
+	}
 	return fmt.Errorf("shard %d: %w: ask %s", id, admin.ErrNotHere, strings.Join(groups[id].Members, ", "))
 }
 
@@ -130,7 +133,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 	}
 	a, err := ask(ctx, s, func(r *replica.Replica) (a answer) {
 		e := engineOf(r)
-		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.topology().Groups) > 1}, e.State().Lost
+		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.Shards()) > 1}, e.State().Lost
 		best, notLost := e.BestCopy()
 		change := e.Change()
 		switch waited := s.change.since(time.Now(), &change); {

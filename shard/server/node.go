@@ -61,7 +61,8 @@ type Node struct {
 	problems     health.Reported
 	summary      atomic.Pointer[summary] // the latest status for clients
 	room         diskRoom
-	clearClients clearClients
+	clearClients recentClients // they would fail with encryption: required
+	oldClients   recentClients // they would fail when slots move
 	users        hosting.Users // the newest user records that the node knows
 	blocked      blockedPorts
 	paths        sync.Map // the last logged transport.Path, by the name of a node
@@ -222,8 +223,8 @@ func (n *Node) startReplicas(run context.Context) error {
 	return nil
 }
 
-// members returns the names of a shard's nodes. There are none if only the configuration has the
-// shard, and the node has just taken the layout of the cluster.
+// members returns the names of a shard's nodes. There are none if the shard is removed, or if only
+// the configuration has it, and the node has just taken the layout of the cluster.
 func (n *Node) members(g shard.ID) []string {
 	if groups := n.topology().Groups; int64(g) < int64(len(groups)) {
 		return groups[g].Members

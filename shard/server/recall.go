@@ -130,17 +130,17 @@ func (n *Node) build(file *directory.File) (directory.Directory, error) {
 // warnOfConfig says which parts of the configuration no longer count.
 func (n *Node) warnOfConfig() {
 	v, cfg := n.view(), &n.cfg.Topology
-	now := &v.topology
+	now, shards := &v.topology, len(v.directory.Staying())
 	const move = "`anode rebalance` and `anode node drain` move replicas"
 	switch {
-	case cfg.Map.Shards != 0 && cfg.Map.Shards != now.Map.Shards:
-		n.cfg.Log.Warn("configuration: shards is ignored, because the cluster keeps the number with which it was founded",
-			"configured", cfg.Map.Shards, "shards", now.Map.Shards)
+	case cfg.Map.Shards != 0 && cfg.Map.Shards != v.directory.Map.Shards && int(cfg.Map.Shards) != shards:
+		n.cfg.Log.Warn("configuration: shards is ignored, because it counts only when a cluster is founded: `anode rebalance --shards N` changes the number",
+			"configured", cfg.Map.Shards, "shards", shards)
 	case len(cfg.Groups) == 0, cfg.Digest() == v.directory.Layout, cfg.Digest() == now.Digest():
 	case cfg.Replicas(0) != now.Replicas(0):
 		n.cfg.Log.Warn("configuration: replicas counts only when a cluster is founded, and is ignored: `anode rebalance --replicas N` changes the number",
 			"configured", cfg.Replicas(0), "replicas", now.Replicas(0))
-	default:
+	case !v.directory.Resharded():
 		n.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
 			"and are ignored for that: " + move)
 	}

@@ -20,8 +20,10 @@ import (
 func (n *Node) deleteReplica(s *hosted) error {
 	n.hosted.remove(s)
 	s.files.close()
-	s.end()
-	<-s.done
+	if s.end != nil { // that of a removed shard may not have started
+		s.end()
+		<-s.done
+	}
 	for _, p := range n.problems.Open() {
 		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck {
 			n.Solved(p)
@@ -49,5 +51,11 @@ func (n *Node) deleteJournal(s *hosted) error {
 	if err := journal.Discard(dir); err != nil {
 		return fmt.Errorf("delete the journal: %w", err)
 	}
-	return errors.Join(os.RemoveAll(dir+asideSuffix), os.RemoveAll(s.pinDir))
+	err := errors.Join(os.RemoveAll(dir+asideSuffix), os.RemoveAll(s.pinDir))
+	if s.end == nil { // no node needs the pins of a removed shard
+		for _, pins := range append(n.pinDirs(s), n.pinDir(s.Group, "node-"+n.cfg.Name)) {
+			_ = os.RemoveAll(pins) // as at a start: the node may have no right to look there
+		}
+	}
+	return err
 }

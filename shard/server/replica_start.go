@@ -104,7 +104,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
 		DiskFails:   func(err error) { n.diskFails(n.place(id), err) },
 		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
-		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock,
+		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock, OldClient: n.oldClients.saw,
 	}
 	if n.cfg.Encryption == wire.EncryptionOn {
 		cfg.InClear = n.clearClients.saw
@@ -166,6 +166,6 @@ func (n *Node) newEngine(id shard.ID, promise paxos.Promise, share func(taken in
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 	})
-	engine.SetMemory(share, v.topology.Groups[id].Members)
+	engine.SetMemory(share, v.directory.Shard(news.Shard).Members)
 	return engine, nil
 }

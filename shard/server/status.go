@@ -108,5 +108,6 @@ func (s *hosted) state(r *replica.Replica) report {
 	}
 	out.ReplicaRef, out.Members = shard.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
+	out.SlotsWaited = s.move.since(time.Now(), &out.Slots)
 	return report{out, change}
 }

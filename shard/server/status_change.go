@@ -38,7 +38,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 					Text: fmt.Sprintf("the node's copy of the shard stands still, and the change of members waits for it: %v", err)})
 			}
 		default:
-			r.Change = n.describeStep(r, c)
+			r.Change, r.Unused = n.describeStep(r, c), n.view().directory.Unused(wire.GroupID(r.Group))
 			members = append(members, *r)
 		}
 	}

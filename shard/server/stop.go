@@ -60,10 +60,10 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 }
 
 // stopTurn returns the place of the node among those that stop together. Earlier versions take it
-// from the configuration. Once members have changed, the files may differ, and the names decide.
+// from the configuration. Once the layout has changed, the files may differ, and the names decide.
 func (n *Node) stopTurn() uint32 {
 	v := n.view()
-	if slices.ContainsFunc(v.directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
+	if v.directory.Resharded() || slices.ContainsFunc(v.directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
 		return uint32(slices.IndexFunc(v.directory.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
 	}
 	return uint32(slices.IndexFunc(v.topology.Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1

@@ -56,6 +56,7 @@ func (n *Node) publish(state *health.Node, problems []admin.Problem) {
 		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
 	}
 	n.summarizeChange(&s.Node, state)
+	n.summarizeSlots(&s.Node, now)
 	n.summarizeAccess(&s.Node)
 	s.ClearClients, s.ClearHosts = n.clearClients.count(now)
 	n.summary.Store(s)
@@ -84,7 +85,7 @@ func summarize(s *health.Replica) status.Replica {
 	}
 	out.Keys, out.Bytes, out.Traffic = int64(s.Transactions.Store.Keys), s.Transactions.Store.Live, summarizeTraffic(s)
 	out.Level, out.Members, out.Memory, out.Change = uint32(s.Level), s.Members, s.Memory, s.Change
-	out.Users = s.Users
+	out.Users, out.Move = s.Users, summarizeMove(&s.Slots)
 	return out
 }
 

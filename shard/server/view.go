@@ -10,7 +10,6 @@ import (
 	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
-	"github.com/anodekv/anode/txn"
 )
 
 // view is the cluster as the node knew it at one time. Its facts are on disk. It never changes.
@@ -21,9 +20,6 @@ type view struct {
 	// bases has the base port of each node of the topology. One that is not known is not valid.
 	// addrs is the same without the nodes that are shunned.
 	bases, addrs map[string]wire.Addr
-	// reply is the body of the answer to clients, and replyDigest its digest.
-	reply       []byte
-	replyDigest uint64
 	// stamp changes with all that the replicas have to be told.
 	stamp string
 	// outdated is closed when there is a later view: a fact or an address has changed, or the
@@ -38,6 +34,14 @@ func (n *Node) view() *view { return n.facts.latest.Load() }
 // change the result.
 func (n *Node) topology() *shard.Topology { return &n.view().topology }
 
+// Shards returns the numbers of the shards that the cluster has now, as far as the node knows.
+func (n *Node) Shards() (ids []shard.ID) {
+	for s := range n.view().directory.Live() {
+		ids = append(ids, shard.ID(s.ID))
+	}
+	return ids
+}
+
 // renewView replaces the view if something has changed. The caller holds [facts.saving].
 func (n *Node) renewView(stored directory.Directory) {
 	v := &view{directory: stored, topology: stored.Topology(), bases: map[string]wire.Addr{}, outdated: make(chan struct{})}
@@ -45,7 +49,6 @@ func (n *Node) renewView(stored directory.Directory) {
 		return uint(slices.IndexFunc(n.cfg.Topology.Nodes, func(c shard.Node) bool { return c.Name == node.Name }))
 	}
 	slices.SortStableFunc(v.topology.Nodes, func(a, b shard.Node) int { return cmp.Compare(listed(a), listed(b)) })
-	var reply txn.TopologyReply
 	for i, node := range v.topology.Nodes {
 		fact, _ := stored.Node(node.Name)
 		switch {
@@ -56,7 +59,6 @@ func (n *Node) renewView(stored directory.Directory) {
 			fact.IP, fact.Port = n.names.ip(node.Host), node.Port
 		}
 		v.topology.Nodes[i], v.bases[node.Name] = node, fact.Addr()
-		reply.Versions = append(reply.Versions, txn.NodeVersion{Disks: uint64(fact.Disks), Disk: fact.Disk, Starts: fact.Starts})
 	}
 	v.bases[n.cfg.Name] = n.ownAddr()
 	v.addrs = maps.Clone(v.bases)
@@ -69,15 +71,10 @@ func (n *Node) renewView(stored directory.Directory) {
 	if v.stamp = fmt.Sprint(stored.Digest(), v.bases, v.addrs, disks); old.stamp == v.stamp {
 		return
 	}
-	reply.Topology = v.topology
-	for _, s := range stored.Shards {
-		reply.Epochs = append(reply.Epochs, s.Epoch)
-	}
-	v.reply = txn.TopologyReplyBody.Append(nil, &reply)
-	v.replyDigest = txn.TopologyDigest(v.reply)
 	n.facts.latest.Store(v)
 	close(old.outdated)
 	n.logMoves(old, v)
+	n.logShards(old, v)
 	if d := n.discovery.Load(); d != nil {
 		d.askNow()
 	}
@@ -135,11 +132,16 @@ func (v *view) members(bases map[string]wire.Addr) [][]wire.Addr {
 	return groups
 }
 
-// publishMembers tells all nodes that a shard has served in an epoch, and with which members. It
-// does not block, and any goroutine may call it. The view follows when the fact is on disk.
+// publishMembers tells all nodes that a shard has served in an epoch, and with which members.
 func (n *Node) publishMembers(g shard.ID, epoch wire.Epoch, members []string) {
 	fact := directory.Shard{ID: wire.GroupID(g), Epoch: epoch, Served: true, Members: members}
-	if n.facts.update(func(known *directory.Directory) bool { return known.AddShard(fact) }) {
+	n.publishFacts(func(known *directory.Directory) bool { return known.AddShard(fact) })
+}
+
+// publishFacts changes the directory, and tells all nodes if that is news. It does not block, and
+// any goroutine may call it. The view follows when the facts are on disk.
+func (n *Node) publishFacts(update func(*directory.Directory) (news bool)) {
+	if n.facts.update(update) {
 		n.discovery.Load().askNow()
 	}
 }

@@ -40,6 +40,18 @@ type Node struct {
 	// encryption is off. ClearHosts are some of their hosts.
 	ClearClients int
 	ClearHosts   []string
+
+	// Cores is how many processors the node uses at most. It is 0 if its version cannot move slots,
+	// and reports nothing below.
+	Cores int
+	// RingFree is the shared memory that is left for further replicas, or -1 for no known limit.
+	RingFree int64
+	// OldClients and OldHosts are like ClearClients and ClearHosts, for the clients that cannot
+	// follow hash slots to other shards.
+	OldClients int
+	OldHosts   []string
+	// Shares are by shard, once a plan has named slots. They include the shards that it adds.
+	Shares []Share
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has
@@ -90,6 +102,7 @@ type Replica struct {
 	Change Change
 	// Users is a digest of the user records. All shards should have the same.
 	Users uint64
+	Move  Move
 }
 
 // Member is another member of a shard that does not take part.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -76,6 +77,8 @@ type Replica struct {
 	Members []string
 	// Change is the change of the members that is under way, if any.
 	Change status.Change
+	// Unused: the shard was added, and has never had slots.
+	Unused bool
 	// Err is why the replica has stopped or has not answered, if so. Then all below is empty.
 	Err error
 
@@ -98,6 +101,9 @@ type Replica struct {
 	// Contended are the keys with the most conflicts and waits within the last ContendedFor.
 	Contended    []leader.Contended
 	ContendedFor wire.Duration
+	// Slots is what the shard does about its slots, and SlotsWaited for how long that stands still.
+	Slots       slots.Progress
+	SlotsWaited time.Duration
 }
 
 // Clock is the clock of a shard, and by how much it is ahead of the wall clocks.

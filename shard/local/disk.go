@@ -1,0 +1,32 @@
+package local
+
+import (
+	"sync"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// disk is the memory that replaces the small files of one node.
+type disk struct {
+	promises  sync.Map // a *replica.MemoryDisk by shard
+	directory []byte
+}
+
+// founderDisk returns the disk of a node with which the cluster is founded.
+func founderDisk(top *shard.Topology, name string, founding uint64) *disk {
+	d := &disk{}
+	for _, s := range top.ReplicasOn(name) {
+		_ = d.promise(s).Save(paxos.Promise{ // memory takes it
+			Cluster: wire.ClusterID(top.Cluster), Group: wire.GroupID(s.Group), Replica: wire.ReplicaID(s.Replica), Founding: founding,
+		})
+	}
+	return d
+}
+
+func (d *disk) promise(s shard.ReplicaRef) replica.Disk {
+	p, _ := d.promises.LoadOrStore(s.Group, &replica.MemoryDisk{})
+	return p.(replica.Disk)
+}

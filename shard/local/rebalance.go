@@ -1,0 +1,75 @@
+package local
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/wait"
+)
+
+// lookEvery is how often [Cluster.Rebalance] asks for the progress.
+const lookEvery = 20 * time.Millisecond
+
+// AddNode starts another node, at the ports after those of the last one, and returns its index. It
+// has no replicas until [Cluster.Rebalance].
+func (c *Cluster) AddNode(ctx context.Context) (int, error) {
+	i := len(c.nodes)
+	node := c.cfg.node(int(c.Topology.Nodes[0].Port), i)
+	c.Topology.Nodes, c.nodes, c.disks = append(slices.Clip(c.Topology.Nodes), node), append(c.nodes, nil), append(c.disks, &disk{})
+	if err := c.StartNode(ctx, i); err != nil {
+		c.Topology.Nodes, c.nodes, c.disks = c.Topology.Nodes[:i], c.nodes[:i], c.disks[:i]
+		return 0, err
+	}
+	return i, nil
+}
+
+// Rebalance spreads the hash slots over a number of shards, and their replicas over the nodes, like
+// `anode rebalance --shards`. With 0 the number stays. It returns when that is done. If the context
+// ends before, the nodes go on, and another call waits again.
+func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
+	nodes := remote.Cluster{Servers: c.Servers(), Keys: c.keys()}
+	w := directory.Wish{Shards: shards, Even: true}
+	for i, n := range c.Topology.Nodes {
+		if c.nodes[i] == nil {
+			w.Down = append(w.Down, n.Name)
+		}
+	}
+	d, err := await(ctx, nodes, &directory.Directory{}, func(d *directory.Directory) bool {
+		return len(d.Nodes) >= len(c.nodes) && !slices.ContainsFunc(d.Nodes, func(n directory.Node) bool { return n.Disk == 0 && !slices.Contains(w.Down, n.Name) })
+	})
+	if err != nil {
+		return err
+	}
+	w.Drained = d.Plan.Drained
+	plan, err := d.NextPlan(w)
+	if err != nil {
+		return fmt.Errorf("rebalance: %w", err)
+	}
+	plan.Counter, plan.ID = plan.Counter+1, rand.Uint64()
+	d.AddPlan(plan)
+	if err := d.CheckPorts(); err != nil {
+		return fmt.Errorf("rebalance: %w: raise Config.MaxShards", err)
+	}
+	_, err = await(ctx, nodes, d, func(d *directory.Directory) bool { return !d.Resharding() && !d.Changing() })
+	return err
+}
+
+// await gives the nodes some facts, and returns their directory when it meets a condition.
+func await(ctx context.Context, nodes remote.Cluster, facts *directory.Directory, met func(*directory.Directory) bool) (*directory.Directory, error) {
+	for {
+		state, err := nodes.Publish(ctx, facts)
+		switch {
+		case err == nil && met(&state.Directory):
+			return &state.Directory, nil
+		case !wait.Sleep(ctx, lookEvery):
+			return nil, fmt.Errorf("rebalance: %w", ctx.Err())
+		case err != nil:
+			return nil, fmt.Errorf("rebalance: %w", err)
+		}
+	}
+}
