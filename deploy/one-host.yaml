@@ -8,7 +8,7 @@ cluster: 1                  # identifies the cluster: any number but 0
 node: n1                    # name of this node
 data-dir: /var/lib/anode    # the data, and the votes of the replicas
 replicas: 3                 # of each shard: 1, 3, 5, 7 or 9
-shards: 4                   # cannot be changed later
+shards: 4                   # at first; later: anode rebalance --shards N
 
 # What an acknowledged write survives. With memory, the loss of a minority of the replicas of a
 # shard. With async, also the end of all processes at once; if all machines lose power, the last

@@ -100,11 +100,14 @@ func (c *change) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := checkFree(ctx, p.NewPorts(s.Directory)); err != nil {
+		return err
+	}
 	if err := c.out.plan(p); err != nil {
 		return err
 	}
 	switch {
-	case !p.Asks() && (len(p.Moves) == 0 || c.request.Action == membership.Undrain):
+	case !p.Asks() && (len(p.Moves) == 0 && p.Resharding == nil || c.request.Action == membership.Undrain):
 		return c.out.done(true, p.Outcome(c.request))
 	case c.dry:
 		return c.out.done(false, "nothing was changed, because of --dry-run")
@@ -164,7 +167,7 @@ func (c *change) agree(ctx context.Context, shown *membership.Proposal) (members
 		return membership.State{}, nil, err
 	}
 	s, p, err := c.propose(ctx)
-	if err == nil && (p.Plan.ID != shown.Plan.ID || !slices.EqualFunc(p.Plan.Members, shown.Plan.Members, directory.SameMembers)) {
+	if err == nil && (p.Plan.ID != shown.Plan.ID || !membership.SameSlots(&p.Plan, &shown.Plan) || !slices.EqualFunc(p.Plan.Members, shown.Plan.Members, directory.SameMembers)) {
 		err = errors.New("the cluster has changed since the plan was shown; nothing was changed\nHint: repeat the command")
 	}
 	return s, p, err
@@ -235,6 +238,8 @@ func (c *change) follow(ctx context.Context, p *membership.Proposal) (membership
 			c.out.trouble(err)
 		case p.Replaced(s.Directory):
 			return s, errReplaced
+		case p.Unreachable(s.Directory) != nil:
+			return s, p.Unreachable(s.Directory)
 		default:
 			progress := meter.Measure(now, s)
 			if err := c.out.progress(now, &progress); err != nil {

@@ -61,7 +61,7 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 		return membership.State{}, membership.Outdated(overview.New(&reports))
 	case err != nil || unreported != nil:
 		return membership.State{}, errors.Join(err, unreported)
-	case reports.Topology.Cluster != d.Cluster || len(reports.Topology.Groups) != len(d.Shards):
+	case reports.Topology.Cluster != d.Cluster || !d.SlotsPlanned && len(reports.Topology.Groups) != len(d.Shards):
 		return membership.State{}, errors.New("the servers belong to different clusters: check --servers")
 	}
 	return membership.State{Directory: d, Cluster: overview.New(&reports)}, nil

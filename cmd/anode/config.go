@@ -49,16 +49,20 @@ Exit codes:
 			c := &s.Server
 			printWarnings(s.Warnings)
 			c.Topology = config.Present(c)
+			shards := 0
+			for _, g := range c.Topology.Groups {
+				shards += min(len(g.Members), 1) // a removed shard has none
+			}
 			if outputOf(cmd) == "json" {
 				return printJSON(map[string]any{
-					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": len(c.Topology.Groups), "keys": !c.Keys.Open(),
+					"node": c.Name, "nodes": len(c.Topology.Nodes), "shards": shards, "keys": !c.Keys.Open(),
 					"encryption": c.Encryption.String(),
 				})
 			}
 			if len(c.Topology.Groups) == 0 {
 				fmt.Printf("%s: ok: node %s, which joins a cluster\n", args[0], c.Name)
 			} else {
-				fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), len(c.Topology.Groups))
+				fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), shards)
 			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")
@@ -106,7 +110,7 @@ Exit codes:
 		},
 	}
 	cmd.Flags().StringSliceVar(&hosts, "hosts", []string{"127.0.0.1", "127.0.0.1", "127.0.0.1"}, "`host` of each node, separated by commas")
-	cmd.Flags().IntVar(&shards, "shards", 4, "number of shards; cannot be changed later")
+	cmd.Flags().IntVar(&shards, "shards", 4, "number of shards with which the cluster begins")
 	return cmd
 }
 

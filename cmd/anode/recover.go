@@ -30,7 +30,9 @@ soon as all of its nodes run, or more than half of them for 10 seconds. For
 that, more than half of them need an undamaged copy on disk.
 
 In a cluster with several shards, an accepted loss can split transactions: the
-other shards keep their parts of what the lost shard no longer has.
+other shards keep their parts of what the lost shard no longer has. If the number
+of shards has ever changed, a lost shard serves only when all others answer:
+accept the losses of all shards, also those on other nodes.
 
 Start all nodes first, because one of them may hold a better copy. Run the
 command without --accept-data-loss to see what would be lost: it changes
@@ -179,7 +181,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		case l.Serves:
 			fmt.Printf("shard %d serves again, with %d keys from node %s\n", uint32(l.Shard), l.Keys, l.From)
 		default:
-			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data; see 'anode status --admin %s'\n", uint32(l.Shard), addr)
+			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data, and other shards answer; see 'anode status --admin %s'\n", uint32(l.Shard), addr)
 		}
 	}
 	return nil

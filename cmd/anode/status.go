@@ -41,8 +41,8 @@ func statusCommand() *cobra.Command {
 The command works wherever programs can use the cluster. It asks all nodes, and
 shows those as silent that do not answer within half a second. A replica that
 does not take part has its state in parentheses. 'anode top' shows the same
-live. While members change, it shows what each change waits for. If nodes name
-zones, it shows what the loss of one would stop. If nodes encrypt, it shows
+live. While members change or slots move, it shows what they wait for. If nodes
+name zones, it shows what the loss of one would stop. If nodes encrypt, it shows
 their modes, clients that send in clear, failed logins and denials.
 
 With --admin, ask single nodes at their admin endpoints, and show their
@@ -50,7 +50,8 @@ replicas, disks and offloads in detail:
 
   STATUS      normal: the replica takes part in its shard
               forming, changing, recovering: this passes
-              no_quorum, no_leader, rolling_back: the shard does not serve
+              no_quorum, no_leader, rolling_back, reclaiming: the shard does
+              not serve
               lost: the shard has lost data, see 'anode recover'
   LEVEL       feature level of the shard, see docs/upgrading.md
   APPLIED     log entries that the replica has executed
@@ -371,6 +372,12 @@ func changeLines(n *admin.NodeStatus) []string {
 		}
 	}
 	lines := c.Changes()
+	for i := range n.Replicas {
+		if s := &n.Replicas[i].Slots; s.Target != nil {
+			m := overview.Move{Step: s.Step, Target: *s.Target, Slots: s.Moving, Waits: s.Waits}
+			lines = append(lines, fmt.Sprintf("%v: %s", n.Replicas[i].Shard, m.Words()))
+		}
+	}
 	for _, l := range n.Learners {
 		what := "this node has copied it"
 		if !l.Ready {

@@ -19,8 +19,8 @@ import (
 
 // Limits of the settings.
 const (
-	// maxShards: the directory of the cluster must fit one frame.
-	maxShards = 4096
+	// MaxShards: the directory of the cluster must fit one frame.
+	MaxShards = 4096
 	// minHeartbeat is how often replicas read the clock.
 	minHeartbeat = 2 * time.Millisecond
 	// maxElection limits how long a shard can be without a leader.
@@ -188,7 +188,7 @@ func (f *File) checkLayout(m *mistakes) {
 	if len(f.Nodes) == 0 {
 		m.add("nodes is empty: list all nodes of the cluster, with name, host and port")
 	}
-	inside(m, "shards", f.shards(), 1, maxShards)
+	inside(m, "shards", f.shards(), 1, MaxShards)
 	switch {
 	case len(f.Groups) > 0:
 		if f.shards() != len(f.Groups) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/input"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -85,7 +86,7 @@ type File struct {
 	Zone    string   `key:"zone"`
 
 	// stored is the layout in the data directory, if a shard has served there.
-	stored *shard.Topology
+	stored *directory.Directory
 }
 
 // Node is one node of the file.

@@ -31,7 +31,7 @@ func Example(hosts []string, shards int) (string, error) {
 	if len(hosts) == 0 {
 		m.add("no hosts: name at least one")
 	}
-	inside(&m, "shards", shards, 1, maxShards)
+	inside(&m, "shards", shards, 1, MaxShards)
 	hosts = slices.Clone(hosts)
 	for i, host := range hosts {
 		var err error
@@ -91,7 +91,7 @@ cluster: 1                  # identifies the cluster: any number but 0
 node: n1                    # name of this node
 data-dir: /var/lib/anode    # the data, and the votes of the replicas
 replicas: %d                 # of each shard: 1, 3, 5, 7 or 9
-shards: %d                   # cannot be changed later
+shards: %d                   # at first; later: anode rebalance --shards N
 
 # What an acknowledged write survives. With memory, the loss of a minority of the replicas of a
 # shard. With async, also the end of all processes at once; if all machines lose power, the last

@@ -47,8 +47,7 @@ func (f *File) complete(plain bool) {
 	file, found := readStored(string(f.DataDir))
 	// The data directory of another node must not make a wrong name in a file look right.
 	if found && (plain || file.Name == f.Node) && (file.Directory.Served() || len(f.Nodes) == 0) {
-		top := file.Directory.Topology()
-		f.stored = &top
+		f.stored = &file.Directory
 	}
 	switch {
 	case !plain:
@@ -83,7 +82,7 @@ func (f *File) upgrades() bool {
 // withoutLayout returns a topology that only says whom to ask, and what the file expects.
 func (f *File) withoutLayout() shard.Topology {
 	t := shard.Topology{Cluster: f.Cluster}
-	if f.Shards > 0 && f.Shards <= maxShards {
+	if f.Shards > 0 && f.Shards <= MaxShards {
 		t.Map = shard.NewMap(uint32(f.Shards))
 	}
 	for _, n := range f.Nodes {

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -24,14 +25,26 @@ const (
 	journalBytes = 64 << 20
 )
 
+// feature is something that needs a feature level.
+type feature struct {
+	level uint32
+	// can and cannot are parts of refusals.
+	can, cannot string
+}
+
+var (
+	changesOfMembers = feature{level, "members can change", "cannot change members"}
+	movesOfSlots     = feature{uint32(twopc.SlotsLevel), "the number of shards can change", "cannot move keys between shards"}
+)
+
 // Passing is a refusal that may end by itself within seconds, as after the start of a node.
 type Passing struct{ error }
 
-// checkVersions refuses unless all nodes and shards can change members. An old node and the setting
+// checkVersions refuses unless all nodes and shards have a feature. An old node and the setting
 // feature-level both keep the level low, so it names the cause and not the level.
-func (s State) checkVersions() error {
-	if len(outdated(s.Cluster)) > 0 {
-		return Outdated(s.Cluster)
+func (s State) checkVersions(f feature) error {
+	if len(f.outdated(s.Cluster)) > 0 {
+		return f.refusal(s.Cluster)
 	}
 	var held, starting []string
 	for i := range s.Cluster.Nodes {
@@ -42,25 +55,25 @@ func (s State) checkVersions() error {
 			return Passing{fmt.Errorf("node %s %w", n.Node, r.Err)}
 		case r.Starting:
 			starting = append(starting, n.Node)
-		case r.AllowedLevel < level:
+		case r.AllowedLevel < f.level:
 			held = append(held, n.Node)
 		}
 	}
 	switch {
 	case len(held) > 0:
-		return fmt.Errorf("members can change from feature level %d on, and the setting feature-level of %s allows less\n"+
-			"Hint: remove the setting, and restart one node after the other", level, nodeList(held))
+		return fmt.Errorf("%s from feature level %d on, and the setting feature-level of %s allows less\n"+
+			"Hint: remove the setting, and restart one node after the other", f.can, f.level, nodeList(held))
 	case len(starting) > 0:
 		return Passing{fmt.Errorf("%s still %s: try again when 'anode status' shows that all is ready", nodeList(starting),
 			overview.Plural(len(starting), "starts", "start"))}
 	}
-	return s.checkLevels()
+	return s.checkLevels(f)
 }
 
-// outdated returns the nodes that run a version which cannot change members.
-func outdated(c *overview.Cluster) (nodes []string) {
+// outdated returns the nodes that run a version without the feature.
+func (f feature) outdated(c *overview.Cluster) (nodes []string) {
 	for i := range c.Nodes {
-		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < level {
+		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < f.level {
 			nodes = append(nodes, c.Nodes[i].Node)
 		}
 	}
@@ -68,22 +81,24 @@ func outdated(c *overview.Cluster) (nodes []string) {
 }
 
 // Outdated is the refusal because some nodes run an earlier version.
-func Outdated(c *overview.Cluster) error {
-	nodes := outdated(c)
+func Outdated(c *overview.Cluster) error { return changesOfMembers.refusal(c) }
+
+func (f feature) refusal(c *overview.Cluster) error {
+	nodes := f.outdated(c)
 	if len(nodes) == 0 {
 		nodes = []string{"a node"}
 	}
-	return fmt.Errorf("%s %s an older version of anode, which cannot change members\nHint: upgrade all nodes, one after the other",
-		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"))
+	return fmt.Errorf("%s %s an older version of anode, which %s\nHint: upgrade all nodes, one after the other",
+		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"), f.cannot)
 }
 
 // checkLevels refuses while a shard is below the level, although all nodes that answer allow it.
-func (s State) checkLevels() error {
+func (s State) checkLevels(f feature) error {
 	var low []uint32
 	var missing []string
 	for g := range s.Cluster.Shards {
 		one := &s.Cluster.Shards[g]
-		if r := one.Report(); r == nil || r.Level >= level {
+		if r := one.Report(); r == nil || r.Level >= f.level {
 			continue
 		}
 		low = append(low, one.Shard)
@@ -97,10 +112,10 @@ func (s State) checkLevels() error {
 	case len(low) == 0:
 		return nil
 	case len(missing) > 0:
-		return Passing{fmt.Errorf("members can change from feature level %d on, which %s cannot reach without %s\nHint: start %[3]s with this "+
-			"version of anode; in place of a dead machine, start another one with its name and an empty data directory", level, overview.ShardList(low), nodeList(missing))}
+		return Passing{fmt.Errorf("%s from feature level %d on, which %s cannot reach without %s\nHint: start %[4]s with this "+
+			"version of anode; in place of a dead machine, start another one with its name and an empty data directory", f.can, f.level, overview.ShardList(low), nodeList(missing))}
 	}
-	return Passing{fmt.Errorf("members can change from feature level %d on, and the level of %s has not risen yet: try again in a moment", level, overview.ShardList(low))}
+	return Passing{fmt.Errorf("%s from feature level %d on, and the level of %s has not risen yet: try again in a moment", f.can, f.level, overview.ShardList(low))}
 }
 
 // checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a
@@ -109,11 +124,11 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 	var closed, held []uint32
 	var needed []string
 	for _, m := range p.Moves {
-		if !s.Cluster.Shards[m.Shard].Serves() {
+		if !s.Cluster.Shard(m.Shard).Serves() {
 			closed = append(closed, m.Shard)
 			continue
 		}
-		down := s.down(int(m.Shard))
+		down := s.down(wire.GroupID(m.Shard))
 		all := slices.Concat(directory.Steps(m.Members, m.Wanted, down)...)
 		if waits := except(down, except(down, all)); len(waits) > 0 {
 			held, needed = append(held, m.Shard), append(needed, except(waits, needed)...)
@@ -131,7 +146,7 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 	if silent := slices.DeleteFunc(slices.Clone(needed), s.answers); len(silent) > 0 {
 		hint = "start " + nodeList(silent)
 		if stay := except(silent, p.Plan.Drained); len(stay) > 0 {
-			hint += ", or move the replicas away with '" + Request{Drain, slices.Concat(stay, p.Nodes), q.Replicas}.command() + "'"
+			hint += ", or move the replicas away with '" + Request{Action: Drain, Nodes: slices.Concat(stay, p.Nodes), Replicas: q.Replicas}.command() + "'"
 		}
 	}
 	return Passing{fmt.Errorf("%s %s not take part in %s, and would be among the next members; the change could cost the quorum\nHint: %s",
@@ -150,7 +165,7 @@ func (s State) checkRoom(p *Proposal) (err error) {
 			copying := slices.ContainsFunc(r.Learners, func(l status.Learner) bool { return l.Shard == m.Shard && l.Ready })
 			if slices.Contains(except(m.Wanted, m.Members), n.Node) && !copying {
 				shards = append(shards, m.Shard)
-				memory, disk = memory+s.Cluster.Shards[m.Shard].Report().Memory, disk+diskCopies*m.Bytes+journalBytes
+				memory, disk = memory+s.Cluster.Shard(m.Shard).Report().Memory, disk+diskCopies*m.Bytes+journalBytes
 			}
 		}
 		if len(shards) == 0 {
@@ -172,9 +187,14 @@ func (s State) checkRoom(p *Proposal) (err error) {
 // durabilities are the names of the settings, from the weakest to the strongest.
 var durabilities = []string{server.Memory.String(), server.Async.String(), server.Sync.String()}
 
-// checkDurability refuses a new member that keeps writes less safely than all present ones.
+// checkDurability refuses a new member that keeps writes less safely than all present ones. Those of
+// a new shard are compared with shard 0.
 func (s State) checkDurability(p *Proposal) error {
-	for _, m := range p.Moves {
+	moves := slices.Clone(p.Moves)
+	for _, wanted := range p.Plan.Members[len(s.Directory.Shards):] {
+		moves = append(moves, Move{Members: s.Directory.Shards[0].Members, Wanted: wanted})
+	}
+	for _, m := range moves {
 		var present []int
 		for _, name := range m.Members {
 			if s.answers(name) {
@@ -204,9 +224,10 @@ func (s State) checkSize(p *Proposal) error {
 			f.Directory.Shards[m.Shard].Members = m.Wanted
 		}
 	}
+	growByPlan(&f.Directory)
 	if size := len(f.Encode()) + 2*directory.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
-		return fmt.Errorf("the lists of nodes, members and wanted members would take %d bytes, more than the %d of one frame\n"+
-			"Hint: use shorter names of nodes, or fewer replicas", size, wire.MaxBody)
+		return fmt.Errorf("the lists of nodes, members and slots, with the plan, would take %d bytes, more than the %d of one frame\n"+
+			"Hint: use shorter names of nodes, fewer replicas or fewer shards", size, wire.MaxBody)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -23,9 +25,12 @@ const (
 
 // Progress is how far a plan has got. Its JSON is a line of the commands' output.
 type Progress struct {
-	// Shards counts those that had to change, and Changed those that have their new members.
+	// Shards counts those that had to change, and Changed those that have their new members and
+	// slots.
 	Shards  int `json:"shards"`
 	Changed int `json:"changed"`
+	// SlotsLeft counts the hash slots that have yet to move.
+	SlotsLeft int `json:"slots_left,omitempty"`
 	// Part is how much of the work is done, from 0 to 1.
 	Part float64 `json:"part"`
 	// SecondsLeft is an estimate. It is absent if there is none.
@@ -42,9 +47,12 @@ type Progress struct {
 
 // Meter measures the progress of a plan.
 type Meter struct {
-	shards  map[int]bool // that had to change
-	total   float64      // the most work that was left
-	samples []sample     // of the last rateTime, each with less work left than the one before
+	shards  map[wire.GroupID]bool // that had to change
+	total   float64               // the most work that was left
+	samples []sample              // of the last rateTime, each with less work left than the one before
+	// slotBytes is what a slot that has to move counts for. It is 0 if the command does not wait
+	// for slots.
+	slotBytes float64
 }
 
 type sample struct {
@@ -54,11 +62,22 @@ type sample struct {
 
 // NewMeter returns a meter for a proposal that is carried out.
 func NewMeter(p *Proposal) *Meter {
-	m := &Meter{shards: map[int]bool{}}
+	m := &Meter{shards: map[wire.GroupID]bool{}}
 	for _, move := range p.Moves {
-		m.shards[int(move.Shard)] = true
+		m.shards[wire.GroupID(move.Shard)] = true
 	}
 	m.total = float64(p.Bytes + int64(p.Copies+len(p.Moves))*stepBytes)
+	if r := p.Resharding; r != nil {
+		m.slotBytes = float64(r.Bytes+stepBytes) / float64(max(r.Slots, 1))
+		m.total += float64(r.Bytes + stepBytes)
+		for _, one := range r.Shares {
+			if one.Now != one.Wanted {
+				m.shards[wire.GroupID(one.Shard)] = true
+			}
+		}
+	} else if len(p.Nodes) == 0 {
+		m.slotBytes = 1 // a move of the earlier plan may still end
+	}
 	return m
 }
 
@@ -67,21 +86,32 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 	p := Progress{Waits: s.Cluster.Changes(), Part: 1, Settled: s.settled()}
 	var left float64
 	var unreported []uint32
-	for g, fact := range s.Directory.Shards {
-		wanted, seen := s.Directory.Wanted(fact.ID), &s.Cluster.Shards[g]
-		if !directory.SameMembers(fact.Members, wanted) || seen.Change != nil {
+	var sent int64
+	for i, final := range s.Directory.FinalSlots() {
+		d, g := s.Directory, wire.GroupID(i)
+		seen := s.seen(g)
+		moves := m.slotBytes > 0 && (!final.Equal(d.SlotsOf(g).Slots) || seen.Move != nil)
+		if moves {
+			p.SlotsLeft, sent = p.SlotsLeft+d.Awaited(g).Count(), sent+cmp.Or(seen.Move, &overview.Move{}).Bytes
+		}
+		if !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil || moves {
 			m.shards[g] = true
 		}
 		switch {
 		case !m.shards[g]:
-		case s.changed(g):
+		case d.Slots.Removed(g), s.changed(g) && !moves:
 			p.Changed++
+		case s.changed(g), moves && d.Unused(g):
 		default:
 			left += s.work(g)
 			if seen.Change == nil && !seen.Serves() {
 				unreported = append(unreported, uint32(g))
 			}
 		}
+	}
+	if m.slotBytes > 0 {
+		left += max(float64(p.SlotsLeft)*m.slotBytes-float64(sent), float64(p.SlotsLeft))
+		p.Waits = append(p.Waits, s.Cluster.Moves()...)
 	}
 	if len(unreported) > 0 {
 		p.Waits = append(p.Waits, overview.ShardList(unreported)+": waits for a leader")
@@ -101,9 +131,9 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 
 // changed reports whether a shard has the wanted members, and no longer needs any other node. The
 // directory says so when a majority has entered. Until the rest has, it survives fewer failures.
-func (s State) changed(g int) bool {
-	fact, seen := s.Directory.Shards[g], &s.Cluster.Shards[g]
-	return directory.SameMembers(fact.Members, s.Directory.Wanted(fact.ID)) && directory.SameMembers(fact.Members, seen.Members()) &&
+func (s State) changed(g wire.GroupID) bool {
+	fact, seen := s.Directory.Shard(g), s.seen(g)
+	return directory.SameMembers(fact.Members, s.Directory.Wanted(g)) && directory.SameMembers(fact.Members, seen.Members()) &&
 		seen.Serves() && seen.Change == nil &&
 		!slices.ContainsFunc(seen.Replicas, func(r overview.Replica) bool { return !r.TakesPart() && s.answers(r.Node) })
 }
@@ -116,9 +146,9 @@ func (s State) settled() bool {
 }
 
 // work returns what is left to do for a shard, in bytes.
-func (s State) work(g int) float64 {
-	fact, seen := s.Directory.Shards[g], &s.Cluster.Shards[g]
-	left := float64(copies(fact.Members, directory.Steps(fact.Members, s.Directory.Wanted(fact.ID), s.down(g))))
+func (s State) work(g wire.GroupID) float64 {
+	fact, seen := s.Directory.Shard(g), s.seen(g)
+	left := float64(copies(fact.Members, directory.Steps(fact.Members, s.Directory.Wanted(g), s.down(g))))
 	if seen.Change != nil {
 		for _, c := range seen.Change.Copies {
 			if !slices.Contains(fact.Members, c.Node) {

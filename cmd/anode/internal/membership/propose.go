@@ -32,6 +32,8 @@ type Request struct {
 	Nodes []string
 	// Replicas is how many members each shard gets, or 0 to keep their number.
 	Replicas int
+	// Shards is how many shards are to have slots, or 0 to keep the slots as they are planned.
+	Shards int
 }
 
 // command returns the command line for a request.
@@ -42,6 +44,9 @@ func (q Request) command() string {
 	}
 	if q.Replicas != 0 {
 		text += fmt.Sprint(" --replicas ", q.Replicas)
+	}
+	if q.Shards != 0 {
+		text += fmt.Sprint(" --shards ", q.Shards)
 	}
 	return text
 }
@@ -66,6 +71,13 @@ type Proposal struct {
 	// Spreads: no member changes, but leaders move.
 	Spreads bool     `json:"spreads_leaders,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
+	// Resharding is nil unless the action is a rebalance, and slots have to move.
+	Resharding *Resharding `json:"resharding,omitempty"`
+	// SuggestedShards is the number that fits the cores of the nodes, if that is known.
+	SuggestedShards int `json:"suggested_shards,omitempty"`
+	// OldClients counts the recent clients that would fail after the resharding.
+	OldClients int      `json:"old_clients,omitempty"`
+	Warnings   []string `json:"warnings,omitempty"`
 	// New: the cluster does not have this plan yet.
 	New bool `json:"new"`
 
@@ -109,6 +121,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 		// A list of the present members would take back a step that is decided and not yet
 		// published.
 		p.Plan.Members = nil
+		p.Plan.Slots = nil
 		p.Plan.Drained = slices.DeleteFunc(p.Plan.Drained, func(name string) bool { return s.replicas(name) > 0 })
 	case Undrain:
 		p.Plan.Drained = except(p.Plan.Drained, p.Nodes)
@@ -117,23 +130,38 @@ func Propose(s State, q Request) (*Proposal, error) {
 			p.New = len(p.Plan.Drained) < len(d.Plan.Drained)
 			return p, nil
 		}
-		if err := s.checkVersions(); err != nil {
+		if err := s.checkVersions(changesOfMembers); err != nil {
 			return nil, err
 		}
 		p.Plan.Drained = slices.Concat(p.Plan.Drained, except(p.Nodes, p.Plan.Drained))
-		if p.Plan.Members, err = s.plan(q, p.Plan.Drained); err != nil {
+		if p.Plan, err = s.plan(q, p.Plan.Drained); err != nil {
 			return nil, err
 		}
 	}
-	p.describe(s)
+	if p.describe(s); q.Action == Rebalance {
+		p.noteSlots(s, q, p.applied(d))
+	}
 	if q.Action == Cancel || q.Action == Undrain || !p.New {
 		return p, nil // the progress of a plan that is under way shows what it waits for
 	}
 	if err := s.checkMoves(p, q); err != nil {
 		return nil, err
 	}
+	if err := s.checkSlots(p); err != nil {
+		return nil, err
+	}
 	return p, errors.Join(s.checkDurability(p), s.checkRoom(p), s.checkSize(p))
 }
+
+// applied returns a directory with the plan in the place of its own.
+func (p *Proposal) applied(d *directory.Directory) *directory.Directory {
+	next := *d
+	next.Plan = p.Plan
+	return &next
+}
+
+// seen returns what the nodes report about a shard.
+func (s State) seen(g wire.GroupID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
 // named returns the nodes of a request, each once.
 func (s State) named(q Request) (names []string, err error) {
@@ -162,36 +190,31 @@ func (s State) named(q Request) (names []string, err error) {
 }
 
 // plan asks the planner, and explains why there is no plan.
-func (s State) plan(q Request, drained []string) ([][]string, error) {
-	planner := directory.Planner{Wanted: s.Directory.Plan.Members, Replicas: q.Replicas, Even: q.Action == Rebalance}
+func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 	var down []string
 	for _, n := range s.Directory.Nodes {
-		if !n.Removed && !slices.Contains(drained, n.Name) {
-			planner.Nodes = append(planner.Nodes, directory.Candidate{Name: n.Name, Zone: n.Zone, Down: !s.answers(n.Name)})
-			if !s.answers(n.Name) {
-				down = append(down, n.Name)
-			}
+		if !n.Removed && !slices.Contains(drained, n.Name) && !s.answers(n.Name) {
+			down = append(down, n.Name)
 		}
 	}
-	for _, fact := range s.Directory.Shards {
-		planner.Members = append(planner.Members, fact.Members)
-	}
-	plan, err := planner.Plan()
+	plan, err := s.Directory.NextPlan(directory.Wish{Shards: q.Shards, Replicas: q.Replicas, Even: q.Action == Rebalance, Drained: drained, Down: down})
 	if few, ok := errors.AsType[*directory.TooFewError](err); ok {
-		return nil, s.tooFew(q, few, except(down, few.Nodes), except(drained, q.Nodes))
+		return plan, s.tooFew(q, few, except(down, few.Nodes), except(drained, q.Nodes))
 	}
 	if single, ok := errors.AsType[*directory.SingleError](err); ok {
 		if len(single.Members) > 1 {
-			return nil, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
+			return plan, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
 				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
 		}
-		return nil, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three more nodes, run "+
+		if len(single.Members) == 1 && !slices.Contains(s.Directory.Staying(), wire.GroupID(single.Shard)) {
+			return plan, fmt.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
+				single.Shard, single.Members[0])
+		}
+		return plan, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three more nodes, run "+
 			"'anode rebalance --replicas 3' first; or stop %[2]s and move its data directory to the new machine", single.Shard, single.Members[0])
 	}
-	for g := range plan {
-		if s.pairZones(planner.Members[g], plan[g]); len(plan[g]) == 1 {
-			plan[g] = nil // it cannot be reached again, if a step to three is decided by now
-		}
+	for g, wanted := range plan.Members {
+		s.pairZones(s.Directory.Shard(wire.GroupID(g)).Members, wanted)
 	}
 	return plan, err
 }
@@ -238,27 +261,31 @@ func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []strin
 // describe fills in what the plan changes.
 func (p *Proposal) describe(s State) {
 	d := s.Directory
-	next := *d
-	next.Plan = p.Plan
-	p.New = !directory.SameMembers(p.Plan.Drained, d.Plan.Drained)
-	for g, fact := range d.Shards {
-		wanted := next.Wanted(fact.ID)
+	next := p.applied(d)
+	p.New = !directory.SameMembers(p.Plan.Drained, d.Plan.Drained) || !SameSlots(&p.Plan, &d.Plan) && (d.Resharding() || next.Resharding())
+	if p.Action == Rebalance {
+		p.Resharding = s.resharding(next)
+	}
+	for fact := range d.Live() {
+		g, wanted := fact.ID, next.Wanted(fact.ID)
 		p.New = p.New || !directory.SameMembers(wanted, d.Wanted(fact.ID))
 		if directory.SameMembers(fact.Members, wanted) {
 			continue
 		}
-		m := Move{Shard: uint32(g), Members: fact.Members, Wanted: wanted, Bytes: s.Cluster.Shards[g].Bytes}
+		m := Move{Shard: uint32(g), Members: fact.Members, Wanted: wanted, Bytes: s.seen(g).Bytes}
 		steps := directory.Steps(m.Members, wanted, s.down(g))
 		m.Steps = len(steps)
 		p.Moves = append(p.Moves, m)
 		n := copies(m.Members, steps)
 		p.Copies, p.Bytes = p.Copies+n, p.Bytes+int64(n)*m.Bytes
 	}
+	staying := next.Staying()
+	p.New = p.New || slices.ContainsFunc(staying, func(g wire.GroupID) bool { return !directory.SameMembers(next.Wanted(g), d.Wanted(g)) })
 	for _, name := range overview.Sorted(names(d)) {
 		n, _ := d.Node(name)
 		l := Load{Node: name, Zone: n.Zone, Now: s.replicas(name)}
-		for _, fact := range d.Shards {
-			if slices.Contains(next.Wanted(fact.ID), name) {
+		for _, g := range staying {
+			if slices.Contains(next.Wanted(g), name) {
 				l.Wanted++
 			}
 		}
@@ -266,11 +293,11 @@ func (p *Proposal) describe(s State) {
 			p.Loads = append(p.Loads, l)
 		}
 	}
-	if p.Action == Rebalance && len(p.Moves) == 0 && !s.leadersSpread() {
+	if p.Action == Rebalance && len(p.Moves) == 0 && p.Resharding == nil && !s.leadersSpread() {
 		p.Spreads, p.New = true, true // each new plan spreads the leaders
 	}
 	if p.Action != Cancel && p.Action != Undrain {
-		p.note(s, &next)
+		p.note(s, next)
 	}
 }
 
@@ -278,9 +305,9 @@ func (p *Proposal) describe(s State) {
 func (p *Proposal) note(s State, next *directory.Directory) {
 	var weaker, single []uint32
 	crowded := map[string][]uint32{}
-	for g, fact := range next.Shards {
-		wanted, inZone := next.Wanted(fact.ID), map[string]int{}
-		if len(wanted) < len(fact.Members) {
+	for _, g := range next.Staying() {
+		wanted, inZone := next.Wanted(g), map[string]int{}
+		if len(wanted) < len(next.Shard(g).Members) {
 			weaker = append(weaker, uint32(g))
 		}
 		if len(wanted) == 1 {
@@ -317,10 +344,13 @@ func (p *Proposal) note(s State, next *directory.Directory) {
 }
 
 // Replaced reports whether the directory has a later plan that no longer does what the proposal was
-// for. One that drains more nodes still drains these.
+// for. One that drains more nodes still drains these, and still moves these slots.
 func (p *Proposal) Replaced(d *directory.Directory) bool {
-	mine := directory.Directory{Shards: d.Shards, Plan: p.Plan}
-	return slices.ContainsFunc(d.Shards, func(fact directory.Shard) bool {
+	if p.Resharding != nil && len(p.Moves) == 0 || len(p.Nodes) == 0 && !SameSlots(&p.Plan, &d.Plan) {
+		return !SameSlots(&p.Plan, &d.Plan)
+	}
+	mine := p.applied(d)
+	return slices.ContainsFunc(slices.Collect(d.Live()), func(fact directory.Shard) bool {
 		wanted := d.Wanted(fact.ID)
 		if len(p.Nodes) > 0 {
 			return len(except(p.Nodes, wanted)) < len(p.Nodes)
@@ -350,7 +380,7 @@ func names(d *directory.Directory) (all []string) {
 
 // replicas counts the shards of which a node is a member.
 func (s State) replicas(name string) (n int) {
-	for _, fact := range s.Directory.Shards {
+	for fact := range s.Directory.Live() {
 		if slices.Contains(fact.Members, name) {
 			n++
 		}
@@ -365,9 +395,9 @@ func (s State) answers(name string) bool {
 }
 
 // down returns the nodes that would hold up a step of a shard.
-func (s State) down(g int) []string {
+func (s State) down(g wire.GroupID) []string {
 	down := slices.DeleteFunc(names(s.Directory), s.answers)
-	for _, r := range s.Cluster.Shards[g].Replicas {
+	for _, r := range s.seen(g).Replicas {
 		if !r.TakesPart() && s.answers(r.Node) {
 			down = append(down, r.Node)
 		}
@@ -376,21 +406,23 @@ func (s State) down(g int) []string {
 }
 
 // leadersSpread reports whether no node leads more shards than it has to, or whether that cannot be
-// changed now.
+// changed now. Only the shards that stay count.
 func (s State) leadersSpread() bool {
-	leads, most := map[string]int{}, 0
-	for _, name := range s.Directory.Leaders() {
-		leads[name]++
-		most = max(most, leads[name])
-	}
-	fewest := most
-	for _, name := range names(s.Directory) {
-		if s.replicas(name) > 0 {
-			fewest = min(fewest, leads[name])
+	best, leads, most := map[string]int{}, map[string]int{}, 0
+	var members []string
+	for g, name := range s.Directory.Leaders() {
+		if seen := s.seen(wire.GroupID(g)); name != "" {
+			best[name]++
+			leads[seen.Leader]++
+			most, members = max(most, best[name]), append(members, except(seen.Members(), members)...)
 		}
 	}
+	fewest := most
+	for _, name := range members {
+		fewest = min(fewest, best[name])
+	}
 	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return g.State != overview.OK }) ||
-		!slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool { return n.Leads > most || n.Replicas > 0 && n.Leads < fewest })
+		!slices.ContainsFunc(members, func(name string) bool { return leads[name] > most || leads[name] < fewest })
 }
 
 // except returns a new list of the names that are not among the others.

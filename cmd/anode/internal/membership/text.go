@@ -12,10 +12,19 @@ import (
 // Lines returns the proposal as an operator reads it.
 func (p *Proposal) Lines() (lines []string) {
 	if len(p.Moves) > 0 && p.Action != Undrain {
-		lines = slices.Concat(p.moveTable(), []string{""}, p.loadTable(), []string{""})
+		lines = append(p.moveTable(), "")
+	}
+	if p.Resharding != nil {
+		lines = slices.Concat(lines, p.Resharding.table(), []string{""})
+	}
+	if len(lines) > 0 {
+		lines = slices.Concat(lines, p.loadTable(), []string{""})
 	}
 	for _, note := range p.Notes {
 		lines = append(lines, "note: "+note)
+	}
+	for _, warning := range p.Warnings {
+		lines = append(lines, "warning: "+warning)
 	}
 	if summary := p.summary(); summary != "" {
 		lines = append(lines, summary)
@@ -53,6 +62,9 @@ func (p *Proposal) summary() string {
 			all = append(all, fmt.Sprintf("copy %d %s (%s)", p.Copies, overview.Plural(p.Copies, "replica", "replicas"), overview.Bytes(p.Bytes)))
 		}
 	}
+	if p.Resharding != nil {
+		all = append(all, p.Resharding.summary())
+	}
 	switch {
 	case p.Action == Remove && len(p.Nodes) > 0:
 		all = append(all, "remove "+nodeList(p.Nodes)+" from the cluster")
@@ -62,7 +74,7 @@ func (p *Proposal) summary() string {
 	case p.Action == Undrain:
 		all = append(all, "let later plans give replicas to "+nodeList(p.Nodes))
 	case p.Action == Cancel:
-		all = append(all, "end the change; shards keep their present members, and a step that is decided still ends")
+		all = append(all, "end the change; shards keep their present members and slots, and a step that is decided still ends")
 	case p.Spreads:
 		all = append(all, "spread the leaders over the nodes")
 	case len(all) == 0:
@@ -95,6 +107,10 @@ func (p *Proposal) Outcome(q Request) string {
 		return "the change is cancelled"
 	case p.Action == Cancel:
 		return "no change is under way"
+	case p.Resharding != nil:
+		return "the cluster is balanced, with " + shardCount(p.Resharding.Wanted)
+	case q.Shards > 0:
+		return "the cluster is balanced, with " + shardCount(q.Shards)
 	case p.New || len(p.Moves) > 0:
 		return "the cluster is balanced"
 	}

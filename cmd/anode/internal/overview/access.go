@@ -78,7 +78,7 @@ func (c *Cluster) usersLine() string {
 	var digests []uint64
 	shards := map[uint64][]uint32{}
 	for i := range c.Shards {
-		if r := c.Shards[i].leading; r != nil && r.Serving {
+		if r := c.Shards[i].leading; r != nil && r.Serving && !c.Shards[i].empty() {
 			if shards[r.Users] == nil {
 				digests = append(digests, r.Users)
 			}

@@ -133,13 +133,3 @@ func (c *Cluster) Changes() (lines []string) {
 	}
 	return lines
 }
-
-// changing returns the shards whose members change.
-func (c *Cluster) changing() (ids []uint32) {
-	for i := range c.Shards {
-		if c.Shards[i].Change != nil {
-			ids = append(ids, c.Shards[i].Shard)
-		}
-	}
-	return ids
-}

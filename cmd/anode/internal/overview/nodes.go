@@ -19,9 +19,8 @@ type Zone struct {
 	Stops []uint32 `json:"stops"`
 }
 
-// place gives the nodes their zones, and marks the drained ones. Every node reports that of all, so
-// it is known of the silent ones, too.
-func (c *Cluster) place() {
+// latest returns the newest of the reports with the latest plan.
+func (c *Cluster) latest() *status.Node {
 	latest := &status.Node{}
 	for i := range c.Nodes {
 		r := c.Nodes[i].report.Node
@@ -29,6 +28,12 @@ func (c *Cluster) place() {
 			latest = r
 		}
 	}
+	return latest
+}
+
+// place gives the nodes their zones, and marks the drained ones. Every node reports that of all, so
+// it is known of the silent ones, too.
+func (c *Cluster) place(latest *status.Node) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Drained = slices.Contains(latest.Drained, n.Node)

@@ -78,12 +78,12 @@ func (c *Cluster) silent(name string) bool {
 // allSilent reports whether nobody answers from the nodes that a replica misses.
 func (c *Cluster) allSilent(n *Node, g shard.ID) bool {
 	r := n.replica(g)
-	if r == nil || int(g) >= len(c.Shards) {
+	if r == nil {
 		return false
 	}
 	members := r.Members
 	if len(members) == 0 {
-		members = c.Shards[g].Members()
+		members = c.Shard(uint32(g)).Members()
 	}
 	return !slices.ContainsFunc(r.Missing, func(m status.Member) bool {
 		return int(m.Replica) >= len(members) || !c.silent(members[m.Replica])
@@ -148,7 +148,7 @@ func (c *Cluster) silentNode(name string) Problem {
 // ofShards are the causes that concern a shard, and not the node that reports them.
 var ofShards = []admin.Cause{
 	admin.CauseDataLoss, admin.CauseNoQuorum, admin.CauseNoLeader, admin.CauseElecting,
-	admin.CauseForming, admin.CauseRollingBack, admin.CauseNoCommit,
+	admin.CauseForming, admin.CauseRollingBack, admin.CauseNoCommit, admin.CauseReclaiming, admin.CauseMoveWaits,
 }
 
 // String returns the problem as a line of text.

@@ -18,7 +18,7 @@ const maxKeyRows = 5
 func (c *Cluster) Screen(width, height int, paint Paint) []string {
 	verdict, colour := c.Verdict(), green
 	switch {
-	case slices.ContainsFunc(c.Shards, func(s Shard) bool { return s.State == Down }):
+	case slices.ContainsFunc(c.Shards, func(s Shard) bool { return s.State == Down && !s.forms() }):
 		colour = red
 	case !c.OK:
 		colour = yellow
@@ -69,10 +69,16 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 				latency(r.WriteP99), thousands(int64(r.Conflicts)))
 		}
 		state := s.Words()
-		if s.State == Degraded {
+		switch {
+		case s.State == Degraded:
 			state = string(Degraded)
-		} else if s.State == OK && s.Change != nil {
+		case s.State != OK:
+		case s.Change != nil:
 			state = "changing"
+		case s.moving():
+			state = "slots move"
+		case s.empty():
+			state = "empty"
 		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s", s.Shard, leader, keys, t, state))
 	}

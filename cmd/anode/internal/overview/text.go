@@ -38,11 +38,18 @@ var (
 // Table returns the lines of a table with a row for each shard, the header first.
 func (c *Cluster) Table(paint Paint) []string {
 	rows := []string{"SHARD\tLEADER\tREPLICAS\tKEYS\tSTATE"}
+	resharded := c.Shard(0).Slots != nil
+	if resharded {
+		rows[0] = "SHARD\tLEADER\tREPLICAS\tKEYS\tSLOTS\tSTATE"
+	}
 	for i := range c.Shards {
 		s := &c.Shards[i]
 		leader, keys := s.leaderAndKeys()
+		if slots := cmp.Or(s.Slots, &Slots{}); resharded {
+			keys += "\t" + SlotChange(slots.Owned, slots.Wanted)
+		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
-			s.Shard, leader, s.replicas(), keys, s.Words()+s.changeWords()))
+			s.Shard, leader, s.replicas(), keys, s.Words()+s.changeWords()+s.slotWords()))
 	}
 	rows = Align(rows)
 	for i := range c.Shards {
@@ -90,6 +97,8 @@ func (s *Shard) Words() string {
 		return fmt.Sprintf("degraded: survives %d more", s.Survives)
 	case s.State == Degraded:
 		return "degraded: 1 more failure stops it"
+	case s.forms() && s.Seconds == 0:
+		return "new: " + causes[admin.CauseForming]
 	case s.Seconds > 0:
 		return s.Cause + " for " + Duration(s.Seconds)
 	}
@@ -119,7 +128,7 @@ func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 		p := &c.Problems[i]
 		add(severityColours[p.Severity], string(p.Severity)+":", p.String())
 	}
-	for _, text := range c.Changes() {
+	for _, text := range append(c.Changes(), c.Moves()...) {
 		add("", "change:", text)
 	}
 	for _, text := range c.zoneLines() {
@@ -147,6 +156,7 @@ func (c *Cluster) Verdict() string {
 	for i := range c.Shards {
 		switch s := &c.Shards[i]; {
 		case s.State == Unknown: // its nodes are named
+		case s.forms(): // no client needs it
 		case s.State == Down:
 			down = append(down, s.Shard)
 		case s.State == Degraded && s.Survives == 0:
@@ -184,12 +194,16 @@ func (c *Cluster) Verdict() string {
 		all = append(all, "1 more failure stops "+ShardList(critical))
 	}
 	if len(all) == 0 {
+		shards := len(c.Shards) - len(c.which((*Shard).empty))
 		all = append(all, fmt.Sprintf("ok: %d %s, %d %s; %s",
-			len(c.Nodes), Plural(len(c.Nodes), "node", "nodes"), len(c.Shards),
-			Plural(len(c.Shards), "shard", "shards"), spare(survives)))
+			len(c.Nodes), Plural(len(c.Nodes), "node", "nodes"), shards,
+			Plural(shards, "shard", "shards"), spare(survives)))
 	}
-	if ids := c.changing(); len(ids) > 0 {
+	if ids := c.which(func(s *Shard) bool { return s.Change != nil }); len(ids) > 0 {
 		all = append(all, "the members of "+ShardList(ids)+" change")
+	}
+	if c.SlotsAwaited > 0 {
+		all = append(all, SlotCount(c.SlotsAwaited)+" left to move")
 	}
 	return strings.Join(all, "; ")
 }

@@ -37,18 +37,18 @@ type Key struct {
 func (c *Cluster) Rates(before *Cluster, elapsed time.Duration) {
 	for i := range c.Shards {
 		s := &c.Shards[i]
-		if !s.leaderReports() || i >= len(before.Shards) || !before.Shards[i].leaderReports() ||
-			before.Shards[i].Leader != s.Leader {
+		was := before.Shard(s.Shard)
+		if !s.leaderReports() || !was.leaderReports() || was.Leader != s.Leader {
 			continue
 		}
 		// The reports were made some time before the views.
 		now, then := c.Node(s.Leader).report, before.Node(s.Leader).report
 		took := elapsed - time.Duration(now.Age) + time.Duration(then.Age)
 		if took < sameReport {
-			s.Traffic = before.Shards[i].Traffic
+			s.Traffic = was.Traffic
 			continue
 		}
-		s.Traffic = traffic(&s.leading.Traffic, &before.Shards[i].leading.Traffic, took)
+		s.Traffic = traffic(&s.leading.Traffic, &was.leading.Traffic, took)
 	}
 }
 

@@ -34,8 +34,8 @@ const (
 // Cluster is the view of a cluster. Its JSON is the output of `anode status -o json`.
 type Cluster struct {
 	Cluster uint64 `json:"cluster"`
-	// OK: every shard serves, and every node answers and is ready, unless it is drained and has no
-	// replicas. There may be warnings.
+	// OK: every shard serves, unless it is new, and every node answers and is ready, unless it is
+	// drained and has no replicas. There may be warnings.
 	OK       bool      `json:"ok"`
 	Shards   []Shard   `json:"shards"`
 	Nodes    []Node    `json:"nodes"`
@@ -43,6 +43,8 @@ type Cluster struct {
 	Zones    []Zone    `json:"zones,omitempty"`
 	// UsersDiffer: not all shards have the same user records.
 	UsersDiffer bool `json:"users_differ,omitempty"`
+	// SlotsAwaited counts the hash slots that have yet to move.
+	SlotsAwaited int `json:"slots_awaited,omitempty"`
 }
 
 // Shard is the state of one shard.
@@ -60,6 +62,9 @@ type Shard struct {
 	Seconds float64  `json:"seconds,omitempty"`
 	Traffic *Traffic `json:"traffic,omitempty"`
 	Change  *Change  `json:"change,omitempty"`
+	// Slots is nil while all shards have the slots of the founding, and are to keep them.
+	Slots *Slots `json:"slots,omitempty"`
+	Move  *Move  `json:"move,omitempty"`
 
 	// leading is what the leader reports, or nil. While a new leader takes over it is the latest
 	// report of another member, and is not Serving.
@@ -130,16 +135,18 @@ const (
 
 // New judges the reports of the nodes.
 func New(s *client.ClusterStatus) *Cluster {
-	c := &Cluster{Cluster: s.Topology.Cluster, OK: true}
+	c := &Cluster{Cluster: s.Topology.Cluster}
 	for i := range s.Nodes {
 		c.Nodes = append(c.Nodes, newNode(s.Topology.Nodes[i], s.Nodes[i]))
 	}
-	for g := range s.Topology.Groups {
-		one := c.shard(shard.ID(g), s.Topology.Groups[g].Members)
-		c.OK = c.OK && one.Serves()
-		c.Shards = append(c.Shards, one)
+	for g, group := range s.Topology.Groups {
+		if len(group.Members) > 0 { // or it is removed
+			c.Shards = append(c.Shards, c.shard(shard.ID(g), group.Members))
+		}
 	}
-	c.place()
+	c.place(c.latest())
+	c.share(c.latest())
+	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return !s.Serves() && !s.forms() })
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		c.OK = c.OK && (n.Ready || n.retired() && c.silent(n.Node))
@@ -236,7 +243,7 @@ func (c *Cluster) shard(g shard.ID, members []string) Shard {
 		s.State = Down
 	}
 	switch worst := c.worst(g, members); {
-	case worst != nil && worst.Cause == string(admin.CauseNoCommit):
+	case worst != nil && closes(worst):
 		s.State = Down
 		s.explain(worst)
 	case s.leading != nil:
@@ -340,10 +347,15 @@ func (n *Node) diskFails(g uint32) bool {
 	})
 }
 
+// closes reports whether a problem keeps a shard from serving although it has a leader.
+func closes(p *status.Problem) bool {
+	return p.Cause == string(admin.CauseNoCommit) || p.Cause == string(admin.CauseReclaiming)
+}
+
 // worst returns the worst problem of a shard that its members report.
 func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
 	rank := func(p *status.Problem) int {
-		if p.Cause == string(admin.CauseNoCommit) { // it alone says that a shard with a leader is down
+		if closes(p) {
 			return math.MaxInt
 		}
 		return slices.Index([]admin.Severity{admin.Warning, admin.Passing, admin.Failure},
@@ -373,6 +385,7 @@ var causes = map[admin.Cause]string{
 	admin.CauseFounding:    "waits for the first start of all nodes",
 	admin.CauseRecovering:  "recovers",
 	admin.CauseRollingBack: "waits for other shards after a loss of data",
+	admin.CauseReclaiming:  "asks other shards for its slots after a loss of data",
 }
 
 // explain says why a shard does not serve. p is its worst problem, or nil.

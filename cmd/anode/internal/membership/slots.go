@@ -1,0 +1,166 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Resharding is what a plan does to shards and slots.
+type Resharding struct {
+	// Now and Wanted count the shards with slots.
+	Now    int     `json:"shards_now"`
+	Wanted int     `json:"shards_wanted"`
+	Shares []Share `json:"shares"`
+	// Slots counts those that move. Bytes is an estimate of their size.
+	Slots int   `json:"slots"`
+	Bytes int64 `json:"bytes"`
+}
+
+// Share is the number of a shard's slots, now and afterwards.
+type Share struct {
+	Shard uint32 `json:"shard"`
+	// Members are the wanted ones. New: the shard has yet to be added.
+	Members []string `json:"members"`
+	New     bool     `json:"new,omitempty"`
+	Now     int      `json:"slots_now"`
+	Wanted  int      `json:"slots_wanted"`
+	// Bytes is an estimate of its size afterwards.
+	Bytes int64 `json:"bytes"`
+}
+
+// resharding describes what the plan of a directory has yet to do, or returns nil for nothing.
+func (s State) resharding(next *directory.Directory) *Resharding {
+	if !next.Resharding() {
+		return nil
+	}
+	r := &Resharding{}
+	for g, final := range next.FinalSlots() {
+		id := wire.GroupID(g)
+		one := Share{Shard: uint32(g), Members: next.Wanted(id), New: g >= len(next.Shards), Now: next.SlotsOf(id).Slots.Count(), Wanted: final.Count()}
+		if one.Now+one.Wanted == 0 {
+			continue
+		}
+		one.Bytes = s.sizeOf(final).bytes
+		r.Now, r.Wanted, r.Shares = r.Now+min(one.Now, 1), r.Wanted+min(one.Wanted, 1), append(r.Shares, one)
+		r.Slots, r.Bytes = r.Slots+next.Awaited(id).Count(), r.Bytes+s.sizeOf(next.Awaited(id)).bytes
+	}
+	return r
+}
+
+// size is that of some keys and values, and the memory that they take in one replica.
+type size struct{ bytes, memory int64 }
+
+// sizeOf estimates the size of some slots. It takes all slots of a shard for equally large.
+func (s State) sizeOf(set slots.Set) (sum size) {
+	for fact := range s.Directory.Live() {
+		owned := s.Directory.SlotsOf(fact.ID).Slots
+		part := int64(owned.Intersect(set).Count())
+		if part == 0 {
+			continue
+		}
+		if r := s.seen(fact.ID).Report(); r != nil {
+			of := int64(owned.Count() + r.Move.Foreign)
+			sum.bytes, sum.memory = sum.bytes+r.Bytes*part/of, sum.memory+r.Memory*part/of
+		}
+	}
+	return sum
+}
+
+func (r *Resharding) table() []string {
+	rows := []string{"SHARD\tMEMBERS\tSLOTS\tSIZE AFTERWARDS"}
+	for _, s := range r.Shares {
+		name, size := fmt.Sprint(s.Shard), overview.Bytes(s.Bytes)
+		if s.New {
+			name += " (new)"
+		}
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s", name, strings.Join(overview.Sorted(s.Members), " "), overview.SlotChange(s.Now, s.Wanted), size))
+	}
+	return overview.Align(rows)
+}
+
+func (r *Resharding) summary() string {
+	text := fmt.Sprintf("move %s (about %s)", overview.SlotCount(r.Slots), overview.Bytes(r.Bytes))
+	if r.Now == r.Wanted {
+		return text
+	}
+	return fmt.Sprintf("go from %d to %s, %s", r.Now, shardCount(r.Wanted), text)
+}
+
+func shardCount(n int) string { return fmt.Sprint(n, overview.Plural(n, " shard", " shards")) }
+
+// SameSlots reports whether two plans want the same slots.
+func SameSlots(a, b *directory.Plan) bool { return slices.EqualFunc(a.Slots, b.Slots, slots.Set.Equal) }
+
+// noteSlots adds what an operator has to know about the number of shards.
+func (p *Proposal) noteSlots(s State, q Request, next *directory.Directory) {
+	shards := len(next.Staying())
+	cores := s.cores(p.Plan.Drained)
+	switch far := 2*shards <= cores || shards > 2*cores; {
+	case cores == 0:
+	case q.Shards == 0 && p.Resharding == nil && far:
+		p.Notes = append(p.Notes, fmt.Sprintf("the cluster has %s for %d %s, and about one for each core is best: 'anode rebalance --shards %[2]d'",
+			shardCount(shards), cores, overview.Plural(cores, "core", "cores")))
+	case q.Shards == 0 && p.Resharding == nil:
+		p.Notes = append(p.Notes, fmt.Sprintf("the cluster has %s for %d %s, which fits", shardCount(shards), cores, overview.Plural(cores, "core", "cores")))
+	case shards > 2*cores:
+		p.Notes = append(p.Notes, fmt.Sprintf("the nodes have only %d %s, and many more shards than cores are slower", cores, overview.Plural(cores, "core", "cores")))
+	}
+	if p.SuggestedShards = cores; p.Resharding == nil {
+		return
+	}
+	var emptied []uint32
+	for _, one := range p.Resharding.Shares {
+		if one.Wanted == 0 {
+			emptied = append(emptied, one.Shard)
+		}
+	}
+	if len(emptied) > 0 {
+		p.Notes = append(p.Notes, overview.ShardList(emptied)+" will be empty, and removed after the session-timeout")
+	}
+	if added := len(p.Plan.Slots); added > len(next.Shards) {
+		p.Notes = append(p.Notes, fmt.Sprintf("nodes and clients must reach the %d ports after each node's own, by UDP and TCP", added))
+	}
+	p.warnOfOldClients(s)
+}
+
+// cores counts the processors of the nodes that may have replicas. It is 0 unless all have said.
+func (s State) cores(drained []string) (sum int) {
+	for _, name := range except(names(s.Directory), drained) {
+		if !s.answers(name) || s.Cluster.Node(name).Report().Cores == 0 {
+			return 0
+		}
+		sum += s.Cluster.Node(name).Report().Cores
+	}
+	return sum
+}
+
+// warnOfOldClients names the clients that cannot follow slots. Several nodes can see the same one,
+// so their number is a lower bound.
+func (p *Proposal) warnOfOldClients(s State) {
+	var hosts []string
+	for i := range s.Cluster.Nodes {
+		r := s.Cluster.Nodes[i].Report()
+		p.OldClients, hosts = max(p.OldClients, r.OldClients), append(hosts, except(r.OldHosts, hosts)...)
+	}
+	if n := p.OldClients; n > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%d %s too old to follow keys to other shards, and will get errors: rebuild the programs "+
+			"and upgrade the Redis servers on %s first", n, overview.Plural(n, "client of the last minute is", "clients of the last minute are"), nodeList(hosts)))
+	}
+}
+
+// Unreachable returns an error if a shard has removed itself just before it heard that the plan
+// gives it slots.
+func (p *Proposal) Unreachable(d *directory.Directory) error {
+	for g, wanted := range p.Plan.Slots {
+		if p.Resharding != nil && len(wanted) > 0 && d.Slots.Removed(wire.GroupID(g)) {
+			return fmt.Errorf("shard %d was empty, and was removed before it heard of the plan\nHint: run 'anode rebalance --shards %d' again", g, p.Resharding.Wanted)
+		}
+	}
+	return nil
+}

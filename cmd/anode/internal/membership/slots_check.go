@@ -1,0 +1,136 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/server"
+)
+
+const (
+	// moveRoom is the divisor of the room for data for the part that must be free while slots move,
+	// because their keys are in memory twice.
+	moveRoom = 8
+	// replicaMemory is the least that a node's memory limit must have for each replica: its buffers
+	// and its log take half of that.
+	replicaMemory = 32 << 20
+)
+
+// checkSlots refuses a plan whose slots could not move.
+func (s State) checkSlots(p *Proposal) error {
+	next := p.applied(s.Directory)
+	if p.Resharding == nil || SameSlots(&p.Plan, &s.Directory.Plan) {
+		return nil
+	}
+	if err := s.checkVersions(movesOfSlots); err != nil {
+		return err
+	}
+	var closed []uint32
+	for _, one := range p.Resharding.Shares {
+		if !one.New && !s.Cluster.Shard(one.Shard).Serves() {
+			closed = append(closed, one.Shard)
+		}
+	}
+	if len(closed) > 0 {
+		return Passing{fmt.Errorf("%s %s not serve, so slots cannot move\nHint: 'anode status' says why", overview.ShardList(closed), overview.Plural(len(closed), "does", "do"))}
+	}
+	err := next.CheckPorts()
+	if err != nil {
+		return fmt.Errorf("%w\nHint: choose fewer shards, or restart nodes at other ports with --address", err)
+	}
+	for i := range s.Cluster.Nodes {
+		if n := &s.Cluster.Nodes[i]; n.Error == "" {
+			err = errors.Join(err, s.checkSlotRoom(n, next))
+		}
+	}
+	return err
+}
+
+// checkSlotRoom refuses a plan for whose shards a node has no room. Those that become empty stay
+// for a while, and each replica leaves less room for data.
+func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error {
+	var now, final, arriving slots.Set
+	added := 0
+	for g, set := range next.FinalSlots() {
+		id := wire.GroupID(g)
+		has, gets := slices.Contains(next.Shard(id).Members, n.Node), slices.Contains(next.Wanted(id), n.Node)
+		if has {
+			now = now.Union(next.SlotsOf(id).Slots)
+		}
+		if gets {
+			final, arriving = final.Union(set), arriving.Union(next.Awaited(id))
+		}
+		if gets && !has {
+			added++
+		}
+	}
+	r := n.Report()
+	replicas, data := len(r.Replicas)+added, max(s.sizeOf(now).memory, s.sizeOf(final).memory)
+	limit := server.DataLimit(r.MemoryLimit, replicas)
+	disk, rings := diskCopies*s.sizeOf(arriving).bytes+int64(added)*journalBytes, int64(added)*server.RingBytes
+	switch room := limit - limit/moveRoom; {
+	case len(arriving) == 0:
+	case limit > 0 && added > 0 && int64(replicas)*replicaMemory > r.MemoryLimit:
+		return fmt.Errorf("%s has too little memory for %d replicas: they need %s, and it has %s; choose fewer shards, raise its memory-limit, or add more nodes",
+			n.Node, replicas, overview.Bytes(int64(replicas)*replicaMemory), overview.Bytes(r.MemoryLimit))
+	case limit > 0 && data > room:
+		return fmt.Errorf("%s has too little memory to move slots: its data would take %s, and with %d replicas there is room for %s; raise its memory-limit, "+
+			"or add more nodes", n.Node, overview.Bytes(data), replicas, overview.Bytes(room))
+	case r.RingFree >= 0 && rings > r.RingFree:
+		return fmt.Errorf("%s has too little shared memory for its new replicas: they need %s in %s, and %s are free; enlarge it, in a container with --shm-size",
+			n.Node, overview.Bytes(rings), server.RingDir, overview.Bytes(r.RingFree))
+	case n.DiskFree != nil && *n.DiskFree < disk && r.Durability != server.Memory.String():
+		return fmt.Errorf("%s has too little disk to move slots: checkpoints and journals would take %s more, and %s are free; make room in its data-dir, "+
+			"or add more nodes", n.Node, overview.Bytes(disk), overview.Bytes(*n.DiskFree))
+	}
+	return nil
+}
+
+// growByPlan adds the facts that shards publish while they carry out the plan, at their largest.
+func growByPlan(d *directory.Directory) {
+	if !d.Resharding() {
+		return
+	}
+	for a, ok := d.NextAddition(); ok && d.AddAddition(a); {
+		a, ok = d.NextAddition()
+	}
+	var facts slots.Facts
+	for _, s := range d.Shards {
+		f, awaited := d.SlotsOf(s.ID), d.Awaited(s.ID)
+		f.Version, f.Changed, f.Slots = math.MaxUint64, math.MaxInt64, slices.Concat(f.Slots, awaited)
+		for _, source := range d.Shards {
+			if d.SlotsOf(source.ID).Slots.Overlaps(awaited) && !f.Took(source.ID, 0) {
+				f.Sources = append(slices.Clip(f.Sources), slots.Source{Shard: source.ID, Version: math.MaxUint64})
+			}
+		}
+		facts = append(facts, f)
+	}
+	d.Slots = facts
+}
+
+// Port is where a node is to listen for a shard.
+type Port struct {
+	Node  string
+	Shard shard.ID
+	Addr  netip.AddrPort
+}
+
+// NewPorts returns the ports of the shards that this plan is the first to add.
+func (p *Proposal) NewPorts(d *directory.Directory) (ports []Port) {
+	for g := max(len(d.Shards), len(d.Plan.Slots)); g < len(p.Plan.Slots); g++ {
+		for _, name := range p.Plan.Members[g] {
+			if n, _ := d.Node(name); n.IP.IsValid() {
+				ports = append(ports, Port{name, shard.ID(g), netip.AddrPortFrom(n.IP, n.Node().ReplicaPort(shard.ID(g)))})
+			}
+		}
+	}
+	return ports
+}
