@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/directory"
 	"github.com/anodekv/anode/internal/rights"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -164,6 +165,7 @@ func (n *Node) newEngine(id shard.ID, promise paxos.Promise, share func(taken in
 		Replicas:     func(g wire.GroupID) int { return n.topology().Replicas(shard.ID(g)) },
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
+		Directory: func() *directory.Directory { return &n.view().directory }, Publish: n.publishFacts,
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 	})
 	engine.SetMemory(share, v.directory.Shard(news.Shard).Members)

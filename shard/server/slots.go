@@ -34,7 +34,7 @@ func (n *Node) summarizeSlots(out *status.Node, now time.Time) {
 
 // summarizeMove returns what clients learn about a shard's move.
 func summarizeMove(p *slots.Progress) status.Move {
-	return status.Move{Step: string(p.Step), Target: uint32(p.Target), Slots: p.Slots.Count(), Bytes: p.Bytes, Waits: p.Waits, Foreign: p.Foreign}
+	return status.Move{Step: string(p.Step), Target: uint32(p.Target), Slots: p.Slots.Count(), Bytes: p.Bytes, Waits: p.Waits, Foreign: p.Foreign, Receiving: p.Receiving}
 }
 
 // describeSlots is [summarizeMove] for the admin endpoint.

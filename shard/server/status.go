@@ -108,6 +108,7 @@ func (s *hosted) state(r *replica.Replica) report {
 	}
 	out.ReplicaRef, out.Members = shard.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
+	out.Slots = e.Slots()
 	out.SlotsWaited = s.move.since(time.Now(), &out.Slots)
 	return report{out, change}
 }

@@ -21,4 +21,6 @@ type Move struct {
 	Waits string
 	// Foreign counts the slots of which the shard has keys without owning them.
 	Foreign int
+	// Receiving: the shard is the target of a move.
+	Receiving bool
 }

@@ -6,6 +6,10 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
+// moveStalls is how long a move may wait before that is a problem. Its target may take the slots of
+// other shards first, or wait until old keys are deleted.
+const moveStalls = 2 * time.Minute
+
 // ofSlots returns the problem that a shard does not know its hash slots, or cannot move them.
 func (s *diagnosis) ofSlots() (p admin.Problem) {
 	switch {
@@ -15,7 +19,7 @@ func (s *diagnosis) ofSlots() (p admin.Problem) {
 		if p.Resolved = "the shard knows its hash slots"; s.SlotsWaited < electionTime {
 			p.Severity = admin.Passing
 		}
-	case s.Role.Serving && s.SlotsWaited >= changeStalls:
+	case s.Role.Serving && !s.changing() && s.SlotsWaited >= moveStalls:
 		p = s.problem(admin.CauseMoveWaits, admin.Warning, "the move of hash slots stands still: %s; `anode rebalance --cancel` ends the plan", s.Slots.Waits)
 		p.Resolved = "the move of hash slots no longer stands still"
 	default:

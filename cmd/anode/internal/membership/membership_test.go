@@ -208,7 +208,7 @@ func TestProposals(t *testing.T) {
 		"a dead and a running node leave": {newWorld("abcde", "abc").down("c"), request(Drain, "b c"), "+d +e -b -c"},
 		"no disk is needed": {newWorld("abcd", "abc").reports("abcd", func(r *client.NodeStatus) { r.DiskFree, r.Durability = 0, "memory" }),
 			request(Drain, "a"), "+d -a"},
-		"one of five replicas is dead": {newWorld("abcde", "abcde").down("e"), Request{Remove, []string{"e"}, 3}, "remove e from the cluster"},
+		"one of five replicas is dead": {newWorld("abcde", "abcde").down("e"), Request{Action: Remove, Nodes: []string{"e"}, Replicas: 3}, "remove e from the cluster"},
 		"one grows to five":            {newWorld("abcde", "a"), replicas(5), "copy 4 replicas (400 MB)"},
 		"single replicas stay":         {newWorld("abc", "a"), replicas(0), "add --replicas 3 | no replica has to move"},
 		"fewer replicas":               {newWorld("abcde", "abcde"), replicas(3), "note: shard 0 will survive only 1 failure"},

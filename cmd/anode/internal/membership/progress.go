@@ -1,8 +1,8 @@
 package membership
 
 import (
-	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +50,8 @@ type Meter struct {
 	shards  map[wire.GroupID]bool // that had to change
 	total   float64               // the most work that was left
 	samples []sample              // of the last rateTime, each with less work left than the one before
+	// existing is the number of the first shard that the plan adds.
+	existing uint32
 	// slotBytes is what a slot that has to move counts for. It is 0 if the command does not wait
 	// for slots.
 	slotBytes float64
@@ -62,7 +64,7 @@ type sample struct {
 
 // NewMeter returns a meter for a proposal that is carried out.
 func NewMeter(p *Proposal) *Meter {
-	m := &Meter{shards: map[wire.GroupID]bool{}}
+	m := &Meter{shards: map[wire.GroupID]bool{}, existing: math.MaxUint32}
 	for _, move := range p.Moves {
 		m.shards[wire.GroupID(move.Shard)] = true
 	}
@@ -71,6 +73,9 @@ func NewMeter(p *Proposal) *Meter {
 		m.slotBytes = float64(r.Bytes+stepBytes) / float64(max(r.Slots, 1))
 		m.total += float64(r.Bytes + stepBytes)
 		for _, one := range r.Shares {
+			if one.New {
+				m.existing = min(m.existing, one.Shard)
+			}
 			if one.Now != one.Wanted {
 				m.shards[wire.GroupID(one.Shard)] = true
 			}
@@ -90,9 +95,12 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 	for i, final := range s.Directory.FinalSlots() {
 		d, g := s.Directory, wire.GroupID(i)
 		seen := s.seen(g)
-		moves := m.slotBytes > 0 && (!final.Equal(d.SlotsOf(g).Slots) || seen.Move != nil)
+		moves := m.slotBytes > 0 && (!final.Equal(d.SlotsOf(g).Slots) || seen.Move != nil || seen.Report() != nil && seen.Report().Move.Receiving)
 		if moves {
-			p.SlotsLeft, sent = p.SlotsLeft+d.Awaited(g).Count(), sent+cmp.Or(seen.Move, &overview.Move{}).Bytes
+			p.SlotsLeft += d.Awaited(g).Count()
+		}
+		if seen.Move != nil && d.Awaited(wire.GroupID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
+			sent += seen.Move.Bytes
 		}
 		if !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil || moves {
 			m.shards[g] = true
@@ -101,7 +109,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 		case !m.shards[g]:
 		case d.Slots.Removed(g), s.changed(g) && !moves:
 			p.Changed++
-		case s.changed(g), moves && d.Unused(g):
+		case s.changed(g), uint32(g) >= m.existing: // only its slots count
 		default:
 			left += s.work(g)
 			if seen.Change == nil && !seen.Serves() {

@@ -92,7 +92,7 @@ func (s *Shard) slotWords() string {
 	switch {
 	case s.empty():
 		return "; empty, will be removed"
-	case !s.moving() && s.leading != nil && s.leading.Move.Foreign > 0:
+	case !s.moving() && s.leading != nil && s.leading.Move.Foreign > 0 && !s.leading.Move.Receiving && s.Keys > 0:
 		return "; still has keys that have moved"
 	}
 	return ""
