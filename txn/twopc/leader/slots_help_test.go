@@ -199,8 +199,8 @@ func (m shardMessage) load() (l move.Load) {
 func lastLoad(m shardMessage) bool { return m.load().Last }
 
 func (s *movingShard) settle() {
-	for busy := true; busy; {
-		busy = s.turn()
+	for turns := 0; s.turn(); turns++ {
+		must(turns < 1000, "%v never rests", s.s.Group())
 	}
 }
 

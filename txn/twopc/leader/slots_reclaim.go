@@ -54,7 +54,7 @@ func (c *reclaim) check(d *directory.Directory) {
 func (c *reclaim) tick(d *directory.Directory) {
 	l, o, r := c.l, c.l.state.Ownership(), &c.round
 	if !c.closed {
-		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), l.mover.wake)
+		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(l.cfg.Directory()) })
 		return
 	}
 	for g, q := range r.requests {
