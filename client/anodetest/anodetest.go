@@ -31,6 +31,9 @@ func Nodes(n int) Option { return func(c *local.Config) { c.Nodes = n } }
 // Shards sets the number of shards, up to 64. The default is 2, so that transactions span shards.
 func Shards(n int) Option { return func(c *local.Config) { c.Shards = n } }
 
+// MaxShards reserves ports for so many shards, so that [Cluster.Rebalance] can add some.
+func MaxShards(n int) Option { return func(c *local.Config) { c.MaxShards = n } }
+
 // Log sets the logger of the nodes. By default they log nothing.
 func Log(l *slog.Logger) Option { return func(c *local.Config) { c.Log = l } }
 
@@ -117,6 +120,19 @@ func (c *Cluster) Restart(t testing.TB, node int) {
 		t.Fatalf("anodetest: restart node %d: %v", node, err)
 	}
 	c.await(t, node)
+}
+
+// Rebalance changes the number of shards, and waits until all keys have moved. More shards than at
+// the start need the option [MaxShards].
+func (c *Cluster) Rebalance(t testing.TB, shards int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.cluster.Rebalance(ctx, shards); err != nil {
+		t.Fatalf("anodetest: %v", err)
+	}
 }
 
 // await waits until all replicas of a node have recovered.

@@ -1,0 +1,54 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/watch"
+)
+
+// MisreadStamp returns a stamp whose text or generations are wrong, or "". Its cluster was founded
+// with two shards, and has four.
+func MisreadStamp() string {
+	c, l := &Client{loop: &loop{}}, slots.NewLayout(shard.NewMap(2), 4, nil)
+	c.loop.placement.Store(&placement{layout: l})
+	for generations, text := range map[string]string{"11xx": "1", "1xxx": "1.x", "111x": "1.1.1", "1100": "1.1.0.0", "xxx2": "x.x.x.2"} {
+		var shards []watch.Shard
+		for g, digit := range generations {
+			shards = append(shards, watch.Shard{Group: wire.GroupID(g), Generation: wire.Generation(digit - '0'), Known: digit != 'x'})
+		}
+		s := c.newStamp(txn.EndOf(1), shards)
+		if s.generations != text || !slices.EqualFunc(s.shards(l), shards, func(a, b watch.Shard) bool { return a == b || !a.Known && !b.Known }) {
+			return fmt.Sprint(generations, " becomes ", s.generations, s.shards(l))
+		}
+	}
+	return ""
+}
+
+func TestStampsOfAddedShards(t *testing.T) {
+	if wrong := MisreadStamp(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func TestCopiesLoseTheKeysThatOthersHaveTaken(t *testing.T) {
+	slot := slots.OfKey([]byte("moves"))
+	released := slots.Fact{Version: 3, Changed: 100, Slots: slots.All().Minus(slot)}
+	taken := slots.Fact{Shard: 1, Version: 4, Changed: 101, Slots: slot}
+	for _, c := range []struct {
+		facts slots.Facts
+		left  int
+	}{{slots.Facts{released}, 2}, {slots.Facts{taken}, 1}, {slots.Facts{released, taken}, 1}} {
+		s := shardCursor{pairs: []txn.Pair{{Key: []byte("moves")}, {Key: []byte("stays")}}}
+		s.next.Copy = true
+		cur := cursor{layout: slots.NewLayout(shard.NewMap(1), 2, c.facts)}
+		if cur.dropForeign(&s); len(s.pairs) != c.left {
+			t.Errorf("with the facts %v, %d keys are left", c.facts, len(s.pairs))
+		}
+	}
+}
