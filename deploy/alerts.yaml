@@ -54,6 +54,18 @@ groups:
           summary: "A change of members makes no progress"
           description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
 
+      - alert: AnodeMoveStuck
+        # Slots wait while members change, which has an alert of its own.
+        expr: |
+          max by (job) (anode_slots_awaited) > 0
+            unless sum by (job) (changes(anode_slots_owned[10m])) > 0
+            unless max by (job) (anode_members_wanted) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A change of the number of shards makes no progress"
+          description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
+
       - alert: AnodeRequestsRefused
         expr: sum by (job, instance, reason) (rate(anode_requests_refused_total{reason=~"overloaded|out_of_memory"}[5m])) > 0.1
         for: 5m

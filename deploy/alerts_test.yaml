@@ -140,6 +140,21 @@ tests:
               summary: "A change of members makes no progress"
               description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
 
+  - name: slots stop moving after 20 minutes
+    interval: 1m
+    input_series:
+      - {series: 'anode_slots_awaited{job="anode", instance="n1", shard="1"}', values: '8192-100x20 6192x40'}
+      - {series: 'anode_slots_owned{job="anode", instance="n1", shard="1"}', values: '0+100x20 2000x40'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: AnodeMoveStuck}
+      - eval_time: 40m
+        alertname: AnodeMoveStuck
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode}
+            exp_annotations:
+              summary: "A change of the number of shards makes no progress"
+              description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
+
   # The leader's node is drained, hands its shard to n2, and is switched off.
   - name: a node retires
     interval: 15s

@@ -176,12 +176,14 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 				return err
 			}
 		case l.Unentered != "": // its line was printed
+		case l.Reclaiming:
+			fmt.Printf("shard %d: the loss is accepted; the shard serves when all other shards answer, so accept their losses, too; see 'anode status'\n", uint32(l.Shard))
 		case l.Serves && l.From == "":
 			fmt.Printf("shard %d serves again, empty; if you have a dump, restore it now\n", uint32(l.Shard))
 		case l.Serves:
 			fmt.Printf("shard %d serves again, with %d keys from node %s\n", uint32(l.Shard), l.Keys, l.From)
 		default:
-			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data, and other shards answer; see 'anode status --admin %s'\n", uint32(l.Shard), addr)
+			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data; see 'anode status --admin %s'\n", uint32(l.Shard), addr)
 		}
 	}
 	return nil

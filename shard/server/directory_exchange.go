@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -82,6 +83,30 @@ func (d *discovery) differs(i int) (differs bool) {
 		differs = p.layout == known.Layout && p.digest != digest && (p.digest != 0 || p.earlierDigest != d.facts.earlierDigest)
 	})
 	return differs
+}
+
+// awaitFacts waits until the nodes that answer have the same facts as this one, and these are in
+// its view. It gives up after two rounds of questions.
+func (n *Node) awaitFacts(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*comparedEvery)
+	defer cancel()
+	for d := n.discovery.Load(); d != nil && (!d.agrees() || n.view().directory.Digest() != n.facts.currentDigest()); {
+		if !wait.Sleep(ctx, foundingEvery) {
+			return
+		}
+	}
+}
+
+// agrees reports whether each other node is silent, or has answered with the same facts.
+func (d *discovery) agrees() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i := range d.peers {
+		if p := &d.peers[i]; d.differs(i) || p.answeredAt.IsZero() && p.missed <= someMissed {
+			return false
+		}
+	}
+	return true
 }
 
 // askNow asks the other nodes at once, and so tells them the news. Any goroutine may call it.

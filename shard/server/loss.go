@@ -75,6 +75,7 @@ func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin
 	if s == nil {
 		return admin.Loss{}, n.notHere(id)
 	}
+	n.awaitFacts(ctx) // the shard must know whether slots may have moved
 	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
 		switch {
 		case from != nil && *from != loss.From:

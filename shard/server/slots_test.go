@@ -134,3 +134,23 @@ func TestNodesStayReadyWhileANewShardCannotForm(t *testing.T) {
 	_ = other.Close()
 	e.reshard(2)
 }
+
+// All members say that a shard waits for the others, so that `anode recover` can ask any of them.
+func TestLostShardsReclaimTheirSlots(t *testing.T) {
+	e := startElastic(t, 3, 1, server.Memory)
+	e.reshard(2)
+	for _, name := range []string{"n0", "n1", "n2"} {
+		e.kill(name)
+	}
+	e.run("n0", "n1", "n2")
+	for id, status := range []string{"reclaiming", "normal"} {
+		e.eventually("the loss is accepted", func() bool {
+			_, err := e.nodes["n0"].AcceptLoss(within(t, patience), shard.ID(id), nil)
+			return err == nil
+		})
+		for name, n := range e.nodes {
+			e.eventually("shard 0 is "+status+" at "+name, func() bool { return n.Describe(within(t, patience)).Replicas[0].Status == status })
+		}
+	}
+	e.write()()
+}

@@ -74,7 +74,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 	var wg sync.WaitGroup
 	for i, s := range all {
 		wg.Go(func() {
-			seen, err := ask(ctx, s, s.state)
+			seen, err := ask(ctx, s, func(r *replica.Replica) report { return s.state(r, n.view().directory.SlotsPlanned) })
 			if err != nil {
 				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Group), n.members(s.Group)
 			} else {
@@ -89,7 +89,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 
 // state is the one answer from which status, metrics and problems are made. It is called in the
 // replica's goroutine.
-func (s *hosted) state(r *replica.Replica) report {
+func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	e := engineOf(r)
 	out := health.Replica{
 		Now: replica.SystemClock{}.Now().Now, State: e.State(), Presence: e.Presence(), Rejected: r.Rejected(), Rollback: e.Rollback(),
@@ -109,6 +109,9 @@ func (s *hosted) state(r *replica.Replica) report {
 	out.ReplicaRef, out.Members = shard.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
 	out.Slots = e.Slots()
+	if p := e.Participant(); slotsPlanned && !p.Ownership().Removed && p.Ownership().Generation < p.Generation() {
+		out.Slots.Reclaiming = true // a follower knows it only from its state
+	}
 	out.SlotsWaited = s.move.since(time.Now(), &out.Slots)
 	return report{out, change}
 }

@@ -69,6 +69,9 @@ func (n *Node) forgetBlocked(v *view) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	unused := func(port wire.Addr, _ error) bool {
+		if v.directory.Resharding() && slices.Contains(slices.Concat(v.members(v.bases)...), port) {
+			return false // keys may move there
+		}
 		return !slices.ContainsFunc(n.hosted.all(), func(s *hosted) bool {
 			partners := slices.Concat(v.topology.Groups[s.Group].Members, v.directory.Wanted(wire.GroupID(s.Group)))
 			return slices.ContainsFunc(partners, func(name string) bool { return replicaAt(v.bases[name], s.Group) == port })

@@ -136,6 +136,10 @@ func TestProblemsInWords(t *testing.T) {
 		"it recovers":               {0, []func(*Replica){status(paxos.Recovering)}, []string{"recovering passing : recovering"}},
 		"it cannot recover":         {0, []func(*Replica){status(paxos.Recovering), silent(1), silent(2)}, []string{"no_quorum failure : no quorum"}},
 		"it forms":                  {0, []func(*Replica){status(paxos.Forming), silent(1)}, []string{"forming passing : forming: a new shard serves when all of its members run; no answer from b"}},
+		"an added shard forms":      {0, []func(*Replica){status(paxos.Forming), func(s *Replica) { s.Unused, s.Presence.Since = true, now }}, nil},
+		"it takes long":             {0, []func(*Replica){status(paxos.Forming), func(s *Replica) { s.Unused = true }}, []string{"forming warning"}},
+		"a move awaits its turn":    {0, []func(*Replica){leads, func(s *Replica) { s.SlotsWaited = time.Minute }}, nil},
+		"a move stands still":       {0, []func(*Replica){leads, func(s *Replica) { s.SlotsWaited = time.Hour }}, []string{"move_waits warning"}},
 		"it is too old":             {0, []func(*Replica){status(paxos.Recovering), func(s *Replica) { s.UnknownLevel = 7 }}, []string{"feature_level failure : the shard uses feature level 7, and this version"}},
 		"data loss":                 {0, []func(*Replica){status(paxos.Recovering), func(s *Replica) { s.Lost = true }}, []string{"data_loss failure : data loss"}},
 		"it awaits other shards": {0, []func(*Replica){leads, func(s *Replica) {

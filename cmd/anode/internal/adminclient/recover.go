@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/internal/wait"
@@ -23,6 +24,8 @@ type LostShard struct {
 	// Serves is true if the replica of the node takes part in the shard again.
 	Serves     bool   `json:"serves"`
 	Generation uint32 `json:"generation,omitempty"`
+	// Reclaiming is true if the shard waits for all others to tell it which slots are its own.
+	Reclaiming bool `json:"reclaiming,omitempty"`
 }
 
 // Lost returns the lost shards that have a replica on the node.
@@ -76,6 +79,10 @@ func update(lost []LostShard, replicas []admin.ReplicaStatus) bool {
 		if generation, ok := serving[l.Shard]; l.Accepted && ok {
 			l.Serves, l.Generation = true, generation
 		}
+		l.Reclaiming = slices.ContainsFunc(replicas, func(r admin.ReplicaStatus) bool {
+			return r.Shard == l.Shard && r.Status == string(admin.CauseReclaiming)
+		})
+		l.Serves = l.Serves && !l.Reclaiming
 		all = all && (l.Serves || !l.Accepted)
 	}
 	return all

@@ -87,14 +87,14 @@ func (w *world) state() State {
 }
 
 func (w *world) report(name string) *status.Node {
-	n := &status.Node{Name: name, Durability: "async", Level: level, AllowedLevel: level, MemoryLimit: 8 << 30, DiskFree: 1 << 40,
-		Plan: w.Plan.Counter, Drained: w.Plan.Drained}
-	for g, fact := range w.Shards {
+	n := &status.Node{Name: name, Durability: "async", Level: movesOfSlots.level, AllowedLevel: movesOfSlots.level, MemoryLimit: 8 << 30, DiskFree: 1 << 40,
+		Plan: w.Plan.Counter, Drained: w.Plan.Drained, RingFree: -1, Shares: w.shares()}
+	for fact := range w.Live() {
 		if !slices.Contains(fact.Members, name) {
 			continue
 		}
 		up := except(fact.Members, strings.Split(w.silent, ""))
-		r := status.Replica{Shard: uint32(g), Status: "normal", Level: level, Members: fact.Members, Bytes: 100e6, Memory: 150e6}
+		r := status.Replica{Shard: uint32(fact.ID), Status: "normal", Level: n.Level, Members: fact.Members, Bytes: 100e6, Memory: 150e6}
 		if len(up) >= wire.Majority(len(fact.Members)) {
 			r.Led, r.Serving, r.Leader = true, up[0] == name, uint8(slices.Index(fact.Members, up[0]))
 		}

@@ -1,0 +1,144 @@
+package membership
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/status"
+)
+
+func shards(n int) Request { return Request{Action: Rebalance, Shards: n} }
+
+// add adds the shards of the plan.
+func (w *world) add() *world {
+	for a, ok := w.NextAddition(); ok; a, ok = w.NextAddition() {
+		w.AddAddition(a)
+	}
+	return w
+}
+
+// move moves the slots that the plan takes from one shard to another.
+func (w *world) move(from, to wire.GroupID) *world {
+	source, target := w.SlotsOf(from), w.SlotsOf(to)
+	set := source.Slots.Intersect(w.WantedSlots(to))
+	w.AddSlots(slots.Fact{Shard: from, Version: source.Version + 1, Slots: source.Slots.Minus(set)},
+		slots.Fact{Shard: to, Version: target.Version + 1, Slots: target.Slots.Union(set)})
+	return w
+}
+
+func (w *world) remove(g wire.GroupID) *world {
+	w.AddSlots(slots.Fact{Shard: g, Version: 99, Removed: true})
+	return w
+}
+
+// shares returns what nodes report about the slots.
+func (w *world) shares() (all []status.Share) {
+	for g, final := range w.FinalSlots() {
+		if id := wire.GroupID(g); len(w.Plan.Slots) > 0 || w.Resharded() {
+			all = append(all, status.Share{Owned: w.SlotsOf(id).Slots.Count(), Wanted: final.Count(), Awaited: w.Awaited(id).Count(), Unused: w.Unused(id)})
+		}
+	}
+	return all
+}
+
+// oneShard returns a world with three nodes, of which c reports something special.
+func oneShard(edit func(*client.NodeStatus)) *world { return newWorld("abc", "abc").reports("c", edit) }
+
+// emptied returns a world whose shard 1, on b, c and d, has given all slots to shard 0.
+func emptied() *world { return newWorld("abcd", "abc", "bcd").after(shards(1)).move(1, 0) }
+
+func TestRefusalsOfShards(t *testing.T) {
+	high := oneShard(nil)
+	high.Nodes[2].Port = 65530
+	for name, c := range map[string]answerCase{
+		"an old node":    {oneShard(func(r *client.NodeStatus) { r.Level = 11 }), shards(2), "c runs an older version of anode, which cannot move keys"},
+		"the setting":    {oneShard(func(r *client.NodeStatus) { r.AllowedLevel = 11 }), shards(2), "from feature level 12 on, and the setting feature-level of c"},
+		"a node is down": {oneShard(nil).down("c"), shards(2), "or start c"},
+		"no quorum":      {newWorld("abcde", "abc", "cde").down("de"), shards(1), "shard 1 does not serve, so slots cannot move"},
+		"the last port":  {high, shards(6), "shard 5 would need port 65536 on c"},
+		"buffers":        {oneShard(func(r *client.NodeStatus) { r.MemoryLimit = 1 << 30 }), shards(33), "c has too little memory for 33 replicas"},
+		"data":           {oneShard(func(r *client.NodeStatus) { r.MemoryLimit = 512 << 20 }), shards(8), "c has too little memory to move slots: its data would take 150 MB"},
+		"rings":          {oneShard(func(r *client.NodeStatus) { r.RingFree = 48 << 20 }), shards(5), "c has too little shared memory"},
+		"disk":           {oneShard(func(r *client.NodeStatus) { r.DiskFree = 200e6 }), shards(2), "c has too little disk to move slots"},
+		"the directory":  {manyShards(), shards(12), "more than the"},
+		"durability": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.Durability = "memory" }), shards(2),
+			"d has durability memory"},
+		"an empty single replica": {newWorld("ab", "a", "b").after(shards(1)).move(1, 0), request(Remove, "b"), "has been empty for the session-timeout"},
+	} {
+		if why := c.wrong(true); why != "" {
+			t.Errorf("%s:%s", name, why)
+		}
+	}
+}
+
+func TestProposalsOfShards(t *testing.T) {
+	growing := func() *world { return oneShard(nil).after(shards(4)).add().move(0, 1) }
+	for name, c := range map[string]answerCase{
+		"more":            {oneShard(nil), shards(4), "plan: go from 1 to 4 shards, move 12,288 slots (about 75 MB) | the cluster is balanced, with 4 shards"},
+		"the table":       {oneShard(nil), shards(2), "0 a b c 16,384 -> 8,192 50 MB | 1 (new) a b c 0 -> 8,192 50 MB"},
+		"fewer":           {newWorld("abc", "abc", "bca", "cab"), shards(1), "shards 1-2 will be empty"},
+		"again":           {growing(), shards(4), "under way: go from 2 to 4 shards"},
+		"without a flag":  {growing(), shards(0), "under way: go from 2 to 4 shards"},
+		"cancel":          {growing(), Request{Action: Cancel}, "the change is cancelled"},
+		"cancel too late": {emptied(), Request{Action: Cancel}, "no change is under way"},
+		"an empty shard":  {emptied(), shards(2), "| 1 b c d 0 -> 8,192"},
+		"a removed shard": {emptied().remove(1), shards(2), "| 2 (new)"},
+		"drain the empty": {emptied(), request(Remove, "d"), "1 b c d +a -d"},
+		"nothing is left": {emptied().remove(1), request(Remove, "d"), "plan: remove d from the cluster"},
+		"a suggestion":    {oneShard(nil).reports("abc", func(r *client.NodeStatus) { r.Cores = 4 }), shards(0), "'anode rebalance --shards 12'"},
+		"old clients": {oneShard(func(r *client.NodeStatus) { r.OldClients, r.OldHosts = 2, []string{"10.0.0.9"} }), shards(2),
+			"warning: 2 clients of the last minute are too old"},
+	} {
+		if why := c.wrong(false); why != "" {
+			t.Errorf("%s:%s", name, why)
+		}
+	}
+}
+
+func TestProgressOfSlots(t *testing.T) {
+	w := newWorld("abcd", "abc")
+	p, _ := Propose(w.state(), shards(3))
+	meter := NewMeter(p)
+	check := func(w *world, want string) {
+		t.Helper()
+		got := meter.Measure(time.Time{}, w.state())
+		if text := fmt.Sprintf("%.1f %d %v", got.Part, got.SlotsLeft, got.Complete); text != want || p.Replaced(&w.Directory) {
+			t.Errorf("the progress is %s, want %s", text, want)
+		}
+	}
+	check(w.after(shards(3)), "0.0 10922 false")
+	check(w.after(request(Drain, "d")).add(), "0.0 10922 false")
+	check(w.move(0, 1), "0.5 5461 false")
+	check(w.move(0, 2), "1.0 0 true")
+	if !p.Replaced(&w.after(shards(2)).Directory) {
+		t.Error("a plan for other slots does not replace it")
+	}
+	w = emptied()
+	if p, _ = Propose(w.state(), shards(2)); p.Unreachable(&w.after(shards(2)).Directory) != nil || p.Unreachable(&w.remove(1).Directory) == nil {
+		t.Error("the command does not notice that its target is removed")
+	}
+	if p, _ = Propose(w.state(), shards(2)); !p.New || len(p.Plan.Slots) != 3 {
+		t.Errorf("the next plan is %v", p.Plan)
+	}
+}
+
+func TestStatusOfShards(t *testing.T) {
+	unformed := func(r *client.NodeStatus) { r.Replicas = r.Replicas[:1] }
+	for want, w := range map[string]*world{
+		"0 ok; empty, will be removed | ok: 4 nodes, 1 shard;": emptied(),
+		"16,384 -> 8,192 ok | 2 ":                              emptied().remove(1).after(shards(2)).add(),
+		"shard 1: new, and not serving yet | ok: 3 nodes, 2 shards; every shard survives 1 failure; 8,192 slots left to move": oneShard(nil).
+			after(shards(2)).add().reports("abc", unformed),
+	} {
+		c := w.state().Cluster
+		got := strings.Join(append(append(c.Table(false), c.Lines(false, 0)...), c.Verdict()), " | ")
+		if got = strings.Join(strings.Fields(got), " "); !strings.Contains(got, want) || !c.OK {
+			t.Errorf("\n got %s\nwant %s", got, want)
+		}
+	}
+}
