@@ -54,6 +54,10 @@ changes the plan. In the end the plan must be carried out, and no replica that h
 narrows, rotates and revokes. Clients also try what they may not. In most seeds the nodes change
 their keys or their encryption mode by rolling restarts.
 
+--moves adds to any of these, and makes runs half as long: an operator adds and removes shards, and
+faults are aimed at each step of a move. No slot may ever have two owners. In the end the plan must
+be carried out, and no shard may have keys of another.
+
 With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that repeats it.`,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
@@ -90,6 +94,7 @@ run that fails is printed with the command that repeats it.`,
 	cmd.Flags().BoolVar(&mode.Power, "power", false, "simulate power cuts of any hosts")
 	cmd.Flags().BoolVar(&mode.Changes, "changes", false, "let nodes join, leave and move, and the members of shards change")
 	cmd.Flags().BoolVar(&mode.Access, "access", false, "encrypt frames, and change keys and the rights of users")
+	cmd.Flags().BoolVar(&mode.Moves, "moves", false, "add and remove shards, and move hash slots between them")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")
 	less.register(cmd.Flags())
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "swarm")
@@ -118,6 +123,9 @@ func modeFlags(m sim.Mode) (flags string) {
 	}
 	if m.Access {
 		flags += " --access"
+	}
+	if m.Moves {
+		flags += " --moves"
 	}
 	return flags
 }

@@ -125,6 +125,21 @@ func (ch *changes) learn(d *directory.Directory) {
 	if ch.facts.Merge(d) {
 		ch.present.set(topologyReply(&ch.facts))
 	}
+	for _, a := range ch.facts.Added[len(ch.groups)-ch.c.plan.Groups:] {
+		ch.c.addGroup()
+		ch.addLineage(a.Members)
+		for _, h := range ch.c.hosts {
+			if i := slices.Index(a.Members, h.name); i >= 0 {
+				h.seats[a.ID].self = wire.ReplicaID(i)
+			}
+		}
+		ch.c.situations[shardAdded]++
+	}
+}
+
+// addLineage adds the next group with its first members.
+func (ch *changes) addLineage(members []string) {
+	ch.groups = append(ch.groups, lineage{entered: []*configuration{{names: members, in: map[string]bool{}}}})
 }
 
 // reconfigureIn returns the configuration that an entry proposes, or nil.
@@ -243,6 +258,10 @@ func (ch *changes) checkPublication(s *hosted, m paxos.Membership) {
 
 // checkDeletion checks that the latest configuration does not name the disk of a replica.
 func (ch *changes) checkDeletion(s *hosted) {
+	if ch.c.removed(s.group) {
+		ch.c.moves.checkRemoval(s)
+		return
+	}
 	promise, _, _ := s.disk.Load()
 	if k := ch.groups[s.group].latest(); slices.Contains(k.disks, promise.Formation.DiskID) {
 		ch.c.w.fail("%v: is deleted, and its disk is one of %v in epoch %#x", s, k.names, k.epoch)
@@ -281,6 +300,7 @@ func (ch *changes) phase(g wire.GroupID) phase {
 // countKill counts the situations in which a host is killed.
 func (ch *changes) countKill(h *host) {
 	for _, s := range running(h.hosted) {
+		ch.c.moves.countKill(s)
 		if p := ch.phase(s.group); p != unchanging && s.seen.Role.Leads {
 			ch.c.situations[p.leaderDies()]++
 		}
@@ -315,7 +335,10 @@ func (ch *changes) unrest() string {
 		}
 	}
 	for g, group := range ch.c.groups {
-		fact, k := first.Shards[g], ch.groups[g].latest()
+		if ch.c.removed(wire.GroupID(g)) {
+			continue
+		}
+		fact, k := first.Shard(wire.GroupID(g)), ch.groups[g].latest()
 		done := fact.Epoch == k.epoch && directory.SameMembers(fact.Members, first.Wanted(fact.ID)) && len(group) == len(k.names)
 		for _, s := range group {
 			done = done && s.engine != nil && s.seen.Epoch == k.epoch && (s.sealed == nil || s.sealed.epoch <= k.epoch) && !s.seen.Role.Pausing
@@ -338,6 +361,7 @@ func (ch *changes) describe() (text string) {
 		fact, k := ch.facts.Shards[g], ch.groups[g].latest()
 		text += fmt.Sprintf("\n  shard %d: entered %v in epoch %#x, published %v in epoch %#x, wanted %v",
 			g, k.names, k.epoch, fact.Members, fact.Epoch, ch.facts.Wanted(fact.ID))
+		text += ch.c.moves.describe(fact.ID)
 		for _, s := range running(group) {
 			st, change := s.engine.State(), s.engine.Change()
 			text += fmt.Sprintf("\n    %s: %v, %v in view %#x, chosen %#x of %#x, lost %v, waits for %v %v",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/internal/share"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -77,6 +78,10 @@ func (c *client) tick() {
 	c.restartIfOutdated()
 	c.keepLoggedIn()
 	c.plan()
+	if c.s.c.plan.Moves && c.s.stopping && !c.working() { // the last moves can take seconds
+		c.s.w.after(10*c.tickEvery, c.tick)
+		return
+	}
 	c.s.w.after(c.tickEvery, c.tick)
 }
 
@@ -137,7 +142,7 @@ func (c *client) flush() {
 			c.coord.Tick(c.now())
 		}
 		r := c.coord.Ready()
-		if r.AskDirectory {
+		if r.AskDirectory && c.layout.follows {
 			c.askDirectory()
 		}
 		if len(r.Done)+len(r.Send) == 0 && !c.due() {
@@ -217,18 +222,26 @@ type attempt struct {
 	consistent bool
 	// entry is that of the ledger, or nil.
 	entry *entry
+	// layout is that of its reads, and later that of its commit.
+	layout *slots.Layout
 }
 
 func (c *client) begin() *attempt {
 	c.busy = true
 	c.attempt = &attempt{c: c, txn: check.Txn{Client: c.id, Start: int64(c.s.w.now)}, value: map[string]check.Value{}}
+	c.attempt.layout = c.coord.Layout()
 	return c.attempt
 }
 
 // read reads keys and then calls then. If the read fails, the transaction ends without effect.
 func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 	raw := bytesOf(keys)
-	token := a.c.awaitChecked(call{callRead, a.c.s.c.reading(raw), linearizable}, func(done coordinator.Completion) {
+	token := a.c.awaitChecked(call{callRead, a.c.reading(raw), linearizable}, func(done coordinator.Completion) {
+		if done.Result == coordinator.ResultMoved && a.c.layout.follows && len(a.reads) == 0 {
+			a.layout = a.c.coord.Layout()
+			a.read(linearizable, then, keys...)
+			return
+		}
 		if done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
@@ -281,6 +294,10 @@ func (a *attempt) append(key, token string) {
 
 // commit commits the transaction.
 func (a *attempt) commit() {
+	if !a.renewLayout() {
+		a.end(check.Aborted)
+		return
+	}
 	token := a.c.awaitChecked(a.committing(), func(done coordinator.Completion) {
 		a.checkConflict(&done)
 		switch done.Result {
@@ -330,6 +347,7 @@ func (a *attempt) end(outcome check.Outcome) {
 	if e := a.entry; e != nil {
 		e.end, e.outcome, e.index = a.c.s.w.now, outcome, len(a.c.s.history)
 	}
+	a.c.s.layouts[len(a.c.s.history)] = a.layout
 	a.c.s.history = append(a.c.s.history, a.txn)
 	a.c.s.report.count(outcome)
 	a.c.done()

@@ -24,6 +24,9 @@ func newCluster(w *world, plan Plan) *cluster {
 		c.secure()
 	}
 	c.powerUp()
+	if plan.Moves {
+		c.recoverUnused()
+	}
 	return c
 }
 
@@ -39,29 +42,34 @@ func (c *cluster) layOut() {
 		Cluster: 7, Map: shard.NewMap(uint32(c.plan.Groups)),
 		Nodes: nodes, Groups: shard.Place(nodes, c.plan.Groups, c.plan.Replicas),
 	}
-	c.groups = make([][]*hosted, c.plan.Groups)
-	c.views = make([]wire.View, c.plan.Groups)
-	c.epochs, c.decided = make([]wire.Epoch, c.plan.Groups), make([]wire.Epoch, c.plan.Groups)
-	for g := range c.groups {
+	c.moves.c = c
+	for g := range c.plan.Groups {
+		c.addGroup()
 		c.groups[g] = make([]*hosted, c.plan.Replicas)
-		c.chosen = append(c.chosen, map[wire.Op]uint64{})
-		c.hashes = append(c.hashes, map[wire.Op]reached{})
 	}
 	for i, h := range c.hosts {
 		for _, place := range c.topology.ReplicasOn(nodes[i].Name) {
 			c.addReplica(h, place)
 		}
 	}
-	if c.plan.Changes {
+	if c.plan.Changes || c.plan.Moves {
 		c.addSpares()
 	}
+}
+
+// addGroup adds a group without replicas.
+func (c *cluster) addGroup() {
+	c.groups, c.views = append(c.groups, nil), append(c.views, 0)
+	c.epochs, c.decided = append(c.epochs, 0), append(c.decided, 0)
+	c.chosen, c.hashes = append(c.chosen, map[wire.Op]uint64{}), append(c.hashes, map[wire.Op]reached{})
+	c.moves.addShard()
 }
 
 // basePort is that of all nodes.
 const basePort = 7000
 
 func (c *cluster) addHost() *host {
-	h := &host{id: len(c.hosts), ip: hostIP(len(c.hosts)), clock: c.drawClock(), seats: make([]*hosted, c.plan.Groups)}
+	h := &host{id: len(c.hosts), ip: hostIP(len(c.hosts)), clock: c.drawClock(), seats: make([]*hosted, c.plan.mostGroups())}
 	h.setting, h.users = &setting{keys: c.keys}, new(hosting.Users)
 	c.hosts = append(c.hosts, h)
 	return h
@@ -163,6 +171,9 @@ func (h *host) lost() bool {
 // atRest reports whether all replicas of all groups have recovered and have applied the same log.
 // Otherwise it says what is missing.
 func (c *cluster) atRest() (string, bool) {
+	if what := c.moves.unrest(); what != "" {
+		return what, false
+	}
 	if c.changes != nil {
 		if what := c.changes.unrest(); what != "" {
 			return what, false
@@ -190,15 +201,31 @@ func running(groups ...[]*hosted) []*hosted {
 	return slices.DeleteFunc(slices.Concat(groups...), func(s *hosted) bool { return s.engine == nil })
 }
 
-// groupIDs lists all groups.
+// groupIDs lists the groups, except those that are removed and have no replica left.
 func (c *cluster) groupIDs() (all []wire.GroupID) {
-	for g := range c.groups {
-		all = append(all, wire.GroupID(g))
+	for g := range wire.GroupID(len(c.groups)) {
+		if len(c.groups[g]) > 0 || !c.removed(g) {
+			all = append(all, g)
+		}
 	}
 	return all
 }
 
-func (c *cluster) groupOf(key []byte) wire.GroupID { return wire.GroupID(c.topology.Map.Of(key)) }
+// removed reports whether a node has had on its disk that a group is removed.
+func (c *cluster) removed(g wire.GroupID) bool {
+	return c.plan.Moves && c.changes.facts.Slots.Removed(g)
+}
+
+// liveGroups returns the replicas of each group that has any.
+func (c *cluster) liveGroups() [][]*hosted {
+	return slices.DeleteFunc(slices.Clone(c.groups), func(group []*hosted) bool { return len(group) == 0 })
+}
+
+// groupOf returns the group that has owned a key last.
+func (c *cluster) groupOf(key []byte) wire.GroupID {
+	slot := shard.SlotOf(key)
+	return wire.GroupID(slices.IndexFunc(c.moves.shards, func(o *owner) bool { return o.last.Has(slot) }))
+}
 
 // anyHost draws a host, unless a fault is aimed at one.
 func (c *cluster) anyHost() *host {

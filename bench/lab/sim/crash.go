@@ -24,13 +24,16 @@ func (c *client) newCoordinator() {
 	cfg := coordinator.Config{
 		Client: txn.ClientID(id), Map: c.s.c.topology.Map,
 		Replicas: c.layout.replicas, Credential: c.login.credential, ProposalKeys: c.login.proposalKeys,
-		Rand: rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: sessionBound / 4,
+		Rand: rand.New(rand.NewPCG(c.s.w.rand.Uint64(), 1)), SessionIdle: c.s.plan().sessionTimeout() / 4,
 		Secret: [32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), id)), // the simulator does not guess secrets
 	}
 	if c.layout.follows {
 		cfg.Epoch = c.layout.known.Epoch
 	}
 	c.coord = c.newShared(cfg)
+	if c.s.plan().Moves && (c.layout.follows || len(c.layout.known.Slots) > 0) { // the others know nothing of moves
+		c.coord.SetLayout(c.now(), c.layout.known.Layout())
+	}
 	c.wait, c.inbox, c.torn = map[uint64]func(coordinator.Completion){}, nil, 0
 }
 

@@ -112,7 +112,7 @@ func (c *client) nextOfBurst() {
 func (c *client) writeOwn() {
 	var keys []string
 	for i, groups := 0, []int{0, c.s.plan().Groups - 1}; len(keys) < len(groups); i++ {
-		if key := fmt.Sprintf("o%d-%d", c.id, i); int(c.s.c.groupOf([]byte(key))) == groups[len(keys)] {
+		if key := fmt.Sprintf("o%d-%d", c.id, i); int(c.s.c.topology.Map.Of([]byte(key))) == groups[len(keys)] {
 			keys = append(keys, key)
 		}
 	}
@@ -159,7 +159,7 @@ func (a *attempt) endUnknown(id txn.ID) {
 		case coordinator.ResultCommitted:
 			c.s.c.situations[mergedAsked]++
 			a.end(check.Committed)
-		case coordinator.ResultConflict:
+		case coordinator.ResultConflict, coordinator.ResultRejected:
 			c.s.c.situations[mergedAsked]++
 			a.end(check.Aborted)
 		default:

@@ -47,8 +47,8 @@ func (c *Cut) spares(name string, met int) bool {
 
 // FaultKinds lists the names of all faults; those of swarms are last.
 func FaultKinds() []string {
-	var names []string
-	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, planFaults, machineFaults, swarmFaults) {
+	names := []string{longSilence}
+	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, planFaults, machineFaults, slotFaults, swarmFaults) {
 		names = append(names, f.name)
 	}
 	return names

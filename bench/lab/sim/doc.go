@@ -12,4 +12,5 @@
 //
 // [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have
 // left of each transaction. [Mode.Access] adds encryption, and users whose rights change.
+// [Mode.Moves] adds and removes shards, and moves slots between them.
 package sim

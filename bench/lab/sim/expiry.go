@@ -62,7 +62,7 @@ func (c *cluster) expectExpiry(key, value []byte, at, commit txn.Timestamp) {
 	if _, ok := e.byValue[string(value)]; !ok {
 		e.byValue[string(value)] = at
 	}
-	e.sightings = append(e.sightings, sighting{c.groupOf(key), string(value), at, commit})
+	e.sightings = append(e.sightings, sighting{string(key), string(value), at, commit})
 }
 
 // useExpiring creates expiring keys, or reads one together with a register. If the key exists, it
@@ -111,7 +111,7 @@ func (a *attempt) commitNearExpiry(key string) {
 
 // wallOf returns the time that the leader of a key's shard assumes, or 0 if there is none.
 func (c *cluster) wallOf(key string) txn.Timestamp {
-	for _, s := range c.groups[c.topology.Map.Of([]byte(key))] {
+	for _, s := range c.groups[c.groupOf([]byte(key))] {
 		if s.engine != nil && s.engine.Wall() != 0 {
 			return txn.Timestamp(s.engine.Core().Wall(s.host.clock.read(c.w.now).Now))
 		}
@@ -191,6 +191,9 @@ func (c *cluster) checkSweeps(s *hosted) {
 		}
 		if last == 0 || !versions[last].Deleted || e.swept[string(key)] == versions[last].Time {
 			continue
+		}
+		if !ownedAt(state, key, versions[last].Time) {
+			continue // a move has deleted it
 		}
 		v, at := &versions[last-1], versions[last].Time
 		if wall, expires := c.latestWall(s.group), c.expiryAt(s.group, v, versions[last].At.Op); expires > min(at, wall) {

@@ -87,7 +87,7 @@ func (x *stranger) forge(id txn.ID, secrets []twopc.Secret) {
 	x.send(x.group(), wire.KindAbort, twopc.AbortBody.Append(nil, &twopc.Abort{ID: id, Because: x.group(), Secret: secret, Credential: x.login.credential}))
 }
 
-func (x *stranger) group() wire.GroupID { return wire.GroupID(x.rand.Intn(x.s.c.plan.Groups)) }
+func (x *stranger) group() wire.GroupID { return wire.GroupID(x.rand.Intn(len(x.s.c.groups))) }
 
 // send sends a request to all replicas of a group after a short random delay. It can arrive before
 // or after the request that it contradicts.

@@ -161,7 +161,7 @@ func (s *hosted) boot() {
 
 // shardConfig returns the configuration of the replica's state.
 func (s *hosted) shardConfig() participant.Config {
-	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: historyBytes * int64(1+s.host.id%3)}
+	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: s.c.plan.historyBytes() * int64(1+s.host.id%3)}
 }
 
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a
@@ -187,10 +187,18 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		Rand:    rand.New(rand.NewSource(s.c.w.rand.Int63())),
 		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, Saved: saved, ColdStart: coldStart,
 	}
-	replicas := s.c.topology.Replicas
+	leading := leader.Config{
+		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(shard.ID(g)) },
+		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
+		SessionTimeout: s.c.plan.sessionTimeout(),
+		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
+		Retention:      s.c.plan.Retention, GarbageBytes: s.c.plan.Garbage, History: s.c.plan.history(),
+		Users: s.host.users, MoveBytes: s.c.plan.MoveBytes, BatchBytes: s.c.plan.LoadBytes,
+	}
 	if node := s.host.node; node != nil {
 		node.news(s.group).Configure(&cfg)
-		replicas = func(g shard.ID) int { return len(node.stored.Shard(wire.GroupID(g)).Members) }
+		leading.Replicas = func(g wire.GroupID) int { return len(node.members(g)) }
+		leading.Directory, leading.Publish = func() *directory.Directory { return node.stored }, node.update
 	}
 	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
 	if err != nil {
@@ -199,14 +207,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	if s.engine != nil {
 		s.countRecoveries()
 	}
-	s.engine = multipaxos.Resume(core, state, leader.Config{
-		Replicas:       func(g wire.GroupID) int { return replicas(shard.ID(g)) },
-		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
-		SessionTimeout: sessionBound,
-		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
-		Retention:      s.c.plan.Retention, GarbageBytes: s.c.plan.Garbage, History: s.c.plan.history(),
-		Users: s.host.users,
-	})
+	s.engine = multipaxos.Resume(core, state, leading)
 	s.checked, s.seen = 0, replica.State{}
 	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {
 		s.seen.Status = status // it continues from its saved log
@@ -298,6 +299,9 @@ func (s *hosted) turn() {
 	if s.journal.lags && s.offload != nil && !s.offload.slot.State.Fenced() {
 		s.c.w.fail("%v acknowledges in the kernel, and its disk lags", s)
 	}
+	if s.c.plan.Moves {
+		s.c.moves.inspect(s)
+	}
 	if s.replica.Left() {
 		return
 	}
@@ -316,7 +320,7 @@ func (s *hosted) turn() {
 }
 
 func (s *hosted) String() string {
-	if s.c.plan.Changes {
+	if s.c.changes != nil {
 		return fmt.Sprintf("host %d, %v, node %s", s.host.id, s.group, s.host.name)
 	}
 	return fmt.Sprintf("host %d, %v, %v", s.host.id, s.group, s.self)
@@ -333,9 +337,10 @@ type cluster struct {
 	// groups has the replicas of each group, by replica index. In runs with changes it also has
 	// learners and former members, in any order.
 	groups  [][]*hosted
-	changes *changes // nil unless machines come and go
-	access  *access  // nil without access control
-	target  *host    // of the next fault, or nil for any
+	changes *changes // nil unless machines come and go, or slots move
+	moves   moves
+	access  *access // nil without access control
+	target  *host   // of the next fault, or nil for any
 	// accepting says that an operator decides about a loss during a change.
 	accepting bool
 	chosen    []map[wire.Op]uint64

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
@@ -37,10 +38,25 @@ func (l *layout) set(known txn.TopologyReply) {
 	}
 }
 
-func (l *layout) replicas(g wire.GroupID) int { return len(l.addrs[g]) }
+func (l *layout) replicas(g wire.GroupID) int {
+	if int(g) >= len(l.addrs) {
+		return 0
+	}
+	return len(l.addrs[g])
+}
+
+// sameSlots reports whether another layout has the same shards, with the same slots.
+func (l *layout) sameSlots(other *layout) bool {
+	return len(l.addrs) == len(other.addrs) && slices.EqualFunc(l.known.Slots, other.known.Slots, func(a, b slots.Fact) bool {
+		return a.Shard == b.Shard && a.Version == b.Version && a.Removed == b.Removed
+	})
+}
 
 // differs reports whether another layout has other members or addresses for a group.
 func (l *layout) differs(other *layout, g wire.GroupID) bool {
+	if l.replicas(g) == 0 || other.replicas(g) == 0 {
+		return false // see sameSlots
+	}
 	return l.known.Epoch(g).Configuration() != other.known.Epoch(g).Configuration() || !slices.Equal(l.addrs[g], other.addrs[g])
 }
 
@@ -48,7 +64,7 @@ func (l *layout) differs(other *layout, g wire.GroupID) bool {
 // follow the changes, and so do most of the rest.
 func (c *client) open() {
 	c.layout.set(txn.TopologyReply{Topology: c.s.c.topology})
-	if c.s.plan().Changes {
+	if c.s.c.changes != nil {
 		c.layout.follows = c.id == 0 || c.id >= c.s.plan().Clients || !c.s.w.chance(oldShare)
 	}
 }
@@ -75,6 +91,10 @@ func (c *client) askDirectory() {
 func (c *client) learn(reply *txn.TopologyReply) {
 	before := c.layout
 	c.layout.set(before.known.Merge(reply))
+	if !c.layout.sameSlots(&before) {
+		c.coord.SetLayout(c.now(), c.layout.known.Layout())
+		c.plan()
+	}
 	for _, g := range c.s.c.groupIDs() {
 		if c.layout.differs(&before, g) {
 			c.s.c.situations[clientRelocated]++
@@ -87,11 +107,11 @@ func (c *client) learn(reply *txn.TopologyReply) {
 // restartIfOutdated is what an operator does about a program that never asks again: it may not find
 // a leader any more. During the faults the operator takes a second on average.
 func (c *client) restartIfOutdated() {
-	if c.layout.follows || !c.s.plan().Changes {
+	if c.layout.follows || c.s.c.changes == nil {
 		return
 	}
 	present := &c.s.c.changes.present
-	if !slices.ContainsFunc(c.s.c.groupIDs(), func(g wire.GroupID) bool { return c.layout.differs(present, g) }) {
+	if c.layout.sameSlots(present) && !slices.ContainsFunc(c.s.c.groupIDs(), func(g wire.GroupID) bool { return c.layout.differs(present, g) }) {
 		return
 	}
 	if c.s.healed || c.s.w.chance(float64(c.tickEvery)/float64(wire.Second)) {

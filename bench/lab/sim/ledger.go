@@ -56,21 +56,31 @@ type moment struct {
 const slack = 30 * wire.Millisecond
 
 func newLedger(s *simulation) *ledger {
-	return &ledger{s: s, moments: make([][]moment, s.plan().Groups)}
+	return &ledger{s: s, moments: make([][]moment, s.plan().mostGroups())}
 }
 
-// open adds a transaction that writes in some groups, and makes up its receipts.
+// open adds a transaction that writes in some groups of the founding, and makes up its receipts.
 func (l *ledger) open(start wire.Time, groups ...wire.GroupID) *entry {
 	e := &entry{start: start, end: check.Never, outcome: check.Unknown, index: -1}
 	for _, g := range groups {
 		for !slices.Contains(e.groups, g) {
 			l.keys++
-			if key := strconv.AppendInt([]byte("w"), int64(l.keys), 10); l.s.c.groupOf(key) == g {
+			if key := strconv.AppendInt([]byte("w"), int64(l.keys), 10); wire.GroupID(l.s.c.topology.Map.Of(key)) == g {
 				e.groups, e.writes = append(e.groups, g), append(e.writes, txn.Write{Key: key, Value: []byte("x")})
 			}
 		}
 	}
 	l.entries = append(l.entries, e)
+	return e
+}
+
+// openBeside is open for runs with moves. Each write gets a receipt in its own slot.
+func (l *ledger) openBeside(writes []txn.Write) *entry {
+	e := l.open(l.s.w.now)
+	for _, w := range writes {
+		l.keys++
+		e.writes = append(e.writes, txn.Write{Key: fmt.Appendf(nil, "w%d{%s}", l.keys, w.Key), Value: []byte("x")})
+	}
 	return e
 }
 
@@ -89,11 +99,15 @@ func (a *attempt) withReceipts() []txn.Write {
 	}
 	var groups []wire.GroupID
 	for _, w := range a.write {
-		groups = append(groups, l.s.c.groupOf(w.Key))
+		groups = append(groups, a.c.groupOf(w.Key))
 	}
-	a.entry = l.open(l.s.w.now, groups...)
+	if l.s.plan().Moves {
+		a.entry = l.openBeside(a.write)
+	} else {
+		a.entry = l.open(l.s.w.now, groups...)
+	}
 	for _, r := range a.reads {
-		groups = append(groups, l.s.c.groupOf(r.Key))
+		groups = append(groups, a.c.groupOf(r.Key))
 	}
 	for _, p := range a.scanned {
 		groups = append(groups, p.Group)
@@ -111,6 +125,7 @@ func (l *ledger) put(c *client, g wire.GroupID) {
 		return
 	}
 	e := l.open(w.now, g)
+	e.groups[0] = c.groupOf(e.writes[0].Key)
 	c.coord.CommitScanned(c.now(), c.await(func(done coordinator.Completion) {
 		if e.end = w.now; done.Result == coordinator.ResultCommitted {
 			e.outcome = check.Committed
@@ -235,7 +250,7 @@ func (l *ledger) forgetReads() {
 			continue
 		}
 		for _, op := range t.Ops {
-			g := l.s.c.groupOf([]byte(op.Key))
+			g := l.s.groupIn(i, op.Key)
 			if slices.ContainsFunc(l.moments[g], func(m moment) bool {
 				return l.s.c.epochs[g].Generation() > m.generation && t.Start <= int64(m.cut) && t.End >= int64(m.stale)
 			}) && !l.wrote(i) {

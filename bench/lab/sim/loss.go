@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
@@ -43,6 +44,8 @@ type loss struct {
 	*simulation
 	group  wire.GroupID
 	lossAt wire.Time
+	// exposed are the slots whose keys may be lost. Of these, no other group has a copy of only.
+	exposed, only slots.Set
 	// unsettled has the indexes in the history of commits whose keys were still locked at the loss.
 	unsettled map[int]bool
 	// survivors is the number of replicas that keep their state. The group serves again since
@@ -73,7 +76,7 @@ func (l *loss) run() (Report, error) { return l.finish(l.play()) }
 
 // lose lets the group lose its state, and the operator accept that.
 func (l *loss) lose() error {
-	if l.plan().Changes {
+	if l.c.changes != nil {
 		return l.loseInChange()
 	}
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
@@ -152,8 +155,7 @@ func (l *loss) prepared() bool {
 // loseState removes the state of more than half of the group's replicas, in most runs of all. From
 // then on the clients do not check snapshot reads, because acknowledged writes may be lost.
 func (l *loss) loseState() {
-	l.lossAt, l.unsettled = l.w.now, l.findUnsettled()
-	l.memory.void = true
+	l.noteLoss()
 	if l.w.chance(0.5) {
 		l.survivors = 1 + l.w.rand.Intn(wire.MaxFailures(l.plan().Replicas))
 		l.torn = true
@@ -176,6 +178,12 @@ func (l *loss) loseState() {
 			}
 		})
 	}
+}
+
+// noteLoss records what is at stake when the group loses its state now.
+func (l *loss) noteLoss() {
+	l.lossAt, l.unsettled, l.memory.void = l.w.now, l.findUnsettled(), true
+	l.exposed, l.only = l.c.moves.atStake(l.group)
 }
 
 // joined returns 0 for a replica whose disk has never served, and 1 for the others.
@@ -251,8 +259,8 @@ func (l *loss) judge() error {
 	var kept check.History
 	committed := 0
 	for i, t := range l.history {
-		t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return l.c.groupOf([]byte(op.Key)) == l.group })
-		touched := len(t.Ops) < len(l.history[i].Ops) || scanned(t)
+		t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return l.exposed.HasKey([]byte(op.Key)) })
+		touched := slices.ContainsFunc(l.history[i].Ops, func(op check.Op) bool { return l.groupIn(i, op.Key) == l.group }) || scanned(l.history[i])
 		recent := t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter)
 		if touched && t.Outcome == check.Committed && (recent || l.unsettled[i]) {
 			t.Outcome = check.Unknown // may have been given up
@@ -269,7 +277,8 @@ func (l *loss) judge() error {
 		return fmt.Errorf("only %d transactions have committed since the loss", committed)
 	}
 	for name, v := range map[string]check.Verdict{"registers": check.Registers(kept), "transactions": check.Transactions(kept)} {
-		if !v.OK {
+		// After moves, the lost group may have had all keys of a kind.
+		if none := l.plan().Moves && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none {
 			return fmt.Errorf("the history of the other groups is wrong: %s: %s", name, v)
 		}
 	}

@@ -30,7 +30,8 @@ func (s *simulation) replan(only *wire.GroupID) {
 	ch.ambush = nil
 }
 
-// loseInChange lets the group lose its state during a change of members, and the operator decide.
+// loseInChange lets the group lose its state during a change of members or a move, and the operator
+// decide.
 func (l *loss) loseInChange() error {
 	c, g := l.c, l.group
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
@@ -42,7 +43,7 @@ func (l *loss) loseInChange() error {
 	l.w.run(l.w.now.Add(healing), func() bool {
 		return !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name != "" && (!h.answers() || c.twinned(h.name) || h.lostAsMember()) })
 	})
-	if l.w.chance(0.3) { // one replica misses the change
+	if l.w.chance(0.3) && len(c.groups[g]) > 0 { // one replica misses the change
 		c.target = c.groups[g][l.w.rand.Intn(len(c.groups[g]))].host
 		if undo := l.nemesis.pause(); undo != nil {
 			defer undo()
@@ -50,12 +51,24 @@ func (l *loss) loseInChange() error {
 		}
 		c.target = nil
 	}
-	l.replan(&g)
+	if c.plan.Changes {
+		l.replan(&g)
+	}
+	if c.plan.Moves {
+		g = l.reshard()
+		l.group = g
+	}
+	roles := c.moves.rolesOf(g)
 	during := c.changes.phase(g) != unchanging
 	l.loseReplicas()
 	c.accepting = true
 	if err := l.recover(); err != nil {
 		return err
+	}
+	for _, r := range roles {
+		if c.decided[g] > 0 {
+			c.situations[r.lost()]++
+		}
 	}
 	if during && c.epochs[g] == c.decided[g] && c.decided[g] > 0 {
 		c.situations[changeAccepted]++
@@ -67,14 +80,16 @@ func (l *loss) loseInChange() error {
 
 // lostAsMember reports whether a member on the host has not recovered its state.
 func (h *host) lostAsMember() bool {
-	return slices.ContainsFunc(h.seats, func(s *hosted) bool { return s.lost && slices.Contains(s.c.members(s.group), h.name) })
+	return slices.ContainsFunc(h.seats, func(s *hosted) bool {
+		return s.lost && slices.Contains(s.c.groupIDs(), s.group) && slices.Contains(s.c.members(s.group), h.name)
+	})
 }
 
 // loseReplicas removes the state of all replicas of the group but a few of its latest members, and
 // in half of the runs their promises, too. The group must keep what the others have applied.
 func (l *loss) loseReplicas() {
 	c, g := l.c, l.group
-	l.lossAt, l.unsettled, l.memory.void = l.w.now, l.findUnsettled(), true
+	l.noteLoss()
 	members, spared, promises := slices.Clone(c.members(g)), 0, l.w.chance(0.5)
 	if l.w.chance(0.7) {
 		spared = 1 + l.w.rand.Intn(wire.MaxFailures(len(members)))
@@ -111,7 +126,7 @@ func (l *loss) recover() (err error) {
 		group := slices.DeleteFunc(running(c.groups[g]), func(s *hosted) bool { return s.host.paused })
 		for _, i := range l.w.rand.Perm(len(group)) {
 			if s := group[i]; s.saysLost() {
-				if err = l.acceptAt(s); err == nil {
+				if err = c.acceptAt(s); err == nil {
 					break
 				}
 			}
@@ -129,13 +144,12 @@ func (l *loss) recover() (err error) {
 }
 
 // acceptAt accepts the loss at one replica.
-func (l *loss) acceptAt(s *hosted) error {
-	c := l.c
+func (c *cluster) acceptAt(s *hosted) error {
 	next, _ := s.engine.State().Epoch.Next()
-	if err := s.engine.AcceptLoss(s.host.clock.read(l.w.now)); err != nil {
+	if err := s.engine.AcceptLoss(s.host.clock.read(c.w.now)); err != nil {
 		return err
 	}
-	c.decided[l.group] = max(c.decided[l.group], first(next), first(s.engine.State().Epoch))
+	c.decided[s.group] = max(c.decided[s.group], first(next), first(s.engine.State().Epoch))
 	s.plan(0)
 	return nil
 }

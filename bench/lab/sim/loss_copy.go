@@ -36,7 +36,7 @@ func (c *cluster) bestCopy(g wire.GroupID) copied {
 	}
 	held := copied{}
 	for key, versions := range best.engine.Participant().Store().Chains() {
-		if newest := &versions[len(versions)-1]; !newest.Deleted {
+		if newest := &versions[len(versions)-1]; !newest.Deleted && best.engine.Participant().Ownership().Slots.HasKey(key) {
 			held[string(key)] = newest.At
 		}
 	}
@@ -53,6 +53,9 @@ func (c *cluster) expectCopy(s *hosted) {
 	delete(c.copies, s.group)
 	c.situations[continued]++
 	for key, at := range held {
+		if !s.engine.Participant().Ownership().Slots.HasKey([]byte(key)) {
+			continue
+		}
 		v, ok := s.engine.Participant().Store().Latest([]byte(key))
 		if !ok && !c.deleted[key] || ok && v.At.Compare(at) < 0 {
 			c.w.fail("%v: begins an epoch with %q of %v, and a copy had that of %v", s, key, v.At, at)
@@ -81,7 +84,7 @@ func (l *loss) judgeAfter() error {
 	// A transaction with a vote from before the loss can still commit in the other groups, and
 	// changes the total of the accounts then. lastTorn is when the last of them has ended.
 	var lastTorn int64
-	for _, t := range l.history {
+	for i, t := range l.history {
 		if t.Start >= int64(l.reopenedAt) {
 			after = append(after, t)
 			continue
@@ -90,11 +93,11 @@ func (l *loss) judgeAfter() error {
 			continue
 		}
 		for _, op := range onlyWrites(t).Ops {
-			if l.c.groupOf([]byte(op.Key)) == l.group && t.Start <= int64(l.lossAt) {
+			if (l.groupIn(i, op.Key) == l.group || l.exposed.HasKey([]byte(op.Key))) && t.Start <= int64(l.lossAt) {
 				if t.End != check.Never { // an expiry has no end, and changes no account
 					lastTorn = max(lastTorn, t.End)
 				}
-				if l.survivors == 0 && t.Outcome == check.Committed && t.End < int64(l.lossAt) {
+				if l.survivors == 0 && l.only.HasKey([]byte(op.Key)) && t.Outcome == check.Committed && t.End < int64(l.lossAt) {
 					continue
 				}
 			}

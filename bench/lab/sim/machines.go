@@ -35,7 +35,7 @@ func (c *cluster) addSpares() {
 		h.file.Directory = ch.facts.Clone()
 	}
 	for _, group := range c.topology.Groups {
-		ch.groups = append(ch.groups, lineage{entered: []*configuration{{names: group.Members, in: map[string]bool{}}}})
+		ch.addLineage(group.Members)
 	}
 	ch.present.set(topologyReply(&ch.facts))
 	for range c.plan.Spares {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -63,11 +64,9 @@ func (c *client) changeSet() {
 // scan scans the set and then calls then, unless the scan fails. The history has a read of every
 // possible member.
 func (a *attempt) scan(linearizable bool, then func()) {
-	found, pages := map[string]string{}, a.c.membersAt(0)
-	for i := range pages {
-		pages[i].Linearizable = linearizable
-	}
-	a.c.scanPages(pages, found, a.note, func(done coordinator.Completion) {
+	found, request := map[string]string{}, a.c.membersAt(0)
+	request.Linearizable = linearizable
+	a.c.scanAll(request, found, a.note, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
@@ -83,19 +82,32 @@ func (a *attempt) scan(linearizable bool, then func()) {
 	})
 }
 
-// membersAt returns scan requests to all groups, with small pages, in either direction.
-func (c *client) membersAt(at txn.Timestamp) (pages []coordinator.Page) {
+// membersAt returns a scan request with small pages, in either direction.
+func (c *client) membersAt(at txn.Timestamp) txn.ScanRequest {
 	request := allMembers
 	request.Time = at
 	request.Limit, request.Reverse = uint32(1+c.s.w.rand.Intn(4)), c.s.w.rand.Intn(2) == 0
-	for g := range c.s.c.plan.Groups {
-		pages = append(pages, coordinator.Page{Group: wire.GroupID(g), ScanRequest: request})
+	return request
+}
+
+// pagesOf returns the first page of a scan for each of some groups.
+func pagesOf(request txn.ScanRequest, groups []wire.GroupID) (pages []coordinator.Page) {
+	for _, g := range groups {
+		pages = append(pages, coordinator.Page{Group: g, ScanRequest: request})
 	}
 	return pages
 }
 
+// scanAll scans all groups that may have keys at the time of a request.
+func (c *client) scanAll(request txn.ScanRequest, found map[string]string, note func(wire.GroupID, txn.Range), then func(coordinator.Completion)) {
+	if groups, ok := c.owners(request.Time, then); ok {
+		c.scanPages(pagesOf(request, groups), found, note, then)
+	}
+}
+
 // scanPages requests pages until all are read or a request fails.
 func (c *client) scanPages(pages []coordinator.Page, found map[string]string, note func(wire.GroupID, txn.Range), then func(coordinator.Completion)) {
+	layout := c.coord.Layout()
 	token := c.awaitChecked(scanning(pages), func(done coordinator.Completion) {
 		var more []coordinator.Page
 		for i := range done.Pages {
@@ -111,11 +123,14 @@ func (c *client) scanPages(pages []coordinator.Page, found map[string]string, no
 				more = append(more, coordinator.Page{Group: pages[i].Group, ScanRequest: page.Rest(pages[i].ScanRequest)})
 			}
 		}
-		if len(more) > 0 {
+		switch {
+		case len(more) == 0:
+			then(done)
+		case pages[0].Time == 0 && !c.coord.Layout().Kept(layout, slots.All()):
+			then(coordinator.Completion{Result: coordinator.ResultMoved})
+		default:
 			c.scanPages(more, found, note, then)
-			return
 		}
-		then(done)
 	})
 	c.coord.Scan(c.now(), token, pages)
 	c.plan()

@@ -9,6 +9,8 @@ type Mode struct {
 	Changes bool
 	// Access encrypts frames, and lets an operator change the rights of the clients.
 	Access bool
+	// Moves lets an operator add and remove shards, so that slots move between them.
+	Moves bool
 }
 
 // Run runs one seed. Runs with a loss or with power cuts ignore the cut.
@@ -39,11 +41,16 @@ func (m Mode) plan(seed int64, p *Plan) {
 	if m.Changes {
 		p.drawChanges(seed, m)
 	}
+	if m.Moves {
+		p.drawMoves(seed, m)
+	}
 }
 
 // Situations lists the situations that the runs must reach.
 func (m Mode) Situations() []Situation {
 	switch {
+	case m.Moves:
+		return moveSituations(m)
 	case m.Access:
 		return accessSituations(m)
 	case m.Changes:

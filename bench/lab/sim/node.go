@@ -236,6 +236,21 @@ func (n *node) publish(g wire.GroupID, m paxos.Membership) {
 	}
 }
 
+// update lets a leader add facts about slots and shards.
+func (n *node) update(add func(*directory.Directory) bool) {
+	if add(&n.known) {
+		n.save()
+	}
+}
+
+// members returns the members of a group by the facts on the disk. A removed group has none.
+func (n *node) members(g wire.GroupID) []string {
+	if n.stored.Slots.Removed(g) {
+		return nil
+	}
+	return n.stored.Shard(g).Members
+}
+
 // news returns what the replica of a group has to know.
 func (n *node) news(g wire.GroupID) *hosting.News {
 	d, now := n.stored, n.c.w.now
@@ -256,7 +271,7 @@ func (n *node) news(g wire.GroupID) *hosting.News {
 	}
 	for _, s := range d.Shards {
 		var addrs []wire.Addr
-		for _, name := range s.Members {
+		for _, name := range n.members(s.ID) {
 			addrs = append(addrs, addr(name, s.ID))
 		}
 		news.Groups = append(news.Groups, addrs)
@@ -300,6 +315,8 @@ func (n *node) work() {
 	switch {
 	case len(duties) > 0:
 		n.workIn(0)
+	case n.duties.Busy(now) && n.c.plan.Moves && (n.c.calm || !n.c.plan.Changes): // it saves a tenth of the time
+		n.workIn(10 * busyEvery)
 	case n.duties.Busy(now):
 		n.workIn(busyEvery)
 	default:
@@ -346,6 +363,9 @@ func (s *hosted) delete() bool {
 // topologyReply returns what a node with some facts tells clients.
 func topologyReply(d *directory.Directory) txn.TopologyReply {
 	reply := txn.TopologyReply{Topology: d.Topology()}
+	if d.Resharded() {
+		reply.Founded, reply.Slots = d.Map.Shards, d.Slots
+	}
 	for _, s := range d.Shards {
 		reply.Epochs = append(reply.Epochs, s.Epoch)
 	}

@@ -73,6 +73,9 @@ func (n *nemesis) read() *node {
 // propose returns the plan after that of a node. It leaves out the drained nodes.
 func (n *nemesis) propose(at *node, replicas int, drained ...string) (directory.Plan, bool) {
 	c, d := n.c, at.stored
+	if c.plan.Moves {
+		return n.proposeWish(at, directory.Wish{Replicas: replicas, Even: len(drained) == 0, Drained: drained})
+	}
 	planner := directory.Planner{Wanted: d.Plan.Members, Replicas: replicas, Even: len(drained) == 0}
 	for _, fact := range d.Nodes {
 		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == fact.Name })
@@ -108,7 +111,7 @@ func (n *nemesis) publish(at *node, p directory.Plan) {
 	facts := at.known.Clone()
 	facts.AddPlan(p)
 	at.merge(&facts)
-	if ch.faults && n.c.w.chance(0.7) {
+	if ch.faults && n.c.plan.Changes && n.c.w.chance(0.7) {
 		n.layAmbush()
 	}
 }
@@ -188,13 +191,14 @@ func (n *nemesis) drainDead() func() {
 // needs reports whether the latest plan that a node still has wants a node for any group, and
 // whether it is a published member.
 func (ch *changes) needs(name string) (wanted, member bool) {
-	d := directory.Directory{Shards: ch.facts.Shards}
+	d := directory.Directory{Shards: ch.facts.Shards, Slots: ch.facts.Slots}
 	for _, h := range ch.c.hosts {
 		if h.answers() {
 			d.AddPlan(h.node.known.Plan)
 		}
 	}
-	for _, s := range d.Shards {
+	for s := range d.Live() {
+		wanted = wanted || !s.Served && slices.Contains(s.Members, name) // it forms only with all members
 		wanted, member = wanted || slices.Contains(d.Wanted(s.ID), name), member || slices.Contains(s.Members, name)
 	}
 	return wanted, member
@@ -235,7 +239,7 @@ func (n *nemesis) twoPlans() func() {
 // remove removes a node that no group has or may get. Another one joins soon after.
 func (n *nemesis) remove() func() {
 	c, at, h := n.c, n.read(), n.c.anyHost()
-	if at == nil || !h.answers() || c.twinned(h.name) || at.host == h || slices.ContainsFunc(c.groupIDs(), func(g wire.GroupID) bool {
+	if at == nil || !h.answers() || c.twinned(h.name) || at.host == h || slices.ContainsFunc(c.changes.possibleGroups(), func(g wire.GroupID) bool {
 		return slices.ContainsFunc(c.changes.quorums(g, c.changes.plans), func(q quorum) bool { return slices.Contains(q.names, h.name) })
 	}) {
 		return nil

@@ -30,7 +30,7 @@ func (p *powerLoss) outages() {
 // outage cuts the power of some hosts. It returns when all but one of them at most run again.
 func (p *powerLoss) outage() {
 	var victims []*host
-	all := p.w.chance(0.15) || p.plan().Changes && p.w.chance(0.4)
+	all := p.w.chance(0.15) || p.c.changes != nil && p.w.chance(0.4)
 	for _, i := range p.w.rand.Perm(len(p.c.hosts)) {
 		if p.c.hosts[i].name == "" {
 			continue
@@ -41,6 +41,11 @@ func (p *powerLoss) outage() {
 	}
 	if p.plan().Changes {
 		p.replan(nil)
+	}
+	if p.plan().Moves {
+		p.hurry()
+		p.reshard()
+		p.relax()
 	}
 	repair := p.disturb()
 	// Time passes between two of the cuts, or between all.
@@ -76,7 +81,7 @@ func (p *powerLoss) disturb() (repair func()) {
 		{"disks hang", (*nemesis).hangDisks}, {"mute", (*nemesis).mute}, {"loss burst", (*nemesis).lossBurst}, {"pause", (*nemesis).pause},
 		{"isolate", func(n *nemesis) func() { return n.partition(true, true) }}, {"separate", (*nemesis).separate},
 	}
-	if p.w.chance(0.5) || p.plan().Changes && p.w.chance(0.5) {
+	if p.w.chance(0.5) || p.c.changes != nil && p.w.chance(0.5) {
 		return func() {}
 	}
 	f := all[max(0, p.w.rand.Intn(len(all)+1)-1)]
@@ -128,6 +133,7 @@ func (p *powerLoss) cutPower(h *host) {
 		if g := s.group; slices.ContainsFunc(p.c.configurations(g), lost) {
 			p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
 			p.memory.void = true
+			p.c.moves.countPowerCut(g)
 		}
 	}
 }
@@ -159,12 +165,12 @@ func (p *powerLoss) countCut(s *hosted) {
 // rarely for longer than they wait for anything.
 func (p *powerLoss) stayDown() {
 	down := false
-	for g := range p.c.groups {
-		down = down || p.majority(wire.GroupID(g), func(s *hosted) bool { return s.host.down })
+	for _, g := range p.c.groupIDs() {
+		down = down || p.majority(g, func(s *hosted) bool { return s.host.down })
 	}
 	switch share := p.w.rand.Float64(); {
 	case !down:
-	case p.report.Seed%50 == 0 && p.c.situations[outageMinutes] == 0: // too slow for more seeds
+	case p.report.Seed%50 == 0 && (!p.plan().Moves || p.report.Seed%250 == 0) && p.c.situations[outageMinutes] == 0: // too slow for more seeds
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
 	case share < 0.08:
@@ -203,7 +209,8 @@ func (p *powerLoss) restore(hosts []*host) {
 	if early == len(hosts) {
 		return
 	}
-	before := slices.Clone(p.c.epochs)
+	before := make([]wire.Epoch, p.plan().mostGroups())
+	copy(before, p.c.epochs)
 	if early < len(hosts)-1 {
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))

@@ -50,6 +50,10 @@ type Plan struct {
 	// Access says that frames are encrypted, and that clients are users with limited rights.
 	Access bool
 	Roll   Roll
+	// Moves says that slots move. Groups then describes the founding. MoveBytes and LoadBytes are
+	// the sizes of a move and of its batches.
+	Moves                bool
+	MoveBytes, LoadBytes int64
 }
 
 // Minimum requirements for a run.

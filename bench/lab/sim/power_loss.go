@@ -151,6 +151,16 @@ func (p *powerLoss) await(most wire.Duration, holds func() bool) bool {
 // work lets time pass, at the end of which the clients work at full speed.
 func (p *powerLoss) work(d wire.Duration) {
 	p.wait(max(0, d-busyFor))
+	p.hurry()
+	if p.plan().Crowd > 0 {
+		p.w.after(max(0, min(d, busyFor)-p.w.between(0, 15*wire.Millisecond)), p.burst)
+	}
+	p.wait(min(d, busyFor))
+	p.relax()
+}
+
+// hurry lets the clients work at full speed.
+func (p *powerLoss) hurry() {
 	p.lull = 0
 	p.tickEvery(2 * wire.Millisecond)
 	for _, c := range p.clients {
@@ -159,10 +169,10 @@ func (p *powerLoss) work(d wire.Duration) {
 			c.next()
 		}
 	}
-	if p.plan().Crowd > 0 {
-		p.w.after(max(0, min(d, busyFor)-p.w.between(0, 15*wire.Millisecond)), p.burst)
-	}
-	p.wait(min(d, busyFor))
+}
+
+// relax is the inverse of hurry.
+func (p *powerLoss) relax() {
 	p.lull = lull
 	p.tickEvery(10 * wire.Millisecond)
 }
@@ -175,6 +185,9 @@ func (p *powerLoss) some(status paxos.Status) bool {
 // serves reports whether each group has a leader that serves, and a majority with its state.
 func (p *powerLoss) serves() bool {
 	for g, group := range p.c.groups {
+		if p.c.removed(wire.GroupID(g)) {
+			continue
+		}
 		if p.majority(wire.GroupID(g), func(s *hosted) bool { return s.lost || s.engine == nil }) || !slices.ContainsFunc(group, func(s *hosted) bool {
 			return s.engine != nil && s.seen.Role.Serving && !s.engine.Participant().RollbackDue()
 		}) {
@@ -213,10 +226,13 @@ func (p *powerLoss) end() error {
 func (p *powerLoss) judgeGroups() error {
 	cold := 0
 	for g, group := range p.c.groups {
+		if len(group) == 0 {
+			continue
+		}
 		if st := group[0].engine.Participant().Stats(); st.RolledBack+st.Split > 0 {
 			return fmt.Errorf("group %d has rolled back %d writes, and counts %d split transactions", g, st.RolledBack, st.Split)
 		}
-		if p.c.epochs[g] > p.first[g] {
+		if g < len(p.first) && p.c.epochs[g] > p.first[g] {
 			cold++
 			for _, s := range group {
 				p.c.situations[coldMerged] += int(s.engine.State().Merged)

@@ -61,7 +61,7 @@ type call struct {
 	current bool
 }
 
-func (c *cluster) reading(keys [][]byte) (needs []need) {
+func (c *client) reading(keys [][]byte) (needs []need) {
 	for _, key := range keys {
 		needs = append(needs, need{group: c.groupOf(key), key: string(key)})
 	}
@@ -83,7 +83,7 @@ func scanning(pages []coordinator.Page) call {
 
 // committing returns the call of a commit. One without writes validates, and returns nothing.
 func (a *attempt) committing() call {
-	c, k := a.c.s.c, call{kind: callCommit, current: len(a.write) > 0}
+	c, k := a.c, call{kind: callCommit, current: len(a.write) > 0}
 	for _, w := range a.write {
 		k.needs = append(k.needs, need{c.groupOf(w.Key), string(w.Key), true})
 	}
@@ -96,14 +96,13 @@ func (a *attempt) committing() call {
 	return k
 }
 
-// awaitChecked is await for a call whose result depends on rights.
+// awaitChecked is await for a call whose result depends on rights and on the layout.
 func (c *client) awaitChecked(k call, then func(coordinator.Completion)) uint64 {
-	if c.s.c.access == nil {
-		return c.await(then)
-	}
 	start := c.s.w.now
 	return c.await(func(done coordinator.Completion) {
-		c.check(k, start, &done)
+		if c.countMoved(&done); c.s.c.access != nil {
+			c.check(k, start, &done)
+		}
 		then(done)
 	})
 }
@@ -121,6 +120,9 @@ func (a *admin) explain(id wire.CredentialID, k call, start wire.Time, done *coo
 	allowed := done.Result == coordinator.ResultValues || done.Result == coordinator.ResultCommitted
 	forbidden, groups := 0, map[wire.GroupID]bool{}
 	for i, n := range k.needs {
+		if denied && k.kind == callRead && a.s.plan().Moves { // a read of the past also asks former owners
+			n.group = done.Cause.Group
+		}
 		versions, since := a.versions[id], start
 		if allowed && !k.current {
 			since = max(start.Add(-settleWait), a.youngest(done, i))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -61,6 +62,8 @@ type simulation struct {
 	nemesis  *nemesis
 	ledger   *ledger // nil unless hosts lose power
 	history  check.History
+	// layouts has the layout that each transaction has used, by its index in the history.
+	layouts  map[int]*slots.Layout
 	memory   memory
 	sums     sumChecks
 	report   Report
@@ -97,6 +100,9 @@ func (s *simulation) run() (Report, error) {
 
 // finish judges the watcher and completes the report.
 func (s *simulation) finish(err error) (Report, error) {
+	if err == nil {
+		err = s.c.moves.judge()
+	}
 	if err == nil && s.watcher != nil {
 		err = s.watcher.judge()
 	}
@@ -149,6 +155,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 		s.narrow(seed)
 	}
 	s.memory.seen = map[txn.Timestamp]string{}
+	s.layouts = map[int]*slots.Layout{}
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)
 	for i := range plan.Clients {
@@ -179,6 +186,9 @@ func (s *simulation) startLoad() {
 	if s.plan().Changes {
 		s.nemesis.startChanges()
 	}
+	if s.plan().Moves {
+		s.nemesis.startMoves()
+	}
 }
 
 // repair ends the faults and the load, and reports whether the cluster converges.
@@ -199,7 +209,7 @@ func (s *simulation) play() error {
 	// lacks operations after three times its planned length gets one fault at a time.
 	s.w.after(3*s.plan().Faults, func() { s.nemesis.gap = longestFault })
 	met := s.w.run(wire.Time(30*s.plan().Faults), func() bool {
-		enough := s.report.Operations() >= minOperations && s.nemesis.total() >= minFaults
+		enough := s.report.Operations() >= s.plan().operations() && s.nemesis.total() >= minFaults
 		return s.w.now >= wire.Time(s.plan().Faults) && (enough || s.cut.some())
 	})
 	if !met && s.w.failed == nil {
@@ -238,7 +248,7 @@ func (s *simulation) unrest() string {
 	if what, rest := s.c.atRest(); !rest {
 		return what
 	}
-	for _, group := range s.c.groups {
+	for _, group := range s.c.liveGroups() {
 		hash := group[0].engine.Hash()
 		for _, seat := range group {
 			if n := len(seat.engine.Participant().Prepared()); n > 0 {
@@ -292,9 +302,9 @@ func (s *simulation) judge() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
 		v := verdicts[name]
-		// An empty verdict only guards against a run that tests nothing. Among changes and
+		// An empty verdict only guards against a run that tests nothing. Among changes, moves and
 		// denials, few operations get through, and they may all miss one counter, or the lists.
-		idle := (s.plan().Changes || s.plan().Access) && verdicts["transactions"].Checked > 0 &&
+		idle := (s.c.changes != nil || s.plan().Access) && verdicts["transactions"].Checked > 0 &&
 			(name == "lists" || slices.Contains(keysOf(counters, counter), name))
 		if none := (short || idle) && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none { // short runs have few operations
 			bad = append(bad, name+": "+v.String())

@@ -100,7 +100,7 @@ func (c *client) recallAccounts(at txn.Timestamp) {
 func (c *client) recallNow() {
 	c.busy = true
 	before := c.s.memory.newest
-	c.coord.Moment(c.now(), c.await(func(done coordinator.Completion) {
+	c.moment(func(done coordinator.Completion) {
 		switch {
 		case done.Result != coordinator.ResultCommitted:
 			c.missed(&done)
@@ -113,8 +113,7 @@ func (c *client) recallNow() {
 			c.s.c.situations[pastMoment]++
 			c.recallAccounts(done.Time)
 		}
-	}), c.s.c.groupIDs())
-	c.plan()
+	})
 }
 
 // recallOwn reads the client's latest writes at the time of their commit.
@@ -137,10 +136,13 @@ func (c *client) recallOwn() {
 // readPast reads keys at a past time and then calls then, unless the read fails.
 func (c *client) readPast(at txn.Timestamp, keys [][]byte, then func([]txn.Value)) {
 	c.busy = true
-	token := c.awaitChecked(call{kind: callRead, needs: c.s.c.reading(keys)}, func(done coordinator.Completion) {
+	token := c.awaitChecked(call{kind: callRead, needs: c.reading(keys)}, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			c.missed(&done)
 		} else if !c.s.memory.void {
+			if c.coord.Layout().ChangedSince(int64(at)) {
+				c.s.c.situations[pastAcrossMove]++
+			}
 			then(done.Values)
 		}
 		c.done()
@@ -162,7 +164,7 @@ func (c *client) missed(done *coordinator.Completion) {
 func (c *client) recallMembers(at txn.Timestamp) {
 	c.busy = true
 	found := map[string]string{}
-	c.scanPages(c.membersAt(at), found, func(wire.GroupID, txn.Range) {}, func(done coordinator.Completion) {
+	c.scanAll(c.membersAt(at), found, func(wire.GroupID, txn.Range) {}, func(done coordinator.Completion) {
 		if done.Result != coordinator.ResultValues {
 			c.missed(&done)
 			c.done()

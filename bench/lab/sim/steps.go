@@ -26,6 +26,8 @@ type steps struct {
 	read map[wire.Generation]wire.Op
 	// undated bounds the commit times from which a time to live may not have counted.
 	undated txn.Timestamp
+	// mixed says that the steps are those of several groups, see stepsOfKey.
+	mixed bool
 }
 
 type step struct {
@@ -35,8 +37,7 @@ type step struct {
 
 // sighting is an expiry that a value had, or should have by its commit time if that is not 0.
 type sighting struct {
-	group           wire.GroupID
-	value           string
+	key, value      string
 	expires, commit txn.Timestamp
 }
 
@@ -64,6 +65,19 @@ func (c *cluster) stepsOf(g wire.GroupID) *steps {
 		c.expiries.steps[g] = &steps{read: map[wire.Generation]wire.Op{}}
 	}
 	return c.expiries.steps[g]
+}
+
+// stepsOfKey returns the steps of the groups that have owned a key. A time to live follows only
+// those steps of each that fall into its stay there, so mixed steps explain any expiry.
+func (c *cluster) stepsOfKey(key string) (all steps) {
+	owners := 0
+	for g, o := range c.moves.shards {
+		if s := c.stepsOf(wire.GroupID(g)); o.ever.HasKey([]byte(key)) {
+			owners, all.list, all.undated = owners+1, append(all.list, s.list...), max(all.undated, s.undated)
+		}
+	}
+	all.mixed = owners > 1 && len(all.list) > 0
+	return all
 }
 
 // readSteps records the steps in the entries that a replica has applied first, and those that its
@@ -120,11 +134,14 @@ func (c *cluster) hadExpiry(g wire.GroupID, v *mvcc.Version, expires txn.Timesta
 func (c *cluster) judgeSightings() (wrong error) {
 	possible := map[string][]txn.Timestamp{}
 	for _, x := range c.expiries.sightings {
-		s, times := c.stepsOf(x.group), []txn.Timestamp{x.expires}
+		s, times := c.stepsOfKey(x.key), []txn.Timestamp{x.expires}
 		if x.commit != 0 && x.commit <= s.undated {
 			continue
 		}
 		if c.expiries.lives[x.value] {
+			if s.mixed {
+				continue
+			}
 			times = s.shifts()
 			for i := range times {
 				times[i] = x.expires - times[i]

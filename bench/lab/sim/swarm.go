@@ -73,7 +73,10 @@ func (n *nemesis) stall() func() {
 // leases depend on this clock. They assume a maximum drift between any two clocks, so with leases
 // all clocks leap together.
 func (n *nemesis) leap() func() {
-	d := n.c.w.between(wire.Millisecond, 2*wire.Second)
+	return n.leapBy(n.c.w.between(wire.Millisecond, 2*wire.Second))
+}
+
+func (n *nemesis) leapBy(d wire.Duration) func() {
 	n.c.expiries.leaps += d
 	if n.c.plan.Lease == 0 {
 		n.c.anyHost().clock.offset += d

@@ -34,6 +34,9 @@ func (c *cluster) configurations(g wire.GroupID) (all [][]string) {
 	if c.changes == nil {
 		return [][]string{c.members(g)}
 	}
+	if int(g) >= len(c.groups) {
+		return nil
+	}
 	l, published := &c.changes.groups[g], c.changes.facts.Shard(g)
 	for _, k := range l.entered {
 		if k.epoch >= published.Epoch {
@@ -76,13 +79,27 @@ func onTheWay(members, wanted []string) []quorum {
 
 // quorums returns those that a group has, or may get from some plans.
 func (ch *changes) quorums(g wire.GroupID, plans []directory.Plan) (all []quorum) {
+	for _, p := range plans {
+		if int(g) >= len(ch.groups) && int(g) < len(p.Members) {
+			all = append(all, quorumOf(p.Members[g]))
+		}
+	}
 	for _, members := range ch.c.configurations(g) {
 		all = append(all, quorumOf(members))
 		for _, p := range plans {
-			if len(p.Members) > 0 && len(p.Members[g]) > 0 {
+			if int(g) < len(p.Members) && len(p.Members[g]) > 0 {
 				all = append(all, onTheWay(members, p.Members[g])...)
 			}
 		}
+	}
+	return all
+}
+
+// possibleGroups lists the groups that exist, and those that a plan may add.
+func (ch *changes) possibleGroups() []wire.GroupID {
+	all := ch.c.groupIDs()
+	for g := len(ch.groups); g < ch.c.plan.mostGroups(); g++ {
+		all = append(all, wire.GroupID(g))
 	}
 	return all
 }
@@ -96,7 +113,7 @@ func (ch *changes) lacks(g wire.GroupID, name string) bool {
 	}
 	h := c.hosts[i]
 	named := slices.ContainsFunc(c.configurations(g), func(members []string) bool { return slices.Contains(members, name) })
-	if ch.unnamed(h.seats[g]) {
+	if int(g) < len(ch.groups) && ch.unnamed(h.seats[g]) {
 		return true
 	}
 	return h.seats[g].lost && (named || h.down || c.w.now.Sub(h.killedAt) < forgetting)
@@ -127,7 +144,7 @@ func (ch *changes) exceeds(g wire.GroupID, q quorum, more []string) bool {
 
 // tolerates reports whether some hosts may lose the state of the replicas that loses selects.
 func (ch *changes) tolerates(victims []*host, loses func(*hosted) bool) bool {
-	for _, g := range ch.c.groupIDs() {
+	for _, g := range ch.possibleGroups() {
 		var names []string
 		for _, h := range victims {
 			if loses(h.seats[g]) {
@@ -145,7 +162,7 @@ func (ch *changes) tolerates(victims []*host, loses func(*hosted) bool) bool {
 
 // allows reports whether all groups would tolerate their present failures under another plan.
 func (ch *changes) allows(p directory.Plan) bool {
-	return !slices.ContainsFunc(ch.c.groupIDs(), func(g wire.GroupID) bool {
+	return !slices.ContainsFunc(ch.possibleGroups(), func(g wire.GroupID) bool {
 		return slices.ContainsFunc(ch.quorums(g, []directory.Plan{p}), func(q quorum) bool { return ch.exceeds(g, q, nil) })
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -23,17 +24,21 @@ const trespassShare = 0.08
 // trespass sometimes tries what the user never may, or watches keys that it may lose. It reports
 // whether it has begun a transaction; other calls run beside the next one.
 func (c *client) trespass() bool {
-	w, groups := c.s.w, c.s.c.groupIDs()
+	w := c.s.w
 	if c.login.credential == 0 || c.s.healed || !w.chance(trespassShare) {
+		return false
+	}
+	groups, err := c.coord.Layout().Owners(slots.All())
+	if err != nil {
 		return false
 	}
 	allowed, forbidden, ignore := register(w.rand.Intn(c.s.plan().Registers)), marked+c.unique(), func(coordinator.Completion) {}
 	switch w.rand.Intn(8) {
 	case 0:
 		keys := bytesOf([]string{allowed, forbidden})
-		c.calls().Read(c.now(), c.awaitChecked(call{callRead, c.s.c.reading(keys), true}, ignore), keys, w.chance(0.5))
+		c.calls().Read(c.now(), c.awaitChecked(call{callRead, c.reading(keys), true}, ignore), keys, w.chance(0.5))
 	case 1: // the range begins within a prefix, and leaves it
-		pages, end := c.membersAt(0), [][]byte{nil, []byte("n\x00")}[w.rand.Intn(2)]
+		pages, end := pagesOf(c.membersAt(0), groups), [][]byte{nil, []byte("n\x00")}[w.rand.Intn(2)]
 		for i := range pages {
 			pages[i].End = end
 		}
@@ -62,6 +67,9 @@ func (c *client) trespass() bool {
 
 // follow makes some rounds of a watch.
 func (c *client) follow(of *watch.Watch, prefix string, rounds int) {
+	if c.s.plan().Moves && of.SetLayout(c.coord.Layout(), slots.All()) != nil {
+		return
+	}
 	requests, start := of.Requests(), c.s.w.now
 	c.coord.Watch(c.now(), c.await(func(done coordinator.Completion) {
 		// A round can end before all shards have answered, so each answer is a call of its own.

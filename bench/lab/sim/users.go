@@ -65,7 +65,7 @@ func (s *simulation) startAccess() {
 	}
 	a := &s.c.access.admin
 	*a = admin{
-		client: newClient(s, s.plan().Clients+3), confirmed: make([][]confirmation, s.plan().Groups), born: map[string]wire.Time{},
+		client: newClient(s, s.plan().Clients+3), confirmed: make([][]confirmation, s.plan().mostGroups()), born: map[string]wire.Time{},
 		versions: map[wire.CredentialID][]rights.Record{}, newest: map[int]wire.CredentialID{}, current: map[int]wire.CredentialID{},
 	}
 	a.tickEvery = 10 * wire.Millisecond
@@ -92,7 +92,7 @@ func (a *admin) later() { a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.
 // command makes a change and sends it. After the faults it gives all users their full rights.
 func (a *admin) command() {
 	s, c := a.s, a.s.c
-	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.groups, func(group []*hosted) bool {
+	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveGroups(), func(group []*hosted) bool {
 		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= twopc.UsersLevel })
 	})
 	switch {
@@ -183,7 +183,10 @@ func (a *admin) send(groups []wire.GroupID) {
 	}
 	c, g := a.s.c, groups[0]
 	records, generation := a.lacking(g), c.epochs[g].Generation()
-	if len(records) == 0 {
+	if len(records) > 0 && a.layout.replicas(g) == 0 {
+		a.askDirectory()
+	}
+	if len(records) == 0 || a.layout.replicas(g) == 0 {
 		a.send(groups[1:])
 		return
 	}
@@ -202,7 +205,7 @@ func (a *admin) send(groups []wire.GroupID) {
 					a.current[user] = id
 				}
 			}
-		case coordinator.ResultCancelled:
+		case coordinator.ResultCancelled, coordinator.ResultMoved:
 			c.situations[userMissed]++
 		default:
 			if c.situations[userMissed]++; !a.s.memory.void {
@@ -212,6 +215,17 @@ func (a *admin) send(groups []wire.GroupID) {
 		a.send(groups[1:])
 	}), g, records)
 	a.plan()
+}
+
+// inherit records that a shard has taken slots. It must have the records that their source had
+// confirmed when it released them, so the operator does not send these.
+func (a *admin) inherit(target, source wire.GroupID, released wire.Time) {
+	c := a.s.c
+	has := a.tableAt(target, c.w.now)
+	if all := has.Union(a.tableAt(source, released)); all.Digest() != has.Digest() {
+		a.confirmed[target] = append(a.confirmed[target], confirmation{c.w.now, all, c.epochs[target].Generation()})
+		c.situations[usersInherited]++
+	}
 }
 
 // staysDefault reports whether a client gets no credential, so that it can work in clear.

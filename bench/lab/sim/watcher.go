@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
@@ -45,8 +46,10 @@ const (
 type watcher struct {
 	*client
 	watch *watch.Watch // nil while the watcher reads a snapshot
-	keys  map[string]string
-	last  txn.Stamp // of the copy
+	// placed says that the watch has a layout which no shard has refused.
+	placed bool
+	keys   map[string]string
+	last   txn.Stamp // of the copy
 	// seen and acknowledged have the number of changed keys of commits. gaps are the stamps that
 	// snapshots have skipped: after the first one, and up to the second.
 	seen, acknowledged map[txn.Stamp]int
@@ -67,15 +70,18 @@ func (s *simulation) startWatcher() {
 }
 
 func (w *watcher) watchAfter(stamp txn.Stamp, shards []watch.Shard) {
-	w.watch, w.last = watch.New(w.token, txn.Selection{}, stamp, shards), stamp
+	w.watch, w.last, w.placed = watch.New(w.token, txn.Selection{}, stamp, shards), stamp, false
 }
 
 func (w *watcher) later(do func()) { w.s.w.after(w.s.w.between(0, watchPause), do) }
 
 func (w *watcher) round() {
 	count := w.s.c.situations
-	w.coord.Watch(w.now(), w.await(func(done coordinator.Completion) {
+	then := func(done coordinator.Completion) {
 		switch rejected := done.Result == coordinator.ResultRejected; {
+		case done.Result == coordinator.ResultMoved:
+			w.placed = false
+			w.later(w.round)
 		case rejected && done.Cause.Reason == txn.ReasonTooOld:
 			count[watchTooOld]++
 			w.readSnapshot()
@@ -91,12 +97,15 @@ func (w *watcher) round() {
 			w.replay()
 			w.later(w.round)
 		}
-	}), w.watch.Requests())
-	w.plan()
-}
-
-func (w *watcher) moment(then func(coordinator.Completion)) {
-	w.coord.Moment(w.now(), w.await(then), w.s.c.groupIDs())
+	}
+	if w.s.plan().Moves && !w.placed {
+		if err := w.watch.SetLayout(w.coord.Layout(), slots.All()); err != nil {
+			w.lacksOwners(err, then)
+			return
+		}
+		w.placed = true
+	}
+	w.coord.Watch(w.now(), w.await(then), w.watch.Requests())
 	w.plan()
 }
 
@@ -108,12 +117,8 @@ func (w *watcher) readSnapshot() {
 			w.later(w.readSnapshot)
 			return
 		}
-		var pages []coordinator.Page
-		for _, g := range w.s.c.groupIDs() {
-			pages = append(pages, coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Time: moment.Time}})
-		}
 		clear(w.keys)
-		w.scanPages(pages, w.keys, func(wire.GroupID, txn.Range) {}, func(done coordinator.Completion) {
+		w.scanAll(txn.ScanRequest{Time: moment.Time}, w.keys, func(wire.GroupID, txn.Range) {}, func(done coordinator.Completion) {
 			if done.Result != coordinator.ResultValues {
 				w.later(w.readSnapshot)
 				return
@@ -139,7 +144,9 @@ func (w *watcher) replay() {
 		w.last, w.seen[stamp] = stamp, len(commit)
 		for i := range commit {
 			c := &commit[i]
-			w.compare(c, shards[w.s.c.topology.Map.Of(c.Key)])
+			for _, of := range shards {
+				w.compare(c, of)
+			}
 			if w.keys[string(c.Key)] = string(c.Value); c.Deleted {
 				delete(w.keys, string(c.Key))
 			}
@@ -157,7 +164,7 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 	at := c.Stamp.Time
 	for _, s := range running(w.s.c.groups[of.Group]) {
 		state := s.engine.Participant()
-		if state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at {
+		if state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at || !ownedAt(state, c.Key, at) {
 			continue
 		}
 		v, _ := state.Store().AtTime(c.Key, at)
@@ -174,7 +181,9 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 				w.s.w.fail("%v: the watch shows %q as expired at %d, and the store has %+v", s, c.Key, at, before)
 			}
 		}
-		w.s.c.situations[watchCompared]++
+		if w.s.c.situations[watchCompared]++; of.Group != wire.GroupID(w.s.c.topology.Map.Of(c.Key)) {
+			w.s.c.situations[watchMoved]++
+		}
 		return
 	}
 }
@@ -225,7 +234,7 @@ func (w *watcher) lacks() string {
 		return "gets no snapshot"
 	}
 	stored := map[string]string{}
-	for _, group := range w.s.c.groups {
+	for _, group := range w.s.c.liveGroups() {
 		for key, v := range group[0].engine.Participant().Store().Ascend(nil, nil, mvcc.Newest) {
 			stored[string(key)] = string(v.Value)
 		}

@@ -45,6 +45,8 @@ func (c *client) next() {
 	switch n := r.Intn(100); {
 	case c.s.w.chance(expiringShare):
 		c.useExpiring()
+	case n < 12 && c.followsMove():
+		c.recallMove()
 	case n < 20:
 		a := c.begin()
 		a.read(true, func() { a.end(check.Committed) }, register(r.Intn(c.s.plan().Registers)))
