@@ -27,12 +27,14 @@ func figuresCommand() *cobra.Command {
 offloads: write unavailability after a leader crash, false elections under load, the recovery time
 of a node, the locks of crashed clients, and the throughput under packet loss and during rolling
 restarts. The part "addresses" restarts all nodes at new addresses, and "drains" moves all replicas
-of a node under load. Both alternate with runs without the change.
+of a node under load. "moves" goes from two shards to three and back under load, which moves a third
+of the keys. "tag" does that with one replica, and with all keys and writes in one hash tag. These
+four parts alternate with runs without the change.
 
 The last line of the output is JSON. --report writes a page with the version, the machine and the
 seed. Run it on an idle machine. It needs root, ip and nft.`,
 		Example: "  anode-lab figures --report figures.md\n  anode-lab figures --parts restarts --keys 100000 --restarts 1\n" +
-			"  anode-lab figures --parts addresses,drains\n" +
+			"  anode-lab figures --parts addresses,drains\n  anode-lab figures --parts moves,tag --pairs 1\n" +
 			"  anode-lab torture --for 1h --seeds 25 -o json > torture.json; anode-lab figures --torture torture.json --report figures.md",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -70,8 +72,8 @@ seed. Run it on an idle machine. It needs root, ip and nft.`,
 	f.StringSliceVar(&cfg.Parts, "parts", torture.FigureParts(), "parts to measure")
 	f.IntVar(&cfg.Losses, "losses", 30, "number of leader crashes")
 	f.IntVar(&cfg.Orphans, "orphans", 10, "number of client crashes")
-	f.IntVar(&cfg.Keys, "keys", 1_000_000, "number of keys in a restarted or drained node")
-	f.IntVar(&cfg.Pairs, "pairs", 5, "number of drains, and of restarts at new addresses")
+	f.IntVar(&cfg.Keys, "keys", 1_000_000, "number of keys in a restarted or drained node, and of keys of 1 kB for moves")
+	f.IntVar(&cfg.Pairs, "pairs", 5, "number of drains, of moves, and of restarts at new addresses")
 	f.IntVar(&cfg.Restarts, "restarts", 3, "number of node restarts")
 	f.DurationVar(&cfg.Load, "load", 10*time.Second, "duration of each throughput measurement")
 	f.Uint64Var(&cfg.Seed, "seed", 1, "random seed")

@@ -28,7 +28,7 @@ type tortureFlags struct {
 	replicas, shards int
 	nodes            int
 	power, changes   bool
-	access           bool
+	access, moves    bool
 	offload, commit  string
 	durability       string
 	network          netns.Network
@@ -56,6 +56,10 @@ With --changes, the cluster changes during the faults: nodes join, move to other
 drained, removed and replaced; shards go from three replicas to five and back; plans are cancelled.
 A watch, a Redis server and backups run throughout, and must miss nothing. After each round the plan
 must be carried out, and the offloads in use.
+
+With --moves, the number of shards goes up and down during the faults, and such plans are cancelled.
+The watch, the Redis server and the backups run as with --changes. A run of more than four minutes
+also waits until empty shards are removed. --moves combines with --changes, --power and --access.
 
 With --access, encryption is required, and the load has limited rights. Users are added, changed and
 revoked during the faults. Each change must hold as soon as its command has returned.
@@ -87,6 +91,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
 	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, with durability: async")
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
+	f.BoolVar(&t.moves, "moves", false, "change the number of shards during the faults")
 	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke rights during the faults")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
@@ -122,7 +127,7 @@ func given(cmd *cobra.Command) string {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
 	}
-	for _, name := range []string{"power", "changes", "access"} {
+	for _, name := range []string{"power", "changes", "moves", "access"} {
 		if set, _ := cmd.Flags().GetBool(name); set {
 			b.WriteString(" --" + name)
 		}
@@ -230,7 +235,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	if t.power {
 		p = torture.DrawPower(seed)
 	}
-	p.Changes, p.Access = t.changes, t.access
+	p.Changes, p.Moves, p.Access = t.changes, t.moves, t.access
 	if t.replicas > 0 {
 		p.Replicas = t.replicas
 	}

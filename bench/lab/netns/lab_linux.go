@@ -67,6 +67,8 @@ type Config struct {
 	Network Network
 	// Spares is the number of additional hosts, on which nodes can join later.
 	Spares int
+	// Single gives each shard only one replica. Replicas then only sets the default of Nodes.
+	Single bool
 }
 
 // Lab is a running cluster. It is safe for concurrent use.
@@ -148,6 +150,9 @@ func (c *Config) check() error {
 	}
 	if err := c.Network.Set(c.Network.String()); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	if c.Single {
+		c.Replicas = 1
 	}
 	return nil
 }

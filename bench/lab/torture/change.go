@@ -29,12 +29,33 @@ const (
 	Resize Change = "resize"
 	// Cancel cancels a drain or a resize that has just begun.
 	Cancel Change = "cancel"
+
+	// AddShards and RemoveShards ask for more shards or fewer, and CancelMove cancels either.
+	AddShards    Change = "add shards"
+	RemoveShards Change = "remove shards"
+	CancelMove   Change = "cancel move"
 )
 
-// Changes lists all kinds of changes.
+// Changes lists the kinds of changes of nodes and members.
 func Changes() []Change {
 	return []Change{Join, Drain, DrainDead, Remove, RemoveDead, Replace, Move, MoveAll, Resize, Cancel}
 }
+
+// changes lists the kinds of changes that a plan has.
+func (p *Plan) changes() (all []Change) {
+	if p.Changes {
+		all = Changes()
+	}
+	if p.Moves {
+		all = append(all, shardChanges...)
+	}
+	return all
+}
+
+var shardChanges = []Change{AddShards, RemoveShards, CancelMove}
+
+// operated reports whether an operator changes the cluster.
+func (p *Plan) operated() bool { return p.Changes || p.Moves }
 
 // step is one planned change.
 type step struct {
@@ -60,12 +81,17 @@ func (p *Plan) hosts() int {
 }
 
 // step draws a change. Steps are numbered from 0 through all rounds. They come in passes that have
-// each kind once, so that short runs have many kinds.
+// each kind once, so that short runs have many kinds. Changes of shards alternate with the others.
 func (p *Plan) step(number int) step {
-	all := Changes()
-	pass := rand.New(rand.NewPCG(p.Seed, uint64(sourceChanges+2*(number/len(all))))).Perm(len(all))
+	all, turn := Changes(), number
+	if p.Changes && p.Moves {
+		all, turn = [][]Change{shardChanges, all}[number%2], number/2
+	} else if p.Moves {
+		all = shardChanges
+	}
+	pass := rand.New(rand.NewPCG(p.Seed, uint64(sourceChanges+2*(turn/len(all))))).Perm(len(all))
 	r := rand.New(rand.NewPCG(p.Seed, uint64(sourceChanges+2*number+1)))
 	short := func() time.Duration { return time.Duration(r.Float64() * r.Float64() * float64(time.Second)) }
-	return step{kind: all[pass[number%len(all)]], after: short(), lasts: short(), other: r.IntN(2) == 0, interrupt: r.IntN(4) == 0,
+	return step{kind: all[pass[turn%len(all)]], after: short(), lasts: short(), other: r.IntN(2) == 0, interrupt: r.IntN(4) == 0,
 		victim: Victim{Role: []Role{Leader, Any}[r.IntN(2)], Group: r.IntN(p.Shards), Index: r.IntN(1 << 16)}}
 }

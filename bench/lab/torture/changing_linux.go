@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,16 +13,17 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-// prepareChanges starts what a plan with [Plan.Changes] needs throughout.
+// prepareChanges starts what a plan with an operator needs throughout.
 func (r *run) prepareChanges(ctx context.Context) error {
 	s, err := r.lab.Status(ctx, 0)
 	if err != nil {
 		return err
 	}
-	r.operator = &operator{nemesis: r.nemesis, founding: s.Founding, replicas: r.Plan.Replicas, done: map[Change]int{}}
+	r.operator = &operator{nemesis: r.nemesis, founding: s.Founding, replicas: r.Plan.Replicas, shards: sharding{wanted: r.Plan.Shards},
+		done: map[Change]int{}}
 	r.report.Changes = r.operator.done
 	backup := ""
-	if r.Plan.Durability != server.Memory && !r.Plan.Power {
+	if r.Plan.Durability != server.Memory && (!r.Plan.Power || r.Plan.Moves) {
 		backup = filepath.Join(r.dir, "backup")
 		r.nemesis.backups = &backups{lab: r.lab, dir: backup, running: map[int]func(){}}
 		for _, node := range r.lab.Members() {
@@ -32,8 +34,8 @@ func (r *run) prepareChanges(ctx context.Context) error {
 	return r.witness.start(ctx, backup)
 }
 
-// disturb injects the faults of a round, and repairs them. With [Plan.Changes] it changes the
-// cluster meanwhile, and with [Plan.Access] its users.
+// disturb injects the faults of a round, and repairs them. Meanwhile the operator, if any,
+// changes the cluster, and with [Plan.Access] its users change.
 func (r *run) disturb(ctx context.Context, faults func() error) error {
 	if r.Plan.Access {
 		stop, err := r.admitGuests(ctx)
@@ -61,7 +63,11 @@ func (r *run) disturb(ctx context.Context, faults func() error) error {
 		<-changed //nolint:errcheck // it was interrupted, so its error says nothing
 		return err
 	}
-	defer time.AfterFunc(restTime, giveUp).Stop()
+	patience := restTime
+	if r.Plan.Moves { // slots return to a shard only when snapshots no longer need its old keys
+		patience *= 3
+	}
+	defer time.AfterFunc(patience, giveUp).Stop()
 	if err = <-changed; err == nil {
 		if err := r.nemesis.heal(ctx); err != nil {
 			return err
@@ -85,13 +91,13 @@ func (r *run) overview(ctx context.Context) string {
 }
 
 // arranged waits until the plan is carried out, and the kernels of all followers acknowledge
-// entries. All shards must be under load.
+// entries. All shards with slots must be under load.
 func (r *run) arranged(ctx context.Context) error {
 	var first []*admin.NodeStatus
 	why := ""
 	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, watchEvery) {
 		all := look(ctx, r.lab)
-		if why = r.operator.whyUnplanned(all); why != "" {
+		if why = cmp.Or(r.operator.whyUnplanned(all), r.operator.whyMoving(all)); why != "" {
 			first = nil
 			continue
 		}
@@ -107,9 +113,9 @@ func (r *run) arranged(ctx context.Context) error {
 
 // whyUnplanned says which shard has other members than the operator has asked for, or returns "".
 func (o *operator) whyUnplanned(all []*admin.NodeStatus) string {
-	nodes := make([][]int, o.plan.Shards)
+	nodes := map[int][]int{}
 	for node, r := range replicasOf(all) {
-		nodes[r.Shard] = append(nodes[r.Shard], node)
+		nodes[int(r.Shard)] = append(nodes[int(r.Shard)], node)
 		if len(r.Change.Wanted) > 0 || r.Change.Waits != "" {
 			return fmt.Sprintf("n%d, shard %d: a change goes on: %+v", node, r.Shard, r.Change)
 		}
@@ -124,7 +130,7 @@ func (o *operator) whyUnplanned(all []*admin.NodeStatus) string {
 			return fmt.Sprintf("shard %d is on the nodes %v, and is to have %d replicas", shard, on, o.replicas)
 		}
 	}
-	return whyPartial(all, o.plan.Shards)
+	return whyPartial(all)
 }
 
 // whySlow names a follower whose kernel has acknowledged nothing between two looks, or returns "".
@@ -135,7 +141,7 @@ func whySlow(before, now []*admin.NodeStatus, durability server.Durability) stri
 		was[[2]int{node, int(r.Shard)}] = r.Offload.Offloaded + r.Offload.Counted
 	}
 	for node, r := range replicasOf(now) {
-		if r.Leads == (durability == server.Sync) && r.Offload.Offloaded+r.Offload.Counted <= was[[2]int{node, int(r.Shard)}] {
+		if r.Slots.Owned > 0 && r.Leads == (durability == server.Sync) && r.Offload.Offloaded+r.Offload.Counted <= was[[2]int{node, int(r.Shard)}] {
 			return fmt.Sprintf("n%d, shard %d: the offloads are not used: %+v", node, r.Shard, r.Offload)
 		}
 	}
@@ -143,26 +149,26 @@ func whySlow(before, now []*admin.NodeStatus, durability server.Durability) stri
 }
 
 // whyLeaderless names a shard that does not serve, or returns "".
-func whyLeaderless(all []*admin.NodeStatus, shards int) string {
+func whyLeaderless(all []*admin.NodeStatus) string {
 	serving := map[int]bool{}
 	for _, r := range replicasOf(all) {
 		serving[int(r.Shard)] = serving[int(r.Shard)] || r.Serving
 	}
-	for shard := range shards {
+	for shard := range slotsOf(all) {
 		if !serving[shard] {
 			return fmt.Sprintf("shard %d has no leader", shard)
 		}
 	}
-	return ""
+	return whyUnowned(all)
 }
 
 // whyPartial names a shard that has no leader or lacks a member, or returns "".
-func whyPartial(all []*admin.NodeStatus, shards int) string {
+func whyPartial(all []*admin.NodeStatus) string {
 	type view struct {
 		configuration uint32
 		number        uint64
 	}
-	for shard := range shards {
+	for shard := range slotsOf(all) {
 		var leader *admin.ReplicaStatus
 		views := map[view]int{}
 		for _, r := range replicasOf(all) {
@@ -177,7 +183,7 @@ func whyPartial(all []*admin.NodeStatus, shards int) string {
 			return fmt.Sprintf("shard %d has no leader, or lacks a member", shard)
 		}
 	}
-	return ""
+	return whyUnowned(all)
 }
 
 // whole reports whether all members of all shards take part, and would find their state again. A
@@ -189,5 +195,5 @@ func (n *nemesis) whole(ctx context.Context) bool {
 			return false
 		}
 	}
-	return whyPartial(all, n.plan.Shards) == ""
+	return whyPartial(all) == ""
 }

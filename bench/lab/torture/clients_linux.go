@@ -67,6 +67,8 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 		result, err = t.Ledger.load(run)
 	case t.Count != nil && t.Count.List:
 		result, err = readList(ctx)
+	case t.Count != nil && t.Count.Fill:
+		err = t.Count.fillBulk(ctx)
 	case t.Count != nil:
 		result, err = t.Count.write(run)
 	case t.Watch != nil:

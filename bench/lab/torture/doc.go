@@ -13,8 +13,8 @@
 // A plan from [DrawPower] has other rounds: any nodes lose power, and with it their last writes.
 // Receipts then show what is left of each transaction.
 //
-// With [Plan.Changes], an operator changes the cluster during the faults, see [Change]. A watch, a
-// Redis server and backups run throughout, and must follow.
+// With [Plan.Changes] or [Plan.Moves], an operator changes the cluster during the faults, see
+// [Change]. A watch, a Redis server and backups run throughout, and must follow.
 //
 // With [Plan.Access], all frames are encrypted, and rights are granted and revoked during the
 // faults. Nothing may be read or written without the right, and nothing else may be denied.

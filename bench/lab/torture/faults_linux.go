@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,7 +24,7 @@ func (n *nemesis) roll(ctx context.Context, s Fault) (bool, error) {
 func (n *nemesis) killLeaders(ctx context.Context, s Fault) (bool, error) {
 	all := look(ctx, n.lab)
 	var leaders []int
-	for g := range n.plan.Shards {
+	for _, g := range slices.Sorted(maps.Keys(slotsOf(all))) {
 		if leader := leaderOf(all, g); leader >= 0 && !slices.Contains(leaders, leader) {
 			leaders = append(leaders, leader)
 		}
@@ -256,10 +257,10 @@ var families = [][]wire.Kind{
 	{wire.KindAsk, wire.KindAnswer, wire.KindSuspect, wire.KindViewChange, wire.KindNewView},
 	{wire.KindGap, wire.KindFetch, wire.KindEntries, wire.KindSnapshot},
 	{wire.KindRecover, wire.KindRecoverReply},
-	{wire.KindInquiry, wire.KindInquiryReply},
+	{wire.KindInquiry, wire.KindInquiryReply, wire.KindLoad, wire.KindLoadReply},
 	{wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindReadReply, wire.KindValidateReply, wire.KindScanReply},
 	{wire.KindOpenSession, wire.KindSubmit, wire.KindPrepare, wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindEndSession},
-	{wire.KindTxnReply, wire.KindSessionReply, wire.KindRefusal},
+	{wire.KindTxnReply, wire.KindSessionReply, wire.KindRefusal, wire.KindTopologyReply},
 	nil, // all kinds
 }
 
@@ -342,7 +343,7 @@ func (n *nemesis) fill(ctx context.Context, s Fault, node int) (done bool, err e
 	if !done {
 		return false, nil
 	}
-	leader := leaderOf(look(ctx, n.lab), s.Victim.Group)
+	leader := n.leader(ctx, s.Victim)
 	if leader < 0 {
 		leader = node
 	}

@@ -9,7 +9,7 @@ import (
 
 // FigureParts lists the parts of the measurement. Each has a cluster of its own.
 func FigureParts() []string {
-	return []string{"throughput", "losses", "orphans", "restarts", "addresses", "drains"}
+	return []string{"throughput", "losses", "orphans", "restarts", "addresses", "drains", "moves", "tag"}
 }
 
 // loadClients is the number of clients of a full load.
@@ -49,6 +49,9 @@ type Figures struct {
 	SameAddresses Spread `json:"same_addresses,omitzero"`
 	NewAddresses  Spread `json:"new_addresses,omitzero"`
 	Drain         Drains `json:"drain,omitzero"`
+	// Move is that of a third of the keys, and TagMove that of one hash tag with all keys.
+	Move    Moves `json:"move,omitzero"`
+	TagMove Moves `json:"tag_move,omitzero"`
 	// Survived sums up a torture run, if one was given.
 	Survived *Sums `json:"survived,omitempty"`
 }
@@ -69,6 +72,37 @@ type Drains struct {
 	// drain, and ShareAfter in the seconds after one.
 	ShareBefore float64 `json:"fast_share_before"`
 	ShareAfter  float64 `json:"fast_share_after"`
+}
+
+// Moves is the cost of going from two shards to three, or back, under a full load of puts.
+type Moves struct {
+	// Keys have values of 1 kB. Moved of them change their shard.
+	Keys  int `json:"keys"`
+	Moved int `json:"moved"`
+	// Time is how long `anode rebalance` takes, and Rate the values that it moves in a second.
+	Time Spread  `json:"time"`
+	Rate float64 `json:"mb_per_s"`
+	// Wait is the longest time that a put takes during a move, and SteadyWait without one.
+	Wait       Spread `json:"wait"`
+	SteadyWait Spread `json:"steady_wait"`
+	// SteadyPuts is the throughput without a move. Puts is that during one, relative to it.
+	SteadyPuts float64 `json:"steady_ops_per_s"`
+	Puts       float64 `json:"puts"`
+	Errors     int64   `json:"errors"`
+	// Watched counts the commits that a watch has seen, and FailedWatches how often it has ended,
+	// begun again or missed one.
+	Watched       int `json:"watched"`
+	FailedWatches int `json:"failed_watches"`
+}
+
+func (m *Moves) rows(which, timeGoal, putsGoal string) [][]string {
+	return [][]string{
+		{fmt.Sprintf("move of %d of %d keys of 1 kB, %s", m.Moved, m.Keys, which), fmt.Sprintf("%v; %.0f MB/s", m.Time, m.Rate), timeGoal},
+		{fmt.Sprintf("throughput of puts meanwhile, relative to %.0f/s; errors", m.SteadyPuts), fmt.Sprintf("%.2f; %d", m.Puts, m.Errors), putsGoal},
+		{"longest wait of a put during a move", m.Wait.String(), "150 ms"},
+		{"the same without a move", m.SteadyWait.String(), ""},
+		{fmt.Sprintf("failures of a watch that has seen %d commits", m.Watched), fmt.Sprint(m.FailedWatches), "0"},
+	}
 }
 
 // rows returns the measured figures with their goals.
@@ -96,7 +130,14 @@ func (f *Figures) rows() (rows [][]string) {
 	add("drains", "longest time without a write in a shard, during a drain", d.Gap.String(), "100 ms")
 	add("drains", "the same without a drain", d.SteadyGap.String(), "")
 	add("drains", "entries that take the offloads, before; after", fmt.Sprintf("%.3f; %.3f", d.ShareBefore, d.ShareAfter), "the same")
-	if !slices.Contains(f.Parts, "throughput") && (slices.Contains(f.Parts, "addresses") || slices.Contains(f.Parts, "drains")) {
+	for _, row := range f.Move.rows("under a full load", "60 s", "0.7; 0") {
+		add("moves", row...)
+	}
+	for _, row := range f.TagMove.rows("in one hash tag that takes a full load, with one replica", "120 s", "") {
+		add("tag", row...)
+	}
+	paired := func(part string) bool { return slices.Contains([]string{"addresses", "drains", "moves", "tag"}, part) }
+	if !slices.Contains(f.Parts, "throughput") && slices.ContainsFunc(f.Parts, paired) {
 		add("", "highest steal time", fmt.Sprintf("%.1f %%", f.StealPercent), "")
 	}
 	if s := f.Survived; s != nil {

@@ -102,8 +102,8 @@ func (f *figures) comeBack(ctx context.Context, db *client.Client, move bool, do
 type period struct {
 	Took time.Duration
 	Puts float64 // per second
-	// Gap is the longest time in which a shard took no write.
-	Gap time.Duration
+	// Gap is the longest time in which a shard took no write, and Wait the longest that a put took.
+	Gap, Wait time.Duration
 	// Share is the share of the followers' entries that kernels acknowledged.
 	Share float64
 }
@@ -112,9 +112,11 @@ type period struct {
 // safe for concurrent use.
 type gauge struct {
 	db           *client.Client
+	prefix       string // is added to each key
 	puts, failed atomic.Int64
-	last         []atomic.Int64 // by shard
+	last         []atomic.Int64 // by shard of the founding
 	longest      atomic.Int64
+	slowest      atomic.Int64 // the longest time of a write
 }
 
 // gauged is one client of a gauge.
@@ -124,14 +126,19 @@ type gauged struct {
 }
 
 func (g gauged) Do(ctx context.Context, op *workload.Op) runner.Outcome {
+	op.Writes[0] = g.prefix + op.Writes[0]
+	began := history.Now()
 	out := g.store.Do(ctx, op)
+	now := history.Now()
+	raise(&g.slowest, now-began)
 	if out.Err != nil {
 		g.failed.Add(1)
 		return out
 	}
 	g.puts.Add(1)
-	now := history.Now()
-	raise(&g.longest, now-raise(&g.last[g.db.ShardOf(op.Writes[0])], now))
+	if shard := int(g.db.ShardOf(op.Writes[0])); shard < len(g.last) {
+		raise(&g.longest, now-raise(&g.last[shard], now))
+	}
 	return out
 }
 
@@ -148,18 +155,22 @@ func raise(value *atomic.Int64, to int64) int64 {
 func (g *gauge) during(f func() error) (period, error) {
 	began, before := time.Now(), g.puts.Load()
 	g.longest.Store(0)
+	g.slowest.Store(0)
 	err := f()
 	for i := range g.last { // a gap may still last
-		raise(&g.longest, history.Now()-g.last[i].Load())
+		if last := g.last[i].Load(); g.prefix == "" { // with a hash tag, only one shard has writes
+			raise(&g.longest, history.Now()-last)
+		}
 	}
 	took := time.Since(began)
-	return period{Took: took, Puts: float64(g.puts.Load()-before) / took.Seconds(), Gap: time.Duration(g.longest.Load())}, err
+	return period{Took: took, Puts: float64(g.puts.Load()-before) / took.Seconds(), Gap: time.Duration(g.longest.Load()),
+		Wait: time.Duration(g.slowest.Load())}, err
 }
 
 // drains drains one node after the other under a full load. A fourth node joins first, so each
 // drain moves both shards to the node that has none.
 func (f *figures) drains(ctx context.Context) error {
-	if err := f.fill(ctx); err != nil {
+	if err := f.fill(ctx, "", 100); err != nil {
 		return err
 	}
 	joiner := len(f.lab.Members())
@@ -169,24 +180,34 @@ func (f *figures) drains(ctx context.Context) error {
 	if _, err := f.normal(ctx, joiner); err != nil {
 		return err
 	}
-	w, err := workload.New(workload.Config{Name: "put", Keys: 10_000, Seed: f.Seed})
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(f.Pairs+1)*recoverTime)
+	defer cancel()
+	g, stop, err := f.startLoad(ctx, "")
 	if err != nil {
 		return err
 	}
-	g := &gauge{db: f.db, last: make([]atomic.Int64, f.db.Shards())}
+	defer stop()
+	return f.compareDrains(ctx, g)
+}
+
+// startLoad starts a full load of puts to keys with a prefix, and lets it warm up.
+func (f *figures) startLoad(ctx context.Context, prefix string) (_ *gauge, stop func(), err error) {
+	w, err := workload.New(workload.Config{Name: "put", Keys: 10_000, Seed: f.Seed})
+	if err != nil {
+		return nil, nil, err
+	}
+	g := &gauge{db: f.db, prefix: prefix, last: make([]atomic.Int64, f.db.Shards())}
 	stores := make([]runner.Store, loadClients)
 	for i := range stores {
 		stores[i] = gauged{g, &runner.Anode{DB: f.db}}
 	}
-	ctx, stop := context.WithTimeout(ctx, time.Duration(f.Pairs+1)*recoverTime)
+	ctx, cancel := context.WithCancel(ctx)
 	var load sync.WaitGroup
-	defer load.Wait()
-	defer stop()
 	load.Go(func() { // it ends by the interruption, and the gauge has the results
 		_, _ = runner.Run(ctx, runner.Config{Workload: w, Stores: stores, For: time.Hour, Timeout: settleTimeout})
 	})
 	wait.Sleep(ctx, min(f.Load, steadyTime))
-	return f.compareDrains(ctx, g)
+	return g, func() { cancel(); load.Wait() }, nil
 }
 
 func (f *figures) compareDrains(ctx context.Context, g *gauge) error {

@@ -56,6 +56,8 @@ type figures struct {
 	out Figures
 	// spares is the number of spare hosts that the present part needs.
 	spares int
+	// single says that its shards have one replica.
+	single bool
 }
 
 // Measure measures the cost of failures. The process must be alone in a network namespace, see
@@ -71,9 +73,9 @@ func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
 	}
 	parts := map[string]func(context.Context) error{
 		"throughput": f.throughput, "losses": f.leaderLoss, "orphans": f.orphans, "restarts": f.restarts,
-		"addresses": f.addresses, "drains": f.drains}
+		"addresses": f.addresses, "drains": f.drains, "moves": f.moves, "tag": f.tag}
 	for _, name := range cfg.Parts {
-		f.spares = map[string]int{"drains": 1}[name]
+		f.spares, f.single = map[string]int{"drains": 1}[name], name == "tag"
 		if parts[name] == nil {
 			return nil, fmt.Errorf("unknown part %q: must be one of %v", name, FigureParts())
 		}
@@ -88,7 +90,7 @@ func Measure(ctx context.Context, cfg FiguresConfig) (_ *Figures, err error) {
 // with runs one part on a new cluster.
 func (f *figures) with(ctx context.Context, do func(context.Context) error) (err error) {
 	f.lab, err = netns.Up(ctx, netns.Config{Name: f.Name, Replicas: 3, Shards: 2, Program: f.Program, Owned: true, Here: true,
-		Offload: offload.On, Durability: server.Async, Spares: f.spares})
+		Offload: offload.On, Durability: server.Async, Spares: f.spares, Single: f.single})
 	if err != nil {
 		return err
 	}
@@ -293,7 +295,7 @@ func (f *figures) orphan(ctx context.Context, r *rand.Rand, keys []string) (time
 
 // restarts kills a node that holds many keys, and measures when it has recovered.
 func (f *figures) restarts(ctx context.Context) error {
-	if err := f.fill(ctx); err != nil {
+	if err := f.fill(ctx, "", 100); err != nil {
 		return err
 	}
 	err := repeat(f.Restarts, &f.out.Restart, func(i int) (time.Duration, error) {
@@ -356,8 +358,13 @@ func (f *figures) normal(ctx context.Context, node int) (*admin.NodeStatus, erro
 	return nil, errors.Join(fmt.Errorf("n%d does not recover", node), ctx.Err())
 }
 
+// filledPrefix begins the number of each [filledKey].
+const filledPrefix = "000000"
+
+func filledKey(prefix string, i int) string { return fmt.Sprintf("%s%s%010d", prefix, filledPrefix, i) }
+
 // fill writes all keys in large transactions.
-func (f *figures) fill(ctx context.Context) error {
+func (f *figures) fill(ctx context.Context, prefix string, valueBytes int) error {
 	const each, writers = 200, 8
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(writers)
@@ -365,7 +372,7 @@ func (f *figures) fill(ctx context.Context) error {
 		all.Go(func() error {
 			return f.db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
 				for i := from; i < min(from+each, f.Keys); i++ {
-					err = errors.Join(err, tx.Put(ctx, fmt.Sprintf("%016d", i), make([]byte, 100)))
+					err = errors.Join(err, tx.Put(ctx, filledKey(prefix, i), make([]byte, valueBytes)))
 				}
 				return err
 			})

@@ -38,6 +38,8 @@ type entry struct {
 	Name    string        `json:"name"`
 	Shards  []int         `json:"shards"`
 	Outcome check.Outcome `json:"outcome"`
+	// Moved says that a key changed its shard during the call. Shards then has both.
+	Moved bool `json:"moved,omitempty"`
 	// Began and Returned are times of the call, in nanoseconds since the Unix epoch.
 	Began    int64 `json:"began"`
 	Returned int64 `json:"returned"`
@@ -109,7 +111,8 @@ func (l *ledger) judgeStored() (wrong []string) {
 
 // judgeAge checks that a lost transaction was among the last ones before a cut. The time until the
 // cut says nothing, because writes wait while disks are slow. So it looks for a transaction of the
-// same shards that is later by more than the loss window, and has survived the cut.
+// same shards that is later by more than the loss window, and has survived the cut. The shards of
+// a transaction that has met a move are not known, so it is compared with no other.
 func (l *ledger) judgeAge(lost entry) []string {
 	next, _ := slices.BinarySearch(l.Cuts, lost.Began)
 	if next == len(l.Cuts) {
@@ -119,7 +122,7 @@ func (l *ledger) judgeAge(lost entry) []string {
 		if e.Began <= lost.Returned+int64(l.Window) || e.Returned >= l.Cuts[next] || e.Outcome != check.Committed || !slices.Equal(e.Shards, lost.Shards) {
 			continue
 		}
-		if _, there := l.Stored[e.Name]; there {
+		if _, there := l.Stored[e.Name]; there && !e.Moved && !lost.Moved {
 			return []string{fmt.Sprintf("the acknowledged transaction %q is lost, and %q of %v later is not", lost.Name, e.Name, time.Duration(e.Began-lost.Returned))}
 		}
 	}

@@ -30,11 +30,13 @@ func (l *ledgerLoad) crowd(ctx context.Context) (merged int64, err error) {
 	r := rand.New(rand.NewPCG(l.Seed, sourceLoad))
 	last := make([]receipt, l.Crowd)
 	for err == nil && wait.Sleep(ctx, time.Duration(r.Int64N(int64(2*crowdPause)))) {
-		shards := slices.Sorted(slices.Values(r.Perm(int(db.Shards()))[:1+r.IntN(min(3, int(db.Shards())))]))
+		all := keyOfEachShard(db)
+		r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+		beside := oneOfEachShard(db, all[:1+r.IntN(min(3, len(all)))])
 		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), ledgerTimeout)
 		var burst errgroup.Group
 		for i := range last {
-			burst.Go(func() error { return l.follow(one, db, shards, &last[i]) })
+			burst.Go(func() error { return l.follow(one, db, beside, &last[i]) })
 		}
 		err = burst.Wait()
 		cancel()
@@ -42,15 +44,16 @@ func (l *ledgerLoad) crowd(ctx context.Context) (merged int64, err error) {
 	return int64(db.Stats().Merged), err
 }
 
-// follow writes receipts in some shards. It reads those of the worker's last transaction in these
-// shards, so it must not survive that one.
-func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, shards []int, last *receipt) error {
-	r, tx := l.newReceipt(shards), db.Begin()
+// follow writes receipts in the shards of some keys. It reads those of the worker's last
+// transaction in these shards, so it must not survive that one.
+func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, beside []string, last *receipt) error {
+	r, tx, shards := l.newReceipt(db, beside), db.Begin(), shardsOf(db, beside)
 	defer tx.Rollback()
 	keys := slices.DeleteFunc(slices.Clone(last.Keys), func(key string) bool {
 		return !slices.Contains(shards, int(db.ShardOf(key)))
 	})
-	values, err := tx.GetAll(ctx, append(keys, l.unusedKeys(shards[0])...)...)
+	keys = append(keys, l.unusedKeys(db, beside[0])...)
+	values, err := tx.GetAll(ctx, keys...)
 	if err != nil {
 		return unexpected(err)
 	}
@@ -64,7 +67,7 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, shards []int
 		return err
 	}
 	*last = r
-	return l.enter(r, shards, func() error { return tx.Commit(ctx) })
+	return l.enter(db, slices.Concat(r.Keys, keys), func() error { return tx.Commit(ctx) })
 }
 
 // unusedPrefix begins the keys of [ledgerLoad.unusedKeys].
@@ -72,9 +75,9 @@ const unusedPrefix = "_"
 
 // unusedKeys makes up keys of a shard that nobody writes. A transaction that reads so many is not
 // decided early, which would keep it from being merged.
-func (l *ledgerLoad) unusedKeys(shard int) (keys []string) {
+func (l *ledgerLoad) unusedKeys(db *client.Client, beside string) (keys []string) {
 	for len(keys) < wire.ProposalCells-1 {
-		if key := unusedPrefix + strconv.FormatInt(l.keys.Add(1), 36); int(l.db.ShardOf(key)) == shard {
+		if key := unusedPrefix + strconv.FormatInt(l.keys.Add(1), 36); db.ShardOf(key) == db.ShardOf(beside) {
 			keys = append(keys, key)
 		}
 	}

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,7 +98,7 @@ func (t *ledgerTask) load(ctx context.Context) (done ledgerResult, err error) {
 	l := &ledgerLoad{ledgerTask: t, db: db}
 	workers := t.Workers
 	if t.Puts {
-		workers += int(db.Shards())
+		workers += len(keyOfEachShard(db))
 	}
 	var all errgroup.Group
 	for i := range workers {
@@ -122,11 +124,41 @@ func (t *ledgerTask) load(ctx context.Context) (done ledgerResult, err error) {
 	return ledgerResult{l.entries, done.Merged + int64(db.Stats().Merged)}, err
 }
 
-// newReceipt makes up a key in each of some shards.
-func (l *ledgerLoad) newReceipt(shards []int) (r receipt) {
-	for len(r.Keys) < len(shards) {
+// oneOfEachShard returns the first key of each shard that has any of them, in the order of the
+// shards. The load names shards by keys, because a number can lose all its slots at any time.
+func oneOfEachShard(db *client.Client, keys []string) (some []string) {
+	first := map[uint32]string{}
+	for _, key := range slices.Backward(keys) {
+		first[db.ShardOf(key)] = key
+	}
+	for _, shard := range slices.Sorted(maps.Keys(first)) {
+		some = append(some, first[shard])
+	}
+	return some
+}
+
+// keyOfEachShard returns a key of each shard that has a fair part of the slots.
+func keyOfEachShard(db *client.Client) []string {
+	const triesPerShard = 16
+	keys := make([]string, triesPerShard*db.Shards())
+	for i := range keys {
+		keys[i] = strconv.Itoa(i)
+	}
+	return oneOfEachShard(db, keys)
+}
+
+func shardsOf(db *client.Client, keys []string) (shards []int) {
+	for _, key := range keys {
+		shards = append(shards, int(db.ShardOf(key)))
+	}
+	return shards
+}
+
+// newReceipt makes up a key in the shard of each of some keys.
+func (l *ledgerLoad) newReceipt(db *client.Client, beside []string) (r receipt) {
+	for len(r.Keys) < len(beside) {
 		key := fmt.Sprint(l.Prefix, receiptsPart, l.Process, "-", l.keys.Add(1))
-		if int(l.db.ShardOf(key)) == shards[len(r.Keys)] {
+		if db.ShardOf(key) == db.ShardOf(beside[len(r.Keys)]) {
 			r.Keys = append(r.Keys, key)
 		}
 	}
@@ -138,23 +170,19 @@ func encode(v any) []byte {
 	return b
 }
 
-func (l *ledgerLoad) put(ctx context.Context, shard int) error {
-	shards := []int{shard}
-	r := l.newReceipt(shards)
-	return l.enter(r, shards, func() error { return l.db.Put(ctx, r.Keys[0], encode(r)) })
+func (l *ledgerLoad) put(ctx context.Context, worker int) error {
+	all := keyOfEachShard(l.db)
+	r := l.newReceipt(l.db, all[worker%len(all):][:1])
+	return l.enter(l.db, r.Keys, func() error { return l.db.Put(ctx, r.Keys[0], encode(r)) })
 }
 
 // transfer moves money from one account to one or two others.
 func (l *ledgerLoad) transfer(ctx context.Context, random *rand.Rand) error {
 	var keys []string
-	var shards []int
 	for _, i := range random.Perm(ledgerAccounts)[:2+random.IntN(2)] {
-		key := fmt.Sprint(l.Prefix, accountsPart, i)
-		keys, shards = append(keys, key), append(shards, int(l.db.ShardOf(key)))
+		keys = append(keys, fmt.Sprint(l.Prefix, accountsPart, i))
 	}
-	slices.Sort(shards)
-	shards = slices.Compact(shards)
-	r, tx := l.newReceipt(shards), l.db.Begin()
+	r, tx := l.newReceipt(l.db, oneOfEachShard(l.db, keys)), l.db.Begin()
 	defer tx.Rollback()
 	values, err := tx.GetAll(ctx, keys...)
 	if err != nil {
@@ -178,14 +206,17 @@ func (l *ledgerLoad) transfer(ctx context.Context, random *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	return l.enter(r, shards, func() error { return tx.Commit(ctx) })
+	return l.enter(l.db, slices.Concat(r.Keys, keys), func() error { return tx.Commit(ctx) })
 }
 
-// enter commits a transaction and records its outcome.
-func (l *ledgerLoad) enter(r receipt, shards []int, commit func() error) error {
-	e := entry{Name: r.Keys[0], Shards: shards, Outcome: check.Aborted, Began: time.Now().UnixNano()}
+// enter commits a transaction and records its outcome. The first of its keys names it.
+func (l *ledgerLoad) enter(db *client.Client, keys []string, commit func() error) error {
+	before := shardsOf(db, keys)
+	e := entry{Name: keys[0], Outcome: check.Aborted, Began: time.Now().UnixNano()}
 	err := commit()
 	e.Returned = time.Now().UnixNano()
+	after := shardsOf(db, keys)
+	e.Shards, e.Moved = slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, after)))), !slices.Equal(before, after)
 	switch {
 	case err == nil:
 		e.Outcome = check.Committed

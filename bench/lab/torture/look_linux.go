@@ -2,10 +2,12 @@ package torture
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"sync"
 
 	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -68,4 +70,26 @@ func entriesOf(all []*admin.NodeStatus) (fast, entries uint64) {
 		fast, entries = fast+r.Offload.Offloaded, entries+r.Offload.Offloaded+r.Offload.Claimed+r.Offload.Plain
 	}
 	return fast, entries
+}
+
+// slotsOf returns the shards of which some node has a replica, each with the number of its slots.
+// If replicas differ, the highest number counts.
+func slotsOf(all []*admin.NodeStatus) map[int]int {
+	owned := map[int]int{}
+	for _, r := range replicasOf(all) {
+		owned[int(r.Shard)] = max(owned[int(r.Shard)], r.Slots.Owned)
+	}
+	return owned
+}
+
+// whyUnowned says that no node reports the shard of some slots, or returns "".
+func whyUnowned(all []*admin.NodeStatus) string {
+	owned, sum := slotsOf(all), 0
+	for _, n := range owned {
+		sum += n
+	}
+	if sum < shard.Slots {
+		return fmt.Sprintf("%d slots belong to none of the shards %v", shard.Slots-sum, owned)
+	}
+	return ""
 }

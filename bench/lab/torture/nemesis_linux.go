@@ -228,7 +228,7 @@ func (n *nemesis) victim(ctx context.Context, v Victim) int {
 	if v.Role == Any {
 		return nodes[v.Index%len(nodes)]
 	}
-	leader := slices.Index(nodes, leaderOf(look(ctx, n.lab), v.Group))
+	leader := slices.Index(nodes, n.leader(ctx, v))
 	switch {
 	case leader < 0:
 		return nodes[v.Index%len(nodes)]
@@ -237,6 +237,25 @@ func (n *nemesis) victim(ctx context.Context, v Victim) int {
 	default:
 		return nodes[(leader+1+v.Index%(len(nodes)-1))%len(nodes)]
 	}
+}
+
+// leader returns the node that leads the group of a victim, or -1. With moves the plan cannot know
+// the groups, so it is one of those that exist: one that takes part in a move, if any does.
+func (n *nemesis) leader(ctx context.Context, v Victim) int {
+	all := look(ctx, n.lab)
+	var moving, groups []int
+	for _, r := range replicasOf(all) {
+		if groups = append(groups, int(r.Shard)); r.Slots.Step != "" || r.Slots.Awaited > 0 {
+			moving = append(moving, int(r.Shard))
+		}
+	}
+	if len(moving) > 0 {
+		groups = moving
+	}
+	if !n.plan.Moves || len(groups) == 0 {
+		return leaderOf(all, v.Group)
+	}
+	return leaderOf(all, groups[(v.Group+v.Index)%len(groups)])
 }
 
 // restart stops or kills a claimed node and starts it again.
@@ -279,7 +298,7 @@ func (n *nemesis) await(ctx context.Context, node, losses int) {
 		ask, cancel := context.WithTimeout(ctx, lookTime)
 		s, err := n.lab.Status(ask, node)
 		cancel()
-		if err == nil && s.Normal && n.keeps(s) && (!n.plan.Changes || !n.isLost(node) || n.whole(ctx)) {
+		if err == nil && s.Normal && n.keeps(s) && (!n.plan.operated() || !n.isLost(node) || n.whole(ctx)) {
 			n.recovered(node, losses)
 			return
 		}

@@ -24,6 +24,7 @@ type operator struct {
 	founding string
 	// replicas is the number of replicas that each shard has between two changes.
 	replicas int
+	shards   sharding
 	step     step
 	steps    int
 	done     map[Change]int
@@ -35,7 +36,8 @@ type operator struct {
 // begun.
 func (o *operator) play(ctx context.Context, over <-chan struct{}) error {
 	changes := map[Change]func(context.Context) error{Join: o.join, Drain: o.drain, DrainDead: o.drainDead, Remove: o.remove,
-		RemoveDead: o.removeDead, Replace: o.replace, Move: o.move, MoveAll: o.moveAll, Resize: o.resize, Cancel: o.cancel}
+		RemoveDead: o.removeDead, Replace: o.replace, Move: o.move, MoveAll: o.moveAll, Resize: o.resize, Cancel: o.cancel,
+		AddShards: o.addShards, RemoveShards: o.removeShards, CancelMove: o.cancelMove}
 	for {
 		o.step = o.plan.step(o.steps)
 		o.steps++
@@ -50,7 +52,7 @@ func (o *operator) play(ctx context.Context, over <-chan struct{}) error {
 		o.done[o.step.kind]++
 		select {
 		case <-over:
-			return nil
+			return o.finishMoves(ctx)
 		default:
 		}
 	}

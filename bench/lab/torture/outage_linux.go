@@ -125,18 +125,18 @@ func (o *outages) awaitWrites(ctx context.Context) {
 	for ; !overdue() && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		why = ""
 		nodes, all := o.lab.Members(), look(ctx, o.lab)
-		if o.Plan.Changes { // replicas come and go, and the operator keeps nodes down
-			why = whyLeaderless(all, o.Plan.Shards)
+		if o.Plan.operated() { // replicas come and go, and the operator keeps nodes down
+			why = whyLeaderless(all)
 			nodes = slices.DeleteFunc(nodes, func(i int) bool { return all[i] == nil })
 		}
 		for _, i := range nodes {
 			s := all[i]
-			if !o.Plan.Changes && (s == nil || len(s.Replicas) < len(o.before[i].Replicas)) {
+			if !o.Plan.operated() && (s == nil || len(s.Replicas) < len(o.before[i].Replicas)) {
 				why = fmt.Sprintf("n%d does not answer", i)
 				continue
 			}
 			for _, r := range s.Replicas {
-				if o.Plan.Changes && !r.Serving {
+				if o.Plan.operated() && (!r.Serving || r.Slots.Owned == 0) {
 					continue
 				}
 				id := [2]int{i, int(r.Shard)}
@@ -235,9 +235,9 @@ func (o *outages) judge(ctx context.Context, round *Round, l *ledger, prefix str
 		return err
 	}
 	maps.Copy(o.kept, l.Stored)
-	cold := generations(after)
-	for shard, before := range generations(o.before) {
-		cold[shard] -= before
+	cold, before := generations(after), generations(o.before)
+	for shard := range cold {
+		cold[shard] -= before[shard]
 		o.report.ColdStarts += cold[shard]
 	}
 	l.Windows = o.windows(round, cold)
@@ -270,7 +270,7 @@ func (o *outages) windows(round *Round, cold map[int]int) map[int]int {
 			for shard, starts := range cold {
 				has := func(r admin.ReplicaStatus) bool { return int(r.Shard) == shard }
 				// With changes, the node may have had any shard at the time of the cut.
-				if c.Late && starts > 0 && (o.Plan.Changes || slices.ContainsFunc(o.before[c.Node].Replicas, has)) {
+				if c.Late && starts > 0 && (o.Plan.operated() || slices.ContainsFunc(o.before[c.Node].Replicas, has)) {
 					windows[shard]++
 				}
 			}

@@ -152,6 +152,8 @@ type Plan struct {
 	Power bool `json:"power,omitempty"`
 	// Changes says that nodes and members change in each round, see [Change].
 	Changes bool `json:"changes,omitempty"`
+	// Moves says that the number of shards changes in each round. It begins at Shards.
+	Moves bool `json:"moves,omitempty"`
 	// Access says that encryption is required, that the load has limited rights, and that users
 	// come and go in each round.
 	Access bool `json:"access,omitempty"`

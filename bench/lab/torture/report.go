@@ -56,6 +56,8 @@ type Report struct {
 	Repeated       int            `json:"repeated_commands,omitempty"`
 	Witnessed      Witnessed      `json:"witnessed,omitzero"`
 	Accessed       Accessed       `json:"accessed,omitzero"`
+	// RemovedShards counts the empty shards for whose removal the run has waited.
+	RemovedShards int `json:"removed_shards,omitempty"`
 	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
 	// plan.
 	Folder string `json:"folder,omitempty"`
@@ -73,6 +75,10 @@ type Witnessed struct {
 	// Pushed counts the elements of the Redis list, and Restores the restores of the backup.
 	Pushed   int `json:"pushed"`
 	Restores int `json:"restores"`
+	// Moves counts the changes of owners that the watch has followed, and Counts the right counts
+	// of keys that never change.
+	Moves  int `json:"moves,omitempty"`
+	Counts int `json:"counts,omitempty"`
 }
 
 // Accessed counts the changes of users in a run with [Plan.Access], and the requests that were
@@ -177,9 +183,12 @@ func (r *Report) String() string {
 	if r.Plan.Power {
 		s += fmt.Sprintf(", %d cold starts took %d acknowledged transactions", r.ColdStarts, r.Lost)
 	}
-	if w := r.Witnessed; r.Plan.Changes {
+	if w := r.Witnessed; r.Plan.operated() {
 		s += fmt.Sprintf(", changes (%s) in %d configurations, %d commits watched, %d Redis elements, %d restores",
 			strings.Join(countsOf(r.Changes), ", "), r.Configurations, w.Watched, w.Pushed, w.Restores)
+	}
+	if r.Plan.Moves {
+		s += fmt.Sprintf(", %d moves watched, %d counts, %d shards removed", r.Witnessed.Moves, r.Witnessed.Counts, r.RemovedShards)
 	}
 	if a := r.Accessed; r.Plan.Access {
 		s += fmt.Sprintf(", %d grants, %d revocations, %d denials", a.Grants, a.Revocations, a.Denials)

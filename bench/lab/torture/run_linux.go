@@ -49,7 +49,7 @@ type run struct {
 	// cluster has the credential of the load, and admin that of the user "default".
 	cluster, admin history.Cluster
 	nemesis        *nemesis
-	// These three are nil without changes.
+	// names is nil without changes, and the other two without changes and moves.
 	names    *netns.Names
 	operator *operator
 	witness  *witness
@@ -119,7 +119,7 @@ func (r *run) up(ctx context.Context) (err error) {
 		return err
 	}
 	r.report.Limits = r.nemesis.limits
-	if r.Plan.Changes {
+	if r.Plan.operated() {
 		return r.prepareChanges(ctx)
 	}
 	return nil
@@ -162,7 +162,10 @@ func (r *run) labConfig(clocks string) netns.Config {
 	if r.Plan.Access {
 		c.Encryption = wire.EncryptionRequired
 	}
-	if r.Plan.Changes || r.Plan.Access { // the lab would keep nodes with one command per entry at an earlier level
+	if r.Plan.Moves {
+		c.Settings["session-timeout"] = sessionTimeout.String()
+	}
+	if r.Plan.operated() || r.Plan.Access { // the lab would keep nodes with one command per entry at an earlier level
 		c.Settings["feature-level"] = fmt.Sprint(participant.NewestLevel)
 	}
 	return c
@@ -216,6 +219,10 @@ func (r *run) play(ctx context.Context) error {
 	for number := 1; !r.failed(); number++ {
 		round := r.Plan.Round(number)
 		if number > 1 && time.Since(r.began)+round.Length > r.For {
+			break
+		}
+		removal := r.Plan.Moves && number%removalEvery == firstRemoval && time.Since(r.began)+3*sessionTimeout < r.For
+		if removal && r.failOn(r.awaitRemoval(ctx)) {
 			break
 		}
 		if err := play(ctx, round); err != nil {

@@ -78,8 +78,8 @@ func (a *Summary) Never() (never []string) {
 			never = append(never, "fault: "+string(k))
 		}
 	}
-	for _, c := range Changes() {
-		if a.changing() && a.total(func(r *Report) int { return r.Changes[c] }) == 0 {
+	for _, c := range a.operations().changes() {
+		if a.total(func(r *Report) int { return r.Changes[c] }) == 0 {
 			never = append(never, "change: "+string(c))
 		}
 	}
@@ -163,7 +163,7 @@ func (a *Summary) Markdown() string {
 	table(&b, []string{"fault", "injected", "in seeds"}, a.faults(&s))
 	b.WriteString("Clients that crashed during a commit:\n\n")
 	table(&b, []string{"crash point", "clients"}, crashed(&s))
-	if a.changing() {
+	if a.operations().operated() {
 		b.WriteString("## Changes\n\n")
 		table(&b, []string{"", "completed"}, a.changes())
 	}
@@ -231,9 +231,13 @@ func (a *Summary) faults(s *Sums) (rows [][]string) {
 	return rows
 }
 
-// changing reports whether the runs have changed their clusters.
-func (a *Summary) changing() bool {
-	return slices.ContainsFunc(a.Runs, func(r *Report) bool { return r.Plan.Changes })
+// operations returns a plan that says in which ways the runs have changed their clusters.
+func (a *Summary) operations() *Plan {
+	p := &Plan{}
+	for _, r := range a.Runs {
+		p.Changes, p.Moves = p.Changes || r.Plan.Changes, p.Moves || r.Plan.Moves
+	}
+	return p
 }
 
 func (a *Summary) total(of func(*Report) int) (sum int) {
@@ -245,10 +249,14 @@ func (a *Summary) total(of func(*Report) int) (sum int) {
 
 func (a *Summary) changes() (rows [][]string) {
 	add := func(name string, of func(*Report) int) { rows = append(rows, []string{name, count(a.total(of))}) }
-	for _, c := range Changes() {
+	for _, c := range a.operations().changes() {
 		add(string(c), func(r *Report) int { return r.Changes[c] })
 	}
 	add("changes of a shard's members", func(r *Report) int { return r.Configurations })
+	if a.operations().Moves {
+		add("moves that a watch has followed", func(r *Report) int { return r.Witnessed.Moves })
+		add("shards that were removed", func(r *Report) int { return r.RemovedShards })
+	}
 	add("commands that were repeated", func(r *Report) int { return r.Repeated })
 	add("commits that a watch has seen", func(r *Report) int { return r.Witnessed.Watched })
 	add("elements of a Redis list", func(r *Report) int { return r.Witnessed.Pushed })

@@ -1,15 +1,17 @@
 package torture
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/anodekv/anode/client"
 )
 
-// In a run with changes, one writer counts. Each of its transactions adds one to the count, and
+// In a run with an operator, one writer counts. Each of its transactions adds one to the count, and
 // writes the new count to a mark, which is mostly in another shard. So a watch knows what must come
 // next, and a restore knows what the count was at any time.
 const (
@@ -19,6 +21,34 @@ const (
 )
 
 func markKey(count int) string { return fmt.Sprint(countPrefix, "mark/", count%marks) }
+
+// In a run with moves, the bulk is keys that never change. They make a move take several batches.
+const (
+	bulkPrefix = "bulk/"
+	bulkKeys   = 2000
+)
+
+func bulkKey(i int) string   { return fmt.Sprint(bulkPrefix, i) }
+func bulkValue(i int) string { return strings.Repeat(fmt.Sprintf("%8d", i), 250) }
+
+// checkState checks the count, all marks and the bulk of a state with quoted values.
+func checkState(state map[string]string, count, bulk int) error {
+	want := map[string]string{countKey: strconv.Quote(strconv.Itoa(count))}
+	for n := count + 1; n <= count+marks; n++ {
+		if want[markKey(n)] = ""; n > marks {
+			want[markKey(n)] = strconv.Quote(strconv.Itoa(n - marks))
+		}
+	}
+	for i := range bulk {
+		want[bulkKey(i)] = strconv.Quote(bulkValue(i))
+	}
+	for key, value := range want {
+		if state[key] != value {
+			return fmt.Errorf("at count %d, key %q has %.40s instead of %.40s", count, key, cmp.Or(state[key], "none"), cmp.Or(value, "none"))
+		}
+	}
+	return nil
+}
 
 // trail checks the commits that a watch reports.
 type trail struct {

@@ -31,12 +31,17 @@ type countTask struct {
 	Next int `json:"next"`
 	// List says that the process only reads the list.
 	List bool `json:"list"`
+	// Bulk is the number of keys in the bulk. Fill says that the process only writes them.
+	Bulk int  `json:"bulk"`
+	Fill bool `json:"fill"`
 }
 
 // countResult has the numbers whose push was acknowledged, and the first one that was not sent.
 type countResult struct {
 	Pushed []int `json:"pushed"`
 	Next   int   `json:"next"`
+	// Counts says how often the bulk was counted.
+	Counts int `json:"counts"`
 }
 
 // write writes until the context ends.
@@ -44,6 +49,9 @@ func (t *countTask) write(ctx context.Context) (countResult, error) {
 	done := countResult{Next: t.Next}
 	var both errgroup.Group
 	both.Go(func() error { return t.count(ctx) })
+	if t.Bulk > 0 {
+		both.Go(func() (err error) { done.Counts, err = t.countBulk(ctx); return err })
+	}
 	both.Go(func() error {
 		conn, err := dialRedis(ctx)
 		if err != nil {

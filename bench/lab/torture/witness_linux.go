@@ -17,16 +17,28 @@ type witness struct {
 	// pushed has the numbers that the Redis server has acknowledged, and next the next one.
 	pushed []int
 	next   int
+	// bulk is the number of keys in the bulk, and counts says how often they were counted.
+	bulk, counts int
 }
 
 func (w *witness) start(ctx context.Context, backup string) (err error) {
+	if w.Plan.Moves {
+		w.bulk = bulkKeys
+		p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.admin, Bulk: w.bulk, Fill: true}})
+		if err != nil {
+			return err
+		}
+		if err := p.finish(new(any)); err != nil {
+			return err
+		}
+	}
 	redis := w.lab.Command(ctx, w.lab.Program(), "redis", "--listen", redisAddress)
 	redis.Stdout, redis.Stderr = &w.redisLog, &w.redisLog
 	if err := redis.Start(); err != nil {
 		return err
 	}
 	w.redis = redis
-	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power,
+	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power, Bulk: w.bulk,
 		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir}})
 	if err != nil {
 		return err
@@ -37,13 +49,18 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 
 // write starts the writer of a round, and returns the function that stops it.
 func (w *witness) write(ctx context.Context) (stop func() error, err error) {
-	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.admin, Next: w.next}})
+	count := &countTask{Cluster: w.admin, Next: w.next}
+	if len(w.rounds)%countEvery == 0 {
+		count.Bulk = w.bulk
+	}
+	p, err := launch(ctx, w.lab, w.Self, task{Count: count})
 	return func() error {
 		var done countResult
 		if err := p.finish(&done); err != nil {
 			return err
 		}
 		w.pushed, w.next = append(w.pushed, done.Pushed...), done.Next
+		w.counts += done.Counts
 		return nil
 	}, err
 }
@@ -67,12 +84,15 @@ func (w *witness) testify(ctx context.Context) error {
 	if err := watch.finish(&w.report.Witnessed); err != nil {
 		return err
 	}
+	w.report.Witnessed.Counts = w.counts
 	list, err := w.list(ctx)
 	switch w.report.Witnessed.Pushed = len(w.pushed); {
 	case err != nil:
 		return err
 	case len(w.pushed) == 0:
 		return errors.New("the Redis server has acknowledged nothing")
+	case w.Plan.Moves && len(w.rounds) >= countEvery && w.counts == 0:
+		return errors.New("no count of keys has succeeded")
 	case w.Plan.Power: // acknowledged writes may be lost
 		return checkList(list, nil)
 	}

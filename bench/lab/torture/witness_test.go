@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"testing"
@@ -52,6 +53,38 @@ func TestEachPassHasEveryChange(t *testing.T) {
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Errorf("pass %d has %v", pass, got)
+		}
+	}
+}
+
+func TestEveryOtherChangeMovesSlots(t *testing.T) {
+	p, drawn := Plan{Seed: 1, Shards: 2, Changes: true, Moves: true}, map[Change]bool{}
+	for i := range 2 * len(Changes()) {
+		kind := p.step(i).kind
+		if drawn[kind] = true; slices.Contains(shardChanges, kind) != (i%2 == 0) {
+			t.Errorf("step %d is %s", i, kind)
+		}
+	}
+	if len(drawn) != len(p.changes()) {
+		t.Errorf("only %v are drawn", drawn)
+	}
+}
+
+func TestWrongStatesAreFound(t *testing.T) {
+	for _, count := range []int{3, marks, 3 * marks / 2} {
+		state := map[string]string{bulkKey(0): strconv.Quote(bulkValue(0))}
+		for n := 1; n <= count; n++ {
+			state[countKey] = strconv.Quote(strconv.Itoa(n))
+			state[markKey(n)] = state[countKey]
+		}
+		if err := checkState(state, count, 1); err != nil {
+			t.Error(err)
+		}
+		for key, value := range map[string]string{countKey: `"2"`, markKey(count - 2): "", markKey(count + 1): `"0"`, bulkKey(0): ""} {
+			wrong := maps.Clone(state)
+			if wrong[key] = value; checkState(wrong, count, 1) == nil {
+				t.Errorf("count %d: %q in %s is not found", count, value, key)
+			}
 		}
 	}
 }

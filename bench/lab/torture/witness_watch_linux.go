@@ -23,14 +23,20 @@ import (
 	"github.com/anodekv/anode/shard/local"
 )
 
-// earlierRestores is the number of restores at random times.
-const earlierRestores = 2
+const (
+	// earlierRestores is the number of restores at random times. As many are close to a move.
+	earlierRestores = 2
+	// closeToMove is about the time from the end of a copy until a watch hears from the new owner.
+	closeToMove = 100 * time.Millisecond
+)
 
 // watchTask is the task of the client process that watches the count throughout a run.
 type watchTask struct {
 	Cluster history.Cluster `json:"cluster"`
 	// Lossy says that shards may lose data, which ends a watch.
 	Lossy bool `json:"lossy"`
+	// Bulk is the number of keys in the bulk.
+	Bulk int `json:"bulk"`
 	// Backup is the directory of the backup, if there is one. Program restores it.
 	Backup  string `json:"backup"`
 	Program string `json:"program"`
@@ -44,15 +50,18 @@ type watcher struct {
 	*watchTask
 	db      *client.Client
 	trail   trail
-	reached atomic.Int64 // the count of the trail
+	reached *atomic.Int64 // the count of the trail
 	begun   bool
 	seen    Witnessed
+	// owners has the shard of each mark, and moves the time of the first commit after each change.
+	owners [marks]uint32
+	moves  []time.Time
 }
 
 // run watches until over ends. Then the watch must reach the last commit, and the backup is
 // compared with what the watch has seen.
 func (t *watchTask) run(ctx, over context.Context) (_ *Witnessed, err error) {
-	w := &watcher{watchTask: t}
+	w := &watcher{watchTask: t, reached: new(atomic.Int64)}
 	if w.db, err = openCluster(ctx, t.Cluster, true); err != nil {
 		return nil, err
 	}
@@ -72,10 +81,8 @@ func (t *watchTask) run(ctx, over context.Context) (_ *Witnessed, err error) {
 		return nil, late
 	case w.seen.Watched == 0:
 		return nil, errors.New("the watch has seen nothing")
-	case t.Backup != "":
-		err = w.compareBackup(ctx)
 	}
-	return &w.seen, err
+	return &w.seen, w.compare(ctx)
 }
 
 // watch follows the count. Until it has read its first snapshot, faults may make it fail.
@@ -106,9 +113,22 @@ func (w *watcher) follow(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		w.noteOwners(commit.Stamp.Time())
 		w.reached.Store(int64(w.trail.count))
 	}
 	return errors.New("it has ended without an error")
+}
+
+// noteOwners notes whether slots have moved since the last commit.
+func (w *watcher) noteOwners(at time.Time) {
+	before := w.owners
+	for i := range w.owners {
+		w.owners[i] = w.db.ShardOf(markKey(i))
+	}
+	if w.owners != before && w.seen.Watched > 0 {
+		w.moves = append(w.moves, at)
+		w.seen.Moves++
+	}
 }
 
 // catchUp waits until the watch has seen the last commit.
@@ -125,12 +145,15 @@ func (w *watcher) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// compareBackup restores the present state, and earlier ones.
-func (w *watcher) compareBackup(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*restTime)
+// compare checks the present state. From a backup it restores that state, and earlier ones.
+func (w *watcher) compare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*restTime)
 	defer cancel()
 	want, now, err := readAll(ctx, w.db)
 	if err != nil {
+		return err
+	}
+	if err := checkState(want, w.trail.count, w.Bulk); err != nil || w.Backup == "" {
 		return err
 	}
 	var got map[string]string
@@ -146,20 +169,33 @@ func (w *watcher) compareBackup(ctx context.Context) error {
 			return fmt.Errorf("key %q has %.100s, and the backup restores %.100s", key, cmp.Or(want[key], "none"), cmp.Or(got[key], "none"))
 		}
 	}
-	r, times := rand.New(rand.NewPCG(w.Seed, sourceLoad)), w.trail.times
-	for range earlierRestores {
-		at := times[len(times)-1-r.IntN(len(times))*3/4] // the backups have begun a moment after the count
+	for _, at := range w.earlierTimes() {
 		if got, err = w.restore(ctx, at); w.blamesClocks(err) {
 			continue
 		} else if err != nil {
 			return err
 		}
-		count := w.trail.countAt(at)
-		if want := strconv.Quote(strconv.Itoa(count)); got[countKey] != want || got[markKey(count)] != want {
-			return fmt.Errorf("at %v the count was %d, and the backup restores %s with the mark %s", at, count, got[countKey], got[markKey(count)])
+		if err := checkState(got, w.trail.countAt(at), w.Bulk); err != nil {
+			return fmt.Errorf("restored at %v: %w", at, err)
 		}
 	}
 	return nil
+}
+
+// earlierTimes draws times of the trail for restores.
+func (w *watcher) earlierTimes() (all []time.Time) {
+	times := w.trail.times[len(w.trail.times)/4:] // the backups have begun a moment after the count
+	if len(times) == 0 {
+		return nil
+	}
+	r := rand.New(rand.NewPCG(w.Seed, sourceLoad))
+	moves := slices.DeleteFunc(slices.Clone(w.moves), times[0].Add(closeToMove).After)
+	for range earlierRestores {
+		if all = append(all, times[r.IntN(len(times))]); len(moves) > 0 {
+			all = append(all, moves[r.IntN(len(moves))].Add(-time.Duration(r.Int64N(int64(closeToMove)))))
+		}
+	}
+	return all
 }
 
 // blamesClocks reports whether a restore has rightly refused a time of day. After clocks were
@@ -171,7 +207,7 @@ func (w *watcher) blamesClocks(err error) bool {
 
 // restore restores the backup into a new cluster, and returns its keys.
 func (w *watcher) restore(ctx context.Context, at time.Time) (map[string]string, error) {
-	c, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	c, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1 + w.seen.Restores%3, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return nil, err
 	}
