@@ -187,8 +187,8 @@ func (s State) checkRoom(p *Proposal) (err error) {
 // durabilities are the names of the settings, from the weakest to the strongest.
 var durabilities = []string{server.Memory.String(), server.Async.String(), server.Sync.String()}
 
-// checkDurability refuses a new member that keeps writes less safely than all present ones. Those of
-// a new shard are compared with shard 0.
+// checkDurability refuses a new member that keeps writes less safely than all present ones. Those
+// of a new shard are compared with shard 0.
 func (s State) checkDurability(p *Proposal) error {
 	moves := slices.Clone(p.Moves)
 	for _, wanted := range p.Plan.Members[len(s.Directory.Shards):] {

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +19,11 @@ const (
 	rateTime = 30 * time.Second
 	// stalledTime is for how long there may be no progress before the time left is unknown.
 	stalledTime = 10 * time.Second
-	barWidth    = 20
+	// leastSample is the work, in bytes, from which on its speed says something.
+	leastSample = 64 << 10
+	// shownMoves is how many moves of slots the progress describes.
+	shownMoves = 2
+	barWidth   = 20
 )
 
 // Progress is how far a plan has got. Its JSON is a line of the commands' output.
@@ -48,10 +51,9 @@ type Progress struct {
 // Meter measures the progress of a plan.
 type Meter struct {
 	shards  map[wire.GroupID]bool // that had to change
+	members map[wire.GroupID]bool // those of them whose members had to
 	total   float64               // the most work that was left
 	samples []sample              // of the last rateTime, each with less work left than the one before
-	// existing is the number of the first shard that the plan adds.
-	existing uint32
 	// slotBytes is what a slot that has to move counts for. It is 0 if the command does not wait
 	// for slots.
 	slotBytes float64
@@ -64,18 +66,15 @@ type sample struct {
 
 // NewMeter returns a meter for a proposal that is carried out.
 func NewMeter(p *Proposal) *Meter {
-	m := &Meter{shards: map[wire.GroupID]bool{}, existing: math.MaxUint32}
+	m := &Meter{shards: map[wire.GroupID]bool{}, members: map[wire.GroupID]bool{}}
 	for _, move := range p.Moves {
-		m.shards[wire.GroupID(move.Shard)] = true
+		m.shards[wire.GroupID(move.Shard)], m.members[wire.GroupID(move.Shard)] = true, true
 	}
 	m.total = float64(p.Bytes + int64(p.Copies+len(p.Moves))*stepBytes)
 	if r := p.Resharding; r != nil {
 		m.slotBytes = float64(r.Bytes+stepBytes) / float64(max(r.Slots, 1))
 		m.total += float64(r.Bytes + stepBytes)
 		for _, one := range r.Shares {
-			if one.New {
-				m.existing = min(m.existing, one.Shard)
-			}
 			if one.Now != one.Wanted {
 				m.shards[wire.GroupID(one.Shard)] = true
 			}
@@ -102,24 +101,25 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 		if seen.Move != nil && d.Awaited(wire.GroupID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
 			sent += seen.Move.Bytes
 		}
-		if !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil || moves {
+		m.members[g] = m.members[g] || i < len(d.Shards) && !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil
+		if m.members[g] || moves || i >= len(d.Shards) {
 			m.shards[g] = true
 		}
 		switch {
 		case !m.shards[g]:
 		case d.Slots.Removed(g), s.changed(g) && !moves:
 			p.Changed++
-		case s.changed(g), uint32(g) >= m.existing: // only its slots count
-		default:
+		case m.members[g] && !s.changed(g):
 			left += s.work(g)
-			if seen.Change == nil && !seen.Serves() {
-				unreported = append(unreported, uint32(g))
-			}
+		}
+		if m.shards[g] && seen.Change == nil && !seen.Serves() && !d.Unused(g) && !d.Slots.Removed(g) {
+			unreported = append(unreported, uint32(g))
 		}
 	}
 	if m.slotBytes > 0 {
 		left += max(float64(p.SlotsLeft)*m.slotBytes-float64(sent), float64(p.SlotsLeft))
-		p.Waits = append(p.Waits, s.Cluster.Moves()...)
+		moves := s.Cluster.Moves()
+		p.Waits = append(p.Waits, moves[:min(len(moves), shownMoves)]...)
 	}
 	if len(unreported) > 0 {
 		p.Waits = append(p.Waits, overview.ShardList(unreported)+": waits for a leader")
@@ -176,7 +176,7 @@ func (m *Meter) estimate(now time.Time, left float64, p *Progress) {
 		m.samples = m.samples[1:]
 	}
 	first, last := m.samples[0], m.samples[len(m.samples)-1]
-	if first.left > last.left && now.Sub(last.at) < stalledTime {
+	if first.left-last.left > leastSample && now.Sub(last.at) < stalledTime {
 		p.SecondsLeft = new(time.Duration(left / (first.left - last.left) * float64(now.Sub(first.at))).Round(time.Second).Seconds())
 	}
 }

@@ -51,12 +51,6 @@ func (q Request) command() string {
 	return text
 }
 
-// State is a cluster at one moment.
-type State struct {
-	Directory *directory.Directory
-	Cluster   *overview.Cluster
-}
-
 // Proposal is a plan, and what it would change. Its JSON is the first line of the commands' output.
 type Proposal struct {
 	Action Action `json:"action"`
@@ -159,9 +153,6 @@ func (p *Proposal) applied(d *directory.Directory) *directory.Directory {
 	next.Plan = p.Plan
 	return &next
 }
-
-// seen returns what the nodes report about a shard.
-func (s State) seen(g wire.GroupID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
 // named returns the nodes of a request, each once.
 func (s State) named(q Request) (names []string, err error) {
@@ -368,61 +359,6 @@ func copies(members []string, steps [][]string) (n int) {
 		n, members = n+len(except(next, members)), next
 	}
 	return n
-}
-
-// names returns the nodes of a directory.
-func names(d *directory.Directory) (all []string) {
-	for _, n := range d.Topology().Nodes {
-		all = append(all, n.Name)
-	}
-	return all
-}
-
-// replicas counts the shards of which a node is a member.
-func (s State) replicas(name string) (n int) {
-	for fact := range s.Directory.Live() {
-		if slices.Contains(fact.Members, name) {
-			n++
-		}
-	}
-	return n
-}
-
-// answers reports whether a node reports its status.
-func (s State) answers(name string) bool {
-	n := s.Cluster.Node(name)
-	return n != nil && n.Error == ""
-}
-
-// down returns the nodes that would hold up a step of a shard.
-func (s State) down(g wire.GroupID) []string {
-	down := slices.DeleteFunc(names(s.Directory), s.answers)
-	for _, r := range s.seen(g).Replicas {
-		if !r.TakesPart() && s.answers(r.Node) {
-			down = append(down, r.Node)
-		}
-	}
-	return down
-}
-
-// leadersSpread reports whether no node leads more shards than it has to, or whether that cannot be
-// changed now. Only the shards that stay count.
-func (s State) leadersSpread() bool {
-	best, leads, most := map[string]int{}, map[string]int{}, 0
-	var members []string
-	for g, name := range s.Directory.Leaders() {
-		if seen := s.seen(wire.GroupID(g)); name != "" {
-			best[name]++
-			leads[seen.Leader]++
-			most, members = max(most, best[name]), append(members, except(seen.Members(), members)...)
-		}
-	}
-	fewest := most
-	for _, name := range members {
-		fewest = min(fewest, best[name])
-	}
-	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return g.State != overview.OK }) ||
-		!slices.ContainsFunc(members, func(name string) bool { return leads[name] > most || leads[name] < fewest })
 }
 
 // except returns a new list of the names that are not among the others.

@@ -98,17 +98,23 @@ func (s *Shard) slotWords() string {
 	return ""
 }
 
-// Moves says what the shards do to move slots, and which new ones they wait for.
+// Moves says what the shards do to move slots, and which new ones they wait for. Those that wait
+// come last.
 func (c *Cluster) Moves() (lines []string) {
+	var waiting []string
 	for i := range c.Shards {
-		if s := &c.Shards[i]; s.Move != nil {
+		switch s := &c.Shards[i]; {
+		case s.Move == nil:
+		case s.Move.Waits == "":
 			lines = append(lines, fmt.Sprintf("shard %d: %s", s.Shard, s.Move.Words()))
+		default:
+			waiting = append(waiting, fmt.Sprintf("shard %d: %s", s.Shard, s.Move.Words()))
 		}
 	}
 	if ids := c.which((*Shard).forms); len(ids) > 0 {
 		lines = append(lines, ShardList(ids)+": new, and not serving yet")
 	}
-	return lines
+	return append(lines, waiting...)
 }
 
 // which returns the numbers of the shards that meet a condition.
