@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -98,7 +99,7 @@ func (s State) checkLevels(f feature) error {
 	var missing []string
 	for g := range s.Cluster.Shards {
 		one := &s.Cluster.Shards[g]
-		if r := one.Report(); r == nil || r.Level >= f.level {
+		if r := one.Report(); r == nil || r.Level >= f.level || s.forms(one.Shard) {
 			continue
 		}
 		low = append(low, one.Shard)
@@ -124,6 +125,9 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 	var closed, held []uint32
 	var needed []string
 	for _, m := range p.Moves {
+		if s.forms(m.Shard) {
+			continue
+		}
 		if !s.Cluster.Shard(m.Shard).Serves() {
 			closed = append(closed, m.Shard)
 			continue
@@ -165,7 +169,7 @@ func (s State) checkRoom(p *Proposal) (err error) {
 			copying := slices.ContainsFunc(r.Learners, func(l status.Learner) bool { return l.Shard == m.Shard && l.Ready })
 			if slices.Contains(except(m.Wanted, m.Members), n.Node) && !copying {
 				shards = append(shards, m.Shard)
-				memory, disk = memory+s.Cluster.Shard(m.Shard).Report().Memory, disk+diskCopies*m.Bytes+journalBytes
+				memory, disk = memory+cmp.Or(s.Cluster.Shard(m.Shard).Report(), &status.Replica{}).Memory, disk+diskCopies*m.Bytes+journalBytes
 			}
 		}
 		if len(shards) == 0 {

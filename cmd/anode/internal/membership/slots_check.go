@@ -35,7 +35,7 @@ func (s State) checkSlots(p *Proposal) error {
 	}
 	var closed []uint32
 	for _, one := range p.Resharding.Shares {
-		if !one.New && !s.Cluster.Shard(one.Shard).Serves() {
+		if !s.forms(one.Shard) && !s.Cluster.Shard(one.Shard).Serves() {
 			closed = append(closed, one.Shard)
 		}
 	}

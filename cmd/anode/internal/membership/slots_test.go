@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,16 @@ func (w *world) shares() (all []status.Share) {
 // oneShard returns a world with three nodes, of which c reports something special.
 func oneShard(edit func(*client.NodeStatus)) *world { return newWorld("abc", "abc").reports("c", edit) }
 
+// unformed leaves only the report about shard 0.
+func unformed(r *client.NodeStatus) {
+	r.Replicas = slices.DeleteFunc(r.Replicas, func(r status.Replica) bool { return r.Shard > 0 })
+}
+
+// forming returns a world in which shard 1 is added, with d among its members, and does not serve.
+func forming() *world {
+	return newWorld("abcd", "abc").after(shards(2)).add().reports("abcd", unformed)
+}
+
 // emptied returns a world whose shard 1, on b, c and d, has given all slots to shard 0.
 func emptied() *world { return newWorld("abcd", "abc", "bcd").after(shards(1)).move(1, 0) }
 
@@ -60,12 +71,13 @@ func TestRefusalsOfShards(t *testing.T) {
 		"the setting":    {oneShard(func(r *client.NodeStatus) { r.AllowedLevel = 11 }), shards(2), "from feature level 12 on, and the setting feature-level of c"},
 		"a node is down": {oneShard(nil).down("c"), shards(2), "or start c"},
 		"no quorum":      {newWorld("abcde", "abc", "cde").down("de"), shards(1), "shard 1 does not serve, so slots cannot move"},
+		"it cannot form": {forming().down("d"), request(Remove, "d"), "start another one with its name"},
 		"the last port":  {high, shards(6), "shard 5 would need port 65536 on c"},
 		"buffers":        {oneShard(func(r *client.NodeStatus) { r.MemoryLimit = 1 << 30 }), shards(33), "c has too little memory for 33 replicas"},
 		"data":           {oneShard(func(r *client.NodeStatus) { r.MemoryLimit = 512 << 20 }), shards(8), "c has too little memory to move slots: its data would take 150 MB"},
 		"rings":          {oneShard(func(r *client.NodeStatus) { r.RingFree = 48 << 20 }), shards(5), "c has too little shared memory"},
 		"disk":           {oneShard(func(r *client.NodeStatus) { r.DiskFree = 200e6 }), shards(2), "c has too little disk to move slots"},
-		"the directory":  {manyShards(), shards(12), "more than the"},
+		"the directory":  {oneShard(nil).reports("abc", func(r *client.NodeStatus) { r.MemoryLimit = 0 }), shards(900), "more than the"},
 		"durability": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.Durability = "memory" }), shards(2),
 			"d has durability memory"},
 		"an empty single replica": {newWorld("ab", "a", "b").after(shards(1)).move(1, 0), request(Remove, "b"), "has been empty for the session-timeout"},
@@ -90,6 +102,8 @@ func TestProposalsOfShards(t *testing.T) {
 		"a removed shard": {emptied().remove(1), shards(2), "| 2 (new)"},
 		"drain the empty": {emptied(), request(Remove, "d"), "1 b c d +a -d"},
 		"nothing is left": {emptied().remove(1), request(Remove, "d"), "plan: remove d from the cluster"},
+		"a shard forms":   {forming(), shards(3), "go from 1 to 3 shards"},
+		"drain meanwhile": {forming(), request(Drain, "d"), "change the members of 1 shard"},
 		"a suggestion":    {oneShard(nil).reports("abc", func(r *client.NodeStatus) { r.Cores = 4 }), shards(0), "'anode rebalance --shards 12'"},
 		"old clients": {oneShard(func(r *client.NodeStatus) { r.OldClients, r.OldHosts = 2, []string{"10.0.0.9"} }), shards(2),
 			"warning: 2 clients of the last minute are too old"},
@@ -128,7 +142,6 @@ func TestProgressOfSlots(t *testing.T) {
 }
 
 func TestStatusOfShards(t *testing.T) {
-	unformed := func(r *client.NodeStatus) { r.Replicas = r.Replicas[:1] }
 	for want, w := range map[string]*world{
 		"0 ok; empty, will be removed | ok: 4 nodes, 1 shard;": emptied(),
 		"16,384 -> 8,192 ok | 2 ":                              emptied().remove(1).after(shards(2)).add(),

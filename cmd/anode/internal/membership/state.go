@@ -41,6 +41,13 @@ func (s State) answers(name string) bool {
 	return n != nil && n.Error == ""
 }
 
+// forms reports whether a shard is new, and will serve in a moment because all of its nodes answer.
+// A plan can count on it.
+func (s State) forms(g uint32) bool {
+	id := wire.GroupID(g)
+	return s.Directory.Unused(id) && !slices.ContainsFunc(s.Directory.Shard(id).Members, func(name string) bool { return !s.answers(name) })
+}
+
 // down returns the nodes that would hold up a step of a shard.
 func (s State) down(g wire.GroupID) []string {
 	down := slices.DeleteFunc(names(s.Directory), s.answers)
