@@ -47,6 +47,7 @@ type nemesis struct {
 	outage sync.Mutex
 	// allRestarted is when all nodes were last down at once, in nanoseconds of Unix time.
 	allRestarted atomic.Int64
+	aim          aim
 
 	mu sync.Mutex
 	// claimed has the nodes whose process is used by a fault. recovering has the nodes that were
@@ -148,10 +149,12 @@ func (n *nemesis) counts() map[Kind]int {
 
 // play injects the faults of a round at their times, and returns when all are repaired.
 func (n *nemesis) play(ctx context.Context, round *Round) {
-	began := time.Now()
+	began, patience := time.Now(), round.Length
 	var all sync.WaitGroup
 	for _, s := range round.Faults {
 		wait.Sleep(ctx, time.Until(began.Add(s.At)))
+		waited := n.aim.awaitPlan(ctx, patience)
+		began, patience = began.Add(waited), patience-waited
 		if ctx.Err() != nil || len(n.failures()) > 0 {
 			break
 		}
@@ -237,25 +240,6 @@ func (n *nemesis) victim(ctx context.Context, v Victim) int {
 	default:
 		return nodes[(leader+1+v.Index%(len(nodes)-1))%len(nodes)]
 	}
-}
-
-// leader returns the node that leads the group of a victim, or -1. With moves the plan cannot know
-// the groups, so it is one of those that exist: one that takes part in a move, if any does.
-func (n *nemesis) leader(ctx context.Context, v Victim) int {
-	all := look(ctx, n.lab)
-	var moving, groups []int
-	for _, r := range replicasOf(all) {
-		if groups = append(groups, int(r.Shard)); r.Slots.Step != "" || r.Slots.Awaited > 0 {
-			moving = append(moving, int(r.Shard))
-		}
-	}
-	if len(moving) > 0 {
-		groups = moving
-	}
-	if !n.plan.Moves || len(groups) == 0 {
-		return leaderOf(all, v.Group)
-	}
-	return leaderOf(all, groups[(v.Group+v.Index)%len(groups)])
 }
 
 // restart stops or kills a claimed node and starts it again.

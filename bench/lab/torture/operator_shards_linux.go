@@ -33,12 +33,13 @@ type sharding struct {
 
 // reshard asks for a number of shards, and waits for them if await is set.
 func (o *operator) reshard(ctx context.Context, shards int, await bool) error {
-	o.shards = sharding{wanted: shards, pending: !await}
-	args := []string{"rebalance", "--shards", strconv.Itoa(shards)}
-	if !await {
-		args = append(args, "--no-wait")
+	o.shards = sharding{wanted: shards, pending: true}
+	o.aim.planning.Store(true)
+	err := o.command(ctx, "rebalance", "--shards", strconv.Itoa(shards), "--no-wait")
+	if o.aim.planning.Store(false); err != nil || !await {
+		return err
 	}
-	return o.command(ctx, args...)
+	return o.finishMoves(ctx)
 }
 
 // otherShards draws a number of shards above or below the wanted one. At the limits there is only
@@ -84,7 +85,8 @@ func (o *operator) finishMoves(ctx context.Context) error {
 	if !o.shards.pending {
 		return nil
 	}
-	return o.reshard(ctx, o.shards.wanted, true)
+	o.shards.pending = false
+	return o.command(ctx, "rebalance", "--shards", strconv.Itoa(o.shards.wanted))
 }
 
 // whyMoving says why the slots are not spread evenly over the wanted shards, or returns "".

@@ -167,6 +167,7 @@ func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask
 	}
 	if !outage.Hasty {
 		o.awaitWrites(ctx)
+		o.nemesis.aim.awaitPlan(ctx, longOutage)
 	}
 	wait.Sleep(ctx, outage.After)
 	o.nemesis.outage.Lock()

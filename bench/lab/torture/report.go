@@ -56,6 +56,8 @@ type Report struct {
 	Repeated       int            `json:"repeated_commands,omitempty"`
 	Witnessed      Witnessed      `json:"witnessed,omitzero"`
 	Accessed       Accessed       `json:"accessed,omitzero"`
+	// Aimed counts the victims of faults that were chosen because their shard had slots to move.
+	Aimed int `json:"aimed,omitempty"`
 	// RemovedShards counts the empty shards for whose removal the run has waited.
 	RemovedShards int `json:"removed_shards,omitempty"`
 	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
@@ -188,7 +190,7 @@ func (r *Report) String() string {
 			strings.Join(countsOf(r.Changes), ", "), r.Configurations, w.Watched, w.Pushed, w.Restores)
 	}
 	if r.Plan.Moves {
-		s += fmt.Sprintf(", %d moves watched, %d counts, %d shards removed", r.Witnessed.Moves, r.Witnessed.Counts, r.RemovedShards)
+		s += fmt.Sprintf(", %d moves watched, %d faults aimed at moves, %d counts, %d shards removed", r.Witnessed.Moves, r.Aimed, r.Witnessed.Counts, r.RemovedShards)
 	}
 	if a := r.Accessed; r.Plan.Access {
 		s += fmt.Sprintf(", %d grants, %d revocations, %d denials", a.Grants, a.Revocations, a.Denials)

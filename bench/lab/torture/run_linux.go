@@ -349,7 +349,7 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 	}
 	r.report.Faults, r.report.Skipped = r.nemesis.counts(), r.nemesis.skipped
 	if r.operator != nil {
-		r.report.Repeated = r.operator.repeated
+		r.report.Repeated, r.report.Aimed = r.operator.repeated, int(r.nemesis.aim.hits.Load())
 	}
 	r.nemesis.noteAll()
 	r.report.Seconds = time.Since(r.began).Seconds()

@@ -255,6 +255,7 @@ func (a *Summary) changes() (rows [][]string) {
 	add("changes of a shard's members", func(r *Report) int { return r.Configurations })
 	if a.operations().Moves {
 		add("moves that a watch has followed", func(r *Report) int { return r.Witnessed.Moves })
+		add("faults aimed at a move", func(r *Report) int { return r.Aimed })
 		add("shards that were removed", func(r *Report) int { return r.RemovedShards })
 	}
 	add("commands that were repeated", func(r *Report) int { return r.Repeated })
