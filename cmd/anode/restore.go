@@ -38,10 +38,11 @@ With --resume, continue an interrupted restore. Keys that have the value of the
 dump are skipped, and a key with another value ends the restore.
 
 With --shard, restore one shard that has lost its data, in the cluster that was
-dumped. Only missing keys are written. The other shards are newer than the
-dump: transactions over several shards can come back in part, and deleted keys
-can come back. A Redis collection comes back with its elements on other shards,
-unless it exists under another name. To find out, the restore reads all keys.
+dumped. Only missing keys of the slots that it owns now are written. The other
+shards are newer than the dump: transactions over several shards can come back
+in part, and deleted keys can come back. A Redis collection comes back with its
+elements on other shards, unless it exists under another name. To find out, the
+restore reads all keys.
 
 Exit codes:
   0  success

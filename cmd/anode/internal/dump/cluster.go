@@ -14,6 +14,9 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -104,7 +107,7 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 	if err != nil {
 		return s, explain(ctx, err)
 	}
-	head := Head{Cluster: d.DB.Cluster(), Shards: d.DB.Shards(), Time: snapshot.Time().UnixNano()}
+	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(link.Layout(d.DB)), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
 		head.Incomplete = append(head.Incomplete, Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()})
 	}
@@ -131,6 +134,16 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 		}
 		return nil
 	})
+}
+
+// countOwners returns how many shards have slots.
+func countOwners(l *slots.Layout) (n uint32) {
+	for g := range wire.GroupID(l.Shards()) {
+		if len(l.Fact(g).Slots) > 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // explain adds why the context has ended, and what the user can do.

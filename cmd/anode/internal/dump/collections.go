@@ -49,8 +49,8 @@ func (w *restorer) prepare(ctx context.Context) error {
 	return nil
 }
 
-// selects reports whether a key is on a shard that is restored.
-func (w *restorer) selects(key string) bool { return w.Shard == nil || w.DB.ShardOf(key) == *w.Shard }
+// selects reports whether a key is in a slot that is restored.
+func (w *restorer) selects(key string) bool { return w.selected.HasKey([]byte(key)) }
 
 // readOwners finds the collections of the dump that have a part on a shard that is restored.
 func (w *restorer) readOwners() error {

@@ -15,6 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 const (
@@ -38,7 +41,8 @@ type Restore struct {
 	Whole Summary
 	// Timeout limits each transaction.
 	Timeout time.Duration
-	// Shard, if set, limits the restore to the missing keys of one shard.
+	// Shard, if set, limits the restore to the missing keys of the slots that one shard owns when
+	// it begins.
 	Shard *uint32
 	// Resume allows keys that exist with the value of the dump.
 	Resume   bool
@@ -89,12 +93,12 @@ func open(path string) (*os.File, error) {
 
 // Run restores the dump.
 func (r *Restore) Run(ctx context.Context) (Counts, error) {
-	if err := r.check(ctx); err != nil {
+	selected, err := r.check(ctx)
+	if err != nil {
 		return Counts{}, err
 	}
-	w := &restorer{Restore: r, batches: make([]batch, r.DB.Shards())}
-	w.batchBytes = max(1, min(batchBytes, pendingBytes/len(w.batches)))
-	err := w.prepare(ctx)
+	w := &restorer{Restore: r, selected: selected}
+	err = w.prepare(ctx)
 	if err == nil {
 		err = w.pass(ctx)
 	}
@@ -108,22 +112,32 @@ func (r *Restore) Run(ctx context.Context) (Counts, error) {
 	return r.counts, nil
 }
 
-// check refuses a restore that would mix two sets of data.
-func (r *Restore) check(ctx context.Context) error {
-	here := fmt.Sprintf("cluster %d with %d shards", r.DB.Cluster(), r.DB.Shards())
-	switch {
-	case r.Shard != nil && *r.Shard >= r.DB.Shards():
-		return fmt.Errorf("there is no shard %d: the cluster has the shards 0 to %d", *r.Shard, r.DB.Shards()-1)
-	case r.Shard != nil && (r.Whole.Cluster != r.DB.Cluster() || r.Whole.Shards != r.DB.Shards()):
-		return fmt.Errorf("--shard needs a dump of the same cluster: the dump is of cluster %d with %d shards, and this is %s; nothing was written",
-			r.Whole.Cluster, r.Whole.Shards, here)
-	case r.Shard != nil:
-		return nil
+// check refuses a restore that would mix two sets of data. It returns the slots to restore.
+func (r *Restore) check(ctx context.Context) (slots.Set, error) {
+	if r.Shard != nil {
+		return r.slotsOf(*r.Shard)
 	}
 	if err := r.checkLevel(ctx); err != nil || r.Resume {
-		return err
+		return slots.All(), err
 	}
-	return CheckEmpty(ctx, r.DB, r.Timeout)
+	return slots.All(), CheckEmpty(ctx, r.DB, r.Timeout)
+}
+
+// slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
+func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
+	l := link.Layout(r.DB)
+	owned, all, owners := l.Fact(wire.GroupID(id)).Slots, uint32(l.Shards()), countOwners(l)
+	resharded := all != l.Founding().Shards || l.Version(wire.GroupID(all-1)) != 0 || owners != all
+	switch {
+	case id >= all:
+		return nil, fmt.Errorf("there is no shard %d: the cluster has the shards 0 to %d", id, all-1)
+	case r.Whole.Cluster != r.DB.Cluster() || r.Whole.Shards > all || r.Whole.Shards < all && !resharded:
+		return nil, fmt.Errorf("--shard needs a dump of the same cluster: the dump is of cluster %d with %d shards, "+
+			"and this is cluster %d with %d shards; nothing was written", r.Whole.Cluster, r.Whole.Shards, r.DB.Cluster(), owners)
+	case len(owned) == 0:
+		return nil, fmt.Errorf("shard %d has no slots; nothing was written\nHint: name the shard that owns the lost keys now; see `anode status`", id)
+	}
+	return owned, nil
 }
 
 // CheckEmpty returns an error if a cluster has keys.
@@ -174,9 +188,9 @@ func (e conflictError) Error() string {
 // restorer collects the keys of a dump in batches, one for each shard, and writes them.
 type restorer struct {
 	*Restore
-	batches    []batch
-	batchBytes int
-	workers    *errgroup.Group
+	batches  []batch
+	selected slots.Set
+	workers  *errgroup.Group
 	// owners selects the second pass, which writes the owner keys that the first one has skipped.
 	// A Redis server that found one before its root would delete the elements.
 	owners, skipped bool
@@ -246,10 +260,15 @@ func (w *restorer) add(ctx context.Context, p client.Pair) {
 	if !w.admit(&p) {
 		return
 	}
-	b := &w.batches[w.DB.ShardOf(p.Key)]
+	// If the key moves before it is written, its batch is a transaction over several shards.
+	id := int(w.DB.ShardOf(p.Key))
+	for id >= len(w.batches) {
+		w.batches = append(w.batches, batch{})
+	}
+	b := &w.batches[id]
 	b.pairs = append(b.pairs, p)
 	b.bytes += len(p.Key) + len(p.Value)
-	if len(b.pairs) == batchKeys || b.bytes >= w.batchBytes {
+	if len(b.pairs) == batchKeys || b.bytes >= min(batchBytes, pendingBytes/len(w.batches)) {
 		w.send(ctx, b)
 	}
 }
