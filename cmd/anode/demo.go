@@ -37,11 +37,12 @@ func demoCommand() *cobra.Command {
 		Long: `Run a cluster in this process, on loopback. It needs no root.
 
 Without --listen, the cluster is tested: clients move money between accounts
-and read and write single keys, while first one node and then all nodes at once
-are killed and restarted. At the end the command checks that no acknowledged
-write and no money is missing, and that the history is linearizable and strictly
-serializable. The nodes keep their data in a temporary directory, and all
-traffic is encrypted.
+and read and write single keys. Meanwhile one node is killed and restarted, a
+node and a shard are added, and all nodes at once are killed and restarted. At
+the end the command checks that the new shard has its slots, that no
+acknowledged write and no money is missing, and that the history is linearizable
+and strictly serializable. The nodes keep their data in a temporary directory,
+and all traffic is encrypted.
 
 With --listen, the cluster serves other programs until SIGINT or SIGTERM. When
 it is ready, its addresses are printed on one line, in the form that --servers
@@ -179,6 +180,7 @@ func printDemo(r *demo.Report, output string) error {
 		fmt.Printf("committed %d, aborted %d, unknown %d, leader changes %d, %d operations checked\n",
 			r.Committed, r.Aborted, r.Unknown, r.LeaderChanges, r.OperationsChecked)
 		fmt.Printf("money ok: %v\nlinearizable: %v\nstrictly serializable: %v\n", r.MoneyOK, r.Linearizable, r.StrictSerializable)
+		fmt.Printf("grown by a node and a shard: %v\n", r.Grown)
 		if r.OK() {
 			fmt.Printf("no acknowledged write was lost when all nodes were killed at once; the cluster served again after %d ms\n", r.RestartMS)
 		}

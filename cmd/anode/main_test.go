@@ -184,11 +184,11 @@ func TestDemoPrintsOneLineOfJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &report); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	want := []string{"aborted", "committed", "leader_changes", "linearizable", "money_ok", "operations_checked", "restart_ms", "strict_serializable"}
+	want := []string{"aborted", "committed", "grown", "leader_changes", "linearizable", "money_ok", "operations_checked", "restart_ms", "strict_serializable"}
 	if got := slices.Sorted(maps.Keys(report)); !slices.Equal(got, want) {
 		t.Errorf("keys %v, want %v", got, want)
 	}
-	for _, key := range []string{"money_ok", "linearizable", "strict_serializable"} {
+	for _, key := range []string{"grown", "money_ok", "linearizable", "strict_serializable"} {
 		if report[key] != true {
 			t.Errorf("%s is %v", key, report[key])
 		}

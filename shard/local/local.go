@@ -278,14 +278,15 @@ func (c *Cluster) replicas(ctx context.Context) (all []server.ReplicaState) {
 	return all
 }
 
-// Views returns the sum of the views of all shards. Each change of a leader increases it.
+// Views returns the sum of the views of all shards. Each change of a leader increases it. The views
+// of a shard count from its last change of members.
 func (c *Cluster) Views(ctx context.Context) (sum uint64) {
 	highest := map[shard.ID]wire.View{}
 	for _, s := range c.replicas(ctx) {
 		highest[s.Group] = max(highest[s.Group], s.LastNormal)
 	}
 	for _, v := range highest {
-		sum += uint64(v)
+		sum += uint64(v - v.Epoch().First())
 	}
 	return sum
 }

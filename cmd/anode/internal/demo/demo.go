@@ -61,7 +61,8 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	defer l.Close()
 	began := time.Now()
-	paused, err := cfg.play(ctx, c, l)
+	report := new(Report)
+	paused, err := cfg.play(ctx, c, l, report)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +72,11 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, fmt.Errorf("read all keys at the end: %w", err)
 	}
 	t := l.Tally()
-	report := &Report{Committed: t.Committed, Aborted: t.Aborted, Unknown: t.Unknown, LeaderChanges: int64(c.Views(verify)),
-		RestartMS: paused.Milliseconds()}
+	report.Committed, report.Aborted, report.Unknown, report.RestartMS = t.Committed, t.Aborted, t.Unknown, paused.Milliseconds()
+	report.LeaderChanges += int64(c.Views(verify))
+	if report.Grown, err = cfg.grown(verify, c); err != nil {
+		return nil, err
+	}
 	if err := recorder.Close(); err != nil {
 		return nil, err
 	}
@@ -81,7 +85,8 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 
 // start starts the cluster. Its data survives killed processes.
 func (cfg *Config) start(ctx context.Context) (*local.Cluster, error) {
-	c := local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, Log: cfg.Log, Offload: cfg.Offload, Durability: server.Async, Encryption: wire.EncryptionRequired}
+	c := local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, MaxShards: cfg.Shards + 1, Log: cfg.Log, Offload: cfg.Offload,
+		Durability: server.Async, Encryption: wire.EncryptionRequired}
 	cluster, err := local.Start(ctx, c)
 	if err == nil || ctx.Err() != nil {
 		return cluster, err
@@ -95,7 +100,7 @@ func (cfg *Config) start(ctx context.Context) (*local.Cluster, error) {
 // play runs the load, and kills nodes in the meantime. It takes longer than cfg.For if the machine
 // is so slow that the nodes need more time to come back. It returns how long writes paused when all
 // nodes were killed.
-func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load) (paused time.Duration, err error) {
+func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load, report *Report) (paused time.Duration, err error) {
 	cfg.say("%d clients move money between accounts, and read and write single keys", workers)
 	running, stop := context.WithCancel(ctx)
 	defer stop()
@@ -103,7 +108,7 @@ func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load) 
 	var load sync.WaitGroup
 	load.Go(func() { l.Run(running) })
 	over := time.After(cfg.For)
-	if paused, err = cfg.disturb(ctx, c); err == nil {
+	if paused, err = cfg.disturb(ctx, c, report); err == nil {
 		wait.For(ctx, over)
 	}
 	stop()
@@ -111,16 +116,21 @@ func (cfg *Config) play(ctx context.Context, c *local.Cluster, l *history.Load) 
 	return paused, err
 }
 
-// disturb kills a node, and later all nodes at once.
-func (cfg *Config) disturb(ctx context.Context, c *local.Cluster) (paused time.Duration, err error) {
+// disturb kills a node, lets the cluster grow, and kills all nodes at once.
+func (cfg *Config) disturb(ctx context.Context, c *local.Cluster, report *Report) (paused time.Duration, err error) {
 	r := rand.New(rand.NewPCG(cfg.Seed, 0))
 	wait.Sleep(ctx, cfg.For*2/10)
 	if cfg.Nodes >= 3 { // otherwise there is no majority without the node
 		if err := cfg.killAndRestart(ctx, c, r.IntN(cfg.Nodes)); err != nil {
 			return 0, err
 		}
-		wait.Sleep(ctx, cfg.For*2/10)
 	}
+	views := int64(c.Views(ctx))
+	if err := cfg.grow(ctx, c); err != nil {
+		return 0, err
+	}
+	report.LeaderChanges = max(0, views-int64(c.Views(ctx))) // views begin again with other members
+	wait.Sleep(ctx, cfg.For/10)
 	return cfg.killAll(ctx, c)
 }
 

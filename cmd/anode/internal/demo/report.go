@@ -23,12 +23,15 @@ type Report struct {
 	OperationsChecked  int   `json:"operations_checked"`
 	// RestartMS is how long shards did not serve when all nodes were killed and restarted.
 	RestartMS int64 `json:"restart_ms"`
+	// Grown: a node and a shard were added under load. At the end the node has replicas, and the
+	// shard has its share of the slots.
+	Grown bool `json:"grown"`
 }
 
 // OK reports whether all checks passed. The histories end with a read of all keys, so a lost write
 // makes a check fail.
 func (r *Report) OK() bool {
-	return r.MoneyOK && r.Linearizable && r.StrictSerializable && r.Committed > 0
+	return r.MoneyOK && r.Linearizable && r.StrictSerializable && r.Grown && r.Committed > 0
 }
 
 // showRates prints a line each second until the context ends.
