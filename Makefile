@@ -126,7 +126,7 @@ redis-suite: ## run the tests of Redis 7.0 against anode demo (gets them from De
 	GO=$(GO) bash .ci/redis-suite
 
 .PHONY: redis-clients
-redis-clients: ## run the examples in Python and Node.js, and the tests of go-redis, against anode demo
+redis-clients: ## run the examples in Python and Node.js, libraries such as BullMQ and Celery, and the tests of go-redis
 	GO=$(GO) bash .ci/redis-clients
 
 .PHONY: fuzz
@@ -159,6 +159,7 @@ lint: $(GOLANGCI_DIR)/golangci-lint ## run the linters of .golangci.yml (built o
 	@git cat-file -e '$(LINT_SINCE)^{commit}' || { echo 'the history lacks $(LINT_SINCE); in a shallow clone, run git fetch --unshallow'; exit 1; }
 	$< run ./...
 	cd client/otel && $< run ./...
+	cd .ci/redis-libraries/rueidis && $< run ./...
 	cd bench/peers && $< run --new-from-rev $(LINT_SINCE) ./...
 	bash .ci/shellcheck $(LINT_SINCE)
 
@@ -173,7 +174,7 @@ fmt-check: ## fail if gofmt would change a file
 .PHONY: tidy-check
 tidy-check: ## fail if a module has been modified or a go.mod is not tidy
 	$(GO) mod verify
-	for module in . bench/peers client/otel; do (cd $$module && $(GO) mod tidy -diff); done
+	for module in . bench/peers client/otel .ci/redis-libraries/rueidis; do (cd $$module && $(GO) mod tidy -diff); done
 
 .PHONY: image
 image: ## build the container image anode:latest, and keys for docker-compose.yml (needs docker)

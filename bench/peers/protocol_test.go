@@ -28,6 +28,10 @@ func TestProtocolComparison(t *testing.T) {
 		table.Reset()
 		c.anode.Port = launch.DefaultPort + 1000 + rand.IntN(10_000)
 		err = c.run(t.Context(), &table, &progress)
+		if err == nil { // .ci/redis-clients runs the load of BullMQ
+			queues := queueComparison{anode: c.anode, loads: []string{"list"}, name: "q", pairs: 1, jobs: 100}
+			err = queues.run(t.Context(), &progress, &progress)
+		}
 		again = errors.Is(err, syscall.EADDRINUSE)
 		if err != nil && strings.Contains(err.Error(), "no operation succeeded") { // on a busy machine
 			c.length *= 4
@@ -39,5 +43,8 @@ func TestProtocolComparison(t *testing.T) {
 	}
 	if err != nil || strings.Count(table.String(), "\n") != 2+len(protocolLoads) || !strings.Contains(progress.String(), "steal") {
 		t.Errorf("%v\n%s", err, &table)
+	}
+	if !strings.Contains(progress.String(), "| list |") || !strings.Contains(progress.String(), "round trips") {
+		t.Error(&progress)
 	}
 }

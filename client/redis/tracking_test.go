@@ -66,6 +66,7 @@ var trackingScenarios = map[string]func(s *testServer){
 	},
 	"redis-tracking-forgets-recent-changes": func(s *testServer) {
 		c := s.dial().track()
+		c.do("PING", "PONG") // CLIENT TRACKING releases invalidations after its reply
 		requests := s.requestOf(&s.connections()[0].tracker, "get k")
 		j := s.newJournal(requests, false)
 		j.begin(requests[0], &requests[0].single[0])

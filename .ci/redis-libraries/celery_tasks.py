@@ -1,0 +1,46 @@
+"""Uses Celery as a program does, and raises if a result is wrong. The arguments are the redis://
+URLs of two servers of one cluster: one for the program, and one for its worker."""
+import subprocess
+import sys
+
+from celery import Celery, Task, chain, chord
+
+PATIENCE = 90
+app = Celery("tasks", broker=sys.argv[1], backend=sys.argv[1])
+
+
+@app.task
+def square(n: int) -> int:
+    return n * n
+
+
+@app.task
+def total(numbers: list[int]) -> int:
+    return sum(numbers)
+
+
+@app.task(bind=True)
+def flaky(self: Task) -> int:
+    if self.request.retries < 2:
+        raise self.retry(countdown=0)
+    return self.request.retries
+
+
+def check() -> None:
+    assert square.delay(3).get(PATIENCE) == 9
+    assert square.apply_async([4], countdown=0.1, priority=6).get(PATIENCE) == 16
+    assert chain(square.s(2), square.s())().get(PATIENCE) == 16
+    assert chord(square.s(n) for n in range(20))(total.s()).get(PATIENCE) == 2470
+    assert flaky.delay().get(PATIENCE) == 2
+    assert isinstance(square.delay("text").get(PATIENCE, propagate=False), TypeError)
+    assert app.control.ping(timeout=PATIENCE, limit=1) == [{"worker@test": {"ok": "pong"}}]
+
+
+if sys.argv[2] == "worker":
+    app.worker_main(["--quiet", "worker", "--concurrency=2", "--hostname=worker@test", "--loglevel=critical"])
+else:
+    with subprocess.Popen([sys.executable, __file__, sys.argv[2], "worker"]) as worker:
+        try:
+            check()
+        finally:
+            worker.terminate()
