@@ -63,7 +63,9 @@ const errors = fs.openSync(`${dir}/bullmq.log`, "a");
 /** @param {Error} error */
 const logError = (error) => void fs.writeSync(errors, `${error.message}\n`);
 const connections = ports.map((port) => ({ host, port, maxRetriesPerRequest: null, retryStrategy: () => 100 }));
-const queues = connections.map((connection) => new Queue("jobs", { connection }).on("error", logError));
+// BullMQ counts an attempt as failed if its completion gets an error such as UNAVAILABLE.
+const defaultJobOptions = { attempts: 10 };
+const queues = connections.map((connection) => new Queue("jobs", { connection, defaultJobOptions }).on("error", logError));
 
 /** @param {import("bullmq").Job} job */
 async function work(job) {
