@@ -60,7 +60,7 @@ func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
 
 // copyOf returns the latest copy of a shard, or nil if the shard has a leader.
 func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
-	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Limit: 1}}
+	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, leaderWait, page)
 	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || ctx.Err() != nil {
 		return nil, err

@@ -1,0 +1,53 @@
+package client_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/users"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/local"
+)
+
+// All clients are opened before the second shard exists.
+func TestUsersAndMonitorsAcrossAMove(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*patience)
+	cluster, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1, MaxShards: 2, Encryption: wire.EncryptionRequired})
+	must(t, err)
+	t.Cleanup(cluster.Stop)
+	open := func(key []byte) *client.Client {
+		db, err := client.Open(ctx, client.Config{Servers: cluster.Servers(), Key: key})
+		must(t, err)
+		t.Cleanup(func() { db.Close() })
+		return db
+	}
+	monitor, err := client.OpenMonitor(ctx, client.Config{Servers: cluster.Servers(), Key: cluster.ClientKey()})
+	must(t, err)
+	defer monitor.Close()
+	root, secret, key := open(cluster.ClientKey()), [wire.KeySize]byte{1}, new(split).key(1, "bill")
+	must(t, root.Put(ctx, key, nil, client.WithTTL(time.Hour))) // it waits for the feature level
+	credential := login.NewCredential(secret)
+	user := credential.Record("billing", rights.Rights{Write: []string{key}})
+	must(t, users.Write(ctx, root, user))
+	db := open(secret[:])
+	snapshot, err := db.Snapshot(ctx)
+	must(t, err)
+
+	must(t, cluster.Rebalance(ctx, 2))
+
+	must(t, errors.Join(db.Delete(ctx, key), second(snapshot.Get(ctx, key))))
+	user.Revoked = true
+	must(t, users.Write(ctx, root, user))
+	if err := db.Put(ctx, key, nil); !errors.Is(err, client.ErrDenied) {
+		t.Errorf("after the revocation: %v", err)
+	}
+	eventually(t, "the monitor knows both shards", func() bool {
+		status, err := monitor.Status(ctx)
+		return err == nil && len(status.Topology.Groups) == 2
+	})
+}
