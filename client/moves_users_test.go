@@ -50,4 +50,11 @@ func TestUsersAndMonitorsAcrossAMove(t *testing.T) {
 		status, err := monitor.Status(ctx)
 		return err == nil && len(status.Topology.Groups) == 2
 	})
+
+	secret[0]++ // an admin that revokes itself can confirm no layout afterwards
+	credential = login.NewCredential(secret)
+	admin := credential.Record("admin", rights.Rights{Admin: true})
+	must(t, users.Write(ctx, root, admin))
+	admin.Revoked = true
+	must(t, users.Write(ctx, open(secret[:]), admin))
 }
