@@ -25,7 +25,7 @@ func TestSlowShardsComeAndGo(t *testing.T) {
 	b := f.openBank()
 	f.healthy(1, 1)
 	f.want(1, "must be between 1 and", "rebalance --shards 0")
-	f.want(0, "with 1 shard", "rebalance --shards 1 --yes")
+	f.want(0, "with 1 shard", "rebalance --shards 1 --yes --timeout 30s")
 	for i, zone := range []string{"b", "c", "a", "b"} {
 		f.start(fmt.Sprint("n", i+2), zone, i+2)
 	}
@@ -38,13 +38,13 @@ func TestSlowShardsComeAndGo(t *testing.T) {
 	f.want(1, "7308 on n3, and that port is in use", "rebalance --shards 8 --replicas 3 --yes")
 	_ = other.Close()
 
-	f.want(0, `"shards_wanted":8`, "rebalance --shards 8 --replicas 3 --yes --no-wait -o json")
-	f.want(0, "", "rebalance --cancel --yes")
-	f.want(0, "with 8 shards", "rebalance --shards 8 --replicas 3 --yes")
+	f.want(0, `"shards_wanted":8`, "rebalance --shards 8 --replicas 3 --yes --timeout 30s --no-wait -o json")
+	f.want(0, "", "rebalance --cancel --yes --timeout 30s")
+	f.want(0, "with 8 shards", "rebalance --shards 8 --replicas 3 --yes --timeout 30s")
 	f.healthy(5, 3)
 
-	f.want(0, "go from 8 to 3 shards", "rebalance --shards 3 --yes --no-wait")
-	f.want(0, "n5 is removed", "node remove n5 --yes")
+	f.want(0, "go from 8 to 3 shards", "rebalance --shards 3 --yes --timeout 30s --no-wait")
+	f.want(0, "n5 is removed", "node remove n5 --yes --timeout 30s")
 	f.await("three of the eight shards have all slots", func(c *overview.Cluster) bool {
 		return c.OK && len(c.Shards) == 8 && c.Shards[0].Slots.Owned+c.Shards[1].Slots.Owned+c.Shards[2].Slots.Owned == 16384
 	})
