@@ -315,6 +315,7 @@ func TestLimitsAreToldByName(t *testing.T) {
 		must(t, tx.Delete(ctx, fmt.Sprint("k", i)))
 	}
 	wantLimit(t, tx.Commit(ctx), txn.LimitError{What: "a transaction", Unit: "entries", Size: txn.MaxEntries + 1, Limit: txn.MaxEntries})
+	ctx = within(t, time.Minute) // so many entries take long on a busy machine
 	must(t, db.Put(ctx, "k", huge[1:]))
 	if v, err := db.Get(ctx, "k"); err != nil || len(v) != txn.MaxValueBytes {
 		t.Errorf("the largest value: %d bytes, %v", len(v), err)

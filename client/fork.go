@@ -11,6 +11,7 @@ import (
 func (t *Txn) Fork() *Txn {
 	f := *t
 	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), sortedKeys{}
+	f.ahead, f.smallReads = nil, 0
 	f.valid = false // that was true of the moment of the read
 	for i := range f.entries {
 		f.entries[i].needsVersion = true

@@ -56,6 +56,21 @@ func (t *Txn) chargeWrite(e *entry, w *txn.Write) error {
 	return t.charge(bytes)
 }
 
+// makeRoom gives a call the memory for the work of a transaction, at once.
+func (t *Txn) makeRoom(k *call, writes bool) {
+	var text, read, written int
+	for i := range t.entries {
+		e := &t.entries[i]
+		if text += len(e.key); e.read {
+			read++
+		}
+		if writes && e.written {
+			written++
+		}
+	}
+	k.text, k.work.Reads, k.work.Writes = slices.Grow(k.text, text), slices.Grow(k.work.Reads, read), slices.Grow(k.work.Writes, written)
+}
+
 // distinct returns each key once.
 func distinct(keys []string) []string {
 	keys = slices.Clone(keys)
@@ -126,6 +141,7 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	cur, bytes := &cursor{c: t.c, slots: slots.OfKeys(keys), ended: true}, 0
 	for _, key := range keys {
 		bytes += entryBytes + 2*len(key)
+		t.held.scans(key)
 	}
 	if err := t.charge(bytes); err != nil {
 		return err

@@ -60,6 +60,7 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		return err
 	}
 	t.valid = false
+	t.held.scans(opts.Prefix)
 	if err := t.setReadTime(ctx, "scan", ""); err != nil {
 		return err
 	}

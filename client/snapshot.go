@@ -74,11 +74,12 @@ func (c *Client) moment(ctx context.Context, op string, of slots.Set) (now Stamp
 	return now, err
 }
 
-// momentAt returns a stamp after everything that some groups of a layout have acknowledged.
-func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID) (now Stamp, err error) {
+// momentAt returns a stamp after everything that some groups of a layout have acknowledged. locks
+// are those of [coordinator.Coordinator.LockedMoment], or none.
+func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID, locks ...coordinator.Part) (now Stamp, err error) {
 	err = c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		k := c.pool.getCall(callMoment)
-		k.layout, k.groups = l, groups
+		k.layout, k.groups, k.scanned = l, groups, locks
 		if err := c.do(ctx, k, op, ""); err != nil {
 			return false, err
 		}

@@ -54,6 +54,10 @@ type Txn struct {
 
 	meter   large.Meter // see [large.Enable]
 	fetched int         // the bytes of the values that were read
+	// smallReads counts the reads of a few keys. ahead is nil until they are many.
+	smallReads int
+	ahead      *readAhead
+	held       *held // see [large.Hold]
 }
 
 // entry is what the transaction knows about one key.
@@ -158,6 +162,9 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if err := cmp.Or(t.failed, t.writeFailed); err != nil {
 		return err
 	}
+	if t.held != nil {
+		return t.commitHeld(ctx)
+	}
 	if t.valid {
 		return nil
 	}
@@ -210,6 +217,11 @@ func (t *Txn) fetch(ctx context.Context, op string, keys ...string) error {
 	if err := t.setReadTime(ctx, op, missing[0]); err != nil {
 		return err
 	}
+	missing, err := t.takeAhead(ctx, missing)
+	if len(missing) == 0 {
+		t.failed = cmp.Or(t.failed, err)
+		return err
+	}
 	return t.read(ctx, op, missing)
 }
 
@@ -257,14 +269,20 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 	}
 	bytes := 0
 	for i, key := range keys {
-		e, v := t.entry(key), &k.values[i]
-		e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
-		e.layout = k.layout
-		bytes, t.fetched = bytes+entryBytes+len(key)+len(v.Value), t.fetched+len(v.Value)
+		bytes += t.setRead(key, &k.values[i], k.layout)
 	}
 	t.valid = k.result.Consistent
 	t.c.pool.putCall(k)
 	return t.charge(bytes)
+}
+
+// setRead records the result of a read, and returns its memory.
+func (t *Txn) setRead(key string, v *txn.Value, l *slots.Layout) (bytes int) {
+	e := t.entry(key)
+	e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
+	e.layout = l
+	t.fetched += len(v.Value)
+	return entryBytes + len(key) + len(v.Value)
 }
 
 // find returns the entry of a key, or nil. It is valid until the next call of entry.
@@ -288,8 +306,8 @@ func (t *Txn) entry(key string) *entry {
 	if e := t.find(key); e != nil {
 		return e
 	}
-	if t.entries == nil {
-		t.entries = make([]entry, 0, firstEntries)
+	if n := len(t.entries); n == cap(t.entries) { // append would copy a long list five times over
+		t.entries = slices.Grow(t.entries, max(n, firstEntries))
 	}
 	t.entries = append(t.entries, entry{key: key})
 	switch last := len(t.entries) - 1; {
@@ -311,6 +329,9 @@ func (t *Txn) hasRead() bool {
 
 // addWork adds to a call what the transaction has read and, if writes is set, what it writes.
 func (t *Txn) addWork(k *call, writes bool) {
+	if len(t.entries) > txn.MaxReadKeys {
+		t.makeRoom(k, writes)
+	}
 	for i := range t.entries {
 		e := &t.entries[i]
 		reads := e.read && t.at == 0

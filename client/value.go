@@ -47,7 +47,8 @@ func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error)
 		return nil, nil
 	}
 	values, err := c.getMulti(ctx, keys)
-	if hasKind(err, ErrTooLarge) && c.layout().ChangedSince(1) { // it may have worked with more shards
+	// The values may not fit into one answer. So many keys may have worked with more shards.
+	if hasKind(err, ErrTooLarge) && (c.checkRead(keys) == nil || c.layout().ChangedSince(1)) {
 		return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) })
 	}
 	return values, err

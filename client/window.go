@@ -128,7 +128,11 @@ func (l *loop) start(now wire.Time, k *call) {
 	case callUsers:
 		l.startUsers(now, k.token, k.users)
 	case callMoment:
-		l.coord.Moment(now, k.token, k.groups)
+		if len(k.scanned) > 0 {
+			l.coord.LockedMoment(now, k.token, k.scanned)
+		} else {
+			l.coord.Moment(now, k.token, k.groups)
+		}
 	case callLayout:
 		l.coord.AwaitLayout(now, k.token)
 	case callOutcome:

@@ -106,6 +106,7 @@ func (t *tracker) appended(now Time, op Op, bytes int) {
 		p := &t.all[r]
 		if p.acked == op-1 {
 			t.resendAfter(now, p, p.resendDelay)
+			t.allowFor(now, p, bytes)
 		}
 		p.expect(now, op, bytes)
 	}
@@ -124,6 +125,7 @@ func (t *tracker) arrived(now Time, p *progress, log *oplog) {
 	}
 	if p.expected > 0 { // TCP's window is open, so the next part needs at most one round trip
 		p.arriveBy = now.Add(p.roundTrip.Smoothed() + travelTime(p.expected))
+		t.allowFor(now, p, p.expected)
 	}
 	if lacks {
 		p.expected = expectedBytes
@@ -204,6 +206,7 @@ func (t *tracker) resendBurst(now Time, p *progress, op Op, log *oplog) Op {
 		bytes += len(log.at(op))
 	}
 	p.sent(now, bytes)
+	t.allowFor(now, p, bytes)
 	p.resent, p.burstEnd = op, max(p.burstEnd, op)
 	return op
 }

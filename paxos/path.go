@@ -36,7 +36,7 @@ func (s *stall) observe(now Time, chosen, last Op) {
 // stalledSince returns [Presence.Stalled].
 func (c *Core) stalledSince() Time {
 	s := &c.lead.stall
-	if !c.leads() || c.lead.silent || s.chosen != c.log.chosen || c.now.Sub(s.since) < stalledAfter {
+	if !c.leads() || c.lead.silent || s.chosen != c.log.chosen || c.now.Sub(s.since) < stalledAfter+c.presence.strain.patience.extra {
 		return 0
 	}
 	return s.since

@@ -49,3 +49,12 @@ func (c *Core) awaitsFollower(now Time) bool {
 }
 
 func (t *tracker) setPatience(extra Duration) { t.patience = extra }
+
+// allowFor gives a follower a part of the patience before large entries are sent again. A copy
+// would only keep it busy for longer.
+func (t *tracker) allowFor(now Time, p *progress, bytes int) {
+	const share = 4
+	if t.patience > 0 && bytes > 2*expectedBytes {
+		p.arriveBy = max(p.arriveBy, now.Add(t.patience/share))
+	}
+}

@@ -193,6 +193,9 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 		memory.Release()
 		large.Enable(tx, memory)
 		takeBack(requests)
+		if err := how.begin(ctx, tx, requests); err != nil {
+			return err
+		}
 		return s.guard(func() error {
 			err := s.prefetch(ctx, tx, requests, reads, how.pinned)
 			for i := 0; err == nil && i < len(requests); i++ {
@@ -205,14 +208,13 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 	}
 	journal := s.newJournal(requests, writes)
 	attempt = journal.record(attempt)
-	switch {
-	case requests[0].isConditional():
-		err = s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
-	case writes:
-		err = s.update(ctx, requests, attempt, opts)
-	default:
-		err = s.view(ctx, requests, how, attempt, opts)
+	err = s.repeat(ctx, requests, writes, attempt, opts)
+	if errors.Is(err, errStarved) {
+		if err = s.viewHeld(ctx, how, attempt); errors.Is(err, errStarved) {
+			err = s.repeat(ctx, requests, writes, attempt, opts)
+		}
 	}
+	how.last = nil
 	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
 		for _, r := range requests {
@@ -220,6 +222,18 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 		}
 	}
 	return err
+}
+
+// repeat runs the attempts of a transaction.
+func (s *server) repeat(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, opts attempts) error {
+	switch {
+	case requests[0].isConditional():
+		return s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
+	case writes:
+		return s.update(ctx, requests, attempt, opts)
+	default:
+		return s.view(ctx, requests, &requests[0].reading, attempt, opts)
+	}
 }
 
 // prefetch makes the first reads of an attempt.

@@ -16,6 +16,11 @@ const maxPinnedKeys = 128
 type reading struct {
 	pinned []string // if set, the attempt reads these keys and their elements at one past time
 	pages  int      // that the last attempt has scanned
+	// last is the last of so many attempts. holds means that the next one holds its keys, and held
+	// that this was tried.
+	last        *client.Txn
+	attempts    int
+	holds, held bool
 }
 
 // view runs requests that only read.

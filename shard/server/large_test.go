@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 )
@@ -209,5 +210,34 @@ func TestManyLargeReadsAreAllAnswered(t *testing.T) {
 	wg.Wait()
 	if s := c.status("n0", 0); s.Counters.Dropped+s.Transport.SendDrops > 0 {
 		t.Errorf("%d and %d answers were dropped", s.Counters.Dropped, s.Transport.SendDrops)
+	}
+}
+
+// BenchmarkLargeTransactions commits 200,000 keys at a time, with the default timeouts, and counts
+// the changes of leaders.
+func BenchmarkLargeTransactions(b *testing.B) {
+	for _, shards := range []int{1, 4} {
+		b.Run(fmt.Sprint("shards=", shards), func(b *testing.B) {
+			c := newCluster(b, layOut(3, shards, 3), bothKeys)
+			c.timing = paxos.DefaultTiming()
+			c.startAll()
+			views := func() (sum int) {
+				for g := range shard.ID(shards) {
+					sum += int(c.status(c.leader(g), g).Promised)
+				}
+				return sum
+			}
+			db, before := c.open(), views()
+			for b.Loop() {
+				tx, ctx := db.Begin(), within(b, patience)
+				for range 200_000 {
+					_ = tx.Put(ctx, fmt.Sprintf("%080d", rand.Uint64()), []byte("v")) // Commit reports it
+				}
+				if err := tx.Commit(ctx); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(views()-before), "elections")
+		})
 	}
 }

@@ -29,6 +29,9 @@ const (
 	// bytesPerMillisecond is the least speed at which requests are carried and logged. It gives
 	// large requests more time before they are repeated.
 	bytesPerMillisecond = 64 << 10
+	// Each copy of a request above costlyBytes keeps both ends busy. So its pauses grow with its
+	// size, and double up to costlyDoublings times.
+	costlyBytes, costlyDoublings = 2 << 20, 3
 )
 
 // Config configures a [Sender]. Replicas, Rand and Out must be set.
@@ -157,7 +160,11 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 
 // carryTime returns the additional time that a large request gets.
 func (r *Request) carryTime() wire.Duration {
-	return wire.Duration(len(r.Body)/bytesPerMillisecond) * wire.Millisecond
+	d := wire.Duration(len(r.Body)/bytesPerMillisecond) * wire.Millisecond
+	if len(r.Body) > costlyBytes {
+		d <<= min(r.tries, costlyDoublings)
+	}
+	return d
 }
 
 // proofFor returns the latest proof from a replica, or from any other one. Servers mostly accept
@@ -211,7 +218,9 @@ func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {
 }
 
 func (s *Sender) delay(now wire.Time, r *Request, d wire.Duration) {
-	r.postponed = true
+	if r.postponed = true; len(r.Body) > costlyBytes {
+		d = max(d, r.carryTime()/2)
+	}
 	s.schedule(r, now.Add(d))
 }
 

@@ -86,20 +86,47 @@ func (p *processors) divide(nodes int) {
 // processorsOf returns how many of a machine's processors one of its nodes uses.
 func processorsOf(processors, nodes int) int { return (processors + nodes - 1) / nodes }
 
+// liveData is the result of Node.LiveBytes.
+type liveData struct {
+	replicas int
+	bytes    int64
+}
+
+// measureData reports the size of the data from time to time. A replica does not answer while it
+// applies a large transaction, and just then the limit must follow the heap.
+func (n *Node) measureData(ctx context.Context, sizes chan<- liveData) {
+	var data liveData
+	tick := time.Tick(heapCheck)
+	for i := 0; wait.For(ctx, tick); i++ {
+		if n.Memory.Loading.Load() || data.replicas > 0 && i%int(memoryCheck/heapCheck) != 0 {
+			continue
+		}
+		data.replicas, data.bytes = n.LiveBytes(ctx)
+		select {
+		case sizes <- data:
+		case <-ctx.Done():
+		}
+	}
+}
+
 // holdMemory adapts the memory limit of Go's runtime to the size of the data.
 func (n *Node) holdMemory(ctx context.Context) {
 	tick := time.Tick(heapCheck)
 	givenPercent, givenLimit := os.Getenv("GOGC") != "", os.Getenv("GOMEMLIMIT") != ""
-	var replicas, percent int
-	var live, limit int64
-	for i := 0; ; i++ {
-		loading := n.Memory.Loading.Load()
-		if !loading && (replicas == 0 || i%int(memoryCheck/heapCheck) == 0) {
-			replicas, live = n.LiveBytes(ctx)
+	var percent int
+	var limit int64
+	var data liveData
+	sizes := make(chan liveData)
+	go n.measureData(ctx, sizes)
+	for {
+		select {
+		case data = <-sizes:
+		default:
 		}
+		loading := n.Memory.Loading.Load()
 		heap, unused := heapInUse()
 		n.Memory.measured(heap)
-		nextPercent, nextLimit := garbagePercent, memoryLimit(replicas, live, heap, unused)
+		nextPercent, nextLimit := garbagePercent, memoryLimit(data.replicas, data.bytes, heap, unused)
 		switch {
 		case loading && n.Memory.Plan().Limit > 0:
 			// Nothing is collected before this limit. Data takes less than half of the node's

@@ -68,6 +68,15 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 	}
 }
 
+// LockedMoment is [Coordinator.Moment] for a transaction with ranges, which it locks until its
+// commit.
+func (c *Coordinator) LockedMoment(now wire.Time, token uint64, parts []Part) {
+	defer c.check()
+	if c.admit(token, c.limitFor(true).callers) && !c.suspendFor(now, token, parts) {
+		c.begin(now, token, parts, false, true)
+	}
+}
+
 // begin starts a transaction that was admitted.
 func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool) {
 	if t := c.newOperation(token, parts, deletesOnly); t != nil {

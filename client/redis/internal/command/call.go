@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/internal/large"
@@ -112,6 +113,9 @@ func (c *call) execute(cmd *Command) (err error) {
 		c.effects = effectsOf(c.ctx)
 		c.requireWritable(c.db)
 	}
+	if cmd.Flags&Alone != 0 || c.name[0] == 'x' && (cmd.Flags&Write != 0 || !cmd.FollowsItsKeys()) {
+		large.Unheld(c.tx) // consumer groups change without their stream's key
+	}
 	c.countsLookups = cmd.Flags&Write == 0
 	cmd.run(c)
 	c.completeEvents()
@@ -194,6 +198,9 @@ func (c *call) add(w write) {
 		failf("ERR the command writes more than %d keys and elements: change fewer at a time", maxWrites)
 	}
 	c.hold(len(w.key) + 2*itemBytes)
+	if n := len(c.writes); n == cap(c.writes) { // append would copy a long list five times over
+		c.writes = slices.Grow(c.writes, n)
+	}
 	c.writes = append(c.writes, w)
 }
 
