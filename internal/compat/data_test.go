@@ -110,9 +110,9 @@ func TestDumpsWithoutReservedKeys(t *testing.T) {
 }
 
 // redis starts the Redis server of a build, and returns a client that never repeats a command.
-func (c *cluster) redis(b build) (db *redis.Client, stop func()) {
+func (c *cluster) redis(b build, env ...string) (db *redis.Client, stop func()) {
 	c.t.Helper()
-	server := c.spawn(b, "redis.log", "redis")
+	server := c.spawn(b, "redis.log", append(env, "redis")...)
 	db = redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", MaxRetries: -1, ReadTimeout: 2 * patience, WriteTimeout: patience})
 	c.await("the Redis server answers", func() error { return db.Ping(context.Background()).Err() })
 	return db, func() {

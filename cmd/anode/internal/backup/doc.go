@@ -30,7 +30,7 @@
 // # Moves of slots
 //
 // Each slot comes from the shard that owned it at T by its own log. Between the source's release
-// and the target's last load nobody owns it, and nobody writes to it. Then it comes from the source,
+// and the target's last load nobody owns it or writes to it. Then it comes from the source,
 // if the target's log shows that it has not taken the slot yet. Of two such sources the later one
 // counts. A shard that has lost data and is unsure of its slots gets only those that no other shard
 // claims.

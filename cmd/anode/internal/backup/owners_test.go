@@ -257,7 +257,7 @@ func takesAClockThatIsAhead(t *testing.T) string {
 	return ""
 }
 
-// ranksClaims has claims that overlap only after a loss of data, when a target has forgotten a move.
+// ranksClaims has claims that overlap only after a loss of data, when a target forgets a move.
 func ranksClaims(*testing.T) string {
 	all := slots.All()
 	owner, unsure := claim{Fact: slots.Fact{Slots: all}}, claim{Fact: slots.Fact{Slots: all, Changed: 9}, unsure: true}
