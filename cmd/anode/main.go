@@ -85,10 +85,10 @@ Exit codes:
 	root.DisableSuggestions = true // see suggest
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	addGroup(root, "keys", "Keys:", append(keyCommands(), shellCommand())...)
-	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), serveCommand(), redisCommand(), configCommand(),
+	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), setupCommand(), serveCommand(), redisCommand(), configCommand(),
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand(), userCommand())
-	root.AddCommand(benchCommand(), versionCommand())
+	root.AddCommand(benchCommand(), versionCommand(), manualCommand(), statefulSetCommand())
 	addDeprecatedFlags(root)
 	return finishRoot(root)
 }

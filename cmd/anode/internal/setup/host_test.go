@@ -1,0 +1,66 @@
+package setup
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/cmd/anode/internal/config"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+var three = []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
+
+func TestHostsGetTheKeysOfTheFirst(t *testing.T) {
+	var keys []byte
+	for i, h := range []Host{
+		{Hosts: three, Shards: 2, Node: "n1"},
+		{Hosts: three, Shards: 2, Node: "n3", Zone: "west"},
+		{Join: "127.0.0.1:7000,127.0.0.2:7000", Node: "n4", Zone: "east"},
+	} {
+		dir := t.TempDir()
+		if i > 0 {
+			if err := os.WriteFile(dir+"/keys", keys, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for run := range 2 {
+			if newKeys, err := h.Write(t.Context(), dir, os.Getegid()); err != nil || newKeys != (i+run == 0) {
+				t.Fatalf("%s, run %d: %v, %v", h.Node, run, newKeys, err)
+			}
+			now, err := os.ReadFile(dir + "/keys")
+			if err != nil || keys != nil && string(now) != string(keys) {
+				t.Fatalf("%s has other keys: %v", h.Node, err)
+			}
+			keys = now
+		}
+		s, err := config.LoadNode(dir+"/anode.yaml", map[string]string{"key-file": dir + "/keys", "data-dir": dir})
+		if c := s.Server; err != nil || c.Name != h.Node || c.Zone != h.Zone || h.Join == "" && c.Encryption != wire.EncryptionRequired {
+			t.Errorf("%s: node %q, zone %q, %v, %v", h.Node, c.Name, c.Zone, c.Encryption, err)
+		}
+		h.Zone = "other"
+		if _, err := h.Write(t.Context(), dir, os.Getegid()); err == nil || !strings.Contains(err.Error(), "has other settings") {
+			t.Errorf("%s: %v", h.Node, err)
+		}
+	}
+}
+
+func TestMistakesWriteNothing(t *testing.T) {
+	for want, h := range map[string]Host{
+		"scp 127.0.0.1:/etc/anode/keys": {Hosts: three, Shards: 2, Node: "n2"},
+		"keys is missing":               {Join: "127.0.0.1:7000", Node: "n1"},
+		"add --node":                    {Join: "127.0.0.1:7000"},
+		"twice":                         {Hosts: []string{"127.0.0.1", "127.0.0.1"}, Shards: 2},
+		"other hosts cannot reach":      {Hosts: three, Shards: 2},
+		"without a port":                {Hosts: []string{"127.0.0.1:7000"}, Shards: 2},
+		"shards":                        {Hosts: three},
+	} {
+		dir := t.TempDir()
+		if _, err := h.Write(t.Context(), dir, os.Getegid()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if left, _ := os.ReadDir(dir); len(left) > 0 {
+			t.Errorf("%s: %v is left", want, left)
+		}
+	}
+}

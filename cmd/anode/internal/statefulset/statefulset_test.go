@@ -1,0 +1,63 @@
+package statefulset
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/directory"
+)
+
+func TestOnlyPodsOfTheSetAreChanged(t *testing.T) {
+	c := &overview.Cluster{}
+	for _, name := range []string{"db-0", "db-2", "db-3", "db-10", "db-04", "db-old-7", "7", "n5"} {
+		c.Nodes = append(c.Nodes, overview.Node{Node: name, Drained: name != "db-0"})
+	}
+	s := Set{"db", 3}
+	if got := fmt.Sprint(s.Surplus(c), s.Drained(c)); got != "[db-3 db-10] [db-2]" {
+		t.Error(got)
+	}
+}
+
+func TestPending(t *testing.T) {
+	ready := overview.Node{Node: "db-0", Ready: true}
+	for want, nodes := range map[string][]overview.Node{
+		"db-0 has not joined": nil,
+		"db-0 is not ready":   {{Node: "db-0"}},
+		"db-1 still runs":     {ready, {Node: "db-1"}},
+		"<nil>":               {ready, {Node: "db-1", Error: "no answer"}},
+	} {
+		if got := fmt.Sprint(Set{"db", 1}.Pending(&overview.Cluster{Nodes: nodes})); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestOnlyTheVolumeOfARemovedNodeIsEmptied(t *testing.T) {
+	nodes := []directory.Node{{Name: "db-3", Host: "a", Port: 7000}, directory.Node{Name: "db-4", Host: "b", Port: 7000}.Removal()}
+	for _, n := range nodes {
+		dir, file := t.TempDir(), directory.File{Disk: 1, Name: n.Name, Directory: directory.Directory{Nodes: nodes}}
+		for name, content := range map[string][]byte{directory.FileName: file.Encode(), "promise-0": nil, "lost+found": nil} {
+			if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		aside, err := Reuse(dir)
+		if err != nil || (aside != "") != n.Removed {
+			t.Fatalf("%s: %q, %v", n.Name, aside, err)
+		}
+		if !n.Removed {
+			aside = dir
+		}
+		for _, path := range []string{aside + "/" + directory.FileName, aside + "/promise-0", dir + "/lost+found"} {
+			if _, err := os.Stat(path); err != nil {
+				t.Errorf("%s: %v", n.Name, err)
+			}
+		}
+		if again, err := Reuse(dir); again != "" || err != nil {
+			t.Errorf("%s, at the next start: %q, %v", n.Name, again, err)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package statefulset
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
+)
+
+// asidePrefix begins the names of the subdirectories with the files of removed nodes.
+const asidePrefix = "removed-"
+
+// Reuse moves the files of a node that was removed from its cluster into a subdirectory, and
+// returns its path. It leaves any other data directory as it is, and returns "". A StatefulSet that
+// grows again gives a pod its old volume, and only an empty data directory can join.
+func Reuse(dataDir string) (aside string, err error) {
+	if !removed(dataDir) {
+		return "", nil
+	}
+	lock, err := opendir.OpenLocked(dataDir)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	entries, err := os.ReadDir(dataDir)
+	if err != nil {
+		return "", err
+	}
+	if aside, err = os.MkdirTemp(dataDir, asidePrefix); err != nil {
+		return "", err
+	}
+	move := func(name string) error {
+		return errors.Join(os.Rename(filepath.Join(dataDir, name), filepath.Join(aside, name)), fsync.Dir(dataDir))
+	}
+	for _, e := range entries {
+		if name := e.Name(); name != directory.FileName && name != "lost+found" && !strings.HasPrefix(name, asidePrefix) {
+			if err := move(name); err != nil {
+				return "", err
+			}
+		}
+	}
+	return aside, move(directory.FileName) // last, so that a start after a crash moves the rest
+}
+
+// removed reports whether a data directory says that its node was removed. If its file cannot be
+// read, the node reports that.
+func removed(dataDir string) bool {
+	b, err := os.ReadFile(filepath.Join(dataDir, directory.FileName))
+	if err != nil {
+		return false
+	}
+	file, err := directory.Decode(b)
+	own, _ := file.Directory.Node(file.Name)
+	return err == nil && own.Removed
+}
