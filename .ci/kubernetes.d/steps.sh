@@ -1,0 +1,140 @@
+#!/usr/bin/env bash
+# Uses the chart as docs/kubernetes.md describes.
+set -euo pipefail
+source .ci/lib.sh
+readonly nodes=app.kubernetes.io/component=node
+export ANODE_KEY_FILE=~/client-keys ANODE_TIMEOUT=60s
+
+install() {
+  helm install anode deploy/chart --wait --timeout 4m -f .ci/kubernetes.d/values.yaml "$@" >~/notes
+  ANODE_SERVERS=$(sed -n 's/ *ANODE_SERVERS=//p' ~/notes)
+  export ANODE_SERVERS
+  (umask 077 && secret anode-keys client-keys >"$ANODE_KEY_FILE")
+}
+upgrade() { helm upgrade anode deploy/chart --reset-then-reuse-values --wait --timeout 4m "$@" >/dev/null; }
+secret() { kubectl get secret "$1" -o go-template="{{index .data \"$2\" | base64decode}}"; }
+on() { kubectl exec "$1" -- /anode "${@:2}"; }
+evict() { kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f - <<<"{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"$1\"}}"; }
+redis() { redis-cli -h anode-redis.default.svc.cluster.local --tls --cacert ~/ca.crt "$@"; }
+
+# pods prints a field of the pods of all nodes.
+pods() { kubectl get pods -l "$nodes" -o jsonpath="{.items[*]$1}"; }
+
+# spread prints how many replicas the ready nodes have, in ascending order, and ? for other nodes.
+spread() { anode node list -o json | sed -E 's/.*"ready":true.*"replicas":([0-9]+).*/\1/; t; s/.*/?/' | sort | xargs; }
+
+# settled waits until there are as many pods and nodes as arguments, with these numbers of replicas.
+settled() {
+  eventually prints "^(true ?){$#}$" pods '.status.containerStatuses[0].ready'
+  eventually prints "^$*$" spread
+}
+
+# Between open_bank and close_bank, a client transfers money. It fails if money or a transfer is lost,
+# and without the argument "outage" at any error.
+open_bank() {
+  : >~/bank
+  kubetest bank "$@" >>~/bank 2>&1 &
+  bank=$!
+  eventually test -s ~/bank
+  prints '^open' cat ~/bank
+}
+close_bank() {
+  kill "$bank" || true
+  wait "$bank" || fail "the bank says: $(<~/bank)"
+  tail -n 1 ~/bank
+}
+
+say "install, in a namespace that allows no privileges"
+kubectl label namespace default pod-security.kubernetes.io/enforce=restricted >/dev/null
+refuses 'image.repository is not set' helm install anode deploy/chart
+helm template anode deploy/chart --set image.repository=anode,existingSecret=mine | kubectl create --dry-run=server -f - >/dev/null
+prints 'kind: PodMonitor' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
+install
+settled 4 4 4
+on anode-0 put greeting hello --timeout 60s
+eventually on anode-0 commit tapir
+eventually on anode-0 user add shop --read greeting --out /dev/shm/shop.key
+(umask 077 && on anode-0 statefulset take /dev/shm/shop.key >~/shop.key)
+prints '^hello$' anode get greeting --key-file ~/shop.key
+refuses 'is no credential' on anode-0 statefulset take /keys/keys
+on anode-0 dump - --timeout 60s >~/dump
+anode restore --check ~/dump
+eventually prints '"zone":"north"' anode node list -o json
+for address in $(pods .status.podIP); do eventually prints anode_replica_serving curl -sSf "http://$address:6999/metrics"; done
+secret anode-redis ca.crt >~/ca.crt
+eventually prints NOAUTH redis get greeting
+REDISCLI_AUTH=$(secret anode-keys redis-password)
+export REDISCLI_AUTH
+eventually prints '^hello$' redis get greeting
+
+say "refuse wrong values"
+refuses 'each shard needs 3 pods' upgrade --set replicas=2
+refuses 'cannot go back to one pod' upgrade --set replicas=1
+refuses 'set it to 4 again' upgrade --set shards=8
+refuses 'config.encryption cannot be set' upgrade --set config.encryption=off
+refuses 'replicaCount' upgrade --set replicaCount=5
+
+say "kill all containers"
+open_bank outage
+containers=$(pods '.status.containerStatuses[0].containerID')
+ctr -n k8s.io tasks list | awk -v ids="$containers" 'index(ids, $1) { print $2 }' | xargs kill -KILL
+eventually prints '^([1-9] ?){3}$' pods '.status.containerStatuses[0].restartCount'
+settled 4 4 4
+close_bank
+
+say "evict a pod; the budget refuses a second one"
+kubectl cordon kube >/dev/null
+open_bank
+eventually evict anode-0
+eventually prints '^Pending Running Running$' pods .status.phase
+refuses 'disruption budget' evict anode-1
+close_bank
+open_bank
+kubectl uncordon kube >/dev/null
+settled 4 4 4
+close_bank
+
+say "replace all pods at once, which changes all addresses"
+open_bank outage
+kubectl delete pods -l "$nodes" >/dev/null
+settled 4 4 4
+close_bank
+
+say "grow to five pods, and shrink to three"
+open_bank
+first=$(pods .metadata.uid)
+upgrade --set replicas=5
+settled 2 2 2 3 3
+upgrade --set replicas=3
+settled 4 4 4
+prints "^$first$" pods .metadata.uid
+close_bank
+
+say "roll back to five pods, which find the volumes of removed nodes, and again to three"
+open_bank
+helm rollback anode --wait --timeout 4m >/dev/null
+settled 2 2 2 3 3
+helm rollback anode --wait --timeout 4m >/dev/null
+settled 4 4 4
+close_bank
+
+say "upgrade to another image, with offloads"
+kubectl label namespace default pod-security.kubernetes.io/enforce- >/dev/null
+open_bank
+upgrade --set image.tag=v2,offloads=true,hostShm=true
+settled 4 4 4
+close_bank
+for pod in anode-{0..2}; do prints '^anode v2' on "$pod" version; done
+if anode doctor --interface lo >~/doctor; then
+  for pod in anode-{0..2}; do eventually prints 'offloads attached' on "$pod" status --admin 127.0.0.1:6999; done
+else
+  echo "this machine does not support offloads: $(<~/doctor)"
+fi
+eventually prints '^hello$' redis get greeting
+
+say "uninstall, and find keys and data again"
+transfers=$(anode get transfers)
+helm uninstall anode --wait --cascade foreground >/dev/null
+install --set redis.enabled=false
+prints "^$transfers$" anode get transfers
+prints "^$REDISCLI_AUTH$" secret anode-keys redis-password

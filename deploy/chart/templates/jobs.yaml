@@ -1,0 +1,47 @@
+{{- /*
+The job "drain" empties the pods that are about to go. If it fails, Helm changes nothing. An upgrade
+that is known to remove no pod does without it, so that it can repair a cluster that is down.
+The job "settle" removes the nodes of those pods afterwards, and gives shards to new ones.
+*/}}
+{{- $present := include "anode.presentReplicas" . | int }}
+{{- $keepsAll := and $present (le $present (int .Values.replicas)) }}
+{{- $before := $keepsAll | empty | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
+{{- range $job, $hooks := dict "drain" $before "settle" "post-install,post-upgrade,post-rollback" }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "anode.name" $ }}-{{ $job }}
+  labels: {{- include "anode.labels" $ | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ $hooks }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  # The command tries again by itself, so only a pod that was evicted is replaced.
+  backoffLimit: 0
+  podFailurePolicy:
+    rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
+  # Helm does not delete jobs that have failed, or for which it has stopped waiting.
+  activeDeadlineSeconds: 86400
+  ttlSecondsAfterFinished: 86400
+  template:
+    metadata: {{- include "anode.podMetadata" (list $ $job dict) | nindent 6 }}
+    spec:
+      {{- include "anode.pod" $ | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: {{ $job }}
+          {{- include "anode.client" $ | nindent 10 }}
+          args:
+            - statefulset
+            - {{ $job }}
+            - {{ include "anode.name" $ }}
+            - --pods={{ $.Values.replicas }}
+            - --replicas={{ min $.Values.replicas $.Values.shardReplicas }}
+            - --yes
+          resources: {requests: {cpu: 10m}, limits: {memory: 128Mi}}
+          volumeMounts: [{name: keys, mountPath: /keys}]
+      volumes:
+        - {{- include "anode.clientKeys" $ | nindent 10 }}
+{{- end }}

@@ -1,0 +1,137 @@
+{{- $name := include "anode.name" . }}
+{{- $selector := include "anode.selector" (list . "node") | fromYaml | toJson }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "anode.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # Nodes have to find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: {{ $selector }}
+  ports:
+    - {name: anode, port: 7000}
+    - {name: admin, port: 6999}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "anode.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {{ $selector }}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "anode.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ .Values.replicas }}
+  # No node is ready without others. An upgrade still replaces one pod at a time.
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {{ $selector }}}
+  template:
+    metadata:
+      {{- $checksum := include (print .Template.BasePath "/config.yaml") . | sha256sum }}
+      {{- $annotations := dict "checksum/config" $checksum "prometheus.io/scrape" "true" "prometheus.io/port" "6999" }}
+      {{- include "anode.podMetadata" (list . "node" $annotations) | nindent 6 }}
+    spec:
+      {{- include "anode.pod" . | nindent 6 }}
+      # More than the default of stop-wait. A node usually ends at once.
+      terminationGracePeriodSeconds: 90
+      {{- if .Values.onePodPerHost }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {{ $selector }}}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.zoneSpread }}
+          labelSelector: {matchLabels: {{ $selector }}}
+      containers:
+        - name: anode
+          {{- include "anode.image" . | nindent 10 }}
+          args: [statefulset, serve]
+          env:
+            - {name: ANODE_CONFIG, value: /etc/anode/anode.yaml}
+            - name: ANODE_NODE
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: ANODE_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # Caches can lead the pod's name to its predecessor for a while. So the node tells the
+            # others, and the clients, its IP address.
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - {name: ANODE_ADDRESS, value: "[$(POD_IP)]:7000"}
+          ports:
+            - {name: anode, containerPort: 7000}
+            - {name: admin, containerPort: 6999}
+          # The port is silent while the node loads its data, which may take an hour.
+          startupProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 3600
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 12
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            {{- if .Values.offloads }}
+            # Only root gets capabilities. The node goes on as user 7000, with the last three.
+            runAsNonRoot: false
+            runAsUser: 0
+            capabilities: {drop: [ALL], add: [CHOWN, DAC_OVERRIDE, SETGID, SETUID, BPF, NET_ADMIN, PERFMON]}
+            {{- else }}
+            capabilities: {drop: [ALL]}
+            {{- end }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/anode}
+            - {name: config, mountPath: /etc/anode}
+            - {name: keys, mountPath: /keys}
+            - {name: shm, mountPath: /dev/shm}
+            {{- if .Values.offloads }}
+            - {name: bpf, mountPath: /sys/fs/bpf}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        - name: keys
+          secret:
+            secretName: {{ include "anode.secret" . }}
+            defaultMode: 0440
+            items: [{key: keys, path: keys}]
+        - name: shm
+          {{- if .Values.hostShm }}
+          hostPath: {path: /dev/shm, type: Directory}
+          {{- else }}
+          emptyDir: {medium: Memory}
+          {{- end }}
+        {{- if .Values.offloads }}
+        - name: bpf
+          hostPath: {path: /sys/fs/bpf, type: Directory}
+        {{- end }}
+  # Claims are never deleted: after a kubectl scale they can have the only copies of a shard.
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ .Values.storage.size }}}}
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
