@@ -6,12 +6,14 @@ FUZZTIME ?= 10s
 SEEDS    ?= 200
 SEED     ?= 1
 
-# The linter and apidiff are built from source at fixed versions. They are not in go.mod, which lists
-# only what the product needs.
+# The linter, apidiff and nfpm are built from source at fixed versions. They are not in go.mod, which
+# lists only what the product needs.
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI_DIR      = $(shell $(GO) env GOPATH)/tools/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION  := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR       = $(shell $(GO) env GOPATH)/tools/apidiff-$(APIDIFF_VERSION)
+NFPM_VERSION     := v2.48.0
+NFPM_DIR          = $(shell $(GO) env GOPATH)/tools/nfpm-$(NFPM_VERSION)
 
 # In bench/peers and in shell scripts, only what is newer than this commit is linted.
 LINT_SINCE := 7e64ab8
@@ -32,7 +34,7 @@ build: ## build the command anode into bin/
 
 .PHONY: portable
 portable: ## check that everything compiles for other systems than Linux
-	GOOS=darwin $(GO) build ./...
+	GOOS=darwin CGO_ENABLED=0 $(GO) build -trimpath ./...
 
 # Tests of whole clusters mostly wait, so at least four packages run at a time.
 PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))
@@ -53,6 +55,10 @@ LONG_PACKAGES := ./cmd/anode ./shard/server ./paxos ./paxos/wire ./txn/twopc/lea
 # `make bpf-test` runs these long tests, and these packages, which need root for nearly everything.
 ROOT_TESTS    := $(call alternatives,NothingHostileIsTaken ModelAndProgramsAgree)
 ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
+# It also runs all tests of these packages, so CI leaves them to it.
+ifdef BPF_TEST_FOLLOWS
+ROOT_PACKAGES := $(ROOT_PACKAGES)|bpf|bpf/.*|bench/lab/torture|cmd/anode-lab
+endif
 
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
@@ -82,10 +88,15 @@ $(APIDIFF_DIR)/apidiff:
 # Each test of these packages runs in one goroutine, so the race detector only makes it ten times
 # slower. It still sees their code in the tests of nodes and clients.
 SEQUENTIAL := paxos|txn/twopc/.*|shard/multipaxos|bpf/model|bench/check|bench/lab/sim
+SEQUENTIAL := $(SEQUENTIAL)|paxos/ir|txn|txn/(history|occ|route|tapir|twopc)|shard|shard/status
+SEQUENTIAL := $(SEQUENTIAL)|internal/(directory|pathmtu|rights|rtt|share)
+# The same holds for the first two of these tests. The others only start programs, which are built
+# without the detector.
+WITHOUT_RACES := $(call alternatives,NothingHostileIsTaken ModelAndProgramsAgree PrometheusWatchesACluster BenchOfProcesses)
 
 .PHONY: race
 race: ## test everything with goroutines under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -timeout 15m $$($(GO) list ./... | grep -vE '/anode/($(SEQUENTIAL))$$')
+	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 15m -skip '$(WITHOUT_RACES)' $$($(GO) list ./... | grep -vE '/anode/($(SEQUENTIAL))$$')
 
 .PHONY: mutants
 mutants: ## put known bugs back, one at a time, and check that a test catches each; those in C need root
@@ -97,9 +108,9 @@ bpf-fresh: ## check that the committed kernel programs match their sources (need
 
 .PHONY: bpf-test
 bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, the laboratory; a skipped test fails
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 ./bpf/...
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp" ./cmd/anode
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -p 1 ./bench/lab/offload ./bench/lab/netns ./bench/lab/torture ./cmd/anode-lab
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off ./bpf/...
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp" ./cmd/anode
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 ./bench/lab/offload ./bench/lab/netns ./bench/lab/torture ./cmd/anode-lab
 
 .PHONY: bpf-fuzz
 bpf-fuzz: ## fuzz the kernel programs against their model for FUZZTIME; needs root
@@ -186,6 +197,15 @@ image: ## build the container image anode:latest, and keys for docker-compose.ym
 	@# docker-compose.yml, and a node drops it when it starts.
 	@if [[ $$(docker version --format '{{.Server.Version}}') =~ ^(1[0-9]|20)\. ]] && ! grep -qs ^ANODE_CAP_BPF= .env; then \
 	  printf 'ANODE_CAP_BPF=SYS_ADMIN\nANODE_CAP_PERFMON=KILL\n' >> .env; fi
+
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+
+.PHONY: release
+release: $(NFPM_DIR)/nfpm ## write archives, packages, images and the chart of VERSION=v1.2.3 into dist/
+	@GO=$(GO) NFPM=$< bash deploy/release/build '$(VERSION)' $(PLATFORMS)
+
+$(NFPM_DIR)/nfpm:
+	CGO_ENABLED=0 GOBIN=$(NFPM_DIR) $(GO) install -trimpath github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 
 .PHONY: ci
 ci: ## run all checks that a change must pass; as root it installs missing tools

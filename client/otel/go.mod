@@ -3,7 +3,7 @@ module github.com/anodekv/anode/client/otel
 go 1.26.0
 
 require (
-	github.com/anodekv/anode v0.0.0-00010101000000-000000000000
+	github.com/anodekv/anode v0.0.0-20261229013348-cffc14ce7a84
 	go.opentelemetry.io/otel v1.45.0
 	go.opentelemetry.io/otel/metric v1.45.0
 	go.opentelemetry.io/otel/sdk v1.45.0
@@ -36,5 +36,6 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-// The repository has no released versions yet.
+// This counts only inside the repository. Programs get at least the version above, so raise it
+// when this module needs something newer, and for each release.
 replace github.com/anodekv/anode => ../..

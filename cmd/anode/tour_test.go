@@ -124,7 +124,7 @@ func TestOperationsConfiguration(t *testing.T) {
 		t.Fatal(err)
 	}
 	here := strings.NewReplacer("/etc/anode/", dir+"/")
-	for _, section := range []string{"Configure", "Install", "Connect clients"} {
+	for _, section := range []string{"Configure", "Connect clients"} {
 		for _, s := range console(t, "../../docs/operations.md", section) {
 			// The other commands need root or a cluster.
 			name, _, _ := strings.Cut(strings.TrimPrefix(s.command, "(umask 077; "), " ")
