@@ -45,7 +45,7 @@ func statefulSetCommand() *cobra.Command {
 
 func podServeCommand() *cobra.Command {
 	cmd := serveCommand()
-	cmd.Long = `Run a node as 'anode serve' does. If it has joined the cluster and was removed,
+	cmd.Long = `Run a node as 'anode serve' does. If it has joined the cluster and has retired,
 move its files into a subdirectory first, so that it joins again.` + hookExitCodes
 	cmd.Use, cmd.Example = "serve", "  anode statefulset serve --config /etc/anode/anode.yaml"
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
@@ -58,7 +58,7 @@ move its files into a subdirectory first, so that it joins again.` + hookExitCod
 			return fmt.Errorf("empty the data directory of a removed node: %w", err)
 		}
 		if aside != "" {
-			printWarnings([]string{"the node was removed, and joins again; its old files in " + aside + " are no longer needed"})
+			printWarnings([]string{"the node had retired, and joins again; its old files in " + aside + " are no longer needed"})
 		}
 		return nil
 	}

@@ -35,6 +35,19 @@ func TestPending(t *testing.T) {
 	}
 }
 
+func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
+	d := directory.Directory{Shards: []directory.Shard{{Members: []string{"db-3"}}}, Plan: directory.Plan{Drained: []string{"db-3", "db-4"}}}
+	for name, want := range map[string]bool{"db-3": false, "db-4": true, "db-5": false} {
+		dir, file := t.TempDir(), directory.File{Disk: 1, Name: name, Directory: d}
+		if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if retired(dir) != want {
+			t.Errorf("%s: want %v", name, want)
+		}
+	}
+}
+
 func TestOnlyTheVolumeOfARemovedNodeIsEmptied(t *testing.T) {
 	nodes := []directory.Node{{Name: "db-3", Host: "a", Port: 7000}, directory.Node{Name: "db-4", Host: "b", Port: 7000}.Removal()}
 	for _, n := range nodes {

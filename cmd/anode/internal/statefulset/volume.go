@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/internal/directory"
@@ -14,11 +15,11 @@ import (
 // asidePrefix begins the names of the subdirectories with the files of removed nodes.
 const asidePrefix = "removed-"
 
-// Reuse moves the files of a node that was removed from its cluster into a subdirectory, and
+// Reuse moves the files of a node that has retired from its cluster into a subdirectory, and
 // returns its path. It leaves any other data directory as it is, and returns "". A StatefulSet that
 // grows again gives a pod its old volume, and only an empty data directory can join.
 func Reuse(dataDir string) (aside string, err error) {
-	if !removed(dataDir) {
+	if !retired(dataDir) {
 		return "", nil
 	}
 	lock, err := opendir.OpenLocked(dataDir)
@@ -46,14 +47,16 @@ func Reuse(dataDir string) (aside string, err error) {
 	return aside, move(directory.FileName) // last, so that a start after a crash moves the rest
 }
 
-// removed reports whether a data directory says that its node was removed. If its file cannot be
-// read, the node reports that.
-func removed(dataDir string) bool {
+// retired reports whether a data directory says that its node was removed, or is drained and has
+// left all shards. A pod ends between the two, and so does not hear of its removal. If the file
+// cannot be read, the node reports that.
+func retired(dataDir string) bool {
 	b, err := os.ReadFile(filepath.Join(dataDir, directory.FileName))
 	if err != nil {
 		return false
 	}
 	file, err := directory.Decode(b)
 	own, _ := file.Directory.Node(file.Name)
-	return err == nil && own.Removed
+	member := slices.ContainsFunc(file.Directory.Shards, func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
+	return err == nil && (own.Removed || !member && slices.Contains(file.Directory.Plan.Drained, file.Name))
 }
