@@ -159,3 +159,15 @@ func overlappingBursts(t *testing.T) string {
 	}
 	return ""
 }
+
+func TestRequestsThatWaitedForOneTurnGetOneBurst(t *testing.T) {
+	c := quietGroup(t, 3, DefaultLimits()).hosts[0].core
+	for range 5 {
+		c.requestSnapshot(1, Install, &Fetch{At: 1, Offset: 100})
+		c.requestSnapshot(1, Install, &Fetch{At: 1, Offset: 200})
+		c.requestSnapshot(2, Install, &Fetch{At: 1, Offset: 100})
+	}
+	if len(c.out.Snapshots) != 3 {
+		t.Errorf("three different requests get %d bursts", len(c.out.Snapshots))
+	}
+}

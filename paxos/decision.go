@@ -39,6 +39,14 @@ func (c *Core) ownCopy() Copy {
 	return held
 }
 
+// blank reports whether this replica knows that its disk has never held an entry. An empty journal
+// proves that only at the first restart. Later it may be one that has replaced lost files.
+func (c *Core) blank() bool {
+	const firstRestart = 2
+	whole := c.status.hasState() || c.recovery.hasLog() && !c.recovery.logDamaged()
+	return whole && c.formation.Epoch == 0 && c.log.last() == 0 && c.incarnation <= firstRestart
+}
+
 // copies returns the copies of all replicas, by their last answers.
 func (c *Core) copies() *copies { return c.loss.copies(&c.members, c.ownAnswer(0)) }
 
@@ -120,6 +128,9 @@ func (c *Core) AcceptLoss(now Time) error {
 // for a while, because one of them may still have its complete state. With fewer undamaged copies
 // an operator has to decide, even if all replicas answer.
 //
+// A group that has just formed may have no entry on its disks. If all replicas answer, a blank one
+// counts like an undamaged copy, because it was not among the f+1 disks of any entry.
+//
 // A replica that is missing cannot take part with its old state later. It learns of the new
 // generation, and recovers.
 func (c *Core) tickColdStart() {
@@ -127,7 +138,9 @@ func (c *Core) tickColdStart() {
 		return
 	}
 	absent, ok := c.loss.silent(&c.members, &c.formation, c.presence.heard[:], c.now.Add(-c.cfg.ColdStart))
-	if copies := c.copies(); ok && c.members.majority(copies.undamaged) {
+	copies := c.copies()
+	counts := func(r ReplicaID) bool { return copies.undamaged(r) || absent == 0 && copies.answer(r).Blank }
+	if ok && c.members.majority(counts) {
 		if !copies.nobodyEnters() {
 			return
 		}

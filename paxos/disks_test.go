@@ -20,6 +20,8 @@ var diskScenarios = []struct {
 	{"writes are asked for with pauses, unless they are urgent", paceWrites, []string{"writes-unpaced", "urgent-paced"}},
 	{"a write that takes long is asked of all followers", repeatWrite, nil},
 	{"damaged copies do not start cold", startColdDamaged, []string{"damaged-copies-count"}},
+	{"a group that has just formed starts cold", startColdBlank, []string{"blank-never-counts"}},
+	{"journals that replace lost ones do not start cold", startColdWithNewJournals, []string{"replaced-journal-is-blank"}},
 	{"a copy keeps its end until the new generation is on disk", startColdWithoutSource, []string{"carried-end-dropped"}},
 	{"a source that has lost its copy does not begin with an older one", restartSourceWithLess, []string{"source-has-less"}},
 	{"five replicas decide early only with all followers", startColdWithOldLeader, []string{"three-of-four-decide"}},
@@ -204,6 +206,47 @@ func startColdDamaged() string {
 		return err.Error()
 	}
 	return g.beginsWith()
+}
+
+// emptyJournals lets each host without a log find a journal that has no record, and lacks its ring.
+func (g *group) emptyJournals() {
+	for _, h := range g.hosts {
+		if h.saved == nil {
+			h.saved = &SavedState{}
+		}
+	}
+}
+
+// The power fails when no disk has the first entry, or only a minority.
+func startColdBlank() string {
+	for _, all := range [][]int{{0, 1, 2}, {0, 1, 2, 3, 4}} {
+		for written := range len(all)/2 + 1 {
+			g := newGroup(len(all), 1, DefaultTiming(), DefaultLimits())
+			g.durability, g.carry = journaled, func(packet) {}
+			g.startFormed()
+			for _, h := range g.hosts[:written] {
+				g.write(h)
+			}
+			if g.restart(g.emptyJournals, all...); g.auditor.err != nil || g.auditor.epoch == 0 || g.serving() == nil {
+				return fmt.Sprintf("with the entry on %d of %d disks the group does not begin again (%v)", written, len(all), g.auditor.err)
+			}
+		}
+	}
+	return ""
+}
+
+// All journals are deleted. After another power cut the new ones look as if they were the first.
+func startColdWithNewJournals() string {
+	g := onDisks(3)
+	g.restart(func() {
+		for _, h := range g.hosts {
+			g.leave(h, journal{}, false)
+		}
+	}, 0, 1, 2)
+	if g.restart(g.emptyJournals, 0, 1, 2); g.auditor.epoch > 0 || !g.hosts[0].core.State().Lost {
+		return "the group is not closed"
+	}
+	return ""
 }
 
 // Replicas 0 and 1 have an entry on disk, and replica 1 a later view, too. They start cold from the

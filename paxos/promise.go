@@ -204,6 +204,8 @@ type FormReply struct {
 	// Stayers is set if the copy ends with a change of members. It has the named disk of each
 	// member that stays, and 0 for the others.
 	Stayers []uint64
+	// Blank: the sender has no copy because its disk has never held an entry.
+	Blank bool
 }
 
 var (

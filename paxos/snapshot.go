@@ -63,6 +63,14 @@ func (c *Core) requestSnapshot(to ReplicaID, purpose Purpose, f *Fetch) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
+	// A receiver repeats its request while a turn takes long. A burst for each copy would make the
+	// next turn longer still.
+	for _, r := range c.out.Snapshots {
+		if r.To == to && r.Purpose == purpose && r.View == c.promised && r.At == f.At && r.Offset == f.Offset {
+			c.ignore(IgnoredDuplicate)
+			return
+		}
+	}
 	r := SnapshotRequest{
 		To: to, Purpose: purpose, View: c.promised, At: f.At, Offset: f.Offset, Cursor: f.Cursor, Skip: f.Skip,
 	}
