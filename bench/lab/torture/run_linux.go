@@ -223,7 +223,7 @@ func (r *run) play(ctx context.Context) error {
 		}
 		removal := r.Plan.Moves && number%removalEvery == firstRemoval && time.Since(r.began)+3*sessionTimeout < r.For
 		if removal && r.failOn(r.awaitRemoval(ctx)) {
-			break
+			return ctx.Err()
 		}
 		if err := play(ctx, round); err != nil {
 			return err
