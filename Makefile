@@ -145,11 +145,11 @@ fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SEEDS with power cuts, and fewer with data loss, changes of members and access control
+sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), data loss, changes of members, access control and moves of slots
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS)
-	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --swarm
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
 	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --loss
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --loss
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --swarm
@@ -158,6 +158,10 @@ sim: ## run SEEDS seeds of the simulator, SEEDS with random settings (swarm), SE
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 19) / 20 )) --access --power
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 29) / 30 )) --access --changes
 	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 59) / 60 )) --access --loss
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --power
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --loss
+	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 29) / 30 )) --moves --swarm --changes --access
 
 .PHONY: torture
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4

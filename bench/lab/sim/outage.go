@@ -44,8 +44,11 @@ func (p *powerLoss) outage() {
 	}
 	if p.plan().Moves {
 		p.hurry()
-		p.reshard()
-		p.relax()
+		g := p.reshard()
+		if p.relax(); p.w.chance(0.4) {
+			p.cutShard(g)
+			return
+		}
 	}
 	repair := p.disturb()
 	// Time passes between two of the cuts, or between all.
@@ -71,6 +74,22 @@ func (p *powerLoss) outage() {
 	}
 	repair()
 	p.stayDown()
+	p.restore(victims)
+}
+
+// cutShard lets the disks of a shard hang, and then cuts the power of its hosts. A move has them
+// write at once, so a power cut would otherwise seldom take one of its entries.
+func (p *powerLoss) cutShard(g wire.GroupID) {
+	var victims []*host
+	for _, s := range p.c.groups[g] {
+		s.journal.hangs, victims = true, append(victims, s.host)
+	}
+	p.nemesis.count["disks hang"]++
+	p.work(p.w.between(lossWindow/4, lossWindow))
+	for _, h := range victims {
+		p.cutPower(h)
+		h.seats[g].journal.hangs = false
+	}
 	p.restore(victims)
 }
 
