@@ -131,6 +131,8 @@ func (w *Watch) Requests() (requests []Request) {
 		}
 		partial := s.partial()
 		switch {
+		case idle && w.pending():
+			q.Need = w.need // the round ends at once
 		case idle:
 		case !s.more && !s.through.Before(txn.EndOf(w.need)):
 			continue
