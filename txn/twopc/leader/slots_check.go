@@ -62,6 +62,9 @@ func (l *Leader) checkOwner(from sender, command participant.Command) *txn.Refus
 // refuseMisdirected refuses a read that the shard cannot answer with its slots, and reports whether
 // it did.
 func (l *Leader) refuseMisdirected(r *read) bool {
+	if r.time != 0 {
+		l.mover.purger.read(r.time)
+	}
 	if r.ownership|l.state.Ownership().Version == 0 && !l.mover.reclaim.closed {
 		return false // the decoder has checked the keys
 	}
@@ -81,8 +84,6 @@ func (l *Leader) checkRead(r *read) *txn.Refusal {
 		return l.mover.reclaim.refusal()
 	case r.watch != nil:
 		time = r.watch.firstTime()
-	case time != 0:
-		l.mover.purger.read(time)
 	}
 	if r.ownership != o.Version && (time <= 0 || time > o.ValidThrough(r.ownership)) {
 		return l.wrongVersion(r.ownership)

@@ -29,6 +29,9 @@ type holdBack struct {
 
 func (h *holdBack) active() bool { return h.slots != nil }
 
+// ending reports whether a Release is near, which any write in the slots would delay.
+func (h *holdBack) ending() bool { return h.active() && h.final }
+
 // begin begins a hold unless there is one, or the last one has just failed.
 func (h *holdBack) begin(l *Leader, set slots.Set) {
 	if !h.active() && l.now >= h.next {

@@ -24,7 +24,9 @@ type purger struct {
 	kept map[txn.Timestamp]*keptKeys
 	// neededUntil is until when another shard is known to wait for a purge.
 	neededUntil wire.Time
-	last        []byte // the last Purge, as a command
+	// readUntil is until when the last snapshot read counts as open.
+	readUntil wire.Time
+	last      []byte // the last Purge, as a command
 }
 
 // keptKeys says until when a snapshot read may begin that needs keys, and one may be open.
@@ -39,16 +41,17 @@ func (p *purger) of(c move.Change) *keptKeys {
 		left := func(since txn.Timestamp) wire.Duration {
 			return retention - min(max(wire.Duration(l.wall()-since), 0), retention)
 		}
-		p.kept[c.Time] = &keptKeys{l.now.Add(max(left(c.Time), retention/returnDivisor)), l.now.Add(left(c.Moment))}
+		p.kept[c.Time] = &keptKeys{l.now.Add(max(left(c.Time), retention/returnDivisor)), max(l.now.Add(left(c.Moment)), p.readUntil)}
 	}
 	return p.kept[c.Time]
 }
 
 // read keeps the keys that a snapshot read at a time needs.
 func (p *purger) read(time txn.Timestamp) {
+	p.readUntil = p.l.now.Add(p.l.cfg.Retention)
 	if o := p.l.state.Ownership(); time <= o.Changed && time >= p.l.state.Store().Horizon() {
 		for c := range o.Kept(time) {
-			p.of(c).open = p.l.now.Add(p.l.cfg.Retention)
+			p.of(c).open = p.readUntil
 		}
 	}
 }

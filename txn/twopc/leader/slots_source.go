@@ -56,6 +56,8 @@ type attempt struct {
 	// backlog is what was left to send again after the last batch. behind counts how often it grew.
 	backlog int64
 	behind  int
+	// blockedAt is since when the copy is complete and cannot be released, or 0.
+	blockedAt wire.Time
 }
 
 // due reports whether tick has something to do before the next look at the directory.
@@ -151,6 +153,11 @@ func (s *source) continueCopy(out *move.Outgoing) {
 	l, a, h := s.l, &s.attempt, &s.hold
 	small := a.copy.Backlog() <= l.cfg.BatchBytes
 	ending := small && a.copy.Walked() && s.mayRelease(out)
+	if ending {
+		a.blockedAt = 0
+	} else if small && a.copy.Walked() {
+		a.blockedAt = cmp.Or(a.blockedAt, l.now)
+	}
 	switch {
 	case ending || a.behind >= maxBehind:
 		h.begin(l, out.Slots)
@@ -246,7 +253,7 @@ func (s *source) receive(from route.Target, body []byte) bool {
 }
 
 // rest returns the pause after a batch that has taken some time. While clients write, the copy
-// leaves them half of the time.
+// leaves them two thirds of the time.
 func (s *source) rest(took wire.Duration) wire.Duration {
 	l, a := s.l, &s.attempt
 	switch {
@@ -257,13 +264,16 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 	case a.copy.Walked() || a.sentAt == l.state.Applied():
 		return 0
 	}
-	return min(took, busyPause)
+	return 2 * min(took, busyPause)
 }
 
-// stuck reports whether a batch has waited for too long. A target that answers may wait for a
-// purge.
+// stuck reports whether the Release or a batch has waited for too long. A target that answers may
+// wait for a purge.
 func (s *source) stuck() bool {
 	a, patience := &s.attempt, movePatience
+	if a.blockedAt != 0 && s.l.now.Sub(a.blockedAt) > patience {
+		return true
+	}
 	if a.reply.Verdict != 0 {
 		patience += s.l.cfg.Retention
 	}
@@ -272,6 +282,9 @@ func (s *source) stuck() bool {
 
 func (s *source) cancel(out *move.Outgoing) {
 	l, m := s.l, s.load(out)
+	if s.attempt.blockedAt != 0 { // other sources get a turn at the target
+		s.restUntil = l.now.Add(movePatience)
+	}
 	if s.attempt.reply.Verdict == move.Full {
 		if s.maxSlots = (out.Slots.Count() + 1) / 2; out.Slots.Count() == 1 {
 			s.restUntil = l.now.Add(fullPause)

@@ -18,6 +18,8 @@ type target struct {
 	// dropAt is when the copy of attempt is given up.
 	attempt wire.Op
 	dropAt  wire.Time
+	// released is the last attempt whose source is known to have let its slots go.
+	released wire.Op
 }
 
 // tick drops a copy whose source is silent, or has given it up.
@@ -68,7 +70,14 @@ func (t *target) receive(from wire.Caller, source wire.GroupID, body []byte) boo
 func (t *target) hear(m *move.Load) {
 	l, o := t.l, t.l.state.Ownership()
 	switch in := &o.In; {
-	case in.Attempt == 0 || in.Source != m.Source || m.Attempt < in.Attempt:
+	case in.Attempt == 0:
+		if m.Released != 0 {
+			t.released = m.Attempt
+		}
+	case in.Source != m.Source && m.Released != 0 && t.released != in.Attempt && o.Judge(m) == move.Busy:
+		// Nobody serves released slots, so they come first.
+		l.mover.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, l.mover.wake)
+	case in.Source != m.Source || m.Attempt < in.Attempt:
 	case m.Attempt == in.Attempt && !m.Cancelled:
 		t.attempt, t.dropAt = in.Attempt, l.now.Add(movePatience)
 	default:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/internal/move"
 	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -70,8 +71,10 @@ var copyScenarios = []moveScenario{
 		page, _ := rights.Page(slices.Values([]*rights.Record{new(revoked(billing))}))
 		w.a.log(wire.KindSetUser, &rights.SetUser{Records: page})
 		w.plan(w.b)
-		w.pass(15 * wire.Second)
+		w.pass(5 * wire.Second)
 		must(!w.tryRelease(w.a.s.Applied()) && strings.Contains(w.a.Slots().Waits, "user records"), "a: %+v", w.a.Slots())
+		w.pass(10 * wire.Second)
+		must(w.b.own().In.Attempt == 0, "the move keeps others from its target")
 		w.b.log(wire.KindSetUser, &rights.SetUser{Records: page})
 		w.moveTo(w.b)
 	}},
@@ -110,6 +113,13 @@ var copyScenarios = []moveScenario{
 		w.until("b drops and purges", func() bool { return len(w.b.own().Foreign) == 0 })
 		w.moveTo(w.b)
 		w.b.shows("a=1 b=1 c=1")
+	}},
+	{"released slots come before another copy", "", func(w *moving) {
+		w.releaseTo(w.b)
+		w.until("b drops and purges", func() bool { return len(w.b.own().Foreign) == 0 })
+		w.b.log(wire.KindLoad, &move.Load{Source: 2, Target: 1, Move: 99, Attempt: 99, Slots: slots.Between(0, 1)})
+		w.blocked = nil
+		w.onlyOwner(w.b)
 	}},
 	{"a whole copy comes again", "slots-taken-twice", func(w *moving) {
 		w.a.write("a=1")

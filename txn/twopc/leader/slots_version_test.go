@@ -90,6 +90,14 @@ var versionScenarios = []moveScenario{
 		w.a.showsAt(0, then, "a=1")
 		w.moveTo(w.a)
 	}},
+	{"a read before the Release keeps the keys at a full source", "", func(w *moving) {
+		then := w.a.write("a=1")
+		w.a.SetMemory(1, "n")
+		w.a.showsAt(0, then, "a=1")
+		w.moveTo(w.b)
+		w.pass(wire.Second)
+		w.a.showsAt(0, then, "a=1")
+	}},
 	{"a watch spans a move", "watch-passes-border", func(w *moving) {
 		start := txn.EndOf(w.a.s.Clock())
 		w.a.write("a=1")
