@@ -58,7 +58,7 @@ func (c *Client) awaitLevel(ctx context.Context, op, key string, g wire.GroupID,
 	for n := 1; ; n++ {
 		k := c.pool.getCall(callMoment)
 		k.groups = []wire.GroupID{g}
-		if err := c.do(ctx, k, op, key); err != nil {
+		if err := c.doOnce(ctx, k, op, key); err != nil {
 			return 0, err
 		}
 		done := k.result
@@ -66,6 +66,8 @@ func (c *Client) awaitLevel(ctx context.Context, op, key string, g wire.GroupID,
 		switch level := c.levelOf(g); {
 		case level >= wanted:
 			return level, nil
+		case done.Result == coordinator.ResultMoved: // the shard may be gone, and moves need a higher level
+			return wanted, nil
 		case done.Result != coordinator.ResultCommitted:
 			if done.Result == coordinator.ResultUnknown { // the caller's transaction was not sent
 				done.Result = coordinator.ResultCancelled
@@ -86,9 +88,6 @@ func (c *Client) awaitLarge(ctx context.Context, op, key string, groups []wire.G
 			continue
 		}
 		level, err := c.awaitLevel(ctx, op, key, g, coordinator.LargeLevel)
-		if hasKind(err, errMoved) { // moves need a higher level
-			continue
-		}
 		if err != nil {
 			return err
 		}
