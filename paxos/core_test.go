@@ -119,7 +119,7 @@ func TestLimits(t *testing.T) {
 
 // The largest command fills a frame, alone and in a log transfer.
 func TestLargestCommand(t *testing.T) {
-	g := quietGroup(t, 3, func() Limits { l := DefaultLimits(); l.QueueBytes = 1 << 24; return l }())
+	g := quietGroup(t, 3, DefaultLimits())
 	var sent int
 	g.carry = func(p packet) { sent = max(sent, p.frame.Size()) }
 	if err := g.propose(g.hosts[0], strings.Repeat("x", MaxCommand)); err != nil {

@@ -30,9 +30,9 @@ soon as all of its nodes run, or more than half of them for 10 seconds. For
 that, more than half of them need an undamaged copy on disk.
 
 In a cluster with several shards, an accepted loss can split transactions: the
-other shards keep their parts of what the lost shard no longer has. If the number
-of shards has ever changed, a lost shard serves only when all others answer:
-accept the losses of all shards, also those on other nodes.
+other shards keep their parts of what the lost shard no longer has. If the
+number of shards has ever changed, a lost shard serves only when all others
+answer: accept the losses of all shards, also those on other nodes.
 
 Start all nodes first, because one of them may hold a better copy. Run the
 command without --accept-data-loss to see what would be lost: it changes
