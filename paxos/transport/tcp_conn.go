@@ -40,6 +40,12 @@ func (f format) appendPrefix(b []byte, length int, offset uint16) []byte {
 // stepBytes is the number of bytes that must arrive within tcpTimeouts.step.
 const stepBytes = 128 << 10
 
+// scaled returns a timeout once for each basicStreamed bytes, so that a larger frame needs no
+// faster link.
+func scaled(timeout time.Duration, bytes int) time.Duration {
+	return timeout * time.Duration(1+(bytes-1)/basicStreamed)
+}
+
 // Reasons to close a connection.
 var (
 	errHello      = errors.New("transport: the peer is not authenticated")
@@ -136,7 +142,7 @@ func (c *tcpConn) readPrefix(patience time.Duration) (size int, offset uint16, e
 // skip discards the next n bytes.
 func (c *tcpConn) skip(n int) error {
 	if c.in.Buffered() < n {
-		_ = c.conn.SetReadDeadline(time.Now().Add(c.m.timeouts.frame)) // fails only where the read does
+		_ = c.conn.SetReadDeadline(time.Now().Add(scaled(c.m.timeouts.frame, n))) // fails only where the read does
 	}
 	_, err := c.in.Discard(n)
 	return timeoutError(err)
@@ -146,16 +152,18 @@ func (c *tcpConn) skip(n int) error {
 // with the announced size. If it gets none within wait, the error is errNoRoom, and len(r.data)
 // bytes have been read.
 func (c *tcpConn) readInto(to *inbox, r *reception, wait time.Duration) error {
-	limit := time.Now().Add(c.m.timeouts.frame)
+	limit := time.Now().Add(scaled(c.m.timeouts.frame, r.size))
 	for have := 0; have < r.size; have = len(r.data) {
 		if have == cap(r.data) && !to.grow(c.m.ctx, r, min(wait, time.Until(limit))) {
 			to.drop(r)
 			return errNoRoom
 		}
-		deadline := time.Now().Add(min(c.m.timeouts.step, time.Until(limit)))
-		if r.finishing { // other datagrams wait for this one
-			limit = deadline
+		// Other datagrams wait for one that is finishing. But a node's large entry keeps its time:
+		// it may exceed the budget all alone, and its shard cannot go on without it.
+		if r.finishing && (r.client || r.size <= basicStreamed) {
+			limit = time.Now().Add(min(scaled(c.m.timeouts.step, r.size), time.Until(limit)))
 		}
+		deadline := time.Now().Add(min(c.m.timeouts.step, time.Until(limit)))
 		_ = c.conn.SetReadDeadline(deadline) // fails only where the read does
 		r.data = r.data[:min(have+stepBytes, cap(r.data))]
 		if _, err := io.ReadFull(c.in, r.data[have:]); err != nil {
@@ -171,7 +179,11 @@ func (c *tcpConn) readInto(to *inbox, r *reception, wait time.Duration) error {
 // write sends chunks of a queue, without the part that the owner has written. It changes the list.
 func (c *tcpConn) write(chunks *net.Buffers) error {
 	(*chunks)[0], c.written = (*chunks)[0][c.written:], 0
-	_ = c.conn.SetWriteDeadline(time.Now().Add(c.m.timeouts.frame)) // fails only where the write does
+	bytes := 0
+	for _, chunk := range *chunks {
+		bytes += len(chunk)
+	}
+	_ = c.conn.SetWriteDeadline(time.Now().Add(scaled(c.m.timeouts.frame, bytes))) // fails only where the write does
 	_, err := chunks.WriteTo(c.conn)
 	return timeoutError(err)
 }

@@ -24,7 +24,7 @@ type tcpTimeouts struct {
 	dial  time.Duration // until it is open
 	hello time.Duration // until both ends are authenticated
 	step  time.Duration // for stepBytes of a frame
-	frame time.Duration // for a whole frame, in either direction
+	frame time.Duration // for a whole frame, in either direction; see scaled
 	// idle is how long the side that opened a stream keeps it while nothing arrives. The side that
 	// accepted a connection waits twice as long, so that hardly anything is sent into one that is
 	// being closed.
