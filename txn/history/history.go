@@ -71,6 +71,7 @@ func (h *History) Forgotten() txn.Timestamp { return h.forgotten }
 // Reset forgets all changes. The history is complete after a time.
 func (h *History) Reset(after txn.Timestamp) {
 	h.blocks, h.bytes, h.forgotten = nil, 0, after
+	h.newest, h.largest = commit{}, commit{}
 }
 
 // Add adds a change that an op has made. It does not copy a value of at least
@@ -84,12 +85,19 @@ func (h *History) Add(op wire.Op, c *txn.Change) {
 	}
 	b := &h.blocks[len(h.blocks)-1]
 	b.add(c)
+	h.count(b, c)
+	h.trim()
+}
+
+// count counts a change of the last block.
+func (h *History) count(b *block, c *txn.Change) {
 	size := b.count(c)
 	if h.bytes += size; h.newest.time != c.Stamp.Time {
 		h.newest = commit{time: c.Stamp.Time}
 	}
-	h.newest.bytes += size
-	h.trim()
+	if h.newest.bytes += size; h.newest.bytes >= h.largest.bytes {
+		h.largest = h.newest
+	}
 }
 
 // FirstShared returns the first op whose long values the history may still use.
@@ -115,7 +123,7 @@ func (h *History) room() int64 {
 	if !h.watched {
 		return min(h.limit, unwatchedBytes)
 	}
-	if h.largest.time <= h.forgotten || h.newest.bytes >= h.largest.bytes {
+	if h.largest.time <= h.forgotten {
 		h.largest = h.newest
 	}
 	if h.largest.bytes <= txn.BasicValueBytes {

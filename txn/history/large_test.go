@@ -18,6 +18,17 @@ func TestACommitLargerThanTheHistory(t *testing.T) {
 		add(5, i)
 	}
 	add(6, n)
+	head, blocks := h.Snapshot()
+	loaded := New(limit)
+	loader := loaded.Load(1, *head)
+	for _, b := range blocks {
+		if err := loader.Add(b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if loaded.Bytes() != h.Bytes() {
+		t.Errorf("%d of %d bytes are loaded from a snapshot", loaded.Bytes(), h.Bytes())
+	}
 	for q := (txn.WatchRequest{After: txn.EndOf(4)}); q.Skip < n; {
 		reply, ok := h.Read(&q, txn.Stamp{}, 6)
 		if !ok || len(reply.Changes) == 0 {

@@ -55,7 +55,7 @@ func (l *Loader) Add(next Block) error {
 	h.begin(l.next, next)
 	b := &h.blocks[len(h.blocks)-1]
 	for c := new(txn.Change); next.take(c); {
-		h.bytes += b.count(c)
+		h.count(b, c)
 	}
 	if len(next.Text)+len(next.Long) > 0 {
 		return ErrMalformed

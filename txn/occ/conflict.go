@@ -9,11 +9,11 @@ import (
 // Conflict reports whether the order of two transactions matters: one writes what the other reads
 // or writes.
 func Conflict(a, b *txn.Work) bool {
-	const few = 256 // entries, each of which is compared with all of the other transaction
+	const few, fewPairs = 8, 1 << 16 // up to either, comparing all pairs of entries is cheap
 	if entries(a) > entries(b) {
 		a, b = b, a
 	}
-	if entries(a) <= few {
+	if entries(a) <= few || entries(a) <= fewPairs/entries(b) {
 		return overwrites(a, b, true) || overwrites(b, a, false)
 	}
 	locks := NewSet()

@@ -199,14 +199,18 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	c.unfinished[t.seq] = t
 	c.launched.push(t)
+	small := deferredBelow(requests)
 	for i := range t.participants {
 		p := &t.participants[i]
 		p.group.unfinished++
 		p.group.records++
 		c.sendDelayed(now, p.group)
-		if early {
+		switch {
+		case early:
 			c.propose(now, p, requests[i])
-		} else {
+		case len(requests[i].Body) < small && !requests[i].large():
+			p.deferred = requests[i]
+		default:
 			c.ask(now, p, requests[i])
 		}
 	}

@@ -155,6 +155,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 		} else {
 			c.decideEarly(now, t)
 			c.abortIfOverloaded(now, t)
+			c.sendDeferred(now, t)
 		}
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the

@@ -73,6 +73,7 @@ type participant struct {
 	additions   int      // in the work
 	sums        []int64  // their results, see [txn.TxnReply]
 	request     *request // the unanswered one, if any
+	deferred    *request // a Prepare that waits for the votes on large ones
 	// provisional means that it has voted yes at voteTime, and that a power cut may take the vote.
 	provisional bool
 	voteTime    txn.Timestamp
@@ -191,6 +192,7 @@ func (c *Coordinator) ask(now wire.Time, p *participant, req *request) {
 }
 
 func (c *Coordinator) dropRequest(p *participant) {
+	p.deferred = nil
 	if p.request != nil {
 		c.release(p.request)
 		p.request = nil

@@ -129,6 +129,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
+	if bad := l.exceedsSpare(r.room); bad != nil {
+		l.refuse(from, r, bad)
+		return false
+	}
 	r.senders, r.since = append(r.senders, from), now
 	return true
 }

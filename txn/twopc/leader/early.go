@@ -173,6 +173,9 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 		if before.harmless {
 			continue
 		}
+		if before.room > 0 { // it is too large to be searched for each request
+			return &count.EarlyBusy
+		}
 		if before.id() == r.id() {
 			return &count.EarlyConflicts
 		}

@@ -84,6 +84,7 @@ type inFlight struct {
 	byHash  map[uint64]*request
 	bytes   int           // of their commands
 	silence wire.Duration // the sum of theirs
+	room    int           // the same
 	// replaced means that a request of this term left the set for another one with the same hash.
 	// See pool.putRequest.
 	replaced bool
@@ -117,6 +118,7 @@ func (f *inFlight) add(r *request) {
 	f.byHash[r.hash] = r
 	f.bytes += len(r.bytes)
 	f.silence += r.silence
+	f.room += r.room
 }
 
 // remove removes a request if it is in the set.
@@ -125,5 +127,6 @@ func (f *inFlight) remove(r *request) {
 		delete(f.byHash, r.hash)
 		f.bytes -= len(r.bytes)
 		f.silence -= r.silence
+		f.room -= r.room
 	}
 }

@@ -90,6 +90,42 @@ func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
 	return true
 }
 
+// exceedsSpare refuses large work that needs more room than the node has beside the shard's data.
+// This bounds reads and deletes, which a full shard accepts. Other work has a room of 0.
+func (l *Leader) exceedsSpare(room int) *txn.Refusal {
+	spare := l.memory.bytes
+	switch {
+	case spare == 0, room == 0, int64(l.inFlight.room+room) <= spare:
+		return nil
+	case int64(room) <= spare:
+		return &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "other large transactions take the memory"}
+	}
+	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: fmt.Sprintf(
+		"the transaction needs %d MB, and node %s has %d MB for it: use fewer keys at a time, or raise memory-limit there",
+		room/1e6, l.memory.node, spare/1e6)}
+}
+
+// refuseUnreadValidation is refuseUnread for a validation.
+func (l *Leader) refuseUnreadValidation(from wire.Caller, body []byte) bool {
+	if len(body) <= quickBytes {
+		return false
+	}
+	why := l.exceedsSpare(largeCopies * len(body))
+	if l.role != leading {
+		why = l.notLeading()
+	}
+	var nonce uint64
+	if why == nil || !wire.DecodeHead(body, func(d *wire.Decoder) {
+		if d.Struct() > 0 {
+			nonce = d.Uint(64)
+		}
+	}) {
+		return false
+	}
+	l.refuseRead(l.newRead(l.now, wire.KindValidate, from, nonce), why)
+	return true
+}
+
 // knows reports whether a transaction is in flight or has a record.
 func (l *Leader) knows(id txn.ID) bool {
 	for _, r := range l.inFlight.byHash {

@@ -75,3 +75,54 @@ func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+func TestLargeDeletesNeedSpareMemory(t *testing.T) {
+	o := newOne(t)
+	o.raiseTo(twopc.LargeLevel)
+	full := txn.Work{Writes: []txn.Write{{Key: []byte("FULL"), Value: make([]byte, txn.MaxValueBytes)}}}
+	o.want(o.status(wire.KindSubmit, submit(1, full)), txn.StatusCommitted, "put")
+	o.SetMemory(txn.MaxValueBytes, "n2")
+	o.want(o.status(wire.KindSubmit, submit(2, manyDeletes(20_000))), txn.StatusCommitted, "deletes on a full shard")
+	o.replies = nil
+	o.send(wire.KindSubmit, submit(3, manyDeletes(40_000)))
+	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOutOfMemory || !strings.Contains(f.Detail, "fewer keys") {
+		t.Errorf("%+v", f)
+	}
+	o.send(wire.KindSubmit, submit(4, manyDeletes(20_000)))
+	o.send(wire.KindSubmit, submit(5, manyDeletes(20_000)))
+	if f := o.refusal(o.replies[1]); f.Reason != txn.ReasonOverloaded || f.ID.Seq != 5 {
+		t.Errorf("two at once: %+v", f)
+	}
+}
+
+func TestLargeValidationsAreRefusedUnread(t *testing.T) {
+	o := newOne(t)
+	o.SetMemory(4<<20, "n2")
+	body := enc(&txn.ValidateRequest{Nonce: 1 << 60, Work: txn.Work{Reads: []txn.Read{{Key: make([]byte, 2<<20)}}}})
+	for _, want := range []txn.Reason{txn.ReasonOutOfMemory, txn.ReasonNotLeader} {
+		o.replies = nil
+		o.send(wire.KindValidate, body[:len(body)-100]) // a decoder would find it malformed
+		if f := o.refusal(o.replies[0]); f.Reason != want || f.Nonce != 1<<60 {
+			t.Errorf("%+v", f)
+		}
+		o.role = following
+	}
+}
+
+func TestSmallWorkBehindLargeWork(t *testing.T) {
+	o := newOne(t)
+	o.raiseTo(twopc.LargeLevel)
+	o.want(o.status(wire.KindPrepare, prepare(1, manyDeletes(20_000))), txn.StatusYes, "prepare")
+	locked, free := writes("k"), writes("FREE")
+	if !o.state.BlockedByOwn(tid(2), &locked) || o.state.BlockedByOwn(tid(2), &free) {
+		t.Error("the locks of the large transaction are misjudged")
+	}
+	o.want(o.status(wire.KindCommit, commit(1)), txn.StatusCommitted, "commit")
+	o.send(wire.KindSubmit, submit(2, manyDeletes(20_000)))
+	o.send(wire.KindSubmit, submit(3, free))
+	last := o.unapplied.proposed() - 1
+	o.Leader.early = true
+	if o.obstacle(o.unapplied.at(last), last, Terms{Incarnations: make([]wire.Incarnation, 3)}) != &o.traffic.EarlyBusy {
+		t.Error("the large transaction is searched for an early reply")
+	}
+}

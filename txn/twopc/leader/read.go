@@ -83,6 +83,9 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 }
 
 func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
+	if l.refuseUnreadValidation(from, body) {
+		return
+	}
 	var m txn.ValidateRequest
 	err := txn.ValidateRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindValidate, from, m.Nonce)

@@ -140,7 +140,7 @@ func (r *Reader) Blocker(id txn.ID, work *txn.Work) (key []byte, blocked bool) {
 }
 
 // BlockedByOwn reports whether work conflicts with a prepared transaction that its client has sent
-// shortly before id.
+// shortly before id. A large one is not searched: any lock that blocks the work counts as its own.
 func (r *Reader) BlockedByOwn(id txn.ID, work *txn.Work) bool {
 	const shortly = 256 // records; bounds the time of the search
 	s := r.sessions[id.Client]
@@ -149,7 +149,14 @@ func (r *Reader) BlockedByOwn(id txn.ID, work *txn.Work) bool {
 	}
 	n, _ := s.search(id.Seq)
 	return slices.ContainsFunc(s.records[max(0, n-shortly):n], func(before *record) bool {
-		return before.status == txn.StatusYes && occ.Conflict(&before.prepare.Work, work)
+		if before.status != txn.StatusYes {
+			return false
+		}
+		if w := &before.prepare.Work; len(w.Reads)+len(w.Ranges)+len(w.Writes) <= txn.BasicEntries {
+			return occ.Conflict(w, work)
+		}
+		_, blocked := r.locks.Blocker(id, work)
+		return blocked
 	})
 }
 
