@@ -73,7 +73,8 @@ type discovery struct {
 	oldFounder  oldFounder
 	unnumbered  bool // another node has reported [facts.unnumbered]
 	greetedAt   time.Time
-	askAt       time.Time // when others are to be asked again
+	greeted     []wire.Addr // at that time, and not again since
+	askAt       time.Time   // when others are to be asked again
 	counters    admin.DiscoveryStatus
 	badFrames   [transport.Rejects]uint64
 }

@@ -120,16 +120,26 @@ func (d *discovery) greet(now time.Time) {
 	if len(places) == 0 || now.Sub(d.greetedAt) < foundingEvery/2 {
 		return
 	}
-	d.greetedAt = now
+	d.greetedAt, d.greeted = now, nil
 	done := []wire.Addr{d.view.bases[d.claim.Self.Name]}
 	for i := range d.peers {
 		done = append(done, d.peers[i].at())
 	}
 	for _, place := range append(places, d.seeds...) {
 		if to := d.resolved(place); !slices.Contains(done, to) {
-			done = append(done, to)
+			done, d.greeted = append(done, to), append(d.greeted, to)
 			d.question(to, 0, 0, d.newsFor(nil))
 		}
+	}
+}
+
+// greetAgain repeats a greeting with the proof that it lacked, once in a round. Nobody asks a
+// removed node in turn, so only this answer tells it of its removal. A node with an empty data
+// directory takes no facts from there, because they could be of any founding.
+func (d *discovery) greetAgain(to wire.Addr, proof wire.Op) {
+	if i := slices.Index(d.greeted, to); i >= 0 && d.claim.Held && d.founding.number != 0 {
+		d.greeted = slices.Delete(d.greeted, i, i+1)
+		d.question(to, 0, proof, d.newsFor(nil))
 	}
 }
 
@@ -188,6 +198,9 @@ func (d *discovery) learn(from wire.Addr, reply *wire.Frame, got *directory.News
 	f, theirs, now := d.founding, uint64(reply.Chosen), time.Now()
 	who := slices.IndexFunc(f.others, func(o counterpart) bool { return o.nonce == uint64(reply.Op) })
 	switch {
+	case reply.Op == 0 && got.Proof != 0:
+		d.greetAgain(from, got.Proof)
+		return
 	case reply.Op == 0:
 		d.merge(got)
 		return

@@ -144,3 +144,33 @@ func TestSlowARemovedNodeEnds(t *testing.T) {
 	e.emptyDir("n1")
 	e.run("n1")
 }
+
+// A node is removed while it is down, and returns when the others have new addresses.
+func TestSlowARemovedNodeEndsAfterTheOthersHaveMoved(t *testing.T) {
+	t.Parallel()
+	e := startElastic(t, 1, 1, server.Sync)
+	e.run("n1")
+	e.eventually("n0 knows n1", func() bool { d := e.facts(); return len(d.Nodes) == 2 })
+	e.stop("n1")
+	d := e.facts()
+	fact, _ := d.Node("n1")
+	d.AddNode(fact.Removal())
+	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
+	e.must(err)
+	e.stop("n0")
+	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = shard.Topology{}, e.address("n7") }
+	e.run("n0")
+	cfg := e.config("n1")
+	cfg.Topology, cfg.Join = shard.Topology{}, []string{e.address("n7")}
+	ended := make(chan error, 1)
+	if n, err := server.Start(within(t, patience), cfg); err != nil {
+		ended <- err
+	} else {
+		e.nodes["n1"] = n
+		go func() { ended <- n.Wait() }()
+	}
+	e.eventually("n1 ends", func() bool { return len(ended) > 0 })
+	if err := <-ended; err != nil && !strings.Contains(err.Error(), "was removed") {
+		t.Error(err)
+	}
+}
