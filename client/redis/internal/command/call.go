@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/internal/large"
@@ -113,7 +114,7 @@ func (c *call) execute(cmd *Command) (err error) {
 		c.effects = effectsOf(c.ctx)
 		c.requireWritable(c.db)
 	}
-	if cmd.Flags&Alone != 0 || c.name[0] == 'x' && (cmd.Flags&Write != 0 || !cmd.FollowsItsKeys()) {
+	if cmd.Flags&Alone != 0 || strings.HasPrefix(c.name, "x") && (cmd.Flags&Write != 0 || !cmd.FollowsItsKeys()) {
 		large.Unheld(c.tx) // consumer groups change without their stream's key
 	}
 	c.countsLookups = cmd.Flags&Write == 0
