@@ -35,7 +35,7 @@ func (r *Replica) announces(t Instant, in []transport.Datagram) (needed bool) {
 			continue
 		}
 		f, _, _, err := wire.Parse(in[i].Data)
-		if e, ok := r.engine.(announcing); ok && err == nil && f.Kind.FromClient() {
+		if e, ok := r.engine.(announcing); ok && err == nil && (f.Kind.FromClient() || f.Kind == wire.KindLoad) {
 			needed = e.Expect(t, len(f.Body)) || needed
 		}
 	}
