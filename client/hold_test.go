@@ -60,7 +60,10 @@ func TestAScanSortsManyOwnWrites(t *testing.T) {
 	}
 	for _, reverse := range []bool{false, true} {
 		var keys []string
-		for pair := range tx.Scan(ctx, client.ScanOptions{Reverse: reverse}) {
+		for pair, err := range tx.Scan(ctx, client.ScanOptions{Reverse: reverse}) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			keys = append(keys, pair.Key)
 		}
 		if reverse {

@@ -102,8 +102,9 @@ const (
 	Taken
 	// Missing: the target lacks earlier batches, so the copy has to begin again.
 	Missing
-	// Busy: the target cannot begin the copy yet. Full: it has no room for the batch.
+	// Busy: the target cannot begin the copy yet.
 	Busy
+	// Full: the target has no room for the batch.
 	Full
 )
 
