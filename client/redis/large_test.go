@@ -9,8 +9,11 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // each repeats an item for the numbers from first up to end, which take the place of each "#".
@@ -40,9 +43,16 @@ var largeScenarios = map[string]func(s *testServer){
 	"redis-past-read-sees-the-present":   writerDoesNotStarveAReader,
 }
 
+// startBasic starts a server whose shards have the basic limits, which few keys exceed.
+func startBasic(t testing.TB) *testServer {
+	basic := func(c *local.Config) { c.FeatureLevel = twopc.LargeLevel - 1 }
+	return startAt(t, anodetest.Start(t, anodetest.Nodes(1), basic), Config{})
+}
+
 func TestLargeCommands(t *testing.T) {
 	for name, play := range largeScenarios {
 		t.Run(name, func(t *testing.T) { play(start(t, Config{})) })
+		t.Run(name+", basic limits", func(t *testing.T) { play(startBasic(t)) })
 	}
 }
 

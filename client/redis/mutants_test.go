@@ -50,7 +50,7 @@ func TestMutants(t *testing.T) {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}
 	for name, play := range largeScenarios {
-		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
+		catch(t, name, func(t testing.TB) { play(startBasic(t)) })
 	}
 	for _, name := range []string{"redis-guess-is-not-compared", "redis-guess-misses-a-field"} {
 		catch(t, name, wrongGuesses[name].run)

@@ -55,6 +55,8 @@ type Config struct {
 	// MaxShards is how many shards the nodes leave ports for, removed ones included, if that is
 	// more than Shards. See [Cluster.Rebalance].
 	MaxShards int
+	// FeatureLevel, unless 0, is the highest one that the nodes allow, as during an upgrade.
+	FeatureLevel wire.Level
 }
 
 // Keys are the two keys of a cluster, as bytes.
@@ -165,7 +167,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 // StartNode starts a node that was killed.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disks[i].promise, DirectoryFile: &c.disks[i].directory, Offload: c.cfg.Offload,
-		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption,
+		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption, FeatureLevel: c.cfg.FeatureLevel,
 		Keys: c.keys(), MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
 	if cfg.Topology.Nodes = c.Topology.Nodes[:c.cfg.Nodes]; i >= c.cfg.Nodes {
 		cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, c.Servers()[i], c.Servers()[:i]
