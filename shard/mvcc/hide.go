@@ -8,7 +8,7 @@ type hiding struct {
 	overdue map[string]struct{}
 }
 
-func (h *hiding) has(key []byte) bool { return h.is != nil && h.is(key) }
+func (h *hiding) has(key []byte) bool { return h != nil && h.is != nil && h.is(key) }
 
 // Hide makes [Store.Due] and [Reader.ChangedIn] pass over some keys. nil hides none.
 func (s *Store) Hide(hidden func(key []byte) bool) {

@@ -54,8 +54,8 @@ type Reader struct {
 	sum     uint64 // sum of the digests of all versions, see Hash
 	// xxh3From is the first op whose large values are hashed with XXH3, or 0 if there is none.
 	xxh3From wire.Op
-	age      uint64 // number of snapshots that were taken, see chain
-	hidden   hiding
+	age      uint64  // number of snapshots that were taken, see chain
+	hidden   *hiding // nil in a snapshot
 }
 
 // Latest returns the newest version of key, which may be a tombstone. ok is false if there is none.

@@ -44,7 +44,7 @@ type held struct {
 // New returns an empty store.
 func New() *Store {
 	return &Store{
-		Reader:   Reader{keys: newTree(), index: newIndex()},
+		Reader:   Reader{keys: newTree(), index: newIndex(), hidden: new(hiding)},
 		garbage:  newQueue(),
 		expiries: newExpiries(),
 		steady:   newExpiries(),
@@ -173,6 +173,7 @@ func (s *Store) Snapshot() *Reader {
 	s.held = append(s.held, s.shared)
 	r := s.Reader
 	r.keys, r.index = s.keys.snapshot(), nil
+	r.hidden = nil
 	return &r
 }
 
