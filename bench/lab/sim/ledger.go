@@ -242,7 +242,7 @@ func (l *ledger) describe(e *entry) string {
 }
 
 // forgetReads takes those transactions out of the checks that wrote nothing, and may have read what
-// a power cut then took.
+// a power cut then took. A leader with a lease goes on answering after the cut of its followers.
 func (l *ledger) forgetReads() {
 	for i := range l.s.history {
 		t := &l.s.history[i]
@@ -252,7 +252,7 @@ func (l *ledger) forgetReads() {
 		for _, op := range t.Ops {
 			g := l.s.groupIn(i, op.Key)
 			if slices.ContainsFunc(l.moments[g], func(m moment) bool {
-				return l.s.c.epochs[g].Generation() > m.generation && t.Start <= int64(m.cut) && t.End >= int64(m.stale)
+				return l.s.c.epochs[g].Generation() > m.generation && t.Start <= int64(m.cut.Add(l.s.plan().Lease)) && t.End >= int64(m.stale)
 			}) && !l.wrote(i) {
 				t.Outcome = check.Aborted
 				break

@@ -52,6 +52,8 @@ type loss struct {
 	// reopenedAt.
 	survivors  int
 	reopenedAt wire.Time
+	// deniedBefore counts the calls that were denied until then.
+	deniedBefore int
 }
 
 // RunLoss runs one seed with the loss of a group.
@@ -103,7 +105,7 @@ func (l *loss) play() error {
 	if err := l.lose(); err != nil {
 		return err
 	}
-	l.reopenedAt = l.w.now
+	l.reopenedAt, l.deniedBefore = l.w.now, l.denied()
 	l.w.run(l.w.now.Add(lossLasts), func() bool { return false })
 	if !l.repair() {
 		return l.failed("no rest: " + l.unrest())
@@ -254,6 +256,11 @@ func (l *loss) accept() (err error) {
 	return l.failed(fmt.Sprint("the loss is not accepted: ", err))
 }
 
+// denied counts the reads and commits that were rightly denied. They show that the groups answer.
+func (l *loss) denied() int {
+	return l.c.situations[callRead+deniedCall] + l.c.situations[callCommit+deniedCall]
+}
+
 // judge checks the history of the other groups.
 func (l *loss) judge() error {
 	var kept check.History
@@ -273,7 +280,7 @@ func (l *loss) judge() error {
 			kept = append(kept, t)
 		}
 	}
-	if committed < 20 {
+	if committed == 0 || committed+l.denied()-l.deniedBefore < 20 {
 		return fmt.Errorf("only %d transactions have committed since the loss", committed)
 	}
 	for name, v := range map[string]check.Verdict{"registers": check.Registers(kept), "transactions": check.Transactions(kept)} {
