@@ -186,6 +186,14 @@ func (l *loss) loseState() {
 func (l *loss) noteLoss() {
 	l.lossAt, l.unsettled, l.memory.void = l.w.now, l.findUnsettled(), true
 	l.exposed, l.only = l.c.moves.atStake(l.group)
+	// The others give up what is unsettled. The lost group's part of it may have moved away before.
+	for i := range l.unsettled {
+		for _, op := range onlyWrites(l.history[i]).Ops {
+			if l.groupIn(i, op.Key) == l.group {
+				l.exposed = l.exposed.Union(slots.OfKey([]byte(op.Key)))
+			}
+		}
+	}
 }
 
 // joined returns 0 for a replica whose disk has never served, and 1 for the others.
