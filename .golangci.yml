@@ -4,7 +4,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [slow, compat, kernels]
+  build-tags: [compat, kernels]
 
 linters:
   default: none

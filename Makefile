@@ -1,4 +1,4 @@
-# `make` lists the targets. Only ci, slow, compat, bpf-test, bpf-fuzz, kernels and torture need root.
+# `make` lists the targets. Only ci, race, commands, compat, bpf-test, bpf-fuzz, kernels and torture need root.
 # Only `make kernels`, `make redis-suite` and `make redis-clients` download more than Go modules.
 
 GO       ?= go
@@ -26,7 +26,7 @@ SHELL       := bash
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
 	@echo
-	@echo "  FUZZTIME=$(FUZZTIME) per fuzz target, SEEDS=$(SEEDS) for the simulator, SEED=$(SEED) for the first torture run"
+	@echo "  FUZZTIME=$(FUZZTIME) per fuzz target, SEEDS=$(SEEDS) for the simulator, SEED=$(SEED) is its first, and that of the torture"
 
 .PHONY: build
 build: ## build the command anode into bin/
@@ -41,42 +41,41 @@ PACKAGES_AT_ONCE = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n :
 # Those that wait longest start first, so that they wait while the others are compiled.
 SLOWEST = ./cmd/anode ./shard/server
 
-# These tests compute for many seconds each. `make slow` runs them.
-LONG := Explore StrangeMessages TheThrottleEndsAlthoughAFollowerIsLate TwoColdStartsAtOnce \
-	EveryIgnoredMessageIsCounted AFollowerCatchesUpUnderHeavyLoad HandKnowsTheLibrarysBytes \
-	Swarm Rollback CutRuns AGroupIsLost AllDownAtOnce ContentionCostsLessThanOneRetryPerCommit PowerLoss \
-	SameSeedSameTrace ARunThatMeetsNothingFails TwoPowerCuts StateWordIsExhausted AThousandClientsVanish \
-	NoTransactionIsSplitByAPowerCut APowerCutLosesWholeTransactions APowerCutOfAllHosts ManyLargeReadsAreAllAnswered \
-	BackupsUnderLoad PrometheusWatchesACluster DisksThatTakeNoWrites KeysAreChanged BenchOfProcesses \
-	HistoryThroughRedis StaleReadsCaught RegistersPieces
-alternatives   = ^Test($(subst $() ,|,$(strip $(1))))$$
-LONG_TESTS    := $(call alternatives,$(LONG))
-LONG_PACKAGES := ./cmd/anode ./shard/server ./paxos ./paxos/wire ./txn/twopc/leader ./bench/lab/sim ./bench/history ./bench/check
-# `make bpf-test` runs these long tests, and these packages, which need root for nearly everything.
-ROOT_TESTS    := $(call alternatives,NothingHostileIsTaken ModelAndProgramsAgree)
+# A test is slow if its name says so. Its package decides which one target runs it.
+SLOW := '^TestSlow'
+# `make race` runs the slow tests of these packages, which have nodes or need root.
+NODES := shard/server client/redis bench/history internal/base/opendir
+# `make commands` runs these. Their deadlines are real, and the race detector would see little: the
+# commands of anode run in processes of their own, and the Redis commands on large values are sequential.
+COMMANDS := cmd/anode client/redis/internal/command
+# `make bpf-test` runs those of bpf, and all tests of these packages. `make slow` runs the others.
+LABORATORY := bench/lab/offload bench/lab/netns bench/lab/torture cmd/anode-lab
+# These need root for nearly everything.
 ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
 
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
 test: ## run all tests but the slow ones; needs no root, and about four minutes on two cores
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip '$(LONG_TESTS)|$(ROOT_TESTS)' $(SLOWEST) \
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip $(SLOW) $(SLOWEST) \
 	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$')
 
 .PHONY: vet
 vet: ## run go vet
-	$(GO) vet -tags slow,compat,kernels ./...
+	$(GO) vet -tags compat,kernels ./...
 
-# The tests with the build tag slow take more than a second each, or start processes.
-SLOW_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^//go:build.*\<slow\>' .)))
+SLOW_PACKAGES = $(shell grep -rl --include='*_test.go' '^func TestSlow' . | xargs dirname | sort -u)
 
 .PHONY: slow
-slow: ## run the tests that are too slow for make test; needs root, and a skipped test fails
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -tags slow -run '^TestSlow' $(SLOW_PACKAGES)
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -run '$(LONG_TESTS)' $(LONG_PACKAGES)
+slow: ## run the slow tests that only compute; race, commands and bpf-test run the others
+	$(GO) test -vet=off -timeout 0 -run $(SLOW) $(filter-out $(addprefix ./,bpf $(NODES) $(COMMANDS) $(LABORATORY)),$(SLOW_PACKAGES))
+
+.PHONY: commands
+commands: ## run the slow tests of the commands of anode and of Redis; needs root
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -timeout 20m -run $(SLOW) $(addprefix ./,$(COMMANDS))
 
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
-	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(PACKAGES_AT_ONCE) -timeout 20m ./internal/compat
+	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(PACKAGES_AT_ONCE) -timeout 20m ./internal/test/compat
 
 $(APIDIFF_DIR)/apidiff:
 	GOBIN=$(APIDIFF_DIR) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
@@ -84,15 +83,14 @@ $(APIDIFF_DIR)/apidiff:
 # Each test of these packages runs in one goroutine, so the race detector only makes it ten times
 # slower. It still sees their code in the tests of nodes and clients.
 SEQUENTIAL := paxos|txn/twopc/.*|shard/multipaxos|bpf/model|bench/check|bench/lab/sim
-SEQUENTIAL := $(SEQUENTIAL)|paxos/ir|txn|txn/(history|occ|route|tapir|twopc)|shard|shard/status
-SEQUENTIAL := $(SEQUENTIAL)|internal/(directory|pathmtu|rights|rtt|share)
-# The same holds for the first two of these tests. The others only start programs, which are built
-# without the detector.
-WITHOUT_RACES := $(call alternatives,NothingHostileIsTaken ModelAndProgramsAgree PrometheusWatchesACluster BenchOfProcesses)
+SEQUENTIAL := $(SEQUENTIAL)|paxos/ir|txn|txn/(history|occ|route|tapir|twopc)|txn/topology|shard/status
+SEQUENTIAL := $(SEQUENTIAL)|internal/(txn/.*|paxos/(pathmtu|rtt)|access/rights|shard/gossip|test/layers)
+RACE        = CGO_ENABLED=1 $(GO) test -race -count=1 -vet=off -timeout 20m
 
 .PHONY: race
-race: ## test everything with goroutines under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 15m -skip '$(WITHOUT_RACES)' $$($(GO) list ./... | grep -vE '/anode/($(SEQUENTIAL))$$')
+race: ## test everything with goroutines under the race detector, and the slow tests of nodes; needs root and a C compiler
+	ANODE_BPF_REQUIRED=1 $(RACE) $(addprefix ./,$(NODES))
+	$(RACE) -skip $(SLOW) $$($(GO) list ./... | grep -vE '/anode/($(subst $() ,|,$(SEQUENTIAL) $(NODES) cmd/anode bench/lab/offload))$$')
 
 .PHONY: mutants
 mutants: ## put known bugs back, one at a time, and check that a test catches each; those in C need root
@@ -106,7 +104,9 @@ bpf-fresh: ## check that the committed kernel programs match their sources (need
 bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, the laboratory; a skipped test fails
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off ./bpf/...
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp" ./cmd/anode
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 ./bench/lab/offload ./bench/lab/netns ./bench/lab/torture ./cmd/anode-lab
+	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/lab/offload
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/lab/offload
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offload,$(LABORATORY)))
 
 .PHONY: bpf-fuzz
 bpf-fuzz: ## fuzz the kernel programs against their model for FUZZTIME; needs root
@@ -140,24 +140,26 @@ redis-clients: ## run the examples in Python and Node.js, libraries such as Bull
 fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
+SIM = $(GO) run ./cmd/anode-lab sim --seed $(SEED)
+
 .PHONY: sim
 sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), data loss, changes of members, access control and moves of slots
-	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS)
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
-	$(GO) run ./cmd/anode-lab sim --seeds $(SEEDS) --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --loss
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --swarm
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --loss
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --access
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 19) / 20 )) --access --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 29) / 30 )) --access --changes
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 59) / 60 )) --access --loss
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --power
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --loss
-	$(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 29) / 30 )) --moves --swarm --changes --access
+	$(SIM) --seeds $(SEEDS)
+	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
+	$(SIM) --seeds $(SEEDS) --power
+	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --loss
+	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes
+	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
+	$(SIM) --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --swarm
+	$(SIM) --seeds $$(( ($(SEEDS) + 9) / 10 )) --changes --loss
+	$(SIM) --seeds $$(( ($(SEEDS) + 9) / 10 )) --access
+	$(SIM) --seeds $$(( ($(SEEDS) + 19) / 20 )) --access --power
+	$(SIM) --seeds $$(( ($(SEEDS) + 29) / 30 )) --access --changes
+	$(SIM) --seeds $$(( ($(SEEDS) + 59) / 60 )) --access --loss
+	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves
+	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --power
+	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --loss
+	$(SIM) --seeds $$(( ($(SEEDS) + 29) / 30 )) --moves --swarm --changes --access
 
 .PHONY: torture
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4

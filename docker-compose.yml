@@ -9,7 +9,7 @@
 #
 #   ANODE_SERVERS=172.30.71.11:7000 ANODE_KEY_FILE=bin/compose/keys anode get greeting
 #
-# For production see docs/operations.md: here all replicas fail with the machine.
+# For production see docs/install.md: here all replicas fail with the machine.
 
 x-node: &node
   image: anode:latest

@@ -17,40 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AttachMode is a hook at which the programs receive packets, before the network stack does.
-type AttachMode uint8
-
-const (
-	// NativeXDP runs in the driver. It does not attach to loopback. On a veth its replies are lost
-	// unless the other end has an XDP program, too. Most drivers reset the link when it is
-	// attached or detached.
-	NativeXDP AttachMode = iota
-	// TCX runs after the driver, on any interface and beside other programs. It needs Linux 6.6.
-	TCX
-	// GenericXDP runs at the same point as tcx, with one program per interface. It does not see
-	// packets that another program of the same machine has redirected: on a veth, the copies of a
-	// broadcast and the replies of tcx. To attach it turns off LRO and hardware GRO, for which some
-	// drivers reset the link.
-	GenericXDP
-	// Clsact runs at the same point as tcx, as a filter of traffic control. It is for kernels
-	// without tcx.
-	Clsact
-)
-
-func (r AttachMode) String() string {
-	switch r {
-	case NativeXDP:
-		return "native XDP"
-	case TCX:
-		return "tcx"
-	case GenericXDP:
-		return "generic XDP"
-	case Clsact:
-		return "clsact"
-	}
-	return fmt.Sprintf("AttachMode(%d)", uint8(r))
-}
-
 // Attach attaches acknowledgement and quorum to an interface. They are detached when the result or
 // the Kernel is closed, or when the process ends. With tcx and clsact they run before the other
 // programs of the interface, and leave those the packets that they do not handle. A Kernel must not

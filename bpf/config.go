@@ -4,7 +4,6 @@ package bpf
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 
@@ -50,10 +49,6 @@ type Config struct {
 	Proposals bool
 	Taken     []wire.Cell
 }
-
-// ErrConfig reports that the programs do not support the group, for instance one with addresses
-// of both families. It can be served in user space.
-var ErrConfig = errors.New("bpf: the programs do not support this group")
 
 // record is a configuration in the layout of the programs.
 type record struct {

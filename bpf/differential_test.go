@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	sealing "github.com/anodekv/anode/internal/seal"
+	sealing "github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -20,9 +20,9 @@ const (
 	differentialSteps = 500
 )
 
-// TestModelAndProgramsAgree gives random packets and calls of user space to the programs and to the
-// model. After every step verdicts, replies and state must be equal.
-func TestModelAndProgramsAgree(t *testing.T) {
+// TestSlowModelAndProgramsAgree gives random packets and calls of user space to the programs and to
+// the model. After every step verdicts, replies and state must be equal.
+func TestSlowModelAndProgramsAgree(t *testing.T) {
 	t.Run(ipv4.name, func(t *testing.T) { compareWithModel(t, ipv4, differentialSeeds) })
 	t.Run(ipv6.name, func(t *testing.T) { compareWithModel(t, ipv6, differentialSeeds/3) })
 }

@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/base/hostnet"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -23,10 +23,6 @@ const (
 	// which usually does not run.
 	discardPort = 9
 )
-
-// ErrUnproven reports that the programs can be attached, but did not see a packet. The error says
-// why.
-var ErrUnproven = errors.New("bpf: the programs see no packets")
 
 // Prove loads the programs, attaches them to an interface, waits until they see a packet, and
 // unloads them. Peers are addresses of other machines on the interface; without any, Prove takes

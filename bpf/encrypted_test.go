@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bpf/hostile"
 	"github.com/anodekv/anode/bpf/model"
-	sealing "github.com/anodekv/anode/internal/seal"
+	sealing "github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -24,10 +24,10 @@ const (
 	hostileSlots = 8
 )
 
-// TestNothingHostileIsTaken sends a follower and a leader the packets of an attacker without a key.
-// No packet may change the state, and the only replies are acknowledgements of entries that the
-// follower has stored, to the leader's address. The model must agree for every packet.
-func TestNothingHostileIsTaken(t *testing.T) {
+// TestSlowNothingHostileIsTaken sends a follower and a leader the packets of an attacker without a
+// key. No packet may change the state, and the only replies are acknowledgements of entries that
+// the follower has stored, to the leader's address. The model must agree for every packet.
+func TestSlowNothingHostileIsTaken(t *testing.T) {
 	for i := range len(families) * len(hooks) {
 		f, h := families[i/len(hooks)], hooks[i%len(hooks)]
 		t.Run(f.name+"/"+h.name, func(t *testing.T) {

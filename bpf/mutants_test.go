@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // objectVariable names the object that the tests use in place of the committed one.
@@ -37,10 +37,10 @@ const (
 	quorums   = "TestALostQuorumPacketLosesNothing"
 	forgedAck = "TestStaleAndForgedAcknowledgements"
 	forged    = "TestStaleAndForgedAccepts"
-	twinned   = "TestModelAndProgramsAgree"
+	twinned   = "TestSlowModelAndProgramsAgree"
 	behind    = "TestNoDuplicateIsAnsweredBehindAFence"
 	pins      = "TestPinnedEntriesOutliveTheirSlot"
-	hostile6  = "TestNothingHostileIsTaken/IPv6/xdp"
+	hostile6  = "TestSlowNothingHostileIsTaken/IPv6/xdp"
 
 	proposed        = "TestProposals"
 	proposedInBurst = "TestProposalsInABurst"

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/base/hostnet"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -3,7 +3,6 @@
 package bpf
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -17,32 +16,6 @@ const MaxBody = 1400
 
 // MaxEntry is the largest entry that the programs store.
 const MaxEntry = 16320
-
-// AttachMode is a hook at which the programs receive packets. This system has none.
-type AttachMode uint8
-
-// The attach modes of Linux.
-const (
-	NativeXDP AttachMode = iota
-	TCX
-	GenericXDP
-	Clsact
-)
-
-func (r AttachMode) String() string {
-	return [...]string{"native XDP", "tcx", "generic XDP", "clsact"}[r]
-}
-
-var (
-	// ErrPermission reports that this process lacks privileges.
-	ErrPermission = errors.New("bpf: not permitted")
-	// ErrUnsupported reports that this system does not support the programs.
-	ErrUnsupported = errors.New("bpf: not supported here")
-	// ErrUnproven reports that the programs can be attached, but did not see a packet.
-	ErrUnproven = errors.New("bpf: the programs see no packets")
-	// ErrConfig reports that the programs do not support the group.
-	ErrConfig = errors.New("bpf: the programs do not support this group")
-)
 
 var errSystem = fmt.Errorf("%w: the programs are for Linux, and this is %s", ErrUnsupported, runtime.GOOS)
 

@@ -14,14 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var (
-	// ErrPermission reports that this process lacks privileges. The error names the missing
-	// capabilities.
-	ErrPermission = errors.New("bpf: not permitted")
-	// ErrUnsupported reports that the kernel or the interface does not support the programs.
-	ErrUnsupported = errors.New("bpf: not supported here")
-)
-
 // Probe loads the programs and unloads them, and returns why they cannot be loaded, or nil.
 func Probe() error {
 	k, err := Load(Options{LogSlots: 1})

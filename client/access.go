@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // ConfigFromEnv returns the configuration that the environment describes, as the command anode
@@ -21,21 +21,21 @@ import (
 // Configuration files are only for the command. So that a program does not use another cluster than
 // the command, ConfigFromEnv fails if ANODE_CONFIG is set and ANODE_SERVERS is not.
 func ConfigFromEnv() (Config, error) {
-	cfg := Config{Servers: input.List(os.Getenv(access.ServersVariable))}
+	cfg := Config{Servers: input.List(os.Getenv(keyfile.ServersVariable))}
 	if len(cfg.Servers) == 0 {
 		if file := os.Getenv("ANODE_CONFIG"); file != "" {
 			return Config{}, errors.New("ANODE_CONFIG is set, but programs do not read " + file + ": set ANODE_SERVERS, and ANODE_KEY_FILE if the cluster has keys")
 		}
-		cfg.Servers = []string{access.DefaultServer}
+		cfg.Servers = []string{keyfile.DefaultServer}
 	}
-	cfg.Transport = Transport(strings.ToLower(input.Word(os.Getenv(access.TransportVariable))))
-	err := errors.Join(access.CheckServers(cfg.Servers), access.CheckTransport(string(cfg.Transport)))
-	if path := os.Getenv(access.KeyFileVariable); input.Word(path) != "" {
+	cfg.Transport = Transport(strings.ToLower(input.Word(os.Getenv(keyfile.TransportVariable))))
+	err := errors.Join(keyfile.CheckServers(cfg.Servers), keyfile.CheckTransport(string(cfg.Transport)))
+	if path := os.Getenv(keyfile.KeyFileVariable); input.Word(path) != "" {
 		name, bad := input.Path(path)
 		if bad == nil {
 			cfg.Key, cfg.AlsoKey, bad = ReadKeyFile(name)
 		} else {
-			bad = fmt.Errorf("%s is %q: %w", access.KeyFileVariable, path, bad)
+			bad = fmt.Errorf("%s is %q: %w", keyfile.KeyFileVariable, path, bad)
 		}
 		err = errors.Join(err, bad)
 	}
@@ -49,4 +49,4 @@ func ConfigFromEnv() (Config, error) {
 // The results are for the fields Key and AlsoKey of [Config]. The second key is nil, except while
 // the keys of the cluster are being replaced. ReadKeyFile refuses files that other users of the
 // machine can read or change.
-func ReadKeyFile(path string) (key, alsoKey []byte, err error) { return access.ReadClientKeys(path) }
+func ReadKeyFile(path string) (key, alsoKey []byte, err error) { return keyfile.ReadClientKeys(path) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -41,6 +41,9 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 	}
 	if t.smallReads++; t.smallReads <= aheadAfter {
 		return keys, nil
+	}
+	if err := t.beforeRead(ctx, keys); err != nil {
+		return nil, err
 	}
 	if l := t.c.layout(); t.at != 0 && l.ChangedSince(int64(t.at)) {
 		return keys, nil

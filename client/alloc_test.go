@@ -16,15 +16,15 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // echo is a connection to a simulated cluster of one shard, which accepts every request at once. It
 // allocates nothing, so that tests measure only the client.
 type echo struct {
 	t        testing.TB
-	topology shard.Topology
+	topology topology.Topology
 	bell     chan struct{}
 	timer    *time.Timer
 
@@ -47,8 +47,8 @@ type echo struct {
 // openEcho returns a client with an echo.
 func openEcho(t testing.TB) (*client.Client, *echo) {
 	e := &echo{t: t, bell: make(chan struct{}, 1), timer: time.NewTimer(time.Hour), out: transport.NewOutbox(0)}
-	nodes := []shard.Node{{Name: "n", Host: "10.0.0.1", Port: 7000}}
-	e.topology = shard.Topology{Cluster: 77, Map: shard.NewMap(1), Nodes: nodes, Groups: shard.Place(nodes, 1, 1)}
+	nodes := []topology.Node{{Name: "n", Host: "10.0.0.1", Port: 7000}}
+	e.topology = topology.Topology{Cluster: 77, Map: topology.NewMap(1), Nodes: nodes, Groups: topology.Place(nodes, 1, 1)}
 	db, err := client.Open(t.Context(), client.Config{Servers: []string{"10.0.0.1:7000"}, Conn: e})
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })

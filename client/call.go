@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 	"github.com/anodekv/anode/txn/watch"
 )
@@ -26,6 +27,7 @@ const (
 	callWatch // a round of a watch
 	callUsers
 	callLayout // it waits for another layout
+	callTurn
 )
 
 // call is one operation of one goroutine. It belongs to the loop from when it is submitted until
@@ -38,6 +40,8 @@ type call struct {
 	work        txn.Work               // of callCommit
 	scanned     []coordinator.Part     // of callCommit: the ranges that the transaction has read
 	stamp       *Stamp                 // of callCommit: where to store the stamp, or nil
+	turn        *turn.Request          // of callTurn, or the one in which a commit or a moment is made
+	counter     string                 // of callCommit: a contended key to which it adds, or ""
 	round       []watch.Request        // of callWatch
 	users       *usersCall             // of callUsers
 	groups      []wire.GroupID         // of callMoment
@@ -156,11 +160,11 @@ func (c *Client) checkKey(op, key string) error {
 	switch {
 	case key == "":
 		return newError(op, key, ErrInvalid, errors.New("the key is empty"))
-	case key[0] == shard.ReservedByte && !c.reservedKeys:
+	case key[0] == topology.ReservedByte && !c.reservedKeys:
 		return newError(op, key, ErrInvalid, ErrReservedKey)
 	case len(key) > txn.MaxKeyBytes:
 		return tooLarge(op, key, txn.CheckKey([]byte(key)))
-	case key[0] == shard.ReservedByte && !shard.WellFormed([]byte(key)):
+	case key[0] == topology.ReservedByte && !topology.WellFormed([]byte(key)):
 		return newError(op, key, ErrInvalid, txn.CheckKey([]byte(key)))
 	}
 	return nil

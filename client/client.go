@@ -7,19 +7,21 @@ import (
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 // Client is a connection to a cluster. Create it with [Open]. It is safe for concurrent use.
 type Client struct {
 	loop     *loop
-	topology shard.Topology // as it was at first; the loop has the present nodes and members
-	observer Observer       // or nil
-	founding uint64         // the cluster's founding number
+	topology topology.Topology // as it was at first; the loop has the present nodes and members
+	observer Observer          // or nil
+	founding uint64            // the cluster's founding number
 	watches  atomic.Int32
 	retries  atomic.Uint64
+	asking   chan struct{} // has an element for each caller that waits for a turn
+	hot      hotKeys
 	pool     pool
 
 	reservedKeys bool
@@ -33,7 +35,8 @@ func start(d *discovery) *Client {
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(),
 		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
-		follower: newFollower(d), probe: probe{nonce: d.nonce}, login: d.login,
+		follower: newFollower(d), probe: probe{nonce: d.nonce}, base: d.base,
+		needs: needs{readers: map[need]readers{}},
 	}
 	l.coord = newCoordinator(d, &l.follower.known, l.proposalKeys)
 	l.setLayout(0)
@@ -42,6 +45,7 @@ func start(d *discovery) *Client {
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
 	go l.run()
 	c := &Client{loop: l, topology: d.known.Topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
+	c.asking = make(chan struct{}, maxAsking)
 	if d.sized {
 		c.config.DatagramBytes = 0 // a client that is reopened chooses again
 	}
@@ -113,6 +117,13 @@ func (c *Client) write(ctx context.Context, op, key string, w txn.Write, opts []
 		k.work.Writes = append(k.work.Writes, w)
 		k.work.Writes[0].Key = k.key(key)
 		_, err := c.commit(ctx, k, key)
+		if isConflict(err) {
+			tx := &Txn{c: c, entries: []entry{{key: key, written: true, write: w}}}
+			if err = tx.resend(ctx, err, nil); err != nil {
+				e, _ := asError(err)
+				e.Key = key
+			}
+		}
 		return isConflict(err), err
 	})
 }
@@ -140,7 +151,7 @@ func (c *Client) readKeys(ctx context.Context, op Op, how readOptions, keys []st
 	}
 	if k.result.Result != coordinator.ResultValues {
 		defer c.pool.putCall(k)
-		return nil, c.loop.explain(failure(op.Name, op.Key, &k.result, ctx.Err()))
+		return nil, c.loop.failureOf(ctx, k, op.Name, op.Key)
 	}
 	return k, nil
 }
@@ -169,7 +180,10 @@ func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64,
 	}
 	defer c.pool.putCall(k)
 	if k.result.Result != coordinator.ResultCommitted {
-		return nil, c.loop.explain(failure(op, key, &k.result, ctx.Err()))
+		return nil, c.loop.failureOf(ctx, k, op, key)
+	}
+	if k.counter != "" && k.result.Cause.Reason == txn.ReasonQueued {
+		c.hot.add([]string{k.counter})
 	}
 	if done := &k.result; done.Watch != nil {
 		*k.stamp = c.newStamp(txn.StampOf(done.ID, done.Time), done.Watch.Shards)

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -94,7 +94,7 @@ func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable
 	}
 	defer c.pool.putCall(k)
 	if k.result.Result != coordinator.ResultValues {
-		return c.loop.explain(failure(op.Name, op.Key, &k.result, ctx.Err()))
+		return c.loop.failureOf(ctx, k, op.Name, op.Key)
 	}
 	return nil
 }

@@ -8,17 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/share"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -92,7 +91,7 @@ func (cfg *Config) check() (keys wire.Keys, err error) {
 		return keys, fmt.Errorf("DatagramBytes is %d: choose between %d and %d, or 0 for the default",
 			cfg.DatagramBytes, minDatagramBytes, transport.MaxDatagram)
 	}
-	if err := access.CheckTransport(string(cfg.Transport)); err != nil {
+	if err := keyfile.CheckTransport(string(cfg.Transport)); err != nil {
 		return keys, err
 	}
 	if len(cfg.AlsoKey) > 0 && len(cfg.Key) == 0 {
@@ -123,11 +122,11 @@ func newCoordinator(d *discovery, known *txn.TopologyReply, proposalKeys func() 
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
 	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
 		Client:     txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
-		Credential: d.login.Cipher().Keys().Ticket().Credential,
+		Credential: d.base.Login().Ticket().Credential,
 		Map:        known.Layout().Founding(),
-		Replicas:   func(g wire.GroupID) int { return known.Topology.Replicas(shard.ID(g)) },
+		Replicas:   func(g wire.GroupID) int { return known.Topology.Replicas(topology.ID(g)) },
 		Epoch:      known.Epoch,
-		Proof:      d.proof,
+		Proof:      d.base.Proof(),
 		Rand:       rand.New(rand.NewPCG(word(1), word(2))),
 		Secret:     [32]byte(b[24:]),
 		LogOnly:    func() bool { return tunneled(d.conn) },
@@ -147,7 +146,7 @@ func (d *discovery) fail(ctx context.Context, err error) *Error {
 	}
 	e := newError("open", "", ErrUnavailable, err)
 	switch {
-	case errors.Is(err, access.ErrBadServer):
+	case errors.Is(err, keyfile.ErrBadServer):
 		e.Kind = ErrInvalid
 	case errors.Is(err, login.ErrRevoked):
 		e.Kind = ErrDenied
@@ -155,12 +154,4 @@ func (d *discovery) fail(ctx context.Context, err error) *Error {
 		e.Kind, e.Context = contextKind(ctx.Err()), ctx.Err()
 	}
 	return e
-}
-
-// anyPort returns the local address from which to reach addr.
-func anyPort(addr wire.Addr) wire.Addr {
-	if addr.Addr().Is4() {
-		return netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
-	}
-	return netip.AddrPortFrom(netip.IPv6Unspecified(), 0)
 }

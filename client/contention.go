@@ -2,71 +2,96 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
-// Leaders let transactions take turns at contended keys, see [txn.ReadRequest]. Only the first read
-// of an attempt waits in their queue, so that transactions never wait for each other in a cycle.
+// priorityAge is added to the age of a transaction with the priority [High], and taken from that of
+// one with [Low].
+const priorityAge = time.Second
 
-// highPriorityAge is added to the age of a transaction with the priority [High].
-const highPriorityAge = time.Second
+// maxPromptRuns bounds the runs without a pause. If a transaction still loses, turns do not help:
+// its function may write its own keys with the Client.
+const maxPromptRuns = 8
 
-// queuePlace is what the next attempt of a transaction needs to know after a conflict.
-type queuePlace struct {
-	began time.Time // the first attempt
-	lost  int       // attempts
-	keys  []string  // that the last attempt has read at the shard of the conflict
+// contender is a transaction that has met a conflict. It prepares the further runs.
+type contender struct {
+	ownTurn
+	policy turn.Policy
+	step   turn.Step
+	last   *Txn // the run that has failed
+	losses int
+	// reserved are the keys for which the next run asks with its first read, if it has no turn.
+	reserved []string
 }
 
-// placeAfter returns the place of the next attempt after a conflict, and whether it should begin
-// without a pause. Transactions over several shards pause, because they hold a key for much longer.
-// They join the queue only after many conflicts, so that those in it cannot starve them.
-func (t *Txn) placeAfter(conflict *Error, began time.Time, priority Urgency) (p *queuePlace, atOnce bool) {
-	if priority == High {
-		began = began.Add(-highPriorityAge)
-	}
-	p = &queuePlace{began: began, lost: 1}
-	if t.place != nil {
-		p.lost += t.place.lost
-	}
-	lost := t.find(conflict.Key)
-	if lost == nil || !lost.read {
-		return p, false
-	}
-	p.keys, atOnce = []string{lost.key}, lost.written && priority != Low
-	shard := t.c.ShardOf(lost.key)
-	for i := range t.entries {
-		if e := &t.entries[i]; t.c.ShardOf(e.key) != shard {
-			if atOnce = false; p.lost <= txn.QueuedRetries {
-				p.keys = nil
-				break
+func (c *Client) newContender(began time.Time, priority Urgency) *contender {
+	return &contender{ownTurn: ownTurn{c: c, began: began.Add(-time.Duration(priority) * priorityAge)}}
+}
+
+// lost records the conflict of a run, and reports whether the next one begins without a pause,
+// because it waits at the leaders.
+func (w *contender) lost(t *Txn, conflict *Error, took time.Duration) (atOnce bool) {
+	run := turn.Run{Wrote: t.hasWritten(), Took: wire.Duration(took)}
+	run.Small = len(t.entries)+len(t.cursors) <= txn.MaxQueuedKeys &&
+		!slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return run.Wrote || cur.rounds > 1 })
+	// If the versions of its moment are gone, a reader must keep the writers away, too.
+	run.Wrote = run.Wrote || errors.Is(t.failed, ErrTooOld)
+	w.losses++
+	pauses := w.step != turn.Retry && !w.Granted() || w.losses > maxPromptRuns
+	w.last, w.reserved, w.step = t, nil, w.policy.Lost(run)
+	if e := t.find(conflict.Key); e != nil && e.read && e.written && run.Small && t.inOneShard() {
+		for i := range t.entries {
+			if t.entries[i].read {
+				w.reserved = append(w.reserved, t.entries[i].key)
 			}
-		} else if e.read && e != lost && len(p.keys) < txn.MaxQueuedKeys {
-			p.keys = append(p.keys, e.key)
 		}
 	}
-	return p, atOnce
+	if atOnce = !pauses && (w.step != turn.Retry || w.reserved != nil); !atOnce || w.step == turn.Retry {
+		w.end()
+	}
+	return atOnce
 }
 
-// joinQueue returns the options for the first read of an attempt. If the last attempt has needed
-// other keys than these, it waits for them with a read of its own.
+// begin prepares a run, and returns the context for its function.
+func (w *contender) begin(ctx context.Context, t *Txn) (context.Context, error) {
+	t.turn, t.reserved, w.waited = &w.ownTurn, w.reserved, 0
+	switch w.step {
+	case turn.Retry:
+		return ctx, nil
+	case turn.Take, turn.Insist:
+		w.plan(turn.ForRun, w.policy.Length())
+		w.addRun(w.last, w.step == turn.Insist)
+		if err := w.take(ctx); err != nil || !w.open {
+			return ctx, err
+		}
+		t.hasQueued, w.insists = true, w.step == turn.Insist
+		return context.WithValue(ctx, outerRank{}, w.Rank), nil
+	}
+	return ctx, t.hold(ctx, w.last, w.step)
+}
+
+// joinQueue returns the options for the first read of a run without a turn. The leader reserves
+// contended keys for it, see [txn.ReadRequest]. If the last run has needed other keys than these,
+// joinQueue waits for them with a read of its own.
 func (t *Txn) joinQueue(ctx context.Context, op string, keys []string) readOptions {
 	t.hasQueued = true
-	how, p := readOptions{forUpdate: true}, t.place
-	if p == nil {
+	how := readOptions{forUpdate: true}
+	if t.turn == nil {
 		return how
 	}
-	how.age = wire.Duration(time.Since(p.began))
-	same := len(keys) == len(p.keys) && !slices.ContainsFunc(p.keys, func(key string) bool { return !slices.Contains(keys, key) })
-	if same || len(p.keys) == 0 {
+	how.age = max(1, wire.Duration(time.Since(t.turn.began)))
+	same := len(keys) == len(t.reserved) && !slices.ContainsFunc(t.reserved, func(key string) bool { return !slices.Contains(keys, key) })
+	if same || len(t.reserved) == 0 {
 		return how
 	}
 	// The values are dropped, because this attempt may read other keys. So an error does no harm.
-	if k, err := t.c.readKeys(ctx, Op{Name: op}, how, p.keys); err == nil {
+	if k, err := t.c.readKeys(ctx, Op{Name: op}, how, t.reserved); err == nil {
 		t.c.pool.putCall(k)
 	}
 	return readOptions{}

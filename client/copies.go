@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -33,8 +34,10 @@ type Copy struct {
 	Time time.Time
 
 	replica wire.ReplicaID
-	at      txn.Position
+	hiddenPosition
 }
+
+type hiddenPosition = link.Position
 
 // Copies returns the shards that have no leader. For each it names the latest copy among the nodes
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
@@ -78,7 +81,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 			page.Copy, page.Replica = true, wire.ReplicaID(r)
 			reply, err := c.pageWithin(ctx, copyWait, page)
 			if errs[r] = err; err == nil && reply.At != (txn.Position{}) {
-				copies[r] = Copy{Node: node, Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, at: reply.At}
+				copies[r] = Copy{Node: node, Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, hiddenPosition: link.At(reply.At)}
 			}
 		})
 	}
@@ -88,7 +91,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (*Copy, error) {
 			return nil, err
 		}
 	}
-	latest := slices.MaxFunc(copies, func(a, b Copy) int { return a.at.Compare(b.at) })
+	latest := slices.MaxFunc(copies, func(a, b Copy) int { return link.PositionOf(a).Compare(link.PositionOf(b)) })
 	latest.Shard = uint32(g)
 	return &latest, ctx.Err()
 }
@@ -171,7 +174,7 @@ func (c *cursor) readCopies() {
 			continue // the range has no keys there
 		}
 		s := &c.shards[i]
-		s.copyAt, s.more = held.at, s.more && held.Node != ""
+		s.copyAt, s.more = link.PositionOf(held), s.more && held.Node != ""
 		s.next.Copy, s.next.Replica, s.next.Time, s.next.TimeOfDay = true, held.replica, 0, false
 	}
 }

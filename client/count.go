@@ -2,18 +2,23 @@ package client
 
 import (
 	"context"
+	"time"
+
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/txn"
 )
 
 // Count returns how many keys begin with a prefix, over all shards. An empty prefix counts all
 // keys. If the prefix contains a whole hash tag, only one shard counts.
 //
 // Count is strictly serializable: the number is that of one moment during the call, the same for
-// all shards. It includes every write that was acknowledged before the call. Count never conflicts
-// with writers.
+// all shards. It includes every write that was acknowledged before the call. Writers never make it
+// fail. Those of the prefix wait for about one commit, while the shards agree on the moment.
 //
 // The shards count in small steps, so that other requests need not wait. The time for a count grows
-// with the number of keys. Like a [Client.Snapshot], it fails with [ErrTooOld] if it takes longer
-// than the shards keep old values.
+// with the number of keys. Like a [Client.Snapshot], it fails with [ErrTooOld] if the shards
+// have no memory for the values that are overwritten meanwhile.
 func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
 	return observe(ctx, c, Op{Name: "count"}, func(ctx context.Context, _ *Result) (int64, error) {
 		n, err := c.countPages(ctx, prefix)
@@ -24,23 +29,51 @@ func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
 	})
 }
 
-// countPages counts the keys of a snapshot, because it takes several steps and keys change between
-// them.
+// countPages counts the keys of a held moment, because it takes several steps and keys change
+// between them.
 func (c *Client) countPages(ctx context.Context, prefix string) (int64, error) {
 	for {
 		cur, err := c.newCursor(&ScanOptions{Prefix: prefix}, readTime{})
-		if err != nil {
+		if err != nil || cur.slots == nil {
 			return 0, err
 		}
-		s, err := c.Snapshot(ctx)
-		if err != nil {
+		t := &Txn{c: c, need: need{bounded: true}}
+		if t.at, err = c.momentOfRange(ctx, cur); err != nil {
 			return 0, err
 		}
-		cur.request.CountOnly, cur.request.Time = true, s.at
-		if err := cur.fetch(ctx); err == nil { // without pairs it goes on to the end
+		cur.request.CountOnly, cur.request.Time = true, t.at
+		t.keepVersions()
+		err = cur.fetch(ctx) // without pairs it goes on to the end
+		t.releaseVersions()
+		if err == nil {
 			return cur.count, nil
-		} else if !c.lostByMove(err, s.at) {
+		}
+		if !c.lostByMove(err, t.at) {
 			return 0, err
 		}
 	}
+}
+
+// momentOfRange returns a time at which the range of a cursor was locked.
+func (c *Client) momentOfRange(ctx context.Context, cur *cursor) (at txn.Timestamp, err error) {
+	const op = "snapshot"
+	o, r := &ownTurn{c: c, began: time.Now()}, txn.Range{Start: cur.request.Start, End: cur.request.End}
+	err = c.withLayout(ctx, op, func(l *slots.Layout) error {
+		groups, err := l.Owners(cur.slots)
+		if err != nil {
+			return err
+		}
+		return c.retryMoment(ctx, op, func(ctx context.Context) (err error) {
+			// While one shard does not serve, the writers at the others must not wait for it.
+			if err := c.touch(ctx, Op{Name: op}, l, true, groups...); err != nil {
+				return err
+			}
+			o.plan(turn.ForMoment, turn.MaxLength)
+			o.layout = l
+			o.addRange(cur.slots, r, false)
+			at, err = o.lockedMoment(ctx, op)
+			return err
+		})
+	})
+	return at, err
 }

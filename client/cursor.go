@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -20,7 +22,7 @@ const (
 	// merged into the last one, as if all of it had been read when its first page was.
 	maxRanges = 64
 	// afterReserved is the lowest key above all reserved ones.
-	afterReserved = string(rune(shard.ReservedByte + 1))
+	afterReserved = string(rune(topology.ReservedByte + 1))
 )
 
 // cursor returns the keys of a range in order. It merges the keys of all shards, because each shard
@@ -48,7 +50,8 @@ type cursor struct {
 	// its pages show one moment within it.
 	rounds     int
 	consistent bool
-	count      int64 // of the keys in pages that are CountOnly
+	count      int64    // of the keys in pages that are CountOnly
+	counted    []string // the single keys that it counts in place of a range
 }
 
 // shardCursor is one shard's part of a cursor.
@@ -65,8 +68,11 @@ type shardCursor struct {
 
 // newCursor returns a cursor at the beginning of a range, which shows the data at a time.
 func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
-	if n := max(len(opts.Prefix), len(opts.Start), len(opts.End)); n > txn.MaxKeyBytes {
-		return nil, newError("scan", "", ErrTooLarge, &txn.LimitError{What: "the bound of a scan", Unit: "bytes", Size: n, Limit: txn.MaxKeyBytes})
+	if n := len(opts.Prefix); n > txn.MaxKeyBytes {
+		return nil, tooLarge("scan", "", &txn.LimitError{What: "the bound of a scan", Unit: "bytes", Size: n, Limit: txn.MaxKeyBytes})
+	}
+	if err := txn.CheckBounds([]byte(opts.Start), []byte(opts.End)); err != nil {
+		return nil, tooLarge("scan", "", err)
 	}
 	cur := &cursor{c: c, reverse: opts.Reverse}
 	cur.start, cur.end = opts.bounds(c.reservedKeys)
@@ -79,7 +85,11 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	if opts.Limit > 0 {
 		request.Limit = uint32(min(opts.Limit, txn.MaxScanVisits))
 	}
-	cur.request, cur.slots = request, slots.OfPrefix([]byte(opts.Prefix))
+	prefix := turn.PrefixOf(txn.Range{Start: request.Start, End: request.End})
+	if len(prefix) < len(opts.Prefix) { // it ends with 0xff
+		prefix = []byte(opts.Prefix)
+	}
+	cur.request, cur.slots = request, slots.OfPrefix(prefix)
 	return cur, nil
 }
 
@@ -100,17 +110,7 @@ func (o *ScanOptions) bounds(reservedKeys bool) (start, end string) {
 }
 
 // afterPrefix returns the lowest string above all strings with a prefix, or "" if there is none.
-func afterPrefix(prefix string) string {
-	b := []byte(prefix)
-	for len(b) > 0 && b[len(b)-1] == 0xff { // bytes.TrimRight would take all invalid UTF-8 for 0xff
-		b = b[:len(b)-1]
-	}
-	if len(b) == 0 {
-		return ""
-	}
-	b[len(b)-1]++
-	return string(b)
-}
+func afterPrefix(prefix string) string { return string(turn.Prefix([]byte(prefix)).End) }
 
 // before reports whether the cursor reaches a before b.
 func (c *cursor) before(a, b string) bool {
@@ -273,6 +273,28 @@ func (c *cursor) passed(s *shardCursor) []txn.Range {
 	return ranges
 }
 
+// spans returns what the cursor has passed, or its whole range, with the slots of those keys.
+func (c *cursor) spans(whole bool) iter.Seq2[slots.Set, txn.Range] {
+	return func(yield func(slots.Set, txn.Range) bool) {
+		for _, key := range c.counted {
+			if !yield(slots.OfKey([]byte(key)), turn.Key([]byte(key))) {
+				return
+			}
+		}
+		r := txn.Range{Start: c.request.Start, End: c.request.End}
+		switch {
+		case c.slots == nil, c.counted != nil:
+			return
+		case whole, c.ended, !c.started:
+		case c.reverse:
+			r.Start = []byte(c.last)
+		default:
+			r.End = txn.NextKey([]byte(c.last))
+		}
+		yield(c.slots, r)
+	}
+}
+
 // close drops the pairs that were fetched and not passed.
 func (c *cursor) close() {
 	for i := range c.shards {
@@ -290,7 +312,7 @@ func (c *Client) pages(ctx context.Context, l *slots.Layout, pages []coordinator
 		}
 		defer c.pool.putCall(k)
 		if k.result.Result != coordinator.ResultValues {
-			return nil, c.loop.explain(failure("scan", "", &k.result, ctx.Err()))
+			return nil, c.loop.failureOf(ctx, k, "scan", "")
 		}
 		if len(k.result.Pages) != len(pages) {
 			return nil, newError("scan", "", ErrInternal, errors.New("a page is missing"))

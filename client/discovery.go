@@ -12,14 +12,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/access/baseport"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -39,9 +41,8 @@ type discovery struct {
 	// when the topology is. Connections read them, too.
 	founded  atomic.Pointer[wire.Keys]
 	nonce    wire.View // of the request; the answer repeats it
-	login    *login.Client
 	conn     transport.Conn
-	proof    wire.Op // of this client's address, see [wire.AddressProofs]
+	base     *baseport.Client
 	known    txn.TopologyReply
 	digest   uint64        // of known
 	ports    basePorts     // of the nodes
@@ -71,7 +72,6 @@ func (d *discovery) run(ctx context.Context) (err error) {
 		e.Kind = ErrInvalid
 		return e
 	}
-	d.login = login.NewClient(d.keys)
 	if err := d.askServers(ctx); err != nil {
 		return d.fail(ctx, err)
 	}
@@ -89,14 +89,15 @@ func (d *discovery) run(ctx context.Context) (err error) {
 
 // askServers opens the connection, unless there is one, and asks the servers for the topology.
 func (d *discovery) askServers(ctx context.Context) error {
-	servers, other, err := resolveAll(ctx, d.cfg.Servers)
+	servers, other, err := baseport.Resolver{}.Servers(ctx, d.cfg.Servers)
 	if err != nil {
 		return err
 	}
 	if d.conn != nil {
+		d.base = baseport.New(d.conn, d.keys)
 		return d.ask(ctx, append(servers, other...))
 	}
-	if d.conn, err = d.open(servers[0]); err != nil {
+	if err := d.open(servers[0]); err != nil {
 		return err
 	}
 	if len(other) > 0 {
@@ -126,8 +127,8 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 			servers, resolveAt = withMoved(ctx, servers, d.cfg.Servers), time.Now().Add(resolveAgain)
 		}
 		if now := time.Now(); !now.Before(askAt) {
-			if err := d.send(servers); err != nil {
-				last = err
+			for _, to := range servers {
+				last = cmp.Or(d.base.Ask(to, topologyRequest(d.nonce, 0, 0)), last)
 			}
 			askAt = now.Add(discoveryRetry)
 		}
@@ -151,53 +152,35 @@ func (d *discovery) ask(ctx context.Context, servers []wire.Addr) error {
 
 // topologyRequest returns the question of a client to a base port. With the founding number and
 // the digest of an earlier answer, only a change is answered with a body.
-func topologyRequest(nonce wire.View, proof wire.Op, founding, digest uint64) wire.Frame {
+func topologyRequest(nonce wire.View, founding, digest uint64) wire.Frame {
 	return wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Chosen: proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
+		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
 		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{Known: digest}),
 	}
 }
 
-// send sends a request for the topology.
-func (d *discovery) send(servers []wire.Addr) error {
-	out := d.outbox()
-	f := topologyRequest(d.nonce, d.proof, 0, 0)
-	for _, to := range servers {
-		if err := out.Put(to, &f, d.keys.Client); err != nil {
-			return err
-		}
-	}
-	return out.Flush(d.conn)
-}
-
-// read looks for a valid topology in a datagram. If a server demands a proof of the client's
-// address, read sends the request again, with the proof.
+// read looks for a valid topology in a datagram. The error says why Open would fail now.
 func (d *discovery) read(in *transport.Datagram) (found bool, err error) {
 	d.heard = true
-	if login.Concerns(in.Data) {
-		return false, d.readLogin(in)
+	a := d.base.Read(in)
+	if a.Again {
+		_ = d.base.Ask(a.From, topologyRequest(d.nonce, 0, 0)) // it is repeated
 	}
-	_, bad := transport.EachWith(in.Data, d.keys, d.login.Cipher(), func(f wire.Frame) {
-		switch {
-		case found:
-		case prompts(&f):
-			d.login.Prompt(d.conn, time.Now(), in.Addr, f.Chosen)
-			err = errNoLogin
-		case f.Kind == wire.KindTopologyReply && f.View == d.nonce && f.Incarnation != 0 && !d.monitor:
-			err = errOutvoted
-		case f.Kind == wire.KindTopologyReply && f.View == d.nonce:
-			err = d.accept(uint64(f.Op), f.Body)
-			found = err == nil
-			d.answeredByIPv6 = in.Addr.Addr().Unmap().Is6()
-		case f.Kind == wire.KindChallenge:
-			d.proof = f.Chosen
-			err = d.send([]wire.Addr{in.Addr})
+	if a.LoggedIn {
+		return false, errNoAnswer
+	}
+	for _, f := range a.Frames {
+		if f.Kind != wire.KindTopologyReply || f.View != d.nonce {
+			continue
 		}
-	})
-	if bad == transport.RejectMAC && d.login.Cipher() == nil { // otherwise it may be a late answer in clear
-		err = errors.New("a server answered under another key: configure the cluster's client key")
+		if f.Incarnation != 0 && !d.monitor {
+			return false, errOutvoted
+		}
+		d.answeredByIPv6 = a.From.Addr().Unmap().Is6()
+		err := d.accept(uint64(f.Op), f.Body)
+		return err == nil, err
 	}
-	return found, err
+	return false, a.Err
 }
 
 // errOutvoted means that a node differs from the majority of the nodes.
@@ -214,7 +197,7 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 	if err := r.Topology.Validate(); err != nil {
 		return fmt.Errorf("a server sent an invalid topology: %w", err)
 	}
-	if m := r.Topology.Map; m.Version == shard.ReshardedVersion && (r.Founded == 0 || r.Founded > m.Shards) {
+	if m := r.Topology.Map; m.Version == topology.ReshardedVersion && (r.Founded == 0 || r.Founded > m.Shards) {
 		return fmt.Errorf("a server sent an invalid topology: it has %d shards, and was founded with %d", m.Shards, r.Founded)
 	}
 	r.Slots, _ = slots.Facts{}.With(r.Slots...) // only valid ones
@@ -222,6 +205,7 @@ func (d *discovery) accept(founding uint64, body []byte) error {
 		return fmt.Errorf("a server belongs to cluster %d, not %d", r.Topology.Cluster, d.cfg.Cluster)
 	}
 	d.founding = founding
+	d.base.Follow(founding)
 	keys := d.keys.Founded(founding)
 	d.known, d.digest = r, txn.TopologyDigest(body)
 	d.founded.Store(&keys)
@@ -236,7 +220,7 @@ func (d *discovery) resolveNodes(ctx context.Context) (err error) {
 	for _, n := range d.ports {
 		ip, tried := known[n.host]
 		if !tried {
-			addr, failed := resolve(ctx, n.host, n.port, d.family)
+			addr, failed := baseport.Resolver{}.Node(ctx, n.host, n.port, d.family)
 			ip, err = addr.Addr(), cmp.Or(failed, err)
 			known[n.host] = ip
 		}
@@ -246,6 +230,102 @@ func (d *discovery) resolveNodes(ctx context.Context) (err error) {
 		return err
 	}
 	d.addrs = d.ports.replicas(&d.known.Topology)
-	d.ports.announce(d.conn, &d.known.Topology, d.addrs)
+	d.ports.announce(d.base, &d.known.Topology, d.addrs)
 	return nil
+}
+
+// otherFamilyAfter is the head start of the first address family, as in RFC 8305.
+const otherFamilyAfter = 250 * time.Millisecond
+
+// resolveAgain is how often a client that is being opened resolves its servers.
+const resolveAgain = 2 * time.Second
+
+// withMoved adds the present addresses of the servers to those that have not answered, if they are
+// of the same family. The nodes may have moved since the names were resolved.
+func withMoved(ctx context.Context, asked []wire.Addr, servers []string) []wire.Addr {
+	ctx, cancel := context.WithTimeout(ctx, resolveAgain/4)
+	defer cancel()
+	first, other, _ := baseport.Resolver{}.Servers(ctx, servers) // the known addresses stay
+	for _, addr := range append(first, other...) {
+		if addr.Addr().Is4() == asked[0].Addr().Is4() && !slices.Contains(asked, addr) {
+			asked = append(slices.Clip(asked), addr)
+		}
+	}
+	return asked
+}
+
+// hostNames returns the hosts of the nodes, as they are written.
+func (d *discovery) hostNames() (all []string) {
+	for _, n := range d.known.Topology.Nodes {
+		all = append(all, n.Host)
+	}
+	return all
+}
+
+// findFamily returns the family at which the nodes listen, once one has answered. The other end of
+// a tunnel may be a proxy, so there the client chooses as the nodes do.
+func (d *discovery) findFamily(ctx context.Context) hosts.Family {
+	switch written, _ := hosts.Written(d.hostNames()); {
+	case written != 0:
+		return written
+	case !d.answeredByIPv6:
+		return hosts.IPv4
+	case !tunneled(d.conn):
+		return hosts.IPv6
+	}
+	ctx, cancel := context.WithTimeout(ctx, familyWait)
+	defer cancel()
+	for _, found := range new(hosts.Resolver).Resolve(ctx, d.hostNames()) {
+		if found.Err == nil {
+			return hosts.FamilyOf(found.Addr)
+		}
+	}
+	return hosts.IPv6
+}
+
+// askEither asks for the topology at addresses of both families, because a name can have both and
+// nodes listen at one. The connection is open for the first. If the other one answers first,
+// askEither replaces the connection.
+func (d *discovery) askEither(ctx context.Context, first, other []wire.Addr) error {
+	race, end := context.WithCancel(ctx)
+	defer end()
+	scout := &discovery{cfg: d.cfg, keys: d.keys, nonce: d.nonce, monitor: d.monitor}
+	scouted := make(chan error, 1)
+	go func() {
+		err := scout.askLater(race, other)
+		if err == nil || errors.Is(err, login.ErrRevoked) {
+			end()
+		}
+		scouted <- err
+	}()
+	err := d.ask(race, first)
+	end()
+	switch otherErr := <-scouted; {
+	case err == nil:
+		return nil
+	case otherErr != nil && scout.heard && !d.heard:
+		return otherErr
+	case otherErr != nil:
+		return err
+	}
+	if written, _ := hosts.Written(scout.hostNames()); written == hosts.FamilyOf(first[0].Addr()) {
+		return d.ask(ctx, first) // a proxy has answered
+	}
+	_ = d.conn.Close() // it has carried nothing but questions
+	if err := d.open(other[0]); err != nil {
+		return err
+	}
+	return d.ask(ctx, other)
+}
+
+// askLater asks for the topology after the head start, on a connection that it closes again.
+func (d *discovery) askLater(ctx context.Context, servers []wire.Addr) error {
+	if !wait.Sleep(ctx, otherFamilyAfter) {
+		return ctx.Err()
+	}
+	if err := d.open(servers[0]); err != nil {
+		return err
+	}
+	defer d.conn.Close()
+	return d.ask(ctx, servers)
 }

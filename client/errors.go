@@ -2,13 +2,15 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -91,7 +93,13 @@ type Error struct {
 	Cause error
 	// Context is the error of the context, if it ended the operation.
 	Context error
+
+	// stalled means that the call has waited for stallTime or longer, and not for its turn.
+	stalled bool
 }
+
+// stallTime is longer than a call takes at a shard that serves, also with a change of leader.
+const stallTime = wire.Second
 
 func (e *Error) Error() string {
 	var b strings.Builder
@@ -100,7 +108,7 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, " %.64q", e.Key)
 	}
 	if e.Shard >= 0 {
-		fmt.Fprintf(&b, " at %v", shard.ID(e.Shard))
+		fmt.Fprintf(&b, " at %v", topology.ID(e.Shard))
 	}
 	fmt.Fprintf(&b, ": %v", e.Kind)
 	if e.Attempts > 1 {
@@ -156,6 +164,13 @@ func (l *loop) explain(e *Error) *Error {
 	return e
 }
 
+// failureOf returns the error for a call that has not succeeded.
+func (l *loop) failureOf(ctx context.Context, k *call, op, key string) *Error {
+	e := l.explain(failure(op, key, &k.result, ctx.Err()))
+	e.stalled = !isConflict(e) && l.now().Sub(k.started) >= stallTime
+	return e
+}
+
 // failure returns the error for an unsuccessful completion.
 func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error {
 	if done.Result == coordinator.ResultFailed {
@@ -177,9 +192,15 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	}
 	if done.Cause != (coordinator.Cause{}) {
 		e.Cause = Obstacle{done.Cause}
-		if done.Cause.Group < shard.Slots { // otherwise the key has no owner
+		if done.Cause.Group < topology.Slots { // otherwise the key has no owner
 			e.Shard = int64(done.Cause.Group)
 		}
+	}
+	if done.Blocked {
+		e.Cause = errBlocked
+	}
+	if done.Result == coordinator.ResultCancelled && done.Cause.Reason == txn.ReasonQueued && ctxErr != nil {
+		e.Kind = ErrConflict
 	}
 	if errors.Is(e.Kind, ErrDenied) {
 		e.Cause = errors.New(done.Cause.Detail)

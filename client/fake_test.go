@@ -13,8 +13,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -33,7 +33,7 @@ var testKey = [wire.KeySize]byte{1, 2, 3}
 type fake struct {
 	t         testing.TB
 	net       *transport.Network
-	topology  shard.Topology
+	topology  topology.Topology
 	level     wire.Level
 	groups    []*fakeGroup
 	discovery transport.Conn
@@ -49,6 +49,8 @@ type fakeGroup struct {
 	conns []transport.Conn
 	// filter, if set, sees each request and says whether it arrives.
 	filter func(wire.Kind) bool
+	// drop, if set, says whether a request is lost.
+	drop func(wire.Frame) bool
 	// watch, if set, sees each request that arrives at the leader.
 	watch func(wire.Frame)
 	// mute, if set, says whether an answer is lost.
@@ -78,13 +80,13 @@ func newFake(t testing.TB, groups int) *fake {
 // newFakeAt is newFake for a cluster with an older feature level.
 func newFakeAt(t testing.TB, groups int, level wire.Level) *fake {
 	f := &fake{t: t, net: transport.NewNetwork(), level: level}
-	var nodes []shard.Node
+	var nodes []topology.Node
 	for i := range fakeReplicas {
-		nodes = append(nodes, shard.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000})
+		nodes = append(nodes, topology.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000})
 	}
-	f.topology = shard.Topology{
-		Cluster: 77, Map: shard.NewMap(uint32(groups)),
-		Nodes: nodes, Groups: shard.Place(nodes, groups, fakeReplicas),
+	f.topology = topology.Topology{
+		Cluster: 77, Map: topology.NewMap(uint32(groups)),
+		Nodes: nodes, Groups: topology.Place(nodes, groups, fakeReplicas),
 	}
 	f.openDiscovery()
 	for g := range groups {
@@ -131,7 +133,7 @@ func (f *fake) startGroup(id wire.GroupID) {
 	g.Lead(0, 0)
 	f.groups = append(f.groups, g)
 	for r := range fakeReplicas {
-		host, port, _ := f.topology.Endpoint(shard.ReplicaRef{Group: shard.ID(id), Replica: uint16(r)})
+		host, port, _ := f.topology.Endpoint(topology.ReplicaRef{Group: topology.ID(id), Replica: uint16(r)})
 		conn, err := f.net.Listen(netip.AddrPortFrom(netip.MustParseAddr(host), port))
 		if err != nil {
 			f.t.Fatal(err)
@@ -167,7 +169,7 @@ func (f *fake) serve(g *fakeGroup, self wire.ReplicaID, conn transport.Conn) {
 		g.SetTime(clock(), g.wall())
 		for _, d := range in[:n] {
 			transport.Each(d.Data, keys, func(fr wire.Frame) {
-				if g.filter == nil || g.filter(fr.Kind) {
+				if (g.filter == nil || g.filter(fr.Kind)) && (g.drop == nil || !g.drop(fr)) {
 					f.arrive(g, self, d.Addr, fr, out)
 				}
 			})
@@ -280,7 +282,7 @@ func (f *fake) open() *client.Client {
 func (f *fake) keyAt(g int, name string) string {
 	for i := 0; ; i++ {
 		key := fmt.Sprint(name, i)
-		if f.topology.Map.Of([]byte(key)) == shard.ID(g) {
+		if f.topology.Map.Of([]byte(key)) == topology.ID(g) {
 			return key
 		}
 	}

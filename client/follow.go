@@ -2,16 +2,20 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
-	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/access/baseport"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/tapir"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Nodes come and go, and get other addresses. A client follows by asking base ports for the
@@ -27,7 +31,6 @@ const (
 
 // follower is what a client knows of the directory. The loop's mu protects it.
 type follower struct {
-	keys     wire.Keys // from the configuration
 	founding uint64
 	family   hosts.Family // of the nodes
 	lookUp   func(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -45,18 +48,15 @@ type follower struct {
 }
 
 func newFollower(d *discovery) follower {
-	f := follower{keys: d.keys, founding: d.founding, family: d.family, lookUp: hosts.LookUp, known: d.known, digest: d.digest, ports: d.ports, nonce: ^d.nonce, heard: true,
+	f := follower{founding: d.founding, family: d.family, lookUp: hosts.LookUp, known: d.known, digest: d.digest, ports: d.ports, nonce: ^d.nonce, heard: true,
 		next: int(d.nonce >> 48)} // clients begin at different nodes
 	for _, n := range f.ports {
 		n.awaited = !n.addr.IsValid()
 	}
 	for _, server := range d.cfg.Servers {
-		if host, port, err := access.SplitServer(server); err == nil {
+		if host, port, err := keyfile.SplitServer(server); err == nil {
 			f.ports.add(host, port, roleServer)
 		}
-	}
-	for _, n := range f.ports {
-		n.proof = d.proof
 	}
 	if d.sized {
 		f.datagramBytes = d.cfg.DatagramBytes
@@ -102,13 +102,13 @@ func (l *loop) askEverybody(now wire.Time) {
 	}
 }
 
-// ask asks at a base port. The next flush sends the question.
+// ask asks at a base port.
 func (l *loop) ask(now wire.Time, n *basePort) {
 	if n.awaited {
 		l.lookUp(now, n, silentLookUp)
 	}
 	n.nonce, n.awaited = l.follower.nonce, true
-	if now < l.probe.askAt { // a node answers only the last question in a datagram
+	if now < l.probe.askAt { // the answer counts for the round, too
 		n.nonce = l.probe.nonce
 	}
 	l.send(n)
@@ -117,48 +117,42 @@ func (l *loop) ask(now wire.Time, n *basePort) {
 // send sends the last question to a port.
 func (l *loop) send(n *basePort) {
 	if n.addr.IsValid() {
-		f := topologyRequest(n.nonce, n.proof, l.follower.founding, l.follower.digest)
-		l.out.SetCipher(l.cipherFor(n))
-		_ = l.out.Put(n.addr, &f, l.follower.keys.Client) // the question is repeated
-		l.out.SetCipher(l.cipher)
+		_ = l.base.Ask(n.addr, topologyRequest(n.nonce, l.follower.founding, l.follower.digest)) // the question is repeated
 	}
 }
 
-// receiveAnswer handles a datagram if it comes from a base port, and reports whether it does. One
-// port may be known under several names.
-func (l *loop) receiveAnswer(now wire.Time, in *transport.Datagram) (known bool) {
+// receiveAnswer takes the answer of a base port. One port may be known under several names.
+func (l *loop) receiveAnswer(now wire.Time, a baseport.Answer) {
+	if errors.Is(a.Err, login.ErrRevoked) {
+		l.endWith(ErrDenied, a.Err)
+	}
+	if a.LoggedIn {
+		l.useLogin()
+		for group := range wire.GroupID(len(l.addrs)) {
+			l.coord.Relocate(now, group)
+		}
+	}
 	f := &l.follower
-	var answers []wire.Frame
 	for _, n := range slices.Clone(f.ports) {
-		if n.addr != in.Addr || !n.addr.IsValid() {
+		if n.addr != a.From {
 			continue
 		}
-		if !known {
-			answers = framesOf(in, f.keys, l.cipherFor(n))
+		if a.Again && n.awaited {
+			l.send(n)
 		}
-		for _, answer := range answers {
-			if prompts(&answer) {
-				l.login.Prompt(l.conn, time.Now(), n.addr, answer.Chosen)
-			}
+		for _, answer := range a.Frames {
 			inRound := answer.View == l.probe.nonce
-			switch {
-			case answer.Kind == wire.KindChallenge && answer.Chosen != n.proof:
-				if n.proof = answer.Chosen; n.awaited {
-					l.send(n)
-				}
-			case answer.Kind == wire.KindTopologyReply && answer.Op != 0 && (inRound || f.nonce-answer.View <= 1):
-				n.proof = answer.Chosen
-				if uint64(answer.Op) == f.founding {
-					l.learn(now, n, answer.Body)
-				}
-				if inRound {
-					l.countAnswer(n, uint64(answer.Op), answer.Body)
-				}
+			if answer.Kind != wire.KindTopologyReply || answer.Op == 0 || !inRound && f.nonce-answer.View > 1 {
+				continue
+			}
+			if uint64(answer.Op) == f.founding {
+				l.learn(now, n, answer.Body)
+			}
+			if inRound {
+				l.countAnswer(n, uint64(answer.Op), answer.Body)
 			}
 		}
-		known = true
 	}
-	return known
 }
 
 // learn takes an answer of the client's own cluster. It has no body if nothing has changed.
@@ -197,7 +191,7 @@ func decodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
 	}
 	for id, g := range r.Topology.Groups {
 		unlisted := func(name string) bool { _, ok := r.Topology.Node(name); return !ok }
-		if len(g.Members) == 0 && !r.Slots.Removed(wire.GroupID(id)) || len(g.Members) > shard.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
+		if len(g.Members) == 0 && !r.Slots.Removed(wire.GroupID(id)) || len(g.Members) > topology.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
 			return r, false
 		}
 	}
@@ -211,7 +205,7 @@ func (l *loop) relocate(now wire.Time, before *txn.TopologyReply) {
 	top := f.known.Topology
 	l.topology.Store(&top)
 	l.addrs = f.ports.replicas(&top)
-	f.ports.announce(l.conn, &top, l.addrs)
+	f.ports.announce(l.base, &top, l.addrs)
 	moved := false
 	for g := range wire.GroupID(len(l.addrs)) {
 		if int(g) >= len(old) || !slices.Equal(l.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
@@ -232,4 +226,24 @@ func (l *loop) resize(bytes int) {
 		l.out.SetCipher(l.cipher)
 		l.coord.SetDatagramBytes(bytes)
 	}
+}
+
+// useLogin sends requests under the present login, if there is one. A later login replaces only the
+// keys: sessions and calls go on.
+func (l *loop) useLogin() {
+	l.cipher = seal.NewCipher(l.base.Login().Founded(l.follower.founding), nil)
+	l.out.SetCipher(l.cipher)
+	l.coord.SetEncrypted(l.cipher != nil)
+}
+
+// proposalKeys returns the keys for proposals under the present login.
+func (l *loop) proposalKeys() tapir.Keys {
+	return tapir.KeysOf(l.cipher.Keys(), l.cipher.Keys().Ticket())
+}
+
+// loginFailure returns an error if a node asks for a login and does not answer it.
+func (l *loop) loginFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.base.LoginFailure()
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfFollowing(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // changing is a cluster with one shard whose nodes come and go, behind a network in memory. Its
@@ -44,7 +44,7 @@ type changingNode struct {
 // newChanging starts the members. Node a has the port 7000 at a host, b 7010, and so on.
 func newChanging(t *testing.T, host, members string) *changing {
 	c := &changing{t: t, net: transport.NewNetwork(), nodes: map[string]*changingNode{}, local: netip.MustParseAddr("127.0.0.1")}
-	c.known.Topology = shard.Topology{Cluster: 77, Map: shard.NewMap(1), Groups: []shard.Group{{Members: strings.Split(members, "")}}}
+	c.known.Topology = topology.Topology{Cluster: 77, Map: topology.NewMap(1), Groups: []topology.Group{{Members: strings.Split(members, "")}}}
 	c.known.Epochs = []wire.Epoch{0}
 	t.Cleanup(func() {
 		for name := range c.nodes {
@@ -68,11 +68,11 @@ func (c *changing) start(host, names string) {
 	}
 	for name := range strings.SplitSeq(names, "") {
 		top, n := &c.known.Topology, &changingNode{}
-		i := slices.IndexFunc(top.Nodes, func(n shard.Node) bool { return n.Name == name })
+		i := slices.IndexFunc(top.Nodes, func(n topology.Node) bool { return n.Name == name })
 		if i < 0 {
-			i, top.Nodes, c.known.Versions = len(top.Nodes), append(top.Nodes, shard.Node{}), append(c.known.Versions, txn.NodeVersion{})
+			i, top.Nodes, c.known.Versions = len(top.Nodes), append(top.Nodes, topology.Node{}), append(c.known.Versions, txn.NodeVersion{})
 		}
-		top.Nodes[i], c.nodes[name] = shard.Node{Name: name, Host: host, Port: portOf(name)}, n
+		top.Nodes[i], c.nodes[name] = topology.Node{Name: name, Host: host, Port: portOf(name)}, n
 		c.known.Versions[i].Starts++
 		for offset := range n.conns {
 			conn, err := c.net.Listen(netip.AddrPortFrom(ip, portOf(name)+uint16(offset)))
@@ -96,7 +96,7 @@ func (c *changing) change(members string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.known.Epochs = []wire.Epoch{c.known.Epochs[0] + 1}
-	c.known.Topology.Groups = []shard.Group{{Members: strings.Split(members, "")}}
+	c.known.Topology.Groups = []topology.Group{{Members: strings.Split(members, "")}}
 	for c.view = c.known.Epochs[0].First(); (int(c.view % wire.View(len(members)))) != len(members)-1; {
 		c.view++
 	}

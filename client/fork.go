@@ -13,6 +13,13 @@ func (t *Txn) Fork() *Txn {
 	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), sortedKeys{}
 	f.ahead, f.smallReads = nil, 0
 	f.valid = false // that was true of the moment of the read
+	f.turn, f.keeps, f.need = nil, false, need{}
+	if t.held { // the turn of t goes on, and gets other keys
+		moment := *t.turn
+		moment.Rank = 0
+		f.turn = &moment
+		f.leaveMoment()
+	}
 	for i := range f.entries {
 		f.entries[i].needsVersion = true
 	}

@@ -1,135 +1,152 @@
 package client
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"errors"
 	"math"
 	"slices"
+	"unicode"
 
-	"github.com/anodekv/anode/client/internal/large"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// This file implements [large.Hold].
+// Held moments. A function that only reads, and keeps losing, reads at one past time.
 //
 // A snapshot alone would not be strictly serializable. The shards reach its time one after the
 // other, so with unequal clocks it can have a write and lack an earlier one. Here the transaction
 // that finds the time also locks keys. At one instant it has all locks. Earlier writes of the keys
-// have earlier times than its commit, and later ones have later times.
+// have earlier times than its commit, and later ones have later times. Other keys count only if
+// they have not changed from before the locks until the end of the run.
 
-func init() {
-	large.Hold = func(ctx context.Context, tx, earlier any, follows func(string) bool) error {
-		return tx.(*Txn).hold(ctx, earlier.(*Txn), follows)
+// lockedMoment locks the keys of the turn for an instant, and returns the time of that. The turn
+// lets the writers that have locks finish, and keeps new ones away meanwhile.
+func (o *ownTurn) lockedMoment(ctx context.Context, op string) (txn.Timestamp, error) {
+	defer o.end()
+	if err := o.take(ctx); err != nil {
+		return 0, err
 	}
-	large.Unheld = func(tx any) {
-		if t := tx.(*Txn); t != nil && t.held != nil {
-			t.held.broken = true
+	k := o.c.pool.getCall(callMoment)
+	k.layout, k.turn = o.layout, &o.Request
+	for _, p := range o.Parts {
+		locks := slices.Clone(p.Stable)
+		for i := range locks {
+			locks[i].At = txn.After(math.MaxUint64) // nothing changes after it, so the range only locks
 		}
+		k.scanned = append(k.scanned, coordinator.Part{Group: p.Group, Work: txn.Work{Ranges: locks}})
 	}
-	large.OnlyRead = func(tx any) (keys int) {
-		entries := tx.(*Txn).entries
-		if slices.ContainsFunc(entries, func(e entry) bool { return e.written }) {
-			return 0
+	now, err := o.c.commitMoment(ctx, op, k)
+	return now.at.Time, err
+}
+
+// hold lets a new run read at a moment at which the keys of the last run were locked, or more. If
+// that is not possible, it reads the present.
+func (t *Txn) hold(ctx context.Context, last *Txn, step turn.Step) error {
+	o := t.turn
+	var before turn.Spans
+	for _, p := range o.Parts {
+		before = append(before, p.Stable...)
+	}
+	for range maxResends {
+		o.plan(turn.ForMoment, turn.MaxLength)
+		o.addRelated(last)
+		switch o.addRun(last, true); step {
+		case turn.HoldPrefix:
+			prefix := o.commonPrefix(before)
+			o.addRange(slots.OfPrefix(prefix), turn.Prefix(prefix), false)
+		case turn.HoldAll:
+			o.addRange(slots.All(), txn.Range{}, false)
 		}
-		return len(entries)
-	}
-}
-
-// held describes the instant at which a transaction reads.
-type held struct {
-	keys    map[string]bool // that were locked
-	follows func(key string) bool
-	layout  *slots.Layout
-	parts   []coordinator.Part
-	// before is a time that the shards of parts had passed when they took the locks.
-	before txn.Timestamp
-	// broken means that the transaction has read something that cannot be validated.
-	broken bool
-}
-
-// scans records a scan of the keys with a prefix. h may be nil.
-func (h *held) scans(prefix string) {
-	if h != nil && !h.follows(prefix) {
-		h.broken = true
-	}
-}
-
-// partOf returns the index of the part for a key, or -1.
-func (h *held) partOf(key []byte) int {
-	g, owned := h.layout.Of(key)
-	return slices.IndexFunc(h.parts, func(p coordinator.Part) bool { return owned && p.Group == g })
-}
-
-func (t *Txn) hold(ctx context.Context, earlier *Txn, follows func(string) bool) error {
-	const op = "snapshot"
-	h := &held{keys: map[string]bool{}, follows: follows}
-	var keys []string
-	for i := range earlier.entries {
-		if key := earlier.entries[i].key; !follows(key) {
-			keys, h.keys[key] = append(keys, key), true
+		if len(o.Parts) == 0 {
+			return nil
 		}
-	}
-	if len(keys) == 0 {
-		return large.ErrUnheld
-	}
-	if err := t.charge(len(keys) * entryBytes); err != nil {
-		return err
-	}
-	return t.c.withLayout(ctx, op, func(l *slots.Layout) error {
-		groups, err := l.Owners(slots.OfKeys(keys))
-		if err != nil {
+		switch at, err := o.lockedMoment(ctx, "commit"); {
+		case err == nil:
+			t.at, t.held, t.hasQueued = at, true, true
+			return nil
+		case ctx.Err() != nil:
 			return err
+		case !hasKind(err, errMoved) && (!isConflict(err) || !o.Granted()):
+			return nil
 		}
-		h.layout, h.parts = l, make([]coordinator.Part, len(groups))
-		for i, g := range groups {
-			h.parts[i].Group = g
-		}
-		for _, key := range keys {
-			end := txn.NextKey([]byte(key))
-			w := &h.parts[h.partOf(end[:len(key)])].Work
-			// Nothing has changed after the last position, so the range only takes a lock.
-			w.Ranges = append(w.Ranges, txn.Range{Start: end[:len(key)], End: end, At: txn.After(math.MaxUint64)})
-		}
-		before, err := t.c.momentAt(ctx, op, l, groups)
-		if err := cmp.Or(err, t.c.checkSize(ctx, op, "", &txn.Work{}, h.parts)); err != nil {
-			return err
-		}
-		now, err := t.c.momentAt(ctx, op, l, groups, h.parts...)
-		t.held, h.before, t.at = h, before.at.Time, now.at.Time
-		return err
-	})
+	}
+	return nil
 }
 
-// commitHeld validates the keys that had no lock. Each must have had one version from before the
-// locks until now.
-func (t *Txn) commitHeld(ctx context.Context) error {
-	h := t.held
-	if h.broken {
-		return large.ErrUnheld
+// commonPrefix returns a prefix of the keys of the turn, and of some others. It does not end within
+// a word or a number, where the next keys will probably differ.
+func (o *ownTurn) commonPrefix(others turn.Spans) []byte {
+	for _, p := range o.Parts {
+		others = append(others, p.Stable...)
 	}
-	var keys []string
-	for i := range t.entries {
-		switch e := &t.entries[i]; {
-		case h.keys[e.key] || h.follows(e.key):
-		case !e.found || h.partOf([]byte(e.key)) < 0:
-			return newError("commit", e.key, ErrConflict, errors.New("the earlier attempt has not read the key"))
-		default:
-			keys = append(keys, e.key)
-		}
-	}
-	if len(keys) == 0 {
+	if others = turn.Join(others); len(others) == 0 {
 		return nil
 	}
-	past := &Txn{c: t.c, readOnly: true, meter: t.meter, readTime: readTime{at: h.before}}
-	if err := past.fetch(ctx, "get", keys...); err != nil {
-		return err
+	prefix := turn.PrefixOf(txn.Range{Start: others[0].Start, End: others[len(others)-1].End})
+	return bytes.TrimRightFunc(prefix, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) })
+}
+
+// leaveMoment lets a run go on in the present, because it reads a shard that knows nothing of its
+// moment. The commit then validates all of its reads.
+func (t *Txn) leaveMoment() { t.at = 0 }
+
+// validates reports whether the commit may have to validate what the transaction reads.
+func (t *Txn) validates() bool { return t.at == 0 || t.held }
+
+// sendHeld is send for a run that has read at a held moment.
+func (t *Txn) sendHeld(ctx context.Context, writes bool) error {
+	o, rest := t.turn, t
+	if t.at != 0 && (!writes || !t.hasWritten()) {
+		rest = t.unlocked()
+		if !rest.hasRead() {
+			return nil
+		}
 	}
-	if t.c.layout().ChangedSince(int64(h.before)) || slices.ContainsFunc(past.entries, func(e entry) bool { return !e.found }) {
-		return newError("commit", "", ErrConflict, nil)
+	if !t.c.layout().Kept(o.layout, slots.All()) { // a former owner may have answered
+		return newError("commit", "", ErrConflict, errReadMoved)
 	}
-	past.at = 0
-	return past.send(ctx, false)
+	// The position of an answer about the past says nothing. The state at the moment includes what
+	// its shard had applied before the locks.
+	for i := range rest.entries {
+		e := &rest.entries[i]
+		switch p := o.partOf(e.key); {
+		case p == nil || !e.read:
+		case !e.found:
+			e.at = txn.After(p.Applied)
+		case rest != t && e.at.Op > p.Applied:
+			return newError("commit", e.key, ErrConflict, nil)
+		}
+	}
+	for _, cur := range rest.cursors {
+		for _, s := range cur.shards {
+			for i := range s.ranges {
+				if p := o.Find(s.next.Group); p != nil {
+					s.ranges[i].At = txn.After(p.Applied)
+				}
+			}
+		}
+	}
+	rest.at, rest.held = 0, false
+	return rest.send(ctx, writes)
+}
+
+// unlocked returns a transaction with the reads that had no lock at the moment.
+func (t *Txn) unlocked() *Txn {
+	rest := &Txn{c: t.c, meter: t.meter}
+	for i := range t.entries {
+		if e := &t.entries[i]; e.read && !t.turn.coversKey(e.key) {
+			rest.entries = append(rest.entries, *e)
+		}
+	}
+	for _, cur := range t.cursors {
+		for of, r := range cur.spans(false) {
+			if !t.turn.covers(of, r) {
+				rest.cursors = append(rest.cursors, cur)
+				break
+			}
+		}
+	}
+	return rest
 }

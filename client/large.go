@@ -7,13 +7,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/internal/large"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// This file implements package large, which describes the functions.
+// This file implements [link.Large].
 
 const (
 	// entryBytes is about the memory of an entry until its transaction ends, without key and value.
@@ -24,19 +25,16 @@ const (
 	countedKeys = 100
 )
 
-func init() {
-	large.Enable = func(tx any, m large.Meter) { tx.(*Txn).meter = m }
-	large.Prefetch = func(ctx context.Context, tx any, keys []string, limit int) error {
-		return tx.(*Txn).prefetch(ctx, keys, limit)
+func (t linkedTxn) SetMeter(m link.Meter)                   { t.meter = m }
+func (t linkedTxn) SetRelated(prefixOf func(string) string) { t.related = prefixOf }
+func (t linkedTxn) Held() bool                              { return t.held }
+
+func (t linkedTxn) ReadVersions(ctx context.Context, keys []string) error {
+	err := t.fetch(ctx, "get", keys...)
+	for i := 0; err == nil && i < len(keys); i++ {
+		t.find(keys[i]).needsVersion = true
 	}
-	large.Exist = func(ctx context.Context, tx any, keys []string) ([]bool, error) { return tx.(*Txn).exist(ctx, keys) }
-	large.Pin = func(ctx context.Context, tx any, keys []string) error { return tx.(*Txn).pin(ctx, keys) }
-	large.Pages = func(tx any) (n int) {
-		for _, cur := range tx.(*Txn).cursors {
-			n += cur.rounds
-		}
-		return n
-	}
+	return err
 }
 
 // charge counts memory that the transaction takes or gives back.
@@ -78,7 +76,7 @@ func distinct(keys []string) []string {
 	return slices.Compact(keys)
 }
 
-func (t *Txn) prefetch(ctx context.Context, keys []string, limit int) error {
+func (t linkedTxn) Prefetch(ctx context.Context, keys []string, limit int) error {
 	var missing []string
 	for i, key := range keys {
 		if err := t.checkWithKey("get", key); err != nil {
@@ -104,10 +102,10 @@ func (t *Txn) prefetch(ctx context.Context, keys []string, limit int) error {
 	return nil
 }
 
-// exist reads keys while their values are small, because that takes one request for many keys. For
+// Exist reads keys while their values are small, because that takes one request for many keys. For
 // the others it lets the shards count.
-func (t *Txn) exist(ctx context.Context, keys []string) ([]bool, error) {
-	if err := t.prefetch(ctx, keys, txn.MaxReplyBytes); err != nil {
+func (t linkedTxn) Exist(ctx context.Context, keys []string) ([]bool, error) {
+	if err := t.Prefetch(ctx, keys, txn.MaxReplyBytes); err != nil {
 		return nil, err
 	}
 	found := make([]bool, len(keys))
@@ -138,14 +136,14 @@ func (t *Txn) exist(ctx context.Context, keys []string) ([]bool, error) {
 // countEach records in found which keys exist. It counts the range of each single key, and the
 // commit validates these ranges like those of a scan.
 func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]bool) error {
-	cur, bytes := &cursor{c: t.c, slots: slots.OfKeys(keys), ended: true}, 0
+	cur, bytes := &cursor{c: t.c, slots: slots.OfKeys(keys), ended: true, counted: keys}, 0
 	for _, key := range keys {
 		bytes += entryBytes + 2*len(key)
-		t.held.scans(key)
 	}
-	if err := t.charge(bytes); err != nil {
+	if err := cmp.Or(t.charge(bytes), t.beforeRead(ctx, keys)); err != nil {
 		return err
 	}
+	t.keepVersions()
 	var pages []coordinator.Page
 	var replies []txn.ScanReply
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
@@ -166,7 +164,7 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 		found[key] = found[key] || replies[i].Count > 0
 		cur.shards = append(cur.shards, shardCursor{next: pages[i], ranges: []txn.Range{replies[i].Covered(&pages[i].ScanRequest)}})
 	}
-	if t.valid = false; t.at == 0 {
+	if t.valid = false; t.validates() {
 		t.cursors = append(t.cursors, cur)
 	}
 	return nil
@@ -189,7 +187,7 @@ func (t *Txn) countingPages(l *slots.Layout, keys []string) (pages []coordinator
 
 // sendLarge is send for a transaction that has failed with the error tooLarge.
 func (t *Txn) sendLarge(ctx context.Context, writes bool, tooLarge error) error {
-	if writes && slices.ContainsFunc(t.entries, func(e entry) bool { return e.written }) {
+	if writes && t.hasWritten() {
 		return t.sendCompared(ctx, tooLarge)
 	}
 	n, m := len(t.entries)/2, len(t.cursors)/2
@@ -209,7 +207,7 @@ func (t *Txn) sendLarge(ctx context.Context, writes bool, tooLarge error) error 
 // write of a key, for as many old values as fit. If the key has that value at the commit, a read at
 // the commit would have returned the same.
 func (t *Txn) sendCompared(ctx context.Context, tooLarge error) error {
-	compared := Txn{c: t.c, stamp: t.stamp, entries: slices.Clone(t.entries), cursors: t.cursors}
+	compared := Txn{c: t.c, stamp: t.stamp, turn: t.turn, entries: slices.Clone(t.entries), cursors: t.cursors}
 	room := txn.BasicTransactionBytes
 	var both []*entry
 	for i := range compared.entries {
@@ -240,23 +238,20 @@ func (t *Txn) sendCompared(ctx context.Context, tooLarge error) error {
 	return err
 }
 
-// pin reads the keys first. That waits for all acknowledged writes of them, so the moment of their
-// shards is later than those. The versions of one key are ordered by their times, so its version at
-// that moment is current at some point of the call. Different keys have no such order, and are
-// validated.
-func (t *Txn) pin(ctx context.Context, keys []string) error {
-	present := &Txn{c: t.c, readOnly: true, meter: t.meter}
-	if _, err := present.GetAll(ctx, keys...); err != nil {
-		return err
+// addRelated adds the prefixes that belong to the keys and scans of a run.
+func (o *ownTurn) addRelated(t *Txn) {
+	if t.related == nil {
+		return
 	}
-	now, err := t.c.moment(ctx, "snapshot", slots.OfKeys(keys))
-	if err != nil {
-		return err
+	prefixes := map[string]bool{}
+	for i := range t.entries {
+		prefixes[t.related(t.entries[i].key)] = true
 	}
-	t.at = now.at.Time
-	// After this read, each further write of the keys gets a later time.
-	if err := t.fetch(ctx, "get", keys...); err != nil || len(keys) == 1 {
-		return err
+	for _, cur := range t.cursors {
+		prefixes[t.related(cur.start)] = true
 	}
-	return present.send(ctx, false)
+	delete(prefixes, "")
+	for prefix := range prefixes {
+		o.addRange(slots.OfPrefix([]byte(prefix)), turn.Prefix([]byte(prefix)), false)
+	}
 }

@@ -6,8 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -15,13 +14,9 @@ import (
 
 const upgradeHint = "upgrade and start all its nodes, and check feature-level in their config files"
 
-func init() {
-	link.Level = func(ctx context.Context, c any) (wire.Level, error) { return c.(*Client).lowestLevel(ctx) }
-}
-
-// lowestLevel asks all shards for their feature levels, and returns the lowest. It gives new shards
+// Level asks all shards for their feature levels, and returns the lowest. It gives new shards
 // time to leave the first level.
-func (c *Client) lowestLevel(ctx context.Context) (wire.Level, error) {
+func (c linkedClient) Level(ctx context.Context) (wire.Level, error) {
 	for n := 1; ; n++ {
 		l, groups, err := c.owners(ctx, "level", slots.All(), 0)
 		if err == nil {

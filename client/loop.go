@@ -6,12 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/share"
+	"github.com/anodekv/anode/internal/access/baseport"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -49,11 +50,12 @@ type loop struct {
 
 	clock   shardClock // of the shard that has answered last
 	queue   queue
+	needs   needs
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
 	// end is set when the client can never work again. The loop then ends.
 	end       atomic.Pointer[ending]
-	topology  atomic.Pointer[shard.Topology] // that of follower, for other goroutines
+	topology  atomic.Pointer[topology.Topology] // that of follower, for other goroutines
 	placement atomic.Pointer[placement]
 	// lookUps is the context in which names are resolved. It ends with the loop.
 	lookUps    context.Context
@@ -72,7 +74,7 @@ type loop struct {
 	coord    *share.Coordinator
 	addrs    [][]wire.Addr // by group and replica
 	out      *transport.Outbox
-	login    *login.Client
+	base     *baseport.Client
 	cipher   *seal.Cipher // for replicas; nil while the client works in clear
 	token    uint64
 	pending  map[uint64]*call // passed to the coordinator and not complete, by token
@@ -159,10 +161,7 @@ func (l *loop) parkTime() time.Duration {
 func (l *loop) wake() {
 	l.conn.Wake()
 	if l.parked.Load() {
-		select {
-		case l.resume <- struct{}{}:
-		default: // it has a signal already
-		}
+		wait.Wake(l.resume)
 	}
 }
 
@@ -208,11 +207,8 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	defer l.mu.Unlock()
 	now := l.now()
 	for i := range in {
-		if k := wire.KindOf(in[i].Data); (k == wire.KindTopologyReply || k == wire.KindChallenge) && l.receiveAnswer(now, &in[i]) {
-			continue
-		}
-		if login.Concerns(in[i].Data) {
-			l.readLogin(now, &in[i])
+		if l.follower.ports.concerns(&in[i]) {
+			l.receiveAnswer(now, l.base.Read(&in[i]))
 			continue
 		}
 		transport.EachWith(in[i].Data, l.keys, l.cipher, func(f wire.Frame) { l.receive(now, &f) })
@@ -222,6 +218,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 		now = l.now()
 	}
 	l.takeQueue(now)
+	l.remindOfReaders(now)
 	l.coord.Tick(now)
 	if now >= l.probe.lookAt {
 		l.tickProbe(now)
@@ -394,4 +391,72 @@ func (l *loop) deliver(k *call, done *coordinator.Completion) {
 	k.values = append(k.values[:0], done.Values...)
 	k.result.Values = k.values
 	k.done <- struct{}{}
+}
+
+// finished reports whether a client that is being closed has nothing left to do. At the end it ends
+// the sessions and waits a little for the answers. The shards would let the sessions expire
+// otherwise.
+func (l *loop) finished() bool {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.coord.Unfinished() > 0 {
+		return false
+	}
+	l.endSessions() // in each turn, because one may have been opened for a cancelled call
+	if !l.sessionsEnded {
+		l.sessionsEnded = true
+		if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
+			l.closeDeadline = limit
+		}
+	}
+	return l.coord.Ending() == 0
+}
+
+func (l *loop) endSessions() {
+	l.coord.End(l.now())
+	l.flush()
+}
+
+// cancelAll completes all calls when the loop ends.
+func (l *loop) cancelAll() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.over = true
+	l.queue.close()
+	now := l.now()
+	l.takeQueue(now)
+	for _, k := range l.incompleteCalls() {
+		l.cancel(now, k)
+	}
+	for _, done := range l.coord.Ready().Done {
+		l.complete(&done)
+	}
+}
+
+// ending says why a client can never work again: its cluster was founded again, or its credential
+// was revoked.
+type ending struct{ kind, cause error }
+
+// endWith ends the loop. This turn may be made by the goroutine of a call.
+func (l *loop) endWith(kind, cause error) {
+	l.end.CompareAndSwap(nil, &ending{kind, cause})
+	l.wake()
+}
+
+// closed returns the error of a call that a client refuses because it has ended.
+func (l *loop) closed(op, key string) *Error {
+	if end := l.end.Load(); end != nil {
+		return newError(op, key, end.kind, end.cause)
+	}
+	return newError(op, key, ErrClosed, nil)
+}
+
+// blameEnd gives the true cause to the error of a call that the end of the loop has cancelled.
+func (l *loop) blameEnd(e *Error) *Error {
+	end := l.end.Load()
+	if end == nil || !hasKind(e, ErrUnavailable, ErrOverloaded, ErrOutcomeUnknown) {
+		return e
+	}
+	if e.Cause, e.Shard = end.cause, -1; !hasKind(e, ErrOutcomeUnknown) {
+		e.Kind = end.kind
+	}
+	return e
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/access/baseport"
+	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -44,14 +47,11 @@ type Monitor struct {
 	// them was answered.
 	directoryNonce wire.View
 	heard          bool
-	proofs         map[wire.Addr]wire.Op // of this client's address, for these questions
-	revoked        error                 // set when a node has said that the credential is revoked
 }
 
 // monitored is what the monitor knows about a node.
 type monitored struct {
 	addr     wire.Addr // of the base port; invalid if its name could not be resolved
-	proof    wire.Op   // of this client's address
 	resolved bool      // that was tried, and the node has not been silent since
 
 	answer  *NodeStatus // of the present call
@@ -61,7 +61,7 @@ type monitored struct {
 
 // ClusterStatus is the answer of [Monitor.Status].
 type ClusterStatus struct {
-	Topology shard.Topology
+	Topology topology.Topology
 	Nodes    []NodeStatus // as in the topology
 }
 
@@ -78,11 +78,7 @@ func OpenMonitor(ctx context.Context, cfg Config) (*Monitor, error) {
 	if err := d.run(ctx); err != nil {
 		return nil, err
 	}
-	m := &Monitor{d: d, nodes: make([]monitored, len(d.known.Topology.Nodes)), nonce: d.nonce, directoryNonce: ^d.nonce, proofs: map[wire.Addr]wire.Op{}}
-	for i := range m.nodes {
-		m.nodes[i].proof = d.proof
-	}
-	return m, nil
+	return &Monitor{d: d, nodes: make([]monitored, len(d.known.Topology.Nodes)), nonce: d.nonce, directoryNonce: ^d.nonce}, nil
 }
 
 // Close closes the monitor.
@@ -127,7 +123,11 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			return ClusterStatus{}, newError("status", "", ErrClosed, err)
 		}
 		for i := range in[:n] {
-			news, refused := m.receive(&in[i])
+			a := m.d.base.Read(&in[i])
+			if errors.Is(a.Err, login.ErrRevoked) {
+				return ClusterStatus{}, newError("status", "", ErrDenied, a.Err)
+			}
+			news, refused := m.receive(&a)
 			if news {
 				m.resolve(ctx)
 				limit, askAt = time.Now().Add(max(silentAfter, time.Until(limit))), time.Time{}
@@ -135,9 +135,6 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			if refused {
 				limit = time.Now().Add(busyWait)
 			}
-		}
-		if m.revoked != nil {
-			return ClusterStatus{}, newError("status", "", ErrDenied, m.revoked)
 		}
 		// The handshakes of TCP take three round trips. They prolong the wait once.
 		if m.d.conn.Stats().Stream.Dialed > dialed {
@@ -176,63 +173,56 @@ func (n *monitored) reset() {
 // but the first question have one for the topology before them, which such a node answers alone.
 func (m *Monitor) ask(first bool) error {
 	m.nonce++
-	out := m.d.outbox()
 	for i := range m.nodes {
 		n := &m.nodes[i]
 		if !n.awaited() {
 			continue
 		}
-		m.proofs[n.addr] = n.proof
 		m.askDirectory(n.addr)
-		if err := n.put(out, m.nonce, m.d.keys.Client, !first); err != nil {
+		// A node of another address family is silent.
+		if err := m.askStatus(n, !first); err != nil && !errors.Is(err, transport.ErrAddress) {
 			return err
 		}
-	}
-	// A node of another address family is silent.
-	if err := out.Flush(m.d.conn); err != nil && !errors.Is(err, transport.ErrAddress) {
-		return err
 	}
 	return nil
 }
 
-func (n *monitored) put(out *transport.Outbox, nonce wire.View, key wire.Key, topology bool) error {
-	n.parts[nonce] = &status.Collector{}
-	f := topologyRequest(nonce, n.proof, 0, 0)
-	if topology {
-		if err := out.Put(n.addr, &f, key); err != nil {
-			return err
-		}
-	}
+func (m *Monitor) askStatus(n *monitored, withTopology bool) error {
+	n.parts[m.nonce] = &status.Collector{}
+	f := topologyRequest(m.nonce, 0, 0)
 	f.Kind, f.Body = wire.KindStatus, status.RequestBody.Append(nil, &status.Request{})
-	return out.Put(n.addr, &f, key)
+	if withTopology {
+		return m.d.base.Ask(n.addr, topologyRequest(m.nonce, 0, 0), f)
+	}
+	return m.d.base.Ask(n.addr, f)
 }
 
-// receive takes a datagram. It reports whether the nodes are to be asked again at once, and whether
+// receive takes an answer. It reports whether the nodes are to be asked again at once, and whether
 // one has refused because it was asked too often.
-func (m *Monitor) receive(in *transport.Datagram) (news, refused bool) {
-	if login.Concerns(in.Data) {
-		return m.readLogin(in), false
+func (m *Monitor) receive(a *baseport.Answer) (news, refused bool) {
+	if a.LoggedIn {
+		return true, false
 	}
-	frames := framesOf(in, m.d.keys, m.d.login.Cipher())
-	news = m.readDirectory(in.Addr, frames)
+	if a.Again {
+		m.askDirectory(a.From)
+	}
+	news = m.readDirectory(a.Frames)
 	for i := range m.nodes {
-		if n := &m.nodes[i]; n.addr == in.Addr && n.answer == nil {
-			refused = m.readFor(n, m.d.known.Topology.Nodes[i].Name, frames) || refused
+		switch n := &m.nodes[i]; {
+		case n.addr != a.From || n.answer != nil:
+		case a.Again:
+			_ = m.askStatus(n, false) // the question is repeated
+		default:
+			refused = n.read(m.d.known.Topology.Nodes[i].Name, a.Frames) || refused
 		}
 	}
 	return news, refused
 }
 
-func (m *Monitor) readFor(n *monitored, name string, frames []wire.Frame) (refused bool) {
+func (n *monitored) read(name string, frames []wire.Frame) (refused bool) {
 	for _, f := range frames {
 		parts := n.parts[f.View]
 		switch {
-		case f.Kind == wire.KindChallenge && f.Chosen != n.proof:
-			n.proof = f.Chosen
-			out := m.d.outbox()
-			if n.put(out, m.nonce, m.d.keys.Client, false) == nil {
-				_ = out.Flush(m.d.conn) // the question is repeated
-			}
 		case parts == nil:
 		case f.Kind == wire.KindTopologyReply:
 			n.answer = &NodeStatus{Err: ErrOldVersion}
@@ -263,4 +253,83 @@ func (n *monitored) take(parts *status.Collector, body []byte) (refused bool) {
 		n.answer = &NodeStatus{Node: s, Err: err}
 	}
 	return false
+}
+
+// A monitor follows the nodes of its cluster. Each call of Status asks them for the directory, too,
+// and the servers of the configuration if no node answers.
+
+// resolve resolves the names of hosts whose addresses are not known, or that were silent in the
+// last call.
+func (m *Monitor) resolve(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+	var all sync.WaitGroup
+	for i := range m.nodes {
+		if n, node := &m.nodes[i], m.d.known.Topology.Nodes[i]; !n.resolved && n.answer == nil {
+			all.Go(func() {
+				addr, _ := baseport.Resolver{}.Node(ctx, node.Host, node.Port, m.d.family) // the known one stays
+				n.addr = cmp.Or(addr, n.addr)
+				n.resolved = true
+			})
+		}
+	}
+	all.Wait()
+	for _, n := range m.nodes {
+		if n.addr.IsValid() {
+			m.d.base.AddPort(n.addr, n.addr)
+		}
+	}
+}
+
+// resolveServers returns the present addresses of the servers.
+func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+	first, other, _ := baseport.Resolver{}.Servers(ctx, m.d.cfg.Servers) // the nodes count as silent
+	return append(first, other...)
+}
+
+// askDirectory asks for the directory. The question has a datagram of its own, because a node
+// answers only one question in each.
+func (m *Monitor) askDirectory(addrs ...wire.Addr) {
+	for _, to := range addrs {
+		_ = m.d.base.Ask(to, topologyRequest(m.directoryNonce, m.d.founding, m.d.digest)) // the question is repeated
+	}
+}
+
+// readDirectory takes what a datagram says about the directory. It reports whether there are nodes
+// to be asked that were not known, or not at this address.
+func (m *Monitor) readDirectory(frames []wire.Frame) (news bool) {
+	for _, f := range frames {
+		switch {
+		case f.Kind != wire.KindTopologyReply || f.View != m.directoryNonce || f.Op == 0:
+		case m.d.founding == 0 || uint64(f.Op) == m.d.founding:
+			m.heard = true
+			if reply, ok := decodeTopology(f.Body); ok && reply.Topology.Cluster == m.d.known.Topology.Cluster {
+				if m.d.founding != 0 { // otherwise the first node may have been of another founding
+					reply = m.d.known.Merge(&reply)
+				}
+				m.d.founding, m.d.digest = uint64(f.Op), txn.TopologyDigest(f.Body)
+				m.d.base.Follow(m.d.founding)
+				news = m.setNodes(reply) || news
+			}
+		}
+	}
+	return news
+}
+
+// setNodes replaces the directory, and keeps the answers of the nodes that are where they were.
+func (m *Monitor) setNodes(known txn.TopologyReply) (news bool) {
+	nodes := make([]monitored, len(known.Topology.Nodes))
+	for i, node := range known.Topology.Nodes {
+		same := func(n topology.Node) bool { return n.Name == node.Name && n.Host == node.Host && n.Port == node.Port }
+		if j := slices.IndexFunc(m.d.known.Topology.Nodes, same); j >= 0 {
+			nodes[i] = m.nodes[j]
+		} else {
+			nodes[i].reset()
+			news = true
+		}
+	}
+	m.nodes, m.d.known = nodes, known
+	return news
 }

@@ -7,8 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -26,12 +25,11 @@ var (
 	errReadMoved = errors.New("keys that the transaction has read may have moved to another shard")
 )
 
-func init() {
-	link.Layout = func(c any) *slots.Layout { return c.(*Client).layout() }
-	link.AwaitOwner = func(ctx context.Context, c any, key string) error {
-		_, _, err := c.(*Client).owners(ctx, "get", slots.OfKey([]byte(key)), 0)
-		return err
-	}
+func (c linkedClient) Layout() *slots.Layout { return c.layout() }
+
+func (c linkedClient) AwaitOwner(ctx context.Context, key string) error {
+	_, _, err := c.owners(ctx, "get", slots.OfKey([]byte(key)), 0)
+	return err
 }
 
 // placement is what all goroutines know about the shards. It is replaced as a whole.
@@ -111,7 +109,7 @@ func (c *Client) awaitLayout(ctx context.Context, op string, l *slots.Layout) er
 	if k.result.Result == coordinator.ResultMoved && ctx.Err() == nil {
 		return nil
 	}
-	return c.loop.explain(failure(op, "", &k.result, ctx.Err()))
+	return c.loop.failureOf(ctx, k, op, "")
 }
 
 // checkMoves returns a conflict unless the owners in a layout can validate all reads. Equal values

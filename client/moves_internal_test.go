@@ -5,17 +5,17 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/watch"
 )
 
 // MisreadStamp returns a stamp whose text or generations are wrong, or "". Its cluster was founded
 // with two shards, and has four.
 func MisreadStamp() string {
-	c, l := &Client{loop: &loop{}}, slots.NewLayout(shard.NewMap(2), 4, nil)
+	c, l := &Client{loop: &loop{}}, slots.NewLayout(topology.NewMap(2), 4, nil)
 	c.loop.placement.Store(&placement{layout: l})
 	for generations, text := range map[string]string{"11xx": "1", "1xxx": "1.x", "111x": "1.1.1", "1100": "1.1.0.0", "xxx2": "x.x.x.2"} {
 		var shards []watch.Shard
@@ -46,7 +46,7 @@ func TestCopiesLoseTheKeysThatOthersHaveTaken(t *testing.T) {
 	}{{slots.Facts{released}, 2}, {slots.Facts{taken}, 1}, {slots.Facts{released, taken}, 1}} {
 		s := shardCursor{pairs: []txn.Pair{{Key: []byte("moves")}, {Key: []byte("stays")}}}
 		s.next.Copy = true
-		cur := cursor{layout: slots.NewLayout(shard.NewMap(1), 2, c.facts)}
+		cur := cursor{layout: slots.NewLayout(topology.NewMap(1), 2, c.facts)}
 		if cur.dropForeign(&s); len(s.pairs) != c.left {
 			t.Errorf("with the facts %v, %d keys are left", c.facts, len(s.pairs))
 		}
@@ -55,7 +55,7 @@ func TestCopiesLoseTheKeysThatOthersHaveTaken(t *testing.T) {
 
 func TestTheCopyOfASourceBeatsThatOfItsTarget(t *testing.T) {
 	released := slots.Facts{{Shard: 1, Version: 3, Changed: 100}}
-	cur := cursor{layout: slots.NewLayout(shard.NewMap(2), 2, released), shards: make([]shardCursor, 2), copies: []Copy{{Shard: 0}, {Shard: 1}}}
+	cur := cursor{layout: slots.NewLayout(topology.NewMap(2), 2, released), shards: make([]shardCursor, 2), copies: []Copy{{Shard: 0}, {Shard: 1}}}
 	for g, value := range []string{"old", "new"} {
 		cur.shards[g].next.Group, cur.shards[g].pairs = wire.GroupID(g), []txn.Pair{{Key: []byte("k"), Value: []byte(value)}}
 	}

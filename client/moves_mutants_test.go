@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMoveMutants(t *testing.T) {

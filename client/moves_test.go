@@ -12,9 +12,9 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/internal/mutant"
-	"github.com/anodekv/anode/internal/users/link"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // split is a cluster whose only shard is about to give half of its slots to a second one.
@@ -33,9 +33,9 @@ func ensure(holds bool, facts ...any) {
 }
 
 // key returns a key that will belong to a shard.
-func (*split) key(g shard.ID, name string) string {
+func (*split) key(g topology.ID, name string) string {
 	for i := 0; ; i++ {
-		if key := fmt.Sprintf("{%s%d}", name, i); shard.NewMap(2).Of([]byte(key)) == g {
+		if key := fmt.Sprintf("{%s%d}", name, i); topology.NewMap(2).Of([]byte(key)) == g {
 			return key
 		}
 	}
@@ -129,7 +129,7 @@ var moveScenarios = []struct {
 		copies, err := s.db.Copies(s.ctx)
 		ensure(err == nil && len(copies) == 0, copies, err)
 		err = errors.Join(second(s.db.NowFor(s.ctx, s.key(1, "g"))), second(s.db.GetMulti(s.ctx, slices.Repeat(s.keys, 8)...)),
-			second(link.Level(s.ctx, s.db)), second(link.Of(s.db).ConfirmServing(s.ctx)))
+			second(link.Client(s.db).Level(s.ctx)), second(link.Client(s.db).ConfirmServing(s.ctx)))
 		ensure(err == nil, err)
 	}},
 }

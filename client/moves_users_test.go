@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/users"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 )

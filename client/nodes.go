@@ -6,11 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/access/baseport"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -27,9 +28,6 @@ type basePort struct {
 	port  uint16
 	roles role
 	addr  wire.Addr // not valid while it is not known
-	proof wire.Op
-	// foreign is for the login that a node of another founding has given here, or nil.
-	foreign *seal.Cipher
 	// looking: the name is being resolved. lookedAt is when that last began.
 	looking  bool
 	lookedAt wire.Time
@@ -41,7 +39,7 @@ type basePort struct {
 	// founding is that of the answer in the present round, or 0. members are the nodes of its
 	// cluster, if that is of another founding.
 	founding uint64
-	members  []shard.Node
+	members  []topology.Node
 }
 
 // role says why the client knows a base port. One port can have several.
@@ -62,6 +60,14 @@ func (all basePorts) find(host string, port uint16) *basePort {
 		return all[i]
 	}
 	return nil
+}
+
+// concerns reports whether a datagram is the answer of a base port, or is about logins.
+func (all basePorts) concerns(in *transport.Datagram) bool {
+	if k := wire.KindOf(in.Data); k == wire.KindTopologyReply || k == wire.KindChallenge {
+		return slices.ContainsFunc(all, func(n *basePort) bool { return n.addr == in.Addr })
+	}
+	return login.Concerns(in.Data)
 }
 
 // add gives a role to a port, which may be new.
@@ -88,7 +94,7 @@ func (all *basePorts) assign(r role, change func()) {
 }
 
 // setNodes takes the nodes of a topology.
-func (all *basePorts) setNodes(t *shard.Topology) {
+func (all *basePorts) setNodes(t *topology.Topology) {
 	all.assign(roleNode|roleMember, func() {
 		for _, node := range t.Nodes {
 			if n := all.add(node.Host, node.Port, roleNode); len(t.ReplicasOn(node.Name)) > 0 {
@@ -100,7 +106,7 @@ func (all *basePorts) setNodes(t *shard.Topology) {
 
 // replicas returns the addresses of all replicas, by group and replica ID. One that is not known is
 // invalid.
-func (all basePorts) replicas(t *shard.Topology) [][]wire.Addr {
+func (all basePorts) replicas(t *topology.Topology) [][]wire.Addr {
 	addrs := make([][]wire.Addr, len(t.Groups))
 	for _, node := range t.Nodes {
 		ip := all.find(node.Host, node.Port).addr.Addr()
@@ -115,13 +121,8 @@ func (all basePorts) replicas(t *shard.Topology) [][]wire.Addr {
 	return addrs
 }
 
-// announce tells a connection that may use tunnels which ports belong to which node, and which
-// ones are gone.
-func (all basePorts) announce(conn transport.Conn, t *shard.Topology, replicas [][]wire.Addr) {
-	c, ok := conn.(*transport.ClientConn)
-	if !ok {
-		return
-	}
+// announce says which ports belong to which node, and which ones are gone.
+func (all basePorts) announce(c *baseport.Client, t *topology.Topology, replicas [][]wire.Addr) {
 	wanted := map[wire.Addr]bool{}
 	for _, n := range all {
 		wanted[n.addr] = true
@@ -158,7 +159,7 @@ func (l *loop) lookUp(now wire.Time, n *basePort, within wire.Duration) {
 			return
 		}
 		if addr := netip.AddrPortFrom(n.choose(ips, l.follower.family), n.port); addr.IsValid() && addr != n.addr {
-			n.addr, n.foreign = addr, nil
+			n.addr = addr
 			l.relocate(l.now(), &l.follower.known)
 			l.send(n)
 			l.wake()

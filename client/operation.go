@@ -1,12 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -67,6 +68,7 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 	}
 	err = c.retry(ctx, Op{op, key}, o, nil, func(ctx context.Context) (bool, error) {
 		tx := c.Begin()
+		defer tx.releaseVersions()
 		tx.stamp = o.stamp
 		_ = tx.write(ctx, op, key, w) // the first write of a key cannot fail
 		err := tx.commit(ctx)
@@ -80,8 +82,9 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 }
 
 // Add adds to the number at a key at the commit, like [Client.Add]. The transaction does not depend
-// on what the key holds, so others can add to it meanwhile. That changes if the transaction also
-// reads the key: the value that it gets includes the sum, and is validated like every other.
+// on what the key holds, so others can add to it meanwhile. Transactions over several shards still
+// pass the key one at a time, without further runs. If the transaction also reads the key,
+// the value that it gets includes the sum, and is validated like every other.
 //
 // [Txn.Sum] returns the result after the commit. If the key does not hold a number, the commit
 // fails with [ErrNotNumber].
@@ -119,6 +122,9 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 	if err := t.c.checkWrite(op, key, &w, opts); err != nil {
 		return t.failWrite(err)
 	}
+	if t.meter == nil { // the Redis server counts its memory, and changes none of it
+		w.Value, w.Old = bytes.Clone(w.Value), bytes.Clone(w.Old)
+	}
 	return t.write(ctx, op, key, w)
 }
 
@@ -153,24 +159,46 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 
 // commit commits the transaction. If a shard does not evaluate operations yet, the client does.
 func (t *Txn) commit(ctx context.Context) error {
-	err := t.send(ctx, true)
+	err := t.sendWrites(ctx)
 	if hasKind(err, errUnsupported) {
 		if err = t.evaluate(ctx); err == nil {
 			err = t.send(ctx, true)
 		}
 	}
-	if hasKind(err, ErrConditionFailed, ErrNotNumber, ErrTooLarge) && t.hasRead() {
-		// The argument of the operation may follow from a value that is outdated.
-		if stale := t.send(ctx, false); isConflict(stale) {
-			return stale
+	if hasKind(err, ErrConditionFailed, ErrNotNumber, ErrTooLarge, ErrDenied) && t.hasRead() && t.hasWritten() {
+		// The key or the argument of the write may follow from a value that is outdated.
+		if failed := t.validateAborted(ctx); failed != nil && !hasKind(failed, ErrTooLarge, ErrDenied) {
+			return unvalidated(failed, err.Error())
 		}
 	}
 	t.committed = err == nil
 	return err
 }
 
+// validateAborted validates the reads after a commit has failed. Its own locks may still be in the
+// way, so it waits for them with a read, once for each shard.
+func (t *Txn) validateAborted(ctx context.Context) error {
+	for waited := map[int64]bool{}; ; {
+		err := t.send(ctx, false)
+		conflict, _ := asError(err)
+		if !isConflict(err) || waited[conflict.Shard] {
+			return err
+		}
+		if e := t.find(conflict.Key); e == nil || !e.written {
+			return err
+		}
+		waited[conflict.Shard] = true
+		if k, err := t.c.readKeys(ctx, Op{Name: "commit"}, readOptions{}, []string{conflict.Key}); err == nil {
+			t.c.pool.putCall(k)
+		}
+	}
+}
+
 // send sends what the transaction has read and, if writes is set, what it writes.
 func (t *Txn) send(ctx context.Context, writes bool) error {
+	if t.held {
+		return t.sendHeld(ctx, writes)
+	}
 	for {
 		if err := t.sendIn(ctx, t.c.layout(), writes); !hasKind(err, errMoved) {
 			return err
@@ -183,7 +211,10 @@ func (t *Txn) sendIn(ctx context.Context, l *slots.Layout, writes bool) error {
 		return err
 	}
 	k := t.c.pool.getCall(callCommit)
-	k.layout, k.stamp = l, t.stamp
+	k.layout, k.stamp, k.counter = l, t.stamp, t.counter
+	if t.turn.isOpen() {
+		k.turn = &t.turn.Request
+	}
 	t.addWork(k, writes)
 	sums, err := t.c.commit(ctx, k, "")
 	if len(sums) > 0 {

@@ -42,9 +42,9 @@ const (
 // transaction of high priority usually runs during the pauses of those of low priority.
 const urgencyFactor = 4
 
-// Priority sets how long a transaction pauses after a conflict: a quarter of the normal time with
-// [High], and four times as long with [Low]. Where transactions take turns at a key, one with High
-// goes first after a conflict. Servers never abort a transaction in favour of another. Use Low for
+// Priority sets the place of a transaction after a conflict. Where transactions take turns, one
+// with [High] counts as a second older than it is, and one with [Low] as a second younger. A pause
+// takes a quarter of the normal time with High, and four times as long with Low. Use Low for
 // background work, and High sparingly.
 func Priority(u Urgency) Option { return func(o *options) { o.priority = u } }
 

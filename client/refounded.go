@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A client belongs to one founding of its cluster. The replicas of another one ignore it, so that
@@ -105,7 +105,7 @@ func (p *probe) heardMember() {
 
 // most reports whether more than half of some nodes have answered with a founding number in this
 // round.
-func (all basePorts) most(members []shard.Node, founding uint64) bool {
+func (all basePorts) most(members []topology.Node, founding uint64) bool {
 	votes := 0
 	for _, m := range members {
 		if n := all.find(m.Host, m.Port); n != nil && n.founding == founding {
@@ -149,7 +149,7 @@ func (l *loop) tickProbe(now wire.Time) {
 		}
 	}
 	pinged := p.pinged
-	p.token, p.lookAt, p.pinged = l.token, now.Add(slowAfter), false
+	p.token, p.lookAt, p.pinged = l.token, now.Add(slowAfter+2*l.coord.Congestion()), false
 	if !slow || now < p.askAt && !pinged || l.closing.Load() {
 		return
 	}

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/users"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 )
@@ -94,6 +94,12 @@ func callsWithin(ctx context.Context, db *client.Client, began client.Stamp) []c
 				client.Staleness(time.Nanosecond))
 		}},
 		{"Scan", needsRead, func(p string) error { return errorOf(db.Scan(ctx, client.ScanOptions{Prefix: p})) }},
+		{"DeletePrefix", needsWrite, func(p string) error {
+			if err := db.Put(ctx, p+"gone/1", v); err != nil {
+				return errorOf(db.DeletePrefix(ctx, p+"many/"))
+			}
+			return errorOf(db.DeletePrefix(ctx, p+"gone/"))
+		}},
 		{"Count", needsRead, func(p string) error { return errorOf(db.Count(ctx, p)) }},
 		{"Snapshot", needsRead, func(p string) error {
 			s, err := db.Snapshot(ctx)

@@ -28,8 +28,8 @@ type Pair struct {
 	Expires time.Time
 }
 
-// Scan returns the keys of a range in order, from all shards. It asks only one shard if the prefix
-// contains a whole hash tag:
+// Scan returns the keys of a range in order, from all shards. It asks only one shard if the prefix,
+// or what Start and End have in common, contains a whole hash tag:
 //
 //	for pair, err := range tx.Scan(ctx, client.ScanOptions{Prefix: "user/"}) {
 //		if err != nil {
@@ -44,8 +44,7 @@ type Pair struct {
 //
 // Scan fetches the keys in pages while the loop runs. The commit validates the part of the range
 // that the loop has reached. If another transaction adds, changes or deletes a key there, the
-// result is a conflict. So a long scan among many writers meets many conflicts. Use
-// [Client.Snapshot] for those.
+// result is a conflict. [Client.Update] and [Client.View] protect the range in their next run.
 func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		if err := t.scan(ctx, &opts, nil, yield); err != nil {
@@ -60,17 +59,21 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		return err
 	}
 	t.valid = false
-	t.held.scans(opts.Prefix)
 	if err := t.setReadTime(ctx, "scan", ""); err != nil {
 		return err
 	}
-	cur, err := t.c.newCursor(opts, t.readTime)
+	cur, err := t.openCursor(opts)
 	if err != nil {
 		return err
 	}
 	defer cur.close()
 	cur.copies = copies
-	if t.at == 0 {
+	if t.turn != nil {
+		if t.failed = t.beforeScan(ctx, cur); t.failed != nil {
+			return t.failed
+		}
+	}
+	if t.validates() {
 		// If the transaction reads nothing else, the first pages can make a validation unnecessary.
 		if t.readOnly && len(t.entries) == 0 && len(t.cursors) == 0 {
 			cur.linearize()
@@ -100,6 +103,7 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		}
 		if cur.rounds > rounds { // otherwise the loop may have read something else since
 			t.valid = cur.consistent
+			t.keepVersions()
 		}
 		own, hasOwn := t.sorted.next(t.entries, cur)
 		switch {

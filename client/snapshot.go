@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -19,15 +20,19 @@ type Snapshot struct {
 	readTime
 	// copies replace the shards that have no leader.
 	copies []Copy
+	brief  bool // see [link.Brief]
 }
 
 // Snapshot returns a view of the database at the present moment. It contains everything that was
 // acknowledged before the call, and may contain some of what commits during the call. It needs no
 // validation and never conflicts with writers, so it suits long scans.
 //
-// The shards determine the moment together. It does not depend on correct clocks. Shards keep old
-// values for a limited time, usually 30 s, and less if much is overwritten. After that, reads fail
-// with [ErrTooOld].
+// The shards determine the moment together, and it has whole transactions with any clocks. But if
+// their clocks differ, it can have a write that was made during the call, and lack an earlier one
+// of another client. So it is serializable, but not strictly. [Client.View] is.
+//
+// Shards keep its values while a scan of it runs, and for 30 s after each read. If they need the
+// memory, or later, reads can fail with [ErrTooOld].
 func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) { return c.SnapshotWith(ctx, nil) }
 
 // SnapshotWith is [Client.Snapshot] with copies in place of the shards that have no leader.
@@ -41,7 +46,9 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{c: c, readTime: readTime{at: now.at.Time}}, nil
+	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: link.IsBrief(ctx)}
+	s.used()
+	return s, nil
 }
 
 // snapshotBeside returns a snapshot with a moment of the shards that have no copy.
@@ -50,6 +57,9 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 		s := &Snapshot{c: c, copies: copies, readTime: readTime{at: lastWrite(copies)}}
 		l, groups := c.holders(ctx, slots.All(), 0)
 		if groups = slices.DeleteFunc(groups, func(g wire.GroupID) bool { return hasCopy(copies, g) }); len(groups) == 0 {
+			for g := range wire.GroupID(l.Shards()) { // an earlier time would need former owners, too
+				s.at = max(s.at, txn.Timestamp(l.Fact(g).Changed)+1)
+			}
 			return s, nil
 		}
 		now, err := c.momentAt(ctx, "snapshot", l, groups)
@@ -74,28 +84,44 @@ func (c *Client) moment(ctx context.Context, op string, of slots.Set) (now Stamp
 	return now, err
 }
 
-// momentAt returns a stamp after everything that some groups of a layout have acknowledged. locks
-// are those of [coordinator.Coordinator.LockedMoment], or none.
-func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID, locks ...coordinator.Part) (now Stamp, err error) {
-	err = c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
+// momentAt returns a stamp after everything that some groups of a layout have acknowledged.
+func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID) (now Stamp, err error) {
+	err = c.retryMoment(ctx, op, func(ctx context.Context) (err error) {
 		k := c.pool.getCall(callMoment)
-		k.layout, k.groups, k.scanned = l, groups, locks
-		if err := c.do(ctx, k, op, ""); err != nil {
-			return false, err
-		}
-		defer c.pool.putCall(k)
-		if k.result.Result == coordinator.ResultCommitted {
-			now = c.newStamp(txn.EndOf(k.result.Time), k.result.Watch.Shards)
-			return false, nil
-		}
-		e := failure(op, "", &k.result, ctx.Err())
-		if e.Kind == ErrOutcomeUnknown || e.Kind == ErrConflict { //nolint:errorlint // it is set by this package
-			// A shard has a new leader. The transaction was empty, so it can be repeated.
-			e.Kind, again = ErrUnavailable, ctx.Err() == nil
-		}
-		return again, c.loop.blameEnd(e)
+		k.layout, k.groups = l, groups
+		now, err = c.commitMoment(ctx, op, k)
+		return err
 	})
 	return now, err
+}
+
+// retryMoment repeats a moment while it fails because a shard has a new leader, or keys are locked.
+func (c *Client) retryMoment(ctx context.Context, op string, try func(context.Context) error) error {
+	return c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
+		err = try(ctx)
+		if e, _ := asError(err); isConflict(err) {
+			e.Kind, again = ErrUnavailable, ctx.Err() == nil
+		}
+		return again, err
+	})
+}
+
+// commitMoment makes a call for a moment. It writes nothing, so an unknown outcome is a conflict.
+func (c *Client) commitMoment(ctx context.Context, op string, k *call) (Stamp, error) {
+	if err := c.do(ctx, k, op, ""); err != nil {
+		return Stamp{}, err
+	}
+	defer c.pool.putCall(k)
+	if k.result.Result == coordinator.ResultCommitted {
+		return c.newStamp(txn.EndOf(k.result.Time), k.result.Watch.Shards), nil
+	}
+	e := c.loop.failureOf(ctx, k, op, "")
+	if hasKind(e, ErrOutcomeUnknown) {
+		if e.Kind = ErrConflict; ctx.Err() != nil || c.loop.end.Load() != nil {
+			e.Kind = ErrUnavailable
+		}
+	}
+	return Stamp{}, c.loop.blameEnd(e)
 }
 
 // SnapshotAt returns a view of the database at a time of day. It shows all transactions that
@@ -131,18 +157,38 @@ func (s *Snapshot) Get(ctx context.Context, key string) ([]byte, error) {
 // GetAll returns the values of several keys, in the same order. The value of a key that did not
 // exist is nil.
 func (s *Snapshot) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
-	return s.begin().GetAll(ctx, keys...)
+	t := s.begin()
+	defer t.releaseVersions()
+	values, err := t.GetAll(ctx, keys...)
+	if err == nil {
+		s.used()
+	}
+	return values, err
+}
+
+// used keeps the versions of the snapshot until it counts as forgotten.
+func (s *Snapshot) used() {
+	if l := s.c.loop; !s.brief {
+		l.needs.count(l.now(), need{at: s.at}, 1)
+	}
 }
 
 // begin returns a transaction that reads at the snapshot's moment. It needs no commit.
-func (s *Snapshot) begin() *Txn { return &Txn{c: s.c, readOnly: true, readTime: s.readTime} }
+func (s *Snapshot) begin() *Txn {
+	return &Txn{c: s.c, readOnly: true, readTime: s.readTime, need: need{bounded: true}}
+}
 
 // Scan returns the keys of a range in order, from all shards. Use it like [Txn.Scan]. An error is
 // the last element.
 func (s *Snapshot) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		if err := s.begin().scan(ctx, &opts, s.copies, yield); err != nil {
+		t := s.begin()
+		defer t.releaseVersions()
+		t.keepVersions()
+		if err := t.scan(ctx, &opts, s.copies, yield); err != nil {
 			yield(Pair{}, err)
+			return
 		}
+		s.used()
 	}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/access/baseport"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -35,16 +36,11 @@ func tunneled(conn transport.Conn) bool {
 	return ok && c.Tunneled()
 }
 
-// open returns a connection that can reach a server.
-func (d *discovery) open(server wire.Addr) (transport.Conn, error) {
-	options := transport.Options{DatagramBytes: d.cfg.DatagramBytes, Keys: d.frameKeys}
-	switch d.cfg.Transport {
-	case TransportUDP:
-		return transport.Open(anyPort(server), options)
-	case TransportTCP:
-		return transport.OpenTCP(d.keys), nil
-	}
-	return transport.OpenAuto(anyPort(server), options, d.keys), nil
+// open opens a connection that can reach a server.
+func (d *discovery) open(server wire.Addr) (err error) {
+	d.conn, err = baseport.Open(string(d.cfg.Transport), server, d.keys, transport.Options{DatagramBytes: d.cfg.DatagramBytes, Keys: d.frameKeys})
+	d.base = baseport.New(d.conn, d.keys)
+	return err
 }
 
 // noAnswer returns the error for servers that do not answer. Without UDP the reason is known.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/client/internal/large"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -41,23 +41,33 @@ type Txn struct {
 	index   map[string]int // into entries, if there are more than maxUnindexed
 	sorted  sortedKeys     // of entries, for scans
 	cursors []*cursor      // of the scans
+	// firstPages is nil unless the Redis server has fetched some.
+	firstPages firstPages
 	// valid means that there was a single read, whose values show one moment within the call. So
 	// there is nothing to validate.
 	valid bool
 	// committed means that the commit has succeeded.
 	committed bool
-	// hasQueued means that the transaction has made its read for update. place is nil in the first
-	// attempt.
+	// hasQueued means that the transaction has made its read for update, or needs none.
 	hasQueued bool
-	place     *queuePlace
-	stamp     *Stamp // see [StampTo]
+	reserved  []string // see contender
+	// turn is nil until the first conflict. held means that the transaction has read at the moment
+	// of that turn, see hold.go.
+	turn    *ownTurn
+	held    bool
+	counter string // that of the next call for a commit
+	// keeps means that the client counts the transaction's need of old versions.
+	keeps bool
+	need  need
+	stamp *Stamp // see [StampTo]
 
-	meter   large.Meter // see [large.Enable]
-	fetched int         // the bytes of the values that were read
+	meter   link.Meter // see [link.Large.SetMeter]
+	fetched int        // the bytes of the values that were read
+	// related is nil or the function of [link.Large.SetRelated].
+	related func(key string) string
 	// smallReads counts the reads of a few keys. ahead is nil until they are many.
 	smallReads int
 	ahead      *readAhead
-	held       *held // see [large.Hold]
 }
 
 // entry is what the transaction knows about one key.
@@ -140,7 +150,7 @@ func (t *Txn) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
 	return values, nil
 }
 
-// Put sets the value of a key at the commit. The value must not be changed until then. If Put
+// Put sets the value of a key at the commit. The caller may reuse value afterwards. If Put
 // fails, the commit fails with the same error. The key expires only if an option says so.
 func (t *Txn) Put(ctx context.Context, key string, value []byte, opts ...PutOption) error {
 	return t.operate(ctx, "put", key, txn.Write{Value: value}, opts...)
@@ -153,17 +163,23 @@ func (t *Txn) Delete(ctx context.Context, key string) error {
 
 // Commit commits the transaction. It returns [ErrConflict] if another transaction has changed what
 // this one has read, or if those keys have moved to another shard. Commit validates transactions
-// that only read, too.
+// that only read, too. If a shard has dropped the old versions that it needs for that, the conflict
+// is also an [ErrTooOld].
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.done {
 		return newError("commit", "", ErrTxnDone, nil)
 	}
+	defer t.releaseVersions()
+	err := t.finish(ctx)
+	t.explainConflict(ctx, err)
+	return err
+}
+
+// finish commits a transaction that is not done.
+func (t *Txn) finish(ctx context.Context) error {
 	t.done = true
 	if err := cmp.Or(t.failed, t.writeFailed); err != nil {
 		return err
-	}
-	if t.held != nil {
-		return t.commitHeld(ctx)
 	}
 	if t.valid {
 		return nil
@@ -179,6 +195,7 @@ func (t *Txn) Rollback() {
 		return
 	}
 	t.done = true
+	t.releaseVersions()
 	t.entries, t.index, t.cursors, t.sorted = nil, nil, nil, sortedKeys{}
 }
 
@@ -263,6 +280,12 @@ func (t *Txn) howToRead(ctx context.Context, op string, keys []string) readOptio
 
 // readChunk reads keys in one call.
 func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []string) error {
+	if t.turn != nil {
+		if err := t.beforeRead(ctx, keys); err != nil {
+			return err
+		}
+		how.readTime = t.readTime
+	}
 	k, err := t.c.read(ctx, op, how, keys...)
 	if err != nil {
 		return err
@@ -270,6 +293,9 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 	bytes := 0
 	for i, key := range keys {
 		bytes += t.setRead(key, &k.values[i], k.layout)
+	}
+	if t.keeps || t.at != 0 || slices.ContainsFunc(k.values, func(v txn.Value) bool { return !v.Found }) {
+		t.keepVersions()
 	}
 	t.valid = k.result.Consistent
 	t.c.pool.putCall(k)
@@ -325,6 +351,10 @@ func (t *Txn) entry(key string) *entry {
 // hasRead reports whether the commit validates what the transaction has read.
 func (t *Txn) hasRead() bool {
 	return len(t.cursors) > 0 || slices.ContainsFunc(t.entries, func(e entry) bool { return e.read })
+}
+
+func (t *Txn) hasWritten() bool {
+	return slices.ContainsFunc(t.entries, func(e entry) bool { return e.written })
 }
 
 // addWork adds to a call what the transaction has read and, if writes is set, what it writes.

@@ -1,36 +1,48 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
 // Update runs fn as a transaction and commits it. If another transaction has changed what fn has
 // read, Update runs fn again, until the context ends. So fn should have no other side effects.
-// Transactions that contend for a key take turns, the oldest first, or pause for increasing times.
+// A transaction that keeps losing gets a turn, the oldest first, in which writers of its keys wait.
+// So it ends within a few runs, if a run takes less than 5 s. If fn writes nothing, it ends like a
+// [Client.View]. If the context ends after a conflict, the error is an [ErrConflict], or an
+// [ErrOutcomeUnknown] if a commit was under way.
 // Update does not repeat a transaction with an unknown outcome.
 //
 // Use tx for everything that belongs to the transaction. Writes that fn makes with the Client take
 // effect at once, in each run. If they change what tx has read, every run ends with a conflict.
 //
-// If fn returns an error, Update rolls the transaction back and returns this error unchanged.
-// Before that it validates what fn has read, and runs fn again if it was outdated. If fn panics,
-// the transaction is rolled back.
+// A run that will be repeated can see a mix of older and newer values. Nothing that follows from it
+// gets out: if fn returns an error or panics, Update validates what fn has read, and runs fn again
+// if that was outdated. Otherwise it rolls back, and returns the error unchanged or lets the panic
+// go on. If it cannot validate, it returns an [*Error] that says so, and only quotes that of fn.
 func (c *Client) Update(ctx context.Context, fn func(ctx context.Context, tx *Txn) error, opts ...Option) error {
 	return c.run(ctx, "update", false, fn, opts)
 }
 
-// View is [Client.Update] for functions that only read. Everything that fn reads is from one
-// moment. If fn reads all its keys in one call, View usually takes a single round trip. It needs a
-// second one if the keys are in several shards, and one of them has changed since this client last
-// read from its shard. Writes fail with [ErrReadOnly].
+// View is [Client.Update] for functions that only read. Everything that the last run of fn reads is
+// from one moment during the call. Earlier runs can see a mix. Writes fail with [ErrReadOnly].
+//
+// View ends within a few runs beside any writers, however long fn takes. After a conflict it locks
+// the keys for an instant, and fn reads what they held then.
+//
+// If fn reads all its keys in one call, View usually takes a single round trip. It needs a second
+// one if the keys are in several shards, and one of them has changed since this client last read
+// from its shard.
 func (c *Client) View(ctx context.Context, fn func(ctx context.Context, tx *Txn) error, opts ...Option) error {
 	return c.run(ctx, "view", true, fn, opts)
 }
@@ -43,47 +55,116 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	if err != nil {
 		return err
 	}
-	var place *queuePlace
-	began, atOnce := time.Now(), false
-	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (bool, error) {
-		tx := &Txn{c: c, readOnly: readOnly, staleness: o.staleness, place: place, stamp: o.stamp}
-		again, err := c.attempt(ctx, tx, fn)
-		if conflict, ok := asError(err); ok && again && !readOnly && !errors.Is(err, errReadMoved) {
-			place, atOnce = tx.placeAfter(conflict, began, o.priority)
+	var w *contender // nil until the first conflict
+	defer func() {
+		if w != nil {
+			w.end()
 		}
-		if !errors.Is(tx.failed, ErrClock) && (o.staleness == 0 || !c.lostByMove(tx.failed, tx.at)) {
+	}()
+	atOnce, runs := false, 0
+	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (again bool, err error) {
+		began := time.Now()
+		tx := &Txn{c: c, readOnly: readOnly, staleness: o.staleness, stamp: o.stamp, need: need{bounded: true}}
+		again, err = c.attempt(ctx, tx, w, fn)
+		if errors.Is(tx.failed, ErrClock) || o.staleness != 0 && c.lostByMove(tx.failed, tx.at) {
+			// The shard cannot tell what it held at that time of day. The present is recent enough.
+			o.staleness, tx = 0, &Txn{c: c, readOnly: readOnly, need: need{bounded: true}}
+			again, err = c.attempt(ctx, tx, w, fn)
+		}
+		conflict, ok := asError(err)
+		if !ok || !again || errors.Is(err, errReadMoved) && tx.hasWritten() {
 			return again, err
 		}
-		// The shard cannot tell what it held at that time of day. The present is recent enough.
-		o.staleness = 0
-		return c.attempt(ctx, &Txn{c: c, readOnly: readOnly}, fn)
+		if runs++; runs == o.attempts {
+			tx.explainConflict(ctx, err)
+		}
+		took := time.Since(began)
+		if tx.turn != nil {
+			took -= tx.turn.waited
+		}
+		if w == nil {
+			w = c.newContender(began, o.priority)
+		}
+		atOnce = w.lost(tx, conflict, took) && (o.priority != Low || w.step != turn.Retry)
+		return true, err
 	})
 }
 
 // attempt runs fn once. It reports whether the transaction met a conflict, so that it can be
-// repeated.
-func (c *Client) attempt(ctx context.Context, tx *Txn, fn func(context.Context, *Txn) error) (again bool, err error) {
-	defer tx.Rollback() // also if fn panics
-	if err := fn(ctx, tx); err != nil {
-		return c.validateError(ctx, tx, err)
+// repeated. w is nil in the first run.
+func (c *Client) attempt(ctx context.Context, tx *Txn, w *contender, fn func(context.Context, *Txn) error) (again bool, err error) {
+	inner, running := ctx, false
+	defer func() {
+		// Only a panic that follows from outdated reads is recovered. Others keep their stack.
+		if running {
+			if err = tx.validate(ctx); err != nil {
+				again, err = isConflict(err), unvalidated(err, fmt.Sprint("panic: ", recover()))
+			}
+		}
+		tx.done = true
+		tx.releaseVersions()
+	}()
+	if w != nil {
+		if inner, err = w.begin(ctx, tx); err != nil {
+			return false, err
+		}
 	}
-	if tx.done {
+	running = true
+	err = fn(inner, tx)
+	running = false
+	if err == nil && tx.done {
 		return false, newError("commit", "", ErrTxnDone, errors.New("the function must not commit or roll back the transaction"))
 	}
-	err = tx.Commit(ctx)
+	if err = cmp.Or(err, tx.failed, tx.writeFailed); err != nil {
+		return tx.validateError(ctx, err)
+	}
+	err = tx.finish(ctx)
 	return isConflict(err), err
 }
 
-// validateError returns fn's own error, unless fn has read outdated values. The error may be a
-// consequence of those.
-func (c *Client) validateError(ctx context.Context, tx *Txn, err error) (again bool, _ error) {
-	if tx.done || tx.failed != nil || tx.valid || ctx.Err() != nil {
+// validateError returns the error of a function, unless it may follow from outdated reads.
+func (t *Txn) validateError(ctx context.Context, err error) (again bool, _ error) {
+	switch {
+	case t.lostMoment():
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
+		return false, err
+	case t.failed != nil && errors.Is(err, t.failed) && !hasKind(t.failed, ErrDenied, ErrInvalid, ErrTooLarge):
+		return false, err // the cluster has failed, whatever the key was
+	}
+	failed := t.validate(ctx)
+	if failed == nil || hasKind(failed, ErrDenied) && errors.Is(err, ErrDenied) {
 		return false, err
 	}
-	if e := tx.send(ctx, false); isConflict(e) {
-		return true, e
+	return isConflict(failed), unvalidated(failed, err.Error())
+}
+
+// lostMoment reports whether a shard has dropped the versions of a held moment.
+func (t *Txn) lostMoment() bool { return t.held && errors.Is(t.failed, ErrTooOld) }
+
+// validate validates what a function has read that has failed.
+func (t *Txn) validate(ctx context.Context) error {
+	switch {
+	case t.lostMoment():
+		return newError("commit", "", ErrConflict, t.failed)
+	case t.done || t.valid || !t.validates() || !t.hasRead():
+		return nil
 	}
-	return false, err
+	return t.send(ctx, false)
+}
+
+// unvalidated returns the error of a validation. Unless that is a conflict, it quotes the result
+// that was to be validated.
+func unvalidated(failed error, result string) error {
+	e, ok := asError(failed)
+	if !ok || isConflict(e) {
+		return failed
+	}
+	doubt := fmt.Errorf("the reads could not be validated, so the result %q may follow from outdated values", result)
+	if e.Cause != nil {
+		doubt = fmt.Errorf("%w: %w", doubt, e.Cause)
+	}
+	e.Cause = doubt
+	return e
 }
 
 // asError returns err if this package has just created it. It does not unwrap: an error that the
@@ -113,11 +194,15 @@ func (c *Client) retry(ctx context.Context, op Op, o options, atOnce *bool, try 
 // attempts is retry. It records the attempts in r, if that is not nil.
 func (c *Client) attempts(ctx context.Context, op Op, o options, atOnce *bool, try func(context.Context) (again bool, err error), r *Result) error {
 	var backoff txn.Backoff
+	var conflict *Error // the last one
 	for n := 1; ; n++ {
 		began := time.Now()
 		again, err := try(ctx)
 		for again && errors.Is(err, errReadMoved) && ctx.Err() == nil { // it costs no attempt
 			again, err = try(ctx)
+		}
+		if conflict != nil && !again && ctx.Err() != nil {
+			err = afterConflict(err, conflict)
 		}
 		e, ok := asError(err)
 		if ok && e.Op == "commit" {
@@ -130,7 +215,10 @@ func (c *Client) attempts(ctx context.Context, op Op, o options, atOnce *bool, t
 		if !again || n == o.attempts {
 			return err
 		}
-		if atOnce != nil && *atOnce && n <= txn.QueuedRetries && ctx.Err() == nil {
+		if isConflict(e) {
+			conflict = e
+		}
+		if atOnce != nil && *atOnce && ctx.Err() == nil {
 			c.retries.Add(1)
 			continue
 		}
@@ -141,6 +229,25 @@ func (c *Client) attempts(ctx context.Context, op Op, o options, atOnce *bool, t
 		}
 		c.retries.Add(1)
 	}
+}
+
+// afterConflict returns the error of a transaction that has met a conflict before its context has
+// ended. Where that ends a run says nothing about the cluster, unless a call has waited for long.
+func afterConflict(err error, conflict *Error) error {
+	e, ours := errors.AsType[*Error](err)
+	switch {
+	case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled), errors.Is(err, ErrOutcomeUnknown):
+		return err
+	case ours && e.stalled:
+		both := *e
+		both.Op, both.Cause = "commit", fmt.Errorf("%w, after a %w on %.64q", cmp.Or(e.Cause, e.Kind), ErrConflict, conflict.Key)
+		return &both
+	}
+	last := *conflict
+	if last.Op, last.Context = "commit", err; ours && e.Context != nil {
+		last.Context = e.Context
+	}
+	return &last
 }
 
 // sleep sleeps for d. If the context ends first, it returns the context's error. If the deadline is

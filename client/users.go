@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
-
-func init() { link.Of = func(c any) link.Cluster { return userRecords{c.(*Client)} } }
-
-// userRecords is the [link.Cluster] of a client.
-type userRecords struct{ *Client }
 
 // usersCall is a request for a page of records, or with records to store.
 type usersCall struct {
@@ -33,7 +27,7 @@ func (l *loop) startUsers(now wire.Time, token uint64, u *usersCall) {
 	}
 }
 
-func (c userRecords) Serving() (groups []wire.GroupID) {
+func (c linkedClient) Serving() (groups []wire.GroupID) {
 	l := c.layout()
 	for g := range wire.GroupID(l.Shards()) {
 		if f := l.Fact(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
@@ -43,7 +37,7 @@ func (c userRecords) Serving() (groups []wire.GroupID) {
 	return groups
 }
 
-func (c userRecords) ConfirmServing(ctx context.Context) ([]wire.GroupID, error) {
+func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.GroupID, error) {
 	const op = "write users"
 	err := c.withLayout(ctx, op, func(l *slots.Layout) error {
 		groups, err := l.OwnersSince(slots.All(), 1)
@@ -55,7 +49,7 @@ func (c userRecords) ConfirmServing(ctx context.Context) ([]wire.GroupID, error)
 	return c.Serving(), err
 }
 
-func (c userRecords) Encrypts() error {
+func (c linkedClient) Encrypts() error {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	if c.loop.cipher != nil {
@@ -64,17 +58,17 @@ func (c userRecords) Encrypts() error {
 	return newError("users", "", ErrUnsupported, errors.New("users need encryption: give all nodes a key file, and set encryption to on or required"))
 }
 
-func (c userRecords) Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error) {
+func (c linkedClient) Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error) {
 	u := &usersCall{group: g, page: page}
 	err := c.call(ctx, "read users", u)
 	return u.reply, err
 }
 
-func (c userRecords) Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error {
+func (c linkedClient) Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error {
 	return c.call(ctx, "write users", &usersCall{group: g, set: records})
 }
 
-func (c userRecords) call(ctx context.Context, op string, u *usersCall) error {
+func (c linkedClient) call(ctx context.Context, op string, u *usersCall) error {
 	k := c.pool.getCall(callUsers)
 	k.users = u
 	if err := c.do(ctx, k, op, ""); err != nil {
@@ -99,7 +93,7 @@ func (c userRecords) call(ctx context.Context, op string, u *usersCall) error {
 }
 
 // ClearNodes finds none if the client has a Conn of its own, which a monitor cannot share.
-func (c userRecords) ClearNodes(ctx context.Context) (names []string, err error) {
+func (c linkedClient) ClearNodes(ctx context.Context) (names []string, err error) {
 	if c.config.Conn != nil {
 		return nil, nil
 	}

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 	"github.com/anodekv/anode/txn/watch"
 )
@@ -127,7 +127,7 @@ func (c *Client) stamp(ctx context.Context, op string, of slots.Set) (Stamp, err
 		if err != nil {
 			return Stamp{}, err
 		}
-		nothing := txn.Selection{Prefix: []byte{shard.ReservedByte}}
+		nothing := txn.Selection{Prefix: []byte{topology.ReservedByte}}
 		w, err := c.newWatch(ctx, op, of, nothing, s)
 		for err == nil && w.Settled().Before(s.at) {
 			err = c.watchRound(ctx, op, w, of)
@@ -159,7 +159,7 @@ func (c *Client) checkWatch(opts *WatchOptions) error {
 	switch p := opts.Prefix; {
 	case len(p) > txn.MaxKeyBytes:
 		return tooLarge("watch", "", &txn.LimitError{What: "a prefix", Unit: "bytes", Size: len(p), Limit: txn.MaxKeyBytes})
-	case p != "" && p[0] == shard.ReservedByte && !c.reservedKeys:
+	case p != "" && p[0] == topology.ReservedByte && !c.reservedKeys:
 		return newError("watch", p, ErrInvalid, ErrReservedKey)
 	}
 	return nil
@@ -302,7 +302,7 @@ func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error
 		return Commit{}, err
 	}
 	all, snapshot := Commit{Stamp: stamp, Reset: true}, Snapshot{c: c, readTime: readTime{at: stamp.at.Time}}
-	scan := ScanOptions{Prefix: opts.Prefix, Start: string(rune(shard.ReservedByte))} // as the watch
+	scan := ScanOptions{Prefix: opts.Prefix, Start: string(rune(topology.ReservedByte))} // as the watch
 	for pair, err := range snapshot.Scan(ctx, scan) {
 		if err != nil {
 			return Commit{}, err

@@ -5,7 +5,7 @@ package client
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestWideMutants(t *testing.T) {

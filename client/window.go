@@ -60,7 +60,7 @@ func (w *window) stopWaiting(k *call) {
 // recountAt returns when slow calls leave a full window.
 func (w *window) recountAt() wire.Time { return w.since.Add(2 * slowCall) }
 
-func (k *call) hasRead() bool { return len(k.work.Reads)+len(k.scanned) > 0 }
+func (k *call) hasRead() bool { return len(k.work.Reads)+len(k.scanned) > 0 || k.turn != nil }
 
 // before reports whether a waiting call goes before another one.
 func (k *call) before(other *call) bool {
@@ -116,6 +116,10 @@ func (l *loop) start(now wire.Time, k *call) {
 		l.coord.Scan(now, k.token, k.pages)
 	case callCommit:
 		switch {
+		case k.counter != "":
+			l.coord.CommitAtCounter(now, k.token, k.work, k.counter, l.rankAt(l.placement.Load().shardOf(k.counter), now))
+		case k.turn != nil:
+			l.coord.CommitInTurn(now, k.token, k.work, k.scanned, k.stamp != nil, k.turn.Rank)
 		case k.stamp != nil:
 			l.coord.CommitStamped(now, k.token, k.work, k.scanned)
 		case len(k.scanned) > 0:
@@ -128,11 +132,13 @@ func (l *loop) start(now wire.Time, k *call) {
 	case callUsers:
 		l.startUsers(now, k.token, k.users)
 	case callMoment:
-		if len(k.scanned) > 0 {
-			l.coord.LockedMoment(now, k.token, k.scanned)
+		if k.turn != nil {
+			l.coord.MomentInTurn(now, k.token, k.scanned, k.turn.Rank)
 		} else {
 			l.coord.Moment(now, k.token, k.groups)
 		}
+	case callTurn:
+		l.coord.TakeTurn(now, k.token, k.turn)
 	case callLayout:
 		l.coord.AwaitLayout(now, k.token)
 	case callOutcome:

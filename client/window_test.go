@@ -52,7 +52,7 @@ func TestWritesWaitAtTheLimit(t *testing.T) {
 
 // Calls to a shard that is down fill the window only for a while. The commit of a transaction that
 // has read then goes before calls that have waited longer.
-func TestSlowCallsLeaveTheWindow(t *testing.T) {
+func TestThatSlowCallsLeaveTheWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 2)
 		db, a := f.open(), f.keyAt(0, "a")

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. docs/operations.md#metrics-and-alerts says how to use them.
+# Alerts for Prometheus. docs/monitor.md#metrics-and-alerts says how to use them.
 #
 # "page" needs somebody now: clients see errors, or will soon. "ticket" can wait until the morning.
 groups:
@@ -123,6 +123,17 @@ groups:
         annotations:
           summary: "Shard {{ $labels.shard }} can lack its part of transactions that other shards have"
           description: "Check what your data must add up to, or restore all shards from a backup."
+
+      - alert: AnodeBackupStopped
+        # The second limit suits a daily backup by cron. Lower it if yours runs more often.
+        expr: |
+          min by (job, instance) (anode_backup_age_seconds{mode="follow"}) > 600
+            or min by (job, instance) (anode_backup_age_seconds) > 26 * 3600
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The backup of {{ $labels.instance }} can restore no recent time"
+          description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
 
       - alert: AnodeEncryptionDiffers
         expr: count by (job) (count by (job, mode) (anode_encryption)) > 1

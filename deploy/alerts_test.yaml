@@ -230,3 +230,24 @@ tests:
             exp_annotations:
               summary: "Clients send keys and values in clear"
               description: "`anode status` names their hosts. Build them with a new client library."
+
+  - name: a service and a cron job stop, and an old backup by hand does not count beside a service
+    interval: 1m
+    input_series:
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n1", mode="follow"}', values: '0+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n2", mode="once"}', values: '93000+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", mode="once"}', values: '200000+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", mode="follow"}', values: '4x30'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: AnodeBackupStopped}
+      - eval_time: 20m
+        alertname: AnodeBackupStopped
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, instance: n1}
+            exp_annotations:
+              summary: "The backup of n1 can restore no recent time"
+              description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
+          - exp_labels: {severity: ticket, job: anode, instance: n2}
+            exp_annotations:
+              summary: "The backup of n2 can restore no recent time"
+              description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."

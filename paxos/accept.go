@@ -26,7 +26,7 @@ func (c *Core) stepAccept(m *Message) {
 			return
 		}
 		c.appendReordered(false)
-		if c.wantsAnswer(m) {
+		if wantsAnswer(m, c.log.last()) {
 			c.acknowledge()
 		}
 	}

@@ -218,8 +218,8 @@ func (a *auditor) top() Op  { return a.base() + Op(len(a.ledger)) }
 // the first view. The ledger checks those. If they differ from the first leader's, a majority has
 // them in a later view, so neither log can be the best one of an election.
 func (a *auditor) compare(h *host, v View, from, to Op) {
-	if c := h.core; c.entered.View == v && c.promised > v {
-		from = max(from, min(c.entered.Op, c.log.chosen))
+	if c := h.core; c.conf.entered.View == v && c.promised > v {
+		from = max(from, min(c.conf.entered.Op, c.log.chosen))
 	}
 	for op := from + 1; op <= to; op++ {
 		at, body := place{v, op}, string(h.core.Body(op))

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/coder"
+import "github.com/anodekv/anode/internal/paxos/coder"
 
 // Batch is the content of a log entry: the commands of one op, in order. It is the body of an
 // Accept.
@@ -17,12 +17,14 @@ type Batch struct {
 }
 
 func (b *Batch) fields(c coder.Coder) []byte {
-	c.StructWithTail(4, b.Reconfigure)
+	optional := c.StructWithOptional(4, len(b.Reconfigure) > 0)
 	coder.Int(&c, &b.Proposed)
 	c.BytesList(&b.Commands)
 	c.Bool(&b.Stepped)
 	coder.Int(&c, &b.Shift)
-	c.Tail(&b.Reconfigure)
+	if optional > 0 {
+		c.Bytes(&b.Reconfigure)
+	}
 	return c.End()
 }
 

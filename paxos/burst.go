@@ -35,6 +35,6 @@ func (c *Core) markBurst(burst []Envelope) {
 
 // wantsAnswer reports whether a follower acknowledges its log after it has appended the entry m. It
 // also does if later entries have overtaken a silent one, because they could not be acknowledged.
-func (c *Core) wantsAnswer(m *Message) bool {
-	return m.Flags&wire.FlagSilent == 0 || c.log.last() > m.Op
+func wantsAnswer(m *Message, last Op) bool {
+	return m.Flags&wire.FlagSilent == 0 || last > m.Op
 }

@@ -48,7 +48,7 @@ func (a *auditor) steppedInChange(h *host, s State, was *sighting) bool {
 		return true
 	}
 	for op := max(s.Base, min(was.last, s.Last-1)); op+1 < s.Last; op++ {
-		a.demand(c.changeAt(op+1) == nil, "replica %d: an entry follows the change of members at op %d", h.id, opName(op+1))
+		a.demand(c.conf.changeAt(&c.log, op+1) == nil, "replica %d: an entry follows the change of members at op %d", h.id, opName(op+1))
 	}
 	if op := min(c.DiskOp(), a.top()); op > max(a.changes.kept.applied, a.base()) && a.g.durability != inMemory {
 		a.changes.kept = toy{applied: op, digest: a.digests[op-a.base()]}

@@ -6,7 +6,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -151,7 +151,7 @@ func (e *changer) replan() {
 // changing reports whether a log ends with a change, or a configuration is not published yet.
 func (e *changer) changing() bool {
 	return slices.ContainsFunc(e.hosts, func(h *host) bool {
-		return h.core != nil && (h.core.lead.sealed != nil && !h.core.lead.silent || h.core.unsettled() && h.core.status == Normal)
+		return h.core != nil && (h.core.lead.sealed != nil && !h.core.lead.silent || h.core.conf.unsettled() && h.core.status == Normal)
 	})
 }
 
@@ -279,11 +279,11 @@ func (e *changer) mayDamage(h *host) bool {
 // serves in a published configuration has no change under way.
 func (e *changer) noteRepairs() {
 	s := e.leader()
-	if len(e.damaged) == 0 || s == nil || !s.core.serving() || s.core.unsettled() {
+	if len(e.damaged) == 0 || s == nil || !s.core.serving() || s.core.conf.unsettled() {
 		return
 	}
 	e.damaged = slices.DeleteFunc(e.damaged, func(h *host) bool {
-		if slices.Contains(s.core.names, h.name()) {
+		if slices.Contains(s.core.conf.names, h.name()) {
 			return h.core != nil && h.core.status == Normal && h.core.lastNormal == s.core.lastNormal && !h.core.journal.lags
 		}
 		return !slices.ContainsFunc(e.hosts, func(other *host) bool {
@@ -366,7 +366,7 @@ func (e *changer) converge() error {
 
 // planIsDone reports whether the wanted members follow a leader, and no other host has a replica.
 func (e *changer) planIsDone(leader *host) bool {
-	f, names := e.newestFacts(), leader.core.names
+	f, names := e.newestFacts(), leader.core.conf.names
 	if f.epoch != leader.core.formation.Epoch || directory.Step(names, f.wanted, nil) != nil {
 		return false
 	}

@@ -78,7 +78,7 @@ func (e *explorer) passBusy(d Duration) {
 
 // After a power cut, two replicas do not reach each other, and both reach the third one. So each of
 // them decides to go on without the other. Only one of the decisions may succeed.
-func TestTwoColdStartsAtOnce(t *testing.T) {
+func TestSlowTwoColdStartsAtOnce(t *testing.T) {
 	for seed := range int64(60) {
 		if wrong := startColdTwice(seed); wrong != "" {
 			t.Fatalf("seed %d: %s", seed, wrong)

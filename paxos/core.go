@@ -46,6 +46,7 @@ type Core struct {
 	reads     readIndex
 	leases    leases
 
+	digests  digests         // of the applied state, see compare.go
 	clocks   clocks          // of the whole group; for a leader
 	lead     leaderState     // for the leader of the view lastNormal
 	detector failureDetector // detects the failure of the leader
@@ -70,15 +71,11 @@ type Core struct {
 	// skipped.
 	absent [wire.MaxReplicas]bool
 
-	// names and entered are those of the promise. The rest is for changes of members.
-	names    []string
-	entered  Claim
+	// These are for changes of members.
+	conf     configuration
 	guests   guests
 	learning learning
-	later    laterConfiguration
-	settled  bool // a majority has entered this configuration
 	pause    pause
-	reported Membership
 
 	in           Message // the message that Step handles; a field to avoid an allocation
 	out          Ready
@@ -114,13 +111,13 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	c.reset(cfg, m, &promise, now)
 	c.leases.grant(now, cfg.Timing.Lease) // leases that an earlier incarnation may have granted
 	switch {
-	case c.learner():
+	case c.conf.learner():
 		c.bootLearner()
 	case !c.adaptSaved():
 		c.boot()
 		c.keepCopy()
 	}
-	if unnamed && c.names != nil {
+	if unnamed && c.conf.names != nil {
 		c.save()
 	}
 	c.cfg.Saved = nil // the log owns its entries now
@@ -132,7 +129,8 @@ func (c *Core) reset(cfg Config, m members, p *Promise, now Time) {
 	*c = Core{cfg: cfg, members: m, now: now, status: Forming, incarnation: p.Incarnation, vector: make([]Incarnation, m.size()),
 		promised: p.View, formation: p.Formation, founding: p.Founding, presence: presence{since: now, ledAt: now}}
 	c.followers, c.proposals = newTracker(&c.members, &c.cfg), proposals{cfg: &c.cfg}
-	c.names, c.entered = p.Names, p.Entered
+	c.conf = configuration{cfg: &c.cfg, members: &c.members, formation: &c.formation, names: p.Names, entered: p.Entered}
+	c.guests = guests{cfg: &c.cfg, strain: &c.presence.strain}
 	copy(c.vector, p.Vector)
 	c.vector[cfg.Self] = c.incarnation
 }
@@ -188,7 +186,7 @@ var handlers = map[wire.Kind]func(*Core, *Message){
 	wire.KindSuspect:        withBody(suspectBody.Decode, (*Core).stepSuspect),
 	wire.KindViewChange:     withBody(viewChangeBody.Decode, (*Core).stepViewChange),
 	wire.KindNewView:        withBody(newViewBody.Decode, (*Core).stepNewView),
-	wire.KindFetch:          withBody(fetchBody.Decode, (*Core).stepFetchWithRoom),
+	wire.KindFetch:          withBody(fetchBody.Decode, (*Core).stepFetch),
 	wire.KindEntries:        withBody(entriesBody.Decode, (*Core).stepEntries),
 	wire.KindSnapshot:       withBody(snapshotBody.DecodeShared, (*Core).stepSnapshot),
 	wire.KindRecover:        withBody(recoverBody.Decode, (*Core).stepRecover),
@@ -218,7 +216,7 @@ func (c *Core) Step(now Time, m Message) {
 	handle, known := handlers[m.Kind]
 	switch {
 	case c.ended:
-	case c.foreign(&c.in):
+	case c.conf.foreign(&c.in):
 		c.stepForeign(&c.in)
 	case c.copiesChosen():
 		c.ignore(IgnoredWrongStatus)
@@ -278,7 +276,7 @@ func (c *Core) Tick(now Time) {
 		c.resendFetch()
 	}
 	c.tickWithoutLeader()
-	if c.loss.lost() && c.outdated() {
+	if c.loss.lost() && c.conf.outdated() {
 		c.loss.conclude(now, false) // the data is with the later members
 	}
 	c.tickColdStart()
@@ -335,8 +333,14 @@ func (c *Core) Ready() Ready {
 
 // collectReady adds what has become due since the last Ready.
 func (c *Core) collectReady() {
-	if c.cfg.Name != "" && c.changeMembers() {
-		return
+	if c.cfg.Name != "" {
+		complete := c.changeMembers()
+		if !c.ended {
+			c.conf.report(&c.out)
+		}
+		if complete {
+			return
+		}
 	}
 	c.appendReordered(true)
 	c.proposeQueued()

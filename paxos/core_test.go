@@ -174,7 +174,7 @@ func TestFenceVoidsAnArmNotCarriedOut(t *testing.T) {
 
 // No message makes a core panic: every kind with the body of every kind, complete and truncated,
 // from any sender, in any view, in every status.
-func TestStrangeMessages(t *testing.T) {
+func TestSlowStrangeMessages(t *testing.T) {
 	frames := append(strangeFrames(), strangeForms()...)
 	for s, status := range []Status{Normal, Changing, Recovering, Forming} {
 		for id := range 3 {

@@ -88,7 +88,7 @@ func (c *Core) mayDecide() error {
 	switch {
 	case c.ended || c.status == Forming && !c.barred():
 		return fmt.Errorf("%w: the shard is already forming again", ErrNotLost)
-	case c.outdated():
+	case c.conf.outdated():
 		return fmt.Errorf("%w: its members have changed, and this replica is not among them yet; ask one of the present members", ErrNotLost)
 	case c.installing():
 		return fmt.Errorf("%w: this replica is copying another one's log; wait until it has finished", ErrNotLost)
@@ -164,7 +164,7 @@ func (c *Core) beginAgain(source Source) error {
 // either ends this epoch or, while the group forms after a loss, names a better copy to begin with.
 func (c *Core) followDecision(theirs *Formation) bool {
 	switch {
-	case c.outdated(): // the decision was made without the later members
+	case c.conf.outdated(): // the decision was made without the later members
 		return false
 	case theirs.LossEpoch > c.formation.Epoch:
 		c.startNewEpoch(theirs.LossEpoch, theirs.Source)
@@ -209,7 +209,7 @@ func (c *Core) carryCopy(held Copy) {
 		}
 	}
 	old := *c
-	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding, Names: c.names, Entered: c.entered}, c.now)
+	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding, Names: c.conf.names, Entered: c.conf.entered}, c.now)
 	c.summary, c.offload.claim = old.summary, old.offload.claim
 	c.carried, c.proposals, c.leases, c.clocks = old.carried, old.proposals.carried(), old.leases, old.clocks
 	c.reads, c.ignored, c.reportedRole, c.presence.ledAt = old.reads, old.ignored, old.reportedRole, old.presence.ledAt

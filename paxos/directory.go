@@ -57,19 +57,7 @@ func (m *Membership) equal(o *Membership) bool {
 }
 
 // Membership returns the present configuration. Ready also reports it whenever it changes.
-func (c *Core) Membership() Membership {
-	m := Membership{Epoch: c.formation.Epoch, Names: c.names, Self: c.cfg.Self, Publish: c.formation.Stage == Served && !c.unsettled()}
-	if c.learner() {
-		m.Self = Guest
-	}
-	return m
-}
-
-func (c *Core) reportMembership() {
-	if m := c.Membership(); !c.ended && !m.equal(&c.reported) {
-		c.reported, c.out.Members = m, new(m)
-	}
-}
+func (c *Core) Membership() Membership { return c.conf.membership() }
 
 // place finds the members of a replica that has a name, and completes its configuration and its
 // promise. A learner is the only replica of a group that never serves.

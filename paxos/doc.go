@@ -58,25 +58,28 @@
 //
 // [Core] holds the status, the promise and the incarnations. It checks messages, and sends frames.
 // Other state belongs to these types. None of them calls the Core: their methods take the time or
-// the log as arguments, and return a decision. Some point to its members and settings, so a Core
-// must not be copied.
+// the log as arguments, and return a decision. Some point to its members, formation and settings,
+// so a Core must not be copied.
 //
-//	type             file           state
-//	members          members.go     the replicas, all quorums, the leader of a view
-//	oplog            log.go         the log, and how much of it is chosen and delivered
-//	tracker          progress.go    what followers hold, and what is sent to and kept for them
-//	receiver         receiver.go    log entries and snapshots in transfer
-//	readIndex        readindex.go   reads that wait for a read-index round
-//	leases           lease.go       leases that were received and granted
-//	clocks           clocks.go      the wall clocks of the group, for the time in log entries
-//	proposals        record.go      what clients have proposed to all replicas
-//	formPoll         poll.go        what the others say about their disks
-//	lossDetector     loss.go        which replicas have lost their state
-//	patience         patience.go    how much longer timeouts are while the group has large work
-//	strain           strain.go      how much longer timeouts are while the machines are busy
-//	carriedCopy      copies.go      the state that is kept from an earlier generation
-//	recoveryState    recovery.go    the answers to a replica that recovers
-//	guests           notice.go      what replicas outside of the configuration have said
+//	type           file              state
+//	members        members.go        the replicas, all quorums, the leader of a view
+//	oplog          log.go            the log, and how much of it is chosen and delivered
+//	tracker        progress.go       what followers hold, and what is sent to and kept for them
+//	receiver       receiver.go       log entries and snapshots in transfer
+//	readIndex      readindex.go      reads that wait for a read-index round
+//	leases         lease.go          leases that were received and granted
+//	clocks         clocks.go         the wall clocks of the group, for the time in log entries
+//	proposals      record.go         what clients have proposed to all replicas
+//	formPoll       poll.go           what the others say about their disks
+//	lossDetector   loss.go           which replicas have lost their state
+//	patience       patience.go       how much longer timeouts are while the group has large work
+//	strain         strain.go         how much longer timeouts are while the machines are busy
+//	carriedCopy    copies.go         the state that is kept from an earlier generation
+//	recoveryState  recovery.go       the answers to a replica that recovers
+//	configuration  configuration.go  the present members by name, and those that follow them
+//	guests         notice.go         what replicas outside of the configuration have said
+//	learning       learner.go        the copy of chosen entries for a later configuration
+//	pause          handover.go       the time in which a leader ends its term
 //
 // The methods of Core follow the families of messages. The leader, the view change, the failure
 // detector, the journal and the offload have structs whose fields these methods use directly.

@@ -13,99 +13,42 @@ import "slices"
 // it has the log. If the only replica that has entered fails, the others can still elect a leader
 // there, which enters, too.
 
-// laterConfiguration is one that has begun after this replica's. The zero value is none.
-type laterConfiguration struct {
-	names     []string
-	formation Formation
-	vector    []Incarnation
-	heard     Time
-}
-
-// laterElections is for how many election timeouts a replica remembers a later configuration of
-// which it hears no more. All of its disks may be lost, and an operator must be able to decide
-// then.
-const laterElections = 10
-
-func (l *laterConfiguration) known() bool { return l.names != nil }
-
-func (l *laterConfiguration) lists(name string) bool { return slices.Contains(l.names, name) }
-
-// start returns the op with which the configuration began.
-func (l *laterConfiguration) start() Op { return l.formation.Origin.Op }
-
-// named reports whether the later configuration began with this replica's disk.
-func (c *Core) named() bool {
-	l := &c.later
-	return l.start() != 0 && l.lists(c.cfg.Name) && l.formation.Epoch.Generation() == c.generation() &&
-		l.formation.founder(ReplicaID(slices.Index(l.names, c.cfg.Name)), c.formation.DiskID)
-}
-
-// precedes reports whether this replica's configuration has ended if one that has served has an
-// epoch and members. An attempt to begin a generation gives way only to published members. It may
-// have succeeded, and its generation would then be the later one.
-func (c *Core) precedes(e Epoch, names []string) bool {
-	own, published := c.formation.Epoch, c.cfg.Past.Epoch
-	switch {
-	case e < published:
-		return false
-	case c.learner():
-		return e >= own && slices.Contains(names, c.cfg.Name)
-	case e > own:
-		return e.Configuration() != own.Configuration() || !slices.Equal(names, c.names)
-	}
-	return c.formation.Stage != Served && e == published && e.Configuration() > own.Configuration()
-}
-
-// superseded reports whether the directory has a later configuration than this replica's.
-func (c *Core) superseded() bool {
-	return c.cfg.Name != "" && c.cfg.Past.Served && c.precedes(c.cfg.Past.Epoch, c.cfg.Directory.Members)
-}
-
-// outdated reports whether this replica knows that its configuration has ended.
-func (c *Core) outdated() bool { return c.later.known() || c.superseded() }
-
-// noteLater remembers the latest configuration of which a notice has told.
-func (c *Core) noteLater(k *contact) {
-	if e := k.Formation.Epoch; k.Formation.Stage == Served && e >= c.later.formation.Epoch && c.precedes(e, k.Names) {
-		c.later = laterConfiguration{k.Names, k.Formation, k.Vector, c.now}
-	}
-}
-
 // changeMembers does what is due in a change of members. It reports whether the Ready is complete,
 // because this replica has entered a configuration or has ended.
 func (c *Core) changeMembers() bool {
-	defer c.reportMembership()
 	c.leadChange()
 	c.forgetLater()
 	switch d := c.cfg.Directory; {
-	case c.outdated():
-		c.pollGuests(d.Members, c.later.names)
+	case c.conf.outdated():
+		c.pollGuests(d.Members, c.conf.later.names)
 		if c.followLater() {
 			return true
 		}
-	case c.learner():
+	case c.conf.learner():
 		c.pollGuests(d.Members)
 		c.learn()
 	case c.status == Learning:
 		c.pollGuests(d.Members, d.Next)
-	case c.unsettled():
-		c.pollGuests(c.names)
-		c.settled = len(c.notEntered()) <= c.members.mayFail()
+	case c.conf.unsettled():
+		c.pollGuests(c.conf.names)
+		c.conf.settled = len(c.notEntered()) <= c.members.mayFail()
 	}
-	if c.loss.lost() && !c.outdated() {
+	if c.loss.lost() && !c.conf.outdated() {
 		c.rescue()
 	}
-	c.endPause()
+	if c.pause.active() {
+		c.pause.tryEnd(c.now, c.lastNormal, c.led(), c.serving())
+	}
 	return c.ended
 }
 
 // forgetLater forgets a configuration that has ended, too, or whose replicas are silent.
 func (c *Core) forgetLater() {
-	if l := &c.later; l.known() && (l.formation.Epoch < c.cfg.Past.Epoch ||
-		c.missed(l.heard, laterElections*c.cfg.Timing.Election) && !(c.named() && c.holdsStart())) {
-		c.later = laterConfiguration{}
+	if l := &c.conf.later; l.known() && (l.formation.Epoch < c.cfg.Past.Epoch ||
+		c.missed(l.heard, laterElections*c.cfg.Timing.Election) && !(c.conf.named() && c.holdsStart())) {
+		c.conf.later = laterConfiguration{}
 	}
-	if c.status != Learning && c.xfer.runs(Learn) && !c.named() && c.rescueFrom() == nil {
+	if c.status != Learning && c.xfer.runs(Learn) && !c.conf.named() && c.rescueFrom() == nil {
 		c.xfer.reset()
 	}
 }
@@ -113,28 +56,29 @@ func (c *Core) forgetLater() {
 // followLater takes the next step towards a later configuration, and reports whether this replica
 // has entered it.
 func (c *Core) followLater() bool {
-	l, d := &c.later, c.cfg.Directory
-	if c.named() && c.hasLog() && c.log.chosen > l.start() && !c.holdsStart() {
-		c.askForView()
+	l, d := &c.conf.later, c.cfg.Directory
+	beyond := c.hasLog() && c.log.chosen > l.start()
+	if c.conf.named() && beyond && !c.holdsStart() {
+		c.learning.askForView(l, &c.guests)
 	}
 	switch {
-	case c.named() && c.holdsStart():
+	case c.conf.named() && c.holdsStart():
 		return c.tryEnter()
-	case c.named() && c.nobodyVouches():
+	case c.conf.named() && c.learning.nobodyVouches(c.now, beyond, l.names, &c.guests):
 		c.join(l.names, l.formation)
-	case c.named() && c.pickSource(l.start()) != nil:
+	case c.conf.named() && c.pickSource(l.start()) != nil:
 		if c.standDown() {
 			c.copyChosen(c.pickSource(max(l.start(), c.log.chosen)))
 		}
 		return false
-	case l.lists(c.cfg.Name) && !c.named():
+	case l.lists(c.cfg.Name) && !c.conf.named():
 		c.join(l.names, l.formation)
-	case !c.superseded():
+	case !c.conf.superseded():
 	case !slices.Contains(d.Members, c.cfg.Name):
-		if slices.ContainsFunc(c.guests.contacts, c.doesWithout) {
+		if c.guests.doWithout(c.now) {
 			c.leaveGroup()
 		}
-	case c.noticesFollowPublication() && !slices.ContainsFunc(d.Members, c.mayHaveLog):
+	case c.guests.lackLog(c.now):
 		// No member is left that has the log up to the change. This one may have the only copy.
 		c.join(d.Members, Formation{Epoch: c.cfg.Past.Epoch})
 	}
@@ -142,56 +86,6 @@ func (c *Core) followLater() bool {
 		c.xfer.reset() // its source is gone
 	}
 	return false
-}
-
-// askForView is the work of a replica that has restarted with entries from beyond the change, and
-// does not know in which view they were chosen. f+1 of the 2f other members have chosen each. So of
-// any f that have their state and answer now, one has promised that view or a later one. If none of
-// their logs ends with a change, the entries are also all of this configuration.
-func (c *Core) askForView() {
-	l, later := &c.learning, &c.later
-	if l.doubts == 0 {
-		l.doubts = c.cfg.Rand.Uint64() | 1
-	}
-	answers, view := 0, l.view
-	for _, name := range later.names {
-		if k := c.guests.find(name); k != nil && k.Vouches == l.doubts && k.Formation.Epoch == later.formation.Epoch {
-			answers, view = answers+1, max(view, k.view)
-		}
-	}
-	if m, _ := membersNamed(later.names, c.cfg.Name); answers >= m.mayFail() {
-		l.view, l.vouched = view, true
-	}
-}
-
-// nobodyVouches reports whether a replica has asked long enough for the view of its entries. All
-// other members answer, and too many of them have lost their state.
-func (c *Core) nobodyVouches() bool {
-	l, silent := &c.learning, func(name string) bool { return name != c.cfg.Name && c.recent(name) == nil }
-	if l.doubtedAt == 0 || !c.hasLog() || c.log.chosen <= c.later.start() || slices.ContainsFunc(c.later.names, silent) {
-		l.doubtedAt = c.now
-	}
-	return c.missed(l.doubtedAt, laterElections*c.cfg.Timing.Election)
-}
-
-// doesWithout reports whether a replica leads published members, or later ones, that have the state
-// and do not include this replica.
-func (c *Core) doesWithout(k *contact) bool {
-	return k.Established && k.Formation.Epoch >= c.cfg.Past.Epoch && !slices.Contains(k.Names, c.cfg.Name) && c.recent(k.name) != nil
-}
-
-// noticesFollowPublication reports whether the recent notices are younger than the published
-// members. The directory can overtake them, and a notice from before its sender has entered would
-// make a named disk give up its place. One election timeout is the age of a recent notice, and the
-// other one is for its way.
-func (c *Core) noticesFollowPublication() bool {
-	return c.guests.publishedAt == 0 || c.missed(c.guests.publishedAt, 2*c.cfg.Timing.Election)
-}
-
-// mayHaveLog reports whether another node is silent, or has a log of the published configuration.
-func (c *Core) mayHaveLog(name string) bool {
-	k := c.recent(name)
-	return name != c.cfg.Name && (k == nil || k.Source && k.Formation.Epoch >= c.cfg.Past.Epoch)
 }
 
 // standDown leaves the status Normal, and reports whether that is done.
@@ -205,7 +99,7 @@ func (c *Core) standDown() bool {
 // holdsStart reports whether the log is one with which this replica can enter. It may reach beyond
 // the change if it is a copy of chosen entries.
 func (c *Core) holdsStart() bool {
-	l := &c.later
+	l := &c.conf.later
 	switch {
 	case !c.hasLog():
 		return false
@@ -214,13 +108,13 @@ func (c *Core) holdsStart() bool {
 	case c.log.chosen == l.start():
 		return true
 	}
-	r := c.lastChange()
+	r := c.conf.lastChange(&c.log)
 	return r != nil && r.Origin == l.formation.Origin
 }
 
 // mayEnter reports whether this replica is named, and its disk has the log with which it enters.
 func (c *Core) mayEnter() bool {
-	return c.named() && c.holdsStart() && (c.status.hasState() || c.status == Learning) && c.heldOnDisk() >= c.log.last()
+	return c.conf.named() && c.holdsStart() && (c.status.hasState() || c.status == Learning) && c.heldOnDisk() >= c.log.last()
 }
 
 // tryEnter enters as soon as the disk has the log, and the offload is fenced.
@@ -245,10 +139,10 @@ func (c *Core) tryEnter() bool {
 // the change as a chosen entry. The journal has that log under the first view of the later
 // configuration, so that a restart does not return to the old one either.
 func (c *Core) withdraw() {
-	m, _ := membersNamed(c.later.names, c.cfg.Name)
+	m, _ := membersNamed(c.conf.later.names, c.cfg.Name)
 	c.dropUnchosen()
 	c.presence.statusChanged(c.now, c.status)
-	c.status, c.lastNormal = Learning, c.later.formation.first(&m)
+	c.status, c.lastNormal = Learning, c.conf.later.formation.first(&m)
 	c.recovery, c.loss, c.poll, c.disk = recoveryState{}, lossDetector{}, formPoll{}, ownDisk{}
 	c.proposals.reset(c.log.last(), false)
 }
@@ -267,7 +161,7 @@ func (c *Core) dropUnchosen() {
 // If the log reaches beyond the change, some of it may have been chosen in a later view than the
 // first. The replica promises that view, so that it acknowledges nothing to an earlier leader.
 func (c *Core) enter() {
-	l, log, journal, before := c.later, c.log, c.journal, c.names
+	l, log, journal, before := c.conf.later, c.log, c.journal, c.conf.names
 	m, _ := membersNamed(l.names, c.cfg.Name)
 	first := l.formation.first(&m)
 	p := Promise{Incarnation: max(c.incarnation, l.vector[slices.Index(l.names, c.cfg.Name)]), View: first,
@@ -287,7 +181,7 @@ func (c *Core) enter() {
 		c.lastNormal, c.change.attempts = first, 1
 		c.extendDeadline()
 	}
-	c.ask(c.names, before)
+	c.ask(c.conf.names, before)
 	if c.follows() {
 		c.echo(0) // the leader needs this replica's clock, too
 	}
@@ -308,13 +202,14 @@ func (c *Core) rebuild(p *Promise) {
 	c.resetLeader(0)
 	c.followers.keepCounts(&old.followers)
 	c.clocks.keep(cfg.Self, &old.clocks, old.cfg.Self)
-	for r, name := range old.names {
-		if i := slices.Index(c.names, name); i >= 0 {
+	for r, name := range old.conf.names {
+		if i := slices.Index(c.conf.names, name); i >= 0 {
 			c.clocks.keep(ReplicaID(i), &old.clocks, ReplicaID(r))
 		}
 	}
 	c.ignored, c.merged, c.reportedRole, c.pause = old.ignored, old.merged, old.reportedRole, old.pause
 	c.presence.ledAt, c.presence.strain, c.presence.copied = old.presence.ledAt, old.presence.strain, old.presence.copied
+	c.presence.lag = old.presence.lag
 	c.guests.publishedAt = old.guests.publishedAt
 	c.guests.contacts, c.chunks, c.spent, c.out = old.guests.contacts, old.chunks, old.spent, old.out
 	c.out.Send, c.out.Snapshots, c.out.Arm, c.out.OtherLayout = emptied(c.out.Send), nil, nil, nil
@@ -375,19 +270,13 @@ func (c *Core) dropsKeptLog(e Epoch) bool {
 // leaveGroup ends this core for good.
 func (c *Core) leaveGroup() { c.out, c.ended, c.loss = Ready{Left: true}, true, lossDetector{} }
 
-// unsettled reports whether this replica's configuration began with a change, and a majority is not
-// known to have entered it.
-func (c *Core) unsettled() bool {
-	return c.formation.Origin.Op != 0 && !c.settled && c.cfg.Past.Epoch < c.formation.Epoch
-}
-
 // notEntered returns the members that are not known to have the log up to the change.
 func (c *Core) notEntered() []string {
-	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(c.conf.names), func(name string) bool {
 		if name == c.cfg.Name {
 			return c.ownNotice(name).Source
 		}
-		k := c.recent(name)
+		k := c.guests.recent(c.now, name)
 		return k != nil && k.Source && k.Formation.Epoch == c.formation.Epoch
 	})
 }
@@ -399,7 +288,7 @@ func (c *Core) adaptSaved() (withdrawn bool) {
 		return false
 	}
 	s, own := *c.cfg.Saved, c.formation.Epoch
-	switch e, entered := s.View.Epoch(), c.entered; {
+	switch e, entered := s.View.Epoch(), c.conf.entered; {
 	case s.View < entered.View && e.Generation() == entered.View.Epoch().Generation() && s.Applied <= entered.Op && entered.Op <= s.last():
 		// The replica has ended between its promise and its enter record.
 		s.View, s.Chosen, s.Bodies, s.Proposals = entered.View, entered.Op, s.Bodies[:entered.Op-s.Base], nil
@@ -414,8 +303,8 @@ func (c *Core) adaptSaved() (withdrawn bool) {
 	case e > own && e.Generation() == c.generation() && c.cfg.Name != "":
 		c.loadChosen(&s)
 		c.status, c.lastNormal, withdrawn = Learning, s.View, true
-		if r := c.changeAt(c.log.last()); r != nil {
-			c.later = c.configurationOf(r)
+		if r := c.conf.lastChange(&c.log); r != nil {
+			c.conf.noteChosen(c.now, r)
 		}
 	}
 	c.cfg.Saved = &s

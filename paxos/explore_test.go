@@ -6,13 +6,13 @@ import (
 )
 
 var (
-	exploreSeeds = flag.Int("seeds", exploredSeeds, "how many seeds TestExplore explores")
+	exploreSeeds = flag.Int("seeds", exploredSeeds, "how many seeds TestSlowExplore explores")
 	exploreTell  = flag.Bool("tell", false, "print what the replicas do and send, for one seed")
 	exploreSeed  = flag.Int64("seed", 1, "the first of them")
 )
 
-// TestExplore runs groups through random faults. It prints how to repeat a failed run.
-func TestExplore(t *testing.T) {
+// TestSlowExplore runs groups through random faults. It prints how to repeat a failed run.
+func TestSlowExplore(t *testing.T) {
 	var total auditor
 	var faults, chosen int
 	restores := map[Status]int{}
@@ -23,7 +23,7 @@ func TestExplore(t *testing.T) {
 			e.logSent = e.logf
 		}
 		if err := e.run(); err != nil {
-			t.Errorf("seed %d: %v\nrepeat it with: go test ./paxos/ -run 'TestExplore$' -v -seeds 1 -tell -seed %d", seed, err, seed)
+			t.Errorf("seed %d: %v\nrepeat it with: go test ./paxos/ -run 'TestSlowExplore$' -v -seeds 1 -tell -seed %d", seed, err, seed)
 		}
 		total.viewChanges += e.auditor.viewChanges
 		total.recoveries += e.auditor.recoveries

@@ -75,7 +75,7 @@ func (c *Core) tickForming() {
 // ownAnswer returns what this replica answers to a poll.
 func (c *Core) ownAnswer(nonce uint64) *formAnswer {
 	reply := FormReply{Nonce: nonce, Formation: c.formation, Status: c.status, Copying: c.installing(), Vector: c.vector,
-		Copy: c.ownCopy(), NewDisk: c.recovery.newDisk(), Stayers: c.stayers(), Blank: c.blank()}
+		Copy: c.ownCopy(), NewDisk: c.recovery.newDisk(), Stayers: c.conf.stayers(&c.log), Blank: c.blank()}
 	if c.HoldsCopy() {
 		reply.Proposals = c.proposals.recorded().Commands()
 	}

@@ -19,41 +19,27 @@ type pause struct {
 
 func (p *pause) active() bool { return p.endsAt != 0 }
 
-// settleElections is for how many election timeouts a leader stays before it hands over to a
-// preferred one. The directories of two nodes can differ for a moment.
-const settleElections = 2
-
-// preferredLeader returns a list of the member to which the directory wants this leader to hand
-// over, or nil.
-func (c *Core) preferredLeader() []string {
-	d := c.cfg.Directory
-	if d.Leader == c.cfg.Name || !slices.Contains(c.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||
-		c.now.Sub(c.presence.since) < settleElections*c.cfg.Timing.Election {
-		return nil
-	}
-	return []string{d.Leader}
-}
-
-// drained begins a pause, and reports whether the term can end. The owner may still propose what it
-// has admitted before, so the term never ends in the Ready with which the pause begins.
-func (c *Core) drained() bool {
-	if t := &c.cfg.Timing; !c.pause.active() || c.pause.view != c.lastNormal {
-		c.pause = pause{c.lastNormal, c.now.Add(min(t.Heartbeat+2*c.RoundTrip(), t.Election/2)), c.now.Add(t.Election)}
+// drained begins a pause, and reports whether the term of a view can end: the leader is idle, or
+// has waited long enough. The owner may still propose what it has admitted before, so the term
+// never ends in the Ready with which the pause begins.
+func (p *pause) drained(now Time, v View, idle bool, roundTrip Duration, t *Timing) bool {
+	if !p.active() || p.view != v {
+		*p = pause{v, now.Add(min(t.Heartbeat+2*roundTrip, t.Election/2)), now.Add(t.Election)}
 		return false
 	}
-	return c.now >= c.pause.drainBy || c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
+	return idle || now >= p.drainBy
 }
 
-// endPause ends the pause when the next term has begun, or takes too long.
-func (c *Core) endPause() {
-	if p := &c.pause; p.active() && (c.led() && c.lastNormal > p.view || c.now >= p.endsAt && !c.serving()) {
+// tryEnd ends the pause when the next term has begun, or takes too long.
+func (p *pause) tryEnd(now Time, v View, led, serving bool) {
+	if led && v > p.view || now >= p.endsAt && !serving {
 		*p = pause{}
 	}
 }
 
 // handOver changes to the next view that a member leads.
 func (c *Core) handOver(name string) {
-	to := ReplicaID(slices.Index(c.names, name))
+	to := ReplicaID(slices.Index(c.conf.names, name))
 	c.change.resigned, c.absent[to] = true, false
 	c.leaveView(c.members.nextLedBy(c.promised+1, func(r ReplicaID) bool { return r == to }))
 }

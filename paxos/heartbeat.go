@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/coder"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Leadership: heartbeats and their echoes. A heartbeat shows the followers that the leader is
 // alive, and reports the chosen op when no entries are sent. An echo shows the leader that the
@@ -52,7 +55,7 @@ func (c *Core) startLeading() {
 	}
 	c.start = c.log.last()
 	c.presence.strain.patience.keep(c.now) // the work may be in the log that it takes over
-	c.lead.sealed = c.lastChange()
+	c.lead.sealed = c.conf.lastChange(&c.log)
 	c.advanceChosen()
 }
 
@@ -123,10 +126,13 @@ func (c *Core) RoundTrip() Duration { return c.followers.roundTrip().Smoothed() 
 func (c *Core) sendHeartbeat() {
 	l := &c.lead
 	l.nonce++
+	held, counts := c.durable()
+	c.presence.lag.observe(c.now, c.log.chosen, held, counts && !c.journal.lags, c.presence.bound(&c.cfg.Timing))
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
 	hb.Patience = c.presence.strain.patience.extra
+	hb.Odd = c.followers.odd()
 	c.claims.learn(&c.members, claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -141,9 +147,14 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if c.joinOffered(m, hb.Start) || !c.fromLeader(m) {
 		return
 	}
+	if hb.Odd&(1<<c.cfg.Self) != 0 && hb.Vector[c.cfg.Self] == c.incarnation {
+		c.out.Differs = true
+	}
 	c.presence.strain.patience.learn(hb.Patience)
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
+	held, counts := c.durable()
+	c.presence.lag.observe(c.now, m.Chosen, held, counts && !c.journal.lags, c.presence.bound(&c.cfg.Timing))
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}
@@ -159,7 +170,8 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 func (c *Core) echo(nonce uint64) {
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
 		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
-		Async: c.cfg.async(), OnDisk: c.heldOnDisk(),
+		Async: c.cfg.async(), OnDisk: c.heldOnDisk(), Behind: !c.presence.lag.inStep,
+		Applied: c.digests.last.op, Digest: c.digests.last.sum,
 	}))
 }
 
@@ -176,7 +188,43 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 	c.leases.echoed(m.Sender, sent, e.Lease)
 	c.clocks.learn(m.Sender, e.Wall, c.now)
 	c.presence.followed[m.Sender] = c.now
+	c.presence.noteBehind(c.now, m.Sender, e.Behind)
+	c.followers.compare(m.Sender, &c.digests, stateDigest{e.Applied, e.Digest}, c.formation.Epoch)
+	if c.followers.outvotesLeader(m.Sender) {
+		c.out.Differs = true
+	}
 	if !c.acked(m.Sender, m.Op) && !c.lead.established {
 		c.advanceChosen() // perhaps only the follower's clock was missing
 	}
+}
+
+// Heartbeats and echoes have codecs without reflection, because a node has hundreds of them each
+// second for each shard. A field that is added to one of these types must be added here, too.
+
+func (h *Heartbeat) fields(c coder.Coder) []byte {
+	c.Struct(8)
+	coder.Uint(&c, &h.Nonce)
+	coder.Uint(&c, &h.Start)
+	coder.UintList(&c, &h.Vector)
+	coder.UintList(&c, &h.Claims)
+	coder.Int(&c, &h.Wall)
+	coder.Uint(&c, &h.Write)
+	coder.Int(&c, &h.Patience)
+	coder.Uint(&c, &h.Odd)
+	return c.End()
+}
+
+func (e *Echo) fields(c coder.Coder) []byte {
+	c.Struct(10)
+	coder.Uint(&c, &e.Nonce)
+	coder.Int(&c, &e.Lease)
+	coder.Int(&c, &e.Wall)
+	coder.Int(&c, &e.MemoryLimit)
+	coder.Uint(&c, &e.Level)
+	c.Bool(&e.Async)
+	coder.Uint(&c, &e.OnDisk)
+	c.Bool(&e.Behind)
+	coder.Uint(&c, &e.Applied)
+	coder.Uint(&c, &e.Digest)
+	return c.End()
 }

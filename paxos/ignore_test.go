@@ -14,7 +14,7 @@ import (
 
 // Every message has a visible effect: it changes the core, causes a message, or is counted under a
 // reason. The groups run through random faults.
-func TestEveryIgnoredMessageIsCounted(t *testing.T) {
+func TestSlowEveryIgnoredMessageIsCounted(t *testing.T) {
 	silent := map[string]int{}
 	var counted Ignored
 	steps := 0

@@ -39,12 +39,73 @@ type learning struct {
 	withdraws uint64
 }
 
-// learner reports whether this replica is a member of no configuration.
-func (c *Core) learner() bool { return c.cfg.Name != "" && c.names == nil }
+// askForView is the work of a replica that has restarted with entries from beyond the change, and
+// does not know in which view they were chosen. f+1 of the 2f other members have chosen each. So of
+// any f that have their state and answer now, one has promised that view or a later one. If none of
+// their logs ends with a change, the entries are also all of this configuration.
+func (l *learning) askForView(later *laterConfiguration, g *guests) {
+	if l.doubts == 0 {
+		l.doubts = g.cfg.Rand.Uint64() | 1
+	}
+	answers, view := 0, l.view
+	for _, name := range later.names {
+		if k := g.find(name); k != nil && k.Vouches == l.doubts && k.Formation.Epoch == later.formation.Epoch {
+			answers, view = answers+1, max(view, k.view)
+		}
+	}
+	if m, _ := membersNamed(later.names, g.cfg.Name); answers >= m.mayFail() {
+		l.view, l.vouched = view, true
+	}
+}
+
+// nobodyVouches reports whether a replica has asked long enough for the view of its entries. All
+// other members answer, and too many of them have lost their state. beyond: it has entries from
+// beyond the change.
+func (l *learning) nobodyVouches(now Time, beyond bool, members []string, g *guests) bool {
+	silent := func(name string) bool { return name != g.cfg.Name && g.recent(now, name) == nil }
+	if l.doubtedAt == 0 || !beyond || slices.ContainsFunc(members, silent) {
+		l.doubtedAt = now
+	}
+	return g.passed(now, l.doubtedAt, laterElections)
+}
+
+// prefers reports whether k is a better source than another one for a log that is chosen up to an
+// op.
+func (l *learning) prefers(k, than *contact, chosen Op, hasSnapshot bool) bool {
+	current := func(k *contact) bool {
+		return k.name == l.source && (k.chosen > chosen || k.Established)
+	}
+	switch {
+	case current(k) != current(than) && (hasSnapshot || k.Established == than.Established):
+		return current(k)
+	case k.Formation.Epoch != than.Formation.Epoch:
+		return k.Formation.Epoch > than.Formation.Epoch
+	case k.Established != than.Established:
+		return k.Established
+	}
+	return k.chosen > than.chosen
+}
+
+// describe returns the progress of a learner. source is nil if it is silent.
+func (l *learning) describe(ready bool, source *contact, xfer *receiver) Change {
+	out := Change{Waits: WaitsForCopy, Learner: true, Ready: ready, Copied: l.copied, Total: l.copied}
+	if xfer.hasSnapshot() {
+		if out.Copied, out.Total = xfer.snapshotBytes(), 0; source != nil && source.Size > 0 {
+			out.Total = max(source.Size, out.Copied)
+		}
+	}
+	switch {
+	case l.withdraws != 0:
+		out.Waits = WaitsForRelease
+	case source == nil || out.Ready:
+		out.Waits = WaitsForLeader
+	}
+	return out
+}
 
 // copiesChosen reports whether this replica takes no part in its configuration, if it has one.
 func (c *Core) copiesChosen() bool {
-	return c.status == Learning || c.xfer.runs(Learn) && c.later.known()
+	return c.status == Learning || c.xfer.runs(Learn) && c.conf.later.known()
 }
 
 // generation returns that of this replica's log.
@@ -75,12 +136,6 @@ func (c *Core) loadChosen(s *SavedState) {
 	c.journal.recordState(s.Chosen, Continued)
 }
 
-// wanted reports whether the directory makes this replica a member, now or later.
-func (c *Core) wanted() bool {
-	d, name := c.cfg.Directory, c.cfg.Name
-	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
-}
-
 // learnerReady reports whether this learner could enter a configuration in a round trip and a
 // write.
 func (c *Core) learnerReady() bool {
@@ -95,11 +150,11 @@ func (c *Core) noteSource(k *contact) {
 	l, theirs := &c.learning, k.Formation.Epoch
 	switch {
 	case c.status != Learning:
-	case c.learner() && k.Established && theirs.Generation() > c.generation():
+	case c.conf.learner() && k.Established && theirs.Generation() > c.generation():
 		c.formation.Epoch, c.promised = theirs, theirs.First()
 		c.end(Learning)
 	case theirs.Generation() != c.generation():
-	case l.withdraws != 0 && k.Releases == l.withdraws && k.view >= l.offered && !c.wanted() && !c.later.lists(c.cfg.Name) &&
+	case l.withdraws != 0 && k.Releases == l.withdraws && k.view >= l.offered && !c.conf.wanted() && !c.conf.later.lists(c.cfg.Name) &&
 		!slices.Contains(k.Names, c.cfg.Name):
 		c.leaveGroup()
 	case k.Source && k.chosen >= c.log.chosen:
@@ -109,7 +164,7 @@ func (c *Core) noteSource(k *contact) {
 
 // learn is the work of a learner that no configuration has named.
 func (c *Core) learn() {
-	if l := &c.learning; c.wanted() {
+	if l := &c.learning; c.conf.wanted() {
 		l.withdraws = 0
 	} else if l.withdraws == 0 {
 		l.withdraws = c.cfg.Rand.Uint64() | 1
@@ -129,28 +184,13 @@ func (c *Core) pickSource(need Op) (best *contact) {
 		case !k.Source || k.chosen < need || k.Formation.Epoch.Generation() != c.generation():
 		case !c.KnowsLevel(k.Level):
 			c.level.unknown = k.Level
-		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.learner() && !c.missed(k.heard, snapshotElections*c.cfg.Timing.Election):
+		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.conf.learner() && !c.missed(k.heard, snapshotElections*c.cfg.Timing.Election):
 			return k
-		case c.recent(k.name) != nil && (best == nil || c.betterSource(k, best)):
+		case c.guests.recent(c.now, k.name) != nil && (best == nil || c.learning.prefers(k, best, c.log.chosen, c.xfer.hasSnapshot())):
 			best = k
 		}
 	}
 	return best
-}
-
-func (c *Core) betterSource(k, than *contact) bool {
-	current := func(k *contact) bool {
-		return k.name == c.learning.source && (k.chosen > c.log.chosen || k.Established)
-	}
-	switch {
-	case current(k) != current(than) && (c.xfer.hasSnapshot() || k.Established == than.Established):
-		return current(k)
-	case k.Formation.Epoch != than.Formation.Epoch:
-		return k.Formation.Epoch > than.Formation.Epoch
-	case k.Established != than.Established:
-		return k.Established
-	}
-	return k.chosen > than.chosen
 }
 
 // copyChosen asks a source for the next chosen entries when that is due.
@@ -257,7 +297,7 @@ func (c *Core) takeChosen() {
 	case !c.xfer.reaches(c.log.chosen + 1):
 		return
 	case c.status == Learning:
-	case c.named() && c.xfer.reaches(c.later.start()):
+	case c.conf.named() && c.xfer.reaches(c.conf.later.start()):
 		c.withdraw()
 	case from != nil && c.xfer.reaches(from.chosen):
 		c.dropUnchosen()

@@ -25,6 +25,14 @@ func (l *oplog) last() Op { return l.base + Op(len(l.bodies)) }
 // at returns the body of an op that the log holds.
 func (l *oplog) at(op Op) []byte { return l.bodies[op-l.base-1] }
 
+// body is like at, but returns nil for any other op.
+func (l *oplog) body(op Op) []byte {
+	if op <= l.base || op > l.last() {
+		return nil
+	}
+	return l.at(op)
+}
+
 // entries appends the entries after one op, up to another, to a list.
 func (l *oplog) entries(to []Entry, after, upTo Op) []Entry {
 	for op := after + 1; op <= upTo; op++ {
@@ -113,9 +121,4 @@ func (l *oplog) trim(limits *Limits, pinned Op, budget int) {
 func (c *Core) KeptBytes() int { return c.log.kept }
 
 // Body returns the body of an op, or nil if the replica does not hold it.
-func (c *Core) Body(op Op) []byte {
-	if op <= c.log.base || op > c.log.last() {
-		return nil
-	}
-	return c.log.at(op)
-}
+func (c *Core) Body(op Op) []byte { return c.log.body(op) }

@@ -28,8 +28,3 @@ func (c *Core) SetRoom(room int64) { c.xfer.setRoom(room) }
 
 // RoomOf returns the room that a replica has reported last, or 0.
 func (c *Core) RoomOf(r ReplicaID) int64 { return c.rooms[r] }
-
-func (c *Core) stepFetchWithRoom(m *Message, f *Fetch) {
-	c.rooms[m.Sender] = f.Room
-	c.stepFetch(m, f)
-}

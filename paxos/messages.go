@@ -1,7 +1,7 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -41,6 +41,9 @@ type Heartbeat struct {
 	Write Op
 	// Patience is by how much timeouts are longer while the group has large work.
 	Patience Duration
+	// Odd has a bit for each follower whose state differs from that of a majority. It refers to the
+	// incarnations in Vector.
+	Odd uint16
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is
@@ -59,6 +62,11 @@ type Echo struct {
 	// of this view that its disk has. Older versions report neither.
 	Async  bool
 	OnDisk Op
+	// Behind: the sender is not in step with the group. Older versions do not say.
+	Behind bool
+	// Digest is that of the sender's state after the op Applied, which is 0 from older versions.
+	Applied Op
+	Digest  uint64
 }
 
 // Ask asks whether the receiver has a leader. It binds nobody, and has the purpose of Raft's
@@ -157,10 +165,12 @@ type SnapshotChunk struct {
 	Left int
 	Next []byte
 	Last bool
+	// Size is about how many bytes the snapshot has. Only its first part tells that.
+	Size int
 }
 
 func (b *SnapshotChunk) fields(c coder.Coder) []byte {
-	c.Struct(7)
+	c.Struct(8)
 	coder.Uint(&c, &b.Purpose)
 	coder.Uint(&c, &b.From)
 	coder.Uint(&c, &b.Offset)
@@ -168,6 +178,7 @@ func (b *SnapshotChunk) fields(c coder.Coder) []byte {
 	coder.Int(&c, &b.Left)
 	c.Bytes(&b.Next)
 	c.Bool(&b.Last)
+	coder.Int(&c, &b.Size)
 	return c.End()
 }
 

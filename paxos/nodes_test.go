@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -74,7 +74,7 @@ func (g *group) hostNamed(name string) *host {
 // addressed reports whether a host gets an envelope of another one.
 func (g *group) addressed(from *host, e *Envelope, to *host) bool {
 	if e.To == Everyone {
-		return !g.named || slices.Contains(from.core.names, to.name())
+		return !g.named || slices.Contains(from.core.conf.names, to.name())
 	}
 	return g.receiver(from, e) == to.id
 }
@@ -87,12 +87,12 @@ func (g *group) receiver(from *host, e *Envelope) ReplicaID {
 	case e.To == Guest:
 		return g.hostNamed(e.Node).id
 	}
-	return g.hostNamed(from.core.names[e.To]).id
+	return g.hostNamed(from.core.conf.names[e.To]).id
 }
 
 // fromMember reports whether a packet comes from the address of its sender. An offload checks that.
 func (g *group) fromMember(h *host, p packet) bool {
-	return !g.named || slices.Index(h.core.names, g.hosts[p.from].name()) == int(p.frame.Sender)
+	return !g.named || slices.Index(h.core.conf.names, g.hosts[p.from].name()) == int(p.frame.Sender)
 }
 
 // tend starts the replica of a host, if its node would.
@@ -187,7 +187,7 @@ func epochName(e Epoch) string {
 
 // membership describes the members of a named host, and what their change waits for.
 func (h *host) membership() (s string) {
-	if names := h.core.names; names != nil {
+	if names := h.core.conf.names; names != nil {
 		s = fmt.Sprintf("; members %v", names)
 	}
 	if change := h.core.Change(); change.Waits != WaitsForNothing {

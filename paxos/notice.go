@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -68,6 +69,9 @@ const maxContacts = 4 * wire.MaxReplicas
 
 // guests are the replicas that this one knows by name.
 type guests struct {
+	cfg    *Config
+	strain *strain // lengthens the timeouts
+
 	contacts []*contact
 	pollAt   Time
 	news     bool // a notice has arrived
@@ -110,7 +114,7 @@ func (g *guests) add(name string) *contact {
 		k = &contact{name: name}
 		g.contacts = append(g.contacts, k)
 	default:
-		k = slices.MinFunc(g.contacts, func(a, b *contact) int { return int(a.heard - b.heard) })
+		k = slices.MinFunc(g.contacts, func(a, b *contact) int { return cmp.Compare(a.heard, b.heard) })
 		*k = contact{name: name}
 	}
 	return k
@@ -127,28 +131,46 @@ func (g *guests) read(now Time, name string, incarnation Incarnation) (i int, is
 	if i = g.readerOf(name); i < 0 && len(g.readers) < wire.MaxReplicas {
 		i, g.readers = len(g.readers), append(g.readers, reader{})
 	} else if i < 0 {
-		i = g.readerOf(slices.MinFunc(g.readers, func(a, b reader) int { return int(a.at - b.at) }).name)
+		i = g.readerOf(slices.MinFunc(g.readers, func(a, b reader) int { return cmp.Compare(a.at, b.at) }).name)
 	}
 	was := g.readers[i]
 	g.readers[i] = reader{name, incarnation, now}
 	return i, was.name != name || was.incarnation != incarnation
 }
 
+// passed reports whether some election timeouts have passed since a time.
+func (g *guests) passed(now, since Time, elections Duration) bool {
+	return g.strain.overdue(now, since, elections*g.cfg.Timing.Election, g.cfg.Timing.Election)
+}
+
 // recent returns the contact with a name if it was heard within an election timeout, or nil.
-func (c *Core) recent(name string) *contact {
-	if k := c.guests.find(name); k != nil && k.heard != 0 && !c.missed(k.heard, c.cfg.Timing.Election) {
+func (g *guests) recent(now Time, name string) *contact {
+	if k := g.find(name); k != nil && k.heard != 0 && !g.passed(now, k.heard, 1) {
 		return k
 	}
 	return nil
 }
 
-// foreign reports whether a message is none between two members of this replica's configuration.
-func (c *Core) foreign(m *Message) bool {
-	if c.cfg.Name == "" || m.Acked {
-		return false
+// doWithout reports whether a replica leads published members, or later ones, that have the state
+// and do not include this replica.
+func (g *guests) doWithout(now Time) bool {
+	return slices.ContainsFunc(g.contacts, func(k *contact) bool {
+		return k.Established && k.Formation.Epoch >= g.cfg.Past.Epoch && !slices.Contains(k.Names, g.cfg.Name) && g.recent(now, k.name) != nil
+	})
+}
+
+// lackLog reports whether all other published members answer, and have no log of that
+// configuration.
+//
+// Their notices must be younger than the publication. The directory can overtake them, and a notice
+// from before its sender has entered would make a named disk give up its place. One election
+// timeout is the age of a recent notice, and the other one is for its way.
+func (g *guests) lackLog(now Time) bool {
+	mayHaveLog := func(name string) bool {
+		k := g.recent(now, name)
+		return name != g.cfg.Name && (k == nil || k.Source && k.Formation.Epoch >= g.cfg.Past.Epoch)
 	}
-	return m.Sender == Guest || c.learner() || m.View.Epoch().Configuration() != c.formation.Epoch.Configuration() ||
-		m.From != "" && slices.Index(c.names, m.From) != int(m.Sender)
+	return (g.publishedAt == 0 || g.passed(now, g.publishedAt, 2)) && !slices.ContainsFunc(g.cfg.Directory.Members, mayHaveLog)
 }
 
 // guestHandlers are those for messages whose sender is [Guest].
@@ -209,12 +231,12 @@ func (c *Core) hasLog() bool {
 // ownNotice describes this replica to the one on a node.
 func (c *Core) ownNotice(to string) notice {
 	n := notice{
-		Names: c.names, Formation: c.formation, Vector: c.vector, Status: c.status, Level: c.level.applied,
+		Names: c.conf.names, Formation: c.formation, Vector: c.vector, Status: c.status, Level: c.level.applied,
 		HasLog: c.hasLog(), Source: c.hasLog() && c.status != Learning && c.lastNormal.Epoch() == c.formation.Epoch,
 		Established: c.leads() && c.lead.established && !c.lead.silent, Withdraws: c.learning.withdraws,
 		Doubts: c.learning.doubts, Name: c.cfg.Name,
 	}
-	if k := c.guests.find(to); k != nil && k.Doubts != 0 && c.status.hasState() && c.lastChange() == nil {
+	if k := c.guests.find(to); k != nil && k.Doubts != 0 && c.status.hasState() && c.conf.lastChange(&c.log) == nil {
 		n.Vouches = k.Doubts
 	}
 	if i := c.guests.readerOf(to); i >= 0 {
@@ -265,7 +287,7 @@ func (c *Core) stepNotice(m *Message, n *notice) {
 	}
 	k.notice, k.view, k.chosen, k.incarnation, k.heard = *n, m.View, m.Chosen, m.Incarnation, c.now
 	c.guests.news = true
-	c.noteLater(k)
+	c.conf.noteLater(c.now, k)
 	c.noteSource(k)
 	if !n.Ask {
 		return
@@ -280,8 +302,8 @@ func (c *Core) stepNotice(m *Message, n *notice) {
 
 // offer reports whether a leader may name this replica, or hand over to it.
 func (c *Core) offer(to *contact) bool {
-	if c.learner() {
-		ready := c.learnerReady() && c.wanted()
+	if c.conf.learner() {
+		ready := c.learnerReady() && c.conf.wanted()
 		if ready && to.Established {
 			c.learning.offered = max(c.learning.offered, to.view)
 		}

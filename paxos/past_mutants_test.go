@@ -5,7 +5,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // A group that has served begins again by itself, or in a generation that it has had.

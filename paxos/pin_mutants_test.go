@@ -5,7 +5,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantPins(t *testing.T) {

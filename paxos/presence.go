@@ -38,6 +38,15 @@ type Presence struct {
 	Recovered Duration
 	// Copied counts the bytes of log entries that were copied from others.
 	Copied uint64
+	// Behind: this replica has a leader or is one, but it lacks what was chosen a second ago, or
+	// its disk has kept it from acknowledging for that long. It was last in step at InStepAt, which
+	// is 0 if it never was.
+	Behind   bool
+	InStepAt Time
+	// Unsaved: the replica acknowledges nothing until its disk has a snapshot, or has caught up.
+	Unsaved bool
+	// Copy is what this replica receives to catch up.
+	Copy CopyProgress
 }
 
 // Member is what a replica knows about another one.
@@ -60,6 +69,12 @@ const (
 	MemberRecovering
 	// MemberOutdated: it sends messages of an earlier incarnation, and the others ignore it.
 	MemberOutdated
+	// MemberBehind: it follows this leader, and reports [Presence.Behind].
+	MemberBehind
+	// MemberDiffers: its state differs from that of this leader, and no majority has either.
+	MemberDiffers
+	// MemberOdd: its state differs from that of a majority, and it has been told to stop.
+	MemberOdd
 )
 
 // presence records what [Presence] is made from.
@@ -70,6 +85,9 @@ type presence struct {
 	heard [wire.MaxReplicas]Time
 	// followed is when each member last answered a heartbeat of this replica.
 	followed [wire.MaxReplicas]Time
+	// behindSince is since when each follower says that it is behind, or 0. lag is the own one.
+	behindSince [wire.MaxReplicas]Time
+	lag         lag
 	// strain decides for how long a silent member still counts as present.
 	strain strain
 	// outdatedSince is when each member began to send messages of an earlier incarnation, or 0.
@@ -104,9 +122,24 @@ func (p *presence) heardOutdated(now Time, r ReplicaID) {
 	p.outdatedAt[r] = now
 }
 
-// learnOwnIncarnation records which incarnation of this replica others know.
+// noteBehind records what a follower's echo says about its lag.
+func (p *presence) noteBehind(now Time, r ReplicaID, behind bool) {
+	if !behind {
+		p.behindSince[r] = 0
+	} else if p.behindSince[r] == 0 {
+		p.behindSince[r] = now
+	}
+}
+
+// bound returns for how long a member may be silent or behind before that is reported.
+func (p *presence) bound(t *Timing) Duration {
+	return max(silentAfter, 2*t.Election) + p.strain.patience.extra
+}
+
+// learnOwnIncarnation records which incarnation of this replica others know. A disk that has never
+// served cannot be an old copy.
 func (c *Core) learnOwnIncarnation(own Incarnation) {
-	if own > c.incarnation && !c.recovery.newDisk() {
+	if own > c.incarnation && c.formation.Stage == Served && !c.recovery.newDisk() {
 		c.presence.superseded = max(c.presence.superseded, own)
 	}
 }
@@ -128,7 +161,11 @@ func (c *Core) Presence() Presence {
 	}
 	if out.Led {
 		out.Leader = c.members.leader(c.lastNormal)
+		out.Behind, out.InStepAt = !p.lag.inStep && !c.members.alone(), p.lag.heldAt
 	}
+	held, ok := c.durable()
+	out.Unsaved = c.journal.lags || !ok || held < c.log.base
+	out.Copy = c.xfer.progress(c.now, p.bound(&c.cfg.Timing))
 	for _, r := range c.members.others() {
 		out.Members[r] = c.member(r, out.Led)
 	}
@@ -137,7 +174,7 @@ func (c *Core) Presence() Presence {
 
 // member returns the state of another replica, judged by the messages that it should have sent.
 func (c *Core) member(r ReplicaID, led bool) Member {
-	p, bound := &c.presence, max(silentAfter, 2*c.cfg.Timing.Election)+c.presence.strain.patience.extra
+	p, bound := &c.presence, c.presence.bound(&c.cfg.Timing)
 	present := func(at Time) bool { return c.now.Sub(at) <= bound }
 	if p.outdatedSince[r] != 0 && present(p.outdatedAt[r]) && p.outdatedAt[r].Sub(p.outdatedSince[r]) >= outdatedAfter {
 		return Member{State: MemberOutdated, Since: p.outdatedSince[r]}
@@ -149,8 +186,14 @@ func (c *Core) member(r ReplicaID, led bool) Member {
 	switch {
 	case led && !c.leads(), c.installing():
 		return Member{}
+	case c.leads() && c.followers.outvoted(r):
+		return Member{State: MemberOdd, Since: last}
+	case c.leads() && c.followers.differs(r) && present(last):
+		return Member{State: MemberDiffers, Since: last}
 	case present(p.heard[r]) && (c.absent[r] || !present(last)):
 		return Member{State: MemberRecovering, Since: last}
+	case present(last) && c.leads() && p.behindSince[r] != 0 && p.followed[r] >= p.since:
+		return Member{State: MemberBehind, Since: p.behindSince[r]}
 	case present(last):
 		return Member{}
 	}

@@ -1,7 +1,7 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -52,6 +52,8 @@ type progress struct {
 	level       wire.Level
 	diskOp      Op
 	diskAsAcked bool
+
+	verdict verdict
 
 	sending
 	pin pin // outlasts views and incarnations

@@ -169,8 +169,8 @@ func (c *Core) save() {
 	c.formation.Layout = c.cfg.Layout
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
 		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding,
-		Names: c.names, Entered: c.entered}
-	if c.learner() {
+		Names: c.conf.names, Entered: c.conf.entered}
+	if c.conf.learner() {
 		c.out.Persist.Replica = Guest
 	}
 	if c.cfg.Journal && c.formation.Stage == Served {

@@ -89,7 +89,7 @@ func (c *Core) appendMerged() {
 	if len(rest) == 0 || !c.proposals.enabled() {
 		return
 	}
-	if c.lastChange() != nil {
+	if c.conf.lastChange(&c.log) != nil {
 		return // an early reply needs an entry, and that is before the change
 	}
 	c.proposals.eachCommand(&c.log, c.log.base, func(_ ir.ID, command []byte) {

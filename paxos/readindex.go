@@ -3,7 +3,7 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

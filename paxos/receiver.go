@@ -3,7 +3,7 @@ package paxos
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -17,6 +17,8 @@ type receiver struct {
 	stage   []Staging
 	unstage bool
 	room    int64 // see Core.SetRoom
+	// arrivedAt is when the last part of any copy has arrived, or 0.
+	arrivedAt Time
 }
 
 // transfer is one attempt to copy the log of a source.
@@ -51,6 +53,9 @@ type snapshotCopy struct {
 	asked uint64
 	// done: all parts were received. staged: the owner has confirmed that the snapshot is complete.
 	done, staged bool
+	// size and began are for [CopyProgress].
+	size  int64
+	began Time
 }
 
 // arrival is what a receiver has done with entries, or with a part of a snapshot.
@@ -162,6 +167,7 @@ func (r *receiver) timedOut(now Time, t *Timing) bool {
 func (r *receiver) progressed(now Time, m *Message, t *Timing) {
 	r.timer.answered(now, t)
 	r.chosen = max(r.chosen, m.Chosen)
+	r.arrivedAt = now
 }
 
 // addEntries takes the entries that continue the copy.
@@ -195,7 +201,7 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 	case b.Offset == 0 && m.Op > s.op && m.Op > r.have():
 		// It replaces what was staged before, and the entries copied after that.
 		r.dropSnapshot()
-		*s = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation}
+		*s = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation, size: int64(b.Size), began: now}
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
 	case m.Op < s.op && !s.done && m.Incarnation > s.incarnation:
 		r.dropSnapshot() // the source has restarted with less, and would repeat this one for ever

@@ -1,7 +1,6 @@
 package paxos
 
 import (
-	"math"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -42,62 +41,15 @@ func (r *reconfigure) diskOf(name string) uint64 {
 	return 0
 }
 
-// changeAt returns the change that ends this replica's configuration at an op, or nil.
-func (c *Core) changeAt(op Op) *reconfigure {
-	var b Batch
-	r := new(reconfigure)
-	if c.names == nil || DecodeBatch(c.Body(op), &b) != nil || len(b.Reconfigure) == 0 || wire.DecodeValue(b.Reconfigure, r) != nil {
-		return nil
-	}
-	if n := len(r.Names); r.Origin.Op != op || r.Origin.View.Epoch() != c.formation.Epoch || !c.isStep(r.Names) ||
-		len(r.Disks) != n || len(r.Vector) != n || int(r.Origin.Leader) >= n {
-		return nil
-	}
-	return r
-}
-
-// lastChange returns the change with which the log ends, or nil.
-func (c *Core) lastChange() *reconfigure { return c.changeAt(c.log.last()) }
-
-// configurationOf returns the configuration that begins with a change.
-func (c *Core) configurationOf(r *reconfigure) laterConfiguration {
-	f := Formation{Epoch: c.formation.Epoch + 1, LossEpoch: c.formation.LossEpoch, Stage: Served, Members: r.Disks, Origin: r.Origin}
-	return laterConfiguration{r.Names, f, r.Vector, c.now}
-}
-
-// isStep reports whether one change leads to some members. A majority of the present ones stays, so
-// that every cold start of this configuration needs a replica that would know of the next one.
-func (c *Core) isStep(next []string) bool {
-	if len(next) == 0 || c.formation.Epoch.Configuration() == math.MaxUint16 {
-		return false
-	}
-	_, ok := membersNamed(next, next[0])
-	return ok && c.members.majority(func(r ReplicaID) bool { return slices.Contains(next, c.names[r]) })
-}
-
-// planned returns the members that are to follow the present ones, or nil.
-func (c *Core) planned() []string {
-	d := c.cfg.Directory
-	if d.Next == nil || c.cfg.Past.Epoch != c.formation.Epoch || !slices.Equal(d.Members, c.names) || slices.Equal(d.Next, c.names) {
-		return nil
-	}
-	return d.Next
-}
-
-// joining returns the nodes that the directory adds in the next step.
-func (c *Core) joining() []string {
-	return slices.DeleteFunc(slices.Clone(c.cfg.Directory.Next), func(name string) bool { return slices.Contains(c.names, name) })
-}
-
 // isReady reports whether a node has told this leader that it is in step, as a member or a learner.
 func (c *Core) isReady(name string) bool {
-	k := c.recent(name)
+	k := c.guests.recent(c.now, name)
 	switch {
 	case name == c.cfg.Name:
 		return true
 	case k == nil || !k.Ready || k.heard < c.presence.since:
 		return false
-	case slices.Contains(c.names, name):
+	case slices.Contains(c.conf.names, name):
 		return k.view == c.lastNormal
 	}
 	return len(k.Names) == 0 && k.Formation.Epoch.Generation() == c.generation()
@@ -123,8 +75,8 @@ func (c *Core) leadChange() {
 	case !c.guests.takeNews(c.now) && !c.pause.active():
 		return
 	}
-	next, preferred := c.planned(), c.preferredLeader()
-	if !c.isStep(next) {
+	next, preferred := c.conf.planned(), c.conf.preferredLeader(c.now.Sub(c.presence.since))
+	if !c.conf.isStep(next) {
 		next = nil
 	}
 	if next != nil || preferred != nil {
@@ -135,11 +87,12 @@ func (c *Core) leadChange() {
 	if changes {
 		successors = slices.Concat(preferred, next)
 	}
-	to := slices.IndexFunc(successors, func(name string) bool { return slices.Contains(c.names, name) && c.isReady(name) })
+	to := slices.IndexFunc(successors, func(name string) bool { return slices.Contains(c.conf.names, name) && c.isReady(name) })
+	idle := c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
 	switch {
 	case to < 0:
 		c.pause = pause{}
-	case !c.drained():
+	case !c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing):
 	case changes && slices.Contains(next, c.cfg.Name):
 		c.seal(next)
 	default:
@@ -155,7 +108,7 @@ func (c *Core) seal(next []string) {
 		if k := c.guests.find(name); k != nil {
 			disk, incarnation = k.Formation.DiskID, k.incarnation
 		}
-		if i := slices.Index(c.names, name); i >= 0 {
+		if i := slices.Index(c.conf.names, name); i >= 0 {
 			incarnation = max(incarnation, c.vector[i])
 		}
 		r.Disks, r.Vector = append(r.Disks, disk), append(r.Vector, incarnation)
@@ -175,14 +128,14 @@ func (c *Core) leadSealed(r *reconfigure) {
 		c.sendHeartbeat()
 	}
 	if r.diskOf(c.cfg.Name) == c.formation.DiskID {
-		if c.DiskOp() >= x && c.heldOnDisk() >= x && !c.later.known() {
-			c.later = c.configurationOf(r)
+		if c.DiskOp() >= x && c.heldOnDisk() >= x && !c.conf.later.known() {
+			c.conf.noteChosen(c.now, r)
 		}
 		return
 	}
 	c.pollGuests(r.Names, c.cfg.Directory.Next)
-	for _, name := range c.names {
-		if k := c.recent(name); k != nil && k.Formation.DiskID == r.diskOf(name) && c.isReady(name) {
+	for _, name := range c.conf.names {
+		if k := c.guests.recent(c.now, name); k != nil && k.Formation.DiskID == r.diskOf(name) && c.isReady(name) {
 			c.handOver(name)
 			return
 		}
@@ -194,23 +147,13 @@ func (c *Core) leadSealed(r *reconfigure) {
 // disks may have, so only an operator can call the change off.
 func (c *Core) stranded() bool {
 	r := c.lead.sealed
-	return r != nil && c.leads() && !c.lead.silent && !c.outdated() && !slices.ContainsFunc(c.names, func(name string) bool {
-		disk, k := r.diskOf(name), c.recent(name)
+	return r != nil && c.leads() && !c.lead.silent && !c.conf.outdated() && !slices.ContainsFunc(c.conf.names, func(name string) bool {
+		disk, k := r.diskOf(name), c.guests.recent(c.now, name)
 		if name == c.cfg.Name {
 			return disk == c.formation.DiskID
 		}
 		return disk != 0 && (k == nil || k.Formation.DiskID == disk)
 	})
-}
-
-// stayers returns the named disk of each member, or 0, if the log ends with a change.
-func (c *Core) stayers() (disks []uint64) {
-	if r := c.lastChange(); r != nil {
-		for _, name := range c.names {
-			disks = append(disks, r.diskOf(name))
-		}
-	}
-	return disks
 }
 
 // nobodyEnters reports whether a generation can begin although the log may end with a change. The

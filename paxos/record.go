@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 )

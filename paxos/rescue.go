@@ -18,8 +18,8 @@ func (c *Core) guestWithMore() (most *contact) {
 	}
 	generation := max(c.formation.Epoch, c.cfg.Past.Epoch).Generation()
 	for _, k := range c.guests.contacts {
-		if k.HasLog && k.Formation.Epoch.Generation() == generation && c.KnowsLevel(k.Level) && !slices.Contains(c.names, k.name) &&
-			c.recent(k.name) != nil && (most == nil || k.chosen > most.chosen) {
+		if k.HasLog && k.Formation.Epoch.Generation() == generation && c.KnowsLevel(k.Level) && !slices.Contains(c.conf.names, k.name) &&
+			c.guests.recent(c.now, k.name) != nil && (most == nil || k.chosen > most.chosen) {
 			most = k
 		}
 	}
@@ -40,7 +40,7 @@ func (c *Core) rescueFrom() *contact {
 
 // rescue is the work of a member of a lost group.
 func (c *Core) rescue() {
-	c.pollGuests(c.joining())
+	c.pollGuests(c.conf.joining())
 	k := c.rescueFrom()
 	switch {
 	case k == nil:
@@ -57,8 +57,8 @@ func (c *Core) rescue() {
 // guestsHaveNoMore returns an error if a node that is no member may have a better copy than all
 // members. One that is to become a member may have entered the next configuration.
 func (c *Core) guestsHaveNoMore() error {
-	for _, name := range c.joining() {
-		if c.recent(name) == nil {
+	for _, name := range c.conf.joining() {
+		if c.guests.recent(c.now, name) == nil {
 			return fmt.Errorf("%w: node %s is to become a member, may have the data, and does not answer; start it, or cancel the plan if its disk is lost", ErrNotLost, name)
 		}
 	}

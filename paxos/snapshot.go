@@ -107,6 +107,9 @@ func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 		if left == 0 {
 			b.Next, b.Last = p.Next, p.Last
 		}
+		if offset == 0 {
+			b.Size = p.Size
+		}
 		offset += uint64(len(part))
 		body := appendSnapshotChunk(c.chunks.get(now, len(part)+chunkOverhead), &b)
 		c.send(r.To, frame(wire.KindSnapshot, r.View, p.Op, c.log.chosen, body))

@@ -64,7 +64,7 @@ func (l *heavyLoad) run(ms int, cut bool) int {
 	return l.proposed - before
 }
 
-func TestAFollowerCatchesUpUnderHeavyLoad(t *testing.T) {
+func TestSlowAFollowerCatchesUpUnderHeavyLoad(t *testing.T) {
 	if wrong := catchUp(t); wrong != "" {
 		t.Error(wrong)
 	}
@@ -104,7 +104,7 @@ func TestADeadFollowerThrottlesForAShortTime(t *testing.T) {
 	}
 }
 
-func TestTheThrottleEndsAlthoughAFollowerIsLate(t *testing.T) {
+func TestSlowTheThrottleEndsAlthoughAFollowerIsLate(t *testing.T) {
 	if wrong := lateFollower(t); wrong != "" {
 		t.Error(wrong)
 	}

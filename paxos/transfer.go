@@ -53,6 +53,7 @@ func (c *Core) resendFetch() {
 // stepFetch sends a burst of entries. The log of a voter does not change until its view is open,
 // and the log of a leader only grows. So the bursts of one transfer fit together.
 func (c *Core) stepFetch(m *Message, f *Fetch) {
+	c.rooms[m.Sender] = f.Room
 	c.noticeView(m.View)
 	voter := f.Purpose == Collect && c.status == Changing && m.Sender == c.members.leader(m.View)
 	leader := (f.Purpose == Install || f.Purpose == Extend) && c.leads()

@@ -289,6 +289,9 @@ type Ready struct {
 	// Left: the group no longer needs this replica, and this core has ended. The owner stops the
 	// replica, and deletes its journal and then its promise.
 	Left bool
+	// Differs: the state of this replica differs from that of a majority. The owner does none of
+	// the following, never calls the core again, and keeps the data for an operator.
+	Differs bool
 	// Send has the messages to other replicas.
 	Send []Envelope
 	// Arm allows the offload to act.
@@ -325,5 +328,5 @@ type Ready struct {
 func (r *Ready) Empty() bool {
 	return !r.Fence && r.Journal == nil && !r.Write && r.Persist == nil && len(r.Freed) == 0 && !r.Ended && len(r.Send) == 0 && r.Arm == nil &&
 		r.Restore == 0 && len(r.Chosen) == 0 && r.Begin == 0 && !r.Unstage && len(r.Stage) == 0 && len(r.Snapshots) == 0 &&
-		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0 && r.Members == nil && !r.Left
+		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0 && r.Members == nil && !r.Left && !r.Differs
 }

@@ -52,17 +52,17 @@ type Change struct {
 
 // Change returns what a change of members waits for now.
 func (c *Core) Change() Change {
-	next := c.planned()
+	next := c.conf.planned()
 	switch {
 	case c.cfg.Name == "" || c.ended:
 		return Change{}
-	case c.learner():
-		return c.learnerChange()
-	case c.outdated() && (c.later.lists(c.cfg.Name) || c.superseded() && slices.Contains(c.cfg.Directory.Members, c.cfg.Name)):
+	case c.conf.learner():
+		return c.learning.describe(c.learnerReady(), c.guests.recent(c.now, c.learning.source), &c.xfer)
+	case c.conf.outdated() && (c.conf.later.lists(c.cfg.Name) || c.conf.superseded() && slices.Contains(c.cfg.Directory.Members, c.cfg.Name)):
 		return Change{Waits: WaitsForCopy, Nodes: []string{c.cfg.Name}}
-	case c.outdated():
+	case c.conf.outdated():
 		return Change{Waits: WaitsForRelease}
-	case c.unsettled():
+	case c.conf.unsettled():
 		return Change{Waits: WaitsForEntry, Nodes: c.notEntered()}
 	case c.stranded():
 		return Change{Waits: WaitsForOperator}
@@ -74,11 +74,11 @@ func (c *Core) Change() Change {
 		return Change{Waits: WaitsForLeader}
 	case c.level.applied < membersLevel:
 		return Change{Waits: WaitsForLevel}
-	case !c.isStep(next):
+	case !c.conf.isStep(next):
 		return Change{Waits: WaitsForPlan}
 	}
 	unready := c.unready(next)
-	learns := func(name string) bool { k := c.recent(name); return k != nil && len(k.Names) == 0 }
+	learns := func(name string) bool { k := c.guests.recent(c.now, name); return k != nil && len(k.Names) == 0 }
 	if others := slices.DeleteFunc(slices.Clone(unready), learns); len(others) > 0 {
 		return Change{Waits: WaitsForAnswer, Nodes: others}
 	}
@@ -88,30 +88,12 @@ func (c *Core) Change() Change {
 	return Change{Waits: WaitsForLeader}
 }
 
-func (c *Core) learnerChange() Change {
-	l := &c.learning
-	out := Change{Waits: WaitsForCopy, Learner: true, Ready: c.learnerReady(), Copied: l.copied, Total: l.copied}
-	source := c.recent(l.source)
-	if c.xfer.hasSnapshot() {
-		if out.Copied, out.Total = c.xfer.snapshotBytes(), 0; source != nil && source.Size > 0 {
-			out.Total = max(source.Size, out.Copied)
-		}
-	}
-	switch {
-	case l.withdraws != 0:
-		out.Waits = WaitsForRelease
-	case source == nil || out.Ready:
-		out.Waits = WaitsForLeader
-	}
-	return out
-}
-
 // PublishMembers sets [Membership.Publish] although no majority has entered the configuration. It
 // is an operator's decision, for a change that waits with [WaitsForEntry] for disks that are lost.
 // The nodes of the missing members then start as new disks, and the group recovers or is lost like
 // any other. It returns false if no such change waits at this replica.
 func (c *Core) PublishMembers() bool {
-	waits := !c.ended && c.unsettled() && !c.outdated()
-	c.settled = c.settled || waits
+	waits := !c.ended && c.conf.unsettled() && !c.conf.outdated()
+	c.conf.settled = c.conf.settled || waits
 	return waits
 }

@@ -16,8 +16,8 @@ const (
 )
 
 const (
-	// QueuedRetries is how often a transaction is tried again without a pause if it waits in the
-	// queue of a leader instead, see [ReadRequest]. If it still loses, the queue does not help.
+	// QueuedRetries is how often a transaction that takes no turns should be tried again without a
+	// pause if its read waits in the queue of a leader instead, see [ReadRequest].
 	QueuedRetries = 4
 	// MaxQueuedKeys bounds the keys of a read that waits in this queue.
 	MaxQueuedKeys = 16

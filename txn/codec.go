@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -71,7 +71,7 @@ func (w *Work) fields(c coder.Coder) []byte {
 }
 
 func (s *Submit) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0)
+	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0, s.Turn != 0)
 	c.Nested(s.ID.fields)
 	coder.Uint(&c, &s.Session)
 	coder.Uint(&c, &s.LowWater)
@@ -88,11 +88,14 @@ func (s *Submit) fields(c coder.Coder) []byte {
 	if optional > 2 {
 		coder.Uint(&c, &s.Ownership)
 	}
+	if optional > 3 {
+		coder.Uint(&c, &s.Turn)
+	}
 	return c.End()
 }
 
 func (r *TxnReply) fields(c coder.Coder) []byte {
-	c.StructWithTail(10, r.Denial)
+	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked)
 	c.Nested(r.ID.fields)
 	coder.Uint(&c, &r.Status)
 	coder.Int(&c, &r.Time)
@@ -103,12 +106,17 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 	c.IntList(&r.Sums)
 	c.Bool(&r.Awaited)
 	c.Bool(&r.Provisional)
-	c.Tail(&r.Denial)
+	if optional > 0 {
+		c.Bytes(&r.Denial)
+	}
+	if optional > 1 {
+		c.Bool(&r.Blocked)
+	}
 	return c.End()
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, r.Ownership != 0)
+	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -119,6 +127,18 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	c.Bool(&r.Shared)
 	if optional > 0 {
 		coder.Uint(&c, &r.Ownership)
+	}
+	if optional > 1 {
+		coder.Uint(&c, &r.Purpose)
+	}
+	if optional > 2 {
+		coder.Uint(&c, &r.Turn)
+	}
+	if optional > 3 {
+		coder.List(&c, &r.Stable, (*Range).fields)
+	}
+	if optional > 4 {
+		coder.List(&c, &r.Written, (*Range).fields)
 	}
 	return c.End()
 }
@@ -133,12 +153,18 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	c.Struct(6)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
 	coder.Uint(&c, &r.Changed)
 	coder.Uint(&c, &r.Skipped)
 	c.Bool(&r.Skips)
+	if optional > 0 {
+		c.Bool(&r.Granted)
+	}
+	if optional > 1 {
+		coder.List(&c, &r.Stable, (*Range).fields)
+	}
 	return c.End()
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Limits of a transaction. They are documented, and clients check them before they send.
@@ -77,7 +77,7 @@ func CheckKey(key []byte) error {
 	switch {
 	case len(key) == 0:
 		return fmt.Errorf("%w: a key is empty", ErrMalformed)
-	case key[0] == shard.ReservedByte && !shard.WellFormed(key):
+	case key[0] == topology.ReservedByte && !topology.WellFormed(key):
 		return fmt.Errorf("%w: key %.64q begins with byte 0, and lacks the form of a reserved key", ErrMalformed, key)
 	}
 	return within("a key", len(key), MaxKeyBytes)
@@ -85,7 +85,7 @@ func CheckKey(key []byte) error {
 
 // HasReservedKeys reports whether w reads or writes a reserved key.
 func (w *Work) HasReservedKeys() bool {
-	reserved := func(key []byte) bool { return len(key) > 0 && key[0] == shard.ReservedByte }
+	reserved := func(key []byte) bool { return len(key) > 0 && key[0] == topology.ReservedByte }
 	return slices.ContainsFunc(w.Reads, func(r Read) bool { return reserved(r.Key) }) ||
 		slices.ContainsFunc(w.Writes, func(w Write) bool { return reserved(w.Key) })
 }

@@ -3,7 +3,7 @@ package txn
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -36,6 +36,12 @@ type ReadRequest struct {
 	// Ownership is the ownership version that the client knows of the shard. If the shard's slots
 	// have changed since, the request is refused with [ReasonWrongShard].
 	Ownership wire.Op
+	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
+	// Turn is the rank of the turn, and Stable and Written are its keys. Older servers answer as
+	// for any read without keys. docs/design/transactions.md describes turns.
+	Purpose         uint8
+	Turn            uint64
+	Stable, Written []Range
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -58,6 +64,10 @@ type ReadReply struct {
 	Skipped uint64
 	// Skips: this leader knows shared reads, so none of them waits for a lock.
 	Skips bool
+	// Granted: the client has the turn for which it has asked. For a user who may not read all
+	// keys, Stable has those of the request that it may read.
+	Granted bool
+	Stable  []Range
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still
@@ -135,14 +145,16 @@ type Submit struct {
 	// unless that is far ahead of the shard's clocks. With Stamped, the leader refuses it then.
 	After   Timestamp
 	Stamped bool
-	// FullQuorum: before an early decision the client waits for [wire.FastFollowers] followers.
+	// FullQuorum: the client may have sent the transaction to all replicas, and waits for
+	// [wire.FastFollowers] followers before an early decision.
 	FullQuorum bool
 	// Parts are those of a merged transaction. They are not encoded if they are empty.
 	Parts Parts
 	// Credential is that of the session. The transaction needs its rights.
 	Credential wire.CredentialID
-	// Ownership is that of [ReadRequest].
+	// Ownership and Turn are those of [ReadRequest]. The log ignores Turn.
 	Ownership wire.Op
+	Turn      uint64
 }
 
 // Status is the state of a transaction at a shard.
@@ -211,6 +223,9 @@ type TxnReply struct {
 	Provisional bool
 	// Denial is a text that names the user and what it may not do ([FailureDenied]).
 	Denial []byte
+	// Blocked: only a lock or a turn on Key was in the way (StatusNo and StatusRefused). The same
+	// work may succeed later, under a new ID.
+	Blocked bool
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -264,13 +279,15 @@ const (
 	// ReasonDenied: the user lacks the right, or its credential is revoked. Detail names the user
 	// and the key.
 	ReasonDenied
-	// Reasons is higher than all reasons but ReasonDenied. It is the length of exported arrays, so
-	// it cannot grow.
+	// ReasonQueued: the request waits for its turn, and its answer follows. Back off.
+	ReasonQueued
+	// Reasons is higher than the reasons before ReasonDenied. It is the length of exported arrays,
+	// so it cannot grow.
 	Reasons = ReasonDenied
 )
 
 var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory",
-	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied"}
+	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first"}
 
 func (r Reason) String() string {
 	if int(r) < len(reasonNames) && r > 0 {

@@ -14,6 +14,8 @@ const MaxParts = math.MaxUint8 + 1
 // the same number at all shards. The parts commit together, at one time, but each gets a stamp of
 // its own. So a watch shows each as a commit. Parts is empty if a transaction is not merged.
 //
+// From feature level 13 on, an addition adds to the sum of an earlier one of the same key.
+//
 // A request with parts names a key only once, so that more parts fit into a datagram: its n-th
 // write without a key has the key of its n-th read.
 type Parts []byte

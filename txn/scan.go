@@ -1,6 +1,9 @@
 package txn
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/coder"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Limits of scans.
 const (
@@ -99,8 +102,30 @@ func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 // NextKey returns the first key after key.
 func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
+func (p *Pair) fields(c coder.Coder) []byte {
+	c.Struct(3)
+	c.Bytes(&p.Key)
+	c.Bytes(&p.Value)
+	coder.Int(&c, &p.Expires)
+	return c.End()
+}
+
+func (r *ScanReply) fields(c coder.Coder) []byte {
+	c.Struct(9)
+	coder.Uint(&c, &r.Nonce)
+	c.Nested(r.At.fields)
+	coder.List(&c, &r.Pairs, (*Pair).fields)
+	c.Bool(&r.More)
+	c.Bytes(&r.Next)
+	coder.Int(&c, &r.Time)
+	coder.Uint(&c, &r.Count)
+	c.Bool(&r.Linearizable)
+	coder.Uint(&c, &r.Changed)
+	return c.End()
+}
+
 // Message bodies.
 var (
 	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 1)
-	ScanReplyBody   = wire.Define[ScanReply](wire.KindScanReply)
+	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
 )

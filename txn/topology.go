@@ -6,9 +6,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // MembersChanged is the detail with which followers refuse requests once the members of their shard
@@ -30,13 +30,13 @@ func TopologyDigest(body []byte) uint64 { return max(1, xxhash.Sum64(body)) }
 // TopologyReply answers a [TopologyRequest] with the present nodes and members, as far as the node
 // knows them. Older nodes send no epochs and no versions, which then count as zero.
 type TopologyReply struct {
-	Topology shard.Topology
+	Topology topology.Topology
 	// Epochs has the epoch in which each of Topology.Groups has these members.
 	Epochs []wire.Epoch
 	// Versions has the version of the address of each of Topology.Nodes.
 	Versions []NodeVersion
 	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if
-	// the map has [shard.ReshardedVersion]. A removed shard has no members.
+	// the map has [topology.ReshardedVersion]. A removed shard has no members.
 	Founded uint32
 	Slots   slots.Facts
 }
@@ -61,8 +61,8 @@ func (r *TopologyReply) Epoch(g wire.GroupID) wire.Epoch {
 }
 
 // node returns a node and its version.
-func (r *TopologyReply) node(name string) (n shard.Node, v NodeVersion, ok bool) {
-	i := slices.IndexFunc(r.Topology.Nodes, func(n shard.Node) bool { return n.Name == name })
+func (r *TopologyReply) node(name string) (n topology.Node, v NodeVersion, ok bool) {
+	i := slices.IndexFunc(r.Topology.Nodes, func(n topology.Node) bool { return n.Name == name })
 	if i < 0 {
 		return n, v, false
 	}
@@ -83,7 +83,7 @@ func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 		return *r
 	}
 	out, behind := r.mergeShards(other)
-	add := func(n shard.Node, v NodeVersion) {
+	add := func(n topology.Node, v NodeVersion) {
 		out.Topology.Nodes, out.Versions = append(out.Topology.Nodes, n), append(out.Versions, v)
 	}
 	for _, listed := range o.Nodes {
@@ -106,7 +106,7 @@ func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 // mergeShards returns the result of Merge without nodes, and whether the other reply is behind.
 func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, behind bool) {
 	t, o := &r.Topology, &other.Topology
-	out.Topology = shard.Topology{Cluster: t.Cluster, Map: shard.Map{Version: max(t.Map.Version, o.Map.Version), Shards: max(t.Map.Shards, o.Map.Shards)}}
+	out.Topology = topology.Topology{Cluster: t.Cluster, Map: topology.Map{Version: max(t.Map.Version, o.Map.Version), Shards: max(t.Map.Shards, o.Map.Shards)}}
 	out.Founded = max(r.Founded, other.Founded)
 	out.Slots, _ = r.Slots.With(other.Slots...)
 	for i := range max(len(t.Groups), len(o.Groups)) {
@@ -126,9 +126,9 @@ func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, be
 }
 
 // founding returns the map with which the cluster was founded.
-func (r *TopologyReply) founding() shard.Map {
-	if r.Topology.Map.Version == shard.ReshardedVersion {
-		return shard.Map{Version: shard.MapVersion, Shards: r.Founded}
+func (r *TopologyReply) founding() topology.Map {
+	if r.Topology.Map.Version == topology.ReshardedVersion {
+		return topology.Map{Version: topology.MapVersion, Shards: r.Founded}
 	}
 	return r.Topology.Map
 }

@@ -5,7 +5,7 @@ package txn_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfMerge(t *testing.T) {

@@ -7,22 +7,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // reply builds a reply from nodes such as "a1", which is node a at its first address, and groups
 // such as "2abc", which has the members a, b and c in epoch 2.
 func reply(nodes string, groups ...string) *txn.TopologyReply {
-	r := &txn.TopologyReply{Topology: shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(len(groups)))}}
+	r := &txn.TopologyReply{Topology: topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(len(groups)))}}
 	for _, n := range strings.Fields(nodes) {
-		r.Topology.Nodes = append(r.Topology.Nodes, shard.Node{Name: n[:1], Host: n, Port: 7000})
+		r.Topology.Nodes = append(r.Topology.Nodes, topology.Node{Name: n[:1], Host: n, Port: 7000})
 		r.Versions = append(r.Versions, txn.NodeVersion{Disks: 1, Starts: uint64(n[1] - '0')})
 	}
 	for _, g := range groups {
-		r.Topology.Groups = append(r.Topology.Groups, shard.Group{Members: strings.Split(g[1:], "")})
+		r.Topology.Groups = append(r.Topology.Groups, topology.Group{Members: strings.Split(g[1:], "")})
 		r.Epochs = append(r.Epochs, wire.Epoch(g[0]-'0'))
 	}
 	return r
@@ -55,7 +55,7 @@ func mergesWrong() (wrong string) {
 
 // Each version reads what the other one sends.
 func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
-	var earlier struct{ Topology shard.Topology }
+	var earlier struct{ Topology topology.Topology }
 	present := reply("a1", "1a")
 	if err := wire.DecodeValue(txn.TopologyReplyBody.Append(nil, present), &earlier); err != nil || earlier.Topology.Digest() != present.Topology.Digest() {
 		t.Errorf("%v, %v", earlier, err)
@@ -73,8 +73,8 @@ func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
 // Whichever of two replies comes first, the result has the shards and facts of both.
 func TestMergeOfAddedAndRemovedShards(t *testing.T) {
 	founded, later := reply("a1 b1", "0a", "1b"), reply("a1 c1", "0a", "0", "0c")
-	later.Topology.Map.Version, later.Founded = shard.ReshardedVersion, 2
-	later.Slots = slots.Facts{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtFounding(shard.NewMap(2), 1)}}
+	later.Topology.Map.Version, later.Founded = topology.ReshardedVersion, 2
+	later.Slots = slots.Facts{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtFounding(topology.NewMap(2), 1)}}
 	for _, got := range []txn.TopologyReply{founded.Merge(later), later.Merge(founded)} {
 		owners, err := got.Layout().Owners(slots.All())
 		if err = errors.Join(err, got.Topology.Validate()); err != nil || !slices.Equal(owners, []wire.GroupID{0, 2}) || got.Topology.Replicas(1) != 0 {

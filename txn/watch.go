@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -63,13 +63,13 @@ func (c *Change) Size() int {
 // Selection says which changes a watch shows.
 type Selection struct {
 	Prefix   []byte
-	Reserved bool // includes keys that begin with [shard.ReservedByte]
+	Reserved bool // includes keys that begin with [topology.ReservedByte]
 	KeysOnly bool // leaves out the values
 }
 
 // Covers reports whether the changes of a key are selected.
 func (s *Selection) Covers(key []byte) bool {
-	return bytes.HasPrefix(key, s.Prefix) && (s.Reserved || len(key) > 0 && key[0] != shard.ReservedByte)
+	return bytes.HasPrefix(key, s.Prefix) && (s.Reserved || len(key) > 0 && key[0] != topology.ReservedByte)
 }
 
 // WatchRequest asks a leader for the changes after a stamp. The leader answers when it has some,

@@ -149,6 +149,25 @@ say "uninstall, and find keys and data again"
 transfers=$(anode get transfers)
 helm uninstall anode --wait --cascade foreground >/dev/null
 secret anode-redis ca.crt | cmp - ~/ca.crt
-install --set redis.enabled=false
+mkdir /var/lib/backup
+kubectl create -f .ci/kubernetes.d/backup.yaml >/dev/null
+install --set redis.enabled=false,backup.claim=backup
 prints "^$transfers$" anode get transfers
 prints "^$REDISCLI_AUTH$" secret anode-keys redis-password
+
+say "delete the cluster with its volumes and keys, and restore its backup"
+restore() { kubectl exec anode-0 -c backup -- /anode restore --timeout 60s "$@"; }
+anode put last write
+keys=$(anode count)
+eventually prints 'backed up: 4 of 4 shards' kubectl logs anode-0 -c backup
+backup=$(restore --check /backup 2>&1 | grep -oE '/backup/[0-9a-f]{16}' || true)
+eventually prints "ok: $keys keys" restore --check "$backup"
+eventually prints 'anode_backup_age_seconds.mode="follow"' curl -sSf "http://$(pods .status.podIP | cut -d ' ' -f 1):6999/metrics"
+anode scan >~/before
+helm uninstall anode --wait --cascade foreground >/dev/null
+kubectl delete pvc/data-anode-{0..2} secret/anode-keys >/dev/null
+install --set redis.enabled=false,backup.claim=backup
+prints '^0$' anode count
+restore --users "$backup"
+anode scan | cmp - ~/before
+eventually prints '^hello$' anode get greeting --key-file ~/shop.key

@@ -29,7 +29,7 @@ boot() {
 # have no SSH, so a pipe does the work of scp.
 follow() {
   local commands command
-  mapfile -t commands < <(sed -n "/^## Install$/,/^##/s/^$2# //p" docs/operations.md)
+  mapfile -t commands < <(sed -n "/^## Install$/,/^##/s/^$2# //p" docs/install.md)
   ((${#commands[@]} > 0 && ${#commands[@]} <= 3)) || fail "the manual has ${#commands[@]} commands for $2"
   for command in "${commands[@]:${3:-0}:${4:-3}}"; do
     echo "host$1# $command"
@@ -71,9 +71,22 @@ eventually refuses 'the cluster is new.*exceeded$' on 1 "anode get greeting --ti
 follow 2 others
 follow 3 others
 follow 1 first 2
-prints '^hello$' on 3 "anode get greeting $config"
+prints '^hello$' on 3 'anode get greeting'
+prints 'anode\\\.service' on 1 'cat /etc/needrestart/conf.d/anode.conf'
 prints '"encryption":"required".*"node":"n2"' on 2 'anode config check -o json /etc/anode/anode.yaml'
 for host in 1 2 3; do eventually prints '^ActiveState=active .*=enabled$' state "$host"; done
+
+say "the unit of the backup"
+on 3 'install -d -o anode -g anode -m 700 /var/backup && echo BACKUP_DIR=/var/backup >>/etc/anode/anode.env'
+on 3 'systemctl enable --now anode-backup'
+eventually prints '^ok: 1 keys' on 3 'anode restore --check /var/backup'
+
+say "a node waits for its address"
+ip -n host3 address del 10.0.0.3/24 dev eth0
+on 3 'systemctl restart --no-block anode'
+eventually prints 'waits for its address' on 3 'systemctl show -p StatusText anode'
+ip -n host3 address add 10.0.0.3/24 dev eth0
+eventually prints '^ActiveState=active' state 3
 
 say "a fourth host joins, from the .rpm"
 on 4 'rpm --dbpath /run/rpm --force-debian --nodeps -i ./*.rpm'
@@ -86,6 +99,11 @@ on 4 'rm /etc/anode/anode.env'
 on 4 'anode setup --join 10.0.0.1:7000 --node n4 --zone west'
 eventually prints '^ActiveState=active' state 4
 eventually prints 'n4 +10.0.0.4:7000 +west +[1-9]' on 4 "anode rebalance --yes $config; anode node list $config"
+
+say "commands on the fourth host do not need the first"
+on 1 'systemctl stop anode'
+prints '^hello$' on 4 'anode get greeting'
+on 1 'systemctl start anode'
 
 say "neither an upgrade nor a second setup restarts a node"
 before=$(state 1 && state 4)

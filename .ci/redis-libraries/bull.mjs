@@ -17,7 +17,7 @@ for (const worker of workers) {
     if (++busy === workers.length) release();
     await allBusy;
     if (job.attemptsMade < (job.data.failures ?? 0)) throw new Error("not yet");
-    return job.data.n ** 2;
+    return job.data.text ?? job.data.n ** 2;
   });
 }
 
@@ -30,6 +30,9 @@ assert.deepEqual(await Promise.all(jobs.map((job) => job.finished())), numbers.m
 assert.equal(await (await producer.add({ n: 7 }, { delay: 100 })).finished(), 49);
 assert.equal(await (await producer.add({ n: 8, failures: 2 }, { attempts: 3 })).finished(), 64);
 await assert.rejects((await producer.add({ failures: 1 })).finished(), /not yet/);
-assert.deepEqual(await producer.getJobCounts(), { completed: 102, failed: 1, waiting: 0, active: 0, delayed: 0, paused: 0 });
+const texts = [100, 5000, 1_000_000].flatMap((size) => ["a", "b"].map((end) => end.padStart(size, "x")));
+const sized = await producer.addBulk(texts.map((text, n) => ({ data: { text, failures: 1 }, opts: { delay: (n % 2) * 100, attempts: 2, backoff: 10 } })));
+assert.deepEqual(await Promise.all(sized.map((job) => job.finished())), texts);
+assert.deepEqual(await producer.getJobCounts(), { completed: 108, failed: 1, waiting: 0, active: 0, delayed: 0, paused: 0 });
 
 await Promise.all([producer, ...workers].map((queue) => queue.close()));

@@ -26,6 +26,13 @@ def flaky(self: Task) -> int:
     return self.request.retries
 
 
+@app.task(bind=True)
+def echo(self: Task, text: str) -> str:
+    if self.request.retries == 0:
+        raise self.retry(countdown=0.1)
+    return text
+
+
 def check() -> None:
     assert square.delay(3).get(PATIENCE) == 9
     assert square.apply_async([4], countdown=0.1, priority=6).get(PATIENCE) == 16
@@ -33,6 +40,9 @@ def check() -> None:
     assert chord(square.s(n) for n in range(20))(total.s()).get(PATIENCE) == 2470
     assert flaky.delay().get(PATIENCE) == 2
     assert isinstance(square.delay("text").get(PATIENCE, propagate=False), TypeError)
+    texts = [end.rjust(size, "x") for size in (100, 5000, 1_000_000) for end in "ab"]
+    results = [echo.apply_async([text], countdown=n % 2 / 10) for n, text in enumerate(texts)]
+    assert [result.get(PATIENCE) for result in results] == texts
     assert app.control.ping(timeout=PATIENCE, limit=1) == [{"worker@test": {"ok": "pong"}}]
 
 

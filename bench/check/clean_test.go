@@ -140,9 +140,9 @@ func TestUniqueFullyMatched(t *testing.T) {
 	})
 }
 
-// TestStaleReadsCaught: one read of an otherwise correct history is set back to the key's first
+// TestSlowStaleReadsCaught: one read of an otherwise correct history is set back to the key's first
 // value, which had been replaced long before.
-func TestStaleReadsCaught(t *testing.T) {
+func TestSlowStaleReadsCaught(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := workload{txns: 200, keys: 2, opsPerTxn: 2, overlap: 30, lists: rapid.Bool().Draw(t, "lists"),
 			unknown: true, blind: rapid.Bool().Draw(t, "blind")}

@@ -65,8 +65,8 @@ func TestRegistersTooBusy(t *testing.T) {
 	}
 }
 
-// TestRegistersPieces: cutting a long history of one key changes no verdict.
-func TestRegistersPieces(t *testing.T) {
+// TestSlowRegistersPieces: cutting a long history of one key changes no verdict.
+func TestSlowRegistersPieces(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := workload{txns: 1000, keys: 1, opsPerTxn: 1, blind: true, deletes: true,
 			overlap: rapid.SampledFrom([]int64{4, 8, 12}).Draw(t, "overlap")}

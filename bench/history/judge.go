@@ -179,7 +179,7 @@ type LastRound struct {
 func (r LastRound) keys() (groups [][]string) {
 	k := keys{r.Number}
 	groups = [][]string{k.many("r", registers), k.many("c", cells), k.many("a", accounts), k.many("n", counters),
-		k.many("w", 2*crowdPairs),
+		k.many("w", 2*crowdPairs), append(k.many("b", busyKeys), k.key("q", 0)),
 		append(k.many("i", 4), k.key("h"))}
 	for i := range pairs {
 		groups = append(groups, k.below("s", i, 2), k.below("e", i, 2), k.below("d", i, slots))

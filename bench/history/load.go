@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -59,6 +59,9 @@ type LoadSpec struct {
 	YCSB float64 `json:"ycsb"`
 	// SmallValues leaves out the values that take several datagrams.
 	SmallValues bool `json:"small_values"`
+	// Calm says that there are no faults. In place of the mix, the Workers then run quick
+	// transactions until some slow ones on the same keys have ended, and each must commit.
+	Calm bool `json:"calm,omitempty"`
 }
 
 // Tally counts what a load did.
@@ -117,6 +120,9 @@ func RunLoad(ctx context.Context, spec LoadSpec, dir string, crashSafe bool) (t 
 	if err != nil {
 		return t, err
 	}
+	if spec.Calm { // it ends by itself
+		ctx = context.WithoutCancel(ctx)
+	}
 	l, err := NewLoad(ctx, spec, recorder)
 	if err != nil {
 		return t, errors.Join(err, recorder.Close())
@@ -155,6 +161,10 @@ func NewLoad(ctx context.Context, spec LoadSpec, recorder *Recorder) (l *Load, e
 
 // Run runs the load until the context ends. Transactions that have begun are finished.
 func (l *Load) Run(ctx context.Context) {
+	if l.spec.Calm {
+		l.runCalm(ctx)
+		return
+	}
 	var all sync.WaitGroup
 	for i := range l.spec.Workers {
 		all.Go(func() { l.work(ctx, l.worker(l.dbs[i%len(l.dbs)])) })

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/base/opendir"
 )
 
 const (
@@ -136,11 +137,7 @@ func (r *Recorder) Close() error {
 // ReadDir reads the files of all recorders in a directory. It returns the history, ordered by
 // start, and the violations.
 func ReadDir(dir string) (h check.History, violations []string, err error) {
-	names, err := filepath.Glob(filepath.Join(dir, "*"+fileSuffix))
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, name := range names {
+	for _, name := range opendir.Glob(dir, "*"+fileSuffix) {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			return nil, nil, err

@@ -23,11 +23,11 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 )
 
-var redisKills = flag.Int("kills", 4, "how often TestHistoryThroughRedis kills one node or all")
+var redisKills = flag.Int("kills", 4, "how often TestSlowHistoryThroughRedis kills one node or all")
 
 // Clients of go-redis use two Redis servers of one cluster, while nodes are killed. The second
 // server soon gives up, so that the history shows whether its errors tell the truth.
-func TestHistoryThroughRedis(t *testing.T) {
+func TestSlowHistoryThroughRedis(t *testing.T) {
 	const nodes, workers, commitsPerStep = 3, 8, 100
 	c, err := local.Start(t.Context(), local.Config{Nodes: nodes, Shards: 3, Durability: server.Async, EarlyCommits: true})
 	if err != nil {

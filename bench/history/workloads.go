@@ -48,6 +48,7 @@ func Workloads() []Workload {
 		{"counters", 8, (*worker).increment},
 		{"sets", 14, (*worker).sets},
 		{"hot", 6, (*worker).hot},
+		{"unequal", 14, (*worker).unequal},
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	anode "github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // anodeSystem is a cluster and the SDK clients that use it.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // TestDiskSystems runs workloads on the systems that sync each write. A write that they have

@@ -16,7 +16,7 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // etcdSystem is etcd with its default settings, in three processes of this program. All clients of

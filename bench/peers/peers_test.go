@@ -20,7 +20,7 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // TestMain runs a node of raft or etcd if the test binary was started as one.

@@ -19,7 +19,7 @@ import (
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // protocolLoad is what each connection sends at once. key returns a random key with a prefix.

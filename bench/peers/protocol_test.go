@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // Both systems answer all workloads without an error.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // queueLoad passes jobs through one queue, and fails unless each arrives once.

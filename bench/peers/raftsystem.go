@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // raftAppendEntries is the default of raft's MaxAppendEntries here.

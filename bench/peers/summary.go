@@ -15,7 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // summary measures several systems with several workloads, and prints a table in Markdown.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/csvrow"
+	"github.com/anodekv/anode/internal/test/csvrow"
 )
 
 // Report is the result of a run. JSON and CSV have the same fields in the same order.

@@ -92,7 +92,7 @@ struct noted {
 };
 
 /* With FLAG_ENCRYPTED a ticket follows the head of a Propose, and the body of a Noted. Package
- * internal/seal has the layout. */
+ * internal/paxos/seal has the layout. */
 struct ticket {
 	__u64 credential;
 	__u64 random;

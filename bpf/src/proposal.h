@@ -66,7 +66,7 @@ static __always_inline enum reason record(struct control *control, struct record
 	return REASON_RECORDED;
 }
 
-#define FOR_NOTES 1 /* the purpose of a note key, as in package internal/seal */
+#define FOR_NOTES 1 /* the purpose of a note key, as in package internal/paxos/seal */
 
 /* Finds the key of the proposal and of its reply. Cells are keyed by the master, so those of other
  * masters, and those in clear, would not show a conflict. Such proposals have no valid MAC here. */

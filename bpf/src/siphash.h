@@ -99,7 +99,7 @@ struct key {
 	__u64 k[2];
 };
 
-/* Replaces a key by the one for two numbers, as package internal/seal does: each half is the hash of
+/* Replaces a key by the one for two numbers, as package internal/paxos/seal does: each half is the hash of
  * both numbers and a byte with its index. */
 __noinline int derive(struct key *key, __u64 a, __u64 b)
 {

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (

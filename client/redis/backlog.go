@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client/redis/internal/budget"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // backlog holds what a client has sent while its connection could not run commands.
@@ -73,10 +74,7 @@ func (c *conn) awaitRoom() {
 	defer c.interrupt() // for those that this has consumed
 	progress := make(chan struct{}, 1)
 	wake := func() {
-		select {
-		case progress <- struct{}{}:
-		default:
-		}
+		wait.Wake(progress)
 		c.interrupt()
 	}
 	for stalled := false; !c.ending.Load() && c.out.holdsMore(c.outputLimit(), wake); {

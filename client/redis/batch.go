@@ -131,18 +131,24 @@ func (s *server) shardOf(keys []string) (shard uint32, ok bool) {
 	return shard, !slices.ContainsFunc(keys[1:], func(key string) bool { return s.ownerOf(key) != shard })
 }
 
-// tryRead makes one attempt at requests that only read. It reports whether it has answered them.
+// tryRead runs requests that only read outside a batch. It reports whether it has answered them.
 func (s *server) tryRead(requests []request) bool {
 	ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
 	defer cancel()
 	var b batch
 	b.add(requests)
-	err := s.transact(ctx, b.requests, oneAttempt)
-	if err != nil && !errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil {
+	err := s.transact(ctx, b.requests, heldAttempts)
+	if !answersRead(ctx, err) {
 		return false
 	}
 	s.failOrRepeat(b.requests, err)
 	return true
+}
+
+// answersRead reports whether the result of [server.tryRead] is final. Other errors are the
+// server's own, or may concern only one of the requests, also if they come as the time ends.
+func answersRead(ctx context.Context, err error) bool {
+	return err == nil || errors.Is(err, client.ErrUnavailable) || ctx.Err() != nil && isTemporary(err)
 }
 
 // submitByShard runs requests in a batch of their shard. It returns false for writes that would

@@ -104,7 +104,7 @@ func TestCommandsOnOneKeyFormTheNextTransaction(t *testing.T) {
 	}
 }
 
-func TestSlowReadDoesNotStopItsShard(t *testing.T) {
+func TestASlowReadDoesNotStopItsShard(t *testing.T) {
 	s := start(t, Config{})
 	slow := s.dial()
 	resume := s.pause("get", slow, "GET {a}1")

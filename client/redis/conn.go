@@ -215,7 +215,7 @@ func (c *conn) lookUp(args [][]byte) (cl call, refusal string) {
 		return cl, "ERR Replica can't interact with the keyspace"
 	}
 	if refusal = cl.denial(c.user.Load()); refusal == "" && cl.own != nil {
-		c.prepareScript(&cl)
+		refusal = c.prepareScript(&cl)
 	}
 	return cl, refusal
 }

@@ -89,7 +89,7 @@ func (s *testServer) pipe(t *testing.T) *testClient {
 	return &testClient{ours, t, bufio.NewReader(ours)}
 }
 
-func TestSlowSubscriberIsDisconnected(t *testing.T) {
+func TestASlowSubscriberIsDisconnected(t *testing.T) {
 	ours, theirs := net.Pipe()
 	_ = ours.SetDeadline(time.Now().Add(patience))
 	o := newOutput(theirs)

@@ -1,10 +1,12 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
@@ -12,6 +14,7 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
 	"github.com/anodekv/anode/client/redis/internal/script"
+	"github.com/anodekv/anode/internal/access/audit"
 )
 
 // scriptHeapBytes is by how much the heap may grow while a script runs.
@@ -29,6 +32,7 @@ type evaluation struct {
 	// Each run begins in db. SELECT changes selected for the rest of the run.
 	db, selected encoding.DB
 	readOnly     bool
+	firstWrite   string // the name of that command in the last run, or ""
 	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
 	// halved, so the other commands of the batch still have time.
 	stopped error
@@ -36,20 +40,27 @@ type evaluation struct {
 	guesses *command.Guesses // of the present attempt, or nil
 }
 
-// prepareScript looks up the script of a call that has one.
-func (c *conn) prepareScript(cl *call) {
+// prepareScript looks up the script of a call that has one. After MULTI it refuses one that exceeds
+// a limit, so that the other commands do not run without it.
+func (c *conn) prepareScript(cl *call) (refusal string) {
+	var err error
 	switch {
 	case cl.has(runsScript):
-		cl.eval = c.s.newEvaluation(cl.own.name, cl.args)
+		cl.eval, err = c.s.newEvaluation(cl.own.name, cl.args)
 		cl.eval.db = cl.db
 		cl.eval.trace.shared = &c.measure.scriptBytes
 	case c.multi != nil && cl.own.name == "script" && len(cl.args) == 3 && lower(cl.args[1]) == "load":
 		// The command itself runs after the commit, too late for an EVALSHA that follows it.
-		_, _ = c.s.scripts.Load(cl.args[2])
+		_, err = c.s.scripts.Load(cl.args[2])
 	}
+	if c.multi != nil && errors.Is(err, script.ErrLimit) {
+		return err.Error()
+	}
+	return ""
 }
 
-func (s *server) newEvaluation(name string, args [][]byte) *evaluation {
+// newEvaluation also returns the error of the compiler, which is then the refusal.
+func (s *server) newEvaluation(name string, args [][]byte) (_ *evaluation, err error) {
 	keys, ok := command.ParseInt(args[2])
 	e := &evaluation{keys: int(keys)}
 	switch {
@@ -60,15 +71,14 @@ func (s *server) newEvaluation(name string, args [][]byte) *evaluation {
 	case keys > int64(len(args)-3):
 		e.refusal = "ERR Number of keys can't be greater than number of args"
 	case strings.HasPrefix(name, "evalsha"):
-		e.script, e.refusal = s.scripts.Find(args[1]), "NOSCRIPT No matching script. Please use EVAL."
+		e.script, e.refusal = s.findScript(args[1]), "NOSCRIPT No matching script. Please use EVAL."
 	default:
-		var err error
-		if e.script, err = s.scripts.Load(args[1]); err != nil {
+		if e.script, err = s.loadScript(args[1], true); err != nil {
 			e.refusal = err.Error()
 		}
 	}
 	e.readOnly = e.script == nil || e.script.ReadOnly || strings.HasSuffix(name, "_ro")
-	return e
+	return e, err
 }
 
 // evaluate runs a script inside a transaction.
@@ -90,8 +100,11 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	if u != nil {
 		log = log.With("user", u.Name())
 	}
-	e.selected = e.db
+	e.selected, e.firstWrite = e.db, ""
 	e.guesses.BeginScript(s.db, e.script.SHA, keys)
+	if err := e.guesses.Preload(ctx, s.db, keys); err != nil {
+		return err
+	}
 	err := e.script.Run(ctx, script.Call{
 		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: uint64(min(scriptHeapBytes, s.budget.Limit()/2))},
@@ -101,9 +114,26 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	}, w)
 	if errors.Is(err, script.ErrLimit) {
 		e.stopped = err
-		log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "error", err)
+		log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "key", firstKey(keys), "error", err)
 	}
 	return err
+}
+
+// warnOfScripts logs a failure of scripts that will probably recur, at most once a second. Some
+// libraries hide the errors of their scripts.
+func (s *server) warnOfScripts(requests []*request, err error) {
+	if isTemporary(err) || mayHaveCommitted(err) || errors.Is(err, errWatched) || errors.Is(err, script.ErrLimit) {
+		return
+	}
+	if scripts, now := runnableScripts(requests), time.Now().Unix(); len(scripts) > 0 && s.warnedAt.Swap(now) != now {
+		s.Log.Warn("a script has failed and has no effect", "sha1", scripts[0].script.SHA, "key", firstKey(requests[0].appendKeys(nil)), "error", err)
+	}
+}
+
+// firstKey returns the name of the first of some stored keys, for the log.
+func firstKey(keys []string) string {
+	name, _ := encoding.Name(cmp.Or(keys...))
+	return audit.Text(name)
 }
 
 // runForScript runs a command of redis.call.
@@ -112,7 +142,11 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 	cl.db = e.selected
 	switch {
 	case entry.Name == "":
-		w.Error(strings.TrimSpace(fmt.Sprintf("ERR Unknown Redis command called from script: '%.128s' %s", args[0], whyMissing(args[0]))))
+		unknown := fmt.Sprintf("Unknown Redis command called from script: '%.128s'", args[0])
+		if why := whyMissing(args[0]); why != "" {
+			return command.LimitError(unknown + " " + why)
+		}
+		w.Error("ERR " + unknown)
 	case !entry.Accepts(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
 	case entry.Streams && entry.Blocks(args):
@@ -123,6 +157,9 @@ func (s *server) runForScript(ctx context.Context, tx *client.Txn, u *acl.User, 
 		w.Error("ERR Write commands are not allowed from read-only scripts.")
 	case cl.refused(u, w):
 	default:
+		if e.firstWrite == "" && cl.flags()&command.Write != 0 {
+			e.firstWrite = entry.Name
+		}
 		began := s.clock()
 		err = s.runAllowed(ctx, tx, u, e, &cl, w)
 		e.trace.called(&s.stats, &cl, w.Buf, s.clock()-began)
@@ -153,7 +190,7 @@ func (s *server) runAllowed(ctx context.Context, tx *client.Txn, u *acl.User, e 
 func (c *conn) script(args [][]byte) {
 	switch sub := lower(args[1]); {
 	case sub == "load" && len(args) == 3:
-		if s, err := c.s.scripts.Load(args[2]); err != nil {
+		if s, err := c.s.loadScript(args[2], false); err != nil {
 			c.w.Error(err.Error())
 		} else {
 			c.w.BulkString(s.SHA)
@@ -161,11 +198,10 @@ func (c *conn) script(args [][]byte) {
 	case sub == "exists" && len(args) > 2:
 		c.w.Array(len(args) - 2)
 		for _, sha := range args[2:] {
-			c.w.Bit(c.s.scripts.Find(sha) != nil)
+			c.w.Bit(c.s.findScript(sha) != nil)
 		}
 	case sub == "flush" && (len(args) == 2 || len(args) == 3 && (lower(args[2]) == "sync" || lower(args[2]) == "async")):
-		c.s.scripts.Flush()
-		c.w.OK()
+		c.flushScripts()
 	case sub == "kill" && len(args) == 2:
 		c.w.Error("NOTBUSY scripts do not block this server, and are stopped after " + c.s.ScriptTimeout.String())
 	default:

@@ -124,3 +124,10 @@ func (c *lineCounter) Write(line []byte) (int, error) {
 	c.Add(1)
 	return len(line), nil
 }
+
+// Laravel hides the error of a script that moves too many jobs, so the log must show it.
+func TestScriptThatWritesTooMuchIsLogged(t *testing.T) {
+	s := startWithUsers(t, Config{})
+	s.dial().do("EVAL "+lua("for i = 1, 17 do redis.call('rpush', KEYS[1], ARGV[1]) end")+" 1 jobs "+strings.Repeat("x", 1<<20), "ERR command exceeds...", "LLEN jobs", "0")
+	s.expectLog("a script has failed", "key=jobs")
+}

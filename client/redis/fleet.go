@@ -14,6 +14,8 @@ var questions = map[string]func(s *server, args []string) []byte{
 	"clients": (*server).answerClients,
 	"kill":    (*server).answerKill,
 	"unblock": (*server).answerUnblock,
+
+	"flush-scripts": func(s *server, _ []string) []byte { s.scripts.Flush(); return nil },
 }
 
 func (s *server) newFleet() *fleet.Fleet {

@@ -13,6 +13,9 @@ import (
 // hintShare says how much memory the hints for scripts may take, as a part of the budget's size.
 const hintShare = 32
 
+// guessShare is the part of its time in which a transaction guesses. A wrong guess costs its turn.
+const guessShare = 50
+
 // update runs requests that write. Their scripts may guess what they read. After a wrong guess the
 // requests run again without guesses.
 func (s *server) update(ctx context.Context, requests []*request, attempt func(context.Context, *client.Txn) error, opts attempts) error {
@@ -22,11 +25,9 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 	}
 	var guesses *command.Guesses
 	cautious := false
-	turns := contender{s: s, requests: requests, began: time.Now()}
-	defer turns.endTurn()
+	began := time.Now()
 	guessing := func(ctx context.Context, tx *client.Txn) error {
-		turns.awaitTurn(ctx, tx)
-		guesses = s.hints.Guesses(tx, cautious)
+		guesses = s.hints.Guesses(tx, cautious || time.Since(began) > s.Timeout/guessShare)
 		for _, e := range scripts {
 			e.guesses = guesses
 		}
@@ -45,7 +46,6 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 	err := s.db.Update(ctx, guessing, opts.options()...)
 	if cautious = errors.Is(err, command.ErrWrongGuess); cautious {
 		s.wrongGuesses.Add(1)
-		turns.last = nil // it has met no conflict
 		for _, e := range scripts {
 			e.stopped = nil
 		}

@@ -64,7 +64,7 @@ func (p *spikes) reset() (existed bool) {
 	return existed
 }
 
-var latencyArities = map[string]int{"doctor": 2, "graph": 3, "help": 2, "histogram": -2, "history": 3, "latest": 2, "reset": -2}
+var latencyArities = map[string]int{"doctor": 2, "graph": 3, "histogram": -2, "history": 3, "latest": 2, "reset": -2}
 
 func (c *conn) latency(args [][]byte) {
 	p, w := &c.s.stats.spikes, &c.w

@@ -12,10 +12,11 @@ var missingCommands = func() map[string]string {
 		{"anode has no functions: use EVAL", "fcall fcall_ro"},
 		{noModules, "module"},
 		{"anode would have to rewrite every key: use MOVE for single keys", "swapdb"},
-		{"anode does not have the format of DUMP: copy data with ordinary commands", "dump restore migrate"},
+		{"anode does not have the format of DUMP: " + moveData, "dump restore migrate"},
+		{"anode has no files or replicas of Redis: " + moveData, "sync psync replconf"},
 		{"anode saves its data by itself, and has backups of its own", "save bgsave bgrewriteaof lastsave"},
 		{"anode replicates and shards by itself: connect without cluster mode or Sentinel",
-			"cluster asking readonly readwrite sentinel replicaof slaveof failover sync psync replconf"},
+			"cluster asking readonly readwrite sentinel replicaof slaveof failover"},
 	} {
 		for name := range strings.FieldsSeq(group.names) {
 			byName[name] = group.reason
@@ -24,7 +25,10 @@ var missingCommands = func() map[string]string {
 	return byName
 }()
 
-const noModules = "anode has no modules"
+const (
+	noModules = "anode has no modules"
+	moveData  = "move data in or out with examples/python/copy_data.py, see docs/redis.md"
+)
 
 // whyMissing returns what to add to the error about an unknown command, or "". The beginning of the
 // error stays that of Redis, because libraries detect features by it.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 var timeAndAddress = regexp.MustCompile(`^\d+\.\d{6} | 127\.0\.0\.1:\d+`)
@@ -65,7 +65,7 @@ func TestAMonitorThatDoesNotReadIsDisconnected(t *testing.T) {
 	s.await("the end of the monitor", func() bool { return !s.stats.monitors.active() })
 }
 
-func TestSlowlog(t *testing.T) {
+func TestTheSlowlog(t *testing.T) {
 	s := start(t, Config{})
 	c := s.dial()
 	c.do("CONFIG SET slowlog-max-len 10001", "ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len') - argument must be between 0 and 10000 inclusive",

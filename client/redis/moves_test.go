@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Connections of one server keep their state while slots move. Another server writes.
@@ -15,7 +15,7 @@ func TestConnectionsAcrossMoves(t *testing.T) {
 	writer := s.another().dial()
 	var stays, leaves string // hash tags
 	for i := 0; stays == "" || leaves == ""; i++ {
-		if tag := fmt.Sprintf("{%d}", i); shard.NewMap(4).Of([]byte(tag)) == 0 {
+		if tag := fmt.Sprintf("{%d}", i); topology.NewMap(4).Of([]byte(tag)) == 0 {
 			stays = tag
 		} else {
 			leaves = tag

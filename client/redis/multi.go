@@ -5,16 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/script"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -22,9 +21,6 @@ const (
 	maxQueued = 128 << 20
 	// overhead is about how much memory an argument takes besides its bytes.
 	overhead = 64
-	// The pause after a conflict of EXEC doubles from firstPause to maxPause.
-	firstPause = 200 * time.Microsecond
-	maxPause   = 20 * time.Millisecond
 )
 
 // errWatched means that a watched key has changed.
@@ -38,6 +34,8 @@ type multi struct {
 	scripts map[*script.Script]bool // those that bytes includes
 	refused bool                    // a command could not be queued
 	watched *client.Txn             // set by EXEC, or nil
+	// watchedKeys are those that watched has read.
+	watchedKeys map[string]bool
 	// deferred has the commands about the connection or the server. They run after the commit,
 	// because a transaction can run several times and can fail.
 	deferred []deferred
@@ -103,7 +101,7 @@ func (c *conn) exec([][]byte) {
 		c.w.Error("ERR EXEC without MULTI")
 		return
 	}
-	m.watched, c.multi = c.watched, nil
+	m.watched, m.watchedKeys, c.multi = c.watched, c.watchedKeys, nil
 	denial := c.watchDenial()
 	c.unwatch()
 	if denial != "" {
@@ -186,7 +184,7 @@ func (c *conn) readWatched(names [][]byte) error {
 	if c.watched == nil {
 		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
 		c.memory.watched.Release()
-		large.Enable(c.watched, &c.memory.watched)
+		link.Txn(c.watched).SetMeter(&c.memory.watched)
 	}
 	var keys []string
 	for _, name := range names {
@@ -211,38 +209,49 @@ func (c *conn) unwatch() {
 	c.watched, c.watchedKeys, c.watchFailed = nil, nil, false
 }
 
-// commitIfUnchanged runs fn as a transaction that also validates what watched has read. It returns
-// errWatched if that has changed, and tries again after other conflicts.
-func (s *server) commitIfUnchanged(ctx context.Context, watched *client.Txn, fn func(context.Context, *client.Txn) error) error {
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		tx := watched.Fork()
-		err := fn(ctx, tx)
-		if err == nil {
-			err = tx.Commit(ctx)
-		}
-		if err == nil || mayHaveCommitted(err) || ctx.Err() != nil {
-			return err
-		}
-		if s.hasChanged(ctx, watched) {
-			return errWatched
-		}
-		if !errors.Is(err, client.ErrConflict) {
-			return err
-		}
-		time.Sleep(rand.N(pause))
+// commitIfUnchanged runs fn as a transaction that also validates the watched keys. It returns
+// errWatched if they have changed.
+//
+// After another conflict it needs the turns of Update. Each run then reads the watched keys, and
+// checks that they had not changed until then. Its commit checks the rest of the time.
+func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(context.Context, *client.Txn) error) error {
+	tx := m.watched.Fork()
+	err := fn(ctx, tx)
+	if err == nil {
+		err = tx.Commit(ctx)
 	}
+	switch {
+	case err == nil || mayHaveCommitted(err) || ctx.Err() != nil:
+		return err
+	case errors.Is(s.checkWatched(ctx, m.watched), errWatched):
+		return errWatched
+	case !errors.Is(err, client.ErrConflict):
+		return err
+	}
+	keys := slices.Collect(maps.Keys(m.watchedKeys))
+	return s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		if err := link.Txn(tx).ReadVersions(ctx, keys); err != nil {
+			return err
+		}
+		if err := s.checkWatched(ctx, m.watched); err != nil {
+			tx.Rollback() // or Update would validate its reads
+			return err
+		}
+		return fn(ctx, tx)
+	})
 }
 
-// hasChanged reports whether a watched key has changed. A validation also fails while a transaction
-// has only locked the key. A read waits for that lock, so the key has to fail again after one.
-func (s *server) hasChanged(ctx context.Context, watched *client.Txn) bool {
+// checkWatched returns errWatched if a watched key has changed. A validation also fails while a
+// transaction has only locked the key. A read waits for that lock, so the key has to fail again.
+func (s *server) checkWatched(ctx context.Context, watched *client.Txn) error {
 	for awaited := map[string]bool{}; ; {
-		e, failed := errors.AsType[*client.Error](watched.Fork().Commit(ctx))
+		err := watched.Fork().Commit(ctx)
+		e, failed := errors.AsType[*client.Error](err)
 		switch {
 		case !failed || !errors.Is(e, client.ErrConflict):
-			return false
+			return err
 		case awaited[e.Key]:
-			return true
+			return errWatched
 		}
 		awaited[e.Key] = true
 		_, _ = s.db.Get(ctx, e.Key) // if the shard is unavailable, the validation shows that

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -102,7 +103,7 @@ func TestLockIsNoChange(t *testing.T) {
 	cut.port.Store(uint32(netip.MustParseAddrPort(cfg.Servers[0]).Port()) + 2) // of shard 1
 	go func() { _ = other.Update(ctx, write, client.Attempts(1)) }()
 	for began := time.Now(); time.Since(began) < 200*time.Millisecond; {
-		if s.hasChanged(ctx, watched) {
+		if errors.Is(s.checkWatched(ctx, watched), errWatched) {
 			t.Fatal("the key counts as changed")
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // doomed is a test that is expected to fail.

@@ -67,8 +67,7 @@ func (s *server) publish(ctx context.Context, tx *client.Txn, u *acl.User, args 
 		maxMessage -= 2 + min(len(channel), maxChannel)
 	}
 	if len(channel) > maxChannel || len(value) > maxMessage {
-		w.Error(fmt.Sprintf("ERR a channel has at most %d bytes, and a message %d", maxChannel, maxMessage))
-		return nil
+		return command.LimitError(fmt.Sprintf("a channel has at most %d bytes, and a message %d", maxChannel, maxMessage))
 	}
 	if !u.May(acl.Write, channel) {
 		w.Error(u.DenyChannel(name, acl.Write, channel))

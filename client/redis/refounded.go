@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // pingEvery is how often a server asks whether the nodes are still those of its cluster.

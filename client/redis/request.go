@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -89,9 +89,8 @@ type request struct {
 	journal *journal // of the transaction, or nil
 
 	replies *budget.Account // counts w, or is nil
-	// memory and reading belong to the transaction, if this is its first request.
-	memory  budget.Account
-	reading reading
+	// memory belongs to the transaction, if this is its first request.
+	memory budget.Account
 	// previous is the request before this one in a pipeline, or nil. postponed means that this one
 	// has not run, because the replies before it should be sent first.
 	previous  *request
@@ -117,12 +116,12 @@ func (r *request) appendKeys(keys []string) []string {
 type attempts uint8
 
 const (
-	anyAttempts attempts = iota
-	oneAttempt
+	anyAttempts  attempts = iota
+	heldAttempts          // see [server.viewOrQueue]
 	someAttempts
 )
 
-var attemptOptions = [...][]client.Option{oneAttempt: {client.Attempts(1)}, someAttempts: {client.Attempts(sharedAttempts)}}
+var attemptOptions = [...][]client.Option{someAttempts: {client.Attempts(sharedAttempts)}}
 
 func (a attempts) options() []client.Option { return attemptOptions[a] }
 
@@ -145,6 +144,7 @@ func (s *server) execute(ctx context.Context, requests []*request) {
 		}
 		return
 	}
+	s.warnOfScripts(requests, err)
 	s.failOrRepeat(requests, err)
 }
 
@@ -186,35 +186,26 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 		r.mark, r.stopped = len(r.w.Buf), false
 	}
 	reads, writes := plan(requests)
-	memory, how := &requests[0].memory, &requests[0].reading
-	*memory, *how = s.budget.Account(), reading{}
+	memory := &requests[0].memory
+	*memory = s.budget.Account()
 	defer memory.Release()
 	attempt := func(ctx context.Context, tx *client.Txn) error {
 		memory.Release()
-		large.Enable(tx, memory)
+		link.Txn(tx).SetMeter(memory)
+		link.Txn(tx).SetRelated(encoding.ElementsOf)
 		takeBack(requests)
-		if err := how.begin(ctx, tx, requests); err != nil {
-			return err
-		}
 		return s.guard(func() error {
-			err := s.prefetch(ctx, tx, requests, reads, how.pinned)
+			err := s.prefetch(ctx, tx, requests, reads)
 			for i := 0; err == nil && i < len(requests); i++ {
 				err = s.run(ctx, tx, requests[i])
 				requests[i].stopped = err != nil
 			}
-			how.pages = large.Pages(tx)
 			return err
 		})
 	}
 	journal := s.newJournal(requests, writes)
 	attempt = journal.record(attempt)
-	err = s.repeat(ctx, requests, writes, attempt, opts)
-	if errors.Is(err, errStarved) {
-		if err = s.viewHeld(ctx, how, attempt); errors.Is(err, errStarved) {
-			err = s.repeat(ctx, requests, writes, attempt, opts)
-		}
-	}
-	how.last = nil
+	err = s.repeatDraining(ctx, requests, writes, attempt, opts)
 	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
 		for _, r := range requests {
@@ -228,29 +219,50 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 func (s *server) repeat(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, opts attempts) error {
 	switch {
 	case requests[0].isConditional():
-		return s.commitIfUnchanged(ctx, requests[0].multi.watched, attempt)
+		return s.commitIfUnchanged(ctx, requests[0].multi, attempt)
 	case writes:
 		return s.update(ctx, requests, attempt, opts)
+	case opts == heldAttempts:
+		return s.viewOrQueue(ctx, attempt)
 	default:
-		return s.view(ctx, requests, &requests[0].reading, attempt, opts)
+		return s.db.View(ctx, attempt, opts.options()...)
 	}
 }
 
+var errQueue = errors.New("the read should wait for the writers of this server")
+
+// viewOrQueue repeats a read only at a held moment, which the SDK gives to a large one. For a small
+// one it is cheaper to join the batches of its keys.
+func (s *server) viewOrQueue(ctx context.Context, attempt func(context.Context, *client.Txn) error) error {
+	runs := 0
+	return s.db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
+		if runs++; runs > 1 && !link.Txn(tx).Held() {
+			return errQueue
+		}
+		return attempt(ctx, tx)
+	})
+}
+
 // prefetch makes the first reads of an attempt.
-func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*request, reads, pinned []string) error {
-	if pinned != nil {
-		return large.Pin(ctx, tx, pinned)
-	}
+func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*request, reads []string) error {
 	var pops command.Pops
+	var rehearsal command.Rehearsal
 	for _, r := range requests {
 		calls := r.calls()
 		for i := range calls {
 			if cl := &calls[i]; cl.data != nil {
 				pops = pops.Add(cl.data, cl.args, cl.keys)
+				if len(reads) > 0 && r.waiter == nil {
+					rehearsal.Add(r.user, cl.db, cl.data, cl.args)
+				}
 			}
 		}
 	}
-	return s.store.Prefetch(ctx, tx, reads, pops, s.budget.Limit()/batchShare)
+	limit := s.budget.Limit() / batchShare
+	if err := s.store.Prefetch(ctx, tx, reads, pops, limit); err != nil {
+		return err
+	}
+	return s.store.Rehearse(ctx, tx, rehearsal, limit)
 }
 
 func takeBack(requests []*request) {
@@ -333,7 +345,8 @@ func mayHaveCommitted(err error) bool {
 
 // isTemporary reports whether a transaction had no effect, and may succeed later.
 func isTemporary(err error) bool {
-	return !mayHaveCommitted(err) && slices.ContainsFunc([]error{
+	_, full := fullShard(err)
+	return !full && !mayHaveCommitted(err) && slices.ContainsFunc([]error{
 		client.ErrUnavailable, client.ErrConflict, client.ErrOverloaded, client.ErrDataLoss, client.ErrClosed,
 		context.Canceled, context.DeadlineExceeded,
 	}, func(kind error) bool { return errors.Is(err, kind) })
@@ -344,7 +357,9 @@ func isTemporary(err error) bool {
 // It never uses a code such as TRYAGAIN, after which client libraries resend. They would resend the
 // whole pipeline, although another part of it may have committed.
 func errorReply(err error) string {
-	switch {
+	switch _, full := fullShard(err); {
+	case full:
+		return "OOM command not allowed when a shard's memory is full: " + err.Error()
 	case mayHaveCommitted(err):
 		return "UNKNOWN the command may have taken effect: " + err.Error()
 	case isTemporary(err):

@@ -94,12 +94,18 @@ func mayMatch(u *acl.User, pattern string) bool {
 // errorFor returns the error of a transaction without a key that the user may not read. It can be
 // that of another client's command in the same batch.
 func errorFor(u *acl.User, err error) error {
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Key != "" && !u.May(acl.Read, e.Key) {
-		hidden := *e
-		hidden.Key = ""
-		return &hidden
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || u.May(acl.Read, "") {
+		return err
 	}
-	return err
+	hidden := *e
+	if !u.May(acl.Read, e.Key) {
+		hidden.Key = ""
+	}
+	if errors.Is(e.Cause, client.ErrConflict) { // its text has the key of an earlier run
+		hidden.Cause = client.ErrConflict
+	}
+	return &hidden
 }
 
 func (c *conn) acl(args [][]byte) {

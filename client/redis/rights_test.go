@@ -12,8 +12,8 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 // annsRights are those of the user "ann" in these tests. Keys that begin with "x/" are foreign.
@@ -327,4 +327,15 @@ func TestRandomKeyOfAUser(t *testing.T) {
 			ann.do("RANDOMKEY", "w/a")
 		}
 	}).run(t)
+}
+
+// A batch that stalls after a conflict names two keys, which may be those of other users.
+func TestErrorsHideTheKeysOfOthers(t *testing.T) {
+	err := &client.Error{Op: "update", Key: "tax/1", Kind: client.ErrUnavailable, Cause: fmt.Errorf("silent, after a %w on %q", client.ErrConflict, "tax/2")}
+	for prefix, shown := range map[string]int{"bill/": 0, "": 2} {
+		reply := errorReply(errorFor(acl.New(audit.Who{}, rights.Rights{Read: []string{prefix}}, nil), err))
+		if strings.Count(reply, "tax/") != shown || !strings.HasPrefix(reply, "UNAVAILABLE") {
+			t.Errorf("a reader of %q gets %s", prefix, reply)
+		}
+	}
 }

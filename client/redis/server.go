@@ -31,7 +31,7 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/client/redis/internal/script"
-	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/access/audit"
 )
 
 const (
@@ -92,6 +92,7 @@ type server struct {
 	keys     keyCounter
 
 	transactions, rejected        atomic.Int64
+	warnedAt                      atomic.Int64 // see warnOfScripts
 	wrongGuesses                  atomic.Int64
 	failedAuths, failedHandshakes atomic.Int64
 	authTimeout                   time.Duration // authTimeout, except in tests

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -25,7 +26,7 @@ type sharedSetting struct {
 
 var sharedSettings = map[string]sharedSetting{
 	eventsSetting:      {parse: parseEvents, apply: (*server).setEvents},
-	trackedKeysSetting: {initial: strconv.Itoa(defaultTrackedKeys), parse: parseTrackedKeys, apply: (*server).setTrackedKeys},
+	trackedKeysSetting: integerSetting(defaultTrackedKeys, 0, math.MaxInt64, (*server).setTrackedKeys),
 }
 
 // settings has the values of CONFIG GET.

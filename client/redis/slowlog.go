@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -118,7 +117,7 @@ func (c *conn) slowlog(args [][]byte) {
 	l := &c.s.stats.slowlog
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch sub := c.subcommandOf(args, map[string]int{"get": -2, "help": 2, "len": 2, "reset": 2}); {
+	switch sub := c.subcommandOf(args, map[string]int{"get": -2, "len": 2, "reset": 2}); {
 	case sub == "get" && len(args) > 3:
 		c.w.Error(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try SLOWLOG HELP.", args[1]))
 	case sub == "get":
@@ -155,17 +154,11 @@ func (l *slowlog) write(w *resp.Writer, count [][]byte) {
 	}
 }
 
-// subcommandOf returns the subcommand in lower case. If arities lacks it, or its arguments do not
-// fit, it writes the error and returns "".
+// subcommandOf returns the subcommand in lower case, or writes the error and returns "".
 func (c *conn) subcommandOf(args [][]byte, arities map[string]int) string {
-	name, sub := lower(args[0]), lower(args[1])
-	switch entry := (command.Command{Arity: arities[sub]}); {
-	case entry.Arity == 0:
-		c.w.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", args[1], strings.ToUpper(name)))
-	case !entry.Accepts(len(args)):
-		c.w.Error(command.ArityError(name + "|" + sub))
-	default:
-		return sub
+	sub, refusal := command.Subcommand(args, arities)
+	if refusal != "" {
+		c.w.Error(refusal)
 	}
-	return ""
+	return sub
 }

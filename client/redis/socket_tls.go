@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/access/audit"
 )
 
 // tlsPiece is how much a client with TLS must read within writeTimeout.

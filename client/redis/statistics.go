@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client/redis/internal/stats"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // statistics is what a server records about its own clients and commands.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 const (

@@ -3,9 +3,9 @@ package redis
 import (
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (
@@ -64,23 +64,12 @@ func (t *tracking) init(budgetBytes int) {
 	t.maxLag, t.maxKeys, t.maxBytes = maxLag, defaultTrackedKeys, min(maxTrackedBytes, budgetBytes/4)
 }
 
-func parseTrackedKeys(value string) (canonical, problem string) {
-	switch n, ok := command.ParseInt([]byte(value)); {
-	case !ok:
-		return "", "argument couldn't be parsed into an integer"
-	case n < 0:
-		return "", "argument must be between 0 and 9223372036854775807 inclusive"
-	}
-	return value, ""
-}
-
-func (s *server) setTrackedKeys(value string) (err error) {
+func (s *server) setTrackedKeys(n int64) {
 	t := &s.tracking
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.maxKeys, err = strconv.Atoi(value)
+	t.maxKeys = int(min(n, math.MaxInt))
 	t.shrink()
-	return err
 }
 
 // startTracking makes sure that the watch runs, and then calls register with the mutex held.
@@ -236,7 +225,9 @@ func (s *server) followChanges(ctx context.Context, after client.Stamp) {
 				wait.Sleep(ctx, t.maxLag-time.Since(began))
 			}
 		} else {
-			s.warnOfGap(ctx, s.reportChanges(ctx, after))
+			if err := s.reportChanges(ctx, after); ctx.Err() == nil {
+				s.Log.Warn("Redis clients have to empty their caches, because the server may have missed changes", "error", err)
+			}
 			after = client.Stamp{}
 		}
 		t.mu.Lock()
@@ -246,12 +237,6 @@ func (s *server) followChanges(ctx context.Context, after client.Stamp) {
 		}
 		t.dropAll()
 		t.mu.Unlock()
-	}
-}
-
-func (s *server) warnOfGap(ctx context.Context, err error) {
-	if ctx.Err() == nil {
-		s.Log.Warn("Redis clients have to empty their caches, because the server may have missed changes", "error", err)
 	}
 }
 
@@ -276,7 +261,7 @@ func (s *server) reportChanges(ctx context.Context, after client.Stamp) error {
 			fail(err)
 			break
 		}
-		t.report(commit.Changes)
+		t.report(ctx, commit.Changes)
 		reached.Store(&commit.Stamp)
 	}
 	fail(nil)
@@ -284,7 +269,7 @@ func (s *server) reportChanges(ctx context.Context, after client.Stamp) error {
 }
 
 // report reports a commit that the watch shows.
-func (t *tracking) report(changes []client.Change) {
+func (t *tracking) report(ctx context.Context, changes []client.Change) {
 	origin := command.OriginOf(changes)
 	if origin != 0 && origin == t.origin.Load() {
 		return
@@ -297,7 +282,9 @@ func (t *tracking) report(changes []client.Change) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.apply(writes, 0, true)
+	if ctx.Err() == nil { // a watch that has ended must not reach the clients of the next one
+		t.apply(writes, 0, true)
+	}
 }
 
 // counts returns the figures for INFO.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/users"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -196,10 +196,7 @@ func (s *server) logInUser(c *conn, name string, password []byte) (who audit.Who
 func (t *userTable) refresh(ctx context.Context, limit time.Duration) (err error) {
 	done := t.next
 	t.mu.Unlock()
-	select {
-	case t.wanted <- struct{}{}:
-	default: // somebody has asked already
-	}
+	wait.Wake(t.wanted)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	select {

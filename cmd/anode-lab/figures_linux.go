@@ -93,7 +93,7 @@ func printFigures(out *torture.Figures, report string, cmd *cobra.Command) error
 			}
 		})
 		if err := out.Write(report, "go run ./cmd/anode-lab figures"+given.String()); err != nil {
-			return err
+			return errors.Join(err, json.NewEncoder(cmd.OutOrStdout()).Encode(out)) // the figures have taken long
 		}
 	}
 	return json.NewEncoder(cmd.OutOrStdout()).Encode(out)

@@ -35,3 +35,19 @@ func TestItemsOfListsKeepTheirSpaces(t *testing.T) {
 		}
 	}
 }
+
+// These would otherwise be changed silently, or fail after minutes of measurement.
+func TestFlagsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
+	for want, args := range map[string][]string{
+		"needs --durability sync": {"torture", "--only", "power cut", "--durability", "async"},
+		"would lose all data":     {"torture", "--only", "kill all", "--durability", "memory"},
+		"of replicas 3, 5 or":     {"offload", "--replicas", "3,4"},
+	} {
+		root := &cobra.Command{SilenceUsage: true, SilenceErrors: true}
+		root.AddCommand(labCommands()...)
+		root.SetArgs(args)
+		if err := root.Execute(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+}

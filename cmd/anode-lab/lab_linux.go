@@ -16,7 +16,7 @@ import (
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/lab/paper"
 	"github.com/anodekv/anode/bench/lab/torture"
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -92,16 +92,16 @@ measure other systems.
 // withProgram builds the anode binary, if no path is given, and calls f with a context that signals
 // end. The binary can be removed while processes use it.
 func withProgram(ctx context.Context, program *string, f func(context.Context) error, tags ...string) error {
+	return withBuild(ctx, "cmd/anode", program, f, tags...)
+}
+
+// withBuild is [withProgram] for any program of this tree. It builds in a temporary directory.
+func withBuild(ctx context.Context, source string, program *string, f func(context.Context) error, tags ...string) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if *program != "" {
 		return f(ctx)
 	}
-	return withBuild(ctx, "cmd/anode", program, f, tags...)
-}
-
-// withBuild builds a program of this tree in a temporary directory, sets its path, and calls f.
-func withBuild(ctx context.Context, source string, program *string, f func(context.Context) error, tags ...string) error {
 	dir, err := os.MkdirTemp("", "anode-lab-")
 	if err != nil {
 		return err

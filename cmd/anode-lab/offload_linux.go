@@ -15,7 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/csvrow"
+	"github.com/anodekv/anode/internal/test/csvrow"
 	"github.com/anodekv/anode/shard/offload"
 )
 
@@ -99,6 +99,7 @@ func (o *offloadRun) check(cmd *cobra.Command) error {
 		}
 	}
 	bad := func(n int) bool { return n < 1 || n > maxClients }
+	badReplicas := func(n int) bool { return n != 3 && n != 5 && n != 7 }
 	switch {
 	case o.output != "json" && o.output != "csv":
 		return fmt.Errorf("--output is %q: must be json or csv", o.output)
@@ -106,7 +107,7 @@ func (o *offloadRun) check(cmd *cobra.Command) error {
 		return fmt.Errorf("--batch is %q: must be on, off or both", o.batch)
 	case !slices.Contains(measuredWorkloads, o.spec.Workload.Name):
 		return fmt.Errorf("--workload is %q: must be one of %v", o.spec.Workload.Name, measuredWorkloads)
-	case len(o.replicas) == 0 || len(o.spec.Clients) == 0 || slices.ContainsFunc(o.spec.Clients, bad) || bad(o.spec.Connections):
+	case len(o.replicas) == 0 || slices.ContainsFunc(o.replicas, badReplicas) || len(o.spec.Clients) == 0 || slices.ContainsFunc(o.spec.Clients, bad) || bad(o.spec.Connections):
 		return fmt.Errorf("--replicas, --clients and --connections: give numbers of clients from 1 to %d, and of replicas 3, 5 or 7", maxClients)
 	case o.spec.Pairs < 1 || o.spec.For < 100*time.Millisecond:
 		return errors.New("--pairs must be at least 1, and --for at least 100ms")

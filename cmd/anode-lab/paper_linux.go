@@ -7,10 +7,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,10 +61,8 @@ the source tree.`,
 			if err := p.check(); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
 			// The program that draws is built first, because its module may have to be downloaded.
-			return withBuild(ctx, "bench/peers/plot", &p.plot, func(ctx context.Context) error { return p.run(ctx, cmd.OutOrStdout()) })
+			return withBuild(cmd.Context(), "bench/peers/plot", &p.plot, func(ctx context.Context) error { return p.run(ctx, cmd.OutOrStdout()) })
 		},
 	}
 	f := cmd.Flags()
@@ -87,6 +83,11 @@ func (p *paperRun) check() error {
 	if _, err := os.Stat(filepath.Join(p.dir, paper.File)); err == nil {
 		return fmt.Errorf("%s has an earlier measurement: remove it, or choose another directory", p.dir)
 	}
+	return canOffload()
+}
+
+// canOffload returns why this process cannot make a lab with offloads, or nil.
+func canOffload() error {
 	if os.Geteuid() != 0 {
 		return netns.ErrPrivileges
 	}

@@ -9,17 +9,14 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/lab/scale"
-	"github.com/anodekv/anode/bpf"
 )
 
 // The limits of a lab.
@@ -63,15 +60,13 @@ cpu controller of control groups, Go and the source tree.`,
 			if err := s.check(); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
 			run := func(ctx context.Context) error {
 				return withProgram(ctx, &s.plan.Program, func(ctx context.Context) error { return s.run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr()) })
 			}
 			if !s.draw {
-				return run(ctx)
+				return run(cmd.Context())
 			}
-			return withBuild(ctx, "bench/peers/plot", &s.plot, run)
+			return withBuild(cmd.Context(), "bench/peers/plot", &s.plot, run)
 		},
 	}
 	f, p := cmd.Flags(), &s.plan
@@ -118,13 +113,7 @@ func (s *scaleRun) check() error {
 	if _, err := os.Stat(filepath.Join(s.dir, scale.File)); err == nil && s.draw {
 		return fmt.Errorf("%s has an earlier measurement: remove it, or choose another directory", s.dir)
 	}
-	if os.Geteuid() != 0 {
-		return netns.ErrPrivileges
-	}
-	if err := bpf.Probe(); err != nil {
-		return fmt.Errorf("this machine cannot run the offloads: %w", err)
-	}
-	return nil
+	return canOffload()
 }
 
 func (s *scaleRun) run(ctx context.Context, out, log io.Writer) (err error) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/sim"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
-	"github.com/anodekv/anode/internal/deprecated"
+	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

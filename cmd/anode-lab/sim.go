@@ -63,8 +63,8 @@ run that fails is printed with the command that repeats it.`,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if seeds < 1 || parallel < 1 {
-				return errors.New("--seeds and --parallel must be at least 1")
+			if seeds < 1 || parallel < 1 || limit < 0 {
+				return errors.New("--seeds and --parallel must be at least 1, and --for must not be negative")
 			}
 			cut, err := less.cut()
 			if err != nil {

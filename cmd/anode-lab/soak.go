@@ -2,19 +2,22 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/signal"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/launch"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 const (
@@ -46,14 +49,16 @@ func soakCommand() *cobra.Command {
 		Long: `Start three nodes on loopback, overwrite the same keys, and check every 10 s what each node uses.
 The command fails if a node ever uses more resident memory than twice the live data plus 64 MB, or
 if memory, open files, goroutines or BPF maps are more than a tenth higher in the last quarter of
-the run than in the second. Growth is checked only in runs of` + soakShortest.String() + ` or longer.`,
+the run than in the second. Growth is checked only in runs longer than ` + soakShortest.String() + `.`,
 		Example: "  anode-lab soak --for 1h --keys 100000 --value-bytes 1000",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.keys < 1 || s.valueBytes < 1 || s.rate < soakWorkers || s.length < soakSample {
 				return fmt.Errorf("--keys and --value-bytes must be positive, --rate at least %d, --for at least %v", soakWorkers, soakSample)
 			}
-			return s.run(cmd.Context())
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			return s.run(ctx)
 		},
 	}
 	f := cmd.Flags()
@@ -134,6 +139,9 @@ func (s *soak) watch(ctx context.Context) error {
 		if highest > limit {
 			return fmt.Errorf("a server held %d MB, more than twice the %d MB of live data plus 64", highest>>20, live>>20)
 		}
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err() // by a signal, or because a write has failed
 	}
 	if err := s.grew(); err != nil {
 		return err

@@ -147,6 +147,10 @@ func (t *tortureFlags) check() error {
 		return fmt.Errorf("--commit is %q: must be tapir or log", t.commit)
 	case !slices.Contains([]string{"", "async", "sync", "memory"}, t.durability):
 		return fmt.Errorf("--durability is %q: must be async, sync or memory", t.durability)
+	case slices.Contains(t.kinds, string(torture.PowerCut)) && t.durability != "" && t.durability != "sync":
+		return fmt.Errorf("--only %q needs --durability sync; --power cuts the power of nodes with async", torture.PowerCut)
+	case slices.Contains(t.kinds, string(torture.KillAll)) && t.durability == "memory":
+		return fmt.Errorf("--only %q would lose all data with --durability memory", torture.KillAll)
 	case t.replicas < 0 || t.shards < 0 || t.nodes < 0:
 		return errors.New("--replicas, --nodes and --shards must not be negative")
 	case t.nodes > 0 && t.nodes < max(t.replicas, 3):

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/txn"
 )
 

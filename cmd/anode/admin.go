@@ -48,6 +48,9 @@ func adminAddresses(cmd *cobra.Command) ([]string, error) {
 			return nil, err
 		}
 	}
+	if mayUseInstalled(cmd, "admin", "ANODE_ADMIN") && !acceptsTCP(admin.DefaultAddr) {
+		path = installedFile
+	}
 	return config.LoadAdmin(path, addrs)
 }
 

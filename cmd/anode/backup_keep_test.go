@@ -7,6 +7,7 @@ import (
 )
 
 func TestKeepCountsFromAClockThatIsNotAhead(t *testing.T) {
+	t.Parallel()
 	const far = 10_000 * time.Hour
 	began := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for name, c := range map[string]struct {

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // transfers is a load of transactions over both shards. Each takes 1 from an account and adds it to
@@ -35,7 +35,7 @@ type transferred struct {
 func newTransfers() *transfers {
 	l := &transfers{}
 	for g := range l.tags {
-		l.tags[g] = "{" + keyOf(shard.ID(g)) + "}"
+		l.tags[g] = "{" + keyOf(topology.ID(g)) + "}"
 	}
 	return l
 }
@@ -111,7 +111,7 @@ func (l *transfers) check(t *testing.T, s *session, at time.Time) {
 // Clients write while one node is backed up again and again, and another one continuously. All
 // nodes are killed and restarted, and killed for good. Every time can be restored, with whole
 // transactions.
-func TestBackupsUnderLoad(t *testing.T) {
+func TestSlowBackupsUnderLoad(t *testing.T) {
 	p := startProcesses(t)
 	into := filepath.Join(t.TempDir(), "backup")
 	load := newTransfers()

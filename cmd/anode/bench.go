@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"strings"
@@ -37,6 +39,8 @@ type bench struct {
 	noLoad       bool
 	noHeader     bool
 	output       string
+	warehouses   int64
+	stockReader  bool
 }
 
 func benchCommand() *cobra.Command {
@@ -57,6 +61,12 @@ Workloads:
   ycsb-a-blind        ycsb-a, but an update writes a whole record unread
   retwis              transactions of 1 to 10 keys: 5 % add user, 15 % follow,
                       30 % post, 50 % timeline
+  tpcc                the five transactions of TPC-C, without think times and
+                      with a hash tag for each warehouse; no audited result
+  tpcc-untagged       the same, with each warehouse spread over all shards
+
+TPC-C replaces all keys that begin with "user-tpcc/". It also prints runs and
+latencies for each kind of transaction, and checks its books at the end.
 
 By default each client sends its next request when the last one is answered
 (closed loop). With --rate, requests are due at a fixed rate, and latency
@@ -79,18 +89,21 @@ Fields of -o json and -o csv:
 
 Exit codes:
   0  the cluster was measured, even if some operations have failed
-  1  failure`,
+  1  failure, or the books of TPC-C are wrong`,
 		Example: `  anode bench --workload ycsb-a --clients 64 --for 30s
   anode bench --workload rmw2 --distribution zipfian --keys 1000 -o json
-  anode bench --workload get --rate 5000 --clients 128 -o csv`,
+  anode bench --workload get --rate 5000 --clients 128 -o csv
+  anode bench --workload tpcc --warehouses 4 --clients 40`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := b.check(); err != nil {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := cmp.Or(b.check(), b.checkTPCC(cmd)); err != nil {
 				return err
 			}
-			w, err := workload.New(b.workload)
-			if err != nil {
-				return err
+			var w *workload.Workload
+			if !b.isTPCC() {
+				if w, err = workload.New(b.workload); err != nil {
+					return err
+				}
 			}
 			c, err := loadClient(cmd)
 			if err != nil {
@@ -98,13 +111,13 @@ Exit codes:
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			report, err := b.run(ctx, w, &c)
+			err = b.run(ctx, w, &c)
 			if errors.Is(err, client.ErrDenied) {
 				return explainDenial(err, `the keys of a benchmark begin with "user", so it needs a user with --write user`)
 			} else if err != nil {
 				return explain(err, c.Timeout)
 			}
-			return b.print(report)
+			return nil
 		},
 	}
 	b.flags(cmd)
@@ -117,12 +130,14 @@ func (b *bench) flags(cmd *cobra.Command) {
 		distributions = append(distributions, string(d))
 	}
 	clientFlags(cmd, "time limit of each operation")
-	choiceFlag(cmd, &b.workload.Name, "workload", "w", "ycsb-a", "`name` of the workload, see above", workload.Names()...)
+	choiceFlag(cmd, &b.workload.Name, "workload", "w", "ycsb-a", "`name` of the workload, see above", append(workload.Names(), tpccWorkloads...)...)
 	choiceFlag(cmd, &b.distribution, "distribution", "", "", "`name` of the distribution of the keys: "+strings.Join(distributions, ", ")+"; the default depends on the workload", distributions...)
 	choiceFlag(cmd, &b.order, "insert-order", "", "hashed", "`order` of keys that are inserted one after the other: hashed or ordered", "hashed", "ordered")
 	choiceFlag(cmd, &b.output, "output", "o", "text", "output format", "text", "json", "csv")
 	f := cmd.Flags()
-	f.IntVar(&b.workload.Keys, "keys", 100_000, "number of keys at the start")
+	f.IntVar(&b.workload.Keys, "keys", 100_000, "number of keys at the start; for TPC-C, of items")
+	f.Int64Var(&b.warehouses, "warehouses", 1, "for TPC-C: number of warehouses")
+	f.BoolVar(&b.stockReader, "stock-reader", false, "for TPC-C: also read the whole stock in one transaction, again and again")
 	f.IntVar(&b.workload.ValueBytes, "value-bytes", 0, "size of the values; 0 is 1000 for YCSB and 100 for others")
 	f.IntVar(&b.clients, "clients", 64, "number of concurrent operations")
 	f.IntVar(&b.connections, "connections", 1, "number of client connections that they share")
@@ -153,32 +168,43 @@ func (b *bench) check() error {
 	return nil
 }
 
-func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client) (*runner.Report, error) {
+func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client) error {
 	progress := progressWriter()
 	dbs := make([]*client.Client, b.connections)
 	for i := range dbs {
 		db, err := openClient(ctx, c)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer db.Close()
 		dbs[i] = db
 	}
+	cfg := runner.Config{Rate: b.rate, Warmup: b.warmup, For: b.time, Timeout: c.Timeout, Progress: progress}
+	if b.isTPCC() {
+		return b.runTPCC(ctx, dbs, cfg)
+	}
 	if !b.noLoad {
 		if err := runner.Load(ctx, w, b.stores(dbs, max(loaders, b.connections)), c.Timeout, progress); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	early, sent := earlyCommits(dbs)
-	report, err := runner.Run(ctx, runner.Config{Workload: w, Stores: b.stores(dbs, b.clients), Rate: b.rate,
-		Warmup: b.warmup, For: b.time, Timeout: c.Timeout, Progress: progress})
+	early := earlyPercent(dbs)
+	cfg.Workload, cfg.Stores = w, b.stores(dbs, b.clients)
+	report, err := runner.Run(ctx, cfg)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if e, s := earlyCommits(dbs); s > sent {
-		report.EarlyPercent = math.Round(1000*float64(e-early)/float64(s-sent)) / 10
+	report.EarlyPercent = early()
+	return b.print(report, report)
+}
+
+// earlyPercent returns a function that returns the share of early commits since this call.
+func earlyPercent(dbs []*client.Client) func() float64 {
+	early, sent := earlyCommits(dbs)
+	return func() float64 {
+		e, s := earlyCommits(dbs)
+		return math.Round(1000*float64(e-early)/float64(max(1, s-sent))) / 10
 	}
-	return report, nil
 }
 
 // earlyCommits returns the sums of [client.Client.EarlyCommits].
@@ -199,15 +225,22 @@ func (b *bench) stores(dbs []*client.Client, n int) []runner.Store {
 	return stores
 }
 
-func (b *bench) print(r *runner.Report) error {
+// benchFormats are the output formats of a report.
+type benchFormats interface {
+	Text(io.Writer) error
+	JSON(io.Writer) error
+	CSV(w io.Writer, header bool) error
+}
+
+func (b *bench) print(r *runner.Report, as benchFormats) error {
 	if r.FirstError != nil {
 		fmt.Fprintf(os.Stderr, "warning: %d transactions aborted and %d errors; the first one: %v\n", r.Aborted, r.Errors, r.FirstError)
 	}
 	switch b.output {
 	case "json":
-		return r.JSON(os.Stdout)
+		return as.JSON(os.Stdout)
 	case "csv":
-		return r.CSV(os.Stdout, !b.noHeader)
+		return as.CSV(os.Stdout, !b.noHeader)
 	}
-	return r.Text(os.Stdout)
+	return as.Text(os.Stdout)
 }

@@ -52,13 +52,14 @@ func measureAll(t *testing.T, reach ...string) {
 }
 
 // Every workload runs against a cluster of processes with keys.
-func TestBenchOfProcesses(t *testing.T) {
+func TestSlowBenchOfProcesses(t *testing.T) {
 	p := startProcesses(t)
 	measureAll(t, p.reach()...)
 }
 
 // Every workload runs against a demo cluster, with every output format.
 func TestBench(t *testing.T) {
+	t.Parallel()
 	_, line := standing(t, "--listen", loopback()+":7000", "--shards", "2", "--admin", "off")
 	servers := strings.TrimSpace(line)
 	measureAll(t, "--servers", servers)
@@ -86,8 +87,28 @@ func TestBench(t *testing.T) {
 	}
 }
 
+func TestBenchTPCC(t *testing.T) {
+	t.Parallel()
+	_, line := standing(t, "--listen", loopback()+":7000", "--shards", "2", "--nodes", "1", "--admin", "off")
+	servers := strings.TrimSpace(line)
+	bench := func(wantExit int, want string, args ...string) {
+		t.Helper()
+		out, errs, exit := run(t, slices.Concat(shortRun, []string{"--servers", servers, "-w", "tpcc", "--warmup", "0s"}, args)...)
+		if exit != wantExit || !strings.Contains(out+errs, want) {
+			t.Errorf("%v: %d, %q, %q", args, exit, out, errs)
+		}
+	}
+	bench(1, "no earlier run has loaded", "--no-load")
+	bench(0, "the books are right; this is no audited")
+	bench(1, "this one needs {Warehouses:2", "--no-load", "--warehouses", "2")
+	bench(0, "\nwhole-stock,1,0,", "--no-load", "--stock-reader", "-o", "csv")
+	run(t, "put", "user-tpcc/warehouse-paid/{1}/", "0", "--servers", servers)
+	bench(1, `"books":"wrong"`, "--no-load", "-o", "json")
+}
+
 // On a terminal the command shows its progress. A signal ends it without a result.
 func TestBenchOnATerminal(t *testing.T) {
+	t.Parallel()
 	_, line := standing(t, "--listen", loopback()+":7000", "--shards", "1", "--nodes", "1", "--admin", "off")
 	servers := strings.TrimSpace(line)
 	all := onTerminal(t, "bench", "--servers", servers, "--workload", "get", "--keys", "100",
@@ -118,6 +139,7 @@ func TestBenchOnATerminal(t *testing.T) {
 }
 
 func TestBenchMistakes(t *testing.T) {
+	t.Parallel()
 	for want, args := range map[string][]string{
 		`must be put, get, rmw2`:             {"--workload", "x"},
 		`must be uniform, zipfian or latest`: {"--distribution", "x"},
@@ -128,6 +150,10 @@ func TestBenchMistakes(t *testing.T) {
 		"--rate is -1":                       {"--rate", "-1"},
 		"--for is 0s: must be more than 0":   {"--for", "0s"},
 		`"--attempts" flag`:                  {"--attempts", "-1"},
+		"--warehouses does not apply":        {"--warehouses", "2"},
+		"--value-bytes does not apply":       {"-w", "tpcc", "--value-bytes", "2"},
+		"--warehouses is 0":                  {"-w", "tpcc", "--warehouses", "0"},
+		"--keys is 50":                       {"-w", "tpcc", "--keys", "50"},
 		"5 keys":                             {"--keys", "5"},
 		"cannot connect to":                  {"--servers", loopback() + ":7000", "--timeout", "200ms"},
 	} {

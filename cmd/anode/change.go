@@ -6,18 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // changeHelp ends the help of the commands that change members.
@@ -26,7 +28,7 @@ const changeHelp = `
 The command shows its plan, asks, and waits until the plan is carried out. The
 nodes do that by themselves: you can interrupt the command, and repeat it to see
 the progress again. It refuses a plan that could cost a quorum, or for which a
-node has too little memory or disk. It needs UDP, and the key file of the nodes
+node has too little memory or disk. It needs the key file of the nodes
 or, unless encryption is off, the credential of an admin.
 
 With -o json, print lines with the field "event": plan, progress and done.
@@ -78,7 +80,7 @@ type change struct {
 func changeMembers(cmd *cobra.Command, q membership.Request) error {
 	if cmd.Flags().Changed("replicas") {
 		q.Replicas, _ = cmd.Flags().GetInt("replicas") // it is defined as one
-		if q.Replicas < 1 || q.Replicas > shard.MaxReplicas || q.Replicas%2 == 0 {
+		if q.Replicas < 1 || q.Replicas > topology.MaxReplicas || q.Replicas%2 == 0 {
 			return fmt.Errorf("--replicas is %d: must be 1, 3, 5, 7 or 9; an even number survives no more failures than the one below", q.Replicas)
 		}
 	}
@@ -278,6 +280,31 @@ func (c *change) remove(ctx context.Context, read *directory.Directory, names []
 		if n, _ := stored.Node(name); !n.Removed {
 			return fmt.Errorf("another node has just joined as %s, and stays\nHint: repeat the command to remove that one, too", name)
 		}
+	}
+	return nil
+}
+
+// portPatience is how long a command waits to learn whether the ports of new shards are taken.
+const portPatience = 500 * time.Millisecond
+
+// checkFree refuses ports at which something accepts connections already, such as a node's admin
+// endpoint. A new shard could not form there. The nodes report what this cannot see.
+func checkFree(ctx context.Context, ports []membership.Port) error {
+	ctx, cancel := context.WithTimeout(ctx, portPatience)
+	defer cancel()
+	taken := make([]bool, len(ports))
+	var all sync.WaitGroup
+	for i, p := range ports {
+		all.Go(func() {
+			if conn, err := new(net.Dialer).DialContext(ctx, "tcp", p.Addr.String()); err == nil {
+				taken[i] = conn.Close() == nil
+			}
+		})
+	}
+	all.Wait()
+	if i := slices.Index(taken, true); i >= 0 {
+		return fmt.Errorf("%v would listen at %v on %s, and that port is in use\nHint: move what listens there, perhaps the node's admin endpoint or Redis server, "+
+			"or choose fewer shards", ports[i].Shard, ports[i].Addr, ports[i].Node)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,8 +13,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -29,11 +30,8 @@ type clusterLink struct {
 
 func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
 	c, err := loadClient(cmd)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case client.Transport(c.Transport) == client.TransportTCP:
-		return nil, errors.New("the transport is tcp, and this command needs UDP\nHint: add --transport auto; if UDP is blocked, run it on the machine of a node")
 	}
 	m, err := openMonitor(ctx, &c)
 	if err != nil {
@@ -45,7 +43,8 @@ func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
 			return nil, errors.New("the key file has no replica key, and with encryption: off clients may not change members\nHint: set --key-file to the key file of the nodes")
 		}
 	}
-	return &clusterLink{monitor: m, remote: remote.Cluster{Servers: slices.Clone(c.Servers), Keys: c.Keys.Wire()}, timeout: c.Timeout}, nil
+	nodes := remote.Cluster{Servers: slices.Clone(c.Servers), Keys: c.Keys.Wire(), Transport: cmp.Or(c.Transport, string(client.TransportAuto))}
+	return &clusterLink{monitor: m, remote: nodes, timeout: c.Timeout}, nil
 }
 
 // look returns the present state. Both questions wait for silent nodes, so it asks them at once.

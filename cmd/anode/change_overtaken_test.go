@@ -11,8 +11,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
 )

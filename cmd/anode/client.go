@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,9 +17,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/cmd/anode/internal/setup"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -26,7 +28,7 @@ import (
 func clientFlags(cmd *cobra.Command, timeout string) {
 	f := cmd.Flags()
 	f.Var(new(serverList), "servers", "`addresses` of some nodes, as host:port,host:port [$ANODE_SERVERS]")
-	f.Lookup("servers").DefValue = access.DefaultServer // for the help
+	f.Lookup("servers").DefValue = keyfile.DefaultServer // for the help
 	fileFlag(cmd, "key-file", "", "`file` with a credential, or the cluster's client key [$ANODE_KEY_FILE]")
 	f.Duration("timeout", config.DefaultTimeout, timeout+" [$ANODE_TIMEOUT]")
 	f.String("transport", string(client.TransportAuto), "`protocol`: udp, tcp, or auto for TCP where UDP gets no answer [$ANODE_TRANSPORT]")
@@ -47,9 +49,29 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 	if err != nil {
 		return config.Client{}, err
 	}
-	c, err := config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"))
+	flags := changed(cmd, "servers", "key-file", "timeout", "transport", "tls-cert", "tls-key")
+	c, err := config.LoadClient(path, flags)
+	if err == nil && mayUseInstalled(cmd, "servers", "ANODE_SERVERS") {
+		// Whatever else listens at the default address goes first, such as a demo.
+		if own, unread := config.LoadClient(installedFile, flags); refused(&c) || slices.Contains(own.Servers, keyfile.DefaultServer) {
+			c, err = own, unread
+		}
+	}
 	printWarnings(c.Warnings)
 	return c, err
+}
+
+// installedFile is the configuration file that `anode setup` writes.
+var installedFile = filepath.Join(setup.Dir, "anode.yaml")
+
+// mayUseInstalled reports whether this host is set up as a node, and neither a file, nor a flag or
+// its variable tells the command whom to ask.
+func mayUseInstalled(cmd *cobra.Command, flag, variable string) bool {
+	if cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("config") || cmd.Flags().Changed(flag) || os.Getenv(variable) != "" {
+		return false
+	}
+	_, err := os.Stat(installedFile)
+	return err == nil
 }
 
 func clientConfig(c *config.Client) client.Config {
@@ -192,9 +214,12 @@ func notConnected(c *config.Client, err error) error {
 	if c.Key != nil {
 		hint = "nodes ignore clients with another key than theirs, or with an unknown credential; check --key-file"
 	}
+	if !slices.ContainsFunc(c.Servers, acceptsTCP) { // a node accepts connections whatever the key is
+		hint = "no node seems to run there, or a firewall is in between; otherwise, " + hint
+	}
 	if refused(c) {
 		hint = "no node answers there; start the nodes, or check --servers"
-		if servers == access.DefaultServer {
+		if servers == keyfile.DefaultServer {
 			hint += "; this is the default, and --config with the file of a node finds a cluster elsewhere"
 		}
 		if slices.ContainsFunc(c.Servers, acceptsTCP) {

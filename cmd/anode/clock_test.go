@@ -55,6 +55,7 @@ func dumpText(t *testing.T, path string) string {
 // The clocks of some nodes are an hour ahead for a moment. Afterwards a dump has every key, and
 // none that was deleted. Reads of the past show the same, or fail.
 func TestADumpAfterClocksWereWrong(t *testing.T) {
+	t.Parallel()
 	for name, wrong := range map[string]int{"one of three": 1, "all": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -37,6 +37,7 @@ func (p *processes) clusterStatus(what string, exit int, ok func(out, errs strin
 // An operator sees what is wrong with a cluster: nothing, a dead node, no quorum. No HTTP is
 // needed.
 func TestStatusOfTheCluster(t *testing.T) {
+	t.Parallel()
 	p := startProcesses(t)
 	rows := func(want string) func(string, string) bool {
 		return func(out, _ string) bool { return strings.Count(out, want) == 2 }
@@ -95,12 +96,14 @@ func (s *session) ready() {
 
 // Without a terminal, `anode top` says so, or prints JSON.
 func TestTopWithoutATerminal(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(1, "", "this is no terminal: use 'anode status', or 'anode top -o json'", "top")
 	s.want(1, "", "--interval is 1ms: must be at least", "top", "--interval", "1ms")
 }
 
 func TestShell(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	shell := func(input string, exit int, out, why string, args ...string) {
 		t.Helper()

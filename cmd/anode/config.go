@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/access/keyfile"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -64,9 +64,12 @@ Exit codes:
 			} else {
 				fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), shards)
 			}
+			for _, setting := range s.Recalled {
+				fmt.Println("kept by the data directory:", setting)
+			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")
-			} else if s.Learns && c.Encryption == wire.EncryptionOff && len(c.Topology.Groups) > 0 {
+			} else if !s.IsSet("encryption") && c.Encryption == wire.EncryptionOff && len(c.Topology.Groups) > 0 {
 				fmt.Fprintln(os.Stderr, "warning: encryption is not set, so keys and values travel in clear; see docs/access.md")
 			}
 			return nil
@@ -134,7 +137,7 @@ Exit codes:
   (umask 077; grep ^client: keys > client-keys)`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			keys := access.NewKeys()
+			keys := keyfile.NewKeys()
 			format := "replica: %x\nclient: %x\n"
 			if outputOf(cmd) == "json" {
 				format = `{"replica":"%x","client":"%x"}` + "\n"

@@ -1,5 +1,3 @@
-//go:build slow
-
 package main_test
 
 import (
@@ -8,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // cutPower kills all nodes and removes their rings. It returns their logs.
@@ -35,7 +33,7 @@ func TestSlowLossesAreReported(t *testing.T) {
 	t.Parallel()
 	p := startProcesses(t)
 	db := p.open()
-	for g := range shard.ID(2) {
+	for g := range topology.ID(2) {
 		if err := db.Put(within(t, patience), keyOf(g), nil); err != nil {
 			t.Fatal(err)
 		}

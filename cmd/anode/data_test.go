@@ -59,6 +59,7 @@ func (s *session) wantFrom(stdin string, exit int, out, why string, args ...stri
 }
 
 func TestKeyCommands(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(2, "", `anode: not found: "greeting"`, "get", "greeting")
 	s.want(0, "", "", "put", "greeting", "hello")
@@ -86,6 +87,7 @@ func TestKeyCommands(t *testing.T) {
 }
 
 func TestCas(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(2, "", `anode: "lock" has another value; nothing was changed`, "cas", "lock", "a", "b")
 	s.want(0, "", "", "cas", "--absent", "lock", "me")
@@ -97,6 +99,7 @@ func TestCas(t *testing.T) {
 }
 
 func TestScan(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "", "", "scan")
 	s.wantFrom("put user/bob 2; put user/ann 1; put user/cyd \"three words\"; put admin 0; put \"a key\" \"\"", 0, "", "", "txn")
@@ -112,6 +115,7 @@ func TestScan(t *testing.T) {
 }
 
 func TestCount(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "0\n", "", "count")
 	s.wantFrom("put user/bob 2; put user/ann 1; put admin 0", 0, "", "", "txn")
@@ -123,6 +127,7 @@ func TestCount(t *testing.T) {
 }
 
 func TestAddAndAppend(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "5\n", "", "add", "n", "5")
 	s.want(0, `{"key":"n","result":"stored","value":"3"}`+"\n", "", "add", "-o", "json", "--", "n", "-2")
@@ -135,6 +140,7 @@ func TestAddAndAppend(t *testing.T) {
 }
 
 func TestTxn(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "alice\t100\nbob\t0\n", "", "txn", "add alice 100", "add bob 0")
 	s.want(0, "alice\t95\nbob\t5\n", "", "txn", "check alice exists; add alice -5; add bob 5")
@@ -163,6 +169,7 @@ func TestTxn(t *testing.T) {
 
 // Nodes ignore a client with a wrong key. The message says so.
 func TestWrongKey(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	wrong := filepath.Join(t.TempDir(), "wrong")
 	if err := os.WriteFile(wrong, []byte("client: "+strings.Repeat("ab", 16)+"\n"), 0o600); err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/demo"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"

@@ -66,4 +66,18 @@ func TestUnit(t *testing.T) {
 	if err != nil || len(out) > 0 {
 		t.Errorf("%v\n%s", err, out)
 	}
+
+	// A service can come after the node. systemd would break a cycle by dropping one of the two.
+	dir := filepath.Dir(unit)
+	for name, text := range map[string]string{
+		"multi-user.target": "[Unit]\nWants=anode.service app.service\n",
+		"app.service":       "[Unit]\nAfter=anode.service\n[Service]\nExecStart=" + binary + "\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, err := exec.Command(analyze, "verify", filepath.Join(dir, "multi-user.target")).CombinedOutput(); err != nil || strings.Contains(string(out), "cycle") {
+		t.Errorf("with a service after the node: %v\n%s", err, out)
+	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
-	"github.com/anodekv/anode/internal/deprecated"
+	"github.com/anodekv/anode/internal/base/deprecated"
 )
 
 // addDeprecatedFlags lets the commands below root accept their deprecated flags. The help does not

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/deprecated"
+	"github.com/anodekv/anode/internal/base/deprecated"
 )
 
 // A deprecated flag sets the flag that replaces it, and the help does not show it.

@@ -66,6 +66,7 @@ func (p *processes) formed() {
 // No node can write to its disk, and a leader is slow. All nodes stay alive with their data, report
 // the problem, and go on when their disks work again.
 func TestDisksThatFailCostNoData(t *testing.T) {
+	t.Parallel()
 	p := startProcesses(t)
 	p.formed()
 	p.must("put", "k", "v")
@@ -96,7 +97,7 @@ func TestDisksThatFailCostNoData(t *testing.T) {
 // Disks take no writes. With one of them, the shards serve as before. With all, they acknowledge
 // writes from shared memory as long as the loss window allows, and then writes wait. The nodes
 // report the problem. When the disks work again, they get what they have missed.
-func TestDisksThatTakeNoWrites(t *testing.T) {
+func TestSlowDisksThatTakeNoWrites(t *testing.T) {
 	t.Setenv("ANODE_ELECTION_TIMEOUT", "5s") // an election would need the disks
 	t.Setenv("ANODE_LOSS_WINDOW", "3s")
 	p := startProcesses(t)

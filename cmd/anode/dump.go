@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,10 +16,11 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 func dumpCommand() *cobra.Command {
-	var incomplete bool
+	var incomplete, users bool
 	cmd := &cobra.Command{
 		Use:   "dump [FILE]",
 		Short: "Save all keys to a file",
@@ -26,9 +28,15 @@ func dumpCommand() *cobra.Command {
 goes to standard output. 'anode restore' reads the dump.
 
 A dump shows the point in time at which it begins, and does not block writes.
-It reads old versions, which the shards keep for 30 s, or for less if there are
-many writes. A dump that takes longer fails: repeat it when there are fewer
-writes. Up to 256 MiB wait in memory if standard output is read slowly.
+If the clocks of the nodes differ, it can have a write and lack an earlier one
+of another client. Transactions are always whole.
+
+A dump takes as long as it needs, also over a change of leader. The shards keep
+overwritten values for it while their memory allows. Up to 256 MiB wait here if
+standard output is read slowly.
+
+With --users the dump also has the users and their rights. Keep it like a key
+file then.
 
 FILE appears when the dump is complete. A dump on standard output is complete
 only if the exit code is 0. Dumps have checksums and are not encrypted.
@@ -55,31 +63,77 @@ Exit codes:
 				if args[0], err = pathArgument(args[0]); err != nil {
 					return err
 				}
-				if _, err := os.Lstat(args[0]); !errors.Is(err, fs.ErrNotExist) {
+				if _, err := os.Lstat(args[0]); err == nil {
 					return fmt.Errorf("%s exists: choose another name", args[0])
+				} else if !errors.Is(err, fs.ErrNotExist) {
+					return fmt.Errorf("create the dump: %w", err)
+				}
+			}
+			if os.Getenv("GOGC") == "" && len(args) == 1 { // all data passes through a heap of a few megabytes
+				defer debug.SetGCPercent(debug.SetGCPercent(1600))
+			}
+			var table *rights.Table
+			if users {
+				if table, err = usersToDump(cmd, incomplete); err != nil {
+					return err
 				}
 			}
 			return withAllKeys(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
-				d := dump.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Progress: progressWriter()}
+				d := dump.Dump{DB: db, Timeout: timeout, Incomplete: incomplete, Users: table, Progress: longProgress()}
 				if len(args) == 0 {
 					d.Spool = spool.DefaultLimit
 					s, err := d.To(ctx, os.Stdout)
 					if err != nil {
 						return err
 					}
-					return printSummary(os.Stderr, outputOf(cmd), "dumped", &s)
+					return printSummary(os.Stderr, outputOf(cmd), "dumped", &s, backupTimes{})
 				}
 				s, err := d.ToFile(ctx, args[0])
 				if err != nil {
 					return err
 				}
-				return printSummary(os.Stdout, outputOf(cmd), "dumped", &s)
+				return printSummary(os.Stdout, outputOf(cmd), "dumped", &s, backupTimes{})
 			})
 		},
 	}
 	clientFlags(cmd, "how long the dump may go without progress")
 	cmd.Flags().BoolVar(&incomplete, "incomplete", false, "include shards without a leader, as far as a node has their data")
+	cmd.Flags().BoolVar(&users, "users", false, "include the users and their rights; needs an admin")
 	return cmd
+}
+
+func usersToDump(cmd *cobra.Command, incomplete bool) (table *rights.Table, err error) {
+	err = withUsers(cmd, func(l *userLink) error {
+		table = &l.table
+		if incomplete {
+			return nil
+		}
+		return l.unread
+	})
+	return table, err
+}
+
+// longProgress returns where the progress of long work goes. A log gets a line now and then, and
+// none if the work is short.
+func longProgress() io.Writer {
+	if isTerminal(os.Stderr) {
+		return &sparseWriter{time.Now(), time.Second}
+	}
+	return &sparseWriter{time.Now(), 10 * time.Second}
+}
+
+// sparseWriter passes a line on to standard error if the last one is long enough ago.
+type sparseWriter struct {
+	last  time.Time
+	every time.Duration
+}
+
+func (w *sparseWriter) Write(line []byte) (int, error) {
+	if time.Since(w.last) < w.every {
+		return len(line), nil
+	}
+	w.last = time.Now()
+	return os.Stderr.Write(line)
 }
 
 // dumpSummary describes a dump in JSON.
@@ -92,6 +146,9 @@ type dumpSummary struct {
 	SHA256 string `json:"sha256"`
 	// Incomplete are the shards that had no leader.
 	Incomplete []incompleteShard `json:"incomplete,omitempty"`
+	// Credentials counts those of users, with the revoked ones.
+	Credentials int `json:"credentials,omitempty"`
+	backupTimes
 }
 
 // incompleteShard is a shard of which the dump has what one node held. Node is empty if no node
@@ -100,11 +157,17 @@ type incompleteShard struct {
 	Shard uint32     `json:"shard"`
 	Node  string     `json:"node,omitempty"`
 	Until *time.Time `json:"until,omitempty"`
+	// Slots is that of [dump.Incomplete].
+	Slots string `json:"slots,omitempty"`
 }
 
 func (i *incompleteShard) String() string {
 	if i.Node == "" {
 		return fmt.Sprintf("warning: shard %d is missing: it had no leader, and no node had its data", i.Shard)
+	}
+	if i.Slots != "" {
+		return fmt.Sprintf("warning: shard %d is incomplete: it had no leader, and the copy of node %s is from before slots moved there; "+
+			"the dump can lack all keys of the slots %s, however old they are", i.Shard, i.Node, i.Slots)
 	}
 	return fmt.Sprintf("warning: shard %d is incomplete: it had no leader, and the dump has the copy of node %s; writes after %s are missing",
 		i.Shard, i.Node, i.Until.Format(time.RFC3339Nano))
@@ -112,7 +175,7 @@ func (i *incompleteShard) String() string {
 
 func incompleteShards(h *dump.Head) (all []incompleteShard) {
 	for _, i := range h.Incomplete {
-		s := incompleteShard{Shard: i.Shard, Node: i.Node}
+		s := incompleteShard{Shard: i.Shard, Node: i.Node, Slots: i.Slots}
 		if i.Node != "" {
 			until := time.Unix(0, i.Until).UTC()
 			s.Until = &until
@@ -123,13 +186,17 @@ func incompleteShards(h *dump.Head) (all []incompleteShard) {
 }
 
 // printSummary prints what a dump contains.
-func printSummary(w io.Writer, output, result string, s *dump.Summary) error {
-	d := dumpSummary{result, s.Cluster, s.Shards, time.Unix(0, s.Time).UTC(), s.Count, fmt.Sprintf("%x", s.Sum), incompleteShards(&s.Head)}
+func printSummary(w io.Writer, output, result string, s *dump.Summary, has backupTimes) error {
+	d := dumpSummary{result, s.Cluster, s.Shards, time.Unix(0, s.Time).UTC(), s.Count, fmt.Sprintf("%x", s.Sum),
+		incompleteShards(&s.Head), len(s.Users), has}
 	if output == "json" {
 		return json.NewEncoder(w).Encode(&d)
 	}
 	_, err := fmt.Fprintf(w, "%s: %d keys (%s) of cluster %d with %d shards, at %s\n", result,
 		d.Pairs, formatBytes(int64(d.KeyBytes+d.ValueBytes)), d.Cluster, d.Shards, d.Time.Format(time.RFC3339Nano))
+	if has.Times != nil {
+		fmt.Fprintln(w, "the backup has", has.Times)
+	}
 	for i := range d.Incomplete {
 		fmt.Fprintln(w, &d.Incomplete[i])
 	}

@@ -55,6 +55,7 @@ func serveRedis(t *testing.T, cfg client.Config) (db *client.Client, do func(com
 }
 
 func TestDumpAndRestoreRedisCollections(t *testing.T) {
+	t.Parallel()
 	s, _, do := redisSession(t, 2)
 	do("HSET h f 41", ":1")
 	do("ZADD z 1 a 2 b", ":2")
@@ -101,6 +102,7 @@ func TestDumpAndRestoreRedisCollections(t *testing.T) {
 }
 
 func TestDumpAndRestoreRedisDatabases(t *testing.T) {
+	t.Parallel()
 	s, _, do := redisSession(t, 2)
 	do("SELECT 1", "+OK")
 	do("SET {t}n 1", "+OK")
@@ -121,6 +123,7 @@ func TestDumpAndRestoreRedisDatabases(t *testing.T) {
 
 // A clean-up that is still at work would delete the restored elements, too.
 func TestRestoreWaitsForTheCleanUp(t *testing.T) {
+	t.Parallel()
 	s, db, _ := redisSession(t, 1)
 	file := filepath.Join(t.TempDir(), "a.dump")
 	s.json(new(counts), "dump", file)

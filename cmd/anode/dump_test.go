@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // json runs a command and reads the one line of JSON that it writes.
@@ -51,6 +51,7 @@ func filled(t *testing.T) (s *session, file string) {
 type counts struct{ Keys, Written, Same, Left int }
 
 func TestDumpAndRestore(t *testing.T) {
+	t.Parallel()
 	s, file := filled(t)
 	s.want(1, "", "exists: choose another name", "dump", file)
 	s.want(1, "", "the cluster is not empty", "restore", file)
@@ -98,6 +99,7 @@ func TestDumpAndRestore(t *testing.T) {
 
 // A damaged file is refused before anything is written.
 func TestRestoreRefuses(t *testing.T) {
+	t.Parallel()
 	_, file := filled(t)
 	good, err := os.ReadFile(file)
 	if err != nil {
@@ -166,7 +168,7 @@ func TestRestoreOneShard(t *testing.T) {
 	t.Setenv("ANODE_DURABILITY", "memory")
 	p := startProcesses(t)
 	db := p.open()
-	for g := range shard.ID(2) {
+	for g := range topology.ID(2) {
 		for i := range 20 {
 			if err := db.Put(within(t, patience), keyOf(g)+fmt.Sprint(" of ", i), []byte("before")); err != nil {
 				t.Fatal(err)
@@ -193,7 +195,7 @@ func TestRestoreOneShard(t *testing.T) {
 	fresh := p.open()
 	var mine, theirs string
 	for i := range 20 {
-		for g := range shard.ID(2) {
+		for g := range topology.ID(2) {
 			if key := keyOf(g) + fmt.Sprint(" of ", i); fresh.ShardOf(key) == 0 {
 				mine = key
 			} else {

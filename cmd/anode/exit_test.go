@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 // An error has its exit code however it is wrapped. The message begins with the name of the

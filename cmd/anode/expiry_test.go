@@ -12,6 +12,7 @@ import (
 )
 
 func TestExpiry(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "", "", "put", "--ttl", "1ms", "short", "v")
 	s.want(0, "", "", "put", "--ttl", "1h", "a", "v")

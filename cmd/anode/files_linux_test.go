@@ -1,5 +1,3 @@
-//go:build slow
-
 package main_test
 
 import (

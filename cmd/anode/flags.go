@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // choice is the value of a flag that accepts one of a few words.
@@ -134,15 +134,7 @@ func offloadFlag(cmd *cobra.Command, value *string, preset, more string) {
 	choiceFlag(cmd, value, "offload", "", preset, "use kernel offloads if possible (auto), always (on) or never (off)"+more, "auto", "on", "off")
 }
 
-// nodeFlags adds the flags of commands that read the configuration file of a node.
-func nodeFlags(cmd *cobra.Command) {
-	serveFlags(cmd)
-	if os.Getenv("ANODE_CONFIG") == "" {
-		_ = cmd.MarkFlagRequired("config") // it fails only if there is no such flag
-	}
-}
-
-// serveFlags is [nodeFlags] for a command that needs no file.
+// serveFlags adds the flags of commands that read the configuration of a node.
 func serveFlags(cmd *cobra.Command) {
 	fileFlag(cmd, "config", os.Getenv("ANODE_CONFIG"), "configuration `file` [$ANODE_CONFIG]")
 	cmd.Flags().String("node", "", "`name` of this node [$ANODE_NODE]")

@@ -1,4 +1,4 @@
-//go:build slow && linux
+//go:build linux
 
 package main_test
 
@@ -18,6 +18,7 @@ import (
 
 // The only node that anybody was told of retires. Idle clients, a watch and the backups go on.
 func TestSlowClientsAndBackupsOutliveTheirNode(t *testing.T) {
+	t.Parallel()
 	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
 	defer func() {
 		for name := range f.running {

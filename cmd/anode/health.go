@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/shard/admin"
 )
 
 func healthCommand() *cobra.Command {
@@ -17,10 +19,11 @@ func healthCommand() *cobra.Command {
 		Short: "Check whether a node is ready",
 		Long: `Check whether a node is ready, and print its problems.
 
-A node is ready when all of its replicas take part in their shards and these
-shards have a leader. Warnings do not change that: somebody should act before
-the node is no longer ready. Nor does a change of members, which is printed. A
-node without replicas is ready.
+A node is ready when its shards have a leader, and all of its replicas have
+caught up and acknowledge writes. When all nodes are ready, any one may stop.
+Warnings do not change that: somebody should act before the node is no longer
+ready. Nor does a change of members, which is printed. A node without replicas
+is ready.
 
 With --live, check only whether the node runs. A node that is not ready
 recovers, or waits for other nodes. Do not restart it for that: the recovery
@@ -52,13 +55,14 @@ Exit codes:
 				}
 			}
 			if !h.OK {
+				if outputOf(cmd) == "text" { // one may name the cause, such as a slow disk
+					printHealthWarnings(h.Problems)
+				}
 				return fmt.Errorf("the node at %s is not ready: %s", addr, strings.Join(unreadyLines(h.Problems), "; "))
 			}
 			if outputOf(cmd) == "text" {
 				fmt.Println("ok")
-				for _, line := range problemLines(h.Problems) {
-					fmt.Println("warning:", line)
-				}
+				printHealthWarnings(h.Problems)
 				if !live {
 					printChangesOf(cmd.Context(), addr)
 				}
@@ -69,6 +73,12 @@ Exit codes:
 	adminFlags(cmd)
 	cmd.Flags().BoolVar(&live, "live", false, "check only whether the node runs")
 	return cmd
+}
+
+func printHealthWarnings(all []admin.Problem) {
+	for _, line := range problemLines(slices.DeleteFunc(slices.Clone(all), func(p admin.Problem) bool { return p.Severity != admin.Warning })) {
+		fmt.Println("warning:", line)
+	}
 }
 
 // printChangesOf prints the changes of members in which a node takes part. The node is ready, so it

@@ -71,6 +71,7 @@ func TestHelp(t *testing.T) {
 
 // A wrong command line prints the error first, then where to read on. The exit code is 1.
 func TestWrongCommandLines(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ args, want string }{
 		{"nonsense", "unknown command \"nonsense\" for \"anode\"\nSee 'anode --help'.\n"},
 		{"gte a -o json", "unknown command \"gte\" for \"anode\": do you mean 'get'?\n"},
@@ -102,6 +103,7 @@ func TestWrongCommandLines(t *testing.T) {
 
 // Other mistakes take one line, and sometimes one with a hint. The exit code is 1.
 func TestMistakes(t *testing.T) {
+	t.Parallel()
 	broken := filepath.Join(t.TempDir(), "broken.yaml")
 	if err := os.WriteFile(broken, []byte("cluster: 1\nnode: a\ndata-dir: /x\nreplicas: 1\nshard: 4\nnodes: [{name: a, host: 127.0.0.1, port: 7000}]\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -122,7 +124,6 @@ func TestMistakes(t *testing.T) {
 		{[]string{"health", "--admin", "127.0.0.1:1"}, "cannot connect to the admin endpoint at 127.0.0.1:1"},
 		{[]string{"health", "--admin", "127.0.0.1:1,127.0.0.1:2"}, "anode health asks one node"},
 		{[]string{"rebalance", "--replicas", "4"}, "--replicas is 4: must be 1, 3, 5, 7 or 9"},
-		{[]string{"rebalance", "--transport", "tcp"}, "this command needs UDP"},
 		{[]string{"node", "drain", ""}, `"" is not the name of a node`},
 		{[]string{"recover", "--wait", "-1s"}, "--wait is -1s"},
 		{[]string{"get", "--raw", "a", "b"}, "--raw prints the value of one key"},
@@ -131,6 +132,8 @@ func TestMistakes(t *testing.T) {
 		{[]string{"get", "a", "--key-file", "/no/keys"}, "/no/keys"},
 		{[]string{"get", "a", "--config", "/no/file"}, "/no/file"},
 		{[]string{"get", "a", "--servers", "127.0.0.1:1", "--timeout", "100ms"}, "cannot connect to 127.0.0.1:1 within 100ms"},
+		{[]string{"dump", broken}, "exists: choose another name"},
+		{[]string{"dump", broken + "/below"}, "not a directory"},
 		{[]string{"scan", "--limit", "-1"}, "--limit is -1"},
 		{[]string{"txn", "gte a"}, `line 1, column 1: `},
 		{[]string{"txn", "get a", "put b"}, "line 2, column 1: put has no value"},
@@ -151,6 +154,7 @@ func TestMistakes(t *testing.T) {
 
 // Commands wait for nodes that may be starting, but soon say that none runs.
 func TestNothingListens(t *testing.T) {
+	t.Parallel()
 	await(t, "a note and a hint", func() bool {
 		_, errs, exit := run(t, "get", "a", "--servers", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2s")
 		first, last, _ := strings.Cut(strings.TrimSpace(errs), "\n")
@@ -161,6 +165,7 @@ func TestNothingListens(t *testing.T) {
 
 // An admin endpoint listens at a TCP port, and nodes answer clients at UDP ports.
 func TestTheAdminAddressIsNoServer(t *testing.T) {
+	t.Parallel()
 	admin, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -260,6 +265,7 @@ func serve(t *testing.T, path string, flags ...string) (cmd *exec.Cmd, said chan
 
 // A signal stops a node with exit code 0. A second node cannot use the same directory or address.
 func TestServe(t *testing.T) {
+	t.Parallel()
 	path, addr := oneNode(t)
 	for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		cmd, said := serve(t, path)
@@ -288,6 +294,7 @@ func TestServe(t *testing.T) {
 // With -o json every line of the log is an object. Other commands find the node through its
 // configuration file.
 func TestServeInJSON(t *testing.T) {
+	t.Parallel()
 	path, _ := oneNode(t)
 	cmd, said := serve(t, path, "-o", "json")
 	for _, command := range []string{"status", "health"} {

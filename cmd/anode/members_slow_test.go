@@ -1,4 +1,4 @@
-//go:build slow && linux
+//go:build linux
 
 package main_test
 
@@ -196,6 +196,7 @@ func (b *bank) audit(t *testing.T) {
 // A cluster begins as one node and grows to five. A machine dies and is replaced, and the first
 // three retire. The bank knows only the address of the first node, and notices nothing.
 func TestSlowMachinesComeAndGo(t *testing.T) {
+	t.Parallel()
 	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
 	defer func() {
 		for name := range f.running {

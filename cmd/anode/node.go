@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 func nodeCommand() *cobra.Command {
@@ -63,11 +63,7 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
-				c, err := lookAtCluster(ctx, m)
-				if err != nil {
-					return err
-				}
+			return inspectCluster(ctx, cmd, func(c *overview.Cluster) error {
 				if outputOf(cmd) == "text" {
 					_, err := fmt.Println(strings.Join(c.NodeTable(), "\n"))
 					return err

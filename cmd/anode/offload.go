@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 func offloadCommand() *cobra.Command {
@@ -56,7 +56,7 @@ Exit codes:
 			}
 			request := admin.OffloadRequest{Offloads: offloads.String(), Off: args[0] == "off"}
 			if cmd.Flags().Changed("shard") {
-				id := shard.ID(shardID)
+				id := topology.ID(shardID)
 				request.Shard = &id
 			}
 			return askNodes(addrs, func(node *adminclient.Client) error {

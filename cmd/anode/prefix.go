@@ -13,14 +13,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/txn"
-)
-
-// Limits of one transaction of `anode delete --prefix`. A scan also reads the values.
-const (
-	deleteBatchKeys       = 1000
-	deleteBatchKeyBytes   = txn.BasicTransactionKeyBytes / 2
-	deleteBatchValueBytes = 16 << 20
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // prefixFlag is --prefix. Alone it says that an argument is a prefix. It also takes one after "=".
@@ -61,17 +54,16 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
-		for start := ""; ; {
-			keys, err := deleteBatch(ctx, db, timeout, client.ScanOptions{Prefix: prefix, Start: start, Limit: deleteBatchKeys})
+		for start := prefix; start != ""; {
+			step, cancel := context.WithTimeout(ctx, timeout)
+			n, next, err := link.Client(db).DeleteBatch(step, prefix, start)
+			cancel()
 			if err != nil && total == 0 {
 				return unchanged(err)
 			} else if err != nil {
 				return fmt.Errorf("%w; %d keys were deleted before: repeat the command for the rest", err, total)
 			}
-			if len(keys) == 0 {
-				break
-			}
-			total, start = total+len(keys), keys[len(keys)-1]+"\x00"
+			total, start = total+int(n), next
 			fmt.Fprintf(progressWriter(), "%d keys\r", total)
 		}
 		if total == before {
@@ -83,31 +75,6 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 		}
 	}
 	return nil
-}
-
-// deleteBatch deletes the first keys of a range. It finds them in a snapshot, so that writers in
-// the range cause no conflicts.
-func deleteBatch(ctx context.Context, db *client.Client, timeout time.Duration, opts client.ScanOptions) (keys []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	snapshot, err := db.Snapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	keyBytes, valueBytes := 0, 0
-	for pair, err := range snapshot.Scan(ctx, opts) {
-		if err != nil {
-			return nil, err
-		}
-		keys, keyBytes, valueBytes = append(keys, pair.Key), keyBytes+len(pair.Key), valueBytes+len(pair.Value)
-		if keyBytes > deleteBatchKeyBytes || valueBytes > deleteBatchValueBytes {
-			break
-		}
-	}
-	if len(keys) == 0 {
-		return nil, nil
-	}
-	return keys, deleteKeys(ctx, db, keys)
 }
 
 // hintAtPattern explains why no key begins with a prefix, if the prefix looks like a pattern.

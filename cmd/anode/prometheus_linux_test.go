@@ -17,6 +17,7 @@ import (
 // Two dead nodes of three raise an alert, and a change of leader does not: see the tests in the
 // file.
 func TestAlerts(t *testing.T) {
+	t.Parallel()
 	promtool := installed(t, "promtool")
 	for _, args := range [][]string{{"check", "rules", "alerts.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		cmd := exec.CommandContext(t.Context(), promtool, args...)
@@ -113,7 +114,8 @@ func expressions(t *testing.T) (all []string) {
 
 // A real Prometheus scrapes a real cluster. Every panel of the dashboard has data. When two of
 // three nodes are killed, it notices that the shards have no leader.
-func TestPrometheusWatchesACluster(t *testing.T) {
+func TestSlowPrometheusWatchesACluster(t *testing.T) {
+	t.Parallel()
 	installed(t, "prometheus")
 	nodes := startProcesses(t)
 	nodes.formed()

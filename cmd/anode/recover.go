@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const recoverHelp = `Show which shards have lost data and what is left of them. With
@@ -76,7 +76,7 @@ func recoverCommand() *cobra.Command {
 				return err
 			}
 			if cmd.Flags().Changed("shard") {
-				id := shard.ID(shardID)
+				id := topology.ID(shardID)
 				lost = slices.DeleteFunc(lost, func(l adminclient.LostShard) bool { return l.Shard != id })
 				if accept && len(lost) == 0 { // the node says why it refuses
 					lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: id}}}

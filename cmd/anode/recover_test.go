@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -156,9 +156,9 @@ func within(t *testing.T, d time.Duration) context.Context {
 }
 
 // keyOf returns a key of a shard.
-func keyOf(g shard.ID) string {
+func keyOf(g topology.ID) string {
 	for i := 0; ; i++ {
-		if key := fmt.Sprintf("key %d", i); shard.NewMap(2).Of([]byte(key)) == g {
+		if key := fmt.Sprintf("key %d", i); topology.NewMap(2).Of([]byte(key)) == g {
 			return key
 		}
 	}
@@ -167,6 +167,7 @@ func keyOf(g shard.ID) string {
 // All nodes of a cluster are killed and restarted, with the durability that is the default. They go
 // on with all data, and their status says what is on disk.
 func TestAllNodesAreKilledAndLoseNothing(t *testing.T) {
+	t.Parallel()
 	p := startProcesses(t)
 	p.must("txn", "put a 1; put b 2; put c 3")
 	p.kill()
@@ -187,7 +188,7 @@ func TestAllNodesAreKilled(t *testing.T) {
 	t.Setenv("ANODE_DURABILITY", "memory")
 	p := startProcesses(t)
 	old := p.open()
-	for g := range shard.ID(2) {
+	for g := range topology.ID(2) {
 		if err := old.Put(within(t, patience), keyOf(g), []byte("before")); err != nil {
 			t.Fatal(err)
 		}
@@ -270,7 +271,7 @@ func (p *processes) stopped() {
 func (p *processes) isClosed(old *client.Client) {
 	p.t.Helper()
 	for name, db := range map[string]*client.Client{"a client from before": old, "a new client": p.open()} {
-		for g := range shard.ID(2) {
+		for g := range topology.ID(2) {
 			_, getErr := db.Get(within(p.t, patience), keyOf(g))
 			putErr := db.Put(within(p.t, patience), keyOf(g), nil)
 			for _, err := range []error{getErr, putErr} {

@@ -110,6 +110,7 @@ func TestRedisServerOfANode(t *testing.T) {
 }
 
 func TestDemoServesRedis(t *testing.T) {
+	t.Parallel()
 	host := loopback()
 	_, line := standing(t, "--listen", host+":7000", "--nodes", "1", "--admin", "off", "--offload", "off", "--redis", host+":0", "-o", "json")
 	var at struct{ Redis string }

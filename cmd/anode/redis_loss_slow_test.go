@@ -1,5 +1,3 @@
-//go:build slow
-
 package main_test
 
 import (
@@ -13,8 +11,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A hash is renamed from shard 0 to shard 1. Then shard 0 is lost, and comes back as it was before.
@@ -25,7 +23,7 @@ func TestSlowRenamedCollectionSurvivesALoss(t *testing.T) {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			p := startProcesses(t)
-			at := func(g shard.ID, name string) string { return fmt.Sprintf(`"{%s}%s"`, keyOf(g), name) }
+			at := func(g topology.ID, name string) string { return fmt.Sprintf(`"{%s}%s"`, keyOf(g), name) }
 			old, renamed, file := at(0, "old"), at(1, "new"), filepath.Join(p.dir, "a.dump")
 
 			_, do, stop := p.serveRedis()

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 func restoreCommand() *cobra.Command {
@@ -31,6 +31,11 @@ With the DIR of 'anode backup', restore all keys as they were at the time that
 and nothing else. The times are those of the shards' clocks. The command first
 makes a dump in $TMPDIR, which needs room for twice the data. A backup that is
 known to lack writes fails --check, and is restored only with --incomplete.
+--check also prints all times that the backup has, and its gaps.
+
+With --users, also restore the users and their rights as they were at that time.
+Credentials that were revoked later are valid again. Each backup has the users,
+and a dump if it was taken with --users.
 
 A restore consists of many transactions. Let clients in when it is done.
 Keys keep the time at which they expire. If it has passed, they are left out.
@@ -77,6 +82,7 @@ Exit codes:
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted restore")
 	cmd.Flags().Uint32Var(&r.shard, "shard", 0, "`number` of the only shard to restore; writes only missing keys")
 	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "restore a backup although it is known to lack writes")
+	cmd.Flags().BoolVar(&r.users, "users", false, "also restore the users and their rights; needs an admin")
 	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard")
 	cmd.MarkFlagsMutuallyExclusive("check", "incomplete")
 	return cmd
@@ -88,6 +94,7 @@ type restoreRun struct {
 	at            string
 	resume, check bool
 	incomplete    bool
+	users         bool
 	shard         uint32
 }
 
@@ -107,22 +114,41 @@ func (r *restoreRun) dump(path string) error {
 	for _, warning := range whole.Unreserved.Warnings() {
 		fmt.Fprintln(os.Stderr, warning)
 	}
+	if r.users && whole.Users == nil {
+		return errors.New("the dump was taken without --users, and has none; nothing was written\n" +
+			"Hint: restore it without --users; `anode user sync` reads a list of users")
+	}
 	if r.check {
-		return printSummary(os.Stdout, outputOf(r.cmd), "ok", &whole)
+		return printSummary(os.Stdout, outputOf(r.cmd), "ok", &whole, backupTimes{})
+	}
+	return r.write(file, &whole)
+}
+
+// write restores a dump that is known to be complete.
+func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
+	if err := r.checkUsers(&whole.Head); err != nil {
+		return err
 	}
 	for _, i := range incompleteShards(&whole.Head) {
 		fmt.Fprintln(os.Stderr, &i)
 	}
 	return withAllKeys(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
-		to := dump.Restore{DB: db, File: file, Whole: whole, Timeout: timeout, Resume: r.resume, Progress: progressWriter()}
+		to := dump.Restore{DB: db, File: file, Whole: *whole, Timeout: timeout, Resume: r.resume, Progress: longProgress()}
+		if r.users {
+			to.Flags = "--users "
+		}
 		if r.oneShard() {
 			to.Shard = &r.shard
 		}
 		counts, err := to.Run(ctx)
+		valid := 0
+		if err == nil && r.users {
+			valid, err = r.restoreUsers(&whole.Head)
+		}
 		if err != nil {
 			return err
 		}
-		return printRestored(r.cmd, whole.Pairs, counts)
+		return printRestored(r.cmd, whole.Pairs, counts, valid)
 	})
 }
 
@@ -137,7 +163,15 @@ func (r *restoreRun) backup(dir string) error {
 	if err != nil {
 		return err
 	}
-	if !r.check && !r.resume && !r.oneShard() {
+	if r.check {
+		var out io.Writer
+		if outputOf(r.cmd) == "json" { // only that shows the checksum of the dump, which takes long
+			out = io.Discard
+		}
+		_, err := r.replay(from, at, out)
+		return err
+	}
+	if !r.resume && !r.oneShard() {
 		// The dump can take long, so this is checked now and not only after it.
 		if err := withAllKeys(r.cmd, dump.CheckEmpty); err != nil {
 			return err
@@ -147,43 +181,58 @@ func (r *restoreRun) backup(dir string) error {
 	if err != nil {
 		return err
 	}
-	path := f.Name()
-	_ = f.Close() // it is empty
-	s, err := from.Dump(at, path, progressWriter())
+	s, err := r.replay(from, at, f)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	fmt.Fprintf(os.Stderr, "restoring %d keys as of %s\n", s.Pairs, time.Unix(0, s.Time).UTC().Format(time.RFC3339Nano))
+	file, err := dump.Open(f.Name())
 	if err != nil {
-		_ = os.Remove(path)
-		if errors.Is(err, syscall.ENOSPC) {
-			return fmt.Errorf("%w\nHint: set TMPDIR to a directory with room for twice the data", err)
-		}
 		return err
 	}
-	if at.IsZero() {
-		if lacks := from.Lacks(time.Unix(0, s.Time)); lacks != nil {
-			if err := r.lacking(&s, lacks); err != nil {
-				return errors.Join(err, os.Remove(path))
-			}
-		}
+	defer file.Close()
+	if err := r.write(file, &s); err != nil {
+		return fmt.Errorf("%w\nNote: %s has the dump of that time; delete it when it is no longer needed", err, f.Name())
 	}
-	if !r.check {
-		fmt.Fprintf(os.Stderr, "restoring %d keys as of %s\n", s.Pairs, time.Unix(0, s.Time).UTC().Format(time.RFC3339Nano))
-	}
-	if err = r.dump(path); err != nil && !r.check {
-		return err
-	}
-	return errors.Join(err, os.Remove(path))
+	return os.Remove(f.Name())
 }
 
-// lacking reports that a backup lacks writes. It returns nil if the restore is to go on.
-func (r *restoreRun) lacking(s *dump.Summary, lacks error) error {
-	if r.incomplete {
-		fmt.Fprintln(os.Stderr, "warning:", lacks)
-		return nil
+// replay makes the dump of a backup, and says what the backup lacks. With --check it prints the
+// result.
+func (r *restoreRun) replay(from *backup.Archive, at time.Time, out io.Writer) (dump.Summary, error) {
+	s, err := from.Dump(at, out, longProgress())
+	if isFull(err) {
+		err = fmt.Errorf("%w\nHint: set TMPDIR to a directory with room for twice the data", err)
 	}
-	err := fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, s.Pairs)
+	if err != nil {
+		return s, err
+	}
+	times := from.Times()
+	has := backupTimes{times, times.Gaps(), from.Behind(times.Last().To)}
+	printGaps(os.Stderr, has.Gaps)
+	for _, damage := range from.Damaged {
+		fmt.Fprintln(os.Stderr, "warning:", damage)
+	}
+	result := "ok"
+	if at.IsZero() {
+		end := time.Unix(0, s.Time)
+		if len(has.Behind) > 0 {
+			fmt.Fprintln(os.Stderr, "warning:", describeBehind(has.Behind, times))
+		}
+		if early := times.Last().To.Sub(end); early > 0 {
+			fmt.Fprintf(os.Stderr, "warning: the last %v of the backup cannot be restored, because it lacks the outcome of a transaction\n", early)
+		}
+		if lacks := from.Lacks(end); lacks != nil && r.incomplete {
+			fmt.Fprintln(os.Stderr, "warning:", lacks)
+		} else if lacks != nil {
+			result = "incomplete"
+			err = fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, s.Pairs)
+		}
+	}
 	if r.check {
-		return errors.Join(err, printSummary(os.Stdout, outputOf(r.cmd), "incomplete", s))
+		err = errors.Join(err, printSummary(os.Stdout, outputOf(r.cmd), result, &s, has))
 	}
-	return err
+	return s, err
 }
 
 // parseTime reads the time of --at. Without a time zone, it is that of this machine.
@@ -197,7 +246,7 @@ func parseTime(text string) (t time.Time, err error) {
 	return t, nil
 }
 
-func printRestored(cmd *cobra.Command, keys uint64, c dump.Counts) error {
+func printRestored(cmd *cobra.Command, keys uint64, c dump.Counts, credentials int) error {
 	text := fmt.Sprintf("restored: %d of %d keys written; %d existed already, %d exist with another value and were not changed\n",
 		c.Written, keys, c.Same, c.Left)
 	if c.Expired > 0 {
@@ -206,9 +255,13 @@ func printRestored(cmd *cobra.Command, keys uint64, c dump.Counts) error {
 	if c.Renamed > 0 {
 		text += fmt.Sprintf("%d Redis keys exist under another name and were not written\n", c.Renamed)
 	}
+	if credentials > 0 {
+		text += fmt.Sprintf("users are restored; valid credentials: %d\n", credentials)
+	}
 	return printResult(cmd, struct {
 		Result string `json:"result"`
 		Keys   uint64 `json:"keys"`
 		dump.Counts
-	}{"restored", keys, c}, "%s", text)
+		Credentials int `json:"credentials,omitempty"`
+	}{"restored", keys, c, credentials}, "%s", text)
 }

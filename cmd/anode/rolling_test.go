@@ -192,7 +192,7 @@ func stopAlone(t *testing.T, signals int) string {
 
 // Three rolling restarts change the keys as in docs/operations.md. Clients are served all the time,
 // and nothing is lost.
-func TestKeysAreChanged(t *testing.T) {
+func TestSlowKeysAreChanged(t *testing.T) {
 	p := startProcesses(t)
 	const (
 		oldReplica, newReplica = "00112233445566778899aabbccddeeff", "0f1e2d3c4b5a69788796a5b4c3d2e1f0"

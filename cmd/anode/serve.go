@@ -16,8 +16,6 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/privileges"
 	"github.com/anodekv/anode/cmd/anode/internal/systemd"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/shard/server"
 )
 
 const serveHelp = `Run a node of a cluster until SIGINT or SIGTERM.
@@ -26,7 +24,9 @@ Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
 its data in ./anode-data. Give it an --address in the network if other machines
 are to reach it. With --join, a node joins a running cluster; 'anode rebalance'
 then gives it replicas. Under the name of a dead node, it replaces that one.
-Unless "encryption" is set, it takes the mode of the cluster, and keeps it.
+It takes encryption, durability and loss-window from the cluster, unless they
+are set. A setting that is left out weakens nothing: the data directory keeps
+these three, and key-file, clock-drift, tls-cert and tls-key.
 
 Nodes that found a cluster use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
@@ -161,29 +161,19 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 		}
 		return ""
 	})
+	go keepSettings(running, settings)
 	c.Log.Info("node started; stop it with SIGINT or SIGTERM")
 	return node.Wait()
-}
-
-// startNode starts a node. If its settings name no mode of encryption, and it joins a cluster that
-// encrypts, it takes the mode of that.
-func startNode(ctx context.Context, s *config.Settings) (*server.Node, error) {
-	node, err := server.Start(ctx, s.Server)
-	weaker, ok := errors.AsType[*remote.WeakerError](err)
-	if !ok || !s.Learns {
-		return node, err
-	}
-	if err := s.Learn(weaker.Cluster); err != nil {
-		return nil, err
-	}
-	s.Server.Log.Info("the node takes the mode of the cluster that it joins, and keeps it in its data directory", "encryption", weaker.Cluster.String())
-	return server.Start(ctx, s.Server)
 }
 
 // explainStart adds to the error of a node that cannot start what the user can do about it.
 func explainStart(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w\nHint: a node may run there already; each node of a host needs its own --address and --admin", err)
+	}
+	if errors.Is(err, syscall.EROFS) && systemd.Supervises() {
+		return fmt.Errorf("%w\nHint: the unit can write only to /var/lib/anode; for another data-dir, run 'systemctl edit anode', "+
+			"and set ReadWritePaths= in [Service] and RequiresMountsFor= in [Unit]", err)
 	}
 	return err
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 func setupCommand() *cobra.Command {

@@ -1,4 +1,4 @@
-//go:build slow && linux
+//go:build linux
 
 package main_test
 
@@ -15,6 +15,7 @@ import (
 // One node goes down to one shard, grows to five nodes with eight, and ends with four nodes and
 // three shards. The bank notices nothing.
 func TestSlowShardsComeAndGo(t *testing.T) {
+	t.Parallel()
 	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
 	defer func() {
 		for name := range f.running {

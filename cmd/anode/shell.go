@@ -17,7 +17,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 func shellCommand() *cobra.Command {

@@ -11,13 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/statefulset"
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -36,7 +35,7 @@ Exit codes:
 // statefulSetCommand returns the commands that the Helm chart runs. The image has no shell.
 func statefulSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "statefulset", Short: "Commands of the Helm chart", Hidden: true}
-	cmd.AddCommand(podServeCommand(), podAwaitCommand(), podTakeCommand(),
+	cmd.AddCommand(podServeCommand(), podAwaitCommand(), podTakeCommand(), podBackupCommand(),
 		hookCommand("drain", "Drain the nodes of the pods that a StatefulSet is about to lose", hook.drain),
 		hookCommand("settle", "Wait for the pods, remove the nodes of former ones, and rebalance", hook.settle))
 	return cmd
@@ -90,7 +89,7 @@ func podTakeCommand() *cobra.Command {
 		Example: "  kubectl exec anode-0 -- /anode statefulset take /dev/shm/shop.key > shop.key",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := access.ReadKeys(args[0])
+			keys, err := keyfile.ReadKeys(args[0])
 			if err != nil {
 				return err
 			}
@@ -159,7 +158,7 @@ func (h hook) drain(ctx context.Context) error {
 	}
 	// A cluster that answers also knows the surplus nodes whose pods wait for a host.
 	answers := func(*overview.Cluster) error { return nil }
-	if !h.set.SurplusMayRun(ctx, c.Servers, net.DefaultResolver.LookupHost) && h.inspect(ctx, answers) != nil {
+	if !h.set.SurplusMayRun(ctx, c.Servers, net.DefaultResolver.LookupHost) && inspectCluster(ctx, h.cmd, answers) != nil {
 		printWarnings([]string{"no node answers, and no running pod is to go, so nothing is drained"})
 		return ctx.Err()
 	}
@@ -205,7 +204,7 @@ func (h hook) settle(ctx context.Context) error {
 func (h hook) change(ctx context.Context, action membership.Action, pick func(*overview.Cluster) []string) error {
 	var limit time.Time
 	for {
-		err := h.inspect(ctx, func(c *overview.Cluster) error {
+		err := inspectCluster(ctx, h.cmd, func(c *overview.Cluster) error {
 			q := membership.Request{Action: action}
 			if pick != nil {
 				if q.Nodes = pick(c); len(q.Nodes) == 0 {
@@ -227,7 +226,7 @@ func (h hook) await(ctx context.Context, pending func(*overview.Cluster) error) 
 		return false, err
 	}
 	for said := ""; ; waited = true {
-		if err = h.inspect(ctx, pending); err == nil || !wait.Sleep(ctx, 2*lookEvery) {
+		if err = inspectCluster(ctx, h.cmd, pending); err == nil || !wait.Sleep(ctx, 2*lookEvery) {
 			return waited, err
 		}
 		if err.Error() != said {
@@ -235,15 +234,4 @@ func (h hook) await(ctx context.Context, pending func(*overview.Cluster) error) 
 			fmt.Fprintln(os.Stderr, "waiting:", said)
 		}
 	}
-}
-
-// inspect calls fn with the present state of the cluster.
-func (h hook) inspect(ctx context.Context, fn func(*overview.Cluster) error) error {
-	return withMonitor(ctx, h.cmd, func(m *client.Monitor) error {
-		c, err := lookAtCluster(ctx, m)
-		if err != nil {
-			return err
-		}
-		return fn(c)
-	})
 }

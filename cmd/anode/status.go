@@ -20,12 +20,13 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -52,6 +53,7 @@ replicas, disks and offloads in detail:
               no_quorum, no_leader, rolling_back, reclaiming: the shard does
               not serve
               lost: the shard has lost data, see 'anode recover'
+              differs: the replica has other data than most members
   LEVEL       feature level of the shard, see docs/upgrading.md
   APPLIED     log entries that the replica has executed
   BEHIND      log entries that it has not executed yet
@@ -78,11 +80,7 @@ Exit codes:
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			return withMonitor(ctx, cmd, func(m *client.Monitor) error {
-				c, err := lookAtCluster(ctx, m)
-				if err != nil {
-					return err
-				}
+			return inspectCluster(ctx, cmd, func(c *overview.Cluster) error {
 				return printCluster(cmd, c)
 			})
 		},
@@ -115,6 +113,17 @@ func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monito
 	}
 	defer m.Close()
 	return fn(m)
+}
+
+// inspectCluster calls fn with the present state of the cluster.
+func inspectCluster(ctx context.Context, cmd *cobra.Command, fn func(*overview.Cluster) error) error {
+	return withMonitor(ctx, cmd, func(m *client.Monitor) error {
+		c, err := lookAtCluster(ctx, m)
+		if err != nil {
+			return err
+		}
+		return fn(c)
+	})
 }
 
 // openMonitor searches the cluster. It lowers the time limit of the settings to [searchTime].
@@ -390,3 +399,38 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 
 // formatBytes formats a size with two or three digits.
 func formatBytes(n int64) string { return overview.Bytes(n) }
+
+// printChanges prints the changes of members and moves of slots in which each node takes part.
+func printChanges(out io.Writer, nodes []admin.NodeStatus) {
+	for i := range nodes {
+		for _, line := range changeLines(&nodes[i]) {
+			fmt.Fprintf(out, "\nnode %s: change: %s\n", nodes[i].Node, line)
+		}
+	}
+}
+
+// changeLines says which shards a node copies, and what the changes of its own shards wait for, as
+// far as it knows.
+func changeLines(n *admin.NodeStatus) []string {
+	var c overview.Cluster
+	for i := range n.Replicas {
+		if r := &n.Replicas[i]; len(r.Change.Wanted) > 0 {
+			c.Shards = append(c.Shards, overview.Shard{Shard: uint32(r.Shard), Change: &overview.Change{Waits: status.Wait(r.Change.Waits), Nodes: r.Change.Nodes}})
+		}
+	}
+	lines := c.Changes()
+	for i := range n.Replicas {
+		if s := &n.Replicas[i].Slots; s.Target != nil {
+			m := overview.Move{Step: s.Step, Target: *s.Target, Slots: s.Moving, Waits: s.Waits}
+			lines = append(lines, fmt.Sprintf("%v: %s", n.Replicas[i].Shard, m.Words()))
+		}
+	}
+	for _, l := range n.Learners {
+		what := "this node has copied it"
+		if !l.Ready {
+			what = "this node copies it, and has " + formatBytes(l.Copied)
+		}
+		lines = append(lines, fmt.Sprintf("shard %d: %s", uint32(l.Shard), what))
+	}
+	return lines
+}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -24,7 +24,7 @@ func TestFormatBytes(t *testing.T) {
 
 // The table is in the order of the shards. What to do about a lost shard is printed once.
 func TestTable(t *testing.T) {
-	replica := func(group shard.ID, r admin.ReplicaStatus) admin.ReplicaStatus {
+	replica := func(group topology.ID, r admin.ReplicaStatus) admin.ReplicaStatus {
 		r.Shard = group
 		return r
 	}
@@ -39,7 +39,7 @@ func TestTable(t *testing.T) {
 			replica(3, admin.ReplicaStatus{Status: "forming", OtherLayout: []string{"b", "c"}}),
 		}},
 	}
-	zero, three := shard.ID(0), shard.ID(3)
+	zero, three := topology.ID(0), topology.ID(3)
 	nodes[1].Problems = []admin.Problem{
 		{Cause: admin.CauseNoQuorum, Severity: admin.Failure, Shard: &zero, Text: "no quorum"},
 		{Cause: admin.CauseNoQuorum, Severity: admin.Failure, Shard: &three, Text: "no quorum"},

@@ -105,6 +105,7 @@ func (m *terminal) ends() {
 }
 
 func TestTopOnATerminal(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	for _, key := range []string{"q", "\x03"} {
 		top := s.onTerminal("top")
@@ -127,6 +128,7 @@ func TestTopOnATerminal(t *testing.T) {
 }
 
 func TestShellOnATerminal(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	shell := s.onTerminal("shell")
 	shell.shows("anode> ")
@@ -161,6 +163,7 @@ func TestShellOnATerminal(t *testing.T) {
 
 // If a command of a pasted transaction fails, the others do not run on their own.
 func TestFailedTransactionOnATerminal(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.want(0, "", "", "put", "greeting", "hello")
 	shell := s.onTerminal("shell")
@@ -191,6 +194,7 @@ func TestFailedTransactionOnATerminal(t *testing.T) {
 
 // The state of a shard has a colour on a terminal alone.
 func TestStatusOnATerminal(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	s.ready()
 	status := s.onTerminal("status")

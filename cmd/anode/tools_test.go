@@ -44,6 +44,7 @@ func loopback() string {
 // The other commands accept the addresses that the demo prints. A signal ends the demo with exit
 // code 0.
 func TestDemoListens(t *testing.T) {
+	t.Parallel()
 	host := loopback()
 	cmd, line := standing(t, "--listen", host+":7000", "--shards", "2", "--admin", host+":7070")
 	if want := fmt.Sprintf("%[1]s:7000,%[1]s:7003,%[1]s:7006\n", host); line != want {
@@ -80,6 +81,7 @@ func TestDemoListens(t *testing.T) {
 
 // With a key file, the demo cluster answers only clients that have the key.
 func TestDemoListensWithKeys(t *testing.T) {
+	t.Parallel()
 	keys := filepath.Join(t.TempDir(), "keys")
 	drawn, _, exit := run(t, "config", "keys")
 	if again, _, _ := run(t, "config", "keys"); exit != 0 || again == drawn {
@@ -104,6 +106,7 @@ func TestDemoListensWithKeys(t *testing.T) {
 
 // A node that waits for other nodes is live and not ready.
 func TestHealthOfANodeAlone(t *testing.T) {
+	t.Parallel()
 	host, dir := loopback(), t.TempDir()
 	path := filepath.Join(dir, "anode.yaml")
 	file := fmt.Sprintf("cluster: 1\nnode: a\nadmin: %[1]s:7070\ndata-dir: %[2]s/data\nnodes:\n- {name: a, host: %[1]s, port: 7000}\n- {name: b, host: %[1]s, port: 7100}\n- {name: c, host: %[1]s, port: 7200}\n", host, dir)
@@ -182,6 +185,7 @@ func TestConfigCommands(t *testing.T) {
 
 // On a terminal the demo shows its rates.
 func TestProgressOnATerminal(t *testing.T) {
+	t.Parallel()
 	if all := onTerminal(t, "demo", "--for", "3s", "--shards", "1"); !strings.Contains(all, "commits/s") {
 		t.Errorf("no rates on the terminal:\n%s", all)
 	}

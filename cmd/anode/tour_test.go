@@ -43,6 +43,7 @@ func console(t *testing.T, page, section string) (steps []step) {
 // The commands of docs/tutorial.md print exactly what the page shows, except for addresses and for
 // what it shows as "…".
 func TestTutorial(t *testing.T) {
+	t.Parallel()
 	steps := console(t, "../../docs/tutorial.md", "The command line")
 	if len(steps) < 10 || !strings.HasPrefix(steps[0].command, "make build") || !strings.HasPrefix(steps[1].command, "bin/anode demo --listen 127.0.0.1:7000") {
 		t.Fatalf("the tutorial does not begin with a cluster: %+v", steps)
@@ -116,7 +117,7 @@ func alike(got, want string) bool {
 	return len(lines) == strings.Count(want, "\n")+1
 }
 
-// The commands of docs/operations.md create a configuration file and keys with which nodes and
+// The commands of docs/install.md create a configuration file and keys with which nodes and
 // clients work.
 func TestOperationsConfiguration(t *testing.T) {
 	dir, ran := t.TempDir(), 0
@@ -125,7 +126,7 @@ func TestOperationsConfiguration(t *testing.T) {
 	}
 	here := strings.NewReplacer("/etc/anode/", dir+"/")
 	for _, section := range []string{"Configure", "Connect clients"} {
-		for _, s := range console(t, "../../docs/operations.md", section) {
+		for _, s := range console(t, "../../docs/install.md", section) {
 			// The other commands need root or a cluster.
 			name, _, _ := strings.Cut(strings.TrimPrefix(s.command, "(umask 077; "), " ")
 			if name != "anode" && name != "grep" || strings.Contains(s.command, "greeting") {

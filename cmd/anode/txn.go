@@ -11,7 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // maxScript is more than the statements of the largest transaction take if every byte is escaped.

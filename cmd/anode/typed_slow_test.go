@@ -1,5 +1,3 @@
-//go:build slow
-
 package main_test
 
 import (
@@ -121,14 +119,15 @@ func TestSlowReaderOfTheOutput(t *testing.T) {
 	}
 }
 
-// The commands of README's "Run a cluster" work as they stand, with three nodes on loopback.
-func TestSlowReadmeRunsACluster(t *testing.T) {
+// The commands of "Run a cluster by hand" in docs/install.md work as they stand, with three nodes
+// on loopback.
+func TestSlowManualRunsAClusterByHand(t *testing.T) {
 	t.Parallel()
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(readme), "## Run a cluster\n")
+	_, section, _ := strings.Cut(string(page), "## Run a cluster by hand\n")
 	dir, host := t.TempDir(), loopback()
 	blocks := strings.Split(strings.ReplaceAll(section, "/etc/anode", dir+"/etc"), "```")
 	file := strings.NewReplacer("10.0.0.1, port: 7", host+", port: 7", "10.0.0.2, port: 7", host+", port: 8", "10.0.0.3, port: 7", host+", port: 9").
@@ -143,7 +142,7 @@ func TestSlowReadmeRunsACluster(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(blocks[3]), "\n")
 	if len(lines) < 3 {
-		t.Fatalf("README shows only %q", lines)
+		t.Fatalf("the page shows only %q", lines)
 	}
 	for _, line := range lines {
 		if !strings.HasPrefix(line, "anode serve") {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 func userCommand() *cobra.Command {
@@ -109,14 +109,11 @@ func userSetCommand() *cobra.Command {
 				return l.needsAll()
 			}
 			u := useradmin.Find(l.table, args[0])
-			changed, err := u.Set(*granted)
+			changed, err := u.SetAll(l, *granted)
 			if err != nil {
 				return err
 			}
-			if err := l.write(changed...); err != nil {
-				return err
-			}
-			return printCredentials(cmd, changed, "user %s: %s (before: %s)\n", u.Name, useradmin.Words(granted), useradmin.Words(&u.Valid()[len(changed)-1].Rights))
+			return printCredentials(cmd, changed, "user %s: %s (before: %s)\n", u.Name, useradmin.Words(granted), useradmin.Words(&u.Valid()[len(u.Valid())-1].Rights))
 		})
 	}
 	return cmd
@@ -155,13 +152,18 @@ If a shard does not answer, the credentials are revoked at the others.` + userEx
 				if err != nil {
 					return errors.Join(err, l.unread)
 				}
-				if err := l.write(revoked...); err != nil {
+				if old || cmd.Flags().Changed("id") || l.unread != nil {
+					err = l.Write(revoked...)
+				} else {
+					revoked, err = u.RevokeAll(l)
+				}
+				if err != nil {
 					return err
 				} else if l.unread != nil { // the user may have more credentials there
 					return errPartial{l.unread}
 				}
 				return printCredentials(cmd, revoked, "user %s: %d %s revoked, %d still valid\n",
-					u.Name, len(revoked), overview.Plural(len(revoked), "credential", "credentials"), len(u.Valid())-len(revoked))
+					u.Name, len(revoked), overview.Plural(len(revoked), "credential", "credentials"), max(len(u.Valid())-len(revoked), 0))
 			})
 		},
 	}
@@ -213,8 +215,8 @@ func userSyncCommand() *cobra.Command {
 		Long: `Give each shard the user records that other shards have, and those of a file
 from 'anode user list -o json'. The file "-" is standard input.
 
-Dumps and backups restore no users, so run this after a restore. The credentials
-of programs then work again. Nothing is removed, an older record replaces no
+After a restore, a file adds the users that the dump or backup lacks, and later
+revocations. Nothing is removed, an older record replaces no
 newer one, and a revoked credential stays revoked.` + userExitCodes,
 		Example: `  anode user sync users.json
   anode user sync`,
@@ -232,7 +234,7 @@ newer one, and a revoked credential stays revoked.` + userExitCodes,
 				if err != nil {
 					return fmt.Errorf("%s: %w", args[0], err)
 				}
-				if err := l.write(lacking...); err != nil {
+				if err := l.Write(lacking...); err != nil {
 					return err
 				}
 				now := l.table.Merge(lacking...)

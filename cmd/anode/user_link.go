@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/users"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -79,8 +80,19 @@ func explainUsers(err error) error {
 // errPartial is wrapped by the error of a change that some shards may have.
 type errPartial struct{ error }
 
-// write gives all shards the records, and those that they lack.
-func (l *userLink) write(records ...rights.Record) error {
+// Read returns the records of all shards, after the command has written its own.
+func (l *userLink) Read() (rights.Table, error) {
+	ctx, cancel := context.WithTimeout(l.ctx, l.timeout)
+	defer cancel()
+	table, err := users.Read(ctx, l.db)
+	if err != nil {
+		return table, errPartial{fmt.Errorf("the change is made, but may clash with that of another command: %w\nHint: repeat the command when all shards serve", err)}
+	}
+	return table, nil
+}
+
+// Write gives all shards the records, and those that they lack.
+func (l *userLink) Write(records ...rights.Record) error {
 	for i := range records {
 		// Shards that have the record already would deny the rest of the command.
 		if r := &records[i]; r.ID == l.own && !r.IsAdmin() {
@@ -117,7 +129,8 @@ func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User,
 		if l.unread != nil {
 			return l.needsAll()
 		}
-		r, err := plan(useradmin.Find(l.table, name), &file.Credential)
+		u := useradmin.Find(l.table, name)
+		r, err := plan(u, &file.Credential)
 		if errors.Is(err, useradmin.ErrPending) {
 			return fmt.Errorf("%s: %w", file.Pending(), err)
 		} else if err != nil {
@@ -126,8 +139,10 @@ func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User,
 		if err := file.Begin(); err != nil {
 			return err
 		}
-		if err := l.write(r); errors.As(err, new(errPartial)) {
+		if err := u.Issue(l, r); errors.As(err, new(errPartial)) {
 			return fmt.Errorf("%w; it goes on with the credential in %s", err, file.Pending())
+		} else if errors.Is(err, useradmin.ErrOvertaken) {
+			return errors.Join(err, os.Remove(file.Pending()))
 		} else if err != nil {
 			file.Abandon()
 			return err

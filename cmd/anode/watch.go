@@ -16,7 +16,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // watchFlags are the flags of `anode watch`.

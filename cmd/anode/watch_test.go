@@ -6,6 +6,7 @@ import (
 )
 
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	s := newSession(t)
 	stamps := regexp.MustCompile(`[0-9a-f]{16}-[-0-9a-f.]+`)
 	// watch returns the first stamp of the output.

@@ -36,6 +36,17 @@ storage:
   # The default is the default class of the cluster.
   className: ""
 
+backup:
+  # A PersistentVolumeClaim of yours that all pods can mount (ReadWriteMany). With it, a second
+  # container in each pod backs up its node all the time.
+  claim: ""
+  # How far back times can be restored.
+  keep: 7d
+  # The backup needs little. A restore in this container needs twice the memory of the largest shard.
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+    limits: {memory: 2Gi}
+
 # Keep the newest writes in the host's /dev/shm, where they also survive the end of a pod. It needs
 # a privileged namespace.
 hostShm: false

@@ -20,7 +20,9 @@ scripts:
 contents:
   - {src: files/anode, dst: /usr/bin/anode}
   - {src: anode.service, dst: /usr/lib/systemd/system/anode.service}
+  - {src: anode-backup.service, dst: /usr/lib/systemd/system/anode-backup.service}
   - {dst: /etc/anode, type: dir}
+  - {src: needrestart.conf, dst: /etc/needrestart/conf.d/anode.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: files/completions/anode.bash, dst: /usr/share/bash-completion/completions/anode}
   - {src: files/completions/anode.fish, dst: /usr/share/fish/vendor_completions.d/anode.fish}
   - {src: files/completions/anode.zsh, dst: /usr/share/zsh/vendor-completions/_anode, packager: deb}

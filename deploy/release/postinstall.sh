@@ -4,7 +4,7 @@ set -e
 getent group anode >/dev/null || groupadd --system anode
 getent passwd anode >/dev/null || useradd --system --gid anode --home-dir /var/lib/anode --no-create-home --shell /usr/sbin/nologin anode
 
-for file in /usr/local/bin/anode /etc/systemd/system/anode.service; do
+for file in /usr/local/bin/anode /etc/systemd/system/anode.service /etc/systemd/system/anode-backup.service; do
   [ ! -f "$file" ] || echo "anode: $file hides the file of this package; delete it unless you want that."
 done
 if [ -d /run/systemd/system ]; then

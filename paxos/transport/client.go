@@ -183,7 +183,7 @@ func (c *ClientConn) carry(p *peer, opened chan<- struct{}) {
 		return
 	}
 	close(opened)
-	conn.tunnel(p, nil, c.timeouts.dead, func(offset uint16, _ wire.Kind) (*arrivals, wire.Addr) {
+	conn.tunnel(p, nil, c.timeouts.dead, func(offset uint16, _ wire.Kind, _ int) (*arrivals, wire.Addr) {
 		return &c.arrivals, netip.AddrPortFrom(p.addr.Addr(), p.addr.Port()+offset)
 	})
 }

@@ -66,14 +66,24 @@ func (g *Gateway) serve(c *tcpConn) {
 	}
 	keepalives := time.NewTicker(g.timeouts.keepalive)
 	defer keepalives.Stop()
-	c.tunnel(p, keepalives.C, 2*g.timeouts.idle, func(offset uint16, kind wire.Kind) (*arrivals, wire.Addr) {
-		if !kind.FromClient() || kind == wire.KindPropose {
+	c.tunnel(p, keepalives.C, 2*g.timeouts.idle, func(offset uint16, kind wire.Kind, size int) (*arrivals, wire.Addr) {
+		if !passes(offset, kind, size) {
 			return nil, from
 		}
 		g.mu.RLock()
 		defer g.mu.RUnlock()
 		return g.ports[offset], from
 	})
+}
+
+// passes reports whether a datagram from a tunnel may go to a port. The base port takes nothing
+// larger than by UDP. It also takes a command's question for the directory, and checks its key.
+func passes(offset uint16, kind wire.Kind, size int) bool {
+	request := kind.FromClient() && kind != wire.KindPropose
+	if offset == 0 {
+		return size <= MaxDatagram && (request || kind == wire.KindFounding)
+	}
+	return request
 }
 
 // enter takes an authenticated connection, and ends an earlier one from the same address. It

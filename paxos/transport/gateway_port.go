@@ -9,11 +9,13 @@ import (
 
 // Attach returns a Conn that replaces conn, a port of this node, and also serves the clients of the
 // gateway. Their addresses are [wire.Tunneled]. If conn has streams, large datagrams from tunnels
-// share their memory. Otherwise they are dropped.
+// share their memory.
 func (g *Gateway) Attach(conn Conn) Conn {
 	p := &gatewayPort{Conn: conn, gateway: g, offset: conn.Local().Port() - g.base, arrivals: arrivals{wake: conn.Wake}}
 	if p.dual, _ = conn.(*dualConn); p.dual != nil {
 		p.arrivals.large = p.dual.streams.inbox
+	} else {
+		p.arrivals.large = newInbox(conn.Wake)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -32,13 +34,17 @@ type gatewayPort struct {
 }
 
 func (p *gatewayPort) Recv(into []Datagram, wait time.Duration) (int, error) {
-	room := into
-	if p.arrivals.some.Load() > 0 { // neither the socket nor the tunnels may starve
+	room, large := into, p.arrivals.large
+	if p.arrivals.some.Load() > 0 || p.dual == nil && large.some.Load() > 0 { // neither the socket nor the tunnels may starve
 		room, wait = into[:len(into)/2], 0
 	}
 	n, err := p.Conn.Recv(room, wait)
 	if err != nil {
 		return 0, err
+	}
+	if p.dual == nil { // otherwise the Conn has returned them
+		large.release()
+		n += large.pop(into[n : (n+len(into)+1)/2])
 	}
 	return n + p.arrivals.pop(into[n:]), nil
 }

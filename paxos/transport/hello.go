@@ -11,7 +11,7 @@ import (
 
 	"github.com/dchest/siphash"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -144,7 +144,7 @@ func TestConnectionsWhileKeysAreChanged(t *testing.T) {
 
 // Twelve slow connections of strangers, and twelve of somebody with the client key, once stopped
 // all writes for nine seconds.
-func TestSlowConnectionsDelayNobody(t *testing.T) {
+func TestThatSlowConnectionsDelayNobody(t *testing.T) {
 	alice, bob, client, slow := listenHasty(t, defaultTimeouts), listenHasty(t, endless), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.1")
 	for range 12 {
 		stranger(t, bob)

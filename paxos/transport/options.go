@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

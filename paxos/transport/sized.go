@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/pathmtu"
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -38,7 +38,7 @@ func (m *manager) sendThrough(p *peer, offset uint16, data []byte) {
 
 // route returns where a datagram of a tunnel goes, or nil, and the address that it seems to come
 // from.
-type route func(offset uint16, kind wire.Kind) (*arrivals, wire.Addr)
+type route func(offset uint16, kind wire.Kind, size int) (*arrivals, wire.Addr)
 
 // tunnel carries datagrams in both directions, until the connection fails, is closed, or is silent
 // for longer than patience.
@@ -67,13 +67,13 @@ func (c *tcpConn) receiveTunneled(patience time.Duration, route route) error {
 		return timeoutError(err)
 	}
 	c.m.counters.received.Add(1)
-	switch to, from := route(offset, wire.KindOf(head)); {
+	switch to, from := route(offset, wire.KindOf(head), size); {
 	case to == nil:
 	case size <= smallBytes:
 		if to.push(from, head) {
 			return c.skip(size)
 		}
-	case to.large != nil:
+	default:
 		r := reception{from: from, client: wire.IsTunneled(from), size: size}
 		if err := c.readInto(to.large, &r, c.m.timeouts.room); !errors.Is(err, errNoRoom) {
 			return err
@@ -88,7 +88,7 @@ func (c *tcpConn) receiveTunneled(patience time.Duration, route route) error {
 // the buffer of a socket.
 type arrivals struct {
 	wake  func()
-	large *inbox       // nil if large datagrams are dropped
+	large *inbox
 	some  atomic.Int32 // the length of small
 
 	mu    sync.Mutex

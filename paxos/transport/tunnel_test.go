@@ -124,6 +124,15 @@ func TestTunnelCarriesOnlyRequestsForThisNode(t *testing.T) {
 	}
 }
 
+func TestOnlyTheBasePortTakesCommands(t *testing.T) {
+	if !passes(0, wire.KindFounding, MaxDatagram) {
+		t.Error("the largest directory does not reach the base port")
+	}
+	if passes(1, wire.KindFounding, 100) || passes(0, wire.KindRecords, 100) || passes(0, wire.KindDirectory, MaxDatagram+1) {
+		t.Error("a tunnel carries more than commands need")
+	}
+}
+
 func TestGatewayRefusesIntruders(t *testing.T) {
 	n := startGateway(t, calm)
 	for _, keys := range []wire.Keys{{}, {Client: tunnelKeys.Replica}} {
@@ -158,7 +167,7 @@ func TestGatewayBoundsConnections(t *testing.T) {
 }
 
 // Clients that do not read stop neither the replica nor other clients, and take bounded memory.
-func TestSlowClientsOfAGateway(t *testing.T) {
+func TestTheSlowClientsOfAGateway(t *testing.T) {
 	n := startGateway(t, calm)
 	port, answer := n.ports[0], contentOf(wire.KindReadReply, 0, 1<<20)
 	var conns []net.Conn

@@ -3,7 +3,7 @@ package transport
 import (
 	"encoding/binary"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -58,7 +58,8 @@ func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	for last := v.NumField() - 1; last >= 0; last-- {
 		switch name, f := v.Type().Field(last).Name, v.Field(last); {
-		case (name == "Credential" || name == "Ownership") && f.IsZero():
+		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Granted", "Blocked"}, name) && f.IsZero(),
+			(name == "Stable" || name == "Written") && f.Len() == 0:
 			b = b[:len(b)-1]
 		case (name == "Parts" || name == "Reconfigure" || name == "Denial") && f.Len() == 0:
 			b = b[:len(b)-len(wire.AppendBytes(nil, f.Bytes()))]
@@ -70,8 +71,8 @@ func withoutEmptyTail(body any) []byte {
 	return b
 }
 
-// TestHandKnowsTheLibrarysBytes compares the codecs for many inputs that are almost valid.
-func TestHandKnowsTheLibrarysBytes(t *testing.T) {
+// TestSlowHandKnowsTheLibrarysBytes compares the codecs for many inputs that are almost valid.
+func TestSlowHandKnowsTheLibrarysBytes(t *testing.T) {
 	if kinds := wire.HandKinds(); len(kinds) < 5 {
 		t.Fatalf("only %v are written by hand", kinds)
 	}

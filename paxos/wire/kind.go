@@ -50,7 +50,7 @@ const (
 	KindRollbackInquiry Kind = 34
 	KindRollbackReply   Kind = 35
 	// KindLoad carries keys of slots that move. KindSurvey asks which slots another group has. Both
-	// are also commands. Package internal/move defines their bodies.
+	// are also commands. Package internal/txn/move defines their bodies.
 	KindLoad        Kind = 36
 	KindLoadReply   Kind = 37
 	KindSurvey      Kind = 38
@@ -72,7 +72,7 @@ const (
 	KindRollback Kind = 46
 	// KindSweep deletes keys that have expired.
 	KindSweep Kind = 47
-	// These are about slots and shards. Package internal/move defines their bodies.
+	// These are about slots and shards. Package internal/txn/move defines their bodies.
 	KindMove     Kind = 52
 	KindPurge    Kind = 53
 	KindOwn      Kind = 54

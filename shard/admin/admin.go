@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // DefaultAddr is the default address of the admin endpoint, for a node that has its machine for

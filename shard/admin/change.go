@@ -1,6 +1,6 @@
 package admin
 
-import "github.com/anodekv/anode/shard"
+import "github.com/anodekv/anode/txn/topology"
 
 // ChangeStatus describes a change of a shard's members. It is zero if there is none.
 type ChangeStatus struct {
@@ -14,7 +14,7 @@ type ChangeStatus struct {
 
 // LearnerStatus describes a replica that copies the data of a shard, and is no member yet.
 type LearnerStatus struct {
-	Shard shard.ID `json:"shard"`
+	Shard topology.ID `json:"shard"`
 	// Copied is how many bytes of the shard's snapshot it has, and Total is their number, or 0 if
 	// that is not known.
 	Copied int64 `json:"copied_bytes" metric:"learner_copied_bytes" help:"Bytes of the shard's snapshot that a new member has copied."`

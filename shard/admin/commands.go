@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/anodekv/anode/internal/adminsock"
-	"github.com/anodekv/anode/internal/audit"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/base/adminsock"
 )
 
 // use says who may use a route.

@@ -13,20 +13,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // idle is a node without replicas.
 type idle struct{}
 
-func (idle) Describe(context.Context) NodeStatus                               { return NodeStatus{Normal: true} }
-func (idle) Problems(context.Context) []Problem                                { return nil }
-func (idle) SetOffloads(context.Context, *shard.ID, replica.Offloads) error    { return nil }
-func (idle) DropOffloads(context.Context, *shard.ID, replica.Offloads) error   { return nil }
-func (idle) SetEarlyCommits(bool)                                              {}
-func (idle) Losses(context.Context) ([]Loss, error)                            { return nil, nil }
-func (idle) AcceptLoss(context.Context, shard.ID, *string) (l Loss, err error) { return l, nil }
+func (idle) Describe(context.Context) NodeStatus                                  { return NodeStatus{Normal: true} }
+func (idle) Problems(context.Context) []Problem                                   { return nil }
+func (idle) SetOffloads(context.Context, *topology.ID, replica.Offloads) error    { return nil }
+func (idle) DropOffloads(context.Context, *topology.ID, replica.Offloads) error   { return nil }
+func (idle) SetEarlyCommits(bool)                                                 {}
+func (idle) Losses(context.Context) ([]Loss, error)                               { return nil, nil }
+func (idle) AcceptLoss(context.Context, topology.ID, *string) (l Loss, err error) { return l, nil }
 
 // listen runs an endpoint until the end of the test.
 func listen(t *testing.T) *Endpoint {

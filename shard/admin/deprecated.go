@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // withDeprecated adds the deprecated fields of a document to a successful answer.
@@ -37,15 +37,15 @@ func renamedBody(r *http.Request) (io.Reader, error) {
 //
 // Deprecated: Use [Problem].
 type Trouble struct {
-	Group   shard.ID `json:"group"`
-	Replica uint16   `json:"replica"`
-	Why     string   `json:"why"`
+	Group   topology.ID `json:"group"`
+	Replica uint16      `json:"replica"`
+	Why     string      `json:"why"`
 }
 
 // troubled returns the worst problem of each replica, except for warnings. A problem of the whole
 // node is one of all replicas.
 func (e *Endpoint) troubled(problems []Problem) (all []Trouble) {
-	node, ok := e.node.(interface{ ReplicaNumbers() map[shard.ID]uint16 })
+	node, ok := e.node.(interface{ ReplicaNumbers() map[topology.ID]uint16 })
 	if !ok || Ready(problems) {
 		return nil
 	}

@@ -10,17 +10,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // eventful is a node whose counters all differ, so that a deprecated name cannot show the value of
 // another counter.
 type eventful struct {
 	idle
-	switched *shard.ID
+	switched *topology.ID
 }
 
 func (*eventful) Describe(context.Context) NodeStatus {
@@ -40,18 +40,18 @@ func (*eventful) Describe(context.Context) NodeStatus {
 }
 
 func (*eventful) Problems(context.Context) []Problem {
-	three := shard.ID(3)
+	three := topology.ID(3)
 	return []Problem{{Severity: Failure, Shard: &three, Text: "lost"}, {Severity: Warning, Text: "slow"}}
 }
 
-func (*eventful) ReplicaNumbers() map[shard.ID]uint16 { return map[shard.ID]uint16{1: 0, 3: 2} }
+func (*eventful) ReplicaNumbers() map[topology.ID]uint16 { return map[topology.ID]uint16{1: 0, 3: 2} }
 
-func (n *eventful) SetOffloads(_ context.Context, id *shard.ID, _ replica.Offloads) error {
+func (n *eventful) SetOffloads(_ context.Context, id *topology.ID, _ replica.Offloads) error {
 	n.switched = id
 	return nil
 }
 
-func (*eventful) AcceptLoss(_ context.Context, id shard.ID, _ *string) (Loss, error) {
+func (*eventful) AcceptLoss(_ context.Context, id topology.ID, _ *string) (Loss, error) {
 	return Loss{Shard: id}, nil
 }
 

@@ -28,6 +28,7 @@ func (busy) Describe(context.Context) NodeStatus {
 	return NodeStatus{
 		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}},
 		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
+		BackupAge: some,
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Node is what the endpoint needs of a node. Any goroutine may call it.
@@ -18,9 +18,9 @@ type Node interface {
 	Problems(ctx context.Context) []Problem
 
 	// SetOffloads sets the offloads of a shard's replica, or of all replicas if id is nil.
-	SetOffloads(ctx context.Context, id *shard.ID, wanted replica.Offloads) error
+	SetOffloads(ctx context.Context, id *topology.ID, wanted replica.Offloads) error
 	// DropOffloads switches some offloads off, and leaves the others as they are.
-	DropOffloads(ctx context.Context, id *shard.ID, these replica.Offloads) error
+	DropOffloads(ctx context.Context, id *topology.ID, these replica.Offloads) error
 
 	// SetEarlyCommits says whether the leaders on the node reply early to clients.
 	SetEarlyCommits(on bool)
@@ -29,7 +29,7 @@ type Node interface {
 	Losses(ctx context.Context) ([]Loss, error)
 	// AcceptLoss lets a lost shard serve again from the best copy that is left. It fails if from is
 	// not nil and names another copy.
-	AcceptLoss(ctx context.Context, id shard.ID, from *string) (Loss, error)
+	AcceptLoss(ctx context.Context, id topology.ID, from *string) (Loss, error)
 }
 
 // ErrNotHere says that a node has no replica of a shard.
@@ -38,7 +38,7 @@ var ErrNotHere = errors.New("no replica of the shard is on this node")
 // Loss describes a lost shard: more than half of its replicas have lost their data. It says what an
 // operator gives up by accepting the loss.
 type Loss struct {
-	Shard shard.ID `json:"shard"`
+	Shard topology.ID `json:"shard"`
 	// From is the node from whose copy the shard goes on. It is empty if no node holds a copy. Then
 	// the shard begins empty.
 	From string `json:"from,omitempty"`

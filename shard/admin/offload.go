@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // OffloadRequest is the body of POST /offload.
 type OffloadRequest struct {
 	// Shard limits the request to one shard. Without it, all replicas of the node are meant.
-	Shard *shard.ID `json:"shard,omitempty"`
+	Shard *topology.ID `json:"shard,omitempty"`
 	// Offloads is what is to be offloaded from now on: all, none, or some of ack, broadcast and
 	// quorum with commas between them.
 	Offloads string `json:"offloads"`
@@ -30,8 +30,8 @@ type OffloadReply struct {
 
 // OffloadOutcome describes one replica in an [OffloadReply].
 type OffloadOutcome struct {
-	Shard   shard.ID `json:"shard"`
-	Replica uint16   `json:"replica"`
+	Shard   topology.ID `json:"shard"`
+	Replica uint16      `json:"replica"`
 	offload.ReplicaState
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Severity says how bad a problem is.
@@ -80,6 +80,8 @@ const (
 	CauseSilent Cause = "silent"
 	// CauseOldData: its data directory is an old copy, and the others ignore it.
 	CauseOldData Cause = "old_data"
+	// CauseDiffers: its data differs from that of other members, after the same log entries.
+	CauseDiffers Cause = "data_differs"
 	// CauseOtherFounding: its data directory is left over from an earlier cluster.
 	CauseOtherFounding Cause = "other_founding"
 	// CauseWrongKey: its frames have a wrong MAC.
@@ -100,7 +102,7 @@ type Problem struct {
 	Cause    Cause    `json:"cause"`
 	Severity Severity `json:"severity"`
 	// Shard is the affected shard, or nil if the problem concerns the whole node.
-	Shard *shard.ID `json:"shard,omitempty"`
+	Shard *topology.ID `json:"shard,omitempty"`
 	// Member is the name of another node that is concerned, such as one that does not answer.
 	Member string `json:"member,omitempty"`
 	// Since is when it began.

@@ -10,13 +10,13 @@ import (
 	"net/http"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // RecoverRequest is the body of POST /recover. It cannot be undone.
 type RecoverRequest struct {
-	Shard *shard.ID `json:"shard"`
+	Shard *topology.ID `json:"shard"`
 	// AcceptDataLoss must be true: what goes beyond the copy that is left is given up.
 	AcceptDataLoss bool `json:"accept_data_loss"`
 	// From is the node whose copy is to be used, as in GET /losses, or empty for no copy. If it is

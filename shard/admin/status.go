@@ -7,10 +7,10 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -44,6 +44,8 @@ type NodeStatus struct {
 	Access   AccessStatus `json:"access"`
 	// OldClients counts the addresses of recent clients that cannot follow slots to other shards.
 	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
+	// BackupAge has the age of the last time that the node's backup can restore, by its mode.
+	BackupAge map[string]uint64 `json:"backup_age_seconds,omitempty" metric:"backup_age_seconds" label:"mode" help:"Age of the last time that the directory of the node's backup can restore; mode is follow or once. Absent if no backup has run."`
 }
 
 // MemoryStatus describes how the node's memory is used, in bytes.
@@ -75,8 +77,8 @@ type DiscoveryStatus struct {
 
 // ReplicaStatus describes one replica. Views and ops are counted from the start of the generation.
 type ReplicaStatus struct {
-	Shard   shard.ID `json:"shard"`
-	Replica uint16   `json:"replica"`
+	Shard   topology.ID `json:"shard"`
+	Replica uint16      `json:"replica"`
 	// Error is why the replica does not answer, if it does not; then nothing else is known.
 	Error string `json:"error,omitempty"`
 	// Status is normal when the replica takes part in its shard and the shard has a leader.

@@ -1,23 +1,26 @@
 package journal
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/opendir"
 )
 
 // Backup copies the journal of a replica into another directory while the replica writes it. On the
 // same file system the files are linked, which takes no time and no space. The journal never writes
-// into a linked file again, except to continue the newest segment.
+// into a linked file again. The newest segment is always copied, so only an update changes the
+// backup.
 //
-// The backup always has a checkpoint and the stream behind it, or the stream from its beginning.
+// After [Backup.Update] it has a checkpoint and the stream behind it, or the stream from its
+// beginning.
 type Backup struct {
 	from, into string
 	founding   uint64
@@ -32,6 +35,10 @@ type Backup struct {
 	updated bool
 	// held is the newest segment at the last update, or nil. See [hold].
 	held *os.File
+	// source and saved are the segments of the journal and of the backup.
+	source, saved surveyor
+	// copying is held while checkpoints are copied.
+	copying sync.Mutex
 }
 
 var (
@@ -64,7 +71,36 @@ func (b *Backup) Written() (last time.Time) {
 
 // Update adds what the journal has gained. If the journal has lost or dropped records since the
 // last update, the backup goes on behind them, and the error says so once.
-func (b *Backup) Update() error { return retry(b.from, b.update) }
+func (b *Backup) Update() error {
+	to, newest, updated := b.to, b.newest, b.updated
+	return retry(b.from, func() error {
+		b.newest, b.updated = newest, updated && b.to == to // a try that was overtaken is no update
+		rest, err := b.update()
+		if rest != nil {
+			err = errors.Join(err, rest(context.Background()))
+		}
+		return err
+	})
+}
+
+// UpdateLog is [Backup.Update] without the checkpoints, which can take minutes. If the backup lacks
+// any, rest adds them, also after an error. It may run in another goroutine during later updates.
+func (b *Backup) UpdateLog() (rest func(context.Context) error, err error) {
+	var add func(context.Context) error
+	err = retry(b.from, func() (err error) {
+		add, err = b.update()
+		return err
+	})
+	if add == nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		if err := add(ctx); !errors.Is(err, errMoved) { // else the next update finds a newer one
+			return err
+		}
+		return nil
+	}, err
+}
 
 // Finish adds the end of a journal whose replica has left its node, and closes the backup.
 func (b *Backup) Finish() error {
@@ -98,11 +134,48 @@ func retry(dir string, try func() error) (err error) {
 	return fmt.Errorf("%s: %w", dir, err)
 }
 
-func (b *Backup) update() error {
-	d, err := survey(b.from)
+// update adds the stream. rest adds the checkpoints, and is nil if none is missing.
+func (b *Backup) update() (rest func(context.Context) error, err error) {
+	// The journal keeps what follows its checkpoints. So the segments are listed after them.
+	present, _ := list(b.from, checkpointPrefix) // the survey fails, too
+	d, err := b.source.survey(b.from)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	if err := b.follow(d); err != nil {
+		return nil, err
+	}
+	var needed, newest uint64
+	if n := len(present); n > 0 {
+		needed, newest = present[0], present[n-1]
+	}
+	if d.segments[0].first > needed { // the stream behind the older checkpoint may have been lost
+		needed = newest
+	}
+	if d.segments[0].first > needed {
+		return nil, errMoved
+	}
+	damaged, err := b.addSegments(d, needed)
+	if err != nil {
+		return nil, err
+	}
+	// The journal may have reused segments since the checkpoints were listed. The newest of those
+	// must still be there, and what is missing behind an older one is no damage.
+	if now, _ := list(b.from, checkpointPrefix); len(now) > 0 && (now[0] > newest || damaged != nil && now[0] > needed) {
+		return nil, errMoved
+	}
+	if damaged == nil && b.updated && b.newest < needed {
+		damaged = b.findGap(b.newest, needed)
+	}
+	b.newest, b.updated = newest, true
+	if from, to := b.from, b.to; len(lacking(to, present)) > 0 {
+		rest = func(ctx context.Context) error { return b.addCheckpoints(ctx, from, to, present) }
+	}
+	return rest, errors.Join(damaged, fsync.Dir(b.to))
+}
+
+// follow makes a journal the present one.
+func (b *Backup) follow(d *disk) error {
 	if d.segments[0].Owner.Founding != b.founding {
 		return fmt.Errorf("%s: %w, of a cluster that was founded later or earlier", b.from, ErrForeign)
 	}
@@ -110,62 +183,57 @@ func (b *Backup) update() error {
 		if err := fsync.MkdirAll(to); err != nil {
 			return err
 		}
+		for _, path := range opendir.Glob(to, "*"+unfinished) { // left by a process that was killed
+			_ = os.Remove(path) // it only takes space
+		}
 		b.to, b.copied, b.updated = to, map[uint64]place{}, false
 	}
 	if held := hold(numbered(b.from, segmentPrefix, d.segments[len(d.segments)-1].Segment)); held != nil {
 		b.Close()
 		b.held = held
 	}
-	needed, newest, err := b.addCheckpoints()
-	if err != nil {
-		return err
-	}
-	// The journal keeps what follows its checkpoints. So the segments are listed after them.
-	if d, err = survey(b.from); err != nil {
-		return err
-	}
-	if d.segments[0].first > needed { // the stream behind the older checkpoint may have been lost
-		needed = newest
-	}
-	if d.segments[0].first > needed {
-		return errMoved
-	}
+	return nil
+}
+
+// addSegments adds all that the journal has behind the beginning of the backup. A new backup begins
+// at needed, before which the journal may reuse its segments at any time.
+func (b *Backup) addSegments(d *disk, needed uint64) (damaged, err error) {
 	from := needed
-	if b.updated {
-		from = min(from, b.newest)
+	if have, err := b.saved.survey(b.to); err == nil {
+		from = have.segments[0].first
 	}
-	var damaged error
+	if have, _ := list(b.to, checkpointPrefix); len(have) > 0 { // somebody may have removed segments
+		from = min(from, have[0])
+	} else {
+		from = min(from, needed)
+	}
 	for i, s := range d.segments {
 		if s.end <= from {
 			continue
 		}
-		err := b.addSegment(s, i == len(d.segments)-1)
-		if errors.Is(err, errDamaged) { // the rest can be of use with the next checkpoint
+		switch err := b.addSegment(s, i == len(d.segments)-1); {
+		case err == nil:
+		case !errors.Is(err, errDamaged):
+			return nil, err
+		case s.end > needed: // the rest can be of use with the next checkpoint
 			damaged = errors.Join(damaged, err)
-		} else if err != nil {
-			return err
 		}
 	}
-	// The journal may have reused segments since the checkpoints were listed. The newest of those
-	// must still be there, and what is missing behind an older one is no damage.
-	if now, _ := list(b.from, checkpointPrefix); len(now) > 0 && (now[0] > newest || damaged != nil && now[0] > needed) {
-		return errMoved
-	}
-	if damaged == nil && from < needed {
-		damaged = b.findGap(from, needed)
-	}
-	b.newest, b.updated = newest, true
-	return errors.Join(damaged, fsync.Dir(b.to))
+	return damaged, nil
 }
 
 // findGap returns an error unless the backup has the stream between two positions.
 func (b *Backup) findGap(from, to uint64) error {
-	d, err := survey(b.to)
+	d, err := b.saved.survey(b.to)
 	if d == nil {
 		return err
 	}
 	for _, s := range d.segments {
 		if s.end <= from || s.first > from || from >= to {
+			continue
+		}
+		if at, known := b.copied[s.Segment]; known {
+			from = min(at.position, s.end)
 			continue
 		}
 		f, err := os.Open(numbered(b.to, segmentPrefix, s.Segment))
@@ -187,136 +255,23 @@ func (b *Backup) findGap(from, to uint64) error {
 		numbered(b.to, checkpointPrefix, to))
 }
 
-// survey reads the first batch of each segment of any replica's journal. If a segment is removed
-// meanwhile, it returns the newer ones and errMoved.
-func survey(dir string) (*disk, error) {
-	numbers, err := list(dir, segmentPrefix)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(numbers) == 0 {
-		return nil, fmt.Errorf("%w in %s", ErrNone, dir)
-	}
-	if err != nil {
-		return nil, err
-	}
-	d := &disk{dir: dir, scanner: newScanner()}
-	for i := len(numbers) - 1; i >= 0; i-- {
-		h, err := d.first(numbers[i])
-		if errors.Is(err, errDamaged) {
-			continue
-		}
-		if err == nil {
-			h.Owner.Replica = AnyReplica
-			d, err = readSegments(dir, h.Owner)
-		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return d, errMoved
-		}
-		if err == nil && len(d.segments) == 0 {
-			break
-		}
-		return d, err
-	}
-	return nil, fmt.Errorf("%w in %s that can be read", ErrNone, dir)
-}
-
-// addCheckpoints adds the checkpoints that are newer than those in the backup. It returns the
-// position from which on the stream is needed, and the newest checkpoint.
-func (b *Backup) addCheckpoints() (needed, newest uint64, err error) {
-	have, err := list(b.to, checkpointPrefix)
-	if err != nil {
-		return 0, 0, err
-	}
-	present, err := list(b.from, checkpointPrefix)
-	if err != nil {
-		return 0, 0, err
-	}
-	if n := len(present); n > 0 {
-		needed, newest = present[0], present[n-1]
-	}
-	if len(have) > 0 {
-		needed = max(needed, have[0])
-	}
-	for _, n := range present {
-		if len(have) > 0 && n <= have[len(have)-1] {
-			continue
-		}
-		from, to := numbered(b.from, checkpointPrefix, n), numbered(b.to, checkpointPrefix, n)
-		linked, err := link(from, to)
-		if err == nil && !linked {
-			err = copyFile(from, to)
-		}
-		if err != nil {
-			return 0, 0, err
-		}
-	}
-	return needed, newest, nil
-}
-
-// link gives a file another name. It returns false if the file has to be copied, because it is on
-// another file system.
-func link(from, to string) (bool, error) {
-	unnamed := to + unfinished
-	if err := os.Remove(unnamed); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, err
-	}
-	switch err := os.Link(from, unnamed); {
-	case errors.Is(err, fs.ErrNotExist):
-		return false, errMoved
-	case errors.Is(err, syscall.EXDEV), errors.Is(err, syscall.EPERM), errors.Is(err, syscall.EMLINK),
-		errors.Is(err, errors.ErrUnsupported):
-		return false, nil
-	case err != nil:
-		return false, err
-	}
-	// The journal renames a file, and then looks whether it has another name, before it reuses it.
-	// So if the old name is still there, the journal will see the new one.
-	if !same(from, unnamed) {
-		return false, errors.Join(errMoved, os.Remove(unnamed))
-	}
-	return true, os.Rename(unnamed, to)
-}
-
-func same(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
-}
-
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if errors.Is(err, fs.ErrNotExist) {
-		return errMoved
-	}
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to+unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	if err == nil {
-		err = out.Sync()
-	}
-	if err = errors.Join(err, out.Close()); err != nil {
-		return errors.Join(err, os.Remove(to+unfinished))
-	}
-	return os.Rename(to+unfinished, to)
-}
-
 // addSegment links a segment, or copies the batches that the backup lacks.
 func (b *Backup) addSegment(s segment, newest bool) error {
 	from, to := numbered(b.from, segmentPrefix, s.Segment), numbered(b.to, segmentPrefix, s.Segment)
 	if same(from, to) {
-		return nil
+		if !newest {
+			return nil
+		}
+		if err := b.unlink(s); err != nil {
+			return err
+		}
 	}
 	if _, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) {
 		delete(b.copied, s.Segment) // somebody may have removed the copy
-		if linked, err := link(from, to); linked || err != nil {
-			return err
+		if !newest {
+			if linked, err := link(from, to); linked || err != nil {
+				return err
+			}
 		}
 	}
 	if at, known := b.copied[s.Segment]; known && !newest && at.position >= s.end {
@@ -330,17 +285,32 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 		return err
 	}
 	defer in.Close()
-	at, err := b.copyBatches(s, in)
+	at, err := b.copyBatches(s, in, to)
 	if err != nil || newest || at.position >= s.end {
 		return err
 	}
 	return fmt.Errorf("%s: %w: the backup has a gap from there to the next checkpoint", from, errDamaged)
 }
 
+// unlink replaces the link to a segment by a copy. Earlier versions link the newest one, too.
+func (b *Backup) unlink(s segment) error {
+	path := numbered(b.to, segmentPrefix, s.Segment)
+	in, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	delete(b.copied, s.Segment)
+	if _, err := b.copyBatches(s, in, path+unfinished); err != nil {
+		return err
+	}
+	return os.Rename(path+unfinished, path)
+}
+
 // copyBatches copies the batches of a segment that the backup lacks, and returns where they end.
-func (b *Backup) copyBatches(s segment, in *os.File) (place, error) {
+func (b *Backup) copyBatches(s segment, in *os.File, to string) (place, error) {
 	at, known := b.copied[s.Segment]
-	out, err := os.OpenFile(numbered(b.to, segmentPrefix, s.Segment), os.O_RDWR|os.O_CREATE, 0o600)
+	out, err := os.OpenFile(to, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return at, err
 	}

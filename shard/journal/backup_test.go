@@ -1,14 +1,17 @@
 package journal
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -127,6 +130,34 @@ func TestBackupsOfABusyJournal(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The journal drops a checkpoint before the first update has added it. The backup begins with a
+// later one then, and has no gap.
+func TestAFirstUpdateThatIsOvertaken(t *testing.T) {
+	h := newHost(t, false)
+	h.enter(0, 0, 0, paxos.Empty)
+	advance := func() {
+		h.extend(20, 5000)
+		succeed(t, h.checkpoint(10))
+		h.awaitDurable()
+	}
+	advance()
+	b, done := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding), make(chan error, 1)
+	defer b.Close()
+	b.copying.Lock()
+	go func() { done <- b.Update() }()
+	for stacks := make([]byte, 1<<20); len(done) == 0 && !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("addCheckpoints")); {
+		time.Sleep(time.Millisecond)
+	}
+	for range 6 {
+		advance()
+	}
+	b.copying.Unlock()
+	succeed(t, <-done)
+	if why := h.replayBackup(b.Dir(), h.chosen); why != "" {
+		t.Error(why)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
 )
 
 // leftSuffix ends the name of a journal's directory between [Discard] and [Sweep].
@@ -41,7 +41,7 @@ func Sweep(parent string, force bool) (spared bool, err error) {
 	entries, err := os.ReadDir(parent)
 	for _, e := range entries {
 		switch dir := filepath.Join(parent, e.Name()); {
-		case !strings.HasSuffix(dir, leftSuffix):
+		case !discarded(dir):
 		case !force && followed(dir):
 			spared = true
 		default:
@@ -49,6 +49,17 @@ func Sweep(parent string, force bool) (spared bool, err error) {
 		}
 	}
 	return spared, err
+}
+
+// discarded reports whether [Discard] has left a path. An interrupted [Sweep] may have deleted all
+// segments, so the name that nodes give a journal counts, too.
+func discarded(path string) bool {
+	name, left := strings.CutSuffix(filepath.Base(path), leftSuffix)
+	if !left {
+		return false
+	}
+	segments, err := list(path, segmentPrefix)
+	return len(segments) > 0 || !errors.Is(err, unix.ENOTDIR) && strings.TrimRight(name, "0123456789") == "journal-"
 }
 
 // hold opens a segment, and so tells [Sweep] that a backup follows its journal. It returns nil if

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )

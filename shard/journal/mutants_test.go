@@ -5,7 +5,7 @@ package journal
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfDamage(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/paxos"
 )
 
@@ -169,8 +169,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		_, _ = rand.Read(b[:])
 		j.id.Journal = le.Uint64(b[:]) | 1
 	}
-	leftovers, _ := filepath.Glob(filepath.Join(j.cfg.Dir, "*"+unfinished)) // the pattern is valid
-	for _, path := range leftovers {
+	for _, path := range opendir.Glob(j.cfg.Dir, "*"+unfinished) {
 		if err := j.files.remove(path); err != nil {
 			return err
 		}

@@ -78,6 +78,12 @@ type disk struct {
 // segment, it returns the newer ones together with the error.
 func readSegments(dir string, owner Owner) (*disk, error) {
 	d := &disk{dir: dir, scanner: newScanner()}
+	return d.addSegments(owner, (*disk).first)
+}
+
+// addSegments is [readSegments] with a function that returns the first header of a segment.
+func (d *disk) addSegments(owner Owner, first func(*disk, uint64) (header, error)) (*disk, error) {
+	dir := d.dir
 	numbers, err := list(dir, segmentPrefix)
 	if err != nil {
 		return nil, err
@@ -85,7 +91,7 @@ func readSegments(dir string, owner Owner) (*disk, error) {
 	for i := len(numbers) - 1; i >= 0; i-- {
 		n := numbers[i]
 		d.last = max(d.last, n)
-		h, err := d.first(n)
+		h, err := first(d, n)
 		switch {
 		case errors.Is(err, ErrNewer) || err != nil && !errors.Is(err, errDamaged):
 			return d, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)

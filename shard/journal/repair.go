@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/opendir"
 )
 
 // Somebody can remove the files of a journal while the replica runs. Writes to open files still

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )

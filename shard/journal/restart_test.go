@@ -472,3 +472,37 @@ func TestRemove(t *testing.T) {
 		t.Errorf("a journal that does not exist: %v", err)
 	}
 }
+
+func TestSweepDeletesOnlyJournals(t *testing.T) {
+	for name, stays := range map[string]bool{"notes.left": true, "photos.left/a": true, "journal-notes.left/a": true,
+		"journal-1.left": true, "journal-1/a": true, "journal-12.left/a": false} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Sweep(dir, true); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(path); (err == nil) != stays {
+			t.Errorf("%s should stay: %v, and got %v", name, stays, err)
+		}
+	}
+}
+
+func TestTheDirectoryIsNoPattern(t *testing.T) {
+	dir := t.TempDir()
+	own, other := filepath.Join(dir, "d[1]", "a"+unfinished), filepath.Join(dir, "d1", "a"+unfinished)
+	for _, path := range []string{own, other} {
+		if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	newHost(t, false, func(c *Config) { c.Dir = filepath.Dir(own) })
+	if _, err := os.Stat(own); err == nil {
+		t.Error("the unfinished file of the journal stays")
+	}
+	if _, err := os.Stat(other); err != nil {
+		t.Errorf("the file of another journal: %v", err)
+	}
+}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // disk is the memory that replaces the small files of one node.
@@ -16,7 +16,7 @@ type disk struct {
 }
 
 // founderDisk returns the disk of a node with which the cluster is founded.
-func founderDisk(top *shard.Topology, name string, founding uint64) *disk {
+func founderDisk(top *topology.Topology, name string, founding uint64) *disk {
 	d := &disk{}
 	for _, s := range top.ReplicasOn(name) {
 		_ = d.promise(s).Save(paxos.Promise{ // memory takes it
@@ -26,7 +26,7 @@ func founderDisk(top *shard.Topology, name string, founding uint64) *disk {
 	return d
 }
 
-func (d *disk) promise(s shard.ReplicaRef) replica.Disk {
+func (d *disk) promise(s topology.ReplicaRef) replica.Disk {
 	p, _ := d.promises.LoadOrStore(s.Group, &replica.MemoryDisk{})
 	return p.(replica.Disk)
 }

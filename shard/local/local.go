@@ -16,12 +16,13 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Config configures a cluster.
@@ -66,7 +67,7 @@ type Keys struct{ Replica, Client [wire.KeySize]byte }
 // is killed, as on a disk. Only one goroutine may use a cluster.
 type Cluster struct {
 	// Topology has the shards and members of the founding, and all nodes.
-	Topology shard.Topology
+	Topology topology.Topology
 
 	cfg Config
 	// founding is the founding number. All disks begin with it, so the nodes need not agree on one.
@@ -126,8 +127,8 @@ func (cfg *Config) Ports() int { return cfg.Nodes * cfg.nodePorts() }
 func (cfg *Config) nodePorts() int { return max(cfg.Shards, cfg.MaxShards) + 1 }
 
 // node returns the node with an index, given the port of the first.
-func (cfg *Config) node(port, i int) shard.Node {
-	n := shard.Node{Name: "node" + strconv.Itoa(i+1), Host: cfg.Host, Port: uint16(port + i*cfg.nodePorts())}
+func (cfg *Config) node(port, i int) topology.Node {
+	n := topology.Node{Name: "node" + strconv.Itoa(i+1), Host: cfg.Host, Port: uint16(port + i*cfg.nodePorts())}
 	if cfg.HostOf != nil {
 		n.Host = cfg.HostOf(i)
 	}
@@ -135,8 +136,8 @@ func (cfg *Config) node(port, i int) shard.Node {
 }
 
 // layOut places every shard on three nodes, or on all if there are fewer.
-func (cfg *Config) layOut() shard.Topology {
-	t := shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(cfg.Shards))}
+func (cfg *Config) layOut() topology.Topology {
+	t := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(cfg.Shards))}
 	port := cfg.Port
 	if port == 0 {
 		port = firstPort + mrand.IntN(max(1, lastPort-firstPort-cfg.Ports()))
@@ -144,7 +145,7 @@ func (cfg *Config) layOut() shard.Topology {
 	for i := range cfg.Nodes {
 		t.Nodes = append(t.Nodes, cfg.node(port, i))
 	}
-	t.Groups = shard.Place(t.Nodes, cfg.Shards, min(cfg.Nodes, 3))
+	t.Groups = topology.Place(t.Nodes, cfg.Shards, min(cfg.Nodes, 3))
 	return t
 }
 
@@ -170,7 +171,7 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption, FeatureLevel: c.cfg.FeatureLevel,
 		Keys: c.keys(), MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
 	if cfg.Topology.Nodes = c.Topology.Nodes[:c.cfg.Nodes]; i >= c.cfg.Nodes {
-		cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, c.Servers()[i], c.Servers()[:i]
+		cfg.Topology, cfg.Address, cfg.Join = topology.Topology{}, c.Servers()[i], c.Servers()[:i]
 	}
 	if c.dir != "" {
 		cfg.DataDir = filepath.Join(c.dir, cfg.Name)
@@ -223,8 +224,7 @@ func (c *Cluster) Stop() {
 	if c.dir == "" {
 		return
 	}
-	journals, _ := filepath.Glob(filepath.Join(c.dir, "*", "journal-*")) // the pattern is valid
-	for _, dir := range journals {
+	for _, dir := range opendir.Glob(c.dir, "*/journal-*") {
 		_ = journal.Remove(dir) // what is left is in temporary directories
 	}
 	_ = os.RemoveAll(c.dir)
@@ -283,7 +283,7 @@ func (c *Cluster) replicas(ctx context.Context) (all []server.ReplicaState) {
 // Views returns the sum of the views of all shards. Each change of a leader increases it. The views
 // of a shard count from its last change of members.
 func (c *Cluster) Views(ctx context.Context) (sum uint64) {
-	highest := map[shard.ID]wire.View{}
+	highest := map[topology.ID]wire.View{}
 	for _, s := range c.replicas(ctx) {
 		highest[s.Group] = max(highest[s.Group], s.LastNormal)
 	}
@@ -301,14 +301,14 @@ func (c *Cluster) Recovered(ctx context.Context, i int) bool {
 
 // Serves reports whether each shard has a leader that executes requests.
 func (c *Cluster) Serves(ctx context.Context) bool {
-	serving := map[shard.ID]bool{}
+	serving := map[topology.ID]bool{}
 	for _, s := range c.replicas(ctx) {
 		if s.Role.Serving {
 			serving[s.Group] = true
 		}
 	}
 	for _, n := range c.nodes {
-		if n != nil && slices.ContainsFunc(n.Shards(), func(id shard.ID) bool { return !serving[id] }) {
+		if n != nil && slices.ContainsFunc(n.Shards(), func(id topology.ID) bool { return !serving[id] }) {
 			return false
 		}
 	}

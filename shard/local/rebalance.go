@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
 )
 
 // lookEvery is how often [Cluster.Rebalance] asks for the progress.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -196,7 +196,7 @@ func (n *node) boot() {
 		p = *n.promise
 	}
 	n.promise = new(p.NextIncarnation())
-	state := multipaxos.NewSaved(participant.Config{Map: shard.NewMap(1)}, participant.NewestLevel)
+	state := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel)
 	n.start(n.journal.open(n.c.tb, state), state)
 }
 
@@ -286,7 +286,7 @@ func (n *node) carryOut(r replica.Ready) bool {
 		n.engine, n.promise, n.journal = nil, nil, memoryJournal{}
 		return false
 	case r.Ended:
-		n.start(nil, multipaxos.NewSaved(participant.Config{Map: shard.NewMap(1)}, participant.NewestLevel))
+		n.start(nil, multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel))
 		return true
 	case r.Members != nil:
 		n.names = r.Members.Names

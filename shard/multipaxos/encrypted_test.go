@@ -8,16 +8,16 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -232,7 +232,7 @@ func addsStoredWrong(t *testing.T) string {
 			var r paxos.JournalRecords
 			memory := bytes.Clone(c.raw)
 			f, _, _, _ := wire.Parse(memory)
-			saved := multipaxos.NewSaved(participant.Config{Map: shard.NewMap(1)}, participant.NewestLevel)
+			saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel)
 			err := saved.AddStored(&r, seal.NewCipher(nodeKeys(c.file, mode), nil), f)
 			unchanged := bytes.Equal(memory, c.raw)
 			clear(memory)

@@ -3,8 +3,8 @@ package multipaxos
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -16,14 +16,11 @@ import (
 
 // Engine is the engine of a shard under Multi-Paxos: the log, and the transactions that it orders.
 type Engine struct {
-	core   *paxos.Core
-	state  *participant.State
-	leader *leader.Leader
-	// badBatches counts entries that could not be decoded. Every replica applies them as empty
-	// entries.
-	badBatches uint64
-	batch      paxos.Batch     // the last one that was applied
-	replies    []replica.Reply // returned by the last Ready
+	core    *paxos.Core
+	state   *participant.State
+	leader  *leader.Leader
+	batch   paxos.Batch     // the last one that was applied
+	replies []replica.Reply // returned by the last Ready
 	// decoder reads the proposals of clients. noted are the answers to them. logged is what the
 	// core has said last about the leader's commands.
 	decoder   participant.Decoder
@@ -35,6 +32,8 @@ type Engine struct {
 	role      paxos.Role // the last one, without Pausing
 	held      heldRequests
 	lost      int // one more than the last lost generation that was reported, or 0
+	// undecodable counts the chosen entries that are no batches. No leader makes such an entry.
+	undecodable uint64
 	// share divides the node's memory among its replicas. nodes are the names of the group's
 	// members. See SetMemory.
 	share func(taken int64) (limit int64)
@@ -172,6 +171,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 	e.leader.SetTime(t.Now, txn.Timestamp(e.core.Wall(t.Now)))
 	for _, entry := range r.Chosen {
 		e.apply(entry)
+		e.core.Applied(entry.Op, e.state.Store().Hash())
 		if !e.core.KnowsLevel(e.state.Level()) { // the state is void
 			e.core.Leave()
 			return replica.Ready{More: true}
@@ -184,6 +184,9 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 		e.state.RestoreCold(r.Begin, r.Merged)
 	} else if r.Begin != 0 {
 		e.state.RestoreCopy(r.Begin, r.Merged)
+	}
+	if len(r.Chosen) == 0 || r.Begin != 0 { // the state may have been loaded or replaced
+		e.core.Applied(e.state.Applied(), e.state.Store().Hash())
 	}
 	e.transfer(t, &r)
 	for _, ticket := range r.Confirmed {
@@ -205,7 +208,7 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 		_ = e.core.Read(t.Now, p.Confirm.Number, p.Confirm.Reads)
 	}
 	out := replica.Ready{Fence: r.Fence, Journal: r.Journal, Write: r.Write, Persist: r.Persist, Freed: r.Freed, Ended: r.Ended, Lost: r.Role != nil && e.turnsOutLost(*r.Role),
-		Members: r.Members, Left: r.Left, OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
+		Members: r.Members, Left: r.Left, Differs: r.Differs, OtherLayout: r.OtherLayout, Send: r.Send, Arm: r.Arm != nil, Flush: e.transfers.deferred != nil}
 	clear(e.replies)
 	e.replies = e.replies[:0]
 	for _, reply := range p.Replies {
@@ -225,8 +228,8 @@ func (e *Engine) Ready(t replica.Instant) replica.Ready {
 
 // apply executes the commands of an entry.
 func (e *Engine) apply(entry paxos.Entry) {
-	if paxos.DecodeBatch(entry.Body, &e.batch) != nil {
-		e.badBatches++
+	if paxos.DecodeBatch(entry.Body, &e.batch) != nil { // every replica applies it as empty
+		e.undecodable++
 	}
 	e.leader.Applied(applyBatch(e.state, entry.Op, &e.batch, e.leader.Decoded(e.batch.Commands)))
 }
@@ -323,7 +326,11 @@ func (e *Engine) Stop(now wire.Time, turn uint32, decided bool) []wire.ReplicaID
 }
 
 // Transactions returns counts of sessions, transactions and waiting requests.
-func (e *Engine) Transactions() leader.Stats { return e.leader.Stats() }
+func (e *Engine) Transactions() leader.Stats {
+	stats := e.leader.Stats()
+	stats.Alarms += e.undecodable
+	return stats
+}
 
 // Rollback describes the rollback after a power cut.
 func (e *Engine) Rollback() leader.RollbackState { return e.leader.Rollback() }

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -120,7 +120,7 @@ func (g *group) newEngine(self wire.ReplicaID, promise paxos.Promise) (*multipax
 	if err != nil {
 		return nil, err
 	}
-	return multipaxos.New(core, participant.Config{Map: shard.NewMap(1)}, leader.Config{Early: func() bool { return g.early }}), nil
+	return multipaxos.New(core, participant.Config{Map: topology.NewMap(1)}, leader.Config{Early: func() bool { return g.early }}), nil
 }
 
 // Send delivers datagrams. It makes a member the transport of its own replica.

@@ -272,3 +272,17 @@ func (g *group) sealedWrongly(from wire.Addr, f wire.Frame) transport.Datagram {
 	}
 	return g.datagram(from, f, bothKeys.Replica)
 }
+
+// No leader makes an entry that is no batch. A replica that has to apply one says so.
+func TestAnEntryThatCannotBeDecodedIsReported(t *testing.T) {
+	g := newGroup(t, wire.Keys{})
+	g.put(1, "k", "v")
+	leader, follower := g.members[0], g.members[1]
+	s := leader.engine.State()
+	accept := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, View: s.Promised, Op: s.Last + 1, Chosen: s.Last + 1, Incarnation: s.Incarnation}, Body: []byte("garbage")}
+	follower.engine.Step(g.instant(), addrOf(0), accept)
+	follower.engine.Ready(g.instant())
+	if got := follower.engine.Transactions().Alarms; got != 1 || follower.engine.State().Applied != accept.Op {
+		t.Errorf("%d alarms after op %d", got, follower.engine.State().Applied)
+	}
+}

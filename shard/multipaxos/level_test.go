@@ -9,10 +9,10 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -243,7 +243,7 @@ func (g *group) outside() int {
 // A saved state with an unknown level is left to a newer version, whether a checkpoint has the
 // level or the log raises it.
 func TestASavedStateHasALevel(t *testing.T) {
-	cfg := participant.Config{Map: shard.Map{Version: 1, Shards: 1}}
+	cfg := participant.Config{Map: topology.Map{Version: 1, Shards: 1}}
 	raise := [][]byte{participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: newer}))}
 	for _, c := range []struct {
 		known wire.Level

@@ -1,7 +1,7 @@
 package multipaxos
 
 import (
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -87,7 +87,7 @@ type journaled struct {
 }
 
 func newJournaled(t testing.TB) *journaled {
-	w := &journaled{TB: t, shard: participant.Config{Map: shard.NewMap(1)}}
+	w := &journaled{TB: t, shard: participant.Config{Map: topology.NewMap(1)}}
 	w.cfg = journal.Config{Dir: filepath.Join(t.TempDir(), "journal"), Incarnation: 1}
 	w.state = participant.New(w.shard)
 	w.state.RestoreEmpty(0)

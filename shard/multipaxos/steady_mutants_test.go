@@ -5,7 +5,7 @@ package multipaxos_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfTheSteadyClock(t *testing.T) {

@@ -3,7 +3,7 @@ package offload
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"

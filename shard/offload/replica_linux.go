@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -43,9 +43,7 @@ type Replica struct {
 	looked    *network
 	via       wire.Addr
 	headers   int
-	// leader is the one that the slot was armed for. paused: see PauseAcks.
-	leader wire.ReplicaID
-	paused bool
+	paused    bool // see PauseAcks
 }
 
 var _ replica.Offload = (*Replica)(nil)
@@ -192,7 +190,6 @@ func (l *Replica) Close(keep bool) error {
 // Arm lets the programs acknowledge for a follower.
 func (l *Replica) Arm(a paxos.Arm) error {
 	c := l.config(&a)
-	l.leader = a.Leader
 	return l.begin(func() error {
 		if err := l.pin(); err != nil {
 			return err

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"

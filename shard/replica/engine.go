@@ -83,6 +83,8 @@ type Ready struct {
 	Members *paxos.Membership
 	// Left: the group no longer needs this replica, and this engine has ended.
 	Left bool
+	// Differs: the replica's data differs from that of a majority. It takes no part any more.
+	Differs bool
 	// Lost: the shard has lost its data and is closed until an operator decides.
 	Lost bool
 	// OtherLayout has the replicas that have just turned out to have another layout of the cluster.

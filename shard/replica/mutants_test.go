@@ -5,7 +5,7 @@ package replica_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantArmedUnsaved(t *testing.T) {

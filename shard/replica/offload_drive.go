@@ -114,7 +114,7 @@ func (r *Replica) Offload() OffloadStats {
 // readOffload gives the engine what the kernel has stored and counted since the last turn. It runs
 // before the engine gets new frames. Otherwise a heartbeat would make the core request entries that
 // the kernel has stored already.
-func (r *Replica) readOffload(t Instant, arrived int) {
+func (r *Replica) readOffload(t Instant) {
 	o := &r.offload
 	if r.cfg.LossWindow > 0 {
 		o.kernel.AckUntil(t.Now.Add(r.cfg.LossWindow))
@@ -365,7 +365,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if r.withheld != nil {
 		return tickEvery
 	}
-	if r.members.left {
+	if r.members.left || r.cfg.Differed {
 		return wire.Second
 	}
 	o := &r.offload

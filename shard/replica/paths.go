@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"github.com/anodekv/anode/internal/pathmtu"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -213,26 +214,12 @@ func (w *writer) do(limit time.Duration, write func() error) error {
 // create makes the file, with the promise in both blocks. The file gets its name when it is
 // complete, so that a crash leaves the old file in place.
 func (p *PromiseFile) create(block []byte) error {
-	f, err := os.OpenFile(p.Path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return fmt.Errorf("write promise: %w", err)
-	}
-	for range promiseBlocks {
-		if _, err = f.Write(block); err != nil {
-			break
-		}
-	}
+	var f *os.File
+	err := fsync.File{Path: p.Path}.Replace(bytes.Repeat(block, promiseBlocks))
 	if err == nil {
-		err = f.Sync()
-	}
-	if err == nil {
-		err = os.Rename(p.Path+".new", p.Path)
-	}
-	if err == nil {
-		err = fsync.Dir(filepath.Dir(p.Path))
+		f, err = os.OpenFile(p.Path, os.O_RDWR, 0)
 	}
 	if err != nil {
-		_ = f.Close()
 		return fmt.Errorf("write promise: %w", err)
 	}
 	p.Close()

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -76,6 +76,10 @@ type Config struct {
 	// Forgot, if set, is called when the disk turns out to have lost acknowledged entries. The
 	// replica then copies its data from the others.
 	Forgot func()
+	// Differs, if set, is called when the replica turns out to have other data than a majority. It
+	// then stands still like a paused process. With Differed it does so from its start.
+	Differs  func()
+	Differed bool
 	// OtherLayout, if set, is called when a replica turns out to have another layout of the
 	// cluster.
 	OtherLayout func(wire.ReplicaID)
@@ -145,12 +149,12 @@ func (r *Replica) turn(t Instant, in []transport.Datagram, conn transport.Sender
 	r.conn = conn
 	// After a pause, heartbeats wait in the transport. The engine gets them before the time.
 	paused := r.awaitsRoom(t.Now)
-	if still, err := r.standsStill(t); still || err != nil || r.members.left {
+	if still, err := r.standsStill(t); still || err != nil || r.members.left || r.cfg.Differed {
 		r.counters.Dropped += uint64(len(in))
 		return err
 	}
 	r.reportLate(t)
-	r.readOffload(t, len(in))
+	r.readOffload(t)
 	r.reportSynced(t)
 	for i := range in {
 		r.receive(t, &in[i])
@@ -247,6 +251,14 @@ func (r *Replica) carryOut(t Instant, d *duties) (more bool, err error) {
 	}
 	if r.members.left = d.Left; d.Left {
 		r.dropOffload()
+		return false, nil
+	}
+	if d.Differs {
+		r.cfg.Differed = true
+		r.stopCounting()
+		if r.cfg.Differs != nil {
+			r.cfg.Differs()
+		}
 		return false, nil
 	}
 	if d.Members != nil && r.members.engine != nil {

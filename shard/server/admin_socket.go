@@ -3,16 +3,20 @@ package server
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
-	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 )
 
 // commandSocket is the socket at which a node takes commands if its admin port only reads. After
-// [Start], only [Node.watchFiles] uses it.
+// [Start], only [fileWatch] uses it.
 type commandSocket struct {
+	endpoint *admin.Endpoint
+	path     string              // empty if no socket is needed
 	listener *adminsock.Listener // nil while there is none
 	stop     func()              // returns when no command runs any more
 }
@@ -28,29 +32,28 @@ func (n *Node) adminConfig() admin.Config {
 	return c
 }
 
-// keepSocket opens the socket for commands, unless it is there or not needed. The data directory
+// keep opens the socket for commands, unless it is there or not needed. The data directory
 // must be in its place. A node without the socket serves, and warns.
-func (n *Node) keepSocket() {
-	path, s := n.adminConfig().Socket, &n.socket
-	if n.admin == nil || path == "" || s.listener != nil && s.listener.InPlace() {
+func (s *commandSocket) keep(log *slog.Logger, problems *health.Reported) {
+	if s.path == "" || s.listener != nil && s.listener.InPlace() {
 		return
 	}
 	s.close()
 	ctx, cancel := context.WithCancel(context.Background())
-	l, err := adminsock.Listen(ctx, path)
+	l, err := adminsock.Listen(ctx, s.path)
 	p := admin.Problem{Cause: admin.CauseSocket, Severity: admin.Warning, Resolved: "the node takes commands again"}
 	if err != nil {
 		cancel()
 		p.Text = fmt.Sprintf("the node takes no commands, such as `anode recover`: %v; make room for a Unix socket at that path", err)
-		n.Report(p)
+		problems.Add(p)
 		return
 	}
-	n.Solved(p)
-	n.cfg.Log.Info("the admin port only reads, and commands go to a socket", "socket", path)
+	problems.Remove(p)
+	log.Info("the admin port only reads, and commands go to a socket", "socket", s.path)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		n.admin.ServeCommands(ctx, l)
+		s.endpoint.ServeCommands(ctx, l)
 	}()
 	s.listener, s.stop = l, func() {
 		cancel()

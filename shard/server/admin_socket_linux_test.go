@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/adminsock"
-	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"

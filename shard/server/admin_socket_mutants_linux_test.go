@@ -5,7 +5,7 @@ package server_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfRequired(t *testing.T) {

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/deprecated"
+	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // operator asks the admin endpoint of one node.
@@ -183,7 +183,7 @@ func TestMetricsOfANode(t *testing.T) {
 	c.leader(1)
 	s := newSocket(t, c.frameKeys())
 	stray := wire.Frame{Header: wire.Header{Kind: wire.KindRead, Cluster: wire.ClusterID(top.Cluster) + 1, Group: 1}}
-	s.send(endpoint(t, top, shard.ReplicaRef{Group: 1}), stray, s.keys.Client)
+	s.send(endpoint(t, top, topology.ReplicaRef{Group: 1}), stray, s.keys.Client)
 	c.eventually("the stray frame is counted", func() bool { return c.status("n0", 1).Counters.WrongCluster == 1 })
 	code, text, h := o.do(http.MethodGet, "/metrics", "")
 	if code != http.StatusOK || !strings.HasPrefix(h.Get("Content-Type"), "text/plain") {
@@ -274,7 +274,7 @@ func TestOffloadsAreSwitchedByName(t *testing.T) {
 			t.Fatalf("%s: %d %s", step.body, code, text)
 		}
 		for g, want := range step.want {
-			if got := c.status("n0", shard.ID(g)).Offload.Wanted.String(); got != want {
+			if got := c.status("n0", topology.ID(g)).Offload.Wanted.String(); got != want {
 				t.Errorf("after %s shard %d wants %s, not %s", step.body, g, got, want)
 			}
 		}

@@ -16,11 +16,11 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -76,7 +76,7 @@ func newSocket(tb testing.TB, keys wire.Keys) *socket {
 
 // prove proves the socket's address to all servers of a cluster, by a first request to one of its
 // replicas.
-func (s *socket) prove(t shard.Topology) {
+func (s *socket) prove(t topology.Topology) {
 	s.tb.Helper()
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindRead, Cluster: wire.ClusterID(t.Cluster), Sender: wire.ClientSender}}
 	in := make([]transport.Datagram, 1)
@@ -84,7 +84,7 @@ func (s *socket) prove(t shard.Topology) {
 		if time.Now().After(deadline) {
 			s.tb.Fatal("no proof has come")
 		}
-		s.send(endpoint(s.tb, t, shard.ReplicaRef{}), f, s.keys.Client)
+		s.send(endpoint(s.tb, t, topology.ReplicaRef{}), f, s.keys.Client)
 		n, err := s.conn.Recv(in, 200*time.Millisecond)
 		if err != nil {
 			s.tb.Fatal(err)
@@ -130,7 +130,7 @@ func (s *socket) refusal() (r txn.Refusal) {
 }
 
 // endpoint returns the address of a replica.
-func endpoint(tb testing.TB, t shard.Topology, r shard.ReplicaRef) wire.Addr {
+func endpoint(tb testing.TB, t topology.Topology, r topology.ReplicaRef) wire.Addr {
 	host, port, ok := t.Endpoint(r)
 	if !ok {
 		tb.Fatalf("no replica %+v", r)
@@ -144,7 +144,7 @@ func TestKeysOfOtherShardsAreRefused(t *testing.T) {
 	c := startCluster(t, top, bothKeys)
 	s := newSocket(t, c.frameKeys())
 	s.prove(top)
-	at, owner := shard.ID(2), shard.ID(3)
+	at, owner := topology.ID(2), topology.ID(3)
 	key := []byte(keyIn(top, owner, "stray"))
 	work := txn.Work{Writes: []txn.Write{{Key: key, Value: []byte("v")}}}
 	for _, f := range []wire.Frame{
@@ -153,9 +153,9 @@ func TestKeysOfOtherShardsAreRefused(t *testing.T) {
 	} {
 		f.Cluster, f.Group, f.Sender = wire.ClusterID(top.Cluster), wire.GroupID(at), wire.ClientSender
 		leader := slices.Index(top.Groups[at].Members, c.leader(at))
-		s.send(endpoint(t, top, shard.ReplicaRef{Group: at, Replica: uint16(leader)}), f, s.keys.Client)
+		s.send(endpoint(t, top, topology.ReplicaRef{Group: at, Replica: uint16(leader)}), f, s.keys.Client)
 		r := s.refusal()
-		if r.Kind != f.Kind || r.Reason != txn.ReasonWrongShard || shard.ID(r.Shard) != owner {
+		if r.Kind != f.Kind || r.Reason != txn.ReasonWrongShard || topology.ID(r.Shard) != owner {
 			t.Errorf("%v: refused with %+v, want it to be said that %v owns the key", f.Kind, r, owner)
 		}
 		if !strings.Contains(r.Detail, owner.String()) || !strings.Contains(r.Detail, string(key)) {
@@ -174,7 +174,7 @@ func TestForgedFramesChangeNothing(t *testing.T) {
 	c := newCalmCluster(t, top)
 	c.startAll()
 	c.leader(0)
-	at := shard.ReplicaRef{Group: 0, Replica: 1}
+	at := topology.ReplicaRef{Group: 0, Replica: 1}
 	node := top.Groups[0].Members[at.Replica]
 	c.eventually("a new cluster has raised its feature level", func() bool {
 		s := c.status(node, at.Group)

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // BenchmarkPut runs one client and one shard with three replicas in this process. Use it for
@@ -44,18 +44,18 @@ func benchmarkPut(b *testing.B, goroutines int) {
 }
 
 func startThree(tb testing.TB) *client.Client {
-	t := shard.Topology{Cluster: 1, Map: shard.NewMap(1)}
+	t := topology.Topology{Cluster: 1, Map: topology.NewMap(1)}
 	var servers []string
 	for i := range 3 {
-		n := shard.Node{Name: "n" + strconv.Itoa(i), Host: "127.0.0.1", Port: uint16(19400 + 2*i)}
+		n := topology.Node{Name: "n" + strconv.Itoa(i), Host: "127.0.0.1", Port: uint16(19400 + 2*i)}
 		t.Nodes = append(t.Nodes, n)
 		servers = append(servers, net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))))
 	}
-	t.Groups = shard.Place(t.Nodes, 1, 3)
+	t.Groups = topology.Place(t.Nodes, 1, 3)
 	for _, n := range t.Nodes {
 		disk := &replica.MemoryDisk{}
 		node, err := server.Start(context.Background(), server.Config{
-			Topology: t, Name: n.Name, Disks: func(shard.ReplicaRef) replica.Disk { return disk },
+			Topology: t, Name: n.Name, Disks: func(topology.ReplicaRef) replica.Disk { return disk },
 		})
 		if err != nil {
 			tb.Fatal(err)

@@ -3,23 +3,24 @@ package server
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // answerClient returns the answer to a request at the base port, in the form of the request. It
 // returns the zero frame if there is none, or if it has sent the answer itself.
 func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (reply wire.Frame) {
-	user, proved := d.node.userTable().Get(f.Ticket.Credential), d.proofs.Valid(from, now, f.Chosen)
+	user, proved := d.node.users.Table().Get(f.Ticket.Credential), d.proofs.Valid(from, now, f.Chosen)
 	if proved && f.Ticket.Clear() && d.mode != wire.EncryptionOff {
-		d.node.clearClients.saw(from)
+		d.node.status.clearClients.saw(from)
 	}
 	unserved := f.Ticket.Clear() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindDirectory)
 	switch {
@@ -33,7 +34,7 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 	case f.Kind == wire.KindTopology:
 		d.counters.Answered++
 		if f.Op != 0 && f.Incarnation < wire.FollowsSlots { // an open client, which may be idle
-			d.node.oldClients.saw(from)
+			d.node.status.oldClients.saw(from)
 		}
 		// The ticket may be of an earlier founding. Its holder learns only that.
 		if reply = d.answerTopology(f); user == nil {
@@ -57,9 +58,9 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 func (d *discovery) demandLogin(question *wire.Frame) wire.Frame {
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View}}
 	if question.Op == 0 {
-		advice := shard.Group{Members: []string{"THIS CLUSTER REQUIRES ENCRYPTION: rebuild the program with a newer version of anode"}}
-		reply.Op, reply.Body = 1, txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: shard.Topology{
-			Cluster: 1, Map: shard.NewMap(1), Nodes: []shard.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []shard.Group{advice},
+		advice := topology.Group{Members: []string{"THIS CLUSTER REQUIRES ENCRYPTION: rebuild the program with a newer version of anode"}}
+		reply.Op, reply.Body = 1, txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: topology.Topology{
+			Cluster: 1, Map: topology.NewMap(1), Nodes: []topology.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []topology.Group{advice},
 		}})
 	}
 	return reply
@@ -73,36 +74,33 @@ func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *righ
 		d.node.audit.Denied(audit.Who{User: user.Name, ID: user.ID, Addr: from}, "directory", nil)
 		return reply
 	}
-	d.mergeCommand(&directory.News{Directory: directory.ReadNews(question.Body).Directory},
-		"user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())
-	reply.View, reply.Body = wire.View(d.founding.number), d.newsForCommand()
+	var answer *directory.News
+	var news bool
+	d.facts.use(func(c *gossip.Core) {
+		answer, news = c.Command(d.facts.now(), directory.ReadNews(question.Body).Directory)
+	})
+	if news {
+		d.auditCommand("user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())
+	}
+	reply.View, reply.Body = wire.View(d.facts.standing().Number), wire.AppendValue(nil, answer)
 	return reply
 }
 
-// mergeCommand adds the facts of a command. If that changes something, it logs who has given it,
-// and the result.
-func (d *discovery) mergeCommand(got *directory.News, who ...any) {
-	before := d.facts.currentDigest()
-	d.merge(got)
-	var what []any
-	d.facts.read(func(known *directory.Directory, digest uint64) {
-		if digest == before {
-			return
+// auditCommand logs who has changed the directory, and the result.
+func (d *discovery) auditCommand(who ...any) {
+	file, _ := d.facts.file()
+	known := &file.Directory
+	var removed []string
+	for i := range known.Nodes {
+		if known.Nodes[i].Removed {
+			removed = append(removed, known.Nodes[i].Name)
 		}
-		var removed []string
-		for i := range known.Nodes {
-			if known.Nodes[i].Removed {
-				removed = append(removed, known.Nodes[i].Name)
-			}
-		}
-		what = []any{"plan", fmt.Sprint(known.Plan.Members), "drained", fmt.Sprint(known.Plan.Drained), "removed", fmt.Sprint(removed)}
-		if len(known.Plan.Slots) > 0 {
-			what = append(what, "shards", len(known.Staying()))
-		}
-	})
-	if what != nil {
-		d.node.audit.Command("change of nodes", append(who, what...)...)
 	}
+	what := []any{"plan", fmt.Sprint(known.Plan.Members), "drained", fmt.Sprint(known.Plan.Drained), "removed", fmt.Sprint(removed)}
+	if len(known.Plan.Slots) > 0 {
+		what = append(what, "shards", len(known.Staying()))
+	}
+	d.node.audit.Command("change of nodes", append(who, what...)...)
 }
 
 // receiveLogin takes a datagram with a login. Only a proved address costs more than a hash.

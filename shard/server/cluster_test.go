@@ -13,8 +13,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // patience is for what happens within milliseconds on a machine that is not busy with other tests.
@@ -40,7 +40,7 @@ func patientTiming() paxos.Timing {
 //	127.x.y.z:12001  group 0 on n0   127.x.y.z:12101  group 0 on n1
 type cluster struct {
 	tb       testing.TB
-	topology shard.Topology
+	topology topology.Topology
 	keys     wire.Keys
 	timing   paxos.Timing
 	// recoverAfter is after how long a transaction counts as abandoned; 0 is the default.
@@ -53,17 +53,17 @@ type cluster struct {
 
 // layOut places groups on nodes. Their loopback address is drawn at random, so that clusters of
 // other tests and processes do not interfere.
-func layOut(nodes, groups, replicas int) shard.Topology {
+func layOut(nodes, groups, replicas int) topology.Topology {
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
-	t := shard.Topology{Cluster: 1 + rand.Uint64N(1<<60), Map: shard.NewMap(uint32(groups))}
+	t := topology.Topology{Cluster: 1 + rand.Uint64N(1<<60), Map: topology.NewMap(uint32(groups))}
 	for i := range nodes {
-		t.Nodes = append(t.Nodes, shard.Node{Name: "n" + strconv.Itoa(i), Host: host, Port: uint16(12000 + 100*i)})
+		t.Nodes = append(t.Nodes, topology.Node{Name: "n" + strconv.Itoa(i), Host: host, Port: uint16(12000 + 100*i)})
 	}
-	t.Groups = shard.Place(t.Nodes, groups, replicas)
+	t.Groups = topology.Place(t.Nodes, groups, replicas)
 	return t
 }
 
-func newCluster(tb testing.TB, t shard.Topology, keys wire.Keys) *cluster {
+func newCluster(tb testing.TB, t topology.Topology, keys wire.Keys) *cluster {
 	c := &cluster{tb: tb, topology: t, keys: keys, timing: patientTiming(), dir: tb.TempDir(),
 		nodes: map[string]*server.Node{}}
 	tb.Cleanup(func() {
@@ -76,14 +76,14 @@ func newCluster(tb testing.TB, t shard.Topology, keys wire.Keys) *cluster {
 
 // newCalmCluster returns a cluster for tests in which nothing fails. However busy the machine is,
 // it has no elections, and gives no transaction up.
-func newCalmCluster(tb testing.TB, t shard.Topology) *cluster {
+func newCalmCluster(tb testing.TB, t topology.Topology) *cluster {
 	c := newCluster(tb, t, bothKeys)
 	c.timing.Election, c.recoverAfter = wire.Duration(patience), patience
 	return c
 }
 
 // startCluster starts all nodes of a new cluster.
-func startCluster(tb testing.TB, t shard.Topology, keys wire.Keys) *cluster {
+func startCluster(tb testing.TB, t topology.Topology, keys wire.Keys) *cluster {
 	tb.Helper()
 	c := newCluster(tb, t, keys)
 	c.startAll()
@@ -165,7 +165,7 @@ func (c *cluster) open() *client.Client {
 }
 
 // status returns the state of one replica.
-func (c *cluster) status(name string, g shard.ID) server.ReplicaState {
+func (c *cluster) status(name string, g topology.ID) server.ReplicaState {
 	c.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -179,7 +179,7 @@ func (c *cluster) status(name string, g shard.ID) server.ReplicaState {
 }
 
 // leader waits for the node whose replica serves a group.
-func (c *cluster) leader(g shard.ID) string {
+func (c *cluster) leader(g topology.ID) string {
 	c.tb.Helper()
 	var name string
 	c.eventually(fmt.Sprintf("shard %d has a leader that serves", g), func() bool {
@@ -218,7 +218,7 @@ func (c *cluster) eventually(what string, ok func() bool) {
 }
 
 // keyIn finds a key that a shard owns.
-func keyIn(t shard.Topology, g shard.ID, prefix string) string {
+func keyIn(t topology.Topology, g topology.ID, prefix string) string {
 	for i := 0; ; i++ {
 		if key := prefix + strconv.Itoa(i); t.Map.Of([]byte(key)) == g {
 			return key

@@ -8,14 +8,15 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -27,7 +28,7 @@ type Config struct {
 	// Topology is the layout with which the cluster is founded. Later the nodes keep the layout
 	// themselves, and it only gives their addresses. A node that joins, or has its data directory
 	// already, needs none, or only nodes.
-	Topology shard.Topology
+	Topology topology.Topology
 	// Name is the name of this node.
 	Name string
 	Keys wire.Keys
@@ -42,8 +43,9 @@ type Config struct {
 	// it has caught up.
 	LossWindow time.Duration
 	// Disks, if set, replaces the promise files. A demo stores its promises in memory. It is called
-	// once for each shard. The replica number is shard.MaxReplicas if the node is no member then.
-	Disks func(shard.ReplicaRef) replica.Disk
+	// once for each shard. The replica number is topology.MaxReplicas if the node is no member
+	// then.
+	Disks func(topology.ReplicaRef) replica.Disk
 	// DirectoryFile, if set with Disks, replaces the file with the layout of the cluster. It begins
 	// empty. Without it a node that restarts must hear of all changes from the others.
 	DirectoryFile *[]byte
@@ -102,6 +104,9 @@ type Config struct {
 	// Join has the addresses of some running nodes, as host:port. A node with an empty data
 	// directory joins their cluster, and never founds one. [Start] waits until one of them answers.
 	Join []string
+	// Joining, if set, is called when the cluster has answered a node that joins, with the
+	// addresses that were asked. The node has no part in the cluster yet. An error ends [Start].
+	Joining func(ctx context.Context, servers []string) error
 	// Address is the node's own base port, as host:port. By default it is the one in Topology, or
 	// the last one, or port 7000 of the address from which this machine reaches Join.
 	Address string
@@ -190,4 +195,19 @@ func checkKeys(k wire.Keys) error {
 		return errors.New("a replica key and a client key are the same: a client could speak as a replica")
 	}
 	return nil
+}
+
+// sizes sets the default size of datagrams and batches, which depend on the interface of the
+// address.
+func (c *Config) sizes(addr wire.Addr) {
+	if c.DatagramBytes == 0 {
+		c.DatagramBytes = transport.BytesAt(addr.Addr())
+	}
+	room := c.DatagramBytes - wire.HeaderSize
+	if c.Limits.BatchBytes == 0 {
+		c.Limits.BatchBytes = room
+	}
+	if c.Encryption != wire.EncryptionOff && c.Limits.BatchBytes <= room { // it must still fit
+		c.Limits.BatchBytes = min(c.Limits.BatchBytes, room-seal.NodeOverhead)
+	}
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/anodekv/anode/internal/opendir"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // ErrDataDirInUse says that another process uses the data directory. If two replicas wrote one
@@ -35,7 +35,7 @@ func openDataDir(path string) (*dataDir, error) {
 }
 
 // disk is the promise file of one replica.
-func (d *dataDir) disk(s shard.ReplicaRef) replica.Disk {
+func (d *dataDir) disk(s topology.ReplicaRef) replica.Disk {
 	f := &replica.PromiseFile{Path: filepath.Join(d.path, fmt.Sprintf("promise-%d", s.Group))}
 	d.files = append(d.files, f)
 	return f
@@ -53,7 +53,7 @@ func (d *dataDir) close() {
 }
 
 // diskFails reports that a replica waits for its disk, or with nil that it no longer does.
-func (n *Node) diskFails(place shard.ReplicaRef, err error) {
+func (n *Node) diskFails(place topology.ReplicaRef, err error) {
 	p := admin.Problem{Cause: admin.CauseDisk, Severity: admin.Failure, Shard: &place.Group, Resolved: "the disk works again, and the replica takes part again"}
 	if err == nil {
 		n.Solved(p)

@@ -3,9 +3,9 @@ package server
 import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 

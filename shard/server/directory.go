@@ -10,130 +10,164 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/opendir"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/shard/hosting"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/txn/topology"
 )
 
-// directoryName is the name of the directory's file in the data directory.
-const directoryName = directory.FileName
-
-// facts is the node's copy of the directory. Any goroutine may use it.
+// facts is the node's copy of the directory. It gives the [gossip.Core] a lock, a clock, its file
+// and the name service, and [discovery] gives it a socket. Any goroutine may use it.
 type facts struct {
-	// disk is the ID of the data directory. It does not change.
-	disk uint64
-	// recalled: the founding number was in the data directory at the start.
-	recalled bool
-	// held: the data directory was this node before the start.
-	held bool
-	// unnumbered: a promise was there without a founding number, so the cluster is not new.
-	unnumbered bool
-	// changed gets a signal when the file or the replicas may be out of date.
-	changed chan struct{}
+	cfg       *Config
+	data      *dataDir // nil if the file is stored elsewhere
+	problems  *health.Reported
+	startedAt time.Time
+	names     names
+	self      topology.Node // with the address at which the node listens; set by [Node.recall]
 
-	latest atomic.Pointer[view]
+	latest atomic.Pointer[gossip.View]
+	// changed gets a signal when the file or the view may be out of date, and renewed when there
+	// is a new view. Each has one reader.
+	changed, renewed chan struct{}
+	// named is closed when the node has its name. refused is closed when it has to stop, and
+	// refusal says why.
+	named, refused chan struct{}
+	refusal        error
 
-	mu    sync.Mutex
-	known directory.Directory
-	// digest and earlierDigest are those of known.
-	digest, earlierDigest uint64
-	// holds is the node's name once the data directory has taken it.
-	holds string
+	// mu is never held during I/O. wake lets the base port carry out what the core has ready.
+	mu   sync.Mutex
+	core *gossip.Core
+	wake func()
 
 	// saving is held while the file is written and the view renewed, and protects the fields below.
 	saving sync.Mutex
-	saved  uint64 // the digest of what is in the file
-	failed bool   // the last write has failed
+	saved  fileVersion // zero after a write has failed
+	failed bool
 }
 
-// update calls change, which reports whether it has added something.
-func (f *facts) update(change func(*directory.Directory) bool) (news bool) {
+// fileVersion tells the contents of the file apart. A node can take its name without a new fact.
+type fileVersion struct {
+	digest uint64
+	name   string
+}
+
+func (f *facts) init(cfg *Config, data *dataDir, problems *health.Reported) {
+	f.cfg, f.data, f.problems, f.startedAt, f.wake = cfg, data, problems, time.Now(), func() {}
+	f.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}
+	f.changed, f.renewed = make(chan struct{}, 1), make(chan struct{}, 1)
+	f.named, f.refused = make(chan struct{}), make(chan struct{})
+	f.latest.Store(&gossip.View{})
+}
+
+// now returns the time of the core.
+func (f *facts) now() wire.Time { return wire.Time(time.Since(f.startedAt)) }
+
+// use lends the core to a function.
+func (f *facts) use(fn func(*gossip.Core)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if news = change(&f.known); news {
-		f.digest, f.earlierDigest = f.known.Digest(), f.known.EarlierDigest()
-		wait.Wake(f.changed)
+	fn(f.core)
+}
+
+// query is [facts.use] for a function with a result.
+func query[T any](f *facts, fn func(*gossip.Core) T) (result T) {
+	f.use(func(c *gossip.Core) { result = fn(c) })
+	return result
+}
+
+func (f *facts) peers() []gossip.Peer      { return query(f, (*gossip.Core).Peers) }
+func (f *facts) silent() []string          { return query(f, (*gossip.Core).Silent) }
+func (f *facts) standing() gossip.Standing { return query(f, (*gossip.Core).Standing) }
+
+func (f *facts) file() (file directory.File, digest uint64) {
+	f.use(func(c *gossip.Core) { file, digest = c.File() })
+	return file, digest
+}
+
+// news returns what the replica of a shard has to know.
+func (f *facts) news(v *gossip.View, id topology.ID) hosting.News {
+	return query(f, func(c *gossip.Core) hosting.News { return hosting.NewsOf(c, v, wire.GroupID(id)) })
+}
+
+// publish is [gossip.Core.Update]. It does not block.
+func (f *facts) publish(add func(*directory.Directory) (news bool)) {
+	f.use(func(c *gossip.Core) {
+		if c.Update(add) {
+			f.wake()
+		}
+	})
+}
+
+// awaitOthers waits until the nodes that answer have the same facts as this one, and these are in
+// its view. It gives up after two rounds of questions.
+func (f *facts) awaitOthers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*comparedEvery)
+	defer cancel()
+	for ctx.Err() == nil && !query(f, (*gossip.Core).Agrees) {
+		wait.Sleep(ctx, time.Duration(gossip.AskSoon))
 	}
-	return news
 }
 
-func (f *facts) currentDigest() uint64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.digest
-}
-
-// read calls look, which must not keep the directory.
-func (f *facts) read(look func(known *directory.Directory, digest uint64)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	look(&f.known, f.digest)
-}
-
-// readDirectory returns the stored directory, or an empty one with a new ID. The promises and the
+// load returns the stored directory, or an empty one with a new ID. The promises and the
 // other nodes make up for a file that cannot be read.
-func (n *Node) readDirectory() (file directory.File, found bool) {
-	if n.data != nil {
-		b, err := os.ReadFile(filepath.Join(n.data.path, directoryName))
+func (f *facts) load() (file directory.File, found bool) {
+	if f.data != nil {
+		b, err := os.ReadFile(filepath.Join(f.data.path, directory.FileName))
 		if err == nil {
 			if file, err = directory.Decode(b); err == nil {
 				return file, true
 			}
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			n.cfg.Log.Warn("the node cannot read its file "+directoryName+", and asks the other nodes for its content", "data_dir", n.dataPath(), "error", err)
+			f.cfg.Log.Warn("the node cannot read its file "+directory.FileName+", and asks the other nodes for its content", "data_dir", f.cfg.dataPath(), "error", err)
 		}
-	} else if n.cfg.DirectoryFile != nil {
-		if file, err := directory.Decode(*n.cfg.DirectoryFile); err == nil {
+	} else if f.cfg.DirectoryFile != nil {
+		if file, err := directory.Decode(*f.cfg.DirectoryFile); err == nil {
 			return file, true
 		}
 	}
 	return directory.File{Disk: drawNumber()}, false
 }
 
-// saveDirectory syncs the directory if it has changed, or if its file is gone, and renews the view.
+// save syncs the directory if it has changed, or if its file is gone, and renews the view.
 // The node goes on if that fails, because its replicas can work on a full disk. They keep the
 // earlier facts then: after a restart the node must not turn back to a node that it has given up.
-func (n *Node) saveDirectory() {
-	f := &n.facts
+func (f *facts) save() {
 	f.saving.Lock()
 	defer f.saving.Unlock()
-	file := directory.File{Disk: f.disk}
-	var digest uint64
-	f.read(func(known *directory.Directory, now uint64) {
-		file.Directory, file.Name, digest = known.Clone(), f.holds, now
-	})
-	if n.data != nil && (digest != f.saved || n.data.dir.CheckFile(directoryName) != nil) {
-		err := replaceFile(n.data.dir, directoryName, file.Encode())
+	file, digest := f.file()
+	version := fileVersion{digest, file.Name}
+	if f.data != nil && (version != f.saved || f.data.dir.CheckFile(directory.FileName) != nil) {
+		err := fsync.File{In: f.data.dir, Path: directory.FileName}.Replace(file.Encode())
 		if err != nil && !f.failed {
-			n.cfg.Log.Warn("the node cannot write its file "+directoryName+", and tries again; until then it follows no change of addresses or members", "error", err)
+			f.cfg.Log.Warn("the node cannot write its file "+directory.FileName+", and tries again; until then it follows no change of addresses or members", "error", err)
 		}
-		if f.saved, f.failed = digest, err != nil; f.failed {
-			f.saved = 0
+		if f.saved, f.failed = version, err != nil; f.failed {
+			f.saved = fileVersion{}
 		}
-	} else if n.cfg.DirectoryFile != nil && digest != f.saved {
-		*n.cfg.DirectoryFile, f.saved = file.Encode(), digest
+	} else if f.cfg.DirectoryFile != nil && version != f.saved {
+		*f.cfg.DirectoryFile, f.saved = file.Encode(), version
 	}
-	if last := n.view(); f.failed && last.directory.Founding != 0 {
-		file.Directory = last.directory
+	last := f.view()
+	if f.failed && last.Directory.Founding != 0 {
+		file.Directory, digest = last.Directory, last.Digest
 	}
-	n.renewView(file.Directory)
-}
-
-// replaceFile gives a file a new content. After a power cut it has the old one or the new one.
-func replaceFile(dir *opendir.Dir, name string, content []byte) error {
-	file, err := dir.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return err
-	}
-	if _, err = file.Write(content); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return dir.Rename(name+".new", name)
+	f.use(func(c *gossip.Core) {
+		if v := c.Stored(file.Directory, digest); v != last {
+			f.latest.Store(v)
+			wait.Wake(f.renewed)
+			f.wake()
+		}
+	})
+	f.logMoves(last, f.view())
+	f.logShards(last, f.view())
 }
 
 // addServed adds that a shard has served, if a promise says so. It reports whether that is news.
@@ -141,17 +175,17 @@ func addServed(d *directory.Directory, p *paxos.Promise) bool {
 	return p.Formation.Stage == paxos.Served && d.AddShard(directory.Shard{ID: p.Group, Epoch: p.Formation.Epoch, Served: true})
 }
 
-// keepDirectory passes news on to the file, until the node stops.
-func (n *Node) keepDirectory(run context.Context, d *discovery) {
-	defer n.saveDirectory()
+// keep passes news on to the file, until the node stops.
+func (f *facts) keep(run context.Context) {
+	defer f.save()
 	tick := time.Tick(comparedEvery)
 	for {
 		select {
 		case <-run.Done():
 			return
-		case <-n.facts.changed:
+		case <-f.changed:
 		case <-tick:
 		}
-		n.saveDirectory()
+		f.save()
 	}
 }

@@ -1,31 +1,27 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/replica"
-	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
 )
 
-const (
-	// foundingEvery is how often a node that waits for the founding number asks the others for it.
-	// comparedEvery is how often a node that has it asks, to compare it with theirs and to notice
-	// when they fall silent.
-	foundingEvery = 50 * time.Millisecond
-	comparedEvery = time.Second
-)
+// comparedEvery is how often nodes compare their facts.
+const comparedEvery = time.Duration(gossip.AskEvery)
 
 // discovery is the discovery endpoint. At the node's base port it tells clients the layout of the
 // cluster, and other nodes the founding number and the directory. It is the only place that uses
@@ -46,69 +42,29 @@ type discovery struct {
 	// itself.
 	proofs      wire.AddressProofs
 	statusLimit statusLimit
+	facts       *facts
+	records     recordsReader
+	reply       topologyReply
 
-	// locate returns the address in a fact, and resolved that of a host by its name. They are not
-	// valid while they are not known.
-	locate   func(directory.Node) wire.Addr
-	resolved func(shard.Node) wire.Addr
-	seeds    []shard.Node        // see [Config.seeds]
-	report   func(*discovery)    // is called now and then to report the state of the founding
-	solved   func(admin.Problem) // is [Node.Solved]
-	founder  string              // name of the node that draws the number
-	facts    *facts
-
-	openedAt time.Time
-
-	mu       sync.Mutex
-	founding *founding
-	view     *view  // that the peers follow
-	peers    []peer // the other nodes, in the order of founding.others
-	claim    claim
-	records  recordsReader
-	reply    topologyReply
-	// listenUntil is the end of [Config.FoundingWait].
-	listenUntil time.Time
-	oldFounder  oldFounder
-	unnumbered  bool // another node has reported [facts.unnumbered]
-	greetedAt   time.Time
-	greeted     []wire.Addr // at that time, and not again since
-	askAt       time.Time   // when others are to be asked again
-	counters    admin.DiscoveryStatus
-	badFrames   [transport.Rejects]uint64
+	// mu protects the fields below. Only the goroutine of the port changes them.
+	mu sync.Mutex
+	// rejected has the base ports of other nodes whose last datagram was rejected.
+	rejected  map[wire.Addr]health.Rejected
+	stranger  health.Stranger
+	counters  admin.DiscoveryStatus
+	badFrames [transport.Rejects]uint64
 }
 
 // openDiscovery opens the base port.
 func (n *Node) openDiscovery(run context.Context) error {
-	addr, stored := n.ownAddr(), &n.view().directory
+	addr, stored := n.facts.ownAddr(), &n.view().Directory
 	n.cfg.sizes(addr)
 	d := &discovery{
 		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey), cluster: wire.ClusterID(stored.Cluster),
-		locate: n.locate, resolved: n.names.addr, seeds: n.cfg.seeds(), report: n.reportFounding, solved: n.Solved,
-		founder: founderOf(n.cfg.Topology.Nodes), facts: &n.facts, openedAt: time.Now(),
+		facts: &n.facts, rejected: map[wire.Addr]health.Rejected{},
 	}
 	d.node, d.mode, d.cipher, d.logins = n, n.cfg.Encryption, seal.NewCipher(n.secrets, nil), newLoginService(n)
 	d.out.SetCipher(d.cipher)
-	n.summary.CompareAndSwap(nil,
-		&summary{at: time.Now(), Node: status.Node{Name: n.cfg.Name, Starting: true}})
-	self := directory.Node{Name: n.cfg.Name, Disk: n.facts.disk, Host: n.self.Host, Port: n.self.Port, Zone: n.cfg.Zone, Founds: n.cfg.founds()}
-	if last, ok := stored.Node(self.Name); ok && n.facts.held {
-		self.Zone = cmp.Or(self.Zone, last.Zone)
-		if !n.cfg.lists() && len(n.cfg.servers()) == 0 {
-			self.Founds = last.Founds // without a file, only the first start has a layout
-		}
-	}
-	if !addr.Addr().IsUnspecified() {
-		self.IP = addr.Addr()
-	}
-	d.claim = claim{
-		Claim: directory.Claim{Self: self, Held: n.facts.held, Reclaim: n.cfg.Reclaim},
-		path:  n.dataPath(), facts: silence{since: d.openedAt}, taken: make(chan struct{}), ended: make(chan struct{}),
-	}
-	d.founding = newFounding(stored.Founding, false, 0, drawNumber)
-	if self.Founds && stored.Founding == 0 {
-		d.listenUntil = d.openedAt.Add(n.cfg.FoundingWait)
-	}
-	d.follow()
 	var err error
 	if d.conn, err = transport.ListenDatagrams(addr, transport.Options{}); err != nil {
 		return err
@@ -124,10 +80,14 @@ func (n *Node) openDiscovery(run context.Context) error {
 		return psk, false
 	})
 	d.conn = d.gateway.Attach(d.conn)
+	d.facts.use(func(c *gossip.Core) {
+		d.facts.wake = d.conn.Wake
+		c.Start(d.facts.now())
+	})
 	n.discovery.Store(d)
 	n.cfg.Log.Info("the node listens", "address", addr.String())
-	d.ask(time.Now())
-	n.goWithDisk(run, func(run context.Context) { n.keepDirectory(run, d) })
+	d.gossip()
+	n.goWithDisk(run, d.facts.keep)
 	n.wg.Go(func() { d.logins.run(run, d.conn.Wake) })
 	n.wg.Go(func() {
 		if err := d.serve(run); err != nil {
@@ -146,7 +106,7 @@ func (d *discovery) serve(run context.Context) error {
 	defer stop()
 	in := make([]transport.Datagram, 16)
 	for run.Err() == nil {
-		pause := d.ask(time.Now())
+		pause := d.gossip()
 		d.askRecords(time.Now())
 		d.logins.flush(d.conn)
 		if err := d.out.Flush(d.conn); err != nil && !errors.Is(err, transport.ErrAddress) {
@@ -163,6 +123,46 @@ func (d *discovery) serve(run context.Context) error {
 	return nil
 }
 
+// gossip carries out what the core has ready, and returns the time until its next tick.
+func (d *discovery) gossip() (pause time.Duration) {
+	f := d.facts
+	ready := query(f, func(c *gossip.Core) gossip.Ready {
+		pause = time.Duration(c.Tick(f.now()))
+		return c.Ready()
+	})
+	for _, m := range ready.Send {
+		frame := wire.Frame{Header: m.Header}
+		frame.Cluster = d.cluster
+		if m.Kind == wire.KindFoundingReply {
+			login.SetMode(&frame.Header, d.mode)
+		}
+		if m.News != nil {
+			frame.Body = wire.AppendValue(nil, m.News)
+		}
+		_ = d.out.Put(m.Addr, &frame, d.keys.Replica) // what is lost is asked again
+	}
+	if ready.Save {
+		wait.Wake(f.changed)
+	}
+	for _, from := range ready.Commands {
+		d.auditCommand("by", "replica key", "from", from.String())
+	}
+	for _, name := range ready.Gone {
+		f.problems.Remove(admin.Problem{Cause: admin.CauseOtherFounding, Member: name})
+	}
+	if ready.Report {
+		d.reportFounding()
+	}
+	if ready.Named {
+		close(f.named)
+	}
+	if ready.Refusal != nil {
+		f.refusal = refusal(ready.Refusal, f.cfg.dataPath())
+		close(f.refused)
+	}
+	return pause
+}
+
 // answer answers one datagram. Unless the sender's address is proved, the answer is no larger than
 // the question.
 func (d *discovery) answer(in *transport.Datagram) {
@@ -175,7 +175,6 @@ func (d *discovery) answer(in *transport.Datagram) {
 	}
 	var reply wire.Frame
 	var why replica.Rejection
-	var sender string
 	good, bad := transport.EachWith(in.Data, d.keys, d.cipher, func(f wire.Frame) {
 		switch {
 		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus, f.Kind == wire.KindDirectory:
@@ -184,13 +183,9 @@ func (d *discovery) answer(in *transport.Datagram) {
 			reply = d.answerClient(in.Addr, &f, now)
 		case (f.Kind == wire.KindRecords || f.Kind == wire.KindRecordsReply) && f.Cluster == d.cluster:
 			d.exchangeRecords(in.Addr, &f)
-		case f.Kind == wire.KindFounding && f.Cluster == d.cluster:
-			got := directory.ReadNews(f.Body)
-			reply, sender = d.answerNode(in.Addr, &f, &got), got.Name
-		case f.Kind == wire.KindFoundingReply && f.Cluster == d.cluster:
-			got := directory.ReadNews(f.Body)
-			d.learn(in.Addr, &f, &got)
-			sender = got.Name
+		case (f.Kind == wire.KindFounding || f.Kind == wire.KindFoundingReply) && f.Cluster == d.cluster:
+			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(directory.ReadNews(f.Body)), Bytes: len(f.Body)}
+			d.facts.use(func(c *gossip.Core) { c.Step(d.facts.now(), now, &m) })
 		default:
 			d.counters.WrongPort++
 			if f.Cluster != d.cluster {
@@ -199,9 +194,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 		}
 	})
 	if reply.Kind != 0 {
-		if !reply.Kind.FromReplica() {
-			reply.Chosen = d.proofs.For(in.Addr, now)
-		}
+		reply.Chosen = d.proofs.For(in.Addr, now)
 		_ = d.out.Put(in.Addr, &reply, d.keys.For(reply.Kind)) // if the outbox is full the answer is lost, and the question is repeated
 	}
 	if bad == transport.RejectMAC && good == 0 && d.cipher != nil && d.promptLogin(in, now) {
@@ -211,27 +204,76 @@ func (d *discovery) answer(in *transport.Datagram) {
 		d.badFrames[bad]++
 		why = replica.RejectionOf(bad)
 	}
-	d.judge(in.Addr, sender, why)
+	if why == 0 {
+		delete(d.rejected, in.Addr)
+	} else if slices.ContainsFunc(d.facts.peers(), func(p gossip.Peer) bool { return p.At() == in.Addr }) {
+		rejected := d.rejected[in.Addr]
+		rejected.Add(time.Now(), why)
+		d.rejected[in.Addr] = rejected
+	} else if why == replica.WrongKey && wire.KindOf(in.Data) == wire.KindFounding {
+		d.stranger.Addr = in.Addr
+		d.stranger.Add(time.Now(), why)
+	}
+}
+
+// describeStranger returns the last node with another key that has called, and that this node does
+// not know. Any goroutine may call it.
+func (d *discovery) describeStranger() health.Stranger {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stranger
+}
+
+// describePeers returns what is known of the other nodes. Any goroutine may call it.
+func (d *discovery) describePeers() (all []health.Peer) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.facts.peers() {
+		if !p.Caller {
+			all = append(all, health.Peer{
+				Name: p.Name, Heard: d.facts.startedAt.Add(time.Duration(p.Heard)), Rejected: d.rejected[p.At()],
+				Foreign: p.Foreign, WasForeign: d.facts.now().Sub(p.ForeignAt) < wire.Duration(health.RejectionTime)+gossip.AnswerValidity,
+			})
+		}
+	}
+	return all
+}
+
+// topologyReply is the encoded answer to clients that ask for the layout.
+type topologyReply struct {
+	body   []byte
+	digest uint64
+	// view and facts, a digest, are what it was made from.
+	view  *gossip.View
+	facts uint64
+}
+
+// renew brings the reply up to date.
+func (r *topologyReply) renew(v *gossip.View, f *facts) {
+	if known, digest := f.file(); r.view != v || r.facts != digest {
+		body := txn.TopologyReplyBody.Append(nil, new(v.TopologyReply(known.Directory.Slots)))
+		*r = topologyReply{body, txn.TopologyDigest(body), v, digest}
+	}
 }
 
 // answerTopology returns the answer to a client's question for the layout, see [wire.KindTopology].
 // A node that differs from the majority, or cannot tell yet, keeps its number to itself, so that no
 // client takes it.
 func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
-	v := d.facts.latest.Load()
+	v, standing := d.facts.view(), d.facts.standing()
 	d.reply.renew(v, d.facts)
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: d.reply.body}
-	if wait.Closed(d.claim.taken) { // until then the view may have only what the configuration says
-		reply.Op = wire.Op(v.directory.Founding)
+	if wait.Closed(d.facts.named) { // until then the view may have only what the configuration says
+		reply.Op = wire.Op(v.Directory.Founding)
 	}
 	var request txn.TopologyRequest
 	_ = txn.TopologyRequestBody.Decode(question.Body, &request) // then the client knows nothing
 	switch {
-	case d.founding.number != 0 && d.outvoted():
+	case standing.Number != 0 && standing.Outvoted:
 		reply.Op, reply.Incarnation = 0, 1
 	case question.Op != 0 && question.Op == reply.Op && (request.Known == 0 || request.Known == d.reply.digest):
 		reply.Body = nil
-	case d.unconfirmed():
+	case standing.Unconfirmed:
 		reply.Op = 0
 	}
 	return reply

@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -25,8 +25,8 @@ type dying struct {
 func (d *dying) ask(g wire.GroupID, kind, want wire.Kind, body []byte, or ...wire.Kind) (answer []byte) {
 	d.tb.Helper()
 	top := &d.c.topology
-	leader := slices.Index(top.Groups[g].Members, d.c.leader(shard.ID(g)))
-	to := endpoint(d.tb, *top, shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(leader)})
+	leader := slices.Index(top.Groups[g].Members, d.c.leader(topology.ID(g)))
+	to := endpoint(d.tb, *top, topology.ReplicaRef{Group: topology.ID(g), Replica: uint16(leader)})
 	in := make([]transport.Datagram, 1)
 	for deadline := time.Now().Add(patience); answer == nil; {
 		if time.Now().After(deadline) {
@@ -83,7 +83,7 @@ func (c *cluster) doubtsHadTime() {
 	var longest wire.Duration
 	for g := range c.topology.Groups {
 		for name := range c.nodes {
-			longest = max(longest, c.status(name, shard.ID(g)).Transactions.LongestPrepared)
+			longest = max(longest, c.status(name, topology.ID(g)).Transactions.LongestPrepared)
 		}
 	}
 	if longest < bound {

@@ -7,14 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/hosting"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/shard/hosting"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -33,7 +34,7 @@ type keeper struct {
 	n    *Node
 	host directory.Host
 	// failed has the shards whose last duty has failed. Their replicas do not run.
-	failed map[shard.ID]failure
+	failed map[topology.ID]failure
 	// discardedAt is when a journal was last discarded. It is zero when all of them are deleted.
 	discardedAt time.Time
 	// shards is how many shards the directory had when the keeper last looked for promises.
@@ -49,18 +50,18 @@ type failure struct {
 
 // keepReplicas does the duties of the node until it stops.
 func (n *Node) keepReplicas(run context.Context) {
-	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[shard.ID]failure{}, discardedAt: time.Now()}
+	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[topology.ID]failure{}, discardedAt: time.Now()}
 	for run.Err() == nil {
 		v := n.view()
 		n.divideMemory()
-		n.forgetBlocked(v)
-		if d := n.device.Load(); d != nil {
-			d.SetPeers(n.hosts())
+		n.blocked.forget(v, n.hosted.all())
+		if d := n.offloads.device.Load(); d != nil {
+			d.SetPeers(n.facts.ownAddr(), otherHosts(v, n.cfg.Name))
 		}
 		k.findStopped(v)
 		now := n.cfg.Clock.Now().Now
 		held := k.addFailed(k.tellAll(run, now, v))
-		duties := k.host.Duties(now, &v.directory, held)
+		duties := k.host.Duties(now, &v.Directory, held)
 		k.forgetFailures(duties)
 		done := false
 		for _, duty := range duties {
@@ -75,7 +76,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		}
 		select {
 		case <-run.Done():
-		case <-v.outdated:
+		case <-n.facts.renewed:
 		case <-time.After(pause):
 		}
 	}
@@ -83,10 +84,10 @@ func (n *Node) keepReplicas(run context.Context) {
 
 // findStopped finds the replicas that are on the disk, and have not started with the node: those of
 // removed shards, and of added ones that the node had forgotten. They count as failed starts.
-func (k *keeper) findStopped(v *view) {
+func (k *keeper) findStopped(v *gossip.View) {
 	known := k.shards
-	k.shards = len(v.directory.Shards)
-	for id := shard.ID(known); v.directory.Resharded() && int(id) < k.shards; id++ {
+	k.shards = len(v.Directory.Shards)
+	for id := topology.ID(known); v.Directory.Resharded() && int(id) < k.shards; id++ {
 		if k.n.hosted.find(id) == nil && k.n.keeps(id) {
 			k.failed[id] = failure{action: directory.Run}
 		}
@@ -109,16 +110,16 @@ func (k *keeper) sweep() {
 
 // tellAll brings the replicas up to date, and describes them. One that hangs does not delay the
 // others for long.
-func (k *keeper) tellAll(run context.Context, now wire.Time, v *view) []directory.Held {
+func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []directory.Held {
 	ctx, cancel := context.WithTimeout(run, dutiesEvery)
 	defer cancel()
 	n := k.n
-	all, common, limits, history := n.hosted.all(), n.news(v), n.limits(), n.historyBytes()
+	all, limits, history := n.hosted.all(), n.limits(), n.historyBytes()
 	held := make([]directory.Held, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
-		news := n.newsOf(common, v, s.Group)
-		news.Leader = k.host.Leader(now, &v.directory, news.Shard)
+		news := n.facts.news(v, s.Group)
+		news.Leader = k.host.Leader(now, &v.Directory, news.Shard)
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
@@ -126,27 +127,12 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *view) []director
 			})
 			held[i].Shard = news.Shard // also without an answer
 			if s.copies.Store(held[i].Copies); held[i].Copies {
-				wait.Wake(n.checkpointDue) // a learner is ready when it has a checkpoint
+				wait.Wake(n.journals.due) // a learner is ready when it has a checkpoint
 			}
 		})
 	}
 	wg.Wait()
 	return held
-}
-
-// news returns what all replicas have to know.
-func (n *Node) news(v *view) hosting.News {
-	return hosting.News{Name: n.cfg.Name, Directory: &v.directory, Groups: v.members(v.addrs), Silent: n.silentNodes()}
-}
-
-// newsOf adds what the replica of one shard has to know.
-func (n *Node) newsOf(news hosting.News, v *view, id shard.ID) hosting.News {
-	news.Shard, news.Nodes = wire.GroupID(id), make(map[string]wire.Addr, len(v.addrs))
-	news.MayHaveServed = n.discovery.Load().past(news.Shard, v.topology.Groups[id].Members).Served
-	for name, base := range v.addrs {
-		news.Nodes[name] = replicaAt(base, id)
-	}
-	return news
 }
 
 // addFailed adds what failed duties have left on the disk.
@@ -162,7 +148,7 @@ func (k *keeper) addFailed(held []directory.Held) []directory.Held {
 // forgetFailures ends the failures of duties that the node no longer has.
 func (k *keeper) forgetFailures(duties []directory.Duty) {
 	for id := range k.failed {
-		if !slices.ContainsFunc(duties, func(d directory.Duty) bool { return shard.ID(d.Shard) == id }) {
+		if !slices.ContainsFunc(duties, func(d directory.Duty) bool { return topology.ID(d.Shard) == id }) {
 			delete(k.failed, id)
 			k.n.Solved(undone(id))
 		}
@@ -170,14 +156,14 @@ func (k *keeper) forgetFailures(duties []directory.Duty) {
 }
 
 // undone is the problem of a shard whose replica cannot be started or deleted.
-func undone(id shard.ID) admin.Problem {
+func undone(id topology.ID) admin.Problem {
 	return admin.Problem{Cause: admin.CauseStuck, Severity: admin.Warning, Shard: &id, Resolved: "the replica is started or deleted now"}
 }
 
 // do does a duty, and reports whether the replicas of the node have changed. A failure does not
 // stop the node, because its other replicas may be needed.
 func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
-	n, id := k.n, shard.ID(duty.Shard)
+	n, id := k.n, topology.ID(duty.Shard)
 	s := n.hosted.find(id)
 	if f, failed := k.failed[id]; failed && time.Now().Before(f.retryAt) || run.Err() != nil {
 		return false

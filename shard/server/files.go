@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -29,8 +29,15 @@ const (
 	diskPatience = 5 * time.Second
 )
 
-// fileWatch is the state of [Node.watchFiles]. Other goroutines use only the channels.
+// fileWatch checks and repairs the files of a node. It is one goroutine, and others only call
+// [fileWatch.await].
 type fileWatch struct {
+	cfg      *Config
+	data     *dataDir // nil if the promises are stored elsewhere
+	hosted   *hostedSet
+	problems *health.Reported
+
+	socket commandSocket
 	// asked takes requests for a check. The answer is whether a repair can go on.
 	asked chan chan bool
 	ended <-chan struct{} // closed when the node stops
@@ -59,25 +66,9 @@ func (f *findings) add(lost, err error) {
 	}
 }
 
-// goWithDisk runs a part of the node that uses the disk. A stop waits for it only for a while.
-func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		part(run)
-	}()
-	n.wg.Go(func() {
-		<-run.Done()
-		select {
-		case <-ended:
-		case <-time.After(diskPatience):
-		}
-	})
-}
-
-// watchFiles checks and repairs the files until the node stops.
-func (n *Node) watchFiles(run context.Context) {
-	defer n.socket.close()
+// watch checks and repairs the files until the node stops.
+func (w *fileWatch) watch(run context.Context) {
+	defer w.socket.close()
 	tick := time.Tick(filesEvery)
 	for {
 		var answer chan bool
@@ -85,46 +76,46 @@ func (n *Node) watchFiles(run context.Context) {
 		case <-run.Done():
 			return
 		case <-tick:
-		case answer = <-n.files.asked:
+		case answer = <-w.asked:
 		}
-		found := n.repairFiles()
+		found := w.repair()
 		if run.Err() != nil {
 			return // the journals may be closed
 		}
-		n.reportFiles(time.Now(), &found)
+		w.report(time.Now(), &found)
 		if answer != nil {
 			answer <- found.repairing
 		}
 	}
 }
 
-// repairFiles checks all files once, and begins to repair them.
-func (n *Node) repairFiles() (f findings) {
+// repair checks all files once, and begins to repair them.
+func (w *fileWatch) repair() (f findings) {
 	var away error // why nothing can be created in the data directory
-	if n.data != nil {
+	if w.data != nil {
 		var lost error
-		if away = n.data.dir.Check(); errors.Is(away, opendir.ErrRemoved) {
-			lost, away = away, n.data.dir.Recreate(true)
+		if away = w.data.dir.Check(); errors.Is(away, opendir.ErrRemoved) {
+			lost, away = away, w.data.dir.Recreate(true)
 		}
 		f.add(lost, away)
 		if away == nil {
-			n.keepSocket()
+			w.socket.keep(w.cfg.Log, w.problems)
 		}
 	}
-	for _, s := range n.hosted.all() {
-		s.files.use(func() { n.repairReplica(s, away, &f) })
+	for _, s := range w.hosted.all() {
+		s.files.use(func() { w.repairReplica(s, away, &f) })
 	}
 	return f
 }
 
 // repairReplica does the same for one replica. away is why nothing can be created in the data
 // directory.
-func (n *Node) repairReplica(s *hosted, away error, f *findings) {
+func (w *fileWatch) repairReplica(s *hosted, away error, f *findings) {
 	loop := s.loop.Load()
 	if loop == nil {
 		return
 	}
-	lost, noPromise := n.repairPromise(s, away)
+	lost, noPromise := w.repairPromise(s, away)
 	f.lost, f.stuck = cmp.Or(f.lost, lost), cmp.Or(f.stuck, noPromise)
 	if s.journal == nil {
 		return
@@ -141,7 +132,7 @@ func (n *Node) repairReplica(s *hosted, away error, f *findings) {
 	f.add(lost, err)
 	if s.needsRepair() && (err == nil || errors.As(err, new(opendir.MovedError))) {
 		f.repairing = true
-		f.add(nil, n.checkpointFailure(s))
+		f.add(nil, s.checkpointFailure(w.cfg.DataDir))
 	}
 }
 
@@ -150,28 +141,14 @@ func (s *hosted) needsRepair() bool {
 	return s.loop.Load() != nil && s.journal != nil && !s.journal.Repaired()
 }
 
-// checkpointFailure says why the last checkpoint of a replica has failed, or returns nil.
-func (n *Node) checkpointFailure(s *hosted) error {
-	failed := s.noCheckpoint.Load()
-	if failed == nil {
-		return nil
-	}
-	err := *failed
-	// Each try has another file, and a problem is logged whenever its text changes.
-	if errno := syscall.Errno(0); errors.As(err, &errno) {
-		err = errno
-	}
-	return fmt.Errorf("a checkpoint in %s fails: %w", JournalDir(n.cfg.DataDir, s.Group), err)
-}
-
 // repairPromise writes the promise file of a replica again if it is lost.
-func (n *Node) repairPromise(s *hosted, away error) (lost, err error) {
+func (w *fileWatch) repairPromise(s *hosted, away error) (lost, err error) {
 	file, ok := s.disk.(*replica.PromiseFile)
-	if !ok || n.data == nil {
+	if !ok || w.data == nil {
 		return nil, nil
 	}
 	name := filepath.Base(file.Path)
-	if lost = n.data.dir.CheckFile(name); lost == nil {
+	if lost = w.data.dir.CheckFile(name); lost == nil {
 		return nil, nil
 	}
 	if away != nil {
@@ -180,13 +157,12 @@ func (n *Node) repairPromise(s *hosted, away error) (lost, err error) {
 	if err := file.Rewrite(); err != nil {
 		return lost, err
 	}
-	n.data.dir.Forget(name)
+	w.data.dir.Forget(name)
 	return lost, nil
 }
 
-// reportFiles reports the problem with the files, and logs each change of it.
-func (n *Node) reportFiles(now time.Time, f *findings) {
-	w := &n.files
+// report reports the problem with the files, and logs each change of it.
+func (w *fileWatch) report(now time.Time, f *findings) {
 	if f.lost != nil && (w.lost == nil || !w.repairedAt.IsZero()) {
 		w.lost, w.repairedAt = f.lost, time.Time{}
 	}
@@ -201,15 +177,15 @@ func (n *Node) reportFiles(now time.Time, f *findings) {
 	switch {
 	case p.Text == before.Text && (f.lost == nil || f.stuck != nil):
 	case p.Text == "":
-		n.Solved(p)
-		n.cfg.Log.Info("the files of the node are in place", "cause", p.Cause)
+		w.problems.Remove(p)
+		w.cfg.Log.Info("the files of the node are in place", "cause", p.Cause)
 	default:
 		level := slog.LevelError
 		if p.Severity == admin.Warning {
 			level = slog.LevelWarn
 		}
-		n.Report(p)
-		n.cfg.Log.Log(context.Background(), level, p.Text, "cause", p.Cause)
+		w.problems.Add(p)
+		w.cfg.Log.Log(context.Background(), level, p.Text, "cause", p.Cause)
 	}
 }
 
@@ -235,42 +211,42 @@ func (w *fileWatch) diagnose(f *findings) admin.Problem {
 	return p
 }
 
-// awaitFiles checks the files before a stop, and waits for a repair. It logs an error if the next
+// await checks the files before a stop, and waits for a repair. It logs an error if the next
 // start will not find the data.
-func (n *Node) awaitFiles(ctx context.Context, report func(string)) {
-	end := time.Now().Add(n.cfg.StopWait)
-	ctx, cancel := context.WithTimeout(ctx, max(n.cfg.StopWait, diskPatience))
+func (w *fileWatch) await(ctx context.Context, report func(string)) {
+	end := time.Now().Add(w.cfg.StopWait)
+	ctx, cancel := context.WithTimeout(ctx, max(w.cfg.StopWait, diskPatience))
 	defer cancel()
 	var once sync.Once
 	waits := func(why string) {
 		once.Do(func() {
-			n.cfg.Log.Warn("the node waits before it stops: it "+why, "at_most", n.cfg.StopWait)
+			w.cfg.Log.Warn("the node waits before it stops: it "+why, "at_most", w.cfg.StopWait)
 			if report != nil {
 				report("waits before it stops: " + why)
 			}
 		})
 	}
-	for n.askFiles(ctx, func() { waits("checks its files, and the disk is slow") }) {
+	for w.ask(ctx, func() { waits("checks its files, and the disk is slow") }) {
 		waits("writes its data to the disk again, because files were lost")
 		if time.Now().After(end) {
 			break
 		}
 		time.Sleep(stopPoll)
 	}
-	for _, p := range n.problems.Open() {
+	for _, p := range w.problems.Open() {
 		if p.Cause == admin.CauseDisk && p.Shard == nil && p.Severity == admin.Failure {
-			n.cfg.Log.Error("the node stops, and its next start may not find its data",
+			w.cfg.Log.Error("the node stops, and its next start may not find its data",
 				"cause", p.Cause, "problem", p.Text)
 		}
 	}
 }
 
-// askFiles has the files checked now, and reports whether a repair can go on. It calls slow if the
+// ask has the files checked now, and reports whether a repair can go on. It calls slow if the
 // check takes long, and waits on: a repair writes to the disk, too.
-func (n *Node) askFiles(ctx context.Context, slow func()) (repairing bool) {
+func (w *fileWatch) ask(ctx context.Context, slow func()) (repairing bool) {
 	late := time.After(filesEvery)
 	answer := make(chan bool, 1)
-	for asked := n.files.asked; ; {
+	for asked := w.asked; ; {
 		select {
 		case asked <- answer:
 			asked = nil
@@ -278,7 +254,7 @@ func (n *Node) askFiles(ctx context.Context, slow func()) (repairing bool) {
 			slow()
 		case repairing = <-answer:
 			return repairing
-		case <-n.files.ended:
+		case <-w.ended:
 			return false
 		case <-ctx.Done():
 			return false

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server
 
 import (
@@ -16,10 +14,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -35,8 +33,8 @@ func startLoneNode(t *testing.T, dir string, shards, size int) loneNode {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
-	top := shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(shards)), Nodes: []shard.Node{{Name: "n", Host: host, Port: 12000}}}
-	top.Groups = shard.Place(top.Nodes, shards, 1)
+	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(shards)), Nodes: []topology.Node{{Name: "n", Host: host, Port: 12000}}}
+	top.Groups = topology.Place(top.Nodes, shards, 1)
 	node, err := Start(context.Background(), Config{Topology: top, Name: "n", DataDir: dir, Durability: Sync, StopWait: time.Minute})
 	n := loneNode{node, t, ctx}
 	n.must(err)
@@ -69,7 +67,7 @@ func (n loneNode) reports(text string) {
 }
 
 // block puts another directory in the place of a journal, which then cannot be repaired.
-func (n loneNode) block(id shard.ID) {
+func (n loneNode) block(id topology.ID) {
 	dir, other := JournalDir(n.cfg.DataDir, id), filepath.Join(n.cfg.DataDir, "other")
 	n.must(os.MkdirAll(filepath.Join(other, "file"), 0o700))
 	n.must(os.Rename(dir, dir+"-away"), os.Rename(other, dir), os.RemoveAll(dir+"-away"))
@@ -77,7 +75,7 @@ func (n loneNode) block(id shard.ID) {
 }
 
 // loseSegments moves the segments of a journal out of it, which frees no room.
-func (n loneNode) loseSegments(id shard.ID) {
+func (n loneNode) loseSegments(id topology.ID) {
 	paths, err := filepath.Glob(filepath.Join(JournalDir(n.cfg.DataDir, id), "log-*"))
 	n.must(err)
 	for _, path := range paths {
@@ -101,12 +99,11 @@ func TestSlowAStopAwaitsARepairWhileAnotherIsStuck(t *testing.T) {
 
 func TestSlowAStopAwaitsASlowCheck(t *testing.T) {
 	t.Parallel()
-	n := &Node{cfg: Config{StopWait: time.Minute, Log: slog.New(slog.DiscardHandler)}}
-	n.files.asked = make(chan chan bool)
+	n := newNode(Config{StopWait: time.Minute, Log: slog.New(slog.DiscardHandler)}, nil)
 	stops := make(chan string, 1)
 	go func() {
 		said := ""
-		n.awaitFiles(t.Context(), func(text string) { said = text })
+		n.files.await(t.Context(), func(text string) { said = text })
 		stops <- said
 	}()
 	answer := <-n.files.asked
@@ -139,7 +136,7 @@ func TestSlowACheckpointHurriesForARepair(t *testing.T) {
 		}))
 	}
 	const forHours = 1e8
-	n.must(n.writeSnapshot(n.ctx, s, file, state, forHours))
+	n.must(n.journals.writeSnapshot(n.ctx, s, file, state, forHours))
 }
 
 func TestSlowARepairNamesAFullDisk(t *testing.T) {

@@ -1,135 +1,201 @@
 package server
 
-// founding is how a node learns the founding number of its cluster. This random number is drawn
-// once, when all nodes are started for the first time. The keys of all frames are derived from it,
-// so that nothing from an earlier cluster with the same key file is accepted. It stands in the
-// directory and in the promise files. A node that finds it there asks only to compare.
-//
-// A node that does not know the number asks all others. It takes the number that most of them know,
-// because one of them may have the data directory of an earlier cluster. If none knows one, one
-// node draws it: the founder, whose name is the first in the alphabet. It may do so only if no
-// other number is left anywhere, not even in an answer that is still on its way. Three rules ensure
-// that, whatever is lost, late or wiped:
-//
-//   - All others must have said in one round of questions that they know none.
-//   - They must have said the same in the round before, each in the same run of its process. So no
-//     node had a number when the last round began, then wiped its disk, and then said that it has
-//     none.
-//   - A node that says so drops the questions that it has asked itself. So it does not accept an
-//     old number in a late answer.
-//
-// It is a state machine without clock or network.
-type founding struct {
-	number uint64 // 0 while it is not known
-	run    uint64 // number of this run of the process
-	founds bool   // this is the founder
-	others []counterpart
-	draw   func() uint64 // returns random numbers other than 0
+import (
+	"context"
+	crand "crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/shard/admin"
+)
+
+// What the node tells people about the founding of its cluster, and about its name. Package gossip
+// makes the decisions.
+
+// foundingPatience is how long a node waits for the start of the others before it reports a
+// failure.
+const foundingPatience = 3 * time.Second
+
+// farewellTime is how long a removed node goes on. Idle clients ask one node once a second, and
+// may know only this one.
+const farewellTime = 2500 * time.Millisecond
+
+// errRemoved ends a node that is no longer part of the cluster.
+var errRemoved = errors.New("the node was removed from the cluster")
+
+// drawNumber returns a random number other than 0.
+func drawNumber() uint64 {
+	var b [8]byte
+	_, _ = crand.Read(b[:]) // it never fails
+	return max(1, binary.LittleEndian.Uint64(b[:]))
 }
 
-// counterpart is another node.
-type counterpart struct {
-	nonce  uint64 // of the question that this node has not answered, or 0
-	none   uint64 // the run in which it said, in this round, that it knows no number; or 0
-	before uint64 // the same in the round before
-	number uint64 // the last number that it has reported, or 0
-	asked  bool   // it has answered once, or had the time to
-}
+// Founding returns the founding number of the cluster, or 0 if the cluster has none yet.
+func (n *Node) Founding() uint64 { return n.founding.Load() }
 
-// newFounding begins with the number on the disk, or 0.
-func newFounding(number uint64, founds bool, others int, draw func() uint64) *founding {
-	f := &founding{number: number, run: draw(), founds: founds, others: make([]counterpart, others), draw: draw}
-	f.ask()
-	f.conclude()
-	return f
-}
-
-// ask makes a new question for each node.
-func (f *founding) ask() {
-	for i := range f.others {
-		f.others[i].nonce = f.draw()
+// logFounding logs where the founding number comes from, if it is new to the node.
+func (f *facts) logFounding() {
+	s := f.standing()
+	about := []any{"founding", fmt.Sprintf("%016x", s.Number), "data_dir", f.cfg.dataPath()}
+	switch {
+	case s.Recalled:
+	case s.Unnumbered:
+		f.cfg.Log.Info("the cluster goes on with the data directories of an earlier version, and now has a founding number", about...)
+	case s.Founder:
+		f.cfg.Log.Info("a new cluster was founded, because the data directories of all nodes were empty", about...)
+	default:
+		f.cfg.Log.Info("the data directory is empty, and the node joins the cluster that other nodes remember", about...)
 	}
 }
 
-// askAgain makes a new question for each node that has answered. It is not for the founder.
-func (f *founding) askAgain() {
-	for i := range f.others {
-		if f.others[i].nonce == 0 {
-			f.others[i].nonce = f.draw()
+// dataPath returns the absolute path of the data directory, or nothing if there is none.
+func (c *Config) dataPath() string {
+	if path, err := filepath.Abs(c.DataDir); err == nil && c.DataDir != "" {
+		return path
+	}
+	return c.DataDir
+}
+
+// unfounded is the problem of a node that waits for the others before it starts its replicas for
+// the first time.
+var unfounded = admin.Problem{Cause: admin.CauseFounding, Severity: admin.Passing, Resolved: "the cluster is founded"}
+
+// reportFounding reports the nodes that the founding waits for, and those with another founding
+// number.
+func (d *discovery) reportFounding() {
+	f, peers := d.facts, d.facts.peers()
+	if s := f.standing(); s.Number != 0 {
+		f.reportForeign(s, peers)
+		return // the problem unfounded ends when the replicas have started
+	}
+	var silent []string
+	for _, other := range peers {
+		if rejected := d.rejected[other.At()]; other.Missed > gossip.SomeMissed && !rejected.Lasts(time.Now()) {
+			silent = append(silent, other.Name)
 		}
 	}
+	p := unfounded
+	p.Text = "a new cluster begins when all of its nodes run"
+	if slices.ContainsFunc(peers, func(o gossip.Peer) bool { return o.Number != 0 }) {
+		p.Text = fmt.Sprintf("the data directory is empty, and too few nodes have said which founding of the cluster is the right one: "+
+			"the node waits %v for the others", time.Duration(gossip.SilentAfter))
+	}
+	if rivals := rivals(peers); rivals != "" {
+		p.Text = "the data directory is empty, and those of the other nodes belong to different foundings of the cluster (" + rivals +
+			"): stop the nodes whose directories are left over from an earlier cluster, and empty these"
+	}
+	if len(silent) > 0 {
+		p.Text += "; no answer from " + strings.Join(silent, ", ") + ": start the missing nodes; if they run, compare cluster, nodes and key-file in the " +
+			"configuration files, and look at the network between the nodes; if they are a cluster already, set join"
+	}
+	if time.Since(f.startedAt) > foundingPatience {
+		p.Severity = admin.Failure
+	}
+	f.problems.Add(p)
 }
 
-// silent notes that a node does not answer. It has no say in which number this node takes.
-func (f *founding) silent(i int) { f.others[i].asked, f.others[i].number = true, 0 }
-
-// prevails reports whether more nodes know a number than any other one, whatever those say whose
-// answers are still awaited.
-func (f *founding) prevails(number uint64) bool {
-	nodes, awaited, rival := map[uint64]int{}, 0, 0
-	for i := range f.others {
-		if !f.others[i].asked {
-			awaited++
-		}
-		nodes[f.others[i].number]++
-	}
-	for other, count := range nodes {
-		if other != 0 && other != number {
-			rival = max(rival, count)
-		}
-	}
-	return nodes[number] > rival+awaited
-}
-
-// asked answers another node: with the number, or with 0 and the run of this process.
-func (f *founding) asked() (number, run uint64) {
-	if f.number == 0 && !f.founds { // the founder draws a number of its own, and needs nobody's
-		f.ask()
-	}
-	return f.number, f.run
-}
-
-// answered processes an answer. It returns which node gave it, or -1 if it answers no open
-// question.
-func (f *founding) answered(nonce, number, run uint64) int {
-	for i := range f.others {
-		o := &f.others[i]
-		if nonce == 0 || o.nonce != nonce {
+// reportForeign reports the nodes of other foundings. The majority need not have the data that the
+// operator wants: it may have been started without its volumes.
+func (f *facts) reportForeign(s gossip.Standing, peers []gossip.Peer) {
+	for _, other := range peers {
+		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name,
+			Resolved: "the node no longer reports another founding of the cluster"}
+		if !other.Foreign {
+			f.problems.Remove(p)
 			continue
 		}
-		o.number, o.asked = number, true
+		p.Text = fmt.Sprintf("the data directories of %s and of this node belong to different foundings of the cluster, and the two nodes "+
+			"reject each other", other.Name)
+		const advice = "; %s differs from the majority of the nodes. If its data directory%s is left over from an earlier cluster, stop %[1]s, empty " +
+			"that directory, and start it again. If that directory has the data that you want, give the other nodes their earlier directories instead"
 		switch {
-		case f.number == 0 && number == 0:
-			o.nonce, o.none = 0, run
-			f.conclude()
-		case f.number == 0 && f.prevails(number):
-			f.number = number
-			f.ask()
-		default: // the round does not end while a node knows a number
-			o.nonce = f.draw()
+		case other.Caller:
+			p.Text += fmt.Sprintf("; %s at %v has this node in its cluster. If this node has founded a new cluster because %s was empty by mistake, stop it, and start "+
+				"it on its earlier data directory, or on an empty one with --join %[2]v. Otherwise stop %[1]s", other.Name, other.At(), f.cfg.dataPath())
+		case s.Majority == 0:
+			p.Text += "; no founding has a majority: start all nodes, so that they can tell which one differs"
+		case s.Majority == s.Number:
+			p.Severity = admin.Warning
+			p.Text += fmt.Sprintf(advice, other.Name, "")
+		default:
+			p.Text += fmt.Sprintf(advice, f.cfg.Name, " "+f.cfg.dataPath())
 		}
-		return i
+		f.problems.Add(p)
 	}
-	return -1
 }
 
-// conclude ends a round if all have answered. Then the founder draws the number, or another round
-// begins.
-func (f *founding) conclude() {
-	same := true
-	for i := range f.others {
-		o := &f.others[i]
-		if o.nonce != 0 {
-			return
+// rivals describes the foundings that other nodes report, if there are several.
+func rivals(peers []gossip.Peer) string {
+	nodes := map[uint64][]string{}
+	for _, other := range peers {
+		if number := other.Number; number != 0 {
+			nodes[number] = append(nodes[number], other.Name)
 		}
-		same = same && o.none == o.before
 	}
-	if f.number == 0 && f.founds && same {
-		f.number = f.draw()
+	if len(nodes) < 2 {
+		return ""
 	}
-	for i := range f.others {
-		o := &f.others[i]
-		o.before, o.none = o.none, 0
+	var all []string
+	for _, names := range nodes {
+		all = append(all, strings.Join(names, ", "))
 	}
-	f.ask()
+	slices.Sort(all)
+	return strings.Join(all, " against ")
+}
+
+// refusal says why the node has to stop, and what to do. path is that of its data directory.
+func refusal(r *gossip.Refusal, path string) error {
+	at := fmt.Sprintf("%s port %d", r.Holder.Host, r.Holder.Port)
+	switch r.Verdict {
+	case directory.NameRemoved:
+		return fmt.Errorf("%w, and its data directory %s is no longer needed: to add the machine again, empty that directory and start it with --join", errRemoved, path)
+	case directory.PortsInUse:
+		return fmt.Errorf("port %d is too near to port %d of node %s on the same host: a node uses its port and one more for each shard; choose another address",
+			r.Self.Port, r.Near.Port, r.Near.Name)
+	case directory.NameInUse:
+		return fmt.Errorf("a node with this name runs at %s: give this one another name, or stop that one if this one is to replace it", at)
+	}
+	if r.Holder.Disk == r.Self.Disk {
+		return fmt.Errorf("a copy of the data directory %s has started under this name at %s: use only one of the two", path, at)
+	}
+	return fmt.Errorf("this node was replaced: another data directory has taken its name, at %s. If that was meant, %s is no longer needed. "+
+		"If not, stop that node, and start this one once with --reclaim", at, path)
+}
+
+// awaitName waits until the node has its name, and that is on disk. It returns false if the node
+// stops before.
+func (f *facts) awaitName(run context.Context) (bool, error) {
+	select {
+	case <-f.named:
+	case <-f.refused:
+	case <-run.Done():
+		return false, nil
+	}
+	if !wait.Closed(f.named) { // a name that is lost again is left to [Node.stopWithoutName]
+		return false, f.refusal
+	}
+	f.save()
+	return true, nil
+}
+
+// stopWithoutName stops the node when it loses the name that it had taken.
+func (n *Node) stopWithoutName(run context.Context) error {
+	if !wait.For(run, n.facts.refused) {
+		return nil
+	}
+	if !errors.Is(n.facts.refusal, errRemoved) {
+		return n.facts.refusal
+	}
+	n.cfg.Log.Warn(n.facts.refusal.Error())
+	wait.Sleep(run, farewellTime)
+	n.stop()
+	return nil
 }

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -17,10 +15,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 func (c *cluster) awaitFounding() {
@@ -47,7 +45,7 @@ func TestSlowALostShardStaysLostWithoutTheDirectoryFile(t *testing.T) {
 		c.emptyDir(member)
 		c.start(member)
 		c.awaitDataLoss()
-		for g := shard.ID(1); int(g) < shards; g++ {
+		for g := topology.ID(1); int(g) < shards; g++ {
 			if c.topology.Groups[g].Members[0] == member {
 				c.eventually("the loss is accepted", func() bool {
 					_, err := c.nodes[member].AcceptLoss(within(t, patience), g, nil)

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -11,14 +9,16 @@ import (
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // oldNode is a port of a node without keys, of a version that has no directory and no labels.
 type oldNode struct {
 	c    *cluster
 	conn transport.Conn
+	// sending is held during Send, which the test and the receiver both call.
+	sending sync.Mutex
 	// number is its founding number. It is silent while that is 0, unless blank is set.
 	number atomic.Uint64
 	blank  atomic.Bool
@@ -63,6 +63,8 @@ func (o *oldNode) receive(from wire.Addr, f *wire.Frame) {
 }
 
 func (o *oldNode) send(to wire.Addr, h wire.Header) {
+	o.sending.Lock()
+	defer o.sending.Unlock()
 	h.Cluster = wire.ClusterID(o.c.topology.Cluster)
 	_ = o.conn.Send([]transport.Datagram{{Addr: to, Data: (&wire.Frame{Header: h}).AppendHeader(nil)}})
 }
@@ -102,7 +104,7 @@ func TestSlowAnEarlierVersionOfAnotherFoundingIsShunned(t *testing.T) {
 	c.startAll()
 	c.leader(0)
 	c.stop("n2")
-	_, port, _ := c.topology.Endpoint(shard.ReplicaRef{Replica: 2})
+	_, port, _ := c.topology.Endpoint(topology.ReplicaRef{Replica: 2})
 	base := c.startOld(c.portOf("n2", 0))
 	member := c.startOld(netip.AddrPortFrom(c.portOf("n2", 0).Addr(), port))
 	rejected := func() bool {

@@ -12,8 +12,8 @@ import (
 // optional.
 func TestMissingOffloadsAreAWarning(t *testing.T) {
 	for mode, want := range map[offload.Mode]int{offload.On: 1, offload.Auto: 0, offload.Off: 0} {
-		n := &Node{cfg: Config{Offload: mode}}
-		n.setNoDevice("no privilege")
+		n := newNode(Config{Offload: mode}, nil)
+		n.offloads.setNoDevice("no privilege")
 		if all := n.Problems(t.Context()); len(all) != want || want > 0 && (!admin.Ready(all) || !strings.Contains(all[0].Text, "no privilege")) {
 			t.Errorf("offload %v: %+v", mode, all)
 		}

@@ -7,22 +7,22 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // hosted is one replica of the node.
 type hosted struct {
 	// Group is the shard. The replica's number among the members can change, see [Node.place].
-	Group shard.ID
+	Group topology.ID
 	disk  replica.Disk
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
@@ -42,6 +42,7 @@ type hosted struct {
 	change changeClock
 	move   moveClock
 	losses lossRecord
+	odd    oddMark
 	// end ends the replica, and done is closed when it has ended.
 	end  context.CancelFunc
 	done chan struct{}
@@ -85,7 +86,7 @@ func (h *hostedSet) all() []*hosted {
 }
 
 // find returns the replica of a shard, or nil.
-func (h *hostedSet) find(id shard.ID) *hosted {
+func (h *hostedSet) find(id topology.ID) *hosted {
 	for _, s := range h.all() {
 		if s.Group == id {
 			return s
@@ -106,7 +107,7 @@ func (h *hostedSet) remove(s *hosted) {
 }
 
 // newHosted returns a replica that has not started.
-func (n *Node) newHosted(id shard.ID) *hosted {
+func (n *Node) newHosted(id topology.ID) *hosted {
 	return &hosted{Group: id, disk: n.disk(id), done: make(chan struct{})}
 }
 
@@ -118,9 +119,9 @@ func (n *Node) hostFirst() {
 		held = append(held, directory.Held{Shard: wire.GroupID(id), Stopped: true})
 	}
 	var list []*hosted
-	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().directory, held) {
+	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().Directory, held) {
 		if duty.Action == directory.Run {
-			list = append(list, n.newHosted(shard.ID(duty.Shard)))
+			list = append(list, n.newHosted(topology.ID(duty.Shard)))
 		}
 	}
 	n.hosted.list.Store(&list)
@@ -130,10 +131,10 @@ func (n *Node) hostFirst() {
 // keptShards returns the shards of which the node has a promise. Unless the node stores its
 // directory, [Config.Disks] is asked only for those that the configuration or the directory gives
 // to the node.
-func (n *Node) keptShards() (ids []shard.ID) {
-	d := &n.view().directory
+func (n *Node) keptShards() (ids []topology.ID) {
+	d := &n.view().Directory
 	for _, s := range d.Shards {
-		id := shard.ID(s.ID)
+		id := topology.ID(s.ID)
 		given := slices.Contains(s.Members, n.cfg.Name) || slices.Contains(d.Wanted(s.ID), n.cfg.Name) ||
 			n.cfg.Topology.Replicas(id) > 0 && slices.Contains(n.cfg.Topology.Groups[id].Members, n.cfg.Name)
 		if (given || n.data != nil || n.cfg.DirectoryFile != nil) && n.keeps(id) {
@@ -146,24 +147,36 @@ func (n *Node) keptShards() (ids []shard.ID) {
 // keeps reports whether the node has a promise for a shard, or cannot tell. The replica must not
 // run. A promise that binds nobody does not count: that of an attempt to found the cluster with
 // another layout.
-func (n *Node) keeps(id shard.ID) bool {
+func (n *Node) keeps(id topology.ID) bool {
 	p, written, err := replica.Load(n.disk(id))
 	f := &p.Formation
-	return err != nil || written && (f.Stage == paxos.Served || f.Layout == 0 || f.Layout == n.view().directory.Layout)
+	return err != nil || written && (f.Stage == paxos.Served || f.Layout == 0 || f.Layout == n.view().Directory.Layout)
 }
 
 // place returns the number that the node has among the members of a shard. It is
-// [shard.MaxReplicas] if the node is no member.
-func (n *Node) place(id shard.ID) shard.ReplicaRef {
+// [topology.MaxReplicas] if the node is no member.
+func (n *Node) place(id topology.ID) topology.ReplicaRef {
 	r := slices.Index(n.members(id), n.cfg.Name)
 	if r < 0 {
-		r = shard.MaxReplicas
+		r = topology.MaxReplicas
 	}
-	return shard.ReplicaRef{Group: id, Replica: uint16(r)}
+	return topology.ReplicaRef{Group: id, Replica: uint16(r)}
+}
+
+// ReplicaNumbers returns the shards that have a replica on the node, and the number of that replica
+// among the members of each. It does not ask the replicas.
+func (n *Node) ReplicaNumbers() map[topology.ID]uint16 {
+	numbers := map[topology.ID]uint16{}
+	for _, s := range n.hosted.all() {
+		if r := n.place(s.Group).Replica; r < topology.MaxReplicas {
+			numbers[s.Group] = r
+		}
+	}
+	return numbers
 }
 
 // disk returns where the promise for a shard is stored, the same at each call.
-func (n *Node) disk(id shard.ID) replica.Disk {
+func (n *Node) disk(id topology.ID) replica.Disk {
 	d, known := n.disks.Load(id)
 	if !known {
 		d, _ = n.disks.LoadOrStore(id, n.cfg.Disks(n.place(id)))

@@ -3,14 +3,15 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A node with an empty disk lists the replicas of its configuration. It is asked for its status
 // when it has just learned that the cluster has fewer shards.
 func TestAShardThatOnlyTheConfigurationHas(t *testing.T) {
 	n := &Node{cfg: Config{Name: "n0"}}
-	n.facts.latest.Store(&view{topology: shard.Topology{Groups: []shard.Group{{Members: []string{"n0"}}}}})
+	n.facts.latest.Store(&gossip.View{Topology: topology.Topology{Groups: []topology.Group{{Members: []string{"n0"}}}}})
 	n.hosted.add(&hosted{Group: 0})
 	n.hosted.add(&hosted{Group: 1})
 	members, learners, _ := n.askMembers(t.Context())

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -39,26 +39,26 @@ func (c *Config) servers() []string {
 
 // findSelf returns the node's own address: the configured one, or else the last one, or else that
 // from which this machine reaches the cluster.
-func (n *Node) findSelf(ctx context.Context, stored *directory.Directory) (self shard.Node, err error) {
-	self.Name = n.cfg.Name
-	if n.cfg.Address != "" {
-		self.Host, self.Port, err = remote.Split(n.cfg.Address)
+func (f *facts) findSelf(ctx context.Context, file *directory.File) (self topology.Node, err error) {
+	self.Name = f.cfg.Name
+	if f.cfg.Address != "" {
+		self.Host, self.Port, err = remote.Split(f.cfg.Address)
 		return self, err
 	}
-	if listed, ok := n.cfg.Topology.Node(self.Name); ok {
+	if listed, ok := f.cfg.Topology.Node(self.Name); ok {
 		return listed, nil
 	}
 	self.Port = defaultPort
-	if last, ok := stored.Node(self.Name); ok && n.facts.held {
+	if last, ok := file.Directory.Node(self.Name); ok && file.Name != "" {
 		self.Host, self.Port = last.Host, last.Port
-		if ip, err := netip.ParseAddr(last.Host); err != nil || ofThisMachine(ip) || len(n.cfg.Join) == 0 {
+		if ip, err := netip.ParseAddr(last.Host); err != nil || ofThisMachine(ip) || len(f.cfg.Join) == 0 {
 			return self, nil
 		}
 	}
-	if len(n.cfg.Join) == 0 {
+	if len(f.cfg.Join) == 0 {
 		return self, fmt.Errorf("node %q is not in the topology: add it there, or start this node under one of its names; a new node needs join or address", self.Name)
 	}
-	for _, server := range n.cfg.Join {
+	for _, server := range f.cfg.Join {
 		var conn net.Conn
 		if conn, err = new(net.Dialer).DialContext(ctx, "udp", server); err == nil { // this sends nothing
 			self.Host = conn.LocalAddr().(*net.UDPAddr).IP.String()
@@ -69,28 +69,33 @@ func (n *Node) findSelf(ctx context.Context, stored *directory.Directory) (self 
 }
 
 // read asks servers for the directory.
-func (n *Node) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
+func (f *facts) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return remote.Cluster{Servers: servers, Keys: n.cfg.Keys, LookUp: n.cfg.resolver().LookUp}.Read(ctx)
+	return remote.Cluster{Servers: servers, Keys: f.cfg.Keys, LookUp: f.cfg.resolver().LookUp}.Read(ctx)
 }
 
 // join asks the other nodes of the configuration for the directory, until one gives it.
-func (n *Node) join(ctx context.Context) (directory.Directory, error) {
-	servers := n.cfg.servers()
+func (f *facts) join(ctx context.Context) (directory.Directory, error) {
+	servers := f.cfg.servers()
 	if len(servers) == 0 {
 		return directory.Directory{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
 	}
 	var logged time.Time
 	for {
-		state, err := n.read(ctx, servers, joinPatience)
+		state, err := f.read(ctx, servers, joinPatience)
+		if err == nil && f.cfg.Joining != nil {
+			if err := f.cfg.Joining(ctx, servers); err != nil {
+				return state.Directory, err
+			}
+		}
 		switch got := state.Directory; {
 		case ctx.Err() != nil:
 			return got, ctx.Err()
-		case err == nil && n.cfg.Encryption < state.Encryption:
-			return got, &remote.WeakerError{Own: n.cfg.Encryption, Cluster: state.Encryption}
+		case err == nil && f.cfg.Encryption < state.Encryption:
+			return got, &remote.WeakerError{Own: f.cfg.Encryption, Cluster: state.Encryption}
 		case err == nil:
-			return got, n.checkCluster(ctx, &got)
+			return got, f.checkCluster(ctx, &got)
 		case errors.Is(err, remote.ErrOld):
 			return got, fmt.Errorf("join %s: %w", strings.Join(servers, ", "), err)
 		case errors.Is(err, remote.ErrNoAnswer):
@@ -99,23 +104,23 @@ func (n *Node) join(ctx context.Context) (directory.Directory, error) {
 		}
 		if time.Since(logged) > 5*joinPatience {
 			logged = time.Now()
-			n.cfg.Log.Warn("the node cannot join the cluster yet, and tries again", "error", err)
+			f.cfg.Log.Warn("the node cannot join the cluster yet, and tries again", "error", err)
 		}
 		wait.Sleep(ctx, lookUpEvery)
 	}
 }
 
 // checkCluster returns why the node cannot be part of a cluster, or nil.
-func (n *Node) checkCluster(ctx context.Context, got *directory.Directory) error {
-	if own := n.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
+func (f *facts) checkCluster(ctx context.Context, got *directory.Directory) error {
+	if own := f.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
 		return fmt.Errorf("the nodes that have answered belong to cluster %d, and the configuration says cluster %d: correct join or cluster", got.Cluster, own)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
 	defer cancel()
-	resolver := n.cfg.resolver()
-	own := resolver.Resolve(ctx, []string{n.self.Host})[0].Addr
+	resolver := f.cfg.resolver()
+	own := resolver.Resolve(ctx, []string{f.self.Host})[0].Addr
 	for _, other := range got.Nodes {
-		if own.IsLoopback() && other.Name != n.cfg.Name && !other.Removed && other.IP.IsValid() && !ofThisMachine(other.IP) {
+		if own.IsLoopback() && other.Name != f.cfg.Name && !other.Removed && other.IP.IsValid() && !ofThisMachine(other.IP) {
 			return fmt.Errorf("this node would listen at %v, on loopback, where node %s at %v cannot reach it: set address to that of this machine in the network",
 				own, other.Name, other.IP)
 		}
@@ -125,16 +130,16 @@ func (n *Node) checkCluster(ctx context.Context, got *directory.Directory) error
 
 // checkJoin refuses a node that is a cluster of its own, and is told to join another one. Other
 // nodes ask the addresses in join while some node is silent.
-func (n *Node) checkJoin(ctx context.Context, stored *directory.Directory) error {
-	if len(n.cfg.Join) == 0 || len(stored.Topology().Nodes) > 1 {
+func (f *facts) checkJoin(ctx context.Context, stored *directory.Directory) error {
+	if len(f.cfg.Join) == 0 || len(stored.Topology().Nodes) > 1 {
 		return nil
 	}
-	switch got, err := n.read(ctx, n.cfg.Join, checkPatience); {
+	switch got, err := f.read(ctx, f.cfg.Join, checkPatience); {
 	case err != nil:
-		n.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
+		f.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
 	case got.Directory.Founding != stored.Founding:
 		return fmt.Errorf("%s has a cluster of its own, and cannot join that of %s: name an empty data directory; `anode dump` and `anode restore` copy keys",
-			n.dataPath(), strings.Join(n.cfg.Join, ", "))
+			f.cfg.dataPath(), strings.Join(f.cfg.Join, ", "))
 	}
 	return nil
 }

@@ -7,26 +7,25 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
-	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -56,8 +55,8 @@ func (c *Config) history() wire.Duration {
 }
 
 // coldStart returns for how long a shard waits for missing nodes after a power cut.
-func (n *Node) coldStart() wire.Duration {
-	if n.cfg.Durability == Async {
+func (c *Config) coldStart() wire.Duration {
+	if c.Durability == Async {
 		return coldStartAfter
 	}
 	return 0
@@ -77,7 +76,7 @@ const (
 	RingDir = "/dev/shm"
 	// ringPrefix is how the paths of these files begin.
 	ringPrefix = RingDir + "/anode-"
-	// asideSuffix ends the name of a journal that is not used, see [Node.setAside].
+	// asideSuffix ends the name of a journal that is not used, see [journals.setAside].
 	asideSuffix = ".old"
 	// RingBytes is how much memory each replica takes for them.
 	RingBytes = 16 << 20
@@ -102,62 +101,45 @@ const (
 )
 
 // JournalDir returns where a node keeps the journal of a shard.
-func JournalDir(dataDir string, id shard.ID) string {
+func JournalDir(dataDir string, id topology.ID) string {
 	return filepath.Join(dataDir, fmt.Sprintf("journal-%d", id))
 }
 
-// loadReplicas starts the replicas, which load their data first. As many load at the same time as
-// the process has processors. From then on replicas come and go, see [keeper].
-func (n *Node) loadReplicas(run context.Context) error {
-	n.hostFirst()
-	n.memory.Loading.Store(true)
-	saved, replicas := int64(0), n.hosted.all()
-	for _, s := range replicas {
-		saved += journal.CheckpointBytes(JournalDir(n.cfg.DataDir, s.Group))
-	}
-	process.GrowHeap(int(saved * heapPerSaved))
-	errs := make([]error, len(replicas))
-	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
-	var all sync.WaitGroup
-	for i, s := range replicas {
-		processors <- struct{}{}
-		all.Go(func() {
-			if err := n.startReplica(run, s); err != nil {
-				errs[i] = fmt.Errorf("shard %d: %w", s.Group, err)
-			}
-			<-processors
-		})
-	}
-	all.Wait()
-	time.AfterFunc(settleTime, func() { n.memory.Loading.Store(false) })
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	n.wg.Go(func() { n.keepReplicas(run) })
-	return nil
+// journals opens and closes the journals of a node's replicas, and writes their checkpoints.
+// files.go repairs them.
+type journals struct {
+	cfg     *Config
+	hosted  *hostedSet
+	secrets *seal.Keys
+
+	// beat is the time from which all journals count the moments of their writes.
+	beat time.Time
+	// due gets a signal when a checkpoint should not wait for the next look.
+	due    chan struct{}
+	killed atomic.Bool // the journals end as with their process
 }
 
-// openJournal opens the journal of a replica, and returns what the replica continues from.
-func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState, *multipaxos.Saved, error) {
-	state := multipaxos.NewSaved(n.shardConfig(s.Group), participant.NewestLevel)
-	dir := JournalDir(n.cfg.DataDir, s.Group)
-	if n.cfg.Durability == Memory {
-		return nil, state, n.setAside(dir)
+// open opens the journal of a replica, applies it to state, and returns what the replica continues
+// from. members are those that the shard has, or is to get.
+func (j *journals) open(s *hosted, promise *paxos.Promise, state *multipaxos.Saved, members []string) (*paxos.SavedState, error) {
+	dir := JournalDir(j.cfg.DataDir, s.Group)
+	if j.cfg.Durability == Memory {
+		return nil, j.setAside(dir)
 	}
 	began := time.Now()
 	cfg := journal.Config{
 		Dir:         dir,
 		Owner:       journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: promise.Replica},
 		Incarnation: promise.Incarnation,
-		Delay:       n.cfg.LossWindow / windowShare, LossWindow: n.cfg.LossWindow, RingBytes: RingBytes,
-		Beat:             n.startedAt,
-		CheckpointOffset: n.checkpointOffset(s.Group),
+		Delay:       j.cfg.LossWindow / windowShare, LossWindow: j.cfg.LossWindow, RingBytes: RingBytes,
+		Beat:             j.beat,
+		CheckpointOffset: float64(max(slices.Index(members, j.cfg.Name), 0)) / float64(len(members)),
 	}
 	if !s.founding {
 		cfg.Owner.Replica = journal.AnyReplica
 	}
-	if n.cfg.Durability == Async {
-		cfg.Ring = filepath.Join(RingDir, fmt.Sprintf("anode-%x-%s-%d", promise.Founding, n.cfg.Name, s.Group))
+	if j.cfg.Durability == Async {
+		cfg.Ring = filepath.Join(RingDir, fmt.Sprintf("anode-%x-%s-%d", promise.Founding, j.cfg.Name, s.Group))
 	}
 	cfg.Wrote = func() {
 		if loop := s.loop.Load(); loop != nil {
@@ -166,9 +148,9 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	}
 	pinDir := s.pinDir
 	cfg.Pinned = func(number uint64, view wire.View, last wire.Op) (r *paxos.JournalRecords, err error) {
-		cipher := seal.NewCipher(n.secrets.Founded(promise.Founding), nil)
+		cipher := seal.NewCipher(j.secrets.Founded(promise.Founding), nil)
 		add := func(to *paxos.JournalRecords, f wire.Frame) error { return state.AddStored(to, cipher, f) }
-		for _, dir := range n.pinDirs(s) {
+		for _, dir := range j.pinDirs(promise.Founding, s) {
 			if r, err = offload.ReadStored(dir, number, view, last, add); err == nil || errors.Is(err, seal.ErrKey) {
 				pinDir = dir
 				break
@@ -179,51 +161,44 @@ func (n *Node) openJournal(s *hosted, promise *paxos.Promise) (*paxos.SavedState
 	var saved *paxos.SavedState
 	var err error
 	if s.journal, saved, err = journal.Open(cfg, state); errors.Is(err, unix.ENOSPC) {
-		return nil, nil, fmt.Errorf("%w: make room there; `anode doctor --config FILE` checks the disk and the shared memory", err)
+		return nil, fmt.Errorf("%w: make room there; `anode doctor --config FILE` checks the disk and the shared memory", err)
 	} else if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	_ = errors.Join(os.RemoveAll(s.pinDir), os.RemoveAll(pinDir)) // the journal has the entries
 	switch why := s.journal.Incomplete(); {
 	case why != nil:
-		n.cfg.Log.Warn("the saved data is not complete, and the replica copies the rest from the other members", "shard", uint32(s.Group), "reason", why)
+		j.cfg.Log.Warn("the saved data is not complete, and the replica copies the rest from the other members", "shard", uint32(s.Group), "reason", why)
 	case saved != nil:
-		n.cfg.Log.Info("the saved data is complete", "shard", uint32(s.Group), "entries", uint64(saved.Applied-saved.View.Epoch().Base()),
+		j.cfg.Log.Info("the saved data is complete", "shard", uint32(s.Group), "entries", uint64(saved.Applied-saved.View.Epoch().Base()),
 			"took", time.Since(began).Round(time.Millisecond))
 	}
-	return saved, state, nil
-}
-
-// checkpointOffset returns [journal.Config.CheckpointOffset], by the place that the node has among
-// the members of a shard, or is to get.
-func (n *Node) checkpointOffset(id shard.ID) float64 {
-	members := n.view().directory.Wanted(wire.GroupID(id))
-	return float64(max(slices.Index(members, n.cfg.Name), 0)) / float64(len(members))
+	return saved, nil
 }
 
 // removeAbandoned frees the shared memory of nodes that were killed, and whose data directories
 // were deleted.
-func (n *Node) removeAbandoned() {
-	if n.cfg.Durability != Async {
+func (j *journals) removeAbandoned() {
+	if j.cfg.Durability != Async {
 		return
 	}
 	for _, path := range journal.RemoveAbandoned(ringPrefix + "*") {
-		n.cfg.Log.Info("removed the shared memory of a replica whose data directory was deleted",
+		j.cfg.Log.Info("removed the shared memory of a replica whose data directory was deleted",
 			"path", path)
 	}
 }
 
 // forgot reports a disk that has lost what it had reported as written.
-func (n *Node) forgot(id shard.ID) {
-	n.cfg.Log.Error("the disk has lost writes that it had reported as written, or the data directory is an old copy: "+
-		"the replica copies its data from the other members; check the disk", "shard", uint32(id), "path", n.cfg.DataDir)
+func (j *journals) forgot(id topology.ID) {
+	j.cfg.Log.Error("the disk has lost writes that it had reported as written, or the data directory is an old copy: "+
+		"the replica copies its data from the other members; check the disk", "shard", uint32(id), "path", j.cfg.DataDir)
 }
 
 // setAside renames the journal that a replica has written with another durability. From now on the
 // journal lacks what the replica acknowledges. If the replica found it again when the durability is
 // changed back, it would take the old state for complete.
-func (n *Node) setAside(dir string) error {
-	if n.cfg.DataDir == "" {
+func (j *journals) setAside(dir string) error {
+	if j.cfg.DataDir == "" {
 		return nil
 	}
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
@@ -233,8 +208,8 @@ func (n *Node) setAside(dir string) error {
 	if err := errors.Join(os.RemoveAll(old), os.Rename(dir, old)); err != nil {
 		return err
 	}
-	n.cfg.Log.Warn("the node does not use the data on its disk, because its durability is memory: delete it when the shards serve", "path", old)
-	return fsync.Dir(n.cfg.DataDir)
+	j.cfg.Log.Warn("the node does not use the data on its disk, because its durability is memory: delete it when the shards serve", "path", old)
+	return fsync.Dir(j.cfg.DataDir)
 }
 
 // describeJournal describes the journal of a replica. It is called in the replica's goroutine.
@@ -253,29 +228,24 @@ func (s *hosted) describeJournal() admin.JournalStatus {
 	return out
 }
 
-// shardConfig returns the configuration of a replica's state.
-func (n *Node) shardConfig(id shard.ID) participant.Config {
-	return participant.Config{Group: wire.GroupID(id), Map: n.view().directory.Map, HistoryBytes: n.historyBytes()}
-}
-
 // writeCheckpoints writes checkpoints, one at a time, until the context ends. Those for which a
 // replica waits come first.
-func (n *Node) writeCheckpoints(run context.Context) {
+func (j *journals) writeCheckpoints(run context.Context) {
 	for tick := time.Tick(checkpointEvery); ; {
 		select {
 		case <-run.Done():
 			return
 		case <-tick:
-		case <-n.checkpointDue:
+		case <-j.due:
 		}
-		for rest := slices.Clone(n.hosted.all()); len(rest) > 0; {
+		for rest := slices.Clone(j.hosted.all()); len(rest) > 0; {
 			i := max(0, slices.IndexFunc(rest, (*hosted).awaitsCheckpoint))
 			s := rest[i]
 			rest = slices.Delete(rest, i, i+1)
 			var err error
-			if s.files.use(func() { err = n.checkpoint(run, s) }); err != nil && run.Err() == nil && !errors.Is(err, replica.ErrStopped) {
+			if s.files.use(func() { err = j.checkpoint(run, s) }); err != nil && run.Err() == nil && !errors.Is(err, replica.ErrStopped) {
 				s.noCheckpoint.Store(&err)
-				n.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
+				j.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
 			}
 		}
 	}
@@ -285,8 +255,22 @@ func (n *Node) writeCheckpoints(run context.Context) {
 // will to become a member.
 func (s *hosted) awaitsCheckpoint() bool { return s.needsRepair() || s.copies.Load() }
 
+// checkpointFailure says why the last checkpoint of a replica has failed, or returns nil.
+func (s *hosted) checkpointFailure(dataDir string) error {
+	failed := s.noCheckpoint.Load()
+	if failed == nil {
+		return nil
+	}
+	err := *failed
+	// Each try has another file, and a problem is logged whenever its text changes.
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		err = errno
+	}
+	return fmt.Errorf("a checkpoint in %s fails: %w", JournalDir(dataDir, s.Group), err)
+}
+
 // checkpoint writes a checkpoint of a replica if one is due.
-func (n *Node) checkpoint(run context.Context, s *hosted) error {
+func (j *journals) checkpoint(run context.Context, s *hosted) error {
 	var file *journal.Checkpoint
 	var state *participant.Snapshot
 	var failed error
@@ -318,7 +302,7 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 	case failed != nil || file == nil:
 		return failed
 	}
-	if err = n.writeSnapshot(run, s, file, state, rest); err == nil {
+	if err = j.writeSnapshot(run, s, file, state, rest); err == nil {
 		s.noCheckpoint.Store(nil)
 	}
 	// A replica that has ended makes no copies.
@@ -328,7 +312,7 @@ func (n *Node) checkpoint(run context.Context, s *hosted) error {
 
 // writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
 // keeps pace with the journal, and hurries while any replica waits for a checkpoint.
-func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
+func (j *journals) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
 	var cursor []byte
 	for last := false; !last; {
 		began := time.Now()
@@ -347,7 +331,7 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 			return err
 		}
 		cursor, last = next, end
-		if file.Behind() || slices.ContainsFunc(n.hosted.all(), (*hosted).awaitsCheckpoint) {
+		if file.Behind() || slices.ContainsFunc(j.hosted.all(), (*hosted).awaitsCheckpoint) {
 			continue
 		}
 		if !wait.Sleep(run, min(rest*time.Since(began), time.Second)) {
@@ -358,23 +342,60 @@ func (n *Node) writeSnapshot(run context.Context, s *hosted, file *journal.Check
 	return file.Commit()
 }
 
-// closeJournal writes what is left to disk, unless the node was killed. The replica has ended. The
+// close writes what is left to disk, unless the node was killed. The replica has ended. The
 // kernel may have acknowledged entries after that.
-func (n *Node) closeJournal(s *hosted) {
+func (j *journals) close(s *hosted) {
 	if s.journal == nil {
-		n.closeOffload(s, false)
+		s.closeOffload(j.cfg.Log, false)
 		return
 	}
 	pinned := s.journal.TakePinned()
 	if pinned != nil {
-		n.cfg.Log.Warn("the newest entries are only in the kernel", "shard", uint32(s.Group), "error", pinned)
+		j.cfg.Log.Warn("the newest entries are only in the kernel", "shard", uint32(s.Group), "error", pinned)
 	}
-	n.closeOffload(s, pinned != nil)
-	if pinned != nil || n.killed.Load() {
+	s.closeOffload(j.cfg.Log, pinned != nil)
+	if pinned != nil || j.killed.Load() {
 		s.journal.Abandon()
 		return
 	}
 	if err := s.journal.Close(); err != nil {
-		n.cfg.Log.Warn("the newest entries may not be on disk", "shard", uint32(s.Group), "error", err)
+		j.cfg.Log.Warn("the newest entries may not be on disk", "shard", uint32(s.Group), "error", err)
 	}
+}
+
+// discard discards the journal of a replica that has ended, with its ring and its pins.
+func (j *journals) discard(founding uint64, s *hosted) error {
+	if j.cfg.DataDir == "" {
+		return nil
+	}
+	dir := JournalDir(j.cfg.DataDir, s.Group)
+	if err := journal.Discard(dir); err != nil {
+		return fmt.Errorf("delete the journal: %w", err)
+	}
+	err := errors.Join(os.RemoveAll(dir+asideSuffix), os.RemoveAll(s.pinDir))
+	if s.end == nil { // no node needs the pins of a removed shard
+		for _, pins := range append(j.pinDirs(founding, s), j.pinDir(founding, s.Group, "node-"+j.cfg.Name)) {
+			_ = os.RemoveAll(pins) // as at a start: the node may have no right to look there
+		}
+	}
+	return err
+}
+
+// pinDir returns the directory for a replica's pins. It is empty if there is no place for them. The
+// nodes of a machine share Config.BPFDir, so who is the replica's number, which earlier versions
+// expect, or the name of the node. A number can pass to another node when the members change.
+func (j *journals) pinDir(founding uint64, id topology.ID, who any) string {
+	if j.cfg.BPFDir == "" {
+		return ""
+	}
+	return filepath.Join(j.cfg.BPFDir, fmt.Sprintf("%x-%d-%v", founding, id, who))
+}
+
+// pinDirs returns where the last process may have pinned a replica's entries. If it has started
+// before the first change of the members, it has used the number that the replica had then.
+func (j *journals) pinDirs(founding uint64, s *hosted) (dirs []string) {
+	for number := 0; !s.founding && number < topology.MaxReplicas; number++ {
+		dirs = append(dirs, j.pinDir(founding, s.Group, number))
+	}
+	return append(dirs, s.pinDir) // last, because its error is the one to report
 }

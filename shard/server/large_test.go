@@ -15,8 +15,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // large returns a large value that depends on the seed.
@@ -30,8 +30,8 @@ func large(seed uint64, bytes int) []byte {
 
 // Values of 1 MiB are written and read while a node is killed and restarted. None is lost.
 func TestLargeValuesOutliveANode(t *testing.T) {
-	topology := layOut(3, 1, 3)
-	c := startCluster(t, topology, bothKeys)
+	layout := layOut(3, 1, 3)
+	c := startCluster(t, layout, bothKeys)
 	db, ctx := c.open(), within(t, 2*patience)
 	const rounds = largeRounds
 	killed := ""
@@ -74,18 +74,18 @@ func TestLargeValuesOutliveANode(t *testing.T) {
 // A transaction over all shards can write and read eight values of 1 MiB. One byte more is refused
 // before anything is sent.
 func TestTheLargestTransaction(t *testing.T) {
-	topology := layOut(3, 3, 3)
-	c := newCalmCluster(t, topology)
+	layout := layOut(3, 3, 3)
+	c := newCalmCluster(t, layout)
 	c.startAll()
 	db, ctx := c.open(), within(t, largePatience)
 	for _, one := range []bool{false, true} { // over all shards, and in one
 		var keys []string
 		for i := range uint64(txn.BasicTransactionBytes / txn.BasicValueBytes) {
-			g := shard.ID(i % 3)
+			g := topology.ID(i % 3)
 			if one {
 				g = 0
 			}
-			keys = append(keys, keyIn(topology, g, fmt.Sprint("t", one, i)))
+			keys = append(keys, keyIn(layout, g, fmt.Sprint("t", one, i)))
 		}
 		if err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 			for i, key := range keys {
@@ -136,12 +136,12 @@ func tooLarge(ctx context.Context, t *testing.T, db *client.Client) {
 // Strangers connect to the TCP ports. They send noise, nothing, or the start of a large frame.
 // Clients do not notice.
 func TestStrangersAtTheStreams(t *testing.T) {
-	topology := layOut(3, 1, 3)
-	c := startCluster(t, topology, bothKeys)
+	layout := layOut(3, 1, 3)
+	c := startCluster(t, layout, bothKeys)
 	db, ctx := c.open(), within(t, patience)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
-	for _, n := range topology.Nodes {
+	for _, n := range layout.Nodes {
 		wg.Go(func() {
 			molest(net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port)+1)), stop)
 		})
@@ -189,7 +189,7 @@ func molest(addr string, stop <-chan struct{}) {
 
 // Many clients read the largest possible results at the same time. All get their answers in turn,
 // and no answer is dropped.
-func TestManyLargeReadsAreAllAnswered(t *testing.T) {
+func TestSlowManyLargeReadsAreAllAnswered(t *testing.T) {
 	c := startCluster(t, layOut(1, 1, 1), bothKeys)
 	db, ctx := c.open(), within(t, largePatience)
 	var keys []string
@@ -222,7 +222,7 @@ func BenchmarkLargeTransactions(b *testing.B) {
 			c.timing = paxos.DefaultTiming()
 			c.startAll()
 			views := func() (sum int) {
-				for g := range shard.ID(shards) {
+				for g := range topology.ID(shards) {
 					sum += int(c.status(c.leader(g), g).Promised)
 				}
 				return sum

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // servedOnce returns a stopped cluster whose shards have served, with the files of a version that
 // has no directory.
-func servedOnce(t *testing.T, top shard.Topology) *cluster {
+func servedOnce(t *testing.T, top topology.Topology) *cluster {
 	c := newCluster(t, top, bothKeys)
 	for _, n := range top.Nodes {
 		c.start(n.Name)
@@ -30,13 +30,13 @@ func servedOnce(t *testing.T, top shard.Topology) *cluster {
 }
 
 // reordered returns the topology of a file that lists the nodes in another order.
-func reordered(top shard.Topology, order ...int) shard.Topology {
+func reordered(top topology.Topology, order ...int) topology.Topology {
 	nodes := top.Nodes
 	top.Nodes = nil
 	for _, i := range order {
 		top.Nodes = append(top.Nodes, nodes[i])
 	}
-	top.Groups = shard.Place(top.Nodes, len(top.Groups), top.Replicas(0))
+	top.Groups = topology.Place(top.Nodes, len(top.Groups), top.Replicas(0))
 	return top
 }
 
@@ -45,7 +45,7 @@ func reordered(top shard.Topology, order ...int) shard.Topology {
 func TestTheOrderOfNodesHasChanged(t *testing.T) {
 	t.Parallel()
 	for was, c := range map[string]struct {
-		before shard.Topology
+		before topology.Topology
 		order  []int
 	}{
 		"n0, n1, n2": {layOut(3, 1, 3), []int{2, 1, 0}},
@@ -70,7 +70,7 @@ func TestOtherCausesOfAForeignPromise(t *testing.T) {
 	c := servedOnce(t, top)
 
 	cfg := c.config("n0")
-	cfg.Topology.Groups = []shard.Group{{Members: []string{"n1", "n0", "n2"}}}
+	cfg.Topology.Groups = []topology.Group{{Members: []string{"n1", "n0", "n2"}}}
 	refused(t, "another placement", cfg, paxos.ErrOtherLayout, "placement", "their order")
 
 	cfg = c.config("n0")

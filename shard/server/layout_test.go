@@ -11,29 +11,29 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // otherLayouts are mistakes in the configuration file of one of three nodes.
-var otherLayouts = map[string]func(*shard.Topology){
-	"more shards": func(t *shard.Topology) {
+var otherLayouts = map[string]func(*topology.Topology){
+	"more shards": func(t *topology.Topology) {
 		t.Map.Shards = 6
-		t.Groups = shard.Place(t.Nodes, 6, 3)
+		t.Groups = topology.Place(t.Nodes, 6, 3)
 	},
-	"members in another order": func(t *shard.Topology) {
-		t.Groups = append([]shard.Group(nil), t.Groups...)
-		t.Groups[1] = shard.Group{Members: []string{"n2", "n1", "n0"}}
+	"members in another order": func(t *topology.Topology) {
+		t.Groups = append([]topology.Group(nil), t.Groups...)
+		t.Groups[1] = topology.Group{Members: []string{"n2", "n1", "n0"}}
 	},
-	"fewer replicas": func(t *shard.Topology) {
-		t.Groups = append([]shard.Group(nil), t.Groups...)
-		t.Groups[3] = shard.Group{Members: []string{"n2"}}
+	"fewer replicas": func(t *topology.Topology) {
+		t.Groups = append([]topology.Group(nil), t.Groups...)
+		t.Groups[3] = topology.Group{Members: []string{"n2"}}
 	},
 }
 
 // startAs starts a node with its own layout and log.
-func (c *cluster) startAs(name string, t shard.Topology, log *logbook) error {
+func (c *cluster) startAs(name string, t topology.Topology, log *logbook) error {
 	cfg := c.config(name)
 	cfg.Topology, cfg.Admin.Addr, cfg.Log = t, "127.0.0.1:0", slog.New(slog.NewTextHandler(log, nil))
 	n, err := server.Start(context.Background(), cfg)
@@ -53,7 +53,7 @@ func TestLayoutsThatDisagreeFormNoGroup(t *testing.T) {
 			c, right, wrong := newCluster(t, top, bothKeys), &logbook{}, &logbook{}
 			other := top
 			change(&other)
-			for node, file := range map[string]shard.Topology{"n0": top, "n1": top, "n2": other} {
+			for node, file := range map[string]topology.Topology{"n0": top, "n1": top, "n2": other} {
 				log := right
 				if node == "n2" {
 					log = wrong
@@ -75,9 +75,9 @@ func TestLayoutsThatDisagreeFormNoGroup(t *testing.T) {
 			}
 			for g := range top.Groups {
 				for node := range c.nodes {
-					if other.Replicas(shard.ID(g)) == 3 {
+					if other.Replicas(topology.ID(g)) == 3 {
 						c.eventually(fmt.Sprintf("shard %d has started on %s, and not formed", g, node), func() bool {
-							return c.status(node, shard.ID(g)).Status == paxos.Forming
+							return c.status(node, topology.ID(g)).Status == paxos.Forming
 						})
 					}
 				}
@@ -123,7 +123,7 @@ func TestAGroupOfOneKeepsItsLayout(t *testing.T) {
 	top := layOut(1, 1, 1)
 	c := servedOnce(t, top)
 	other := top
-	other.Map.Shards, other.Groups = 2, shard.Place(top.Nodes, 2, 1)
+	other.Map.Shards, other.Groups = 2, topology.Place(top.Nodes, 2, 1)
 	if err := c.startAs("n0", other, &logbook{}); !errors.Is(err, paxos.ErrOtherLayout) {
 		t.Errorf("it starts with another layout: %v", err)
 	}

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // haltingDisk hangs when its learner is about to become a member, until goOn is closed.
@@ -38,7 +38,7 @@ func TestALearnerThatHangsIsReportedAsStuck(t *testing.T) {
 	defer release()
 	e := startElastic(t, 1, 1, server.Memory)
 	e.adapt = func(c *server.Config) {
-		c.Disks = func(shard.ReplicaRef) replica.Disk { return &haltingDisk{hangs: &hanging, goOn: goOn} }
+		c.Disks = func(topology.ReplicaRef) replica.Disk { return &haltingDisk{hangs: &hanging, goOn: goOn} }
 	}
 	e.run("n1", "n2")
 	e.plan("n0", "n1", "n2")

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfLogins(t *testing.T) {

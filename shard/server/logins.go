@@ -5,9 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -43,7 +44,7 @@ func (s *loginService) find(id wire.CredentialID) (*rights.Record, wire.Key) {
 	if c, ok := s.clientKeys[id]; ok {
 		return &c.record, c.key
 	}
-	r := s.node.userTable().Get(id)
+	r := s.node.users.Table().Get(id)
 	if r == nil || r.PSK == [32]byte{} { // everybody could show the keys of a record that has none
 		return nil, wire.Key{}
 	}
@@ -61,10 +62,7 @@ func (s *loginService) admit(from wire.Addr, r *login.Request) (known bool) {
 		s.node.audit.LoginFailed(audit.Who{ID: r.ID, Addr: from}, "wrong key")
 	default:
 		s.queue.Push(&login.Waiting{Request: *r, From: from, Shown: shown})
-		select {
-		case s.pushed <- struct{}{}:
-		default: // it has a signal already
-		}
+		wait.Wake(s.pushed)
 	}
 	return record != nil
 }
@@ -93,9 +91,9 @@ func (s *loginService) answer(w *login.Waiting) (datagram []byte, ok bool) {
 	if !w.Shown.Zero() {
 		id = 0
 	}
-	record := n.userTable().Get(id) // records are never removed
+	record := n.users.Table().Get(id) // records are never removed
 	who := audit.Who{User: record.Name, ID: id, Addr: w.From}
-	g := login.Grant{User: record.Name, Revoked: record.Revoked, Mode: n.cfg.Encryption, Founding: n.view().directory.Founding}
+	g := login.Grant{User: record.Name, Revoked: record.Revoked, Mode: n.cfg.Encryption, Founding: n.view().Directory.Founding}
 	if !g.Revoked {
 		// The ticket of "default" must end with the key that it has shown.
 		g.Login, _ = n.secrets.Issue(id, cmp.Or(w.Shown, n.cfg.Keys.Client), drawNumber()) // the node accepts both

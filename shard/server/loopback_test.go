@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/directory"
-	resolver "github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // The problems of n0, by what the names of three nodes mean on its machine. Nothing is sent.
@@ -38,14 +38,14 @@ func TestHostsOnLoopback(t *testing.T) {
 		n := &Node{cfg: Config{Name: "n0"}}
 		meaning := map[string]string{}
 		for i, host := range strings.Fields(hosts) {
-			n.cfg.Topology.Nodes = append(n.cfg.Topology.Nodes, shard.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprint("host", i), Port: 7000})
+			n.cfg.Topology.Nodes = append(n.cfg.Topology.Nodes, topology.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprint("host", i), Port: 7000})
 			meaning[fmt.Sprint("host", i)] = host
 		}
 		n.cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) { return netip.ParseAddr(meaning[host]) }
-		n.names = names{resolver: n.cfg.resolver(), found: map[string]resolver.Result{}}
-		n.self, n.facts.known = n.cfg.Topology.Nodes[0], directory.New(&n.cfg.Topology)
-		n.facts.latest.Store(&view{outdated: make(chan struct{})})
-		n.resolve(t.Context(), nil)
+		n.facts.init(&n.cfg, nil, &n.problems)
+		n.facts.self = n.cfg.Topology.Nodes[0]
+		n.facts.begin(gossip.Config{}, directory.File{Directory: directory.New(&n.cfg.Topology)})
+		n.facts.resolve(t.Context(), nil)
 		var got []admin.Problem
 		for _, p := range n.problems.Open() {
 			if p.Cause == admin.CauseLoopback {

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // entryPatience is how long the next members of a shard may take to enter before an operator can
@@ -21,7 +22,7 @@ import (
 const entryPatience = 2 * time.Second
 
 // lost logs that a shard is lost and what an operator has to do.
-func (n *Node) lost(id shard.ID, s replica.State) {
+func (n *Node) lost(id topology.ID, s replica.State) {
 	copied := "has no copy of the shard"
 	if s.Role.HasState {
 		copied = "still has a copy of the shard, perhaps the best one"
@@ -70,12 +71,12 @@ func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
 //
 // If a change of members waits for lost disks, AcceptLoss only publishes the new members, see
 // [admin.Loss.Unentered]. A second call may then be needed.
-func (n *Node) AcceptLoss(ctx context.Context, id shard.ID, from *string) (admin.Loss, error) {
+func (n *Node) AcceptLoss(ctx context.Context, id topology.ID, from *string) (admin.Loss, error) {
 	s := n.hosted.find(id)
 	if s == nil {
 		return admin.Loss{}, n.notHere(id)
 	}
-	n.awaitFacts(ctx) // the shard must know whether slots may have moved
+	n.facts.awaitOthers(ctx) // the shard must know whether slots may have moved
 	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
 		switch {
 		case from != nil && *from != loss.From:
@@ -113,7 +114,7 @@ func copyOf(node string) string {
 }
 
 // notHere tells where to ask instead.
-func (n *Node) notHere(id shard.ID) error {
+func (n *Node) notHere(id topology.ID) error {
 	groups := n.topology().Groups
 	if int64(id) >= int64(len(groups)) {
 		return fmt.Errorf("shard %d: %w: the cluster has the shards 0 to %d", id, admin.ErrNotHere, len(groups)-1)
@@ -163,4 +164,68 @@ func take(l *admin.Loss, best *paxos.BestCopy, members []string) {
 	}
 	until := time.Unix(0, best.Time).UTC()
 	l.From, l.Keys, l.Bytes, l.Until = members[best.Replica], best.Keys, best.Bytes, &until
+}
+
+// lossRecord is what a node has seen of the losses of data in one of its shards. A cold start needs
+// no operator and can be over in a moment, so only the log and the metrics tell that it happened.
+type lossRecord struct {
+	mu sync.Mutex
+	// epoch began after the last loss that is known, if known is set. A new disk learns of earlier
+	// losses when it joins, and these are no news.
+	epoch wire.Epoch
+	known bool
+	times admin.LossTimes
+}
+
+// begin takes what the disk knew when the node started.
+func (l *lossRecord) begin(f *paxos.Formation) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.epoch, l.known = f.LossEpoch, f.Stage == paxos.Served
+	if !l.known && f.LossEpoch > 0 { // the node has ended while the shard began again
+		l.epoch, l.known = 0, true
+	}
+}
+
+// observe takes the state of the replica, and reports whether the shard has gone on after a loss
+// since the last call.
+func (l *lossRecord) observe(now time.Time, s *replica.State) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case !l.known:
+		l.epoch, l.known = s.LossEpoch, s.Lost || s.Stage == paxos.Served
+	case s.Stage == paxos.Served && s.LossEpoch > l.epoch:
+		l.epoch, l.times.Last = s.LossEpoch, now
+		return true
+	}
+	return false
+}
+
+// maySplit records that an operator has accepted a loss that can have split transactions.
+func (l *lossRecord) maySplit(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.times.MaySplit = now
+}
+
+func (l *lossRecord) describe() admin.LossTimes {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.times
+}
+
+// logLosses logs the shards that have gone on after a loss of data. The answers are those of all
+// replicas.
+func (r *reporter) logLosses(replicas []health.Replica) {
+	for i := range replicas {
+		seen := &replicas[i]
+		if s := r.hosted.find(seen.Group); s != nil && seen.Err == nil && s.losses.observe(time.Now(), &seen.State) {
+			text := "data loss: the shard goes on in a new generation, without the writes that none of its members had any more"
+			if r.cfg.Durability == Async {
+				text += ". After a power cut these are at most those of the last " + r.cfg.LossWindow.String() + " before it"
+			}
+			r.cfg.Log.Error(text, "shard", uint32(s.Group), "generation", seen.Epoch.Generation())
+		}
+	}
 }

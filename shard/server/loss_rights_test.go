@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -11,9 +9,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/users"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 )

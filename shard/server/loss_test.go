@@ -170,14 +170,3 @@ func TestAShardGoesOnFromASurvivor(t *testing.T) {
 		t.Errorf("a client from before: %v", err)
 	}
 }
-
-// The first start takes no longer than a few round trips and three syncs of a small file.
-func TestFirstBootIsQuick(t *testing.T) {
-	c := newCluster(t, layOut(3, 1, 3), bothKeys)
-	for _, n := range c.topology.Nodes {
-		c.start(n.Name)
-	}
-	began := time.Now()
-	c.leader(0)
-	t.Logf("serves %v after its last node had started", time.Since(began))
-}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // HistoryLimits returns the limit of the history of each replica that answers.
@@ -21,13 +21,13 @@ func (n *Node) HistoryLimits(ctx context.Context) (limits []int64) {
 }
 
 // BlockPort reports that another node's port for a shard accepts no TCP connections.
-func (n *Node) BlockPort(name string, id shard.ID) {
-	n.tcpBlocked(n.replicaAddr(name, id), errors.New("refused"))
+func (n *Node) BlockPort(name string, id topology.ID) {
+	n.blocked.set(name, n.replicaAddr(name, id), errors.New("refused"))
 }
 
 // SawClientsLongAgo gives the node an old client and one in clear, whose minute is over.
 func (n *Node) SawClientsLongAgo() {
-	for _, c := range []*recentClients{&n.oldClients, &n.clearClients} {
+	for _, c := range []*recentClients{&n.status.oldClients, &n.status.clearClients} {
 		c.mu.Lock()
 		c.seen = map[wire.Addr]time.Time{{}: {}}
 		c.mu.Unlock()

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -13,12 +11,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // leaders returns the nodes that serve a shard.
@@ -192,7 +190,7 @@ func missChange(t *testing.T, late ...string) (e *elastic, disks map[string]*lat
 	e = newElastic(t, 3, 1, server.Async)
 	e.adapt = func(c *server.Config) {
 		if d := disks[c.Name]; d != nil {
-			c.Disks = func(shard.ReplicaRef) replica.Disk { return d }
+			c.Disks = func(topology.ReplicaRef) replica.Disk { return d }
 		}
 	}
 	e.run("n0", "n1", "n2")

@@ -14,12 +14,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -57,7 +57,7 @@ func startElastic(t *testing.T, nodes, shards int, durability server.Durability)
 func (e *elastic) awaitLevel() {
 	for g := range e.topology.Groups {
 		e.eventually("a new shard has raised its feature level, which takes all members", func() bool {
-			return e.status(e.leader(shard.ID(g)), shard.ID(g)).Level == participant.NewestLevel
+			return e.status(e.leader(topology.ID(g)), topology.ID(g)).Level == participant.NewestLevel
 		})
 	}
 }
@@ -83,7 +83,7 @@ func (e *elastic) run(names ...string) {
 		cfg := e.config(name)
 		cfg.Log = slog.New(slog.NewTextHandler(&e.log, nil)).With("node", name)
 		if _, founder := e.topology.Node(name); !founder {
-			cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, e.address(name), e.running()
+			cfg.Topology, cfg.Address, cfg.Join = topology.Topology{}, e.address(name), e.running()
 		}
 		if e.adapt != nil {
 			e.adapt(&cfg)
@@ -183,7 +183,7 @@ func (e *elastic) write() (check func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	written := make([]int, len(e.topology.Groups))
 	key := func(g, i int) string {
-		return fmt.Sprintf("%s%d", tagIn(e.topology, shard.ID(g)), i)
+		return fmt.Sprintf("%s%d", tagIn(e.topology, topology.ID(g)), i)
 	}
 	var wg sync.WaitGroup
 	for g := range written {
@@ -205,7 +205,7 @@ func (e *elastic) write() (check func()) {
 		e.tb.Helper()
 		end()
 		for g, want := range written {
-			if got, err := db.Count(within(e.tb, patience), tagIn(e.topology, shard.ID(g))); err != nil || int(got) != want {
+			if got, err := db.Count(within(e.tb, patience), tagIn(e.topology, topology.ID(g))); err != nil || int(got) != want {
 				e.tb.Errorf("shard %d has %d of %d keys: %v", g, got, want, err)
 			}
 		}
@@ -213,7 +213,7 @@ func (e *elastic) write() (check func()) {
 }
 
 // tagIn finds a hash tag that a shard owns.
-func tagIn(t shard.Topology, g shard.ID) string {
+func tagIn(t topology.Topology, g topology.ID) string {
 	for i := 0; ; i++ {
 		if tag := fmt.Sprintf("{%d}", i); t.Map.Of([]byte(tag)) == g {
 			return tag

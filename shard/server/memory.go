@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/process"
@@ -26,6 +26,12 @@ const (
 // if they have none, the memory of the machine. It is 0 if the system does not say, which only
 // Linux does.
 func ProcessMemory() int64 { return process.Limit(1) }
+
+// DataLimit returns how much memory the data of a node may take, given its [Config.MemoryLimit] and
+// the number of its replicas. Both limits are 0 if there is none.
+func DataLimit(memoryLimit int64, replicas int) int64 {
+	return process.NewMemory(memoryLimit, replicas).Plan().Data
+}
 
 // nodesHere returns how many nodes run on the machine of this one, itself included.
 func (n *Node) nodesHere() int {
@@ -61,7 +67,7 @@ func (n *Node) divideMemory() {
 // limits returns the present limits of each replica's log.
 func (n *Node) limits() paxos.Limits {
 	l, p := n.cfg.Limits, n.memory.Plan()
-	lower(&l.KeepBytes, p.Keep)
+	l.KeepBytes = min(cmp.Or(l.KeepBytes, p.Keep), p.Keep)
 	l.PinBytes = min(cmp.Or(l.PinBytes, paxos.DefaultLimits().PinBytes), p.Pin)
 	return l
 }
@@ -73,13 +79,6 @@ func (n *Node) historyBytes() int64 {
 		limit = min(limit, p.Limit/historyShare/p.Replicas)
 	}
 	return limit
-}
-
-// lower replaces a limit that is not set, or higher.
-func lower(limit *int, to int) {
-	if *limit == 0 || *limit > to {
-		*limit = to
-	}
 }
 
 // watchMemory warns before writes are refused.

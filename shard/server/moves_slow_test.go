@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -14,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A machine is replaced at another address, but not while it runs. Its data directory comes back
@@ -28,7 +26,7 @@ func TestSlowAMachineIsReplacedAtAnotherAddress(t *testing.T) {
 	e := startElastic(t, 3, 1, server.Sync)
 	e.recovered("n2")
 	successor := e.config("n2")
-	successor.Topology, successor.DataDir, successor.Address, successor.Join = shard.Topology{}, t.TempDir(), e.address("n7"), []string{e.address("n0")}
+	successor.Topology, successor.DataDir, successor.Address, successor.Join = topology.Topology{}, t.TempDir(), e.address("n7"), []string{e.address("n0")}
 	refused(t, "the holder runs", successor, nil, "a node with this name runs at")
 	e.stop("n2")
 	var err error
@@ -58,7 +56,7 @@ func TestSlowAllAddressesChangeAtOnce(t *testing.T) {
 		e.adapt = func(cfg *server.Config) {
 			own, _ := cfg.Topology.Node(cfg.Name)
 			if !named && moved.Load() {
-				cfg.Topology, cfg.Address, cfg.Join = shard.Topology{}, fmt.Sprint(next, ":", own.Port), []string{fmt.Sprint(next, ":12000")}
+				cfg.Topology, cfg.Address, cfg.Join = topology.Topology{}, fmt.Sprint(next, ":", own.Port), []string{fmt.Sprint(next, ":12000")}
 			} else if named {
 				cfg.Topology.Nodes = slices.Clone(cfg.Topology.Nodes)
 				for i := range cfg.Topology.Nodes {
@@ -101,7 +99,7 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	e.adapt = func(cfg *server.Config) { cfg.Zone = "a" }
 	e.run("n0")
 	e.stop("n0")
-	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = shard.Topology{}, e.address("n0") } // as without a file
+	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = topology.Topology{}, e.address("n0") } // as without a file
 	e.run("n0")
 	d := e.facts()
 	if fact, _ := d.Node("n0"); !fact.Founds || fact.Zone != "a" {
@@ -139,7 +137,7 @@ func TestSlowARemovedNodeEnds(t *testing.T) {
 	e.must(<-ended)
 	e.stop("n1")
 	cfg := e.config("n1")
-	cfg.Topology = shard.Topology{}
+	cfg.Topology = topology.Topology{}
 	refused(t, "a restart", cfg, nil, "was removed", "--join")
 	e.emptyDir("n1")
 	e.run("n1")
@@ -158,10 +156,10 @@ func TestSlowARemovedNodeEndsAfterTheOthersHaveMoved(t *testing.T) {
 	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
 	e.must(err)
 	e.stop("n0")
-	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = shard.Topology{}, e.address("n7") }
+	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = topology.Topology{}, e.address("n7") }
 	e.run("n0")
 	cfg := e.config("n1")
-	cfg.Topology, cfg.Join = shard.Topology{}, []string{e.address("n7")}
+	cfg.Topology, cfg.Join = topology.Topology{}, []string{e.address("n7")}
 	ended := make(chan error, 1)
 	if n, err := server.Start(within(t, patience), cfg); err != nil {
 		ended <- err

@@ -4,18 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -56,14 +57,9 @@ func (b *names) result(host string) hosts.Result {
 // ip returns the address of a host. It is invalid if the address is not known.
 func (b *names) ip(host string) netip.Addr { return b.result(host).Addr }
 
-// addr returns the address of a node's base port, by the name of its host.
-func (b *names) addr(node shard.Node) wire.Addr {
-	return netip.AddrPortFrom(b.ip(node.Host), node.Port)
-}
-
 // lookUp resolves the hosts of nodes, at the same time. A host keeps its last address if that
 // fails, and the host own in any case. One goroutine at a time calls it.
-func (b *names) lookUp(ctx context.Context, nodes []shard.Node, own string) {
+func (b *names) lookUp(ctx context.Context, nodes []topology.Node, own string) {
 	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
 	defer cancel()
 	var all []string
@@ -83,21 +79,13 @@ func (b *names) lookUp(ctx context.Context, nodes []shard.Node, own string) {
 }
 
 // ownAddr returns the address of the node's base port. It does not change once it is valid.
-func (n *Node) ownAddr() wire.Addr { return n.names.addr(n.self) }
-
-// locate returns the address of the node that a fact names.
-func (n *Node) locate(fact directory.Node) wire.Addr {
-	if fact.IP.IsValid() {
-		return fact.Addr()
-	}
-	return n.names.addr(fact.Node())
-}
+func (f *facts) ownAddr() wire.Addr { return netip.AddrPortFrom(f.names.ip(f.self.Host), f.self.Port) }
 
 // seeds returns where the configuration expects other nodes. They are asked while a node is silent.
-func (c *Config) seeds() (seeds []shard.Node) {
+func (c *Config) seeds() (seeds []topology.Node) {
 	for _, server := range c.servers() {
 		host, port, _ := remote.Split(server) // [Config.setDefaults] has checked it
-		seeds = append(seeds, shard.Node{Host: host, Port: port})
+		seeds = append(seeds, topology.Node{Host: host, Port: port})
 	}
 	return seeds
 }
@@ -105,51 +93,51 @@ func (c *Config) seeds() (seeds []shard.Node) {
 // resolve looks up the node's own host, those of the configuration, and those of nodes that are
 // silent or have no address. It reports those that it cannot resolve, and returns whether the node
 // knows all addresses.
-func (n *Node) resolve(ctx context.Context, silent []shard.Node) (all bool) {
-	n.names.lookUp(ctx, append(n.cfg.seeds(), n.self), n.self.Host) // these choose the family
-	v := n.view()
-	for _, fact := range v.directory.Nodes {
-		if !fact.Removed && !fact.Displaced && (!fact.IP.IsValid() || n.names.result(fact.Host).Err != nil) {
+func (f *facts) resolve(ctx context.Context, silent []topology.Node) (all bool) {
+	f.names.lookUp(ctx, append(f.cfg.seeds(), f.self), f.self.Host) // these choose the family
+	v := f.view()
+	for _, fact := range v.Directory.Nodes {
+		if !fact.Removed && !fact.Displaced && (!fact.IP.IsValid() || f.names.result(fact.Host).Err != nil) {
 			silent = append(silent, fact.Node())
 		}
 	}
-	n.names.lookUp(ctx, slices.DeleteFunc(silent, func(node shard.Node) bool {
-		return slices.ContainsFunc(n.cfg.seeds(), func(seed shard.Node) bool { return seed.Host == node.Host })
-	}), n.self.Host)
-	n.saveDirectory()
-	all, _ = n.reportNames()
+	f.names.lookUp(ctx, slices.DeleteFunc(silent, func(node topology.Node) bool {
+		return slices.ContainsFunc(f.cfg.seeds(), func(seed topology.Node) bool { return seed.Host == node.Host })
+	}), f.self.Host)
+	f.save()
+	all, _ = f.reportNames()
 	return all
 }
 
 // reportNames reports the names that cannot be resolved. It returns whether the node knows all
 // addresses, and whether a name has failed.
-func (n *Node) reportNames() (all, failed bool) {
-	v := n.view()
-	all = n.ownAddr().IsValid()
-	for _, fact := range v.directory.Nodes {
-		node, listed := v.topology.Node(fact.Name)
-		if fact.Name == n.cfg.Name {
-			node = n.self
+func (f *facts) reportNames() (all, failed bool) {
+	v := f.view()
+	all = f.ownAddr().IsValid()
+	for _, fact := range v.Directory.Nodes {
+		node, listed := v.Topology.Node(fact.Name)
+		if fact.Name == f.cfg.Name {
+			node = f.self
 		}
-		err, located := n.names.result(node.Host).Err, v.bases[fact.Name].IsValid()
+		err, located := f.names.result(node.Host).Err, v.Bases[fact.Name].IsValid()
 		all, failed = all && (located || !listed || fact.Displaced), failed || err != nil
-		n.reportName(fact.Name, node.Host, located, err)
+		f.reportName(fact.Name, node.Host, located, err)
 	}
-	n.reportLoopback()
+	f.reportLoopback()
 	return all, failed
 }
 
 // reportName reports that the host of a node cannot be resolved, or that it now can.
-func (n *Node) reportName(name, host string, located bool, err error) {
+func (f *facts) reportName(name, host string, located bool, err error) {
 	p := admin.Problem{Cause: admin.CauseUnresolved, Severity: admin.Warning, Member: name, Resolved: fmt.Sprintf("the name %s is resolved, or no longer needed", host)}
 	const repair = "repair the name service, or start the container that has the name"
 	switch {
 	case err == nil:
-		n.Solved(p)
+		f.problems.Remove(p)
 		return
 	case errors.Is(err, hosts.ErrFamily) || errors.Is(err, hosts.ErrLinkLocal):
 		p.Text = fmt.Sprintf("the host %s of %s cannot be used: %v; correct the name service, or write addresses in the configuration", host, name, err)
-	case name == n.cfg.Name:
+	case name == f.cfg.Name:
 		p.Text = fmt.Sprintf("the name %s of this node cannot be resolved (%v): it cannot open its ports, and tries again; repair the name service, or "+
 			"write an address in the configuration", host, err)
 	case located:
@@ -157,25 +145,27 @@ func (n *Node) reportName(name, host string, located bool, err error) {
 	default:
 		p.Text = fmt.Sprintf("the name %s cannot be resolved (%v): until it can, this node does without %s; %s", host, err, name, repair)
 	}
-	if name == n.cfg.Name {
+	if name == f.cfg.Name {
 		p.Severity = admin.Failure
 	}
-	n.Report(p)
+	f.problems.Add(p)
 }
 
 // keepNames resolves names again while that may help, until the node stops. With late, it opens
 // the offload when all addresses are known.
 func (n *Node) keepNames(run context.Context, late bool) {
 	for tries := 0; wait.Sleep(run, lookUpEvery); {
-		var silent []shard.Node
-		if d := n.discovery.Load(); d != nil {
-			silent = d.silent()
+		var silent []topology.Node
+		for _, p := range n.facts.peers() {
+			if p.Missed > 1 && !p.Caller {
+				silent = append(silent, p.Node)
+			}
 		}
-		all, failed := n.reportNames()
+		all, failed := n.facts.reportNames()
 		if tries++; all && !failed && len(silent) == 0 {
 			tries = 0
 		} else if tries <= hastyLookUps || tries%5 == 0 {
-			all = n.resolve(run, silent)
+			all = n.facts.resolve(run, silent)
 		}
 		if late && all && wait.Closed(n.loaded) && run.Err() == nil {
 			late = false
@@ -186,12 +176,62 @@ func (n *Node) keepNames(run context.Context, late bool) {
 
 // awaitOwnName waits until the node knows its own address. It returns false if the node is
 // stopped before.
-func (n *Node) awaitOwnName(run context.Context) bool {
-	for !n.ownAddr().IsValid() {
+func (f *facts) awaitOwnName(run context.Context) bool {
+	for !f.ownAddr().IsValid() {
 		if !wait.Sleep(run, lookUpEvery/4) {
 			return false
 		}
 	}
-	n.saveDirectory() // for the view
+	f.save() // for the view
 	return true
+}
+
+// reportLoopback reports nodes whose host is a loopback address here, while other nodes are on
+// other machines. Debian and Ubuntu cause that: they give the machine's own name the address
+// 127.0.1.1 in /etc/hosts.
+func (f *facts) reportLoopback() {
+	v := f.view()
+	nodes := v.Topology.Nodes
+	var remote []string
+	known, loopback := 0, slices.ContainsFunc(nodes, func(node topology.Node) bool { return v.Bases[node.Name].Addr().IsLoopback() })
+	for _, node := range nodes {
+		if ip := v.Bases[node.Name].Addr(); ip.IsValid() {
+			known++
+			if loopback && !ofThisMachine(ip) {
+				remote = append(remote, fmt.Sprintf("%s (%v)", node.Name, ip))
+			}
+		}
+	}
+	for _, node := range nodes {
+		p := admin.Problem{Cause: admin.CauseLoopback, Severity: admin.Warning}
+		who, at := "this node listens at", v.Bases[node.Name]
+		if node.Name != f.cfg.Name {
+			p.Member, who = node.Name, "this node looks for "+node.Name+" at"
+		} else if len(remote) == known-1 {
+			p.Severity = admin.Failure // no other node can reach it
+		}
+		if len(remote) == 0 || !at.Addr().IsLoopback() {
+			f.problems.Remove(p)
+			continue
+		}
+		fix := "write"
+		if _, err := netip.ParseAddr(node.Host); err != nil {
+			fix = fmt.Sprintf("on this machine the name %s means %v: correct that in /etc/hosts or in the name service, or write", node.Host, at.Addr())
+		}
+		p.Text = fmt.Sprintf("%s %v, on loopback, which other machines cannot reach, and there are nodes elsewhere: %s; %s the address of "+
+			"the host of %s in the configuration files; then restart this node", who, at, strings.Join(remote, ", "), fix, node.Name)
+		f.problems.Add(p)
+	}
+}
+
+// ofThisMachine reports whether an address is one of this machine's.
+func ofThisMachine(ip netip.Addr) bool {
+	if ip.IsLoopback() || ip.IsUnspecified() {
+		return true
+	}
+	own, _ := net.InterfaceAddrs() // without the list, all other addresses count as remote
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		prefix, err := netip.ParsePrefix(a.String())
+		return err == nil && prefix.Addr() == ip.WithZone("")
+	})
 }

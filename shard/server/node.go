@@ -9,17 +9,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/hosting"
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Node is a running server process, or the part of one that a demo or a test runs.
@@ -29,10 +29,7 @@ type Node struct {
 	// discovery is nil while the node does not know its own address.
 	discovery atomic.Pointer[discovery]
 	admin     *admin.Endpoint // nil if there is none
-	socket    commandSocket
 	audit     *audit.Log
-	names     names
-	self      shard.Node // with the address at which it listens; set by [Node.recall]
 	// loaded is closed when the first replicas have started.
 	loaded chan struct{}
 	// proofKey is for the proofs of clients' addresses.
@@ -49,30 +46,39 @@ type Node struct {
 	startedAt time.Time
 	// earlyCommits begins as the value of the configuration.
 	earlyCommits atomic.Bool
-	// device is the interface that has offloads. If it is nil, noDevice says why.
-	device   atomic.Pointer[offload.Device]
-	noDevice atomic.Pointer[offload.State]
-	noAck    string // see offload.State; set by Start
-	stop     context.CancelFunc
-	wg       sync.WaitGroup
-	failed   error // why the replicas could not start; set before wg is done
 
-	clockLogged  atomic.Pointer[time.Time] // when a change of the wall clock was last logged
-	problems     health.Reported
-	summary      atomic.Pointer[summary] // the latest status for clients
-	room         diskRoom
-	clearClients recentClients // they would fail with encryption: required
-	oldClients   recentClients // they would fail when slots move
-	users        hosting.Users // the newest user records that the node knows
-	blocked      blockedPorts
-	paths        sync.Map // the last logged transport.Path, by the name of a node
-	files        fileWatch
-	// checkpointDue gets a signal when a checkpoint should not wait for the next look.
-	checkpointDue chan struct{}
+	offloads offloads
+	journals journals
+	files    fileWatch
+	status   reporter
+
+	stop   context.CancelFunc
+	wg     sync.WaitGroup
+	failed error // why the replicas could not start; set before wg is done
+
+	clockLogged atomic.Pointer[time.Time] // when a change of the wall clock was last logged
+	problems    health.Reported
+	users       hosting.Users // the newest user records that the node knows
+	blocked     blockedPorts
+	paths       sync.Map // the last logged transport.Path, by the name of a node
 
 	stopping, stopped sync.Once
 	stopAt            atomic.Pointer[time.Time] // when Stop was called
-	killed            atomic.Bool
+}
+
+// newNode returns a node of which nothing runs.
+func newNode(cfg Config, data *dataDir) *Node {
+	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
+		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now()}
+	n.earlyCommits.Store(cfg.EarlyCommits)
+	n.facts.init(&n.cfg, data, &n.problems)
+	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
+	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
+	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, secrets: n.secrets, beat: n.startedAt, due: make(chan struct{}, 1)}
+	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
+	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit}
+	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
+	return n
 }
 
 // Start starts a node with all its replicas, or fails. In a new cluster the replicas start later,
@@ -95,14 +101,8 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		cfg.Disks = data.disk
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
-	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), stop: stop, proofKey: proofKey(cfg.Keys),
-		secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now()}
-	n.files = fileWatch{asked: make(chan chan bool), ended: run.Done()}
-	n.audit = audit.New(cfg.Log)
-	n.checkpointDue = make(chan struct{}, 1)
-	n.earlyCommits.Store(cfg.EarlyCommits)
-	n.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}
-	n.loaded = make(chan struct{})
+	n := newNode(cfg, data)
+	n.stop, n.files.ended = stop, run.Done()
 	if err := n.recall(ctx); err != nil {
 		n.stop()
 		n.ended()
@@ -112,22 +112,23 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.OwnProcess {
 		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix, LiveBytes: n.LiveBytes})
 	}
-	n.checkPins()
-	n.removeAbandoned()
+	n.offloads.checkPins()
+	n.journals.removeAbandoned()
 	if err := n.begin(ctx, run); err != nil {
 		n.stop()
 		n.ended()
 		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
 	}
 	if n.admin != nil {
-		n.keepSocket()
+		n.files.socket = commandSocket{endpoint: n.admin, path: n.adminConfig().Socket}
+		n.files.socket.keep(cfg.Log, &n.problems)
 		n.admin.Open()
 	}
-	n.wg.Go(func() { n.watch(run) })
+	n.wg.Go(func() { n.status.watch(run, n.examine, n.view) })
 	if n.cfg.Durability != Memory {
-		n.goWithDisk(run, n.writeCheckpoints)
+		n.goWithDisk(run, n.journals.writeCheckpoints)
 	}
-	n.goWithDisk(run, n.watchFiles)
+	n.goWithDisk(run, n.files.watch)
 	n.wg.Go(func() { n.watchMemory(run) })
 	return n, nil
 }
@@ -135,11 +136,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 // begin starts what can be started at once. If the node does not know its own address yet, the rest
 // starts in the background later.
 func (n *Node) begin(ctx, run context.Context) error {
-	number, all := n.view().directory.Founding, n.resolve(ctx, nil)
+	number, all := n.view().Directory.Founding, n.facts.resolve(ctx, nil)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	located, alone := n.ownAddr().IsValid(), len(n.topology().Nodes) <= 1
+	located, alone := n.facts.ownAddr().IsValid(), len(n.topology().Nodes) <= 1
 	if located {
 		if err := n.openDiscovery(run); err != nil {
 			return err
@@ -154,9 +155,9 @@ func (n *Node) begin(ctx, run context.Context) error {
 	n.goWithDisk(run, func(run context.Context) { n.keepNames(run, !all) })
 	switch {
 	case !all:
-		n.setNoDevice("not all names of the configuration are resolved yet")
+		n.offloads.setNoDevice("not all names of the configuration are resolved yet")
 	case dataFirst:
-		n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Why: "the replicas load their data first"})
+		n.offloads.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Why: "the replicas load their data first"})
 	default:
 		if err := n.openOffload(ctx, run, n.cfg.NativeXDP); err != nil {
 			return err
@@ -164,7 +165,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	}
 	if !located {
 		n.background(func() error {
-			if !n.awaitOwnName(run) {
+			if !n.facts.awaitOwnName(run) {
 				return nil
 			}
 			if err := n.openDiscovery(run); err != nil {
@@ -174,25 +175,22 @@ func (n *Node) begin(ctx, run context.Context) error {
 		})
 		return nil
 	}
-	if number == 0 && (!alone || !n.foundsAlone(ctx)) {
+	if number == 0 && (!alone || !n.facts.foundsAlone(ctx)) {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
 	if err := n.startReplicas(run); err != nil || !dataFirst {
 		return err
 	}
-	err := n.openOffload(ctx, run, n.cfg.NativeXDP)
-	n.attachOffload(run)
-	return err
+	return n.openOffload(ctx, run, n.cfg.NativeXDP)
 }
 
 // foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
 // if others call, and it takes longer.
-func (n *Node) foundsAlone(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.FoundingWait+comparedEvery)
+func (f *facts) foundsAlone(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.FoundingWait+comparedEvery)
 	defer cancel()
-	taken := n.discovery.Load().claim.taken
-	return wait.Closed(taken) || wait.For(ctx, taken)
+	return wait.Closed(f.named) || wait.For(ctx, f.named)
 }
 
 // background does the rest of the start. If that fails, the node stops.
@@ -206,14 +204,30 @@ func (n *Node) background(rest func() error) {
 	})
 }
 
+// goWithDisk runs a part of the node that uses the disk. A stop waits for it only for a while.
+func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		part(run)
+	}()
+	n.wg.Go(func() {
+		<-run.Done()
+		select {
+		case <-ended:
+		case <-time.After(diskPatience):
+		}
+	})
+}
+
 // startReplicas starts the replicas when the node knows the founding number and has its name.
 func (n *Node) startReplicas(run context.Context) error {
-	if named, err := n.awaitName(run); !named {
+	if named, err := n.facts.awaitName(run); !named {
 		return err
 	}
-	n.founding.Store(n.view().directory.Founding)
-	n.noteFounding()
-	n.warnOfConfig()
+	n.founding.Store(n.view().Directory.Founding)
+	n.facts.logFounding()
+	n.facts.warnOfConfig()
 	n.background(func() error { return n.stopWithoutName(run) })
 	if err := n.loadReplicas(run); err != nil {
 		return err
@@ -225,7 +239,7 @@ func (n *Node) startReplicas(run context.Context) error {
 
 // members returns the names of a shard's nodes. There are none if the shard is removed, or if only
 // the configuration has it, and the node has just taken the layout of the cluster.
-func (n *Node) members(g shard.ID) []string {
+func (n *Node) members(g topology.ID) []string {
 	if groups := n.topology().Groups; int64(g) < int64(len(groups)) {
 		return groups[g].Members
 	}
@@ -255,7 +269,7 @@ func (n *Node) openAdmin(ctx, run context.Context) (err error) {
 	if n.cfg.Admin.Addr == "" {
 		return nil
 	}
-	if n.admin, err = admin.Listen(ctx, n.adminConfig(), n, n.cfg.Log, n.self.Host, n.self.Name); err != nil {
+	if n.admin, err = admin.Listen(ctx, n.adminConfig(), n, n.cfg.Log, n.facts.self.Host, n.facts.self.Name); err != nil {
 		return err
 	}
 	n.wg.Go(func() { n.admin.Run(run) })
@@ -268,6 +282,21 @@ func (n *Node) AdminAddr() string {
 		return ""
 	}
 	return n.admin.Addr()
+}
+
+// SetEarlyCommits says whether the leaders on this node reply early to clients, from the next
+// transaction on. Clients notice nothing.
+func (n *Node) SetEarlyCommits(on bool) {
+	if n.earlyCommits.Swap(on) != on {
+		n.cfg.Log.Info("commits were switched", "commit", n.commit())
+	}
+}
+
+func (n *Node) commit() string {
+	if n.earlyCommits.Load() {
+		return admin.CommitTapir
+	}
+	return admin.CommitLog
 }
 
 // Stop stops all replicas at once and waits until they have stopped. To the other nodes this looks
@@ -285,7 +314,7 @@ func (n *Node) Stop() {
 // Kill ends the node as the end of its process would. What is in shared memory and not on disk yet
 // stays there.
 func (n *Node) Kill() {
-	n.killed.Store(true)
+	n.journals.killed.Store(true)
 	n.Stop()
 }
 

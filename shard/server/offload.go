@@ -4,117 +4,97 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
-	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // switchTime bounds the wait for a replica that switches its offloads, which takes a few turns.
 const switchTime = 5 * time.Second
 
-// setNoDevice records why the node has no offload.
-func (n *Node) setNoDevice(why string) {
-	n.noDevice.Store(&offload.State{Mode: n.cfg.Offload, Settled: true, Why: why})
+// offloads attaches the kernel programs of a node, and gives each replica its part of them.
+type offloads struct {
+	cfg      *Config
+	problems *health.Reported
+	wg       *sync.WaitGroup // of the node's goroutines
+
+	// device is the interface that has offloads. If it is nil, noDevice says why.
+	device   atomic.Pointer[offload.Device]
+	noDevice atomic.Pointer[offload.State]
+	self     wire.Addr // the base port; set before device
+	noAck    string    // see offload.State; set by checkPins
 }
 
-// openOffload attaches the kernel programs to the interface that leads to the other nodes. With
+// checkPins sets the reason why followers must acknowledge entries themselves, if there is one.
+// With a journal, the kernel can do so only if the entries outlive the process.
+func (o *offloads) checkPins() {
+	if o.cfg.Durability != Async || o.cfg.Offload == offload.Off {
+		return
+	}
+	if o.cfg.BPFDir == "" {
+		o.noAck = "no bpf-dir is configured"
+	} else if err := offload.CheckPins(o.cfg.BPFDir); err != nil {
+		o.noAck = fmt.Sprintf("entries cannot be stored in bpf-dir: %v", err)
+	}
+}
+
+// setNoDevice records why the node has no offload.
+func (o *offloads) setNoDevice(why string) {
+	o.noDevice.Store(&offload.State{Mode: o.cfg.Offload, Settled: true, Why: why})
+}
+
+// open attaches the kernel programs to the interface that leads to the other nodes. With
 // offload.Auto it does so in the background, so that clients do not wait for it. With native it
 // waits, because the link may be down meanwhile.
-func (n *Node) openOffload(ctx, run context.Context, native bool) error {
-	n.setNoDevice("offload is off")
-	if n.cfg.Offload == offload.Off {
+func (o *offloads) open(ctx, run context.Context, self wire.Addr, peers []netip.Addr, native bool) error {
+	o.setNoDevice("offload is off")
+	if o.cfg.Offload == offload.Off {
 		return nil
 	}
-	self, peers := n.hosts()
-	d, err := n.useDevice(self, peers, native)
+	d, err := o.useDevice(self, peers, native)
 	if err != nil {
-		n.setNoDevice(err.Error())
-		if n.cfg.Offload == offload.On {
+		o.setNoDevice(err.Error())
+		if o.cfg.Offload == offload.On {
 			return fmt.Errorf("%w: %w", offload.ErrUnavailable, err)
 		}
-		n.cfg.Log.Warn("the node works without offloads", "why", err)
+		o.cfg.Log.Warn("the node works without offloads", "why", err)
 		return nil
 	}
-	n.device.Store(d)
-	n.wg.Go(func() {
-		n.logOffload(run)
+	o.self = self
+	o.device.Store(d)
+	o.wg.Go(func() {
+		o.watch(run)
 		<-run.Done()
 		d.Leave()
 	})
 	if native {
-		n.cfg.Log.Info("the node tries native XDP, and waits until the link carries packets again")
-	} else if n.cfg.Offload != offload.On {
+		o.cfg.Log.Info("the node tries native XDP, and waits until the link carries packets again")
+	} else if o.cfg.Offload != offload.On {
 		return nil
 	}
 	if !wait.For(ctx, d.Tried()) {
 		return ctx.Err()
 	}
-	if s := n.Offload(); s.AttachMode == "" && n.cfg.Offload == offload.On {
+	if s := o.state(); s.AttachMode == "" && o.cfg.Offload == offload.On {
 		return fmt.Errorf("%w: %v", offload.ErrUnavailable, &s)
 	}
 	return nil
 }
 
-// openOffloadLate opens the offload of a node that serves already. If offloads cannot be used, the
-// node goes on without them even if the configuration demands them, because a stop would cost the
-// node its data.
-func (n *Node) openOffloadLate(run context.Context) {
-	if n.cfg.NativeXDP && n.cfg.Offload != offload.Off {
-		n.cfg.Log.Warn("the node does not try native XDP, because it serves already and that can reset the link: restart it now that all names are resolved")
-	}
-	if err := n.openOffload(run, run, false); err != nil && run.Err() == nil {
-		n.cfg.Log.Error("the node works without offloads, although its configuration says offload: on", "error", err)
-	}
-	n.attachOffload(run)
-}
-
-// attachOffload gives the offload to replicas that have started without it.
-func (n *Node) attachOffload(run context.Context) {
-	n.attachTo(run, n.hosted.all()...)
-}
-
-// attachTo gives the offload to those of some replicas that have not tried to open it.
-func (n *Node) attachTo(run context.Context, replicas ...*hosted) {
-	if n.device.Load() == nil {
-		return
-	}
-	for _, s := range replicas {
-		_ = s.do(run, func(r *replica.Replica) { // a replica that has ended needs none
-			if s.offload != nil || s.noOffload != nil {
-				return
-			}
-			r.AttachOffload(func(cfg replica.Config) replica.Offload {
-				o, err := n.offloadReplica(s, cfg)
-				if err != nil {
-					s.noOffload = err
-					return replica.UserSpace{}
-				}
-				return o
-			})
-		})
-	}
-}
-
-// hosts returns the address of the node's base port, and the known addresses of the other nodes.
-// The topology has this node only when it has taken its name.
-func (n *Node) hosts() (self wire.Addr, peers []netip.Addr) {
-	for _, node := range n.topology().Nodes {
-		if ip := n.replicaAddr(node.Name, 0).Addr(); node.Name != n.cfg.Name && ip.IsValid() {
-			peers = append(peers, ip)
-		}
-	}
-	return n.ownAddr(), peers
-}
-
 // useDevice finds the interface that leads from an address to the other nodes.
-func (n *Node) useDevice(self wire.Addr, peers []netip.Addr, native bool) (*offload.Device, error) {
-	if err := offload.CheckKeys(n.cfg.Keys, self); err != nil {
+func (o *offloads) useDevice(self wire.Addr, peers []netip.Addr, native bool) (*offload.Device, error) {
+	if err := offload.CheckKeys(o.cfg.Keys, self); err != nil {
 		return nil, err
 	}
 	if native {
@@ -123,89 +103,122 @@ func (n *Node) useDevice(self wire.Addr, peers []netip.Addr, native bool) (*offl
 	return offload.Use(self, peers)
 }
 
-// offloadReplica returns the offload of a replica. It does nothing if the node has none.
-func (n *Node) offloadReplica(s *hosted, cfg replica.Config) (replica.Offload, error) {
-	if n.device.Load() == nil {
+// attachTo gives the offload to those of some replicas that have not tried to open it.
+func (o *offloads) attachTo(run context.Context, replicas ...*hosted) {
+	if o.device.Load() == nil {
+		return
+	}
+	for _, s := range replicas {
+		_ = s.do(run, func(r *replica.Replica) { // a replica that does not run needs none
+			if s.offload != nil || s.noOffload != nil {
+				return
+			}
+			r.AttachOffload(func(cfg replica.Config) replica.Offload {
+				kernel, err := o.ofReplica(s, cfg)
+				if err != nil {
+					s.noOffload = err
+					return replica.UserSpace{}
+				}
+				return kernel
+			})
+		})
+	}
+}
+
+// ofReplica returns the offload of a replica. It does nothing if the node has none.
+func (o *offloads) ofReplica(s *hosted, cfg replica.Config) (replica.Offload, error) {
+	if o.device.Load() == nil {
 		return replica.UserSpace{}, nil
 	}
-	d, err := n.useDevice(n.replicaAddr(n.cfg.Name, s.Group), nil, false)
+	d, err := o.useDevice(gossip.ReplicaAt(o.self, s.Group), nil, false)
 	if err == nil {
 		if s.offload, err = offload.Open(d, cfg); err == nil {
 			return s.offload, nil
 		}
 		d.Leave()
 	}
-	if n.cfg.Offload == offload.On {
+	if o.cfg.Offload == offload.On {
 		return nil, fmt.Errorf("%w: %w", offload.ErrUnavailable, err)
 	}
 	s.noOffload = err
-	n.cfg.Log.Warn("the replica works without offloads", "shard", uint32(s.Group), "why", err)
+	o.cfg.Log.Warn("the replica works without offloads", "shard", uint32(s.Group), "why", err)
 	return replica.UserSpace{}, nil
 }
 
-// checkPins sets the reason why followers must acknowledge entries themselves, if there is one.
-// With a journal, the kernel can do so only if the entries outlive the process.
-func (n *Node) checkPins() {
-	if n.cfg.Durability != Async || n.cfg.Offload == offload.Off {
-		return
+func (o *offloads) state() offload.State {
+	if o.device.Load() == nil {
+		return *o.noDevice.Load()
 	}
-	if n.cfg.BPFDir == "" {
-		n.noAck = "no bpf-dir is configured"
-	} else if err := offload.CheckPins(n.cfg.BPFDir); err != nil {
-		n.noAck = fmt.Sprintf("entries cannot be stored in bpf-dir: %v", err)
-	}
-}
-
-// pinDir returns the directory for a replica's pins. It is empty if there is no place for them. The
-// nodes of a machine share Config.BPFDir, so who is the replica's number, which earlier versions
-// expect, or the name of the node. A number can pass to another node when the members change.
-func (n *Node) pinDir(id shard.ID, who any) string {
-	if n.cfg.BPFDir == "" {
-		return ""
-	}
-	return filepath.Join(n.cfg.BPFDir, fmt.Sprintf("%x-%d-%v", n.founding.Load(), id, who))
-}
-
-// pinDirs returns where the last process may have pinned a replica's entries. If it has started
-// before the first change of the members, it has used the number that the replica had then.
-func (n *Node) pinDirs(s *hosted) (dirs []string) {
-	for number := 0; !s.founding && number < shard.MaxReplicas; number++ {
-		dirs = append(dirs, n.pinDir(s.Group, number))
-	}
-	return append(dirs, s.pinDir) // last, because its error is the one to report
-}
-
-// closeOffload closes the offload of a replica that has ended. With keep, the next process finds
-// the entries that only the kernel has.
-func (n *Node) closeOffload(s *hosted, keep bool) {
-	if s.offload == nil {
-		return
-	}
-	if err := s.offload.Close(keep); err != nil {
-		n.cfg.Log.Error("the replica's kernel slot could not be removed; it ends with the process", "shard", uint32(s.Group), "error", err)
-	}
-}
-
-// Offload describes the offloads of the node.
-func (n *Node) Offload() offload.State {
-	if n.device.Load() == nil {
-		return *n.noDevice.Load()
-	}
-	s := n.device.Load().State()
-	s.Mode = n.cfg.Offload
+	s := o.device.Load().State()
+	s.Mode = o.cfg.Offload
 	if s.AttachMode != "" {
-		s.NoAck = cmp.Or(n.noAck, s.NoAck)
+		s.NoAck = cmp.Or(o.noAck, s.NoAck)
 	}
 	return s
 }
 
-// AwaitOffload waits until all attach modes were tried once, and describes the offloads of the
-// node.
-func (n *Node) AwaitOffload(ctx context.Context) offload.State {
-	if d := n.device.Load(); d != nil {
-		wait.For(ctx, d.Tried())
+// watch logs how the kernel programs are attached, or why they are not, and every change of
+// that. It also reports the faults of offloads as a problem.
+func (o *offloads) watch(run context.Context) {
+	d := o.device.Load()
+	if !wait.For(run, d.Tried()) {
+		return
 	}
-	return n.Offload()
+	for before := (offload.State{}); ; {
+		changed := d.Changed()
+		s := o.state()
+		o.logChange(&before, &s)
+		o.report(&s)
+		before = s
+		if !wait.For(run, changed) {
+			return
+		}
+	}
+}
+
+func (o *offloads) logChange(before, s *offload.State) {
+	log := o.cfg.Log.With("device", s.Device)
+	if s.LastFault != before.LastFault || s.Fault != "" && before.Fault == "" {
+		log.Warn("an offload has stopped working, and the node does that work itself until it is repaired", "why", s.LastFault)
+	}
+	switch {
+	case s.AttachMode == "" && s.Why != before.Why:
+		for _, f := range s.Failed {
+			log.Warn("an attach mode has failed", "attach_mode", f.AttachMode, "why", f.Why)
+		}
+		log.Warn("the node works without offloads", "why", s.Why, "tried_again", !s.Settled)
+	case s.AttachMode == "" || s.Fault != "":
+	case s.AttachMode != before.AttachMode || s.Device != before.Device || before.Fault != "" || s.LastFault != before.LastFault:
+		for _, f := range s.Failed {
+			log.Info("a better attach mode has failed", "attach_mode", f.AttachMode, "why", f.Why)
+		}
+		log.Info("offloads are on", "attach_mode", s.AttachMode, "no_broadcast", s.NoBroadcast)
+	}
+	if s.NoAck != "" && s.NoAck != before.NoAck && s.Fault == "" {
+		log.Warn("followers acknowledge writes without the kernel, which is slower: run `anode doctor --config FILE`", "why", s.NoAck)
+	}
+}
+
+// report reports a fault. Package health reports that offloads are demanded and absent.
+func (o *offloads) report(s *offload.State) {
+	p := admin.Problem{Cause: admin.CauseOffload, Severity: admin.Warning, Logged: true,
+		Text: "an offload has stopped working, and the node needs more CPU time until it is repaired: " + s.Fault}
+	if s.Fault == "" || o.cfg.Offload == offload.On && s.Settled && s.AttachMode == "" {
+		o.problems.Remove(p)
+	} else {
+		o.problems.Add(p)
+	}
+}
+
+// closeOffload closes the offload of a replica that has ended. With keep, the next process finds
+// the entries that only the kernel has.
+func (s *hosted) closeOffload(log *slog.Logger, keep bool) {
+	if s.offload == nil {
+		return
+	}
+	if err := s.offload.Close(keep); err != nil {
+		log.Error("the replica's kernel slot could not be removed; it ends with the process", "shard", uint32(s.Group), "error", err)
+	}
 }
 
 // describeOffload describes the offload of a replica. It is called in the replica's goroutine.
@@ -223,9 +236,50 @@ func (s *hosted) describeOffload(r *replica.Replica) (out offload.ReplicaState) 
 	return out
 }
 
+// openOffload opens the offloads, also for the replicas that have started without them.
+func (n *Node) openOffload(ctx, run context.Context, native bool) error {
+	err := n.offloads.open(ctx, run, n.facts.ownAddr(), otherHosts(n.view(), n.cfg.Name), native)
+	n.offloads.attachTo(run, n.hosted.all()...)
+	return err
+}
+
+// otherHosts returns the known addresses of all nodes but one.
+func otherHosts(v *gossip.View, self string) (peers []netip.Addr) {
+	for _, node := range v.Topology.Nodes {
+		if ip := v.Addrs[node.Name].Addr(); node.Name != self && ip.IsValid() {
+			peers = append(peers, ip)
+		}
+	}
+	return peers
+}
+
+// openOffloadLate opens the offload of a node that serves already. If offloads cannot be used, the
+// node goes on without them even if the configuration demands them, because a stop would cost the
+// node its data.
+func (n *Node) openOffloadLate(run context.Context) {
+	if n.cfg.NativeXDP && n.cfg.Offload != offload.Off {
+		n.cfg.Log.Warn("the node does not try native XDP, because it serves already and that can reset the link: restart it now that all names are resolved")
+	}
+	if err := n.openOffload(run, run, false); err != nil && run.Err() == nil {
+		n.cfg.Log.Error("the node works without offloads, although its configuration says offload: on", "error", err)
+	}
+}
+
+// Offload describes the offloads of the node.
+func (n *Node) Offload() offload.State { return n.offloads.state() }
+
+// AwaitOffload waits until all attach modes were tried once, and describes the offloads of the
+// node.
+func (n *Node) AwaitOffload(ctx context.Context) offload.State {
+	if d := n.offloads.device.Load(); d != nil {
+		wait.For(ctx, d.Tried())
+	}
+	return n.Offload()
+}
+
 // SetOffloads sets the offloads of the node's replicas, or of one if id is not nil, and returns
 // when they have changed. Clients notice nothing.
-func (n *Node) SetOffloads(ctx context.Context, id *shard.ID, wanted replica.Offloads) error {
+func (n *Node) SetOffloads(ctx context.Context, id *topology.ID, wanted replica.Offloads) error {
 	if n.cfg.Offload == offload.Off && wanted != replica.NoOffloads {
 		return offload.ErrOff
 	}
@@ -233,11 +287,11 @@ func (n *Node) SetOffloads(ctx context.Context, id *shard.ID, wanted replica.Off
 }
 
 // DropOffloads switches some offloads off in the same way. The others stay as they are.
-func (n *Node) DropOffloads(ctx context.Context, id *shard.ID, these replica.Offloads) error {
+func (n *Node) DropOffloads(ctx context.Context, id *topology.ID, these replica.Offloads) error {
 	return n.switchOffloads(ctx, id, func(now replica.Offloads) replica.Offloads { return now &^ these })
 }
 
-func (n *Node) switchOffloads(ctx context.Context, id *shard.ID, change func(replica.Offloads) replica.Offloads) error {
+func (n *Node) switchOffloads(ctx context.Context, id *topology.ID, change func(replica.Offloads) replica.Offloads) error {
 	found := false
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()

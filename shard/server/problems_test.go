@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A problem that a part of the node reports is shown in its health until it is solved. With a
@@ -14,7 +14,7 @@ func TestReportedProblemsShowInHealth(t *testing.T) {
 	c := newCluster(t, layOut(1, 1, 1), bothKeys)
 	o := c.startWithAdmin("n0")
 	c.leader(0)
-	of := shard.ID(0)
+	of := topology.ID(0)
 	warning := admin.Problem{Cause: "disk_full", Severity: admin.Warning, Shard: &of, Text: "the disk is full"}
 	failure := admin.Problem{Cause: "broken", Severity: admin.Failure, Text: "it is broken"}
 	n := c.nodes["n0"]

@@ -8,9 +8,9 @@ import (
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // An attacker forges the source address of a request, or repeats the request of a client from
@@ -18,7 +18,7 @@ import (
 func TestAForgedAddressIsNotFlooded(t *testing.T) {
 	top := layOut(1, 40, 1)
 	top.Nodes[0].Name = strings.Repeat("n", 100)
-	top.Groups = shard.Place(top.Nodes, 40, 1)
+	top.Groups = topology.Place(top.Nodes, 40, 1)
 	c := startCluster(t, top, bothKeys)
 	key := keyIn(top, 0, "k")
 	if err := c.open().Put(within(t, patience), key, make([]byte, 10_000)); err != nil {
@@ -37,7 +37,7 @@ func TestAForgedAddressIsNotFlooded(t *testing.T) {
 		"the layout": {base, bothKeys.Client, wire.KindTopology, txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{})},
 		"the status": {base, bothKeys.Client, wire.KindStatus,
 			status.RequestBody.Append(nil, &status.Request{})},
-		"a value": {endpoint(t, top, shard.ReplicaRef{}), client.keys.Client, wire.KindRead,
+		"a value": {endpoint(t, top, topology.ReplicaRef{}), client.keys.Client, wire.KindRead,
 			txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Nonce: 1, Keys: [][]byte{[]byte(key)}})},
 	} {
 		header.Kind = c.kind

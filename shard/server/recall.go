@@ -1,14 +1,17 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // recall finds the directory with which the node starts, and its own address. The directory comes
@@ -17,29 +20,27 @@ import (
 // upgrade. Otherwise nodes that a shard has left could form it again.
 func (n *Node) recall(ctx context.Context) (err error) {
 	f := &n.facts
-	f.changed = make(chan struct{}, 1)
-	f.latest.Store(&view{outdated: make(chan struct{})})
-	file, found := n.readDirectory()
+	file, found := f.load()
 	if found { // so a start with a wrong configuration file leaves it as it is
-		f.saved = file.Directory.Digest()
+		f.saved = fileVersion{file.Directory.Digest(), file.Name}
 	}
-	if err := n.checkOwner(&file); err != nil {
+	if err := f.checkOwner(&file); err != nil {
 		return err
 	}
-	f.disk, f.holds, f.held = file.Disk, file.Name, file.Name != ""
+	past := gossip.Config{Claim: directory.Claim{Held: file.Name != ""}, Proofs: wire.NewAddressProofs(n.proofKey)}
 	stored := file.Directory.Complete() && file.Directory.Founding != 0
-	if n.self, err = n.findSelf(ctx, &file.Directory); err != nil {
+	if f.self, err = f.findSelf(ctx, &file); err != nil {
 		return err
 	}
 	if n.cfg.lists() && !(stored && file.Directory.Served()) {
-		file.Directory, err = n.build(&file)
-	} else if stored && f.held {
-		err = n.resume(ctx, &file)
+		file.Directory, err = n.build(&file, &past)
+	} else if stored && past.Claim.Held {
+		err = n.resume(ctx, &file, &past)
 	}
-	f.recalled = file.Directory.Founding != 0
-	if err == nil && !f.held && (len(n.cfg.Join) > 0 || !n.cfg.lists()) {
-		f.recalled = false
-		file.Directory, err = n.join(ctx)
+	past.Recalled = file.Directory.Founding != 0
+	if err == nil && !past.Claim.Held && (len(n.cfg.Join) > 0 || !n.cfg.lists()) {
+		past.Recalled = false
+		file.Directory, err = f.join(ctx)
 	}
 	if err != nil {
 		return err
@@ -47,32 +48,47 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if size := len(file.Encode()) + directory.NewsBytes; size > wire.MaxBody {
 		return fmt.Errorf("the list of nodes and shards takes %d bytes, more than the %d of one frame: use fewer shards or shorter names", size, wire.MaxBody)
 	}
-	f.update(func(known *directory.Directory) bool {
-		*known = file.Directory
-		return true
-	})
-	n.saveDirectory() // before any other node learns the ID
+	f.begin(past, file)
 	return nil
 }
 
+// begin makes the core, and saves its file. cfg has what the data directory says about its past.
+func (f *facts) begin(cfg gossip.Config, file directory.File) {
+	self := directory.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Founds: f.cfg.founds()}
+	if last, ok := file.Directory.Node(self.Name); ok && cfg.Claim.Held {
+		self.Zone = cmp.Or(self.Zone, last.Zone)
+		if !f.cfg.lists() && len(f.cfg.servers()) == 0 {
+			self.Founds = last.Founds // without a file, only the first start has a layout
+		}
+	}
+	cfg.Claim.Self, cfg.Claim.Reclaim = self, f.cfg.Reclaim
+	cfg.Listed, cfg.Seeds, cfg.FoundingWait = f.cfg.Topology.Nodes, f.cfg.seeds(), wire.Duration(f.cfg.FoundingWait)
+	cfg.Keyless, cfg.Resolved, cfg.Draw = f.cfg.Keys.Open(), f.names.ip, drawNumber
+	if f.cfg.Encryption != wire.EncryptionOff {
+		cfg.Overhead = seal.NodeOverhead
+	}
+	f.core = gossip.New(cfg, file)
+	f.save()
+}
+
 // checkOwner refuses the data directory of another node or cluster.
-func (n *Node) checkOwner(file *directory.File) error {
-	switch own, theirs := n.cfg.Topology.Cluster, file.Directory.Cluster; {
+func (f *facts) checkOwner(file *directory.File) error {
+	switch own, theirs := f.cfg.Topology.Cluster, file.Directory.Cluster; {
 	case file.Name == "":
-	case file.Name != n.cfg.Name:
-		return errOtherNode(n.dataPath(), file.Name)
+	case file.Name != f.cfg.Name:
+		return errOtherNode(f.cfg.dataPath(), file.Name)
 	case own != 0 && own != theirs:
 		return fmt.Errorf("%w: %s is a data directory of cluster %d, and the configuration says cluster %d: correct that, or name another data directory",
-			replica.ErrForeignPromise, n.dataPath(), theirs, own)
+			replica.ErrForeignPromise, f.cfg.dataPath(), theirs, own)
 	}
 	return nil
 }
 
 // resume goes on with the stored directory, unless the promises are of another founding: an
 // earlier version has begun again in the data directory.
-func (n *Node) resume(ctx context.Context, file *directory.File) error {
+func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Config) error {
 	top := file.Directory.Topology()
-	n.facts.latest.Store(&view{topology: top, outdated: make(chan struct{})}) // for [Node.disk]
+	n.facts.latest.Store(&gossip.View{Topology: top}) // for [Node.disk]
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
 		p, written, err := n.disk(place.Group).Load()
 		switch {
@@ -81,17 +97,18 @@ func (n *Node) resume(ctx context.Context, file *directory.File) error {
 		case written && p.Founding == file.Directory.Founding:
 			addServed(&file.Directory, &p)
 		case written && p.Founding != 0 && n.cfg.lists():
-			file.Directory, err = n.build(file)
+			file.Directory, err = n.build(file, past)
 			return err
 		}
 	}
-	return n.checkJoin(ctx, &file.Directory)
+	return n.facts.checkJoin(ctx, &file.Directory)
 }
 
-// build makes the directory from the configuration, the promises, and what the file has.
-func (n *Node) build(file *directory.File) (directory.Directory, error) {
+// build makes the directory from the configuration, the promises, and what the file has. It adds to
+// past what they say about the data directory.
+func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Directory, error) {
 	f, top, stored := &n.facts, &n.cfg.Topology, &file.Directory
-	f.latest.Store(&view{topology: *top, outdated: make(chan struct{})}) // for [Node.disk]
+	f.latest.Store(&gossip.View{Topology: *top}) // for [Node.disk]
 	built, witness, kept := directory.New(top), true, keptLayout{top: top}
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
 		p, written, err := n.disk(place.Group).Load()
@@ -104,7 +121,7 @@ func (n *Node) build(file *directory.File) (directory.Directory, error) {
 			continue
 		}
 		kept.add(place, &p, built.Layout)
-		f.held, f.unnumbered = true, f.unnumbered || p.Founding == 0
+		past.Claim.Held, past.Unnumbered = true, past.Unnumbered || p.Founding == 0
 		if p.Founding != 0 {
 			built.Founding = p.Founding
 			if p.Formation.Layout == built.Layout || p.Formation.Layout == 0 {
@@ -112,11 +129,11 @@ func (n *Node) build(file *directory.File) (directory.Directory, error) {
 			}
 		}
 	}
-	if err := kept.check(stored, n.dataPath()); err != nil {
+	if err := kept.check(stored, n.cfg.dataPath()); err != nil {
 		return built, err
 	}
 	if built.Founding == 0 || built.Founding == stored.Founding {
-		f.held = f.held || stored.Founding != 0 && !stored.Complete() // the file of an earlier version
+		past.Claim.Held = past.Claim.Held || stored.Founding != 0 && !stored.Complete() // the file of an earlier version
 		built.Founding = stored.Founding
 		built.Merge(stored)
 	} else if witness {
@@ -128,24 +145,24 @@ func (n *Node) build(file *directory.File) (directory.Directory, error) {
 }
 
 // warnOfConfig says which parts of the configuration no longer count.
-func (n *Node) warnOfConfig() {
-	v, cfg := n.view(), &n.cfg.Topology
-	now, shards := &v.topology, len(v.directory.Staying())
+func (f *facts) warnOfConfig() {
+	v, cfg := f.view(), &f.cfg.Topology
+	now, shards := &v.Topology, len(v.Directory.Staying())
 	const move = "`anode rebalance` and `anode node drain` move replicas"
 	switch {
-	case cfg.Map.Shards != 0 && cfg.Map.Shards != v.directory.Map.Shards && int(cfg.Map.Shards) != shards:
-		n.cfg.Log.Warn("configuration: shards is ignored, because it counts only when a cluster is founded: `anode rebalance --shards N` changes the number",
+	case cfg.Map.Shards != 0 && cfg.Map.Shards != v.Directory.Map.Shards && int(cfg.Map.Shards) != shards:
+		f.cfg.Log.Warn("configuration: shards is ignored, because it counts only when a cluster is founded: `anode rebalance --shards N` changes the number",
 			"configured", cfg.Map.Shards, "shards", shards)
-	case len(cfg.Groups) == 0, cfg.Digest() == v.directory.Layout, cfg.Digest() == now.Digest():
+	case len(cfg.Groups) == 0, cfg.Digest() == v.Directory.Layout, cfg.Digest() == now.Digest():
 	case cfg.Replicas(0) != now.Replicas(0):
-		n.cfg.Log.Warn("configuration: replicas counts only when a cluster is founded, and is ignored: `anode rebalance --replicas N` changes the number",
+		f.cfg.Log.Warn("configuration: replicas counts only when a cluster is founded, and is ignored: `anode rebalance --replicas N` changes the number",
 			"configured", cfg.Replicas(0), "replicas", now.Replicas(0))
-	case !v.directory.Resharded():
-		n.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
+	case !v.Directory.Resharded():
+		f.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
 			"and are ignored for that: " + move)
 	}
-	if len(cfg.Nodes) == 1 && n.cfg.founds() && len(now.Nodes) > 1 {
-		n.cfg.Log.Warn("configuration: it names no other node, so with an empty data directory this node would found a new cluster " +
+	if len(cfg.Nodes) == 1 && f.cfg.founds() && len(now.Nodes) > 1 {
+		f.cfg.Log.Warn("configuration: it names no other node, so with an empty data directory this node would found a new cluster " +
 			"while the others are down: set join to the addresses of some other nodes")
 	}
 }
@@ -158,15 +175,57 @@ func (c *Config) lists() bool {
 
 // founds reports whether this node would draw the founding number of a new cluster.
 func (c *Config) founds() bool {
-	return c.lists() && len(c.Join) == 0 && founderOf(c.Topology.Nodes) == c.Name
+	return c.lists() && len(c.Join) == 0 && gossip.FounderOf(c.Topology.Nodes) == c.Name
 }
 
-// founderOf returns the first name in the alphabet.
-func founderOf(nodes []shard.Node) (name string) {
-	for i, n := range nodes {
-		if i == 0 || n.Name < name {
-			name = n.Name
-		}
+// keptLayout compares the layout in the configuration with the one in a data directory that has no
+// complete directory.
+type keptLayout struct {
+	top *topology.Topology
+	// same: a replica has served with the configured layout. other is another layout to which a
+	// replica is bound, or 0.
+	same  bool
+	other uint64
+	// owner is the node whose replica has written a promise, if that is not this node.
+	owner string
+}
+
+// add notes the promise that the node has found for one of its replicas.
+func (k *keptLayout) add(place topology.ReplicaRef, p *paxos.Promise, configured uint64) {
+	if p.Cluster != wire.ClusterID(k.top.Cluster) || p.Group != wire.GroupID(place.Group) {
+		return // the replica refuses it
 	}
-	return name
+	changed := uint16(p.Formation.Epoch) != 0 // the members are no longer those of the layout
+	served, moved := p.Formation.Stage == paxos.Served, !changed && p.Replica != wire.ReplicaID(place.Replica)
+	switch members := k.top.Groups[place.Group].Members; {
+	case p.Formation.Layout != configured && p.Formation.Layout != 0 && (served || moved):
+		k.other = p.Formation.Layout
+	case p.Formation.Layout == configured && moved && int(p.Replica) < len(members):
+		k.owner = members[p.Replica]
+	case served:
+		k.same = true
+	}
+}
+
+// check returns why the node must not start on its data directory, or nil. The stored directory
+// counts, too: another layout can give a node only shards for which it has no promise. These would
+// begin empty.
+func (k *keptLayout) check(stored *directory.Directory, path string) error {
+	if k.other == 0 && !k.same && stored.Served() && stored.Layout != k.top.Digest() {
+		k.other = stored.Layout
+	}
+	switch {
+	case k.owner != "":
+		return errOtherNode(path, k.owner)
+	case k.other == 0:
+		return nil
+	}
+	return fmt.Errorf("%w: the data directory %s was written with other values of shards, replicas, nodes or placement; the names of the nodes "+
+		"and their order count, too: restore the configuration for one start; for a new cluster, empty the data directories of all nodes",
+		paxos.ErrOtherLayout, path)
+}
+
+func errOtherNode(path, owner string) error {
+	return fmt.Errorf("%w: %s is the data directory of node %s: give every node its own data directory, and check the name of this node",
+		replica.ErrForeignPromise, path, owner)
 }

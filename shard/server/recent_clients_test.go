@@ -8,12 +8,11 @@ import (
 )
 
 func TestClientsCountBeforeTheNextStatusIsMade(t *testing.T) {
-	n := &Node{}
-	n.summary.Store(&summary{})
-	n.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:1"))
-	n.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:2"))
-	n.clearClients.saw(netip.MustParseAddrPort("127.0.0.3:1"))
-	s := n.latestSummary()
+	n := newNode(Config{}, nil)
+	n.status.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:1"))
+	n.status.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:2"))
+	n.status.clearClients.saw(netip.MustParseAddrPort("127.0.0.3:1"))
+	s := n.status.latest()
 	if s.OldClients != 2 || !slices.Equal(s.OldHosts, []string{"127.0.0.2"}) {
 		t.Errorf("%d old clients at %v", s.OldClients, s.OldHosts)
 	}

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -30,17 +33,16 @@ type recordsReader struct {
 
 // askRecords asks the next node that runs and has replicas, if it is time.
 func (d *discovery) askRecords(now time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	r, since := &d.records, now.Sub(d.records.askedAt)
 	if d.mode == wire.EncryptionOff || since < recordsEvery || !r.missed && since < comparedEvery {
 		return
 	}
 	r.askedAt, r.missed = now, false
-	for range d.peers {
+	peers := d.facts.peers()
+	for range peers {
 		r.next++
-		if p := &d.peers[r.next%len(d.peers)]; p.informs && p.missed <= 1 && len(d.view.topology.ReplicasOn(p.Name)) > 0 {
-			d.askPage(p.addr)
+		if p := &peers[r.next%len(peers)]; p.Informs && p.Missed <= 1 && len(d.facts.view().Topology.ReplicasOn(p.Name)) > 0 {
+			d.askPage(p.Addr)
 			return
 		}
 	}
@@ -51,18 +53,18 @@ func (d *discovery) askPage(to wire.Addr) {
 }
 
 func (d *discovery) putRecords(to wire.Addr, h wire.Header, body []byte) {
-	h.Cluster, h.Chosen = d.cluster, wire.Op(d.founding.number)
+	h.Cluster, h.Chosen = d.cluster, wire.Op(d.facts.standing().Number)
 	_ = d.out.Put(to, &wire.Frame{Header: h, Body: body}, d.keys.Replica) // the question is repeated
 }
 
 // exchangeRecords takes a question or an answer. Records have secrets, so a node that would send
 // them in clear does not answer.
 func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
-	known := slices.ContainsFunc(d.peers, func(p peer) bool { return p.addr == from })
-	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.founding.number {
+	known := slices.ContainsFunc(d.facts.peers(), func(p gossip.Peer) bool { return p.Addr == from })
+	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.facts.standing().Number {
 		return
 	}
-	switch table := d.node.userTable(); {
+	switch table := d.node.users.Table(); {
 	case f.Kind == wire.KindRecordsReply:
 		d.takePage(from, f)
 	case uint64(f.View) != table.Digest():
@@ -95,13 +97,26 @@ func (d *discovery) takePage(from wire.Addr, f *wire.Frame) {
 	for i := range page.Records {
 		records = append(records, page.Records[i].Record())
 	}
-	switch d.node.mergeUsers(records); {
-	case digest == d.node.userTable().Digest():
+	switch d.node.users.Merge(records...); {
+	case digest == d.node.users.Table().Digest():
 		r.after, r.read = 0, digest
 	case len(records) == 0:
 		r.after, r.read = 0, r.reading
 	default:
 		r.after = records[len(records)-1].ID
 		d.askPage(from)
+	}
+}
+
+// auditEvent logs what the leader of a shard has reported.
+func (n *Node) auditEvent(id topology.ID, e *rights.Event) {
+	who := audit.Who{User: e.User, ID: e.ID}
+	if e.From.IsValid() {
+		who.Addr = e.From
+	}
+	if e.Changed != nil {
+		n.audit.UserChanged(who, e.Changed, "shard", uint32(id))
+	} else {
+		n.audit.Denied(who, e.Request.String(), e.Key)
 	}
 }

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -20,12 +18,12 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // storedGeneration returns the generation of shard 0 in the directory of a node, or -1.
@@ -41,8 +39,8 @@ func storedGeneration(c *cluster, name string) int {
 func (c *cluster) beginAgain(nodes, shards int) {
 	c.each(c.namesBut(), c.stop)
 	c.each(c.namesBut(), func(name string) { c.moveDir(name, name+".old") })
-	c.topology.Nodes, c.topology.Map = c.topology.Nodes[:nodes], shard.NewMap(uint32(shards))
-	c.topology.Groups = shard.Place(c.topology.Nodes, shards, min(nodes, 3))
+	c.topology.Nodes, c.topology.Map = c.topology.Nodes[:nodes], topology.NewMap(uint32(shards))
+	c.topology.Groups = topology.Place(c.topology.Nodes, shards, min(nodes, 3))
 	c.startAll()
 }
 

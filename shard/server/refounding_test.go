@@ -12,8 +12,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // recorder records the frames between a client and the servers.
@@ -83,7 +83,7 @@ func TestAClusterBegunAnewBelievesNothingOfTheFormerOne(t *testing.T) {
 	}
 	replayed := uint64(0)
 	for _, d := range tape.sent {
-		if slices.ContainsFunc(top.Nodes, func(n shard.Node) bool { return n.Port == d.Addr.Port() }) {
+		if slices.ContainsFunc(top.Nodes, func(n topology.Node) bool { return n.Port == d.Addr.Port() }) {
 			continue // a question for the layout
 		}
 		replayed++

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // All nodes stop at once, and start again with everything that was acknowledged.
@@ -102,7 +102,7 @@ func TestAnOldJournalIsNotTakenForThePresentState(t *testing.T) {
 
 // All hosts lose power, and again as soon as the shards have acknowledged writes: what was in
 // shared memory is gone. The shards go on from the journals, and later restarts find everything.
-func TestAPowerCutOfAllHosts(t *testing.T) {
+func TestSlowAPowerCutOfAllHosts(t *testing.T) {
 	top := layOut(3, 2, 3)
 	c := newCluster(t, top, bothKeys)
 	c.durability = server.Async
@@ -142,7 +142,7 @@ func (c *cluster) onDisk() {
 	c.eventually("the disks have all records", func() bool {
 		for _, n := range c.topology.Nodes {
 			for g := range c.topology.Groups {
-				if c.status(n.Name, shard.ID(g)).Journal.Unsynced > 0 {
+				if c.status(n.Name, topology.ID(g)).Journal.Unsynced > 0 {
 					return false
 				}
 			}
@@ -174,7 +174,7 @@ func (c *cluster) killAll(powerCut bool) {
 
 // All hosts lose power while clients transfer money between two shards, which lose different parts
 // of their last moment. No money appears or vanishes.
-func TestAPowerCutLosesWholeTransactions(t *testing.T) {
+func TestSlowAPowerCutLosesWholeTransactions(t *testing.T) {
 	top := layOut(3, 2, 3)
 	c := newCluster(t, top, bothKeys)
 	c.durability = server.Async
@@ -210,7 +210,7 @@ func TestAPowerCutLosesWholeTransactions(t *testing.T) {
 		}
 		c.onDisk()
 		rolledBack = 0
-		for g := range shard.ID(2) {
+		for g := range topology.ID(2) {
 			rolledBack += c.status("n0", g).Transactions.RolledBack
 		}
 		run, stop := context.WithTimeout(context.Background(), 700*time.Millisecond)

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -13,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 )

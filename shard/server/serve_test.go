@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -20,13 +20,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestClustersServeAllShards(t *testing.T) {
 	for _, c := range []struct{ nodes, groups int }{{3, 4}, {5, 6}} {
 		t.Run(fmt.Sprintf("%d nodes, %d groups of 3", c.nodes, c.groups), func(t *testing.T) {
-			topology := layOut(c.nodes, c.groups, 3)
-			cluster := newCalmCluster(t, topology)
+			layout := layOut(c.nodes, c.groups, 3)
+			cluster := newCalmCluster(t, layout)
 			cluster.startAll()
 			firstLeadersAreSpread(t, cluster)
 			db := cluster.open()
-			singleKeys(t, topology, db)
-			transfers(t, topology, db)
+			singleKeys(t, layout, db)
+			transfers(t, layout, db)
 		})
 	}
 }
@@ -34,7 +34,7 @@ func TestClustersServeAllShards(t *testing.T) {
 func firstLeadersAreSpread(t *testing.T, c *cluster) {
 	leads := map[string]int{}
 	for g := range c.topology.Groups {
-		name := c.leader(shard.ID(g))
+		name := c.leader(topology.ID(g))
 		if want := c.topology.Groups[g].Members[0]; name != want {
 			t.Errorf("shard %d is led by %s first, not by %s", g, name, want)
 		}
@@ -48,10 +48,10 @@ func firstLeadersAreSpread(t *testing.T, c *cluster) {
 }
 
 // singleKeys puts, reads and deletes one key on every shard.
-func singleKeys(t *testing.T, top shard.Topology, db *client.Client) {
+func singleKeys(t *testing.T, top topology.Topology, db *client.Client) {
 	ctx := within(t, patience)
 	for g := range top.Groups {
-		key, value := keyIn(top, shard.ID(g), "single"), fmt.Appendf(nil, "value %d", g)
+		key, value := keyIn(top, topology.ID(g), "single"), fmt.Appendf(nil, "value %d", g)
 		if _, err := db.Get(ctx, key); !errors.Is(err, client.ErrNotFound) {
 			t.Errorf("shard %d before the put: %v", g, err)
 		}
@@ -71,10 +71,10 @@ func singleKeys(t *testing.T, top shard.Topology, db *client.Client) {
 }
 
 // transfers moves money from each shard to the next, in transactions over two shards.
-func transfers(t *testing.T, top shard.Topology, db *client.Client) {
+func transfers(t *testing.T, top topology.Topology, db *client.Client) {
 	ctx, accounts := within(t, patience), make([]string, len(top.Groups))
 	for g := range accounts {
-		accounts[g] = keyIn(top, shard.ID(g), "account")
+		accounts[g] = keyIn(top, topology.ID(g), "account")
 		if err := db.Put(ctx, accounts[g], binary.BigEndian.AppendUint64(nil, 100)); err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +118,7 @@ func TestNodeRecoversFromItsPromises(t *testing.T) {
 	ctx := within(t, patience)
 	keys := make([]string, len(top.Groups))
 	for g := range keys {
-		keys[g] = keyIn(top, shard.ID(g), "before")
+		keys[g] = keyIn(top, topology.ID(g), "before")
 		if err := db.Put(ctx, keys[g], []byte(keys[g])); err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +127,7 @@ func TestNodeRecoversFromItsPromises(t *testing.T) {
 	c.start("n1")
 	c.recovered("n1")
 	for g := range keys {
-		s := c.status("n1", shard.ID(g))
+		s := c.status("n1", topology.ID(g))
 		if s.Incarnation != 2 {
 			t.Errorf("shard %d: incarnation %d after its second start", g, s.Incarnation)
 		}

@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -12,13 +10,13 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // newBriskCluster starts a cluster that finds a loss within a second.
-func newBriskCluster(t *testing.T, top shard.Topology, keys wire.Keys, d server.Durability) *cluster {
+func newBriskCluster(t *testing.T, top topology.Topology, keys wire.Keys, d server.Durability) *cluster {
 	c := newCluster(t, top, keys)
 	c.durability, c.timing.Election = d, 200*wire.Millisecond
 	return c
@@ -144,16 +142,16 @@ func TestSlowAShardThatHasServedDoesNotBeginAgain(t *testing.T) {
 			c.each(members, func(name string) { c.moveDir(name, name+".old") })
 			s.start(c, members, others)
 			c.awaitDataLoss()
-			if _, err := db.Get(ctx, key); !errors.Is(err, client.ErrDataLoss) {
+			if _, err := db.Get(within(t, patience), key); !errors.Is(err, client.ErrDataLoss) {
 				t.Errorf("a read of the lost shard: %v", err)
 			}
 			if g := c.acceptDataLoss(); g == 0 {
 				t.Error("the shard goes on in its first generation")
 			}
-			if _, err := db.Get(ctx, key); !errors.Is(err, client.ErrNotFound) {
+			if _, err := db.Get(within(t, patience), key); !errors.Is(err, client.ErrNotFound) {
 				t.Errorf("a read after the decision: %v", err)
 			}
-			for _, err := range db.Watch(ctx, client.WatchOptions{Prefix: key, After: stamp}) {
+			for _, err := range db.Watch(within(t, patience), client.WatchOptions{Prefix: key, After: stamp}) {
 				if !errors.Is(err, client.ErrTooOld) {
 					t.Errorf("a watch from before the loss: %v", err)
 				}
@@ -217,7 +215,7 @@ func TestSlowAFirstStartInPieces(t *testing.T) {
 		c.each([]string{"n0", "n1", "n2"}, c.stop)
 		c.emptyDir("n1")
 		c.startEach([]string{"n2", "n1", "n0", "n4"})
-		for g := range shard.ID(5) {
+		for g := range topology.ID(5) {
 			if s := c.status(c.leader(g), g); s.Epoch != 0 {
 				t.Errorf("%d replicas: shard %d serves in generation %d", replicas, g, s.Epoch.Generation())
 			}

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/directory/remote"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/shard/remote"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // amend changes the directory as a command does.
@@ -111,7 +111,7 @@ func TestRemovedShardLeavesNothing(t *testing.T) {
 	}
 	check := e.write()
 	e.reshard(2)
-	if check(); !slices.Equal(e.nodes["n0"].Shards(), []shard.ID{0, 2}) {
+	if check(); !slices.Equal(e.nodes["n0"].Shards(), []topology.ID{0, 2}) {
 		t.Errorf("the shards are %v", e.nodes["n0"].Shards())
 	}
 }
@@ -145,7 +145,7 @@ func TestLostShardsReclaimTheirSlots(t *testing.T) {
 	e.run("n0", "n1", "n2")
 	for id, status := range []string{"reclaiming", "normal"} {
 		e.eventually("the loss is accepted", func() bool {
-			_, err := e.nodes["n0"].AcceptLoss(within(t, patience), shard.ID(id), nil)
+			_, err := e.nodes["n0"].AcceptLoss(within(t, patience), topology.ID(id), nil)
 			return err == nil
 		})
 		for name, n := range e.nodes {

@@ -15,10 +15,10 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // refused starts a node that must not start, and checks the error.
@@ -69,7 +69,7 @@ func TestNodeDoesNotStartOnABadPromise(t *testing.T) {
 			t.Fatal(err)
 		}
 		refused(t, name, cfg, c.want, append(c.words, "node n0", "shard 0")...)
-		cfg.Disks = func(shard.ReplicaRef) replica.Disk { return &replica.MemoryDisk{} }
+		cfg.Disks = func(topology.ReplicaRef) replica.Disk { return &replica.MemoryDisk{} }
 		n, err := server.Start(context.Background(), cfg)
 		if err != nil {
 			t.Fatalf("%s: something is left of the node that did not start: %v", name, err)
@@ -114,12 +114,12 @@ func TestNodeDoesNotStart(t *testing.T) {
 		"a full disk": {func(c *server.Config) {
 			disk := &fullDisk{}
 			disk.full.Store(true)
-			c.Disks = func(shard.ReplicaRef) replica.Disk { return disk }
+			c.Disks = func(topology.ReplicaRef) replica.Disk { return disk }
 		}, syscall.ENOSPC, []string{"node n0", "shard 0"}},
 		"a long topology": {func(c *server.Config) {
 			c.Topology.Nodes[0].Name = strings.Repeat("n", 1<<16)
 			c.Name = c.Topology.Nodes[0].Name
-			c.Topology.Groups = shard.Place(c.Topology.Nodes, 2, 1)
+			c.Topology.Groups = topology.Place(c.Topology.Nodes, 2, 1)
 		}, nil, []string{"shorter names"}},
 	} {
 		cfg := newCluster(t, layOut(1, 2, 1), bothKeys).config("n0")
@@ -133,7 +133,7 @@ func TestPortsAreNotShared(t *testing.T) {
 	c := startCluster(t, layOut(1, 2, 1), bothKeys)
 	for name, move := range map[string]uint16{"the base port": 0, "a replica": 1} {
 		cfg := newCluster(t, c.topology, bothKeys).config("n0")
-		cfg.Topology.Nodes = []shard.Node{c.topology.Nodes[0]}
+		cfg.Topology.Nodes = []topology.Node{c.topology.Nodes[0]}
 		cfg.Topology.Nodes[0].Port -= move // then the base port of the second is free, and shard 0 would listen at one
 		taken := fmt.Sprintf("%s:%d", c.topology.Nodes[0].Host, c.topology.Nodes[0].Port)
 		refused(t, name, cfg, syscall.EADDRINUSE, taken)
@@ -163,7 +163,7 @@ func TestFullDisksTakeNobodyDown(t *testing.T) {
 		cfg := c.config(n.Name)
 		disk := &fullDisk{}
 		disks[n.Name] = disk
-		cfg.Disks = func(shard.ReplicaRef) replica.Disk { return disk }
+		cfg.Disks = func(topology.ReplicaRef) replica.Disk { return disk }
 		node, err := server.Start(context.Background(), cfg)
 		if err != nil {
 			t.Fatal(err)

@@ -3,23 +3,107 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
+// The status of a node. [Node.examine] collects its state, and [health.Diagnose] finds the problems
+// in that. status_client.go shows both to clients, and status_admin.go at the admin endpoint.
+// Package health says how to add a cause of problems.
+
+// watchEvery is how often a node checks its replicas for changes to log.
+const watchEvery = 500 * time.Millisecond
+
+// reporter makes the status of a node from the result of [Node.examine].
+type reporter struct {
+	cfg    *Config
+	hosted *hostedSet
+	memory *process.Memory
+	audit  *audit.Log
+
+	summary      atomic.Pointer[summary] // the latest status for clients
+	room         diskRoom
+	clearClients recentClients // they would fail with encryption: required
+	oldClients   recentClients // they would fail when slots move
+}
+
+// watch examines the node until it stops. It makes the status that clients get, and logs changes.
+func (r *reporter) watch(run context.Context, examine func(context.Context) (*health.Node, []admin.Problem), latest func() *gossip.View) {
+	look := func() (*health.Node, []admin.Problem) {
+		ctx, cancel := context.WithTimeout(run, admin.LookTime)
+		defer cancel()
+		state, problems := examine(ctx)
+		r.publish(&latest().Directory, state, problems)
+		return state, problems
+	}
+	log, tick := health.NewLog(r.cfg.Log), time.Tick(watchEvery)
+	look() // clients may ask at once; the log waits for the first tick
+	for wait.For(run, tick) {
+		r.clearClients.expire(time.Now())
+		r.oldClients.expire(time.Now())
+		state, problems := look()
+		if run.Err() != nil {
+			return // the replicas end because the node stops
+		}
+		r.logLosses(state.Replicas)
+		log.Changes(time.Now(), state, problems)
+	}
+}
+
+// Report adds a problem. It lasts until [Node.Solved] is called for it. To report it again changes
+// its text and severity, but not the time at which it began. Any goroutine may call Report, at any
+// rate: the log repeats a problem at most once a minute.
+func (n *Node) Report(p admin.Problem) { n.problems.Add(p) }
+
+// Solved ends a problem that was reported with the same cause, shard and member. Without one it has
+// no effect.
+func (n *Node) Solved(p admin.Problem) { n.problems.Remove(p) }
+
+// Problems returns all problems of the node, the worst first.
+func (n *Node) Problems(ctx context.Context) []admin.Problem {
+	_, problems := n.examine(ctx)
+	return problems
+}
+
+// examine returns the state of the node, and the problems that follow from it.
+func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
+	state := &health.Node{
+		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
+		Decide: n.deciding(),
+	}
+	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
+	state.Offload, state.Reported = n.Offload(), append(state.Reported, n.problems.Open()...) // the replicas may have taken long
+	if d := n.discovery.Load(); d != nil {
+		state.Peers, state.Stranger = d.describePeers(), d.describeStranger()
+	}
+	return state, health.Diagnose(time.Now(), state)
+}
+
 // ReplicaState is the state of one replica of a node.
 type ReplicaState struct {
-	shard.ReplicaRef
+	topology.ReplicaRef
 	replica.State
 	// Hash is the digest of the applied state.
 	Hash         uint64
@@ -74,7 +158,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 	var wg sync.WaitGroup
 	for i, s := range all {
 		wg.Go(func() {
-			seen, err := ask(ctx, s, func(r *replica.Replica) report { return s.state(r, n.view().directory.SlotsPlanned) })
+			seen, err := ask(ctx, s, func(r *replica.Replica) report { return s.state(r, n.view().Directory.SlotsPlanned) })
 			if err != nil {
 				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Group), n.members(s.Group)
 			} else {
@@ -103,10 +187,13 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}
 	members, change := e.Membership(), e.Change()
+	if out.Differs = s.odd.set.Load(); out.Differs { // the engine has stopped in its last role
+		out.Role, out.Presence, change = paxos.Role{}, paxos.Presence{}, paxos.Change{}
+	}
 	if r.Left() {
 		change = paxos.Change{Waits: paxos.WaitsForRelease}
 	}
-	out.ReplicaRef, out.Members = shard.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
+	out.ReplicaRef, out.Members = topology.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
 	out.Slots = e.Slots()
 	if p := e.Participant(); slotsPlanned && !p.Ownership().Removed && p.Ownership().Generation < p.Generation() {
@@ -114,4 +201,138 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	}
 	out.SlotsWaited = s.move.since(time.Now(), &out.Slots)
 	return report{out, change}
+}
+
+// waits translates what a change of members waits for.
+var waits = map[paxos.Wait]status.Wait{
+	paxos.WaitsForLeader: status.WaitLeader, paxos.WaitsForLevel: status.WaitLevel, paxos.WaitsForAnswer: status.WaitAnswer,
+	paxos.WaitsForCopy: status.WaitCopy, paxos.WaitsForPlan: status.WaitSwitch, paxos.WaitsForDisks: status.WaitSwitch,
+	paxos.WaitsForEntry: status.WaitSwitch, paxos.WaitsForOperator: status.WaitSwitch,
+}
+
+// askMembers asks all replicas for their state, and sorts out the learners. It leaves out those
+// that only wait until the shard can do without them, because they would report it as leaderless.
+func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learners []status.Learner, problems []admin.Problem) {
+	all := n.askAll(ctx)
+	for i := range all {
+		r, c := &all[i].Replica, &all[i].change
+		switch {
+		case c.Waits == paxos.WaitsForRelease, n.members(r.Group) == nil:
+		case r.Differs && !slices.Contains(n.members(r.Group), n.cfg.Name):
+			problems = append(problems, admin.Problem{Cause: admin.CauseDiffers, Severity: admin.Warning, Shard: new(r.Group), Text: fmt.Sprintf(
+				"the shard has left this node, which keeps its differing data: stop the node, and delete promise-%d, journal-%[1]d and differs-%[1]d in %s", uint32(r.Group), n.cfg.DataDir)})
+		case c.Learner, r.Status == paxos.Learning, r.Replica >= topology.MaxReplicas:
+			learners = append(learners, status.Learner{Shard: uint32(r.Group), Copied: c.Copied, Total: c.Total, Ready: c.Ready})
+			if err := n.hosted.learnerFailure(r, n.cfg.DataDir); err != nil {
+				problems = append(problems, admin.Problem{Cause: admin.CauseStuck, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on",
+					Text: fmt.Sprintf("the node's copy of the shard stands still, and the change of members waits for it: %v", err)})
+			} else if p, stalls := health.OfLearner(r, c, n.replicaAddr(n.cfg.Name, r.Group).Port()); stalls {
+				problems = append(problems, p)
+			}
+		default:
+			r.Change, r.Unused = n.describeStep(r, c), n.view().Directory.Unused(wire.GroupID(r.Group))
+			members = append(members, *r)
+		}
+	}
+	return members, learners, problems
+}
+
+// learnerFailure returns what keeps a learner from getting ready, or nil.
+func (h *hostedSet) learnerFailure(r *health.Replica, dataDir string) error {
+	switch s := h.find(r.Group); {
+	case s == nil || errors.Is(r.Err, health.ErrNotStarted):
+		return nil
+	case r.Err != nil:
+		return r.Err
+	case r.Journal.LastFailure != "" && time.Duration(r.Journal.Unsynced) > time.Second:
+		return errors.New(r.Journal.LastFailure)
+	default:
+		return s.checkpointFailure(dataDir)
+	}
+}
+
+// describeStep returns the change of a member's shard. It lasts until the wanted members are
+// published.
+func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
+	d, id := &n.view().Directory, wire.GroupID(r.Group)
+	if c.Waits == paxos.WaitsForNothing && directory.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
+		return status.Change{}
+	}
+	out := status.Change{Wanted: d.Wanted(id), Waits: waits[c.Waits], Nodes: c.Nodes, For: r.Change.For}
+	if out.Waits != status.WaitAnswer {
+		return out
+	}
+	// A new member that runs and has no replica yet copies another shard first, unless it reports a
+	// problem of its own.
+	silent := n.facts.silent()
+	if !slices.ContainsFunc(c.Nodes, func(name string) bool { return slices.Contains(r.Members, name) || slices.Contains(silent, name) }) {
+		out.Waits = status.WaitCopy
+	}
+	return out
+}
+
+// changeClock measures for how long a change of members has waited for the same thing. Only the
+// replica's goroutine uses it.
+type changeClock struct {
+	waits paxos.Wait
+	nodes []string
+	began time.Time
+}
+
+// since takes the present state of the change.
+func (c *changeClock) since(now time.Time, change *paxos.Change) time.Duration {
+	if c.began.IsZero() || c.waits != change.Waits || !slices.Equal(c.nodes, change.Nodes) {
+		*c = changeClock{change.Waits, change.Nodes, now}
+	}
+	return now.Sub(c.began)
+}
+
+// moveClock measures for how long a shard has waited without moving any slots. Only the replica's
+// goroutine uses it.
+type moveClock struct {
+	finished uint64
+	bytes    int64
+	began    time.Time
+}
+
+// since takes the present progress.
+func (c *moveClock) since(now time.Time, p *slots.Progress) time.Duration {
+	if c.began.IsZero() || p.Waits == "" && !p.Reclaiming || c.finished != p.Finished || p.Bytes > c.bytes {
+		*c = moveClock{p.Finished, p.Bytes, now}
+	}
+	return now.Sub(c.began)
+}
+
+// diskRoom is the last answer about the room in the data directory.
+type diskRoom struct {
+	asking atomic.Bool
+	last   atomic.Pointer[int64]
+}
+
+// free returns the room that is left in a directory, or -1. A file system that hangs
+// must not hold up the status, which reports it. So at most one call is under way, and nobody waits
+// long for it.
+func (r *diskRoom) free(dir string) int64 {
+	const patience = 50 * time.Millisecond
+	if r.asking.CompareAndSwap(false, true) {
+		answered := make(chan struct{})
+		go func() {
+			defer close(answered)
+			defer r.asking.Store(false)
+			var s unix.Statfs_t
+			if unix.Statfs(dir, &s) != nil {
+				r.last.Store(nil)
+				return
+			}
+			r.last.Store(new(int64(s.Bavail * uint64(s.Bsize))))
+		}()
+		select {
+		case <-answered:
+		case <-time.After(patience):
+		}
+	}
+	if free := r.last.Load(); free != nil {
+		return *free
+	}
+	return -1
 }

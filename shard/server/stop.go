@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // stopPoll is how often a node that waits to stop asks the others again.
@@ -33,7 +33,7 @@ func (n *Node) StopWait() time.Duration {
 // A node whose files were removed first writes its data to the disk again, for at most
 // Config.StopWait. It calls report then, too.
 func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
-	n.awaitFiles(ctx, report)
+	n.files.await(ctx, report)
 	ctx, cancel := context.WithTimeout(ctx, n.StopWait())
 	defer cancel()
 	reported := ""
@@ -63,10 +63,10 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 // from the configuration. Once the layout has changed, the files may differ, and the names decide.
 func (n *Node) stopTurn() uint32 {
 	v := n.view()
-	if v.directory.Resharded() || slices.ContainsFunc(v.directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
-		return uint32(slices.IndexFunc(v.directory.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
+	if v.Directory.Resharded() || slices.ContainsFunc(v.Directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
+		return uint32(slices.IndexFunc(v.Directory.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
 	}
-	return uint32(slices.IndexFunc(v.topology.Nodes, func(other shard.Node) bool { return other.Name == n.cfg.Name })) + 1
+	return uint32(slices.IndexFunc(v.Topology.Nodes, func(other topology.Node) bool { return other.Name == n.cfg.Name })) + 1
 }
 
 // missing asks the replicas whether they may stop, and returns the nodes that must be back first.
@@ -77,7 +77,7 @@ func (n *Node) missing(ctx context.Context, decided bool) string {
 	for _, s := range n.hosted.all() {
 		// Without an answer the replica does not run and has nothing to lose, or the wait is over.
 		names, _ := ask(ctx, s, func(r *replica.Replica) (names []string) {
-			if members := engineOf(r).Membership().Names; members != nil && !r.Left() {
+			if members := engineOf(r).Membership().Names; members != nil && !r.Left() && !s.odd.set.Load() {
 				for _, needed := range engineOf(r).Stop(replica.SystemClock{}.Now().Now, turn, decided) {
 					names = append(names, members[needed])
 				}

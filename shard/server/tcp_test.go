@@ -7,18 +7,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // All ports of a node that accept no TCP connections are reported as one problem. It ends when the
 // last port works again.
 func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 	first, second, other := netip.MustParseAddrPort("10.0.0.2:7001"), netip.MustParseAddrPort("10.0.0.2:7002"), netip.MustParseAddrPort("10.0.0.3:7001")
-	n := &Node{}
-	n.facts.latest.Store(&view{
-		topology: shard.Topology{Groups: []shard.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
-		bases:    map[string]netip.AddrPort{"n1": netip.AddrPortFrom(first.Addr(), 7000), "n2": netip.AddrPortFrom(other.Addr(), 7000)},
+	n := newNode(Config{}, nil)
+	n.facts.latest.Store(&gossip.View{
+		Topology: topology.Topology{Groups: []topology.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
+		Bases:    map[string]netip.AddrPort{"n1": netip.AddrPortFrom(first.Addr(), 7000), "n2": netip.AddrPortFrom(other.Addr(), 7000)},
 	})
 	expect := func(members ...string) []admin.Problem {
 		t.Helper()
@@ -35,18 +36,18 @@ func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 		return all
 	}
 	why := errors.New("connection refused")
-	n.tcpBlocked(first, why)
-	n.tcpBlocked(second, why)
+	n.blocked.set(nodeAt(n.view(), first), first, why)
+	n.blocked.set(nodeAt(n.view(), second), second, why)
 	if text := expect("n1")[0].Text; !strings.Contains(text, "10.0.0.2:7001, 10.0.0.2:7002") || !strings.Contains(text, "refused") {
 		t.Error(text)
 	}
-	n.tcpBlocked(other, why)
-	n.tcpBlocked(first, nil)
+	n.blocked.set(nodeAt(n.view(), other), other, why)
+	n.blocked.set(nodeAt(n.view(), first), first, nil)
 	if text := expect("n1", "n2")[0].Text; strings.Contains(text, "7001") {
 		t.Error(text)
 	}
-	n.tcpBlocked(second, nil)
+	n.blocked.set(nodeAt(n.view(), second), second, nil)
 	expect("n2")
-	n.tcpBlocked(other, nil)
+	n.blocked.set(nodeAt(n.view(), other), other, nil)
 	expect()
 }

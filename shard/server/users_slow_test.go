@@ -1,5 +1,3 @@
-//go:build slow
-
 package server_test
 
 import (
@@ -7,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/users"
+	"github.com/anodekv/anode/internal/client/users"
 	"github.com/anodekv/anode/shard/server"
 )
 

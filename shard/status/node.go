@@ -52,6 +52,8 @@ type Node struct {
 	OldHosts   []string
 	// Shares are by shard, once a plan has named slots. They include the shards that it adds.
 	Shares []Share
+	// LossWindow is that of durability async. It is 0 with another one, and from older versions.
+	LossWindow wire.Duration
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has
@@ -78,7 +80,8 @@ type Problem struct {
 type Replica struct {
 	Shard uint32
 	// Status is normal, or why the replica does not take part in its shard: forming, recovering,
-	// changing (its leader), lost (its data), starting or stuck (it does not answer its node).
+	// changing (its leader), lost (its data), differs (its data), starting or stuck (it does not
+	// answer its node).
 	Status string
 	// View is the one in which the replica last took part. A higher one is newer.
 	View uint64
@@ -108,7 +111,7 @@ type Replica struct {
 // Member is another member of a shard that does not take part.
 type Member struct {
 	Replica uint8
-	Status  string // silent, recovering or outdated
+	Status  string // silent, recovering, outdated or differs
 	For     wire.Duration
 }
 

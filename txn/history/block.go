@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // Block has successive changes. It only grows, so a snapshot can share its memory. Snapshots and

@@ -1,8 +1,10 @@
 package occ
 
 import (
-	"github.com/anodekv/anode/shard/mvcc"
+	"math"
+
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // Check reports whether work, of transaction id, may be ordered now: everything that it has read is
@@ -50,6 +52,9 @@ func rangesHold(store *mvcc.Store, ranges []txn.Range) (ok bool, key []byte) {
 		}
 	}
 	for _, r := range disjoint(ranges) {
+		if r.At == txn.After(math.MaxUint64) { // it only locks, and may be the whole shard
+			continue
+		}
 		if key, changed := store.ChangedIn(r.Start, r.End, r.At); changed {
 			return false, key
 		}

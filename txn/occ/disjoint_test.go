@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"pgregory.net/rapid"
 )
 

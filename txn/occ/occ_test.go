@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 func id(n uint64) txn.ID { return txn.ID{Client: 1, Seq: n} }

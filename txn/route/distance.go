@@ -1,7 +1,7 @@
 package route
 
 import (
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -36,12 +36,13 @@ type stopwatch struct {
 	running bool
 	// overdue is how long the first copy that timed out was given, or 0.
 	overdue wire.Duration
+	all     *congestion // of the sender
 }
 
 // expected returns how much longer than Retry the answer to a request may take.
 func (s *Sender) expected(r *Request) wire.Duration {
 	l := r.latency()
-	usual := min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax)
+	usual := max(min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax), s.Congestion())
 	if r.Held {
 		return max(usual, s.diskTime(r.Group))
 	}
@@ -74,6 +75,9 @@ func (r *Request) timeOut(now wire.Time) {
 func (r *Request) measure(now wire.Time) {
 	w, l, took := r.stopwatch, r.latency(), now.Sub(r.begun)-r.Wait
 	r.stopwatch.running = false
+	if w.running && took >= 0 {
+		w.all.add(took)
+	}
 	switch {
 	case !w.running || took < 0:
 	case w.overdue > 0 && l.sampledAt <= r.begun:

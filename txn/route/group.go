@@ -1,7 +1,7 @@
 package route
 
 import (
-	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -90,7 +90,7 @@ func (s *Sender) unanswered(g *Group, since wire.Time) {
 		return
 	}
 	if !g.silence.lasts {
-		g.silence = silence{lasts: true, since: since, askAt: since.Add(AskAfter)}
+		g.silence = silence{lasts: true, since: since, askAt: since.Add(AskAfter + 2*s.Congestion())}
 	}
 	s.asking.plan(g.silence.askAt)
 }
@@ -118,7 +118,7 @@ func (s *Sender) tickAsking(now wire.Time) {
 			continue
 		}
 		if ask { // one question serves all groups
-			g.silence.askAt = now.Add(AskAfter)
+			g.silence.askAt = now.Add(AskAfter + s.Congestion())
 			if now.Sub(g.silence.since) > longSilence {
 				g.silence.askAt = now.Add(max(AskAfter, s.cfg.RetryMax))
 			}

@@ -5,7 +5,7 @@ package route
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfMembers(t *testing.T) {

@@ -59,19 +59,24 @@ func (r *Request) Outstanding() int { return r.outstanding }
 
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
-	r.Group.stuckSince, r.Group.silence.lasts = now, false
-	// A late answer from a replica that the request has left says nothing about the leader of
-	// today, except that a leader under suspicion was only slow.
-	if g := r.Group; (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) && g.has(by) {
-		g.leader, g.suspect = by, false
-	}
+	r.Group.served(now, r, by)
 	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {
 		p.answered, p.answeredAt = r.rank, now
 	}
 	r.measure(now)
 	r.measureDisks(now)
-	r.Group.heard(now, by)
-	r.Group.lost, r.Group.refuses, r.Group.denied = false, false, 0
+}
+
+// served records that a replica has taken a request as the leader.
+func (g *Group) served(now wire.Time, r *Request, by wire.ReplicaID) {
+	g.stuckSince, g.silence.lasts = now, false
+	// A late answer from a replica that the request has left says nothing about the leader of
+	// today, except that a leader under suspicion was only slow.
+	if (r.sentTo == by || r.toAll || g.suspects(by)) && (g.leader != by || g.suspect) && g.has(by) {
+		g.leader, g.suspect = by, false
+	}
+	g.heard(now, by)
+	g.lost, g.refuses, g.denied = false, false, 0
 }
 
 // countRefusal subtracts a refused copy from the outstanding ones. A refusal does not say which

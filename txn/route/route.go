@@ -26,6 +26,8 @@ const (
 	// notReadyDivisor shortens the back-off after a leader has answered that it is not ready: a
 	// newly elected leader serves after one round trip.
 	notReadyDivisor = 4
+	// queuedTries is where the back-off begins for a request that waits for its turn at the leader.
+	queuedTries = 2
 	// bytesPerMillisecond is the least speed at which requests are carried and logged. It gives
 	// large requests more time before they are repeated.
 	bytesPerMillisecond = 64 << 10
@@ -71,6 +73,8 @@ type Sender struct {
 	timers timers
 	proof  wire.Op // the latest address proof from any replica
 	asking asking
+
+	congestion congestion
 }
 
 // New returns a sender without requests.
@@ -129,7 +133,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 		r.Group.stuckSince = now
 	}
 	r.Group.requests = append(r.Group.requests, r)
-	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true}
+	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true, all: &s.congestion}
 	s.Stats.Sent++
 }
 
@@ -199,22 +203,7 @@ func (s *Sender) BackOff(now wire.Time, r *Request) {
 func (s *Sender) AwaitDisks(now wire.Time, r *Request) {
 	r.tries++
 	r.awaitsDisks = true
-	s.delay(now, r, max(s.backoff(r.tries), r.begun.Add(s.diskTime(r.Group)).Sub(now))+r.carryTime())
-}
-
-// Tell sends a message once, to the replica that has received the last copy of a request.
-func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body})
-}
-
-// TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
-// because it may only be slow.
-func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {
-	to := g.leader
-	if g.suspect {
-		to = g.leaderOf(g.view)
-	}
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
+	s.delay(now, r, max(s.backoff(r.tries), s.Congestion(), r.begun.Add(s.diskTime(r.Group)).Sub(now))+r.carryTime())
 }
 
 func (s *Sender) delay(now wire.Time, r *Request, d wire.Duration) {
@@ -302,6 +291,10 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied:
 		r.Group.heard(now, by)
 		return false
+	case txn.ReasonQueued:
+		r.Group.served(now, r, by)
+		r.tries = max(r.tries, queuedTries)
+		s.BackOff(now, r)
 	default: // ReasonOverloaded, and reasons of newer servers
 		r.Group.heard(now, by)
 		s.BackOff(now, r)

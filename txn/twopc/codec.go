@@ -1,7 +1,7 @@
 package twopc
 
 import (
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -41,6 +41,9 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	}
 	if optional > 2 {
 		coder.Uint(&c, &p.Ownership)
+	}
+	if optional > 3 {
+		coder.Uint(&c, &p.Turn)
 	}
 	return c.End()
 }

@@ -23,6 +23,7 @@
 //
 // The coordinator gets each vote earlier, too, marked as provisional. It reports the outcome to its
 // caller from these. Like any write of the last moment, such a transaction can be lost as a whole.
+// A failure is final, though: if a cold start could revive the request, the caller waits, too.
 //
 // # Secrets
 //

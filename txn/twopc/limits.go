@@ -31,6 +31,10 @@ const LargeLevel wire.Level = 11
 // SlotsLevel is the feature level from which on hash slots can move between shards.
 const SlotsLevel wire.Level = 12
 
+// SumsLevel is the feature level from which on the parts of a merged transaction can add to one
+// key. Each then adds to the sum of the one before.
+const SumsLevel wire.Level = 13
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

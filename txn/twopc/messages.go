@@ -3,7 +3,7 @@ package twopc
 import (
 	"math"
 
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -35,8 +35,9 @@ type Prepare struct {
 	// Parts and Credential are those of [txn.Submit].
 	Parts      txn.Parts
 	Credential wire.CredentialID
-	// Ownership is that of [txn.ReadRequest].
+	// Ownership and Turn are those of [txn.Submit].
 	Ownership wire.Op
+	Turn      uint64
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.

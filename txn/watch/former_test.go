@@ -3,9 +3,9 @@ package watch
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Shard 1 gives its slots away at the time 10, and shard 2 at 20. A change of shard 2 has waited
@@ -19,7 +19,7 @@ func TestFormerOwnerStaysUntilItsChangesAreReturned(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	layout := slots.NewLayout(shard.NewMap(3), 3, slots.Facts{
+	layout := slots.NewLayout(topology.NewMap(3), 3, slots.Facts{
 		{Shard: 0, Version: 1, Changed: 20, Slots: slots.All()}, {Shard: 1, Version: 1, Changed: 10}, {Shard: 2, Version: 1, Changed: 20},
 	})
 	for range 2 {

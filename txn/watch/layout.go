@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // followMove watches a slot that moves from shard 1 to shard 2 at the time 100. It panics if the
 // watch goes wrong.
 func followMove() {
-	founding := shard.NewMap(2)
-	slot := slots.Between(shard.Slots-1, shard.Slots)
+	founding := topology.NewMap(2)
+	slot := slots.Between(topology.Slots-1, topology.Slots)
 	released := slots.Fact{Shard: 1, Version: 7, Changed: 100}
 	taken := slots.Fact{Shard: 2, Version: 9, Changed: 101, Slots: slots.AtFounding(founding, 1)}
 	retired := slots.Fact{Shard: 1, Version: 8, Changed: 100, Removed: true}

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/adminsock"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )

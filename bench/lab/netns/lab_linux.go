@@ -2,8 +2,6 @@ package netns
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -15,7 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -251,26 +250,17 @@ func (l *Lab) KeyFile() string { return filepath.Join(l.Dir(), "client-key") }
 
 // ClientKey reads the clients' key.
 func (l *Lab) ClientKey() ([]byte, error) {
-	b, err := os.ReadFile(l.KeyFile())
-	if err != nil {
-		return nil, err
-	}
-	digits, _ := strings.CutPrefix(strings.TrimSpace(string(b)), "client: ")
-	key, err := hex.DecodeString(digits)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.KeyFile(), err)
-	}
-	return key, nil
+	key, _, err := keyfile.ReadClientKeys(l.KeyFile())
+	return key, err
 }
 
 func (l *Lab) writeKeys() error {
-	var k [32]byte
-	_, _ = rand.Read(k[:]) // never fails
-	client := fmt.Sprintf("client: %x\n", k[:16])
+	k := keyfile.NewKeys()
+	client := fmt.Sprintf("client: %x\n", k.Client)
 	if err := os.WriteFile(l.KeyFile(), []byte(client), 0o600); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(l.Dir(), "keys"), fmt.Appendf(nil, "%sreplica: %x\n", client, k[16:]), 0o600)
+	return os.WriteFile(filepath.Join(l.Dir(), "keys"), fmt.Appendf(nil, "%sreplica: %x\n", client, k.Replica), 0o600)
 }
 
 // plainEnviron returns the environment without variables that configure nodes.

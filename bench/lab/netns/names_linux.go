@@ -2,15 +2,14 @@ package netns
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
+
+	"github.com/anodekv/anode/internal/test/dns"
 )
 
 const (
@@ -36,7 +35,7 @@ func (l *Lab) ServeNames(nodesToo bool) (*Names, error) {
 			socket, err := net.ListenPacket("udp", nameServer)
 			if err == nil {
 				n.sockets = append(n.sockets, socket)
-				go n.serve(socket)
+				go func() { _ = dns.Serve(socket, n.lookUp) }() // until Close
 			}
 			return err
 		})
@@ -68,43 +67,13 @@ func (n *Names) Close() (err error) {
 	return err
 }
 
-func (n *Names) serve(socket net.PacketConn) {
-	for b := make([]byte, 512); ; {
-		size, from, err := socket.ReadFrom(b)
-		if err != nil {
-			return // closed
-		}
-		if reply := answerQuery(b[:size], n.lab.Nodes()); reply != nil {
-			_, _ = socket.WriteTo(reply, from) // the resolver asks again
+func (n *Names) lookUp(host string) netip.Addr {
+	for _, node := range n.lab.Nodes() {
+		if node.Name+domain == host {
+			return netip.MustParseAddr(node.IP)
 		}
 	}
-}
-
-// answerQuery returns the reply to a DNS query with one question (RFC 1035), or nil if it is
-// malformed.
-func answerQuery(query []byte, nodes []Node) []byte {
-	const headerBytes, typeA, typeAAAA, noSuchName = 12, 1, 28, 3
-	var labels []string
-	at := headerBytes
-	for at < len(query) && query[at] > 0 {
-		end := min(at+1+int(query[at]), len(query))
-		labels, at = append(labels, string(query[at+1:end])), end
-	}
-	if at+5 > len(query) {
-		return nil
-	}
-	reply := slices.Concat(query[:2], []byte{0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, query[headerBytes:at+5])
-	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Name+domain == strings.Join(labels, ".") })
-	if i < 0 {
-		reply[3] |= noSuchName
-		return reply
-	}
-	addr, kind := netip.MustParseAddr(nodes[i].IP), binary.BigEndian.Uint16(query[at+1:])
-	if kind == typeA && addr.Is4() || kind == typeAAAA && addr.Is6() {
-		reply[7] = 1 // one record: it points to the name in the question, and must not be cached
-		reply = slices.Concat(reply, []byte{0xc0, headerBytes, 0, byte(kind), 0, 1, 0, 0, 0, 0, 0, byte(addr.BitLen() / 8)}, addr.AsSlice())
-	}
-	return reply
+	return netip.Addr{}
 }
 
 func (l *Lab) resolvConf() string { return filepath.Join(l.Dir(), "resolv.conf") }

@@ -62,11 +62,10 @@ func TestANodeIsHurt(t *testing.T) {
 	// why.
 	c.must(c.Start(f))
 	c.eventually("the wiped node answers", func() bool { _, err := c.Status(c.within(), f); return err == nil || !c.Runs(f) })
-	b, err := os.ReadFile(c.LogFile(f))
-	c.must(err)
-	if n := strings.Count(string(b), "node started; stop it with"); n != 3 {
-		t.Errorf("the log tells of %d starts, and there were 3:\n%s", n, b)
-	}
+	c.eventually("the log tells of all 3 starts", func() bool { // a node answers before it writes this
+		b, err := os.ReadFile(c.LogFile(f))
+		return err == nil && strings.Count(string(b), "node started; stop it with") == 3
+	})
 }
 
 // A paused process does nothing and is the same one when it goes on.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Roles waits until a group has a leader, and returns it and its followers. Nodes that do not reply
 // within a second are omitted.
-func (l *Lab) Roles(ctx context.Context, group shard.ID) (leader int, followers []int, err error) {
+func (l *Lab) Roles(ctx context.Context, group topology.ID) (leader int, followers []int, err error) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		leader, followers = -1, nil
 		for _, i := range l.Members() {
@@ -32,7 +32,7 @@ func (l *Lab) Roles(ctx context.Context, group shard.ID) (leader int, followers 
 
 // Replica returns the status of a node's replica of a group, or nil if there is none or the node
 // does not reply within a second.
-func (l *Lab) Replica(ctx context.Context, i int, group shard.ID) *admin.ReplicaStatus {
+func (l *Lab) Replica(ctx context.Context, i int, group topology.ID) *admin.ReplicaStatus {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	s, err := l.Status(ctx, i)

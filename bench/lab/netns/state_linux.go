@@ -9,7 +9,8 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/launch"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 var (
@@ -91,10 +92,7 @@ func (s *state) save() error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(s.file()+".new", b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(s.file()+".new", s.file())
+	return fsync.File{Path: s.file(), Unsynced: true}.Replace(b)
 }
 
 func readState(name string) (*state, error) {

@@ -22,9 +22,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A path is one way on which data crosses the network.
@@ -410,7 +410,7 @@ func emptied(times, size int) func(context.Context, *trip) error {
 		return t.with(ctx, client.TransportUDP, func(db *client.Client) (err error) {
 			var followers []int
 			for len(followers) == 0 {
-				if _, followers, err = t.Roles(ctx, shard.ID(db.ShardOf(t.key()))); err != nil {
+				if _, followers, err = t.Roles(ctx, topology.ID(db.ShardOf(t.key()))); err != nil {
 					return err
 				}
 			}

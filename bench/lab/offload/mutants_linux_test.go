@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // mistakes that nodes make in turn, and the check that must notice each.

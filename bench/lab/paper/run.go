@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/csvrow"
+	"github.com/anodekv/anode/internal/test/csvrow"
 )
 
 // File is the name of the file that has all runs.

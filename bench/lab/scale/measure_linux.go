@@ -16,7 +16,8 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -192,9 +193,8 @@ func (p *Plan) remove(ctx context.Context, l *netns.Lab) (err error) {
 }
 
 // removeData removes the nodes' directories, and the rings of nodes that had to be killed.
-func removeData(dir string) error {
-	journals, err := filepath.Glob(filepath.Join(dir, "*", "journal-*"))
-	for _, j := range journals {
+func removeData(dir string) (err error) {
+	for _, j := range opendir.Glob(dir, "*/journal-*") {
 		err = errors.Join(err, journal.Remove(j))
 	}
 	return errors.Join(err, os.RemoveAll(dir))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/lab/paper"
-	"github.com/anodekv/anode/internal/csvrow"
+	"github.com/anodekv/anode/internal/test/csvrow"
 )
 
 // File is the name of the file that has a [Result] as JSON.

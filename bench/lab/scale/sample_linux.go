@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // sample has the counters of a cluster at one moment.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // The checkers of runs with access control notice mistakes. A failure of another kind does not

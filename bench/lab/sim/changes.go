@@ -5,7 +5,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -54,7 +54,7 @@ func (p phase) leaderDies() string {
 
 // changeSituations lists the situations of the runs of a mode with changes.
 func changeSituations(m Mode) []Situation {
-	all := within(always, changeReplaced, memberDeleted, clientRelocated, nodeJoined)
+	all := within(always, changeReplaced, memberDeleted, clientRelocated, bootstrapped, nodeJoined)
 	switch {
 	case m.Power:
 		return append(all, within(enough, changePowerCut, changeCold, changeVoid, coldStart, wholeKept)...)
@@ -65,7 +65,7 @@ func changeSituations(m Mode) []Situation {
 		all = append(all, Situation{p.leaderDies(), enough})
 	}
 	return slices.Concat(all, within(enough, changeGrew, changeGrewAlone, changeShrank, changeRenumbers, learnerWiped, learnerDeleted,
-		clientOutdated, nodeMoved, nodeTwins, nodeInUse, nodeReplaced, plansAtOnce, watchCompared, keyExpired, kernelStored),
+		clientOutdated, bootstrapWiped, nodeEmptied, nodeRejoined, nodeMoved, nodeTwins, nodeInUse, nodeReplaced, plansAtOnce, watchCompared, keyExpired, kernelStored),
 		within(soon, learnerUnnamed, deletedHalf, nodeDisplaced, nodeRemoved, deadDrained))
 }
 
@@ -122,8 +122,11 @@ func (l *lineage) latest() *configuration { return l.entered[len(l.entered)-1] }
 
 // learn takes the facts on the disk of a node.
 func (ch *changes) learn(d *directory.Directory) {
+	if d.Founding != ch.facts.Founding {
+		ch.bootstrap(d.Founding)
+	}
 	if ch.facts.Merge(d) {
-		ch.present.set(topologyReply(&ch.facts))
+		ch.present.set(topologyReply(&ch.facts, &ch.facts))
 	}
 	for _, a := range ch.facts.Added[len(ch.groups)-ch.c.plan.Groups:] {
 		ch.c.addGroup()

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/share"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/share"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -43,6 +43,7 @@ type client struct {
 	id      int
 	busy    bool
 	attempt *attempt // in progress, or nil
+	update  *update  // of which the attempt is a run, or nil
 	rests   int      // counts the pauses that were cut short
 	written int      // makes values unique
 	proof   proof
@@ -230,6 +231,9 @@ func (c *client) begin() *attempt {
 	c.busy = true
 	c.attempt = &attempt{c: c, txn: check.Txn{Client: c.id, Start: int64(c.s.w.now)}, value: map[string]check.Value{}}
 	c.attempt.layout = c.coord.Layout()
+	if c.update.moment() != 0 {
+		c.attempt.txn.Start = int64(c.update.heldSince)
+	}
 	return c.attempt
 }
 
@@ -237,12 +241,12 @@ func (c *client) begin() *attempt {
 func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 	raw := bytesOf(keys)
 	token := a.c.awaitChecked(call{callRead, a.c.reading(raw), linearizable}, func(done coordinator.Completion) {
-		if done.Result == coordinator.ResultMoved && a.c.layout.follows && len(a.reads) == 0 {
+		if done.Result == coordinator.ResultMoved && a.c.layout.follows && len(a.reads)+len(a.scanned) == 0 {
 			a.layout = a.c.coord.Layout()
 			a.read(linearizable, then, keys...)
 			return
 		}
-		if done.Result != coordinator.ResultValues {
+		if a.c.update.note(&done); done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
 		}
@@ -261,7 +265,9 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 		a.consistent = done.Consistent
 		then()
 	})
-	if linearizable || len(a.reads) > 0 {
+	if u := a.c.update; u.moment() != 0 {
+		a.c.coord.ReadAt(a.c.now(), token, raw, u.held, false)
+	} else if linearizable || len(a.reads)+len(a.scanned) > 0 || u != nil && u.inTurn {
 		a.c.calls().Read(a.c.now(), token, raw, linearizable)
 	} else if a.c.inCrowd { // a first attempt, whose read can be shared
 		a.c.calls().ReadForUpdate(a.c.now(), token, raw, 0)
@@ -294,19 +300,31 @@ func (a *attempt) append(key, token string) {
 
 // commit commits the transaction.
 func (a *attempt) commit() {
+	if u := a.c.update; u != nil {
+		u.commit(a)
+	} else {
+		a.send()
+	}
+}
+
+func (a *attempt) send() {
 	if !a.renewLayout() {
+		a.c.update.note(&coordinator.Completion{Result: coordinator.ResultMoved})
 		a.end(check.Aborted)
 		return
 	}
 	token := a.c.awaitChecked(a.committing(), func(done coordinator.Completion) {
-		a.checkConflict(&done)
+		a.c.update.note(&done)
+		if a.checkConflict(&done); a.c.update.resend(a, &done) {
+			return
+		}
 		switch done.Result {
 		case coordinator.ResultCommitted:
 			a.countMerged(&done)
 			if len(a.write) > 0 && done.Time == 0 { // the logs have not answered
 				a.c.s.c.situations[earlyCommit]++
 			}
-			a.c.s.watcher.expectPart(&done, done.Part, slices.Concat(a.write, a.entry.receipts()))
+			a.c.s.watcher.expectPart(&done, slices.Concat(a.write, a.entry.receipts()))
 			if work := (txn.Work{Writes: a.write}); work.HasOperations() {
 				a.c.operated(a, &done)
 			} else {
@@ -327,7 +345,11 @@ func (a *attempt) commit() {
 		a.readBeside(besideReads)
 	}
 	a.c.planCrash()
-	if work := (txn.Work{Reads: a.reads, Writes: a.withReceipts()}); len(a.scanned) > 0 {
+	if work := (txn.Work{Reads: a.reads, Writes: a.withReceipts()}); a.c.update != nil && a.c.update.inTurn {
+		a.c.coord.CommitInTurn(a.c.now(), token, work, a.scanned, false, a.c.update.turn.Rank)
+	} else if a.adds && a.c.inCrowd && share.FitsCounter(&work, sums[0]) {
+		a.c.coord.CommitAtCounter(a.c.now(), token, work, sums[0], uint64(a.c.s.w.now))
+	} else if len(a.scanned) > 0 {
 		a.c.coord.CommitScanned(a.c.now(), token, work, a.scanned)
 	} else {
 		a.c.calls().Commit(a.c.now(), token, work)
@@ -350,7 +372,11 @@ func (a *attempt) end(outcome check.Outcome) {
 	a.c.s.layouts[len(a.c.s.history)] = a.layout
 	a.c.s.history = append(a.c.s.history, a.txn)
 	a.c.s.report.count(outcome)
-	a.c.done()
+	if u := a.c.update; u != nil {
+		u.ended(a, outcome)
+	} else {
+		a.c.done()
+	}
 }
 
 // done schedules the client's next transaction.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/hosting"
+	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // newCluster builds and starts the servers of a plan.
@@ -32,15 +32,15 @@ func newCluster(w *world, plan Plan) *cluster {
 
 // layOut creates hosts, seats and ports, and starts nothing.
 func (c *cluster) layOut() {
-	nodes := make([]shard.Node, c.plan.Hosts)
+	nodes := make([]topology.Node, c.plan.Hosts)
 	for i := range nodes {
 		h := c.addHost()
 		h.name = fmt.Sprint("h", i)
-		nodes[i] = shard.Node{Name: h.name, Host: h.ip.String(), Port: basePort}
+		nodes[i] = topology.Node{Name: h.name, Host: h.ip.String(), Port: basePort}
 	}
-	c.topology = shard.Topology{
-		Cluster: 7, Map: shard.NewMap(uint32(c.plan.Groups)),
-		Nodes: nodes, Groups: shard.Place(nodes, c.plan.Groups, c.plan.Replicas),
+	c.topology = topology.Topology{
+		Cluster: 7, Map: topology.NewMap(uint32(c.plan.Groups)),
+		Nodes: nodes, Groups: topology.Place(nodes, c.plan.Groups, c.plan.Replicas),
 	}
 	c.moves.c = c
 	for g := range c.plan.Groups {
@@ -75,7 +75,7 @@ func (c *cluster) addHost() *host {
 	return h
 }
 
-func (c *cluster) addReplica(h *host, place shard.ReplicaRef) {
+func (c *cluster) addReplica(h *host, place topology.ReplicaRef) {
 	s := &hosted{c: c, host: h, group: wire.GroupID(place.Group), self: wire.ReplicaID(place.Replica)}
 	s.journal.s = s
 	s.listen()
@@ -85,7 +85,7 @@ func (c *cluster) addReplica(h *host, place shard.ReplicaRef) {
 
 // listen opens the port of a replica at the address of its host.
 func (s *hosted) listen() {
-	addr := netip.AddrPortFrom(s.host.ip, shard.Node{Port: basePort}.ReplicaPort(shard.ID(s.group)))
+	addr := netip.AddrPortFrom(s.host.ip, topology.Node{Port: basePort}.ReplicaPort(topology.ID(s.group)))
 	s.port = &port{addr: addr, host: s.host.id, receive: s.receive, egress: s.egress}
 	s.c.net.ports[addr] = s.port
 	if links := s.c.net.narrow; links != nil {
@@ -223,7 +223,7 @@ func (c *cluster) liveGroups() [][]*hosted {
 
 // groupOf returns the group that has owned a key last.
 func (c *cluster) groupOf(key []byte) wire.GroupID {
-	slot := shard.SlotOf(key)
+	slot := topology.SlotOf(key)
 	return wire.GroupID(slices.IndexFunc(c.moves.shards, func(o *owner) bool { return o.last.Has(slot) }))
 }
 

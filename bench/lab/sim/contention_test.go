@@ -127,7 +127,7 @@ func contend(t *testing.T, groups int, oneWay wire.Duration) *tally {
 	return tally
 }
 
-func TestContentionCostsLessThanOneRetryPerCommit(t *testing.T) {
+func TestSlowContentionCostsLessThanOneRetryPerCommit(t *testing.T) {
 	for _, groups := range []int{1, 3} {
 		for _, oneWay := range []wire.Duration{40 * wire.Microsecond, 200 * wire.Microsecond} {
 			got := contend(t, groups, oneWay)

@@ -78,12 +78,13 @@ func (c *client) crash() {
 	c.countShared()
 	c.newCoordinator()
 	for _, caller := range c.callers {
+		caller.update = nil
 		switch a := caller.attempt; {
 		case a != nil && a.sent:
 			a.end(check.Unknown)
 		case a != nil:
 			a.end(check.Aborted)
-		case caller.busy: // with a read of the past
+		case caller.busy: // with a read of the past, or between two runs
 			caller.done()
 		}
 	}

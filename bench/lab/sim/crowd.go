@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/seal"
-	"github.com/anodekv/anode/internal/share"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -24,6 +24,7 @@ const (
 	sharedHeld    = "call that waited for a wave"
 	mergedCommit  = "commit merged with others"
 	mergedAcross  = "commit over several shards merged with others"
+	mergedSum     = "addition merged with others"
 	mergedResent  = "merged commit sent again"
 	mergedLeft    = "caller that left a merged commit"
 	mergedAsked   = "outcome that a caller has asked for after it had left"
@@ -91,7 +92,7 @@ func (c *client) nextOfBurst() {
 	}
 	c.left--
 	r, registers := c.s.w.rand, c.s.plan().Registers
-	switch r.Intn(8) {
+	switch r.Intn(9) {
 	case 0:
 		a := c.begin()
 		a.put(register(r.Intn(registers)), c.unique())
@@ -102,6 +103,8 @@ func (c *client) nextOfBurst() {
 		c.view(account(r.Intn(c.s.plan().Accounts)), register(r.Intn(registers)))
 	case 3, 4, 5:
 		c.writeOwn()
+	case 6:
+		c.begin().addToSums()
 	default:
 		c.next()
 	}
@@ -143,6 +146,9 @@ func (a *attempt) countMerged(done *coordinator.Completion) {
 	}
 	if done.Part > 0 && !a.c.sameShard(keys) {
 		a.c.s.c.situations[mergedAcross]++
+	}
+	if done.Part > 0 && a.adds {
+		a.c.s.c.situations[mergedSum]++
 	}
 }
 

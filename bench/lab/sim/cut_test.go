@@ -7,7 +7,7 @@ import (
 )
 
 // What is left out is not there, and runs of which much was left out are no failures for that.
-func TestCutRuns(t *testing.T) {
+func TestSlowCutRuns(t *testing.T) {
 	for _, cut := range []Cut{
 		{Faults: shortest},
 		{Faults: wire.Second, Clients: 1},

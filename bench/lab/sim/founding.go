@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -29,6 +30,9 @@ func (c *cluster) powerUp() {
 		last = max(last, at)
 		c.w.after(at, func() { c.start(h) })
 	}
+	if c.changes != nil { // the bootstrap comes first
+		last += c.w.between(0, 3*gossip.AskSoon)
+	}
 	if c.w.chance(0.4) {
 		c.w.after(last+c.w.between(0, 6*wire.Millisecond), c.breakDisk)
 	}
@@ -38,6 +42,9 @@ func (c *cluster) breakDisk() {
 	h := c.expendable()
 	if h == nil {
 		return
+	}
+	if c.changes != nil && !h.answers() {
+		c.situations[bootstrapWiped]++
 	}
 	c.kill(h)
 	h.wipe()

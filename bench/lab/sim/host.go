@@ -7,14 +7,14 @@ import (
 	"net/netip"
 	"runtime/debug"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/hosting"
+	"github.com/anodekv/anode/internal/shard/hosting"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -48,8 +48,9 @@ type host struct {
 	// In runs with changes, file is the directory on its disk, and node its process, or nil.
 	file *directory.File
 	node *node
-	// reclaims: its process starts with --reclaim, until it has its name again.
-	reclaims bool
+	// reclaims: its process starts with --reclaim, until it has its name again. joins: it starts
+	// with --join.
+	reclaims, joins bool
 	// dead: it stays down until an operator needs it, or has drained it.
 	dead     bool
 	killedAt wire.Time
@@ -129,7 +130,8 @@ func (s *hosted) boot() {
 			return s.newEngine(p, nil, multipaxos.NewSaved(s.shardConfig(), s.levels().Known))
 		},
 		Offloads: s.c.plan.Kernel.Offloads, AwaitSync: s.c.plan.AwaitSync,
-		Forgot: func() { s.c.w.fail("%v: gives up its state, and no disk has lied", s) },
+		Forgot:  func() { s.c.w.fail("%v: gives up its state, and no disk has lied", s) },
+		Differs: func() { s.c.w.fail("%v: finds that its state differs, and no disk has lied", s) },
 	}
 	s.c.configure(s.host, &cfg)
 	if node == nil {
@@ -139,7 +141,7 @@ func (s *hosted) boot() {
 		cfg.Members = func(m paxos.Membership) {
 			if m.Publish {
 				s.c.w.after(0, func() { s.c.changes.checkPublication(s, m) }) // it may have entered in this turn
-				node.publish(s.group, m)
+				node.update(hosting.Members(s.group, m))
 			}
 		}
 		if saved != nil && len(saved.Bodies) > 0 {
@@ -188,7 +190,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, Saved: saved, ColdStart: coldStart,
 	}
 	leading := leader.Config{
-		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(shard.ID(g)) },
+		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(topology.ID(g)) },
 		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
 		SessionTimeout: s.c.plan.sessionTimeout(),
 		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
@@ -197,7 +199,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	}
 	if node := s.host.node; node != nil {
 		node.news(s.group).Configure(&cfg)
-		leading.Replicas = func(g wire.GroupID) int { return len(node.members(g)) }
+		leading.Replicas = func(g wire.GroupID) int { return node.view.Topology.Replicas(topology.ID(g)) }
 		leading.Directory, leading.Publish = func() *directory.Directory { return node.stored }, node.update
 	}
 	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
@@ -331,7 +333,7 @@ type cluster struct {
 	w        *world
 	net      *network
 	plan     Plan
-	topology shard.Topology
+	topology topology.Topology
 	keys     wire.Keys
 	hosts    []*host
 	// groups has the replicas of each group, by replica index. In runs with changes it also has

@@ -6,7 +6,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
@@ -374,4 +374,24 @@ func (j *journal) load(complete bool) (*paxos.SavedState, *multipaxos.Saved) {
 		Complete: complete, View: log.view, Base: log.base, Applied: log.chosen, Chosen: log.chosen, Bodies: slices.Clone(log.bodies),
 		Proposals: slices.Clone(log.proposals),
 	}, state
+}
+
+// OnDisk implements [replica.AsyncJournal].
+func (j *journal) OnDisk() (wire.View, wire.Op) {
+	if j.s.c.plan.OnlyLevel != 0 {
+		return j.last()
+	}
+	return j.Durable()
+}
+
+// WriteNow implements [replica.AsyncJournal]. The write overtakes the one that waits for its time.
+func (j *journal) WriteNow() {
+	if len(j.waiting) == 0 || j.s.c.plan.OnlyLevel != 0 {
+		return
+	}
+	last := j.waiting[len(j.waiting)-1].JournalRecords
+	j.whenWritten(j.s.c.w.between(30*wire.Microsecond, 2*wire.Millisecond), func() {
+		j.write(1 + slices.IndexFunc(j.waiting, func(w written) bool { return w.JournalRecords == last }))
+		j.s.plan(0)
+	})
 }

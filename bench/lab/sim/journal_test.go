@@ -8,7 +8,7 @@ import (
 
 // All hosts lose power twice, and the second time two of three replicas have just received a
 // snapshot that is in no checkpoint yet. With synced journals, nothing is lost.
-func TestTwoPowerCuts(t *testing.T) {
+func TestSlowTwoPowerCuts(t *testing.T) {
 	if why := cutPowerTwice(t); why != "" {
 		t.Error(why)
 	}

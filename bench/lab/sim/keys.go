@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/internal/hosting"
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 )

@@ -4,10 +4,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Situations of clients in runs with changes.
@@ -31,7 +31,7 @@ func (l *layout) set(known txn.TopologyReply) {
 	l.known, l.addrs = known, make([][]wire.Addr, len(known.Topology.Groups))
 	for g, group := range known.Topology.Groups {
 		for r := range group.Members {
-			ip, port, _ := known.Topology.Endpoint(shard.ReplicaRef{Group: shard.ID(g), Replica: uint16(r)})
+			ip, port, _ := known.Topology.Endpoint(topology.ReplicaRef{Group: topology.ID(g), Replica: uint16(r)})
 			addr, _ := netip.ParseAddr(ip) // a node that has lost its address to another one has none
 			l.addrs[g] = append(l.addrs[g], netip.AddrPortFrom(addr, port))
 		}
@@ -77,7 +77,7 @@ func (c *client) askDirectory() {
 			if !h.answers() {
 				return
 			}
-			reply := topologyReply(h.node.stored)
+			reply := topologyReply(h.node.stored, h.node.known())
 			net.carry(h.id, c.port.host, func() {
 				if c.coord == coord {
 					c.learn(&reply)

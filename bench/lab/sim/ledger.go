@@ -215,8 +215,8 @@ func (l *ledger) judge(e *entry) (there bool, err error) {
 	switch count := l.s.c.situations; {
 	case there && len(lacks) > 0:
 		return there, fmt.Errorf("it is split: its writes are in %v, and not in %v", has, lacks)
-	case there && e.outcome == check.Aborted && !reported:
-		return there, fmt.Errorf("it has taken effect, and not in the last moment before a loss")
+	case there && e.outcome == check.Aborted:
+		return there, fmt.Errorf("it was reported as not applied, and has taken effect")
 	case there && len(e.groups) > 1 && reported:
 		count[wholeKept]++
 	case there || e.outcome != check.Committed:

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
@@ -52,8 +52,6 @@ type loss struct {
 	// reopenedAt.
 	survivors  int
 	reopenedAt wire.Time
-	// deniedBefore counts the calls that were denied until then.
-	deniedBefore int
 }
 
 // RunLoss runs one seed with the loss of a group.
@@ -105,12 +103,15 @@ func (l *loss) play() error {
 	if err := l.lose(); err != nil {
 		return err
 	}
-	l.reopenedAt, l.deniedBefore = l.w.now, l.denied()
+	l.reopenedAt = l.w.now
 	l.w.run(l.w.now.Add(lossLasts), func() bool { return false })
 	if !l.repair() {
 		return l.failed("no rest: " + l.unrest())
 	}
 	if err := l.kernelGoesOn(); err != nil {
+		return err
+	}
+	if err := l.judgeProgress(); err != nil {
 		return err
 	}
 	if err := l.c.contradictions(); err != nil {
@@ -206,15 +207,20 @@ func joined(s *hosted) int {
 
 // findUnsettled returns the last commit of each key that is locked in another group. A group
 // without a leader can keep a transaction prepared for seconds after its client has the outcome.
+//
+// It also returns the later writers of that key whose outcome is unknown. One of them may hold the
+// lock, and have all votes. Then the lost group may have applied its part, and an accepted loss
+// splits it just like a commit that its client has heard of. For these, only the keys that they
+// wrote in the lost group leave the checks, as they would if they had not moved away.
 func (l *loss) findUnsettled() map[int]bool {
 	unsettled, seen := map[int]bool{}, map[string]bool{}
 	for i, t := range slices.Backward(l.history) {
 		for _, op := range onlyWrites(t).Ops {
 			g := l.c.groupOf([]byte(op.Key))
-			if t.Outcome != check.Committed || g == l.group || seen[op.Key] {
+			if t.Outcome == check.Aborted || g == l.group || seen[op.Key] {
 				continue
 			}
-			seen[op.Key] = true
+			seen[op.Key] = t.Outcome == check.Committed
 			for _, e := range newestEngines(l.c.groups[g]) {
 				if _, locked := e.Participant().Writer([]byte(op.Key)); locked {
 					unsettled[i] = true
@@ -264,11 +270,6 @@ func (l *loss) accept() (err error) {
 	return l.failed(fmt.Sprint("the loss is not accepted: ", err))
 }
 
-// denied counts the reads and commits that were rightly denied. They show that the groups answer.
-func (l *loss) denied() int {
-	return l.c.situations[callRead+deniedCall] + l.c.situations[callCommit+deniedCall]
-}
-
 // judge checks the history of the other groups.
 func (l *loss) judge() error {
 	var kept check.History
@@ -288,7 +289,7 @@ func (l *loss) judge() error {
 			kept = append(kept, t)
 		}
 	}
-	if committed == 0 || committed+l.denied()-l.deniedBefore < 20 {
+	if committed < 20 {
 		return fmt.Errorf("only %d transactions have committed since the loss", committed)
 	}
 	for name, v := range map[string]check.Verdict{"registers": check.Registers(kept), "transactions": check.Transactions(kept)} {

@@ -14,20 +14,23 @@ const entryPatience = 2 * wire.Second
 // replan publishes plans until one changes the members of a group, or of any with nil. It returns
 // when that change is in a random phase, or after some time.
 func (s *simulation) replan(only *wire.GroupID) {
-	n, ch, reached := s.nemesis, s.c.changes, false
+	ch, reached := s.c.changes, false
 	ch.await(ch.anyPhase(), only, func(wire.GroupID) { reached = true })
-	for range 6 {
+	s.planUntil(&reached, planFaults[:3], 6, 5*lossRetry)
+	ch.ambush = nil
+}
+
+// planUntil publishes some plans at most, and gives each some time to reach a step.
+func (s *simulation) planUntil(reached *bool, mix []fault, plans int, each wire.Duration) {
+	for ; plans > 0 && !*reached; plans-- {
 		for range 10 {
-			if n.injectOne(planFaults[:3]) {
+			if s.nemesis.injectOne(mix) {
 				break
 			}
 		}
-		s.w.after(lossRetry*5, func() {})
-		if s.w.run(s.w.now.Add(lossRetry*5), func() bool { return reached }) {
-			break
-		}
+		s.w.after(each, func() {})
+		s.w.run(s.w.now.Add(each), func() bool { return *reached })
 	}
-	ch.ambush = nil
 }
 
 // loseInChange lets the group lose its state during a change of members or a move, and the operator

@@ -16,11 +16,11 @@ import (
 // Every host restarts at once, some with new disks. The history until then is checked by itself.
 // Then the groups must report the loss, and no client may get a wrong answer. When the loss is
 // accepted, the clients continue with empty groups.
-func TestAllDownAtOnce(t *testing.T) {
+func TestSlowAllDownAtOnce(t *testing.T) {
 	for seed := int64(1); seed <= 10; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if err := newDisaster(seed).play(); err != nil {
-				t.Errorf("seed %d: %v\nrepeat it with: go test ./bench/lab/sim -run 'TestAllDownAtOnce/^%d$'", seed, err, seed)
+				t.Errorf("seed %d: %v\nrepeat it with: go test ./bench/lab/sim -run 'TestSlowAllDownAtOnce/^%d$'", seed, err, seed)
 			}
 		})
 	}
@@ -28,7 +28,7 @@ func TestAllDownAtOnce(t *testing.T) {
 
 // One group of several is lost. Within a few seeds that happens while transactions are prepared
 // there and elsewhere, and some of those are given up.
-func TestAGroupIsLost(t *testing.T) {
+func TestSlowAGroupIsLost(t *testing.T) {
 	met := map[string]int{}
 	for seed := int64(1); seed <= 20; seed++ {
 		report, err := RunLoss(seed)

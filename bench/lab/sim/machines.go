@@ -5,39 +5,36 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Situations of machines that come and go.
 const (
-	nodeJoined    = "node that joined"
-	nodeMoved     = "node that started at another address"
-	nodeDisplaced = "node at the former address of another one"
-	nodeTwins     = "two processes with one name"
-	nodeInUse     = "process refused because the holder of its name answers"
-	nodeReplaced  = "process that found its name taken"
-	nodeReclaimed = "process that took its name back"
-	nodeRemoved   = "node that was removed"
+	bootstrapped   = "cluster that was bootstrapped"
+	bootstrapWiped = "disk lost during the bootstrap"
+	nodeEmptied    = "node with a new disk that found its cluster by gossip"
+	nodeRejoined   = "node with a new disk that joined again"
+	nodeJoined     = "node that joined"
+	nodeMoved      = "node that started at another address"
+	nodeDisplaced  = "node at the former address of another one"
+	nodeTwins      = "two processes with one name"
+	nodeInUse      = "process refused because the holder of its name answers"
+	nodeReplaced   = "process that found its name taken"
+	nodeReclaimed  = "process that took its name back"
+	nodeRemoved    = "node that was removed"
 )
 
-// addSpares adds the machines that are no nodes yet, and gives the founders the directory.
+// addSpares adds the machines that are no nodes yet. All disks are empty.
 func (c *cluster) addSpares() {
 	ch := &changes{c: c, facts: directory.New(&c.topology), names: len(c.hosts)}
-	c.changes, ch.facts.Founding = ch, 1
-	for _, h := range c.hosts {
-		h.file = &directory.File{Disk: c.w.rand.Uint64() | 1, Name: h.name}
-		ch.facts.AddFounder(h.file.Disk)
-		ch.facts.Take(directory.Claim{Self: h.fact(), Held: true}, directory.HolderUnknown)
-	}
-	for _, h := range c.hosts {
-		h.file.Directory = ch.facts.Clone()
-	}
+	c.changes = ch
 	for _, group := range c.topology.Groups {
 		ch.addLineage(group.Members)
 	}
-	ch.present.set(topologyReply(&ch.facts))
+	ch.present.set(topologyReply(&ch.facts, &ch.facts))
 	for range c.plan.Spares {
 		h := c.addHost()
 		h.down = true
@@ -50,6 +47,58 @@ func (c *cluster) addSpares() {
 			}
 		}
 	}
+}
+
+// bootstrap checks that a new founding number is the only one.
+func (ch *changes) bootstrap(number uint64) {
+	c := ch.c
+	if ch.facts.Served() || slices.ContainsFunc(c.hosts, func(h *host) bool { return h.founding() != 0 && h.founding() != number }) {
+		c.w.fail("a second cluster is bootstrapped")
+	}
+	ch.facts = directory.New(&c.topology)
+	ch.facts.Founding = number
+	c.situations[bootstrapped]++
+}
+
+// founding returns the founding number on the disk of a host, or 0.
+func (h *host) founding() uint64 {
+	if h.file == nil {
+		return 0
+	}
+	return h.file.Directory.Founding
+}
+
+// needsJoin decides whether a host with an empty disk starts with --join. One of the first nodes
+// needs that only if no other one of them remembers the cluster: they could bootstrap a second one.
+func (c *cluster) needsJoin(h *host) bool {
+	first := func(h *host) bool {
+		_, listed := c.topology.Node(h.name)
+		return listed
+	}
+	remembered := slices.ContainsFunc(c.hosts, func(other *host) bool { return other.name != h.name && first(other) && other.founding() != 0 })
+	return !first(h) || c.changes.facts.Served() && (!remembered || c.w.chance(0.3))
+}
+
+// countNamed counts the way in which a data directory has got its name.
+func (c *cluster) countNamed(h *host) {
+	switch _, known := c.changes.facts.Node(h.name); {
+	case h.file.Name != "" || h.node.known().Founder(h.file.Disk):
+	case !known:
+		c.situations[nodeJoined]++
+	case h.joins:
+		c.situations[nodeRejoined]++
+	default:
+		c.situations[nodeEmptied]++
+	}
+}
+
+// resolve is the name service. The name of a node is also that of its machine.
+func (c *cluster) resolve(name string) netip.Addr {
+	if i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == name }); i >= 0 {
+		return c.hosts[i].ip
+	}
+	ip, _ := netip.ParseAddr(name) // the name of a node that has gone has no address
+	return ip
 }
 
 // twinned reports whether two machines have a name.
@@ -70,7 +119,6 @@ func (c *cluster) join(h *host) {
 	for _, s := range h.seats {
 		s.lost, s.wiped = false, false
 	}
-	c.situations[nodeJoined]++
 	c.start(h)
 }
 
@@ -125,6 +173,11 @@ func (c *cluster) readdress(h *host) {
 			c.net.close(s.port)
 		}
 		h.ip = ip
+		for _, other := range c.hosts {
+			if n := other.node; n != nil && n.core != nil {
+				n.after(c.w.between(0, 200*wire.Millisecond), n.save) // it resolves the names again
+			}
+		}
 		c.situations[nodeMoved]++
 		return
 	}
@@ -180,7 +233,7 @@ func (n *nemesis) twin() func() {
 	case c.w.chance(0.7):
 		inside := map[int]bool{first.id: true, c.anyHost().id: c.w.chance(0.5)}
 		inside[spares[0].id] = false
-		keep := c.w.between(holderPatience, 2*holderPatience)
+		keep := c.w.between(gossip.HolderPatience, 2*gossip.HolderPatience)
 		c.net.part(first.id, spares[0].id, keep)
 		c.net.isolate(inside, len(c.hosts), true, true)
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -28,9 +28,10 @@ var allMembers = txn.ScanRequest{Start: []byte("m"), End: []byte("n")}
 const scanOneRound = "scan of several shards in one round"
 
 // changeSet adds a member if there is room, removes one, or only scans, like the SDK's Scan.
-func (c *client) changeSet() {
+func (c *client) changeSet() { c.useSet(c.s.w.rand.Intn(4) == 0) }
+
+func (c *client) useSet(looks bool) {
 	a := c.begin()
-	looks := c.s.w.rand.Intn(4) == 0
 	a.scan(looks, func() {
 		var in, out []string
 		for i := range candidates {
@@ -50,7 +51,7 @@ func (c *client) changeSet() {
 		default:
 			a.put(out[r.Intn(len(out))], c.unique())
 		}
-		if !a.consistent {
+		if !a.consistent || !looks {
 			a.commit()
 			return
 		}
@@ -64,10 +65,10 @@ func (c *client) changeSet() {
 // scan scans the set and then calls then, unless the scan fails. The history has a read of every
 // possible member.
 func (a *attempt) scan(linearizable bool, then func()) {
-	found, request := map[string]string{}, a.c.membersAt(0)
+	found, request := map[string]string{}, a.c.membersAt(a.c.update.moment())
 	request.Linearizable = linearizable
 	a.c.scanAll(request, found, a.note, func(done coordinator.Completion) {
-		if done.Result != coordinator.ResultValues {
+		if a.c.update.note(&done); done.Result != coordinator.ResultValues {
 			a.end(check.Aborted)
 			return
 		}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 

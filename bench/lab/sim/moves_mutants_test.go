@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // The checkers of runs with moves notice mistakes.

@@ -1,12 +1,10 @@
 package sim
 
 import (
-	"slices"
-
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // slotFaults are what an operator does in a run with moves. The first three begin moves.
@@ -85,36 +83,9 @@ func (c *cluster) recoverUnused() {
 func (s *simulation) reshard() (group wire.GroupID) {
 	reached := false
 	s.c.moves.await(func(g wire.GroupID) { group, reached = g, true })
-	for range 4 {
-		for range 10 {
-			if s.nemesis.injectOne(slotFaults[:3]) {
-				break
-			}
-		}
-		s.w.after(3*lossRetry, func() {})
-		if s.w.run(s.w.now.Add(3*lossRetry), func() bool { return reached }) {
-			break
-		}
-	}
+	s.planUntil(&reached, slotFaults[:3], 4, 3*lossRetry)
 	s.c.moves.ambush = nil
 	return group
-}
-
-// proposeWish returns the plan for members and slots after that of a node.
-func (n *nemesis) proposeWish(at *node, wish directory.Wish) (directory.Plan, bool) {
-	c, d := n.c, at.stored
-	for _, fact := range d.Nodes {
-		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == fact.Name })
-		if now, _ := c.changes.facts.Node(fact.Name); i < 0 || now.Removed || c.hosts[i].dead {
-			wish.Drained = append(slices.Clip(wish.Drained), fact.Name)
-		} else if !c.hosts[i].answers() {
-			wish.Down = append(wish.Down, fact.Name)
-		}
-	}
-	p, err := d.NextPlan(wish)
-	p.Counter, p.ID = d.Plan.Counter+1, c.w.rand.Uint64()
-	founded := !slices.ContainsFunc(d.Shards[:c.plan.Groups], func(s directory.Shard) bool { return !s.Served })
-	return p, err == nil && founded && len(p.Members) <= c.plan.mostGroups() && (!c.changes.faults || c.changes.allows(p))
 }
 
 // planShards gives a node a plan with more shards than it has planned so far, or fewer.
@@ -124,7 +95,7 @@ func (n *nemesis) planShards(at *node, more int) func() {
 	}
 	had := len(at.stored.Staying())
 	shards := max(1, min(had+more, mostOwners))
-	p, ok := n.proposeWish(at, directory.Wish{Shards: shards, Even: n.c.plan.Changes})
+	p, ok := n.propose(at, directory.Wish{Shards: shards, Even: n.c.plan.Changes})
 	if !ok || shards == had {
 		return nil
 	}
@@ -144,12 +115,12 @@ func (n *nemesis) dealSlots() func() {
 		return nil
 	}
 	staying := at.stored.Staying()
-	p, ok := n.proposeWish(at, directory.Wish{})
+	p, ok := n.propose(at, directory.Wish{})
 	if !ok || len(staying) == 1 {
 		return nil
 	}
 	p.Slots = make([]slots.Set, len(p.Members))
-	const eighth = shard.Slots / 8
+	const eighth = topology.Slots / 8
 	for i, part := range n.c.w.rand.Perm(8) {
 		g := staying[i%len(staying)]
 		p.Slots[g] = p.Slots[g].Union(slots.Between(uint32(part)*eighth, uint32(part+1)*eighth))
@@ -173,7 +144,7 @@ func (n *nemesis) twoSlotPlans() func() {
 	if other == nil || one == other || n.planShards(one, 1) == nil {
 		return nil
 	}
-	if n.planShards(other, []int{-1, 2}[c.w.rand.Intn(2)]) != nil && one.known.Plan.Counter == other.known.Plan.Counter {
+	if n.planShards(other, []int{-1, 2}[c.w.rand.Intn(2)]) != nil && one.known().Plan.Counter == other.known().Plan.Counter {
 		c.situations[plansAtOnce]++
 	}
 	apart := c.w.between(0, 400*wire.Millisecond)

@@ -59,7 +59,7 @@ func (r role) lost() string { return "accepted loss of a " + r.side + " " + stri
 
 // moveSituations lists the situations of the runs of a mode with moves.
 func moveSituations(m Mode) []Situation {
-	all := slices.Concat(within(always, shardAdded, shardRemoved, slotsTaken, slotsReturned, slotsBothWays, callMoved, callOfOldClient, expiringMoved),
+	all := slices.Concat(within(always, bootstrapped, shardAdded, shardRemoved, slotsTaken, slotsReturned, slotsBothWays, callMoved, callOfOldClient, expiringMoved),
 		within(enough, copyAgain, readOutlasted, callOfStaleClient, watchMoved, pastAcrossMove))
 	fault := role.leaderDies
 	switch {
@@ -68,7 +68,7 @@ func moveSituations(m Mode) []Situation {
 	case m.Loss:
 		fault, all = role.lost, append(all, within(enough, continued, copyAfterRelease)...)
 	default:
-		all = append(all, within(enough, moveCancelled, plansAtOnce)...)
+		all = append(all, within(enough, nodeEmptied, moveCancelled, plansAtOnce)...)
 		all = append(all, within(soon, copyAfterRelease)...)
 	}
 	for _, step := range moveSteps {

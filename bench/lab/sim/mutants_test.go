@@ -5,11 +5,13 @@ package sim
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // mistakes are known ways to be wrong that only the whole shows, or that the whole should show too.
 var mistakes = []string{
+	"no-turns",
+	"no-held-moments",
 	"absent-unvalidated",
 	"yes-times-out",
 	"forget-at-commit",
@@ -57,7 +59,7 @@ func TestMutants(t *testing.T) {
 		return ""
 	}))
 	mutant.Catch(t, "snapshot-loses-state", "two power cuts", func() string { return cutPowerTwice(t) })
-	mutant.Catch(t, "cold-start-without-merge", "power cuts in the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
+	mutant.Catch(t, "cold-start-without-merge", "power cuts in the simulator", mutant.Seeds(5*mutantSeeds, func(seed int64) string {
 		if _, err := runRollback(seed); err != nil {
 			return err.Error()
 		}
@@ -77,6 +79,17 @@ func TestMutants(t *testing.T) {
 	for _, name := range mistakes {
 		mutant.Catch(t, name, "the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
 			if _, err := Run(seed); err != nil {
+				return err.Error()
+			}
+			return ""
+		}))
+	}
+}
+
+func TestMutantRevivals(t *testing.T) {
+	for _, name := range []string{"failed-proposal-not-held", "proposal-fails-provisionally"} {
+		mutant.Catch(t, name, "a power cut in the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
+			if err := runRevival(seed); err != nil {
 				return err.Error()
 			}
 			return ""

@@ -5,7 +5,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/anodekv/anode/internal/pathmtu"
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )

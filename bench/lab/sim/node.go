@@ -4,75 +4,88 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/hosting"
-	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/internal/shard/hosting"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // The times of shard/server.
-const (
-	askEvery, askSoon      = wire.Second, 50 * wire.Millisecond
-	dutiesEvery, busyEvery = wire.Second, 20 * wire.Millisecond
-	holderPatience         = wire.Second
-	startingTime           = 10 * wire.Second
-	silentAfter            = 2 * askEvery
-)
+const dutiesEvery, busyEvery = wire.Second, 20 * wire.Millisecond
 
 // node is the process on a host in a run with changes. It stands for shard/server, and leaves all
-// decisions to the packages directory and hosting, as that does. It does not agree on the founding
-// number: the founders have it on their disks.
+// decisions to the packages gossip, directory and hosting, as that does.
 type node struct {
-	c     *cluster
-	host  *host
-	claim directory.Claim
-	// known has all facts, and stored those that are on disk. Replicas get only the latter, once it
-	// says that the process has its name.
-	known   directory.Directory
-	stored  *directory.Directory
-	saving  bool
-	duties  directory.Host
-	peers   map[string]peer
-	holder  holder
-	began   wire.Time
-	first   wire.Time // when it first had the facts of another node
-	askAt   wire.Time
-	dutyAt  wire.Time
-	repeats bool   // it asks once more soon, because it has had news
-	disks   uint32 // the count of data directories with which it has taken the name
-}
-
-// peer is what a node remembers of the last message of another one.
-type peer struct {
-	disk  uint64
-	heard wire.Time
-}
-
-// holder is the process that the directory has under the name of a node that starts.
-type holder struct {
-	fact    directory.Node
-	since   wire.Time
-	answers bool
+	c    *cluster
+	host *host
+	core *gossip.Core // nil while it asks for the directory of the cluster to join
+	view *gossip.View
+	// stored has the facts of the view. It is nil until the process has its name, and that is on
+	// disk.
+	stored *directory.Directory
+	// named: it has its name. saving: it writes its file. unsaved: it has to do that again.
+	named, saving, unsaved bool
+	duties                 directory.Host
+	tickAt, dutyAt         wire.Time
+	disks                  uint32 // the count of data directories with which it has taken the name
 }
 
 // startNode starts the process of a host.
 func (c *cluster) startNode(h *host) {
-	if h.file == nil {
-		h.file = &directory.File{Disk: c.w.rand.Uint64() | 1}
-	}
-	n := &node{c: c, host: h, known: h.file.Directory.Clone(), duties: directory.Host{Name: h.name}, peers: map[string]peer{}, began: c.w.now}
-	n.claim = directory.Claim{Self: h.fact(), Held: h.file.Name != "", Reclaim: h.reclaims}
+	n := &node{c: c, host: h, duties: directory.Host{Name: h.name}}
 	h.node = n
-	n.keepName()
-	n.askIn(0)
+	if h.file == nil {
+		h.file, h.joins = &directory.File{Disk: c.draw(), Directory: directory.New(&c.topology)}, c.needsJoin(h)
+	}
+	if h.joins && h.file.Name == "" {
+		n.join()
+	} else {
+		n.begin(h.file.Directory.Founding != 0)
+	}
 }
 
-// fact describes the process of a host.
-func (h *host) fact() directory.Node {
-	return directory.Node{Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), IP: h.ip, Port: basePort}
+func (c *cluster) draw() uint64 { return c.w.rand.Uint64() | 1 }
+
+// join asks any machine for the directory, as a command does, until one gives it. An operator adds
+// nodes only to a cluster that has served.
+func (n *node) join() {
+	if n.core != nil {
+		return
+	}
+	if n.c.changes.facts.Served() {
+		n.askToJoin(netip.AddrPortFrom(n.c.anyHost().ip, basePort), 0)
+	}
+	n.after(busyEvery/2, n.join)
+}
+
+func (n *node) askToJoin(at wire.Addr, proof wire.Op) {
+	n.send(basePort-1, gossip.Message{Addr: at, Header: wire.Header{Kind: wire.KindFounding, Chosen: proof}, News: &directory.News{}})
+}
+
+// begin starts the core from the file. The configuration has the names of the present nodes as
+// hosts, and facts have only addresses.
+func (n *node) begin(recalled bool) {
+	c, h := n.c, n.host
+	cfg := gossip.Config{
+		FoundingWait: c.w.between(0, gossip.AskSoon), Recalled: recalled,
+		Proofs: wire.NewAddressProofs(c.keys.Replica), Resolved: c.resolve, Draw: c.draw,
+	}
+	for _, other := range c.hosts {
+		if other.name != "" && other.name != h.name {
+			cfg.Seeds = append(cfg.Seeds, topology.Node{Name: other.name, Host: other.name, Port: basePort})
+		}
+	}
+	cfg.Listed = cfg.Seeds
+	cfg.Claim = directory.Claim{Held: h.file.Name != "", Reclaim: h.reclaims, Self: directory.Node{
+		Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), Port: basePort, Founds: !h.joins && h.name == gossip.FounderOf(c.topology.Nodes),
+	}}
+	n.core = gossip.New(cfg, *h.file)
+	n.store(n.core.File())
+	n.core.Start(h.clock.read(c.w.now).Now)
+	n.tick()
 }
 
 // answers reports whether the host runs a process that has its name.
@@ -106,183 +119,124 @@ func (n *node) within(d wire.Duration, at *wire.Time, do func()) {
 	})
 }
 
-func (n *node) askIn(d wire.Duration) { n.within(d, &n.askAt, n.ask) }
-
 func (n *node) workIn(d wire.Duration) { n.within(d, &n.dutyAt, n.work) }
 
-// ask exchanges the facts with all other nodes. Their names resolve to their present addresses.
-func (n *node) ask() {
-	if n.keepName(); n.host.node != n {
+// tick carries out what the core has ready.
+func (n *node) tick() {
+	h := n.host
+	pause := n.core.Tick(h.clock.read(n.c.w.now).Now)
+	n.within(wire.Duration(float64(pause)/h.clock.rate), &n.tickAt, n.tick)
+	ready := n.core.Ready()
+	for _, m := range ready.Send {
+		n.send(basePort, m)
+	}
+	if ready.Named {
+		n.named = true
+		n.c.countNamed(h)
+	}
+	if r := ready.Refusal; r != nil {
+		*h.file, _ = n.core.File()
+		n.c.refused(h, r.Verdict, r.Holder.Disks == n.disks && r.Holder.Disk != r.Self.Disk)
+	} else if ready.Save {
+		if own, _ := n.known().Node(h.name); own.Disk == h.file.Disk {
+			n.disks = own.Disks
+		}
+		n.save()
+	}
+}
+
+// send sends a message from a port to whichever machine has its address.
+func (n *node) send(port uint16, m gossip.Message) {
+	c, to := n.c, m.Addr
+	i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.ip == to.Addr() })
+	if i < 0 {
 		return
 	}
-	for _, other := range n.c.hosts {
-		if other.name != "" && other.name != n.host.name {
-			n.send(other, func(theirs *node) { theirs.send(n.host, func(*node) {}) })
-		}
-	}
-	n.askHolder()
-	if n.repeats || n.stored == nil {
-		n.askIn(askSoon)
-	}
-	n.repeats = false
-	n.askIn(askEvery)
-}
-
-// send sends the facts to the process of another host, which then calls then.
-func (n *node) send(to *host, then func(*node)) {
-	facts, self := n.known.Clone(), n.claim.Self
-	n.c.net.carry(n.host.id, to.id, func() {
-		if theirs := to.node; theirs != nil && !to.paused {
-			if facts.Founding != 0 {
-				theirs.peers[self.Name] = peer{self.Disk, n.c.w.now}
-				theirs.merge(&facts)
-			}
-			if to.node == theirs {
-				then(theirs)
-			}
-		}
-	})
-}
-
-// merge takes the facts of another node, or of a command.
-func (n *node) merge(facts *directory.Directory) {
-	if n.known.Founding == 0 {
-		n.known, n.first = facts.Clone(), n.c.w.now
-	} else if !n.known.Merge(facts) && n.stored != nil {
-		return
-	}
-	n.keepName()
-	n.save()
-}
-
-// keepName takes the name, and ends the process if it cannot have it.
-func (n *node) keepName() {
-	now := n.c.w.now
-	informed := n.claim.Held || 2*len(n.peers) >= len(n.known.Nodes)-1 || now.Sub(n.first) >= holderPatience
-	if n.known.Founding == 0 || !informed {
-		return
-	}
-	fact, _ := n.known.Node(n.host.name)
-	state := directory.HolderUnknown
-	switch h := &n.holder; {
-	case h.fact != fact:
-	case h.answers:
-		state = directory.HolderAnswers
-	case now.Sub(h.since) >= holderPatience:
-		state = directory.HolderSilent
-	}
-	n.claim.Starting = n.stored == nil || now.Sub(n.began) < startingTime
-	switch verdict, news := n.known.Take(n.claim, state); verdict {
-	case directory.NameHeld:
-		own, _ := n.known.Node(n.host.name)
-		n.disks = own.Disks
-		if n.claim.Held, n.holder = true, (holder{}); news || n.stored == nil {
-			n.save()
-		}
-	case directory.AskHolder:
-		if n.holder.fact != fact {
-			n.holder = holder{fact: fact, since: now}
-			n.askHolder()
-		}
-	default:
-		n.c.refused(n.host, verdict, fact.Disks == n.disks && fact.Disk != n.claim.Self.Disk)
-	}
-}
-
-// askHolder asks who has the address of the holder, if the process waits for that.
-func (n *node) askHolder() {
-	fact, net := n.holder.fact, n.c.net
-	for _, other := range n.c.hosts {
-		if other.ip != fact.IP || other == n.host {
-			continue
-		}
-		net.carry(n.host.id, other.id, func() {
-			if other.node != nil && !other.paused && other.name == fact.Name && other.ip == fact.IP {
-				net.carry(other.id, n.host.id, func() { n.holder.answers = n.holder.answers || n.holder.fact == fact })
+	m.Addr, m.Bytes = netip.AddrPortFrom(n.host.ip, port), wire.MaxBody
+	for again := true; again; again = c.w.chance(c.net.duplicate) {
+		c.net.carry(n.host.id, i, func() {
+			if h := c.hosts[i]; h.node != nil && h.ip == to.Addr() {
+				h.node.receive(to.Port(), &m)
 			}
 		})
+	}
+}
+
+// receive takes a message. While the process joins, only the port from which it asks is open.
+func (n *node) receive(port uint16, m *gossip.Message) {
+	switch t := n.host.clock.read(n.c.w.now); {
+	case n.host.paused:
+		n.after(busyEvery, func() { n.receive(port, m) })
+	case (port == basePort) != (n.core != nil):
+	case n.core != nil:
+		n.core.Step(t.Now, t.Wall, m)
+		n.tick()
+	case m.News.Proof != 0:
+		n.askToJoin(m.Addr, m.News.Proof)
+	case m.News.Directory.Founding != 0 && !m.News.Doubtful:
+		n.host.file.Directory = m.News.Directory
+		n.begin(false)
+	}
+}
+
+// known returns all facts of the node, also those that are not on disk yet.
+func (n *node) known() *directory.Directory {
+	file, _ := n.core.File()
+	return &file.Directory
+}
+
+// command takes the facts of a command.
+func (n *node) command(facts directory.Directory) {
+	n.core.Command(n.host.clock.read(n.c.w.now).Now, facts)
+	n.tick()
+}
+
+// update lets a replica add facts.
+func (n *node) update(add func(*directory.Directory) bool) {
+	if n.core.Update(add) {
+		n.save()
+		n.within(0, &n.tickAt, n.tick)
 	}
 }
 
 // save writes the facts to the disk, which takes some time, and rarely long. Other nodes hear of
 // them at once, so a crash can take a fact from its author and leave it with others.
 func (n *node) save() {
-	if n.host.node != n || n.saving {
+	n.unsaved = n.saving
+	if n.saving {
 		return
 	}
-	n.saving, n.repeats = true, true
-	n.askIn(0)
-	w := n.c.w
+	n.saving = true
+	w, named := n.c.w, n.named
 	delay := w.between(100*wire.Microsecond, 3*wire.Millisecond)
 	if w.chance(0.05) {
 		delay = w.between(0, 300*wire.Millisecond)
 	}
+	file, digest := n.core.File()
 	n.after(delay, func() {
-		facts := n.known.Clone()
-		n.saving, n.host.file.Directory = false, facts
-		if fact, _ := facts.Node(n.host.name); n.claim.Held && fact.Disk == n.claim.Self.Disk && fact.IP == n.host.ip {
-			n.stored, n.host.file.Name, n.host.reclaims = &facts, n.host.name, false
-			n.c.changes.learn(&facts)
-			n.askIn(0)
+		n.store(file, digest)
+		if named && n.stored != &n.view.Directory {
+			n.stored, n.host.reclaims = &n.view.Directory, false
+			n.c.changes.learn(n.stored)
 			n.workIn(0)
 		}
+		n.saving = false
+		if n.unsaved {
+			n.save()
+		}
+		n.tick()
 	})
 }
 
-// publish adds the members of a group to the facts.
-func (n *node) publish(g wire.GroupID, m paxos.Membership) {
-	if n.known.AddShard(directory.Shard{ID: g, Epoch: m.Epoch, Served: true, Members: m.Names}) {
-		n.save()
-	}
-}
-
-// update lets a leader add facts about slots and shards.
-func (n *node) update(add func(*directory.Directory) bool) {
-	if add(&n.known) {
-		n.save()
-	}
-}
-
-// members returns the members of a group by the facts on the disk. A removed group has none.
-func (n *node) members(g wire.GroupID) []string {
-	if n.stored.Slots.Removed(g) {
-		return nil
-	}
-	return n.stored.Shard(g).Members
+func (n *node) store(file directory.File, digest uint64) {
+	*n.host.file, n.view = file, n.core.Stored(file.Directory, digest)
 }
 
 // news returns what the replica of a group has to know.
 func (n *node) news(g wire.GroupID) *hosting.News {
-	d, now := n.stored, n.c.w.now
-	news := &hosting.News{Name: n.host.name, Directory: d, Shard: g, Nodes: map[string]wire.Addr{}}
-	addr := func(name string, g wire.GroupID) wire.Addr {
-		if fact, _ := d.Node(name); fact.IP.IsValid() && !fact.Displaced {
-			return netip.AddrPortFrom(fact.IP, fact.Node().ReplicaPort(shard.ID(g)))
-		}
-		return wire.Addr{}
-	}
-	for _, fact := range d.Nodes {
-		if a := addr(fact.Name, g); a.IsValid() && !fact.Removed {
-			news.Nodes[fact.Name] = a
-		}
-		if fact.Name != n.host.name && now.Sub(max(n.began, n.peers[fact.Name].heard)) > silentAfter {
-			news.Silent = append(news.Silent, fact.Name)
-		}
-	}
-	for _, s := range d.Shards {
-		var addrs []wire.Addr
-		for _, name := range n.members(s.ID) {
-			addrs = append(addrs, addr(name, s.ID))
-		}
-		news.Groups = append(news.Groups, addrs)
-	}
-	disks := []uint64{n.claim.Self.Disk}
-	for _, name := range d.Shard(g).Members {
-		disks = append(disks, n.peers[name].disk)
-	}
-	news.MayHaveServed = d.MayHaveServed(g, disks)
-	news.Leader = n.duties.Leader(n.host.clock.read(now).Now, d, g)
-	return news
+	news := hosting.NewsOf(n.core, n.view, g)
+	news.Leader = n.duties.Leader(n.host.clock.read(n.c.w.now).Now, n.stored, g)
+	return &news
 }
 
 // work tells the replicas what the node knows, and starts and deletes replicas.
@@ -360,18 +314,7 @@ func (s *hosted) delete() bool {
 	return true
 }
 
-// topologyReply returns what a node with some facts tells clients.
-func topologyReply(d *directory.Directory) txn.TopologyReply {
-	reply := txn.TopologyReply{Topology: d.Topology()}
-	if d.Resharded() {
-		reply.Founded, reply.Slots = d.Map.Shards, d.Slots
-	}
-	for _, s := range d.Shards {
-		reply.Epochs = append(reply.Epochs, s.Epoch)
-	}
-	for _, n := range reply.Topology.Nodes {
-		fact, _ := d.Node(n.Name)
-		reply.Versions = append(reply.Versions, txn.NodeVersion{Disks: uint64(fact.Disks), Disk: fact.Disk, Starts: fact.Starts})
-	}
-	return reply
+// topologyReply returns what a node with some facts tells clients, with addresses as hosts.
+func topologyReply(stored, known *directory.Directory) txn.TopologyReply {
+	return (&gossip.View{Directory: *stored, Topology: stored.Topology()}).TopologyReply(known.Slots)
 }

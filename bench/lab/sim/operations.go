@@ -76,12 +76,16 @@ func (c *client) add() {
 		a.operate(tickets, txn.OpAdd, "1", "")
 		a.commit()
 	default:
-		a.adds = true
-		for _, key := range sums {
-			a.operate(key, txn.OpAdd, "1", "")
-		}
-		a.commit()
+		a.addToSums()
 	}
+}
+
+func (a *attempt) addToSums() {
+	a.adds = true
+	for _, key := range sums {
+		a.operate(key, txn.OpAdd, "1", "")
+	}
+	a.commit()
 }
 
 // operated checks a committed transaction with operations.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -70,33 +70,21 @@ func (n *nemesis) read() *node {
 	return nil
 }
 
-// propose returns the plan after that of a node. It leaves out the drained nodes.
-func (n *nemesis) propose(at *node, replicas int, drained ...string) (directory.Plan, bool) {
+// propose returns the plan for members and slots after that of a node.
+func (n *nemesis) propose(at *node, wish directory.Wish) (directory.Plan, bool) {
 	c, d := n.c, at.stored
-	if c.plan.Moves {
-		return n.proposeWish(at, directory.Wish{Replicas: replicas, Even: len(drained) == 0, Drained: drained})
-	}
-	planner := directory.Planner{Wanted: d.Plan.Members, Replicas: replicas, Even: len(drained) == 0}
 	for _, fact := range d.Nodes {
 		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == fact.Name })
-		if now, _ := c.changes.facts.Node(fact.Name); i >= 0 && !now.Removed && !c.hosts[i].dead && !slices.Contains(drained, fact.Name) {
-			planner.Nodes = append(planner.Nodes, directory.Candidate{Name: fact.Name, Down: !c.hosts[i].answers()})
+		if now, _ := c.changes.facts.Node(fact.Name); i < 0 || now.Removed || c.hosts[i].dead {
+			wish.Drained = append(slices.Clip(wish.Drained), fact.Name)
+		} else if !c.hosts[i].answers() {
+			wish.Down = append(wish.Down, fact.Name)
 		}
 	}
-	for _, s := range d.Shards {
-		if !s.Served {
-			return directory.Plan{}, false
-		}
-		planner.Members = append(planner.Members, s.Members)
-	}
-	members, err := planner.Plan()
-	for g := range members {
-		if len(members[g]) == 1 {
-			members[g] = nil
-		}
-	}
-	p := directory.Plan{Counter: d.Plan.Counter + 1, ID: c.w.rand.Uint64(), Members: members, Drained: drained}
-	return p, err == nil && (!c.changes.faults || c.changes.allows(p))
+	p, err := d.NextPlan(wish)
+	p.Counter, p.ID = d.Plan.Counter+1, c.w.rand.Uint64()
+	founded := !slices.ContainsFunc(d.Shards[:c.plan.Groups], func(s directory.Shard) bool { return !s.Served })
+	return p, err == nil && founded && len(p.Members) <= c.plan.mostGroups() && (!c.changes.faults || c.changes.allows(p))
 }
 
 // publish gives a plan to a node, as a command does that is interrupted then.
@@ -108,9 +96,9 @@ func (n *nemesis) publish(at *node, p directory.Plan) {
 		ch.plans = []directory.Plan{ch.facts.Plan}
 	}
 	ch.plans = append(ch.plans, p)
-	facts := at.known.Clone()
+	facts := at.known().Clone()
 	facts.AddPlan(p)
-	at.merge(&facts)
+	at.command(facts)
 	if ch.faults && n.c.plan.Changes && n.c.w.chance(0.7) {
 		n.layAmbush()
 	}
@@ -124,7 +112,7 @@ func (n *nemesis) change(replicas int, drained ...string) func() {
 	if len(at.stored.Shards[0].Members) == 1 && len(drained) == 0 {
 		replicas = max(replicas, 3)
 	}
-	p, ok := n.propose(at, replicas, drained...)
+	p, ok := n.propose(at, directory.Wish{Replicas: replicas, Even: len(drained) == 0, Drained: drained})
 	if !ok {
 		return nil
 	}
@@ -194,7 +182,7 @@ func (ch *changes) needs(name string) (wanted, member bool) {
 	d := directory.Directory{Shards: ch.facts.Shards, Slots: ch.facts.Slots}
 	for _, h := range ch.c.hosts {
 		if h.answers() {
-			d.AddPlan(h.node.known.Plan)
+			d.AddPlan(h.node.known().Plan)
 		}
 	}
 	for s := range d.Live() {
@@ -207,10 +195,10 @@ func (ch *changes) needs(name string) (wanted, member bool) {
 // cancel replaces the plan by one that wants no change.
 func (n *nemesis) cancel() func() {
 	at := n.read()
-	if at == nil || at.known.Plan.Members == nil {
+	if at == nil || at.known().Plan.Members == nil {
 		return nil
 	}
-	n.publish(at, directory.Plan{Counter: at.known.Plan.Counter + 1, ID: n.c.w.rand.Uint64()})
+	n.publish(at, directory.Plan{Counter: at.known().Plan.Counter + 1, ID: n.c.w.rand.Uint64()})
 	return func() {}
 }
 
@@ -220,8 +208,8 @@ func (n *nemesis) twoPlans() func() {
 	if one == nil || other == nil || one == other {
 		return nil
 	}
-	first, ok := n.propose(one, 0, n.anyMember())
-	second, ok2 := n.propose(other, []int{0, 3, 5}[n.c.w.rand.Intn(3)], n.anyMember())
+	first, ok := n.propose(one, directory.Wish{Drained: []string{n.anyMember()}})
+	second, ok2 := n.propose(other, directory.Wish{Replicas: []int{0, 3, 5}[n.c.w.rand.Intn(3)], Drained: []string{n.anyMember()}})
 	if !ok || !ok2 {
 		return nil
 	}
@@ -244,11 +232,11 @@ func (n *nemesis) remove() func() {
 	}) {
 		return nil
 	}
-	facts := at.known.Clone()
+	facts := at.known().Clone()
 	fact, _ := c.changes.facts.Node(h.name)
 	facts.AddNode(fact.Removal())
 	c.changes.facts.AddNode(fact.Removal())
-	at.merge(&facts)
+	at.command(facts)
 	return func() {
 		if spares := c.spares(); len(spares) > 1 && !n.over {
 			c.join(spares[0])

@@ -210,6 +210,9 @@ func (p *powerLoss) end() error {
 	if !p.await(healing, p.quiet) {
 		return p.failed("no rest: " + p.unrest())
 	}
+	if err := p.judgeProgress(); err != nil {
+		return err
+	}
 	if err := p.ledger.settle(); err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (s *hosted) countKernel() {
 }
 
 const (
-	// resumeOperations is the number of operations without faults after which offloads must work
+	// resumeOperations is the number of commits without faults after which offloads must work
 	// again.
 	resumeOperations = 60
 	// resumeShare is the share of their log entries that kernel programs must handle.
@@ -67,12 +67,12 @@ func (s *simulation) goOn() error {
 	if k.Offloads == replica.NoOffloads {
 		return nil
 	}
-	before, target := offloadWorkOf(s.c.groups), s.report.Operations()+resumeOperations
+	before, target := offloadWorkOf(s.c.groups), s.report.Committed+resumeOperations
 	s.stopping = false
 	for _, c := range s.clients {
 		c.next()
 	}
-	worked := s.w.run(s.w.now.Add(healing), func() bool { return s.report.Operations() >= target })
+	worked := s.w.run(s.w.now.Add(healing), func() bool { return s.report.Committed >= target })
 	s.stopping = true
 	if !s.w.run(s.w.now.Add(healing), s.quiet) || !worked {
 		return s.failed("the cluster does not serve after all faults are repaired: " + s.unrest())

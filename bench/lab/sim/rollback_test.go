@@ -42,7 +42,7 @@ type blackout struct {
 
 // All hosts of a release whose votes do not wait for disks lose power at once, and each shard
 // another part of its last moment. The shards roll back, and no transaction is lost in part.
-func TestRollback(t *testing.T) {
+func TestSlowRollback(t *testing.T) {
 	met := map[string]int{}
 	wanted := []string{coldStart, coldWithout, coldMerged, rolledBack}
 	missing := func() bool { return slices.ContainsFunc(wanted, func(name string) bool { return met[name] == 0 }) }

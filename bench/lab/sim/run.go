@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -128,12 +128,6 @@ func (s *simulation) finish(err error) (Report, error) {
 	return s.report, nil
 }
 
-func newSimulation(seed int64) *simulation { return newCutSimulation(seed, false, Cut{}) }
-
-func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
-	return Mode{Swarm: swarm}.newSimulation(seed, cut)
-}
-
 // newPlanned draws the plan of a seed, lets change adapt it, and builds the cluster.
 func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation {
 	w := newWorld(seed)
@@ -222,6 +216,9 @@ func (s *simulation) play() error {
 		return s.w.failed
 	}
 	if err := s.goOn(); err != nil {
+		return err
+	}
+	if err := s.judgeProgress(); err != nil {
 		return err
 	}
 	if err := s.c.contradictions(); err != nil {

@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // A failing run is made smaller, within its bound, and what is found fails again in the same way.

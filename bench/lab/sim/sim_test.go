@@ -26,7 +26,7 @@ func TestSeeds(t *testing.T) {
 }
 
 // A swarm meets every fault there is, its own ones too.
-func TestSwarm(t *testing.T) {
+func TestSlowSwarm(t *testing.T) {
 	met := map[string]int{}
 	for seed := int64(1); seed <= swarms; seed++ {
 		report, err := RunSwarm(seed)
@@ -44,7 +44,7 @@ func TestSwarm(t *testing.T) {
 	}
 }
 
-func TestSameSeedSameTrace(t *testing.T) {
+func TestSlowSameSeedSameTrace(t *testing.T) {
 	for name, run := range map[string]func(int64) (Report, error){"plain": Run, "swarm": RunSwarm} {
 		one, _ := run(42)
 		two, _ := run(42)
@@ -84,11 +84,17 @@ func TestAPanicFailsItsSeed(t *testing.T) {
 }
 
 // A run that meets too little does not count as one that met no mistake.
-func TestARunThatMeetsNothingFails(t *testing.T) {
+func TestSlowARunThatMeetsNothingFails(t *testing.T) {
 	s := newSimulation(3)
 	s.clients = s.clients[:1]
 	s.stopping = true // nobody begins anything
 	if _, err := s.run(); err == nil || !strings.Contains(err.Error(), "too few events: 0 operations") {
 		t.Error(err)
 	}
+}
+
+func newSimulation(seed int64) *simulation { return newCutSimulation(seed, false, Cut{}) }
+
+func newCutSimulation(seed int64, swarm bool, cut Cut) *simulation {
+	return Mode{Swarm: swarm}.newSimulation(seed, cut)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-func TestStateWordIsExhausted(t *testing.T) {
+func TestSlowStateWordIsExhausted(t *testing.T) {
 	if err := exhaustStateWord(); err != nil {
 		t.Error(err)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/seal"
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"

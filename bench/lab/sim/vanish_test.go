@@ -9,7 +9,7 @@ import (
 // A thousand clients vanish, each in the middle of a commit. What they held is settled and
 // forgotten: no transaction stays prepared, and sessions and records come back to what the living
 // need.
-func TestAThousandClientsVanish(t *testing.T) {
+func TestSlowAThousandClientsVanish(t *testing.T) {
 	const dead = 1000
 	seed := int64(9)
 	for ; newSimulation(seed).plan().Groups < 2; seed++ {

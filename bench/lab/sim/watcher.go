@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 	"github.com/anodekv/anode/txn/watch"
 )
@@ -39,7 +39,8 @@ const (
 // watcher is a client that keeps a copy of all keys, as the SDK's Follow does. It checks that
 //
 //   - stamps ascend, so that no commit comes twice;
-//   - each change is a version in the store, and the version before it is the one in the copy;
+//   - each change is a version in the store, and the version before it is the one in the copy.
+//     Merged additions share one version, and must count up to it one by one;
 //   - the sum of all accounts is right after each commit;
 //   - each acknowledged commit has come whole, unless a snapshot has replaced it;
 //   - the copy equals the store in the end.
@@ -50,6 +51,8 @@ type watcher struct {
 	placed bool
 	keys   map[string]string
 	last   txn.Stamp // of the copy
+	// changedAt has the time of each key's last change.
+	changedAt map[string]txn.Timestamp
 	// seen and acknowledged have the number of changed keys of commits. gaps are the stamps that
 	// snapshots have skipped: after the first one, and up to the second.
 	seen, acknowledged map[txn.Stamp]int
@@ -59,7 +62,7 @@ type watcher struct {
 // startWatcher starts a watch at the very beginning of the cluster.
 func (s *simulation) startWatcher() {
 	w := &watcher{client: newClient(s, s.plan().Clients+1), keys: map[string]string{}, seen: map[txn.Stamp]int{}, acknowledged: map[txn.Stamp]int{}}
-	w.tickEvery = 10 * wire.Millisecond
+	w.tickEvery, w.changedAt = 10*wire.Millisecond, map[string]txn.Timestamp{}
 	var shards []watch.Shard
 	for _, g := range w.s.c.groupIDs() {
 		shards = append(shards, watch.Shard{Group: g, Known: true})
@@ -147,6 +150,7 @@ func (w *watcher) replay() {
 			for _, of := range shards {
 				w.compare(c, of)
 			}
+			w.changedAt[string(c.Key)] = stamp.Time
 			if w.keys[string(c.Key)] = string(c.Value); c.Deleted {
 				delete(w.keys, string(c.Key))
 			}
@@ -168,11 +172,12 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 			continue
 		}
 		v, _ := state.Store().AtTime(c.Key, at)
-		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) || !w.s.c.hadExpiry(of.Group, &v, c.Expires) {
+		follows, precedes := w.amongAdditions(c, v.Value)
+		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) && !precedes || !w.s.c.hadExpiry(of.Group, &v, c.Expires) {
 			w.s.w.fail("%v: the watch shows %+v, and the store has %+v", s, c, v)
 		}
 		before, found := state.Store().AtTime(c.Key, at-1)
-		if value, has := w.keys[string(c.Key)]; has != (found && !before.Deleted) || value != string(before.Value) {
+		if value, has := w.keys[string(c.Key)]; !follows && (has != (found && !before.Deleted) || value != string(before.Value)) {
 			w.s.w.fail("%v: the watch has missed %q = %q before %v", s, c.Key, before.Value, c.Stamp)
 		}
 		if c.Expired {
@@ -188,6 +193,20 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 	}
 }
 
+// amongAdditions reports whether a change adds 1 to a sum after, and before, other parts of its
+// merged transaction. Each part has a stamp, and the store has only the value of the last one. A
+// missing last part shows at the next change of the key, or at the end.
+func (w *watcher) amongAdditions(c *txn.Change, stored []byte) (follows, precedes bool) {
+	key := string(c.Key)
+	old, _ := txn.ParseNumber([]byte(w.keys[key]))
+	shown, _ := txn.ParseNumber(c.Value)
+	last, _ := txn.ParseNumber(stored)
+	if !slices.Contains(sums, key) || shown != old+1 {
+		return false, false
+	}
+	return w.changedAt[key] == c.Stamp.Time, shown < last
+}
+
 func (w *watcher) checkAccounts() {
 	var sum int64
 	for i := range w.s.plan().Accounts {
@@ -201,7 +220,7 @@ func (w *watcher) checkAccounts() {
 
 // expectPart records a commit that a client has made, if the client knows its time. Each part of a
 // merged transaction is a commit of its own.
-func (w *watcher) expectPart(done *coordinator.Completion, part int, writes []txn.Write) {
+func (w *watcher) expectPart(done *coordinator.Completion, writes []txn.Write) {
 	if w == nil || done.Time == 0 {
 		return
 	}
@@ -209,7 +228,7 @@ func (w *watcher) expectPart(done *coordinator.Completion, part int, writes []tx
 	for i := range writes {
 		keys[string(writes[i].Key)] = true
 	}
-	w.acknowledged[txn.StampOf(done.ID, done.Time).OfPart(uint8(part))] = len(keys)
+	w.acknowledged[txn.StampOf(done.ID, done.Time).OfPart(uint8(done.Part))] = len(keys)
 }
 
 // judge waits until the watcher has all commits of a cluster without faults and writers.

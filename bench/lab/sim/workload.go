@@ -45,6 +45,9 @@ func (c *client) next() {
 	switch n := r.Intn(100); {
 	case c.s.w.chance(expiringShare):
 		c.useExpiring()
+	case c.s.w.chance(updateShare):
+		all := contestants()
+		c.contend(all[r.Intn(len(all))], func(check.Outcome) { c.done() })
 	case n < 12 && c.followsMove():
 		c.recallMove()
 	case n < 20:
@@ -85,10 +88,13 @@ func (c *client) next() {
 func (c *client) transfer() {
 	r, accounts := c.s.w.rand, c.s.plan().Accounts
 	from := r.Intn(accounts)
-	to := (from + 1 + r.Intn(accounts-1)) % accounts
+	c.transferBetween(from, (from+1+r.Intn(accounts-1))%accounts)
+}
+
+func (c *client) transferBetween(from, to int) {
 	a := c.begin()
 	a.read(false, func() {
-		amount := int64(1 + r.Intn(5))
+		amount := int64(1 + c.s.w.rand.Intn(5))
 		a.put(account(from), fmt.Sprint(balance(a.value[account(from)])-amount, " ", c.padded()))
 		a.put(account(to), fmt.Sprint(balance(a.value[account(to)])+amount, " ", c.unique()))
 		a.commit()

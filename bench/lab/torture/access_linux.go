@@ -11,8 +11,8 @@ import (
 
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (
@@ -32,7 +32,7 @@ func (r *run) prepareAccess(ctx context.Context) (err error) {
 	if err := r.lab.AddUser(ctx, loadUser, loadPrefixes...); err != nil {
 		return err
 	}
-	r.cluster.Key, _, err = access.ReadClientKeys(r.lab.CredentialFile(loadUser))
+	r.cluster.Key, _, err = keyfile.ReadClientKeys(r.lab.CredentialFile(loadUser))
 	return err
 }
 
@@ -88,7 +88,7 @@ func (t *accessTask) visit(ctx context.Context, name string) error {
 	if err := t.user(ctx, "add", name, "--write", first, "--out", file); err != nil {
 		return err
 	}
-	key, _, err := access.ReadClientKeys(file)
+	key, _, err := keyfile.ReadClientKeys(file)
 	if err != nil {
 		return err
 	}

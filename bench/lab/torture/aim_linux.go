@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // aim makes faults meet moves of slots. The command refuses a plan while a shard does not serve, so

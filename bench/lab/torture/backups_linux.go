@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // backups runs `anode backup --follow` beside each node, all into one directory. The methods of nil

@@ -170,6 +170,15 @@ func launch(ctx context.Context, l *netns.Lab, self string, t task) (*process, e
 	return p, json.NewEncoder(p.in).Encode(t)
 }
 
+// perform runs a task that ends by itself in a client process, and returns its result.
+func perform[R any](ctx context.Context, r *run, t task) (result R, err error) {
+	p, err := launch(ctx, r.lab, r.Self, t)
+	if err == nil {
+		err = p.finish(&result)
+	}
+	return result, err
+}
+
 // finish ends the process's task and reads its result.
 func (p *process) finish(result any) error {
 	_ = p.in.Close() // fails if the process has ended

@@ -8,7 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/shard/journal"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // makeDisks mounts a disk for each node, see [makeImage]. It first removes the disks of a run that
 // was killed.
-func makeDisks(name string, nodes int) (dir string, err error) {
+func makeDisks(name string, nodes int, size int64) (dir string, err error) {
 	dir = filepath.Join(disksDir, name)
 	if err := dropDisks(dir); err != nil {
 		return "", err
@@ -37,7 +38,7 @@ func makeDisks(name string, nodes int) (dir string, err error) {
 		if err := os.Mkdir(disk, 0o700); err != nil {
 			return "", err
 		}
-		if err := makeImage(disk); err != nil {
+		if err := makeImage(disk, size); err != nil {
 			return "", errors.Join(err, dropDisks(dir))
 		}
 	}
@@ -79,12 +80,10 @@ func DropDisks(name string) error { return dropDisks(filepath.Join(disksDir, nam
 // dropDisks unmounts and removes disks, and the shared memory of killed nodes. An error of one
 // disk, whose power may be off, does not keep the others.
 func dropDisks(dir string) (err error) {
-	journals, _ := filepath.Glob(filepath.Join(dir, "*", "journal-*")) // the patterns are valid
-	for _, path := range journals {
+	for _, path := range opendir.Glob(dir, "*/journal-*") {
 		err = errors.Join(err, journal.Remove(path))
 	}
-	disks, _ := filepath.Glob(filepath.Join(dir, "*"))
-	for _, disk := range disks {
+	for _, disk := range opendir.Glob(dir, "*") {
 		if e := unix.Unmount(disk, unix.MNT_DETACH); e != nil && !errors.Is(e, unix.EINVAL) { // not mounted
 			err = errors.Join(err, fmt.Errorf("%s: %w", disk, e))
 		}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
@@ -208,9 +208,9 @@ func (s *observer) watched(t *testing.T, do func(context.Context) error) []strin
 		t.Error(err)
 	}
 	wait.Sleep(t.Context(), 200*time.Millisecond) // clocks are read now and then
-	s.lookAtProcess()
 	stop()
 	eyes.Wait()
+	s.lookAtProcess()
 	for i, n := range s.lab.Nodes() {
 		s.seen[n.Name+" is another process"] = *n.Process != *nodes[i].Process
 	}

@@ -2,9 +2,10 @@ package torture
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/anodekv/anode/internal/base/fsync"
 )
 
 // FigureParts lists the parts of the measurement. Each has a cluster of its own.
@@ -160,8 +161,5 @@ func (f *Figures) Markdown(command string) string {
 func (f *Figures) Write(path, command string) error { return writeWhole(path, f.Markdown(command)) }
 
 func writeWhole(path, text string) error {
-	if err := os.WriteFile(path+".new", []byte(text), 0o644); err != nil { // #nosec G306: it is to be read
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return fsync.File{Path: path, Shared: true, Unsynced: true}.Replace([]byte(text))
 }

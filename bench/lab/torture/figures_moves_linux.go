@@ -11,8 +11,8 @@ import (
 
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -29,7 +29,7 @@ func (f *figures) moves(ctx context.Context) error { return f.compareMoves(ctx, 
 // shard keeps its first ones.
 func (f *figures) tag(ctx context.Context) error {
 	for i := 0; ; i++ {
-		if tag := fmt.Sprintf("{%d}", i); shard.SlotOf([]byte(tag)) == shard.Slots-1 {
+		if tag := fmt.Sprintf("{%d}", i); topology.SlotOf([]byte(tag)) == topology.Slots-1 {
 			return f.compareMoves(ctx, tag, &f.out.TagMove)
 		}
 	}

@@ -63,12 +63,14 @@ func (l *ledger) judge() (wrong []string, lost int) {
 	changed := map[string][]entry{}
 	for _, e := range l.Entries {
 		_, there := l.Stored[e.Name]
-		if e.Outcome == check.Committed && !there {
-			lost++
-			wrong = append(wrong, l.judgeAge(e)...)
-		} else if e.Outcome != check.Aborted || !there {
+		if e.Outcome == check.Aborted && there {
+			wrong = append(wrong, fmt.Sprintf("the transaction %q was reported as not applied, and has taken effect", e.Name))
+		}
+		if e.Outcome != check.Committed || there {
 			continue
 		}
+		lost++
+		wrong = append(wrong, l.judgeAge(e)...)
 		shards := fmt.Sprint(e.Shards)
 		changed[shards] = append(changed[shards], e)
 	}
@@ -129,8 +131,7 @@ func (l *ledger) judgeAge(lost entry) []string {
 	return nil
 }
 
-// judgeWindows checks that transactions of the same shards, whose outcome is not what their clients
-// were told, fit into the loss windows of these shards.
+// judgeWindows checks that the lost transactions of the same shards fit into their loss windows.
 func (l *ledger) judgeWindows(changed []entry) []string {
 	allowed := 0
 	for _, s := range changed[0].Shards {
@@ -146,6 +147,6 @@ func (l *ledger) judgeWindows(changed []entry) []string {
 	if needed <= allowed {
 		return nil
 	}
-	return []string{fmt.Sprintf("shards %v: %d transactions from %q on have another outcome than their clients were told. They fill %d loss windows, and the cold starts explain %d",
+	return []string{fmt.Sprintf("shards %v: %d transactions from %q on are lost. They fill %d loss windows, and the cold starts explain %d",
 		changed[0].Shards, len(changed), changed[0].Name, needed, allowed)}
 }

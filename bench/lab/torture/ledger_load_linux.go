@@ -18,7 +18,7 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (

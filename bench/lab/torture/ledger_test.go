@@ -43,7 +43,7 @@ func TestLedgerFindsAnomalies(t *testing.T) {
 		`"put10" is lost, and "put21"`:   func(l *ledger) { delete(l.Stored, "put10") },
 		"began after the last power cut": func(l *ledger) { delete(l.Stored, "put101") },
 		"the cold starts explain 0":      func(l *ledger) { clear(l.Windows) },
-		"from \"put3\" on":               func(l *ledger) { l.Entries[3].Outcome = check.Aborted },
+		`"put94" was reported as not`:    func(l *ledger) { l.Entries[94].Outcome = check.Aborted },
 		"fill 2 loss windows": func(l *ledger) {
 			for i := 88; i < 95; i++ {
 				delete(l.Stored, fmt.Sprint("put", i))

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // look reads the status of all nodes. It is nil for nodes that do not reply.
@@ -88,8 +88,8 @@ func whyUnowned(all []*admin.NodeStatus) string {
 	for _, n := range owned {
 		sum += n
 	}
-	if sum < shard.Slots {
-		return fmt.Sprintf("%d slots belong to none of the shards %v", shard.Slots-sum, owned)
+	if sum < topology.Slots {
+		return fmt.Sprintf("%d slots belong to none of the shards %v", topology.Slots-sum, owned)
 	}
 	return ""
 }

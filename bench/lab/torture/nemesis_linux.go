@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -50,10 +50,8 @@ func (o *operator) play(ctx context.Context, over <-chan struct{}) error {
 			return fmt.Errorf("change %d, %s: %w", o.steps, o.step.kind, err)
 		}
 		o.done[o.step.kind]++
-		select {
-		case <-over:
+		if wait.Closed(over) {
 			return o.finishMoves(ctx)
-		default:
 		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -92,7 +92,7 @@ func (o *operator) finishMoves(ctx context.Context) error {
 // whyMoving says why the slots are not spread evenly over the wanted shards, or returns "".
 func (o *operator) whyMoving(all []*admin.NodeStatus) string {
 	for node, r := range replicasOf(all) {
-		share := shard.Slots / o.shards.wanted
+		share := topology.Slots / o.shards.wanted
 		if s := &r.Slots; s.Step != "" || !slices.Contains([]int{0, share, share + 1}, s.Owned) {
 			return fmt.Sprintf("n%d, shard %d: %d shards are to share the slots, and it has %+v", node, r.Shard, o.shards.wanted, *s)
 		}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -65,8 +65,11 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	if o.report.Rounds++; ctx.Err() != nil || o.failed() {
 		return ctx.Err()
 	}
-	o.failOn(o.judge(ctx, &round, l, load.Prefix+"/"))
-	return ctx.Err()
+	if o.failOn(o.judge(ctx, &round, l, load.Prefix+"/")) || o.failed() || o.failOn(os.Mkdir(o.roundDir(round.Number), 0o700)) {
+		return ctx.Err()
+	}
+	defer o.judging.Wait() // the next round changes the report without a lock
+	return o.settle(ctx, round, 0)
 }
 
 // cutAll plays the outages of a round, and its faults of the network.
@@ -321,12 +324,8 @@ func (o *outages) unlogged(ctx context.Context, cold map[int]int) (failures []st
 	}
 }
 
-func (o *outages) read(ctx context.Context, prefix string) (stored map[string]string, err error) {
-	p, err := launch(ctx, o.lab, o.Self, task{Ledger: &ledgerTask{Cluster: o.cluster, Prefix: prefix, Read: true}})
-	if err != nil {
-		return nil, err
-	}
-	return stored, p.finish(&stored)
+func (o *outages) read(ctx context.Context, prefix string) (map[string]string, error) {
+	return perform[map[string]string](ctx, o.run, task{Ledger: &ledgerTask{Cluster: o.cluster, Prefix: prefix, Read: true}})
 }
 
 // again reads the keys of all rounds at the end. They must not have changed since their round.

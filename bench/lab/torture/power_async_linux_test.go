@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -17,7 +18,7 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
@@ -113,16 +114,21 @@ func awaitCheckpoints(t *testing.T, l *netns.Lab) {
 	}
 }
 
-// diskLab returns a cluster of three nodes and two shards, whose disks can lose power.
+// diskLab returns a cluster of three nodes and two shards, whose disks can lose power. cfg may have
+// other numbers, or a directory.
 func diskLab(t *testing.T, prefix string, cfg netns.Config, tags ...string) *netns.Lab {
 	t.Helper()
-	cfg.Name, cfg.Replicas, cfg.Shards, cfg.Owned = fmt.Sprint(prefix, os.Getpid()), 3, 2, true
+	cfg.Name, cfg.Replicas, cfg.Shards, cfg.Owned = fmt.Sprint(prefix, os.Getpid()), 3, cmp.Or(cfg.Shards, 2), true
 	var err error
-	if cfg.Program, err = netns.Build(t.Context(), t.TempDir(), tags...); err != nil {
-		t.Fatal(err)
+	if cfg.Program == "" {
+		if cfg.Program, err = netns.Build(t.Context(), t.TempDir(), tags...); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if cfg.DataDir, err = makeDisks(cfg.Name, cfg.Replicas); err != nil {
-		t.Fatal(err)
+	if cfg.DataDir == "" {
+		if cfg.DataDir, err = makeDisks(cfg.Name, max(cfg.Nodes, cfg.Replicas), diskBytes); err != nil {
+			t.Fatal(err)
+		}
 	}
 	t.Cleanup(func() {
 		if err := dropDisks(cfg.DataDir); err != nil {

@@ -24,12 +24,12 @@ func imageOf(disk string) string {
 }
 
 // makeImage creates an empty disk.
-func makeImage(disk string) error {
+func makeImage(disk string, size int64) error {
 	image := imageOf(disk)
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
 		return err
 	}
-	if err := os.Truncate(image, diskBytes); err != nil {
+	if err := os.Truncate(image, size); err != nil {
 		return err
 	}
 	if out, err := exec.Command("mkfs.ext4", "-q", "-F", "-m", "0", image).CombinedOutput(); err != nil {

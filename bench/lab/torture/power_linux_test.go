@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
 )
 
 // newDisk returns an empty disk that can lose power.
@@ -17,7 +17,7 @@ func newDisk(t *testing.T) string {
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
 		t.Skip("make bpf-test does it")
 	}
-	dir, err := makeDisks(fmt.Sprintf("p%d", os.Getpid()), 1)
+	dir, err := makeDisks(fmt.Sprintf("p%d", os.Getpid()), 1, diskBytes)
 	if err != nil {
 		t.Fatal(err)
 	}

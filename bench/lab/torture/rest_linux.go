@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 )
 

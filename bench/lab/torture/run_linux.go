@@ -15,7 +15,7 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -87,7 +87,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 
 // up starts the cluster.
 func (r *run) up(ctx context.Context) (err error) {
-	if r.disks, err = makeDisks(r.Name, r.Plan.hosts()); err != nil {
+	if r.disks, err = makeDisks(r.Name, r.Plan.hosts(), diskBytes); err != nil {
 		return err
 	}
 	clocks := newClocks(filepath.Join(r.dir, "clocks"))
@@ -273,9 +273,9 @@ func (r *run) roundDir(number int) string {
 	return filepath.Join(r.dir, fmt.Sprintf("round-%03d", number))
 }
 
-// settle waits until the cluster is idle, reads all keys, and starts the checks.
+// settle waits until the cluster is idle, judges progress, reads all keys, and starts the checks.
 func (r *run) settle(ctx context.Context, round Round, lasted time.Duration) error {
-	if r.failOn(rest(ctx, r.lab)) {
+	if r.failOn(rest(ctx, r.lab)) || r.failOn(r.judgeProgress(ctx, round.Number)) {
 		return ctx.Err()
 	}
 	last := history.LastRound{Number: round.Number, Lasted: lasted}
@@ -290,12 +290,8 @@ func (r *run) settle(ctx context.Context, round Round, lasted time.Duration) err
 	return nil
 }
 
-func (r *run) readLast(ctx context.Context, dir string, rounds ...history.LastRound) (final map[string]check.Value, err error) {
-	p, err := launch(ctx, r.lab, r.Self, task{Last: &lastTask{Cluster: r.cluster, Dir: dir, Rounds: rounds}})
-	if err != nil {
-		return nil, err
-	}
-	return final, p.finish(&final)
+func (r *run) readLast(ctx context.Context, dir string, rounds ...history.LastRound) (map[string]check.Value, error) {
+	return perform[map[string]check.Value](ctx, r, task{Last: &lastTask{Cluster: r.cluster, Dir: dir, Rounds: rounds}})
 }
 
 // judge checks the history of a round. It deletes the history if all checks pass.

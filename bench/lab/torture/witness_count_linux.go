@@ -14,7 +14,7 @@ import (
 
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (

@@ -24,11 +24,7 @@ type witness struct {
 func (w *witness) start(ctx context.Context, backup string) (err error) {
 	if w.Plan.Moves {
 		w.bulk = bulkKeys
-		p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{Cluster: w.admin, Bulk: w.bulk, Fill: true}})
-		if err != nil {
-			return err
-		}
-		if err := p.finish(new(any)); err != nil {
+		if _, err := perform[any](ctx, w.run, task{Count: &countTask{Cluster: w.admin, Bulk: w.bulk, Fill: true}}); err != nil {
 			return err
 		}
 	}
@@ -66,11 +62,7 @@ func (w *witness) write(ctx context.Context) (stop func() error, err error) {
 }
 
 func (w *witness) list(ctx context.Context) (list []int, err error) {
-	p, err := launch(ctx, w.lab, w.Self, task{Count: &countTask{List: true}})
-	if err != nil {
-		return nil, err
-	}
-	if err := p.finish(&list); err != nil {
+	if list, err = perform[[]int](ctx, w.run, task{Count: &countTask{List: true}}); err != nil {
 		w.stop()
 		return nil, fmt.Errorf("%w; the Redis server has logged: %s", err, &w.redisLog)
 	}

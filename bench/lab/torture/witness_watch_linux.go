@@ -19,7 +19,7 @@ import (
 
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/local"
 )
 

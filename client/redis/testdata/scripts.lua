@@ -81,3 +81,11 @@ return {{cmsgpack.unpack_one('\1\2')}, {cmsgpack.unpack_limit('\1\2\3', 5, 1)}, 
 return {struct.pack('>hI3<lfd sc2xB', -2, 70000, -5, 1.5, 0.1, 'ab', 'xyz', 200), struct.pack('!4bdh', 1, 2, 3), struct.size('!bdh')}
 return {struct.unpack('>hI3<lfxsdLc0', struct.pack('>hI3<lfxsdLc0', -2, 70000, -5, 3, 'ab', 9, 3, 'xyz'))}
 return {(pcall(struct.unpack, 'i', 'a')), (pcall(struct.unpack, 's', 'a')), (pcall(struct.pack, 'y', 1)), struct.unpack('B', 'ab', 2)}
+-- Sparse integer keys.
+local a = {} for i = 1, 20 do a[i] = {[3000000 + i] = true} end return #a
+local t = {} t[1000] = 'a' local n = #t table.insert(t, 'b') return {n, t[1], t[1000], #t, table.maxn(t), table.getn(t), rawget(t, 1000)}
+local t = {} for i = 5, 1, -1 do t[i] = i end return {#t, t, table.concat(t), cjson.encode(t), cmsgpack.pack(t)}
+return {#{[2] = 1}, #{1, nil, 3}, {[3] = 3, [2] = 2, 1}, {[1] = 'a', 'b'}, cjson.encode({[1] = 1, [4] = 4}), unpack({[7] = 7, [8] = 8}, 7, 8)}
+local t = setmetatable({[9] = 1}, {__index = setmetatable({[8] = 2}, {__index = function(_, k) return k end})}) return {t[9], t[8], t[7], (('abc'):gsub('()', {[3] = '-'}))}
+local n = 0 local t = setmetatable({[9] = 1}, {__newindex = function() n = n + 1 end}) t[9], t[8] = 2, 2 return {n, t[9], t[8]}
+local function f(t, k) t = t[k] k = t[k] and t[k] + 1 or t[3] return k, -t[2], not t[9] end return {f({[2] = {[2] = 5}}, 2)}

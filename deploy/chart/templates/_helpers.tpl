@@ -72,6 +72,21 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
 
+{{/* The environment of the containers that read the configuration of a node. */}}
+{{- define "anode.nodeEnv" -}}
+env:
+  - {name: ANODE_CONFIG, value: /etc/anode/anode.yaml}
+  - name: ANODE_NODE
+    valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  - name: ANODE_ZONE
+    valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+  # Caches can lead the pod's name to its predecessor for a while. So the node tells the
+  # others, and the clients, its IP address.
+  - name: POD_IP
+    valueFrom: {fieldRef: {fieldPath: status.podIP}}
+  - {name: ANODE_ADDRESS, value: "[$(POD_IP)]:7000"}
+{{- end }}
+
 {{/* A container that is a client of the cluster. It has to mount anode.clientKeys at /keys. */}}
 {{- define "anode.client" -}}
 {{ include "anode.image" . }}

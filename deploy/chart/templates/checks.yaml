@@ -28,3 +28,7 @@
 {{- fail (printf "config.%s cannot be set, because the chart decides it: see 'helm show values'" .) }}
 {{- end }}
 {{- end }}
+
+{{- if and (.Values.backup).claim (eq (toString .Values.config.durability) "memory") }}
+{{- fail "backup.claim is set, and with config.durability=memory the nodes have no files to back up: take dumps instead" }}
+{{- end }}

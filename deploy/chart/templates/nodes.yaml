@@ -37,6 +37,9 @@ spec:
   template:
     metadata:
       {{- $annotations := dict "anode/config" (include "anode.config" .) "prometheus.io/scrape" "true" "prometheus.io/port" "6999" }}
+      {{- if (.Values.backup).claim }}
+      {{- $_ := set $annotations "kubectl.kubernetes.io/default-container" "anode" }}
+      {{- end }}
       {{- include "anode.podMetadata" (list . "node" $annotations) | nindent 6 }}
     spec:
       {{- include "anode.pod" . | nindent 6 }}
@@ -58,17 +61,7 @@ spec:
         - name: anode
           {{- include "anode.image" . | nindent 10 }}
           args: [statefulset, serve]
-          env:
-            - {name: ANODE_CONFIG, value: /etc/anode/anode.yaml}
-            - name: ANODE_NODE
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: ANODE_ZONE
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            # Caches can lead the pod's name to its predecessor for a while. So the node tells the
-            # others, and the clients, its IP address.
-            - name: POD_IP
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - {name: ANODE_ADDRESS, value: "[$(POD_IP)]:7000"}
+          {{- include "anode.nodeEnv" . | nindent 10 }}
           ports:
             - {name: anode, containerPort: 7000}
             - {name: admin, containerPort: 6999}
@@ -108,7 +101,24 @@ spec:
             {{- if .Values.offloads }}
             - {name: bpf, mountPath: /sys/fs/bpf}
             {{- end }}
+        {{- if (.Values.backup).claim }}
+        - name: backup
+          {{- include "anode.image" . | nindent 10 }}
+          args: [statefulset, backup, --keep={{ .Values.backup.keep }}, /backup]
+          {{- include "anode.nodeEnv" . | nindent 10 }}
+          {{- include "anode.unprivileged" . | nindent 10 }}
+          resources: {{ toJson .Values.backup.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/anode}
+            - {name: config, mountPath: /etc/anode}
+            - {name: keys, mountPath: /keys}
+            - {name: tmp, mountPath: /tmp}
+            - {name: backup, mountPath: /backup}
+        {{- end }}
       volumes:
+        {{- with (.Values.backup).claim }}
+        - {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
         - {{- include "anode.configVolume" . | nindent 10 }}
         - name: keys
           secret:

@@ -1,9 +1,11 @@
 package health
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
 )
@@ -15,6 +17,16 @@ const changeStalls = 10 * time.Second
 // changing reports whether the members of the shard change. Its leader then hands over, or stops
 // serving for a moment, and that is no problem unless it lasts.
 func (s *diagnosis) changing() bool { return len(s.Change.Wanted) > 0 }
+
+// OfLearner returns the problem that a new member hears none of the present ones, although its node
+// has the plan. port is that of its replica.
+func OfLearner(r *Replica, c *paxos.Change, port uint16) (p admin.Problem, found bool) {
+	if c.Ready || c.Waits != paxos.WaitsForLeader || time.Duration(r.Change.For) < changeStalls {
+		return p, false
+	}
+	return admin.Problem{Cause: admin.CauseChangeWaits, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on", Text: fmt.Sprintf(
+		"this node is to copy the shard, and no member answers: if they run, open port %d of this node for UDP and TCP, and the shard's ports at the members", port)}, true
+}
 
 // ofChange returns the problem that a change of members needs an operator. A copy may take long,
 // and a shard without a leader has a problem of its own.

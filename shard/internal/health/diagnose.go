@@ -21,6 +21,14 @@ func Diagnose(now time.Time, n *Node) []admin.Problem {
 	for i := range n.Replicas {
 		all = append(all, (&diagnosis{&n.Replicas[i], n, now}).problems()...)
 	}
+	if s := &n.Stranger; s.Lasts(now) {
+		text := fmt.Sprintf("a node with another replica key calls from %v: compare the key files of both", s.Addr)
+		if len(n.Peers) == 0 {
+			text += "; if this host was a member of that cluster and was installed again, it has begun a second one: give it those keys and an empty data directory, and set join"
+		}
+		all = append(all, admin.Problem{Cause: admin.CauseWrongKey, Severity: admin.Warning, Since: s.Since, Count: s.Count, Text: text,
+			Resolved: "no node with another key calls any more"})
+	}
 	all = withRefusals(all, n.Replicas)
 	for i := range n.Peers {
 		all = withoutSymptoms(now, all, &n.Peers[i])

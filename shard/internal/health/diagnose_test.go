@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 )
@@ -57,6 +59,49 @@ func TestProblemsOfANode(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A replica that has a leader is not ready until it has caught up, and says how far it has come.
+func TestAReplicaThatCatchesUpIsNotReady(t *testing.T) {
+	const now = wire.Time(100 * wire.Second)
+	copying := paxos.CopyProgress{Active: true, Bytes: 250e6, Size: 1000e6, Began: now.Add(-10 * wire.Second)}
+	for want, c := range map[string]struct {
+		status   paxos.Status
+		presence paxos.Presence
+	}{
+		"fetches the writes":             {paxos.Normal, paxos.Presence{Led: true, Behind: true}},
+		"writes its data to the disk":    {paxos.Normal, paxos.Presence{Led: true, Behind: true, Unsaved: true}},
+		"250 of 1000 MB, about 30s left": {paxos.Normal, paxos.Presence{Led: true, Behind: true, Copy: copying}},
+		": 250 of 1000 MB":               {paxos.Changing, paxos.Presence{Copy: copying}},
+		"7 MB so far":                    {paxos.Recovering, paxos.Presence{Copy: paxos.CopyProgress{Bytes: 7e6}}},
+		"would start the copy again":     {paxos.Recovering, paxos.Presence{}},
+	} {
+		r := Replica{Members: []string{"a", "b", "c"}, Now: now, Presence: c.presence}
+		r.Status = c.status
+		got := Diagnose(time.Now(), &Node{Replicas: []Replica{r}})
+		if len(got) != 1 || got[0].Cause != admin.CauseRecovering || got[0].Severity != admin.Passing || !strings.Contains(got[0].Text, want) {
+			t.Errorf("%s: %+v", want, got)
+		}
+	}
+}
+
+func TestANewMemberThatHearsNobodyNamesItsPort(t *testing.T) {
+	for _, c := range []struct {
+		change paxos.Change
+		waited time.Duration
+		warns  bool
+	}{
+		{paxos.Change{Waits: paxos.WaitsForLeader}, changeStalls, true},
+		{paxos.Change{Waits: paxos.WaitsForLeader}, changeStalls / 2, false},
+		{paxos.Change{Waits: paxos.WaitsForLeader, Ready: true}, time.Hour, false},
+		{paxos.Change{Waits: paxos.WaitsForCopy}, time.Hour, false},
+	} {
+		var r Replica
+		r.Change.For = wire.Duration(c.waited)
+		if p, warns := OfLearner(&r, &c.change, 7003); warns != c.warns || warns && !strings.Contains(p.Text, "port 7003") {
+			t.Errorf("%+v: %+v", c, p)
 		}
 	}
 }

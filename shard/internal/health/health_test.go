@@ -9,10 +9,10 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	reported "github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -27,7 +27,7 @@ func TestProblemsAreLoggedOnceAndRepeatedSeldom(t *testing.T) {
 		return a
 	}})))
 	began := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	problem := func(cause admin.Cause, severity admin.Severity, of shard.ID) admin.Problem {
+	problem := func(cause admin.Cause, severity admin.Severity, of topology.ID) admin.Problem {
 		return admin.Problem{Cause: cause, Severity: severity, Shard: &of, Member: "b", Since: began, Text: "b is away", Count: 2}
 	}
 	two := []admin.Problem{problem(admin.CauseSilent, admin.Warning, 0), problem(admin.CauseSilent, admin.Warning, 3), problem(admin.CauseRecovering, admin.Passing, 4)}
@@ -62,7 +62,7 @@ func TestTheLogReportsOnlyProblemsThatHaveEnded(t *testing.T) {
 	follows := func(r *Replica) { r.Presence.Led = true }
 	lost := func(r *Replica) { r.Lost = true }
 	problem := func(cause admin.Cause, member string) admin.Problem {
-		return admin.Problem{Cause: cause, Severity: admin.Warning, Shard: new(shard.ID), Member: member, Text: "begins"}
+		return admin.Problem{Cause: cause, Severity: admin.Warning, Shard: new(topology.ID), Member: member, Text: "begins"}
 	}
 	silent, recovers := problem(admin.CauseSilent, "n3"), problem(admin.CauseRecovering, "n3")
 	noQuorum, dataLoss := problem(admin.CauseNoQuorum, ""), problem(admin.CauseDataLoss, "")
@@ -115,7 +115,7 @@ func TestProblemsInWords(t *testing.T) {
 	}
 	status := func(is paxos.Status) func(*Replica) { return func(s *Replica) { s.Status = is } }
 	for name, c := range map[string]struct {
-		of   shard.ID
+		of   topology.ID
 		is   []func(*Replica)
 		want []string // cause severity member: words
 	}{
@@ -154,7 +154,7 @@ func TestProblemsInWords(t *testing.T) {
 		"another cluster":              {0, []func(*Replica){leads, silent(2), rejects(2, replica.OtherCluster)}, []string{"other_cluster warning c"}},
 		"another layout":               {0, []func(*Replica){status(paxos.Forming), func(s *Replica) { s.OtherLayout[1] = true }}, []string{"other_layout failure b", "forming passing"}},
 	} {
-		s := Replica{ReplicaRef: shard.ReplicaRef{Group: c.of}, Members: shards[c.of], Now: now}
+		s := Replica{ReplicaRef: topology.ReplicaRef{Group: c.of}, Members: shards[c.of], Now: now}
 		s.Status = paxos.Normal
 		for _, is := range c.is {
 			is(&s)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -27,7 +27,7 @@ type Log struct {
 	open map[subject]*openProblem
 	// repeat says when the log may repeat a problem. It also has problems that have ended.
 	repeat map[subject]*repetition
-	last   map[shard.ID]lastState
+	last   map[topology.ID]lastState
 }
 
 // openProblem is a problem, and whether it was logged.
@@ -53,7 +53,7 @@ type lastState struct {
 
 // NewLog returns a log that knows no earlier state.
 func NewLog(log *slog.Logger) *Log {
-	return &Log{log: log, open: map[subject]*openProblem{}, repeat: map[subject]*repetition{}, last: map[shard.ID]lastState{}}
+	return &Log{log: log, open: map[subject]*openProblem{}, repeat: map[subject]*repetition{}, last: map[topology.ID]lastState{}}
 }
 
 // Changes logs what has changed since the last call. problems are those of the node.
@@ -75,7 +75,7 @@ type line struct {
 	count  uint64    // of all
 }
 
-func (l *lines) add(level slog.Level, of *shard.ID, text string, attrs ...slog.Attr) *line {
+func (l *lines) add(level slog.Level, of *topology.ID, text string, attrs ...slog.Attr) *line {
 	key := fmt.Sprint(text, attrs)
 	i := slices.IndexFunc(*l, func(one *line) bool { return one.key == key })
 	if i < 0 {
@@ -146,7 +146,7 @@ func (w *Log) logLeaders(replicas []Replica) {
 }
 
 // rollback adds what a shard has rolled back since the last check.
-func (l *lines) rollback(of *shard.ID, before, now *leader.RollbackState) {
+func (l *lines) rollback(of *topology.ID, before, now *leader.RollbackState) {
 	if n := now.Writes - before.Writes; now.Writes > before.Writes {
 		l.add(slog.LevelWarn, of, "data loss: the newest writes were removed, because another shard had lost parts of their transactions in the power cut",
 			slog.Uint64("writes", n), slog.Time("since", time.Unix(0, int64(now.Since)).UTC()))

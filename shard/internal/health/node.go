@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -33,6 +33,7 @@ type Node struct {
 	// Reported are the problems that parts of the node have found themselves.
 	Reported []admin.Problem
 	Peers    []Peer
+	Stranger Stranger
 	Replicas []Replica
 	// Learners are the replicas that copy a shard, and are no members yet. They are not in
 	// Replicas.
@@ -48,6 +49,13 @@ type Peer struct {
 	// Foreign: it belongs to another founding of the cluster. WasForeign: it did so lately, so that
 	// the rejection of its frames by the replicas can still be a problem.
 	Foreign, WasForeign bool
+}
+
+// Stranger is an unknown node with another key that asks for the directory, as a member of its
+// cluster does.
+type Stranger struct {
+	Addr wire.Addr
+	Rejected
 }
 
 // Rejected is a series of frames from another node that the discovery endpoint has rejected for one
@@ -72,7 +80,7 @@ func (r *Rejected) Lasts(now time.Time) bool { return r.Why != 0 && now.Sub(r.La
 
 // Replica is what a replica answers about itself and its shard.
 type Replica struct {
-	shard.ReplicaRef
+	topology.ReplicaRef
 	// Members are the names of the shard's nodes.
 	Members []string
 	// Change is the change of the members that is under way, if any.
@@ -89,6 +97,7 @@ type Replica struct {
 	Rollback     leader.RollbackState
 	Clock        Clock
 	Journal      admin.JournalStatus
+	Differs      bool // its data differs from that of a majority, and it takes no part
 	Waits        bool // the replica pauses, because its disk fails or is too slow
 	Offload      offload.ReplicaState
 	Hash         uint64 // of the applied state
@@ -111,6 +120,18 @@ type Clock struct {
 	Time  txn.Timestamp
 	Ahead wire.Duration
 	Level wire.Level // the feature level of the applied state
+}
+
+// CatchesUp reports whether the replica is behind its leader, or has had none for some time because
+// it copies that leader's data.
+func (s *Replica) CatchesUp() bool {
+	return s.Presence.Behind || s.Presence.Copy.Active && !s.ledLately()
+}
+
+// ledLately reports whether the shard has a leader or had one a moment ago, so that an election may
+// be under way.
+func (s *Replica) ledLately() bool {
+	return s.Presence.Led || time.Duration(s.Now.Sub(s.Presence.LedAt)) < electionTime
 }
 
 // Missing returns the names of the members that do not take part, as far as the replica knows. They

@@ -39,12 +39,6 @@ func (s *diagnosis) at(t wire.Time) time.Time {
 	return s.now.Add(-time.Duration(s.Now.Sub(t))).Round(time.Millisecond)
 }
 
-// ledLately reports whether the shard has a leader or had one a moment ago, so that an election may
-// be under way.
-func (s *diagnosis) ledLately() bool {
-	return s.Presence.Led || time.Duration(s.Now.Sub(s.Presence.LedAt)) < electionTime
-}
-
 // problems returns all of them.
 func (s *diagnosis) problems() []admin.Problem {
 	if errors.Is(s.Err, ErrNotStarted) {
@@ -52,6 +46,10 @@ func (s *diagnosis) problems() []admin.Problem {
 	}
 	if s.Err != nil {
 		return []admin.Problem{s.problem(admin.CauseStuck, admin.Failure, "the replica of this node does not answer: %v", s.Err)}
+	}
+	if s.Differs {
+		return []admin.Problem{s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of most members, and the replica takes no part; "+
+			"nothing was deleted: save what you need, stop the node, empty its data directory, and start it again: it copies its data from them")}
 	}
 	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofChange(), s.ofSlots()}
 	if newer := s.Presence.Superseded; newer != 0 {
@@ -81,6 +79,8 @@ func (s *diagnosis) ofShard() admin.Problem {
 	quorum := wire.Majority(len(s.Members))
 	answer := len(s.Members) - len(missing)
 	switch status := s.Status; {
+	case s.CatchesUp() && s.Presence.Stalled == 0 && len(s.Rollback.Awaited) == 0:
+		return s.recovering()
 	case s.Lost:
 		p = s.problem(admin.CauseDataLoss, admin.Failure, "%s. If it stays closed, see what is left with: %s", LossText(s.node.Durability, status), s.node.Decide)
 		p.Logged = true
@@ -91,6 +91,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 		p = s.problem(admin.CauseForming, admin.Passing, "forming: a new shard serves when all of its members run")
 		if len(missing) > 0 {
 			p.Text += "; no answer from " + strings.Join(missing, ", ")
+			p.Text += fmt.Sprintf("; if they run, open the shard's port for UDP and TCP on all of them: it is %d above the port of each node", s.Group+1)
 		}
 		p.Since = s.at(s.Presence.Since)
 		return p
@@ -98,9 +99,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 		p = s.problem(admin.CauseNoQuorum, admin.Failure, "no quorum: %d of %d members take part, and the shard does not serve; no answer from %s: start them, or look at the network "+
 			"between the nodes", answer, answer+len(missing), strings.Join(missing, ", "))
 	case status == paxos.Recovering:
-		p = s.problem(admin.CauseRecovering, admin.Passing, "recovering: the replica copies data from the other members; a restart would start the copy again")
-		p.Since = s.at(s.Presence.Since)
-		return p
+		return s.recovering()
 	case len(s.Rollback.Awaited) > 0:
 		var awaited []string
 		for _, g := range s.Rollback.Awaited {
@@ -136,7 +135,7 @@ func (s *diagnosis) ofMember(r wire.ReplicaID) admin.Problem {
 	if s.Status != paxos.Normal || !s.Presence.Led {
 		severity = admin.Failure
 	}
-	heard := state.State == paxos.MemberPresent && (!s.Presence.Led || s.Role.Leads || r == s.Presence.Leader)
+	heard := (state.State == paxos.MemberPresent || state.State == paxos.MemberBehind) && (!s.Presence.Led || s.Role.Leads || r == s.Presence.Leader)
 	bad := s.Rejected[r]
 	var p admin.Problem
 	switch {
@@ -152,9 +151,14 @@ func (s *diagnosis) ofMember(r wire.ReplicaID) admin.Problem {
 	case state.State == paxos.MemberOutdated:
 		p = s.problem(admin.CauseOldData, severity, "%s runs on an old copy of its data directory, and the others ignore it: stop it, empty that directory, and start it again", name)
 		p.Since = s.at(state.Since)
+	case state.State == paxos.MemberDiffers:
+		return s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of %s, and too few members agree with either: "+
+			"start the other members, so that a majority decides", name)
+	case state.State == paxos.MemberOdd:
+		p = s.problem(admin.CauseDiffers, severity, "the data of %s differs from that of most members, and it takes no part: `anode health` there says what to do", name)
 	case !s.Role.Serving:
 		return admin.Problem{} // the problem of the shard names the missing members
-	case state.State == paxos.MemberRecovering:
+	case state.State == paxos.MemberRecovering, state.State == paxos.MemberBehind:
 		p = s.problem(admin.CauseRecovering, admin.Warning, "%s is recovering", name)
 		p.Since = s.at(state.Since)
 	case state.State == paxos.MemberSilent:

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -22,7 +22,7 @@ type benchCluster struct {
 
 func newBenchCluster() *benchCluster {
 	cfg := testConfig(1)
-	cfg.Map = shard.NewMap(4)
+	cfg.Map = topology.NewMap(4)
 	b := &benchCluster{c: New(cfg)}
 	for g := range b.shards {
 		b.shards[g] = newTestShard(wire.GroupID(g), cfg.Map, leader.Config{})
@@ -61,7 +61,7 @@ func (b *benchCluster) request(m *Outgoing) {
 }
 
 // keysOf returns a key of each shard.
-func keysOf(m shard.Map) [][]byte {
+func keysOf(m topology.Map) [][]byte {
 	keys := make([][]byte, m.Shards)
 	for i, found := 0, uint32(0); found < m.Shards; i++ {
 		key := fmt.Appendf(nil, "key/%012d", i)

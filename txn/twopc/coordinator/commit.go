@@ -13,29 +13,29 @@ import (
 // If work has no writes, Commit must be called after all reads of the transaction were answered.
 // Use [Coordinator.CommitScanned] for work with ranges.
 func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
-	c.commitParts(now, token, c.split(&work), false)
+	c.commitParts(now, token, c.split(&work), false, 0)
 }
 
 // CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
 // that it read in each group, and work everything else.
 func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), false)
+	c.commitParts(now, token, c.splitScanned(&work, scanned), false, 0)
 }
 
 // CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
 // transaction is not decided early, because only the logs know its time. That time is later than
 // every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
 func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), true)
+	c.commitParts(now, token, c.splitScanned(&work, scanned), true, 0)
 }
 
 // CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order
 // of group.
 func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
-	c.commitParts(now, token, parts, false)
+	c.commitParts(now, token, parts, false, 0)
 }
 
-func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool) {
+func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool, rank uint64) {
 	defer c.check()
 	deletesOnly := len(parts) == 1 && twopc.DeletesOnly(&parts[0].Work)
 	if !c.admit(token, c.limitFor(deletesOnly).callers) || c.suspendFor(now, token, parts) {
@@ -45,7 +45,7 @@ func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, sta
 		c.validate(now, token, parts)
 		return
 	}
-	c.begin(now, token, parts, deletesOnly, stamped)
+	c.begin(now, token, parts, deletesOnly, stamped, rank)
 }
 
 // Moment commits an empty transaction at some groups, which must be in ascending order. At the time
@@ -64,23 +64,28 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID)
 	if slices.ContainsFunc(groups, c.removed) {
 		c.complete(Completion{Token: token, Result: ResultMoved})
 	} else if !c.suspendFor(now, token, parts) {
-		c.begin(now, token, parts, true, true)
+		c.begin(now, token, parts, true, true, 0)
 	}
 }
 
 // LockedMoment is [Coordinator.Moment] for a transaction with ranges, which it locks until its
 // commit.
 func (c *Coordinator) LockedMoment(now wire.Time, token uint64, parts []Part) {
+	c.MomentInTurn(now, token, parts, 0)
+}
+
+// MomentInTurn is [Coordinator.LockedMoment] in the turn of a rank.
+func (c *Coordinator) MomentInTurn(now wire.Time, token uint64, parts []Part, rank uint64) {
 	defer c.check()
 	if c.admit(token, c.limitFor(true).callers) && !c.suspendFor(now, token, parts) {
-		c.begin(now, token, parts, false, true)
+		c.begin(now, token, parts, false, true, rank)
 	}
 }
 
 // begin starts a transaction that was admitted.
-func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool) {
+func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool, rank uint64) {
 	if t := c.newOperation(token, parts, deletesOnly); t != nil {
-		t.stamped = stamped
+		t.stamped, t.rank = stamped, rank
 		c.proceed(now, t)
 	}
 }
@@ -180,8 +185,8 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	t.seq = c.nextSeq
 	c.nextSeq++
-	early := c.wantsEarly(t)
-	requests := c.encode(t)
+	early := c.wantsEarly(now, t)
+	requests := c.encode(t, early)
 	for i, req := range requests {
 		if len(req.Body) > c.maxBody(t.participants[i].group) {
 			t.seq = 0 // it was not sent, and its number is not used again
@@ -192,7 +197,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	t.enter(stageVoting)
 	t.begun = now
 	if len(t.participants) > 1 && c.remindAt == 0 {
-		c.remindAt = now.Add(remindEvery)
+		c.remindAt = now.Add(remindEvery + c.Congestion())
 	}
 	if early {
 		c.stats.Proposed++
@@ -230,13 +235,15 @@ func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of
 // several. The list is valid until the next call.
-func (c *Coordinator) encode(t *transaction) []*request {
+func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	requests := c.pool.getRequests(len(t.participants))
 	for i, req := range requests {
 		p := &t.participants[i]
 		req.makeRoom(&p.work)
 		req.version, p.scansFromStart = p.version, slices.ContainsFunc(p.work.Ranges, func(r txn.Range) bool { return len(r.Start) == 0 })
 	}
+	// A moment is right at any time, so no clock may make a leader refuse it.
+	stamped := t.stamped && slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Writes) > 0 })
 	mark := t.seq
 	if c.launched.len() > 0 {
 		mark = c.lowWaterMark()
@@ -245,9 +252,9 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p, req := &t.participants[0], requests[0]
 		p.session, p.additions = p.group.session, p.work.Additions()
 		p.omitReadKeys()
-		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version}
-		c.pool.submit.After, c.pool.submit.Stamped = c.seen, t.stamped && !p.work.Empty()
-		c.pool.submit.FullQuorum, c.pool.submit.Credential = true, c.cfg.Credential
+		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version, Turn: t.rank}
+		c.pool.submit.After, c.pool.submit.Stamped = c.seen, stamped && !p.work.Empty()
+		c.pool.submit.FullQuorum, c.pool.submit.Credential = early, c.cfg.Credential
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -264,8 +271,8 @@ func (c *Coordinator) encode(t *transaction) []*request {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
 		p.omitReadKeys()
-		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts}
-		body.After, body.Stamped = c.seen, t.stamped && !p.work.Empty()
+		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: t.rank}
+		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
 		body.Credential, body.Ownership = c.cfg.Credential, p.version
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
@@ -294,7 +301,7 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	}
 	next := newTransaction(t.token, 1)
 	next.deletesOnly, next.resubmitted = t.deletesOnly, true
-	next.stamped = t.stamped
+	next.stamped, next.rank = t.stamped, t.rank
 	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work, version: p.version}
 	c.dropRequest(p)
 	c.retire(t)

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/tapir"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Config configures a [Coordinator]. Client, Map, Replicas, Rand and Secret must be set. Zero
@@ -24,7 +24,7 @@ type Config struct {
 	// client.
 	First uint64
 	// Map is that of the founding. See [Coordinator.SetLayout].
-	Map shard.Map
+	Map topology.Map
 	// Replicas returns the present number of replicas of a group.
 	Replicas func(wire.GroupID) int
 	// Epoch returns the epoch of those replicas. An owner that follows changes of the members sets
@@ -122,8 +122,10 @@ type Coordinator struct {
 	ownersCallers int
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
+	turns    turns
 	// Whether transactions at one group are decided early, and those at several.
 	paceOfOne, paceOfMany tapir.Pace
+	failed                failedKeys
 
 	outcomes outcomes
 	stats    Stats
@@ -233,6 +235,7 @@ func (c *Coordinator) Tick(now wire.Time) {
 	c.tickMoves(now)
 	c.sendDue(now)
 	c.remind(now)
+	c.tickTurns(now)
 	c.sender.Tick(now)
 	c.check()
 }
@@ -242,6 +245,9 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 	due, ok := c.sender.NextDeadline()
 	if ok && c.remindAt != 0 && len(c.unfinished) > 0 {
 		due = min(due, c.remindAt)
+	}
+	if len(c.turns.open) > 0 && (!ok || c.turns.dueAt < due) {
+		due, ok = c.turns.dueAt, true
 	}
 	if m := &c.moves; m.resumeAt != 0 && (!ok || min(m.askAt, m.resumeAt) < due) {
 		due, ok = min(m.askAt, m.resumeAt), true

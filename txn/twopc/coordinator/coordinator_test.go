@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // single returns a coordinator with one shard, where it has a session.
 func single(t *testing.T, change func(*Config)) *Coordinator {
 	t.Helper()
 	cfg := testConfig(1)
-	cfg.Map = shard.NewMap(1)
+	cfg.Map = topology.NewMap(1)
 	change(&cfg)
 	c := New(cfg)
 	c.Commit(0, 1<<60, putWork("open"))

@@ -24,7 +24,7 @@ const maxCommitDelay = 300 * wire.Microsecond
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
 // early decisions does not delay them, because a proposal shares its datagram with nothing.
 func (c *Coordinator) mayDelay(t *transaction) bool {
-	return c.expectsMore() && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
+	return t.rank == 0 && c.expectsMore() && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
 }
 
 // delayCommits delays the Commits of a transaction, except those that somebody waits for.

@@ -11,10 +11,13 @@ import (
 // Everything else depends on the logs alone: the votes, the commit time, the outcome that
 // participants learn, and the low-water mark.
 
+// overloaded is the congestion above which the further messages of a proposal only lengthen queues.
+const overloaded = 400 * wire.Millisecond
+
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
-func (c *Coordinator) wantsEarly(t *transaction) bool {
-	if t.stamped || t.merged || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
+func (c *Coordinator) wantsEarly(now wire.Time, t *transaction) bool {
+	if t.stamped || t.merged || t.rank != 0 || c.Congestion() > overloaded || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
 		return false
 	}
 	for i := range t.participants {
@@ -25,8 +28,36 @@ func (c *Coordinator) wantsEarly(t *transaction) bool {
 		if p.cells, ok = c.proposalKeys().Cells(c.id(t), &p.work); !ok || p.work.Additions() > 0 {
 			return false
 		}
+		if c.failed.lately(now, p.cells[:]) {
+			return false
+		}
 	}
 	return c.pace(t).Propose(c.underway())
+}
+
+// failedKeys has the cells of the keys on which transactions have failed lately. The failure of a
+// proposal is reported only when the disks have it. So transactions on these keys, and retries
+// above all, go to the leaders alone.
+type failedKeys [128]struct {
+	cell  wire.Cell
+	until wire.Time
+}
+
+const failedFor = wire.Second
+
+func (f *failedKeys) note(now wire.Time, keys tapir.Keys, key []byte) {
+	cell := wire.Cell(keys.Cell.Hash(key)) & wire.CellMask
+	e := &f[int(cell)%len(f)]
+	e.cell, e.until = cell, now.Add(failedFor)
+}
+
+func (f *failedKeys) lately(now wire.Time, cells []wire.Cell) bool {
+	for _, cell := range cells {
+		if e := &f[int(cell)%len(f)]; e.cell == cell && now < e.until {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Coordinator) proposalKeys() tapir.Keys {
@@ -102,7 +133,7 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 	}
 }
 
-// countTime records how long the caller of a transaction has waited for the commit.
+// countTime records how long the caller of a transaction has waited for the outcome.
 func (c *Coordinator) countTime(now wire.Time, t *transaction) {
 	c.pace(t).Took(t.participants[0].tally != nil, now.Sub(t.begun))
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // early returns a coordinator with sessions at two shards whose leaders reply early, and a key of
@@ -15,9 +15,9 @@ import (
 func early(t *testing.T) (c *Coordinator, keys []string) {
 	t.Helper()
 	cfg := testConfig(1)
-	cfg.Map = shard.NewMap(2)
+	cfg.Map = topology.NewMap(2)
 	c = New(cfg)
-	for g := range shard.ID(2) {
+	for g := range topology.ID(2) {
 		i := 0
 		for cfg.Map.Of(fmt.Append(nil, "k", i)) != g {
 			i++

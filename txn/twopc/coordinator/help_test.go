@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -16,7 +16,7 @@ type testShard struct {
 	state *replicated.State
 }
 
-func newTestShard(group wire.GroupID, keys shard.Map, cfg leader.Config) *testShard {
+func newTestShard(group wire.GroupID, keys topology.Map, cfg leader.Config) *testShard {
 	state := replicated.New(replicated.Config{Group: group, Map: keys})
 	return &testShard{leader.New(&state.Reader, cfg), state}
 }

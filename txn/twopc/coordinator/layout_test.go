@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
 // In these scenarios shard 1 gives all its slots to the new shard 2, at the time 100.
 var (
-	upperHalf = slots.AtFounding(shard.NewMap(2), 1)
+	upperHalf = slots.AtFounding(topology.NewMap(2), 1)
 	released  = slots.Fact{Shard: 1, Version: 7, Changed: 100}
 	taken     = slots.Fact{Shard: 2, Version: 9, Changed: 101, Slots: upperHalf, Sources: []slots.Source{{Shard: 1, Version: 7}}}
 	retired   = slots.Fact{Shard: 1, Version: 8, Changed: 100, Removed: true}
@@ -38,7 +38,7 @@ func newMover(t *testing.T) *mover {
 }
 
 func (m *mover) learn(facts ...slots.Fact) {
-	m.SetLayout(m.now, slots.NewLayout(shard.NewMap(2), 3, facts))
+	m.SetLayout(m.now, slots.NewLayout(topology.NewMap(2), 3, facts))
 }
 
 // last returns the ID of the last transaction or session.

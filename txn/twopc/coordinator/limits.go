@@ -136,3 +136,6 @@ func (c *Coordinator) maxBody(g *group) int {
 	}
 	return c.cfg.MaxBody
 }
+
+// Congestion is that of [route.Sender].
+func (c *Coordinator) Congestion() wire.Duration { return c.sender.Congestion() }

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestNoShardIsAskedToRememberTooMuch(t *testing.T) {
 	const held = 5
 	cfg := testConfig(2)
-	cfg.Map, cfg.MaxRecords = shard.NewMap(2), held
+	cfg.Map, cfg.MaxRecords = topology.NewMap(2), held
 	c := New(cfg)
 	keys, token := [2]string{keyOf(cfg.Map, 0), keyOf(cfg.Map, 1)}, uint64(0)
 	seqs := map[uint64]uint64{}
@@ -83,7 +83,7 @@ func TestNoShardIsAskedToRememberTooMuch(t *testing.T) {
 	}
 }
 
-func keyOf(m shard.Map, g shard.ID) string {
+func keyOf(m topology.Map, g topology.ID) string {
 	for i := 0; ; i++ {
 		if key := fmt.Sprint("k", i); m.Of([]byte(key)) == g {
 			return key

@@ -22,6 +22,21 @@ func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= twopc
 // [ResultConflict] without a key is the fault of no part. [ResultMoved] comes without a wait, and
 // [Coordinator.MayMerge] then keeps the parts apart.
 func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work) {
+	c.CommitMergedInTurn(now, token, works, 0)
+}
+
+// MayMergeSums reports whether work can be sent at once, merged with others that add to the same
+// keys. It must have several participants: only a Prepare names the generation whose feature level
+// is known.
+func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
+	parts := c.split(work)
+	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
+		return c.unusable(p.Group) || c.Level(p.Group) < twopc.SumsLevel || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
+	})
+}
+
+// CommitMergedInTurn is [Coordinator.CommitMerged] in the turn of a rank.
+func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []txn.Work, rank uint64) {
 	defer c.check()
 	if len(works) > txn.MaxParts {
 		panic(fmt.Sprintf("coordinator: a merged transaction of %d parts", len(works)))
@@ -38,7 +53,7 @@ func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work
 	if t == nil {
 		return
 	}
-	t.merged = true
+	t.merged, t.rank = true, rank
 	c.countMerged(t, len(works))
 	for i := range t.participants {
 		t.participants[i].parts = numbers[i]

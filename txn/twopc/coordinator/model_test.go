@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -37,7 +37,7 @@ type bank struct {
 	t       checker
 	rand    *rand.Rand
 	now     wire.Time
-	keys    shard.Map
+	keys    topology.Map
 	shards  [bankShards]*bankShard
 	clients []*bankClient
 	packets []packet
@@ -98,7 +98,7 @@ type checker interface {
 func newBank(t checker, seed, trouble uint64, clients int) *bank {
 	b := &bank{
 		t: t, rand: rand.New(rand.NewPCG(seed, 0)),
-		keys: shard.NewMap(bankShards), trouble: trouble, attacker: seed%4 == 1,
+		keys: topology.NewMap(bankShards), trouble: trouble, attacker: seed%4 == 1,
 	}
 	b.sessions = []wire.Duration{300 * wire.Millisecond, 3 * wire.Second}[b.rand.IntN(2)]
 	for g := range b.shards {

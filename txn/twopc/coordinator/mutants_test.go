@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // coordinatorMistakes are known bugs of the coordinator. The bank must fail on each.

@@ -34,6 +34,9 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	t.abortedBy = p.group.id
 	c.across.votingEnds(t)
 	t.enter(stageAborting)
+	if t.reported == 0 {
+		c.countTime(now, t)
+	}
 	if c.refusedByLog(p, r) {
 		t.rejected = wrongShard(p.group.id)
 		c.refusedVersion(now, p.group.id, p.version)
@@ -51,7 +54,7 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 
 // conflict returns what the caller learns from a participant that does not vote yes.
 func conflict(p *participant, r *txn.TxnReply) Completion {
-	done := Completion{Result: ResultConflict, Key: r.Key, Group: p.group.id, Failure: r.Failure}
+	done := Completion{Result: ResultConflict, Key: r.Key, Group: p.group.id, Failure: r.Failure, Blocked: r.Blocked}
 	if r.Failure == txn.FailureDenied {
 		done.Result, done.Cause = ResultRejected, Cause{Group: p.group.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
 	} else if r.Failure != 0 {

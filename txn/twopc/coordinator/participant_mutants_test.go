@@ -5,7 +5,7 @@ package coordinator
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // participantMistakes are known bugs of participants and their leaders. The bank finds them,

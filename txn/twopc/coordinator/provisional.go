@@ -48,6 +48,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 	switch {
 	case r.Status == txn.StatusNo && t.merged: // its parts are sent again, which needs a final no
 	case c.refusedByLog(p, r): // it is sent again, too
+	case r.Status == txn.StatusNo && p.tally != nil: // a cold start may merge the proposal, and vote yes
 	case r.Status == txn.StatusNo:
 		c.reportEarly(now, t, conflict(p, r))
 	case r.Status != txn.StatusYes:
@@ -83,7 +84,7 @@ func (c *Coordinator) reportVoted(now wire.Time, t *transaction) {
 // They are released only when the votes of all participants are on disk, so the others must not
 // delay their writes either.
 func (c *Coordinator) hurry(t *transaction) {
-	if t.hurried || t.stage != stageVoting {
+	if t.hurried || t.stage != stageVoting || t.rank != 0 { // leaders hurry for a turn anyway
 		return
 	}
 	t.hurried = true

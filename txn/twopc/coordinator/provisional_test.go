@@ -69,6 +69,40 @@ func TestOnlyTheCallerActsOnProvisionalVotes(t *testing.T) {
 	}
 }
 
+func proposalFails(t *testing.T) string {
+	c, keys := early(t)
+	c.Commit(0, 1, putWork(keys...))
+	no := txn.TxnReply{Status: txn.StatusNo, Key: []byte(keys[0]), Early: true, Provisional: true}
+	if _, done := hears(c, 0, no); len(done) > 0 {
+		return fmt.Sprintf("after a provisional no: %+v", done)
+	}
+	no.Provisional = false
+	if _, done := hears(c, 0, no); len(done) != 1 || done[0].Result != ResultConflict {
+		return fmt.Sprintf("after the final no: %+v", done)
+	}
+	for i, next := range []struct {
+		key      string
+		at       wire.Time
+		proposed bool
+	}{{keys[0], 0, false}, {keys[1], 0, true}, {keys[0], wire.Time(failedFor), true}} {
+		c.Commit(next.at, uint64(2+i), putWork(next.key))
+		m, s := c.Ready().Send[0], txn.Submit{}
+		if m.Kind == wire.KindPropose {
+			m.Body = proposed(m.Body)[1:]
+		}
+		if txn.SubmitBody.Decode(m.Body, &s) != nil || (m.Kind == wire.KindPropose) != next.proposed || s.FullQuorum != next.proposed {
+			return fmt.Sprintf("%+v: %v, %+v", next, m.Kind, s)
+		}
+	}
+	return ""
+}
+
+func TestAProposalFailsOnlyByAFinalVote(t *testing.T) {
+	if wrong := proposalFails(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
 func TestAVoteThatIsLostIsNeverCommitted(t *testing.T) {
 	c, _ := voting(t)
 	hears(c, 0, txn.TxnReply{Status: txn.StatusYes, Provisional: true})

@@ -14,6 +14,7 @@ type read struct {
 	values   []txn.Value     // of a read
 	pages    []txn.ScanReply // of a scan
 	round    *Watched        // of a watch
+	turn     *openTurn       // of a request for one
 	requests []*request      // unanswered, in the order in which they were sent
 	// consistent is [Completion.Consistent] for the answers so far.
 	consistent bool
@@ -114,7 +115,7 @@ func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.GroupID) *req
 // with the result empty.
 func (c *Coordinator) sendRead(now wire.Time, rd *read, empty Result) {
 	for _, req := range rd.requests {
-		if req.Kind != wire.KindRead && c.removed(req.Group.ID) {
+		if (req.Kind != wire.KindRead || req.part != nil) && c.removed(req.Group.ID) {
 			c.complete(Completion{Token: rd.token, Result: ResultMoved})
 			return
 		}
@@ -208,6 +209,9 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 	}
 	if req.read.shared {
 		req.read.sharedValues(req.known, r)
+	}
+	if req.part != nil {
+		c.onTurn(now, req, r)
 	}
 	g.skips = r.Skips
 	g.applied = max(g.applied, r.Applied)

@@ -28,7 +28,7 @@ func (c *Coordinator) remind(now wire.Time) {
 		if now.Sub(t.begun) > remindFor {
 			continue
 		}
-		c.remindAt = now.Add(remindEvery)
+		c.remindAt = now.Add(remindEvery + c.Congestion())
 		for i := range t.participants {
 			p := &t.participants[i]
 			if g := p.group; (p.vote == voteYes || p.provisional) && now.Sub(t.begun) >= remindEvery/2 && g.remindedAt != now {

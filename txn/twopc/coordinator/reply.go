@@ -89,6 +89,9 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		// a group that has lost its data begins at the first level again.
 		g.level = max(g.level, r.Level)
 	}
+	if r.Status == txn.StatusNo {
+		c.failed.note(now, c.proposalKeys(), r.Key)
+	}
 	if r.Awaited {
 		c.onAwaited(now, p)
 	}

@@ -1,7 +1,8 @@
 package coordinator
 
 import (
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -20,6 +21,7 @@ type request struct {
 	read        *read
 	slots       []int              // indices in the read's values, for each key of this request
 	users       *rights.UsersReply // where the answer to a request for user records goes
+	part        *turn.Part         // where that to a request for a turn goes
 	lookup      *lookup
 	participant *participant
 }
@@ -70,7 +72,7 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 // refusing it. Otherwise transaction recovery would abort it, and count it as abandoned by this
 // host. Then the other participants would refuse the host, too, and so on without end.
 func (c *Coordinator) abortIfOverloaded(now wire.Time, t *transaction) {
-	if t.yes == 0 || t.reported != 0 || now.Sub(t.begun) < maxOverloadedWait {
+	if t.reported != 0 || now.Sub(t.begun) < maxOverloadedWait {
 		return
 	}
 	for i := range t.participants {

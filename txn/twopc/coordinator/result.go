@@ -103,6 +103,8 @@ type Completion struct {
 	Key     []byte
 	Group   wire.GroupID
 	Failure txn.Failure
+	// Blocked is that of [txn.TxnReply].
+	Blocked bool
 	// Sums are the results of the additions: by group, and then in the order of the writes.
 	Sums []int64
 	// Time is the commit timestamp.

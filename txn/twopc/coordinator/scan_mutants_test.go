@@ -5,7 +5,7 @@ package coordinator
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestScanMutants(t *testing.T) {

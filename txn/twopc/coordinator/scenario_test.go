@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -41,7 +41,7 @@ func newScenario() *scenario {
 
 func testConfig(seed uint64) Config {
 	return Config{
-		Client: 0xc, Map: shard.NewMap(4),
+		Client: 0xc, Map: topology.NewMap(4),
 		Replicas: func(wire.GroupID) int { return 3 },
 		Rand:     rand.New(rand.NewPCG(seed, 0)),
 		Secret:   [32]byte{1},
@@ -56,7 +56,7 @@ func (s *scenario) key(t *testing.T, written string) []byte {
 	}
 	for i := 0; ; i++ {
 		key := fmt.Sprintf("%s%d", name, i)
-		if s.c.cfg.Map.Of([]byte(key)) == shard.ID(number(t, group)) {
+		if s.c.cfg.Map.Of([]byte(key)) == topology.ID(number(t, group)) {
 			s.keys[key] = written
 			return []byte(key)
 		}

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
@@ -14,7 +14,7 @@ import (
 // outcome. It is of no use for the opposite outcome.
 func TestAShownSecretIsGoodForOneOutcome(t *testing.T) {
 	b := newBenchCluster()
-	keys := keysOf(shard.NewMap(4))
+	keys := keysOf(topology.NewMap(4))
 	b.c.Commit(0, 1, putWork(string(keys[0]), string(keys[1])))
 	b.token = 1
 	var commits []Outgoing

@@ -111,6 +111,8 @@ type transaction struct {
 	deletesOnly bool // it may use the reserve for deletes
 	// stamped means that the caller wants the stamp. Wrong clocks never fail one without work.
 	stamped bool
+	// rank is that of its turn, or 0.
+	rank uint64
 	// hurried means that a request waits for its locks at some participant.
 	hurried bool
 	// resubmitted means that its first session had expired, and that it runs again in a new one.

@@ -1,7 +1,7 @@
 package coordinator
 
 import (
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -96,10 +97,11 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		return false
 	}
 	l.recovery.coordinators.hear(now, from.Addr, r)
+	l.hearOutcome(from, r)
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)
-		if r.acrossShards() && !r.takesProvisional() {
+		if r.acrossShards() && !r.takesProvisional() || l.revivable(r, result.Status) {
 			l.explainDelay(from, r)
 		}
 		return false
@@ -146,26 +148,15 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
 	}
 	if l.state.TooOldFor(command) {
-		return participant.Malformed("the shard accepts no reserved keys before feature level %d", twopc.ExpiryLevel)
+		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", l.state.Level())
 	}
 	switch c := command.(type) {
 	case *participant.Submit:
-		if bad := l.checkParts(c.Message.Parts, c.Work()); bad != nil {
-			return bad
-		}
-		if c.Message.Stamped {
-			return l.checkStamp(c.Message.After)
-		}
+		m := &c.Message
+		return l.checkTransaction(&m.Work, m.Parts, m.Stamped, m.After)
 	case *participant.Prepare:
-		if bad := l.checkParts(c.Message.Parts, c.Work()); bad != nil {
-			return bad
-		}
-		if c.Message.Stamped {
-			if bad := l.checkStamp(c.Message.After); bad != nil {
-				return bad
-			}
-		}
-		return l.checkGroups(c.Message.Members)
+		m := &c.Message
+		return cmp.Or(l.checkTransaction(&m.Work, m.Parts, m.Stamped, m.After), l.checkGroups(m.Members))
 	case *participant.Resolve:
 		if c.Message.Freeze && !from.replica {
 			return participant.Malformed("only a participant may freeze a transaction")
@@ -174,14 +165,17 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 	return nil
 }
 
-// checkParts refuses parts that the log would ignore.
-func (l *Leader) checkParts(parts txn.Parts, work *txn.Work) *txn.Refusal {
+// checkTransaction refuses parts and stamps that the log would ignore.
+func (l *Leader) checkTransaction(work *txn.Work, parts txn.Parts, stamped bool, after txn.Timestamp) *txn.Refusal {
 	switch {
 	case len(parts) == 0:
 	case l.state.Level() < twopc.PartsLevel:
 		return participant.Malformed("the shard takes no merged transactions before feature level %d", twopc.PartsLevel)
 	case !parts.Fit(len(work.Writes)):
 		return participant.Malformed("a merged transaction needs one part number for each write, in ascending order")
+	}
+	if stamped {
+		return l.checkStamp(after)
 	}
 	return nil
 }

@@ -32,6 +32,9 @@ func (l *Leader) reportIfAwaited(r *request) {
 func (l *Leader) repeatVote(id txn.ID) {
 	h := l.debts.holders[id]
 	vote, _ := l.state.Find(id)
+	if h.awaited = true; vote.Status == txn.StatusYes {
+		l.debts.holders[id] = h
+	}
 	l.hurry(h.op)
 	final := l.disk.covers(h.op)
 	if !h.coordinator.Addr.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {

@@ -3,7 +3,7 @@ package leader
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/occ"
 )
 
 const (
@@ -48,6 +50,16 @@ func (c *contended) add(now wire.Time, key []byte) {
 	k := &c.now[lowest]
 	k.Key = append(k.Key[:0], key...)
 	k.Count++
+}
+
+// usedBy reports whether work reads or writes one of the keys.
+func (c *contended) usedBy(now wire.Time, work *txn.Work) bool {
+	c.begin(now)
+	var all txn.Work
+	for _, k := range slices.Concat(c.last, c.now) {
+		all.Writes = append(all.Writes, txn.Write{Key: k.Key})
+	}
+	return occ.Conflict(&all, work)
 }
 
 // begin begins a new period if the present one has ended.

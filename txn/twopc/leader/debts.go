@@ -15,6 +15,11 @@ import (
 // Therefore each host has a debt: the time for which its abandoned transactions held locks while
 // requests waited at the shard. A small debt is allowed, because clients crash. A host with a
 // larger debt can prepare nothing until enough of the debt has expired.
+//
+// Lost packets and overload look like that, too, and one host may be many programs. So the debt
+// does not bar a client that has ended a transaction since it last abandoned one. A barred client
+// does that by giving up the refused transaction, and then sends it again. A client that has done
+// neither may be an old one under a new ID. It is barred only from the keys for which others wait.
 
 const (
 	// maxDebt is the debt that a host may have: the locks of four clients that crash one after the
@@ -28,16 +33,21 @@ const (
 	promptRecovery = 100 * wire.Millisecond
 	// maxDebtors bounds the hosts with a recorded debt.
 	maxDebtors = 4096
+	// maxExempt bounds the clients that are recorded.
+	maxExempt = 1 << 16
 )
 
 // debts records which hosts hold locks, and what hosts owe.
 type debts struct {
 	holders map[txn.ID]lockHolder // of the transactions that were prepared in this term
 	byHost  map[wire.Host]*debt
+	// exempt is true for a client that has last ended a transaction, and false if it has abandoned
+	// it.
+	exempt map[txn.ClientID]bool
 }
 
 func newDebts() debts {
-	return debts{holders: map[txn.ID]lockHolder{}, byHost: map[wire.Host]*debt{}}
+	return debts{holders: map[txn.ID]lockHolder{}, byHost: map[wire.Host]*debt{}, exempt: map[txn.ClientID]bool{}}
 }
 
 // lockHolder is the client's host that prepared a transaction, and when.
@@ -49,6 +59,8 @@ type lockHolder struct {
 	// op has the vote. provisional means that the coordinator takes provisional votes.
 	op          wire.Op
 	provisional bool
+	// awaited means that a request has waited for one of its writes.
+	awaited bool
 }
 
 // debt is what one host owes.
@@ -64,13 +76,16 @@ func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(
 // to be settled.
 func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional()}
+		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional(), false}
 	}
 	if result.Released == nil {
 		return
 	}
 	h := l.debts.holders[result.ID]
 	delete(l.debts.holders, result.ID)
+	if result.Kind == wire.KindSettle && h.host.IsValid() {
+		l.recovery.lateness.settled(result.ID, h.since)
+	}
 	inquiry := l.recovery.byID[result.ID]
 	silent := result.Kind == wire.KindSettle && l.now.Sub(h.since) >= l.cfg.RecoverAfter
 	if !h.host.IsValid() || !silent || inquiry == nil || inquiry.late || l.now.Sub(inquiry.begun) > promptRecovery {
@@ -79,6 +94,7 @@ func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
 	// blame.
 	if l.recovery.coordinators.harmed(h.since) && l.now.Sub(h.since) <= (patienceFactor+2)*l.silence()+promptRecovery {
+		l.debts.judge(result.ID.Client, false)
 		l.debts.add(l.now, h, float64(l.cfg.RecoverAfter)/float64(l.silence()))
 	}
 }
@@ -98,6 +114,20 @@ func (d *debts) add(now wire.Time, h lockHolder, share float64) {
 	of.owed, of.at = of.left(now)+max(0, held), now
 }
 
+// ends records that a client ends a transaction, or tries to.
+func (d *debts) ends(from wire.Addr, client txn.ClientID) {
+	if len(d.byHost) > 0 && d.byHost[wire.HostOf(from)] != nil {
+		d.judge(client, true)
+	}
+}
+
+func (d *debts) judge(client txn.ClientID, exempt bool) {
+	if len(d.exempt) == maxExempt {
+		clear(d.exempt)
+	}
+	d.exempt[client] = exempt
+}
+
 // makeRoom removes hosts without debt if there are many hosts. It reports whether there is room for
 // another one.
 func (d *debts) makeRoom(now wire.Time) bool {
@@ -112,12 +142,15 @@ func (d *debts) makeRoom(now wire.Time) bool {
 }
 
 // exceeded returns why a host can prepare nothing now. It returns "" if it can.
-func (d *debts) exceeded(now wire.Time, from sender, p *participant.Prepare) string {
+func (d *debts) exceeded(now wire.Time, from sender, p *participant.Prepare, wanted *contended) string {
 	if len(d.byHost) == 0 || p.Work().Empty() {
 		return ""
 	}
 	of := d.byHost[wire.HostOf(from.Addr)]
 	if of == nil || of.left(now) <= maxDebt {
+		return ""
+	}
+	if exempt, judged := d.exempt[p.ID().Client]; exempt || !judged && !wanted.usedBy(now, p.Work()) {
 		return ""
 	}
 	wait := (of.left(now) - maxDebt) * debtDivisor / wire.Millisecond

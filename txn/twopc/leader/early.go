@@ -143,7 +143,8 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 		return
 	}
 	status, key, ok := l.state.Foresee(r.command.(participant.Transaction))
-	if !ok {
+	// A cold start could execute the proposal without the write that has made it fail.
+	if !ok || status == txn.StatusNo && !l.onDisk() {
 		l.traffic.EarlyConflicts++
 		return
 	}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -28,6 +29,9 @@ type expiry struct {
 	next     wire.Time // of the next search, at the earliest
 	// overdue writes the oldest keys that locks have kept for more than overdueAfter.
 	overdue txn.Work
+	// yieldsTo is the turn for which the next Sweep waits, until yieldsUntil at most.
+	yieldsTo    *place
+	yieldsUntil wire.Time
 }
 
 // sweepDeadline returns when to search for keys that are due, and false if there is no need.
@@ -48,9 +52,13 @@ func (l *Leader) sweep(now wire.Time) {
 	}
 	e.overdue = txn.Work{}
 	if at, ok := l.sweepDeadline(); !ok || at > now {
+		e.yieldsTo = nil
 		return
 	}
 	e.next = now.Add(sweepInterval)
+	if l.sweepYields() {
+		return
+	}
 	for key, locked := range l.state.Due(l.wall() - txn.Timestamp(overdueAfter)) {
 		if len(e.overdue.Writes) == maxOverdue {
 			break
@@ -61,7 +69,7 @@ func (l *Leader) sweep(now wire.Time) {
 	}
 	for _, locked := range l.state.Due(l.wall()) {
 		if !locked {
-			e.sweeping = true
+			e.sweeping, e.yieldsTo = true, nil
 			l.proposeOwn(wire.KindSweep, twopc.SweepBody.Append(nil, &twopc.Sweep{Until: l.wall(), Shift: l.state.Store().Shift()}))
 			return
 		}
@@ -73,10 +81,26 @@ func (l *Leader) sweep(now wire.Time) {
 // would if the key had expired in time.
 func (l *Leader) refuseIfOverdue(c participant.Command) {
 	if p, ok := c.(*participant.Prepare); ok && len(l.expiry.overdue.Writes) > 0 && occ.Conflict(&l.expiry.overdue, p.Work()) {
-		for _, m := range p.Message.Members {
-			if m.Group == l.state.Group() {
-				l.proposeOwn(wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: p.ID(), Session: m.Session}))
-			}
+		l.logRefusal(c)
+	}
+}
+
+// sweepYields reports whether a Sweep waits for a run that has read a key that is due. Otherwise a
+// transaction could never commit if keys expire during each of its runs. A Sweep waits for one turn
+// at most.
+func (l *Leader) sweepYields() bool {
+	e := &l.expiry
+	if p := e.yieldsTo; p != nil {
+		return l.now < e.yieldsUntil && l.turns.find(p.rank, p.read.from.Ticket.Credential) != nil
+	}
+	if len(l.turns.granted) == 0 {
+		return false
+	}
+	for key := range l.state.Due(l.wall()) {
+		if p := l.turns.runningAt(key); p != nil {
+			e.yieldsTo, e.yieldsUntil = p, l.now.Add(turn.MaxLength)
+			return true
 		}
 	}
+	return false
 }

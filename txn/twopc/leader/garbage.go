@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"math"
 	"sort"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -22,13 +23,16 @@ const (
 	// defaultGarbageBytes is what old versions may take if there is little live data.
 	defaultGarbageBytes = 4 << 20
 	defaultRetention    = 30 * wire.Second
-	// historyBytes bounds what [Config.History] keeps in addition.
+	// historyBytes bounds what is kept in addition for [Config.History], and for readers that have
+	// not begun yet.
 	historyBytes = 32 << 20
 	// collectAhead is about how much a Collect removes beyond the excess. If it freed many large
 	// values at once, the store could not keep their memory for the next ones.
 	collectAhead = 1 << 20
 	// freeDivisor is the divisor of a shard's free memory that old versions may take.
 	freeDivisor = 2
+	// unlimitedRoom is what readers can keep beside little live data if there is no memory limit.
+	unlimitedRoom = 1 << 30
 	// wantedTime is for how long old versions make room for a write that was refused.
 	wantedTime = wire.Second
 )
@@ -73,11 +77,15 @@ func (l *Leader) readClock(now wire.Time) {
 
 // clockBefore returns a time such that all versions up to it have at least a certain age.
 func (l *Leader) clockBefore(age wire.Duration) txn.Timestamp {
-	clock, past := l.state.Clock()-txn.Timestamp(age), l.garbage.past
-	if n := sort.Search(len(past), func(i int) bool { return l.now.Sub(past[i].at) < age }); n > 0 {
-		clock = max(clock, past[n-1].clock)
+	return max(l.state.Clock()-txn.Timestamp(age), l.garbage.readingBefore(l.now, age))
+}
+
+// readingBefore returns the last reading that has at least a certain age, or the earliest time.
+func (g *garbageCollection) readingBefore(now wire.Time, age wire.Duration) txn.Timestamp {
+	if n := sort.Search(len(g.past), func(i int) bool { return now.Sub(g.past[i].at) < age }); n > 0 {
+		return g.past[n-1].clock
 	}
-	return clock
+	return math.MinInt64
 }
 
 // collectGarbage proposes to remove old versions: those that are older than the retention and, if
@@ -95,7 +103,7 @@ func (l *Leader) collectGarbage(now wire.Time) {
 	below, some := l.excessGarbage()
 	if !some && due {
 		g.next = now.Add(collectInterval)
-		below = l.clockBefore(max(l.cfg.Retention, l.cfg.History))
+		below = min(l.clockBefore(max(l.cfg.Retention, l.cfg.History)), l.readers.needed(now))
 		n, _ := l.state.Garbage(below, 1)
 		some = n > 0
 	}
@@ -114,31 +122,37 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	garbage := s.Bytes - s.Live + int64(s.Versions-s.Keys)*bytesPerVersion
 	limit := max(live/garbageDivisor, l.cfg.GarbageBytes)
 	each := garbage / int64(max(s.Versions-s.Keys, 1))
-	if room, limited := l.garbageRoom(garbage); limited && garbage > room {
+	if room := l.garbageRoom(garbage, live); garbage > room {
 		n, below := l.state.Garbage(l.state.Clock(), int((garbage-room+collectAhead)/max(each, 1))+1)
 		return below, n > 0
 	}
 	if garbage <= limit {
 		return 0, false
 	}
-	upTo := l.state.Clock()
+	upTo, history := l.state.Clock(), l.cfg.History
+	if l.memory.bytes != 0 { // there is known to be room
+		history = max(history, l.readers.period)
+	}
 	if garbage <= limit+historyBytes {
-		upTo = l.clockBefore(l.cfg.History)
+		upTo = l.clockBefore(history)
 	}
 	excess := garbage - limit
-	if excess > historyBytes && l.cfg.History > 0 {
+	if excess > historyBytes && history > 0 {
 		excess -= historyBytes
 	}
-	n, below := l.state.Garbage(upTo, int((excess+collectAhead)/each)+1)
+	n, below := l.state.Garbage(min(upTo, l.readers.needed(l.now)), int((excess+collectAhead)/each)+1)
 	return below, n > 0
 }
 
 // garbageRoom returns what the memory limit leaves for old versions, which take so many bytes. They
 // give way to new data, or a delete would make no room on a full shard before the retention ends.
-func (l *Leader) garbageRoom(garbage int64) (room int64, limited bool) {
+func (l *Leader) garbageRoom(garbage, live int64) int64 {
+	if l.memory.bytes == 0 {
+		return max(live, unlimitedRoom)
+	}
 	free := l.memory.bytes - l.state.Memory()
 	if g := &l.garbage; l.now < g.wantedUntil && g.wanted <= free+2*garbage { // otherwise it cannot help
 		free -= g.wanted
 	}
-	return max(free, 0) / freeDivisor, l.memory.bytes != 0
+	return max(free, 0) / freeDivisor
 }

@@ -13,7 +13,7 @@ import (
 // keeper returns a leader with a retention and a limit on old versions in bytes.
 func keeper(t *testing.T, retention wire.Duration, garbage int64) *one {
 	o := newShard(t, Config{Retention: retention, GarbageBytes: garbage})
-	o.Lead(0, 3)
+	o.Lead(wire.Time(-retention), 3) // a new leader keeps all versions for a while
 	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1}))
 	return o
 }

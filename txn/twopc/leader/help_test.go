@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -47,7 +47,7 @@ func newShard(t failer, cfg Config) *one { return newShardOf(t, cfg, 1) }
 
 // newShardOf returns the first of some shards.
 func newShardOf(t failer, cfg Config, shards uint32) *one {
-	s := participant.New(participant.Config{Map: shard.NewMap(shards)})
+	s := participant.New(participant.Config{Map: topology.NewMap(shards)})
 	return &one{t: t, s: s, Leader: New(&s.Reader, cfg)}
 }
 

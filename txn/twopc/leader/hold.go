@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Shards promise each other only what is on disk. A power cut can take the end of this shard's log
@@ -61,6 +62,21 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 
 // onDisk reports whether no power cut can take a part of the applied state.
 func (l *Leader) onDisk() bool { return l.disk.covers(l.state.Applied()) }
+
+// revivable reports whether a status is a failure that a cold start could still turn into a
+// commit. That takes a copy of the request on some disk, without the entries that made it fail:
+//
+//   - Followers have recorded it as a proposal. The coordinator of a Prepare takes care of that
+//     itself, and waits for the final vote.
+//   - It is in the log of an earlier view, and this view is not on f+1 disks yet.
+func (l *Leader) revivable(r *request, status txn.Status) bool {
+	if status != txn.StatusNo && status != txn.StatusRefused || r.work() == nil || l.onDisk() {
+		return false
+	}
+	s, ok := r.command.(*participant.Submit)
+	proposed, viewOnDisk := ok && s.Message.FullQuorum, l.disk.op != 0
+	return proposed || !viewOnDisk
+}
 
 // voteHeld reports whether the yes-vote for a transaction waits for the disks.
 func (l *Leader) voteHeld(id txn.ID) bool { return !l.disk.covers(l.debts.holders[id].op) }

@@ -39,6 +39,9 @@ var holdScenarios = []struct {
 	{"lost-not-held", func(t *testing.T) string {
 		return behindDisks(t).holds("lost", func(o *one) { o.askedBy(twopc.Inquiry{Generation: 1, Session: 1, ID: tid(1)}) })
 	}},
+	{"failed-proposal-not-held", failedProposalsWait},
+	{"failure-in-unwritten-view", failuresWaitForTheView},
+	{"early-no-before-disks", earlyNoNeedsDisks},
 	{"held-outlives-term", heldEndsWithTerm},
 	{"awaited-vote-is-final", awaitedVotes},
 	{"old-client-decides-early", earlyWithFiveReplicas},
@@ -238,7 +241,7 @@ func TestAPrepareWaitsForTheEarlierOneOfItsClient(t *testing.T) {
 	o.wantPrepared(3, 4)
 }
 
-func TestSlowDisksAreNoDebtOfTheClient(t *testing.T) {
+func TestThatSlowDisksAreNoDebtOfTheClient(t *testing.T) {
 	for _, c := range []struct{ ownLate, otherLate bool }{{false, false}, {true, false}, {false, true}} {
 		o := behindDisks(t)
 		o.send(wire.KindPrepare, among(1, writes("k"), 5))

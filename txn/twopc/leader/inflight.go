@@ -23,6 +23,9 @@ type request struct {
 	early    bool    // its first sender wants an early reply
 	promised bool    // an early reply has said yes
 	waiter   *waiter // while it waits to be proposed
+	// barredAt is the key at which it has yielded to a turn. blocked is that of [txn.TxnReply].
+	barredAt []byte
+	blocked  bool
 	// earlyHash is the hash of the proposal, under the ticket of its first sender.
 	earlyHash uint64
 	// harmless and then are those of [Leader.proposeThen].

@@ -3,8 +3,8 @@ package leader
 import (
 	"math/rand/v2"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -31,9 +31,9 @@ type Config struct {
 	// ReadTimeout is how long a read waits before it is refused, and a Submit for a lock before it
 	// is proposed. The default is 500 ms.
 	ReadTimeout wire.Duration
-	// Retention is how long old versions are kept for reads of the past. The default is 30 s. They
-	// are removed earlier if they take more than GarbageBytes, by default 4 MB, and more than an
-	// eighth of the live data.
+	// Retention is how long old versions are kept that nobody reads. The default is 30 s. They are
+	// removed earlier if they take more than GarbageBytes, by default 4 MB, and more than an eighth
+	// of the live data. Those that are being read stay while memory allows.
 	Retention    wire.Duration
 	GarbageBytes int64
 	// History is how long old versions are kept even if they take more than that, so that the shard
@@ -114,8 +114,10 @@ type Leader struct {
 	held     heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
-	// reservations let transactions take turns at contended keys.
+	// turns and reservations let transactions take turns at contended keys.
+	turns        turnQueue
 	reservations reservations
+	readers      readers // it outlasts a term
 	watches      watches
 	users        users
 	mover        mover
@@ -137,7 +139,7 @@ type Leader struct {
 // New returns a leader for a state, which follows view 0.
 func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
-	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}}
+	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}, readers: newReaders(cfg.Retention)}
 	l.reset()
 	return l
 }
@@ -147,7 +149,7 @@ func (l *Leader) reset() {
 	l.inFlight, l.unapplied = newInFlight(), unapplied{}
 	l.claims, l.released = occ.NewSet(), nil
 	l.waiting = newWaitQueue()
-	l.reservations = reservations{keys: map[string]*reservation{}, pass: 1}
+	l.turns, l.reservations = turnQueue{}, reservations{keys: map[string]*reservation{}}
 	l.debts = newDebts()
 	l.garbage = garbageCollection{}
 	l.expiry = expiry{}
@@ -236,7 +238,7 @@ func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
 	state.Alarms += l.contradictions
 	return Stats{
-		Stats: state, Waiting: l.waiting.len() + l.confirm.len + len(l.reservations.queue), InFlight: l.inFlight.len(),
+		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
 		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
 		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -497,10 +497,10 @@ func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
 		return w
 	}
 	foreign := "a"
-	if shard.NewMap(2).Of([]byte("a")) == 0 {
+	if topology.NewMap(2).Of([]byte("a")) == 0 {
 		foreign = "b"
 	}
-	if shard.NewMap(2).Of([]byte(foreign)) != 1 {
+	if topology.NewMap(2).Of([]byte(foreign)) != 1 {
 		t.Fatal("both keys are of one shard")
 	}
 	for name, c := range map[string]struct {

@@ -3,8 +3,12 @@ package leader
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/drain"
 	"github.com/anodekv/anode/txn"
 )
+
+// numberBytes is the least that a value counts in [Leader.growth]. So no counter ever grows.
+const numberBytes = 20
 
 // memoryLimit is how much memory the data of a shard may take, and the name of the node that sets
 // the limit. 0 is no limit.
@@ -14,18 +18,50 @@ type memoryLimit struct {
 }
 
 // SetMemory sets how much memory the shard's data may take, and which member's node has the least
-// room. 0 is no limit. The leader refuses new writes beyond the limit. The log is applied
+// room. 0 is no limit. The leader refuses more data beyond the limit. The log is applied
 // regardless of it.
 func (l *Leader) SetMemory(bytes int64, node string) { l.memory = memoryLimit{bytes, node} }
 
 // outOfMemory returns why there is no room for a command of so many bytes, or nil. Only commands
-// that write values are refused.
+// that add to the data are refused for good.
 func (l *Leader) outOfMemory(work *txn.Work, size int) *txn.Refusal {
 	if l.memory.bytes == 0 || l.state.Memory()+int64(l.inFlight.bytes+size) <= l.memory.bytes || !writesValues(work) {
 		return nil
 	}
+	if l.drains(work) {
+		if l.inFlight.bytes > drain.ReserveBytes { // old versions go only after the new ones have come
+			return &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "the memory is full, and other writes are in flight"}
+		}
+		return nil
+	}
 	l.garbage.wanted, l.garbage.wantedUntil = int64(l.inFlight.bytes+size), l.now.Add(wantedTime)
 	return l.noRoomFor(size)
+}
+
+// drains reports whether a full shard takes work. Work with outdated reads writes nothing, and its
+// client has to learn of the conflict, because the next attempt may free memory.
+func (l *Leader) drains(work *txn.Work) bool {
+	growth := l.growth(work)
+	fits := l.state.Memory()+int64(l.inFlight.bytes+growth) <= l.memory.bytes+drain.ReserveBytes
+	return growth <= 0 || fits && drain.Asks(work) || !l.state.ReadsHold(work)
+}
+
+// growth returns about how many bytes work adds to the live data. An expiry counts as nothing.
+func (l *Leader) growth(work *txn.Work) (bytes int) {
+	for i := range work.Writes {
+		w := &work.Writes[i]
+		old, size := l.state.Value(w.Key), len(w.Value)
+		if w.Op == txn.OpAppend {
+			size += len(old.Value)
+		}
+		if old.Found {
+			bytes -= bytesPerVersion + len(w.Key) + max(len(old.Value), numberBytes)
+		}
+		if !w.Delete {
+			bytes += bytesPerVersion + len(w.Key) + max(size, numberBytes)
+		}
+	}
+	return bytes
 }
 
 func (l *Leader) noRoomFor(size int) *txn.Refusal {

@@ -37,7 +37,7 @@ func TestOnlyValuesNeedMemory(t *testing.T) {
 	o.want(o.status(wire.KindPrepare, prepare(2, writes("q"))), txn.StatusYes, "prepare")
 	o.want(o.status(wire.KindSubmit, submit(3, large("k"))), txn.StatusCommitted, "put")
 	o.SetMemory(o.s.Memory(), "n2")
-	for name, body := range map[string][]byte{"submit": submit(4, writes("a")), "submit that deletes, too": submit(4, join(deletes("k"), writes("a")))} {
+	for name, body := range map[string][]byte{"submit": submit(4, writes("a")), "submit that deletes nothing": submit(4, join(deletes("absent"), writes("a")))} {
 		o.replies = nil
 		o.send(wire.KindSubmit, body)
 		if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOutOfMemory || !strings.Contains(f.Detail, "n2") {
@@ -63,4 +63,40 @@ func TestOnlyValuesNeedMemory(t *testing.T) {
 		t.Errorf("%d bytes after the delete, %d before", o.s.Memory(), before)
 	}
 	o.want(o.status(wire.KindSubmit, submit(7, writes("a"))), txn.StatusCommitted, "there is room again")
+}
+
+func TestAFullShardTakesWhatAddsNothing(t *testing.T) {
+	only := func(w txn.Write) txn.Work { return txn.Work{Writes: []txn.Write{w}} }
+	reserve := deletes("\x00r\x00\x01t")
+	for name, c := range map[string]struct {
+		work  txn.Work
+		taken bool
+	}{
+		"a value of the same size": {large("k"), true},
+		"a move to another key":    {join(deletes("k"), large("l")), true},
+		"a longer number":          {only(txn.Write{Key: []byte("n"), Value: []byte("1000")}), true},
+		"a longer value":           {large("n"), false},
+		"an append":                {only(txn.Write{Key: []byte("k"), Value: []byte("v"), Op: txn.OpAppend}), false},
+		"more than it deletes":     {join(large("l"), deletes("n")), false},
+		"within the reserve":       {join(reserve, large("l")), true},
+		"beyond the reserve":       {join(reserve, large("l"), large("m")), false},
+		"outdated reads":           {join(txn.Work{Reads: []txn.Read{{Key: []byte("n")}}}, large("l")), true},
+	} {
+		o := newOne(t)
+		o.want(o.status(wire.KindSubmit, submit(1, join(large("k"), writes("n")))), txn.StatusCommitted, "put")
+		o.SetMemory(o.s.Memory(), "n2")
+		if why := o.outOfMemory(&c.work, 100); (why == nil) != c.taken || why != nil && why.Reason != txn.ReasonOutOfMemory {
+			t.Errorf("%s: %+v", name, why)
+		}
+	}
+}
+
+func TestAFullShardTakesFewWritesAtOnce(t *testing.T) {
+	o := newOne(t)
+	o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
+	o.SetMemory(1, "n2")
+	o.send(wire.KindSubmit, submit(2, large("k")))
+	o.send(wire.KindSubmit, submit(3, large("k")))
+	o.send(wire.KindSubmit, submit(4, large("k")))
+	o.wantOverload("the memory is full")
 }

@@ -3,9 +3,11 @@
 package leader
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -65,6 +67,14 @@ func TestReservationMutants(t *testing.T) {
 	for _, s := range turnScenarios {
 		if s.mutant != "" {
 			mutant.Catch(t, s.mutant, "a scenario of txn/twopc/leader", func() string { return playTurns(t, s.play) })
+		}
+	}
+}
+
+func TestStoryMutants(t *testing.T) {
+	for _, s := range slices.Concat(turnStories, readerStories, overloadStories) {
+		for name := range strings.FieldsSeq(s.mutants) {
+			mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return mutant.Complaint(func() { s.play(t) }) })
 		}
 	}
 }

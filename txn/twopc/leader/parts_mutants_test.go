@@ -5,7 +5,7 @@ package leader
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestPartsMutants(t *testing.T) {

@@ -34,6 +34,7 @@ func (l *Leader) canReadAt(r *read, w *waiter) bool {
 		w.clock = r.time
 		l.waiting.add(w)
 	default:
+		l.readers.need(l.now, r.time)
 		return true
 	}
 	return false

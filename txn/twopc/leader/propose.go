@@ -9,6 +9,9 @@ import (
 // proposeOrWait proposes a command, or lets it wait for the locks of other transactions.
 func (l *Leader) proposeOrWait(r *request, w *waiter) {
 	if work := r.work(); work != nil {
+		if l.yields(r, w) {
+			return
+		}
 		if key, blocked := l.blocker(r.id(), work); blocked && !l.willBeDenied(r) && l.canSucceed(w, work) {
 			l.waitForLock(r, w, key)
 			return
@@ -40,6 +43,9 @@ func (l *Leader) lockTimeout(r *request) wire.Duration {
 	if r.kind == wire.KindSubmit && l.inFlight.bytes <= maxInFlightBytes/2 && !r.merged() {
 		return l.cfg.ReadTimeout
 	}
+	if r.rank() != 0 && l.turns.find(r.rank(), participant.CredentialOf(r.command)) != nil {
+		return max(l.prepareWait(), l.silence()/2) // those locks are older than its turn
+	}
 	return l.prepareWait()
 }
 
@@ -60,7 +66,7 @@ func (l *Leader) propose(r *request) {
 		return
 	}
 	r.waiter, r.proposed = nil, true
-	if p, ok := r.command.(*participant.Prepare); ok && l.claims.Work(p.ID()) == nil && !l.willBeDenied(r) {
+	if p, ok := r.command.(*participant.Prepare); ok && r.barredAt == nil && l.claims.Work(p.ID()) == nil && !l.willBeDenied(r) {
 		r.claimed = true
 		l.claims.Lock(p.ID(), p.Work())
 	}
@@ -145,7 +151,7 @@ func (l *Leader) Applied(results []participant.Result) {
 	l.wake()
 	l.clockAdvanced()
 	l.answerApplied()
-	l.answerQueued()
+	l.passTurns()
 }
 
 func (l *Leader) applied(r *request, result *participant.Result) {
@@ -164,6 +170,10 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	l.countResult(r, result)
 	l.auditResult(r, result)
 	l.reservationsApplied(r, result)
+	l.turnApplied(r, result)
+	if work := r.work(); work != nil && len(work.Writes) == 0 { // a moment, at which somebody will read
+		l.keepLast(0)
+	}
 	for _, to := range r.senders {
 		l.answer(to, r, result)
 	}

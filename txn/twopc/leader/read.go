@@ -2,8 +2,9 @@ package leader
 
 import (
 	"fmt"
+	"slices"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -16,6 +17,7 @@ type read struct {
 	keys  [][]byte         // of a read of keys
 	scan  *txn.ScanRequest // of a scan
 	work  *txn.Work        // of a validation
+	place *place           // of a request for a turn
 	watch *watch
 	users *rights.UsersRequest
 	since wire.Time     // when it arrived
@@ -43,6 +45,10 @@ func (r *read) size() int {
 	var size txn.Size
 	if r.work != nil {
 		size.Add(r.work)
+	}
+	if p := r.place; p != nil {
+		size.Add(&txn.Work{Ranges: p.Stable})
+		size.Add(&txn.Work{Ranges: p.Written})
 	}
 	if r.scan != nil {
 		size.Entries++
@@ -74,11 +80,14 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
+	if r.ownership = m.Ownership; m.Purpose != 0 {
+		l.readWithPurpose(r, m)
+		return
+	}
 	r.keys, r.time, r.ofDay = m.Keys, m.Time, m.TimeOfDay
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
-	r.ownership = m.Ownership
 	l.admitRead(r, l.decoder.CheckKeysAt(r.keys, r.ownership), m.Linearizable && m.Time == 0)
 }
 
@@ -127,7 +136,10 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 
 // answerInTurn answers a read that needs no further read-index round, or lets it wait.
 func (l *Leader) answerInTurn(r *read) {
-	if !r.forUpdate || l.forbids(r) || !l.waitsForTurn(r) {
+	if r.place != nil && !l.forbids(r) && l.enqueue(r) {
+		return
+	}
+	if !r.forUpdate || l.forbids(r) || !l.reserve(r) {
 		l.answerOrWait(r, nil)
 	}
 }
@@ -145,6 +157,8 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 		l.answerUsers(r, w)
 	case r.after > l.unapplied.applied:
 		l.waitForLog(r, w)
+	case r.place != nil:
+		l.answerTurn(r, w)
 	case r.work != nil:
 		l.answerValidation(r)
 	case r.time != 0 && !l.canReadAt(r, w): // it waits or was refused
@@ -198,6 +212,9 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) {
 	if !l.admitAnswer(r, w, size) {
 		return
+	}
+	if r.time == 0 && slices.ContainsFunc(reply.Values, func(v txn.Value) bool { return !v.Found && v.At.Op != 0 }) {
+		l.keepLast(0)
 	}
 	reply.Skips = true
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(reply))

@@ -32,6 +32,7 @@ type recovery struct {
 	// are due. Those that have ended are removed when they are due.
 	supervised   []supervised
 	coordinators coordinators
+	lateness     lateness
 	// inquiries are in the order in which they began. Invariant: at most maxInquiries.
 	inquiries []*inquiry
 	byID      map[txn.ID]*inquiry
@@ -158,6 +159,10 @@ func (l *Leader) recoverIfSilent(now wire.Time, s supervised) {
 	if !ok || r.Status != txn.StatusYes || l.recovery.byID[s.id] != nil {
 		return
 	}
+	if h := l.debts.holders[s.id]; !h.awaited && now.Sub(h.since) < l.recovery.lateness.allowed(now) {
+		l.supervise(now, s.id, s.since)
+		return
+	}
 	if until := l.waitsUntil(s); until > now {
 		// It is looked at again within RecoverAfter, because a request may begin to wait meanwhile.
 		l.supervise(min(now, until.Add(-l.cfg.RecoverAfter)), s.id, max(s.since, all.lastHeard(s.id)))
@@ -235,9 +240,7 @@ func (l *Leader) InquiryReply(now wire.Time, from route.Target, body []byte) {
 	}
 	a := &q.asked[i]
 	if f.Reason != 0 {
-		if !l.recovery.sender.Refused(now, a.request, from.Replica, &txn.Refusal{Reason: f.Reason, View: f.View}) {
-			l.recovery.sender.BackOff(now, a.request)
-		}
+		l.recovery.refused(now, a.request, from, f.Reason, f.View)
 		return
 	}
 	a.request.Answered(now, from.Replica)
@@ -245,6 +248,13 @@ func (l *Leader) InquiryReply(now wire.Time, from route.Target, body []byte) {
 	a.request, a.status, a.time = nil, f.Status, f.Time
 	q.late = q.late || f.Late
 	l.decide(now, q)
+}
+
+// refused repeats a request that a replica of another shard has refused.
+func (r *recovery) refused(now wire.Time, q *route.Request, by route.Target, reason txn.Reason, view wire.View) {
+	if !r.sender.Refused(now, q, by.Replica, &txn.Refusal{Reason: reason, View: view}) {
+		r.sender.BackOff(now, q)
+	}
 }
 
 // conclude proposes the command that ends an inquiry. The inquiry lasts until it is applied.

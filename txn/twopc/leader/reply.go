@@ -31,6 +31,7 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
+		r.explain(m)
 		l.replyStatus(to.Caller, r, m)
 	}
 }
@@ -38,6 +39,11 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 // replyStatus tells a client the status of a transaction.
 func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	write := func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }
+	if l.revivable(r, m.Status) {
+		l.replyFromDisk(to, wire.KindTxnReply, write)
+		l.hurry(l.state.Applied())
+		return
+	}
 	if !r.acrossShards() {
 		l.reply(to, wire.KindTxnReply, l.replies.append(write))
 		return

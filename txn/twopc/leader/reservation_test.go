@@ -18,6 +18,7 @@ type turns struct {
 
 func newTurns(t *testing.T) *turns {
 	o := &turns{one: newOne(t), seq: 1}
+	o.now = wire.Time(maxAge)
 	o.contend("a")
 	o.contend("b")
 	return o
@@ -149,7 +150,7 @@ var turnScenarios = []struct {
 		o.answered(1, 2)
 	}},
 	{"the queue and the wait are bounded", "", func(o *turns) {
-		o.queue(maxQueued + 1)
+		o.queue(maxQueued)
 		o.ask(5000, 0, "a")
 		o.answered(5000)
 		for range 2 * maxQueueTime / reservationTime {

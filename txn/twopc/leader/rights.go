@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -66,7 +66,7 @@ func (r *read) denial(user *rights.Record) (key []byte, why string) {
 		}
 	case wire.KindWatch:
 		s := &r.watch.Select
-		nothing := len(s.Prefix) > 0 && s.Prefix[0] == shard.ReservedByte && !s.Reserved // it waits for a stamp
+		nothing := len(s.Prefix) > 0 && s.Prefix[0] == topology.ReservedByte && !s.Reserved // it waits for a stamp
 		if !nothing && !user.MayRead(s.Prefix) {
 			return s.Prefix, user.Denial("watch all keys that begin with %.64q", s.Prefix)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 // panicker ends a scenario at the first thing that is wrong.

@@ -26,6 +26,7 @@ func (l *Leader) Lead(now wire.Time, view wire.View) {
 	default:
 		l.setRole(leading, view)
 		l.superviseAll(now)
+		l.keepLast(0) // for the readers that have just begun at the last leader
 	}
 }
 

@@ -279,9 +279,7 @@ func (l *Leader) RollbackReply(now wire.Time, from route.Target, body []byte) {
 	}
 	p, sender := &b.others[i], l.recovery.sender
 	if m.Reason != 0 {
-		if !sender.Refused(now, p.request, from.Replica, &txn.Refusal{Reason: m.Reason, View: m.View}) {
-			sender.BackOff(now, p.request)
-		}
+		l.recovery.refused(now, p.request, from, m.Reason, m.View)
 		return
 	}
 	p.request.Answered(now, from.Replica)

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -63,9 +63,9 @@ func newPowerCut(seed int64) *powerCut {
 	p := &powerCut{r: rand.New(rand.NewSource(seed)), now: 1 << 40, oldest: twopc.Never}
 	n := 2 + p.r.Intn(4)
 	for g := range n {
-		s := &cutShard{id: wire.GroupID(g), state: participant.New(participant.Config{Group: wire.GroupID(g), Map: shard.NewMap(uint32(n))})}
+		s := &cutShard{id: wire.GroupID(g), state: participant.New(participant.Config{Group: wire.GroupID(g), Map: topology.NewMap(uint32(n))})}
 		for i := 0; s.key == ""; i++ {
-			if key := fmt.Sprintf("{%d}", i); shard.NewMap(uint32(n)).Of([]byte(key)) == shard.ID(g) {
+			if key := fmt.Sprintf("{%d}", i); topology.NewMap(uint32(n)).Of([]byte(key)) == topology.ID(g) {
 				s.key = key
 			}
 		}
@@ -170,7 +170,7 @@ func (p *powerCut) cut() {
 			p.oldest = min(p.oldest, s.log[kept].at)
 		}
 		log := s.log[:kept]
-		s.state = participant.New(participant.Config{Group: s.id, Map: shard.NewMap(uint32(len(p.shards)))})
+		s.state = participant.New(participant.Config{Group: s.id, Map: topology.NewMap(uint32(len(p.shards)))})
 		s.log = nil
 		for _, c := range log {
 			if c.begins > 0 {
@@ -304,7 +304,7 @@ func playPowerCut(seed int64) (wrong string, rounds int) {
 }
 
 // After a power cut, transactions are there as a whole or not at all.
-func TestNoTransactionIsSplitByAPowerCut(t *testing.T) {
+func TestSlowNoTransactionIsSplitByAPowerCut(t *testing.T) {
 	most := 0
 	for seed := range int64(800) {
 		wrong, rounds := playPowerCut(seed)

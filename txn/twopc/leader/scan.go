@@ -2,8 +2,8 @@ package leader
 
 import (
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -47,6 +47,7 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 	if !l.admitAnswer(r, w, sizeOf(page.Pairs)) {
 		return
 	}
+	l.keepLast(0)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindScanReply, txn.ScanReplyBody.Append(nil, &page))
 }

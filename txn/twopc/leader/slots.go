@@ -3,9 +3,9 @@ package leader
 import (
 	"cmp"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -215,13 +215,6 @@ func (m *mover) ask(g wire.GroupID, kind wire.Kind, body []byte) *route.Request 
 	r := &route.Request{Kind: kind, Group: sender.Group(g), Body: body, Held: true}
 	sender.Send(m.l.now, r)
 	return r
-}
-
-// refused repeats a request that a replica has refused.
-func (m *mover) refused(r *route.Request, by route.Target, reason txn.Reason, view wire.View) {
-	if sender := m.l.recovery.sender; !sender.Refused(m.l.now, r, by.Replica, &txn.Refusal{Reason: reason, View: view}) {
-		sender.BackOff(m.l.now, r)
-	}
 }
 
 // Slots describes what the shard does about its slots.

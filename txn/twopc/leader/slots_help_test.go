@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -70,7 +70,7 @@ func playMove(play func(*moving)) (wrong string) {
 		panic(r)
 	}()
 	w := &moving{now: wire.Time(1000 * wire.Second)}
-	w.directory = directory.New(&shard.Topology{Cluster: 1, Map: shard.NewMap(1), Groups: []shard.Group{{Members: []string{"n"}}}})
+	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: []string{"n"}}}})
 	w.a, w.b, w.c = w.newShard(0), w.newShard(1), w.newShard(2)
 	for _, s := range w.shards() {
 		s.log(wire.KindLevel, &twopc.Level{To: twopc.SlotsLevel})
@@ -89,7 +89,7 @@ func (w *moving) newShard(g wire.GroupID) *movingShard {
 	w.directory.AddAddition(directory.Addition{ID: g, Members: []string{"n"}})
 	w.directory.AddShard(directory.Shard{ID: g, Served: true, Members: []string{"n"}})
 	s := &movingShard{w: w}
-	s.start(participant.New(participant.Config{Group: g, Map: shard.NewMap(1), HistoryBytes: 16 << 10}))
+	s.start(participant.New(participant.Config{Group: g, Map: topology.NewMap(1), HistoryBytes: 16 << 10}))
 	return s
 }
 
@@ -107,7 +107,7 @@ func (s *movingShard) start(state *participant.State) {
 
 // save returns a copy of the state, by way of a snapshot.
 func (s *movingShard) save() *participant.State {
-	to, snapshot := participant.New(participant.Config{Group: s.s.Group(), Map: shard.NewMap(1)}), s.s.Snapshot()
+	to, snapshot := participant.New(participant.Config{Group: s.s.Group(), Map: topology.NewMap(1)}), s.s.Snapshot()
 	defer snapshot.Release()
 	staging := to.Stage()
 	data, _, _, _ := snapshot.Piece(nil, 1<<30)

@@ -1,8 +1,8 @@
 package leader
 
 import (
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

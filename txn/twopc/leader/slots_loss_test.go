@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"

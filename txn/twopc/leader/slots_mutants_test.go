@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMoveMutants(t *testing.T) {

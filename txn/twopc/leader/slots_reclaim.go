@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -156,7 +156,7 @@ func (c *reclaim) receive(from route.Target, body []byte) bool {
 		return false
 	case m.Nonce != r.nonce || int(from.Group) >= len(r.requests) || r.requests[from.Group] == nil: // a late answer
 	case m.Reason != 0:
-		l.mover.refused(r.requests[from.Group], from, m.Reason, m.View)
+		l.recovery.refused(l.now, r.requests[from.Group], from, m.Reason, m.View)
 	default:
 		r.requests[from.Group].Answered(l.now, from.Replica)
 		l.recovery.sender.Stop(r.requests[from.Group])

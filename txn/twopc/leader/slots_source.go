@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -234,7 +234,7 @@ func (s *source) receive(from route.Target, body []byte) bool {
 	switch {
 	case a.request == nil || from.Group != a.request.Group.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
 	case m.Reason != 0:
-		l.mover.refused(a.request, from, m.Reason, m.View)
+		l.recovery.refused(l.now, a.request, from, m.Reason, m.View)
 	case m.Verdict == move.Busy || m.Verdict == move.Full:
 		a.request.Answered(l.now, from.Replica)
 		l.recovery.sender.Postpone(l.now, a.request, busyPause)

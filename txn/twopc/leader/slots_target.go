@@ -3,7 +3,7 @@ package leader
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
 )

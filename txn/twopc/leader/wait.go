@@ -166,6 +166,7 @@ func (l *Leader) Tick(now wire.Time) {
 	}
 	if l.role == leading {
 		l.reservationsTick(now)
+		l.passTurns()
 		l.recoveryTick(now)
 		l.sweep(now)
 		l.collectGarbage(now)
@@ -193,7 +194,7 @@ func (l *Leader) endWaits(now wire.Time) {
 			continue
 		}
 		if w.request != nil {
-			l.propose(w.request)
+			l.proposeLate(w.request, w)
 			continue
 		}
 		why := txn.Refusal{Reason: txn.ReasonWaited}
@@ -212,28 +213,21 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 		return l.now, true
 	}
 	at, ok := l.recoveryDeadline()
-	if w, waits := l.waiting.byTime.Min(); waits && (!ok || w.until < at) {
-		at, ok = w.until, true
-	}
-	if l.waiting.byClock.Len() > 0 && (!ok || l.advanceAt < at) {
-		at, ok = l.advanceAt, true
-	}
-	if due, expires := l.sweepDeadline(); expires && (!ok || due < at) {
-		at, ok = due, true
-	}
-	if due, waits := l.watchesDeadline(); waits && (!ok || due < at) {
-		at, ok = due, true
-	}
-	if due, moves := l.mover.deadline(); moves && (!ok || due < at) {
-		at, ok = due, true
-	}
-	if s := &l.reservations; len(s.queue) > 0 && (!ok || s.due < at) {
-		at, ok = s.due, true
-	}
-	if len(l.confirm.batches) > 0 {
-		if until := l.confirm.batches[0].since.Add(l.cfg.ReadTimeout); !ok || until < at {
-			return until, true
+	consider := func(due wire.Time, needed bool) {
+		if needed && (!ok || due < at) {
+			at, ok = due, true
 		}
+	}
+	if w, waits := l.waiting.byTime.Min(); waits {
+		consider(w.until, true)
+	}
+	consider(l.advanceAt, l.waiting.byClock.Len() > 0)
+	consider(l.sweepDeadline())
+	consider(l.watchesDeadline())
+	consider(l.mover.deadline())
+	consider(max(l.turns.due, l.now), len(l.turns.places)+len(l.turns.freed) > 0)
+	if len(l.confirm.batches) > 0 {
+		consider(l.confirm.batches[0].since.Add(l.cfg.ReadTimeout), true)
 	}
 	return at, ok
 }
@@ -247,8 +241,10 @@ func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	for _, r := range l.mover.source.hold.requests {
 		l.refuseAll(r, why)
 	}
-	for _, q := range l.reservations.queue {
-		l.refuseRead(&q.read, why)
+	for _, p := range l.turns.places {
+		if p.waits {
+			l.refuseRead(&p.read, why)
+		}
 	}
 	for _, w := range l.waiting.byTime.Items() {
 		if w.request != nil {

@@ -3,7 +3,7 @@ package participant
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/txn"
 )
 

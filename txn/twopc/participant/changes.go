@@ -1,9 +1,9 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // write applies the writes of a commit to the store, and adds them to the history. vote is the time

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -92,12 +92,14 @@ func Encode(kind wire.Kind, body []byte) []byte {
 // Decoder reads and checks the commands of one shard. It is not safe for concurrent use.
 type Decoder struct {
 	group wire.GroupID
-	keys  shard.Map
+	keys  topology.Map
 	pool  commandPool
 }
 
 // NewDecoder returns a decoder for the commands of a group.
-func NewDecoder(group wire.GroupID, keys shard.Map) Decoder { return Decoder{group: group, keys: keys} }
+func NewDecoder(group wire.GroupID, keys topology.Map) Decoder {
+	return Decoder{group: group, keys: keys}
+}
 
 // Decode reads a command and checks everything that can be checked without the state. If the
 // command is refused, the returned Command is nil or incomplete. It is good only for its ID.

@@ -18,7 +18,7 @@
 //     only a leader proposes;
 //   - add the type to the table decoders in command.go.
 //
-// Package leader admits, answers and counts a new kind without changes.
+// A command that clients send needs more, see "Changing the code" in ARCHITECTURE.md.
 //
 // # Feature levels
 //

@@ -18,7 +18,7 @@ type evaluated struct {
 
 // evaluate evaluates the operations of a transaction in the present state. No other transaction may
 // have locked their keys. Below the level of operations all writes only set keys.
-func (r *Reader) evaluate(work *txn.Work) evaluated {
+func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 	if r.level < expiryLevel && work.HasExpiry() {
 		work = withoutExpiry(work) // leaders refuse it, but a merge does not
 	}
@@ -30,9 +30,16 @@ func (r *Reader) evaluate(work *txn.Work) evaluated {
 		maxValue, maxValues = txn.BasicValueBytes, txn.BasicTransactionBytes
 	}
 	e, size := evaluated{writes: slices.Clone(work.Writes)}, 0
+	var sums map[string][]byte // of the earlier parts
+	if r.level >= twopc.SumsLevel && r.partsOf(parts, work.Writes) != nil {
+		sums = map[string][]byte{}
+	}
 	for i := range e.writes {
 		w := &e.writes[i]
 		now, found := r.store.Latest(w.Key)
+		if sum, added := sums[string(w.Key)]; added && w.Op == txn.OpAdd {
+			now.Value, now.Deleted, found = sum, false, true
+		}
 		set, why := w.Evaluate(now.Value, found && !now.Deleted, txn.Expiry(now.Expires))
 		if size += len(set.Value); size > maxValues || len(set.Value) > maxValue {
 			why = txn.FailureTooLarge // short appends can make long values
@@ -42,7 +49,9 @@ func (r *Reader) evaluate(work *txn.Work) evaluated {
 		}
 		if w.Op == txn.OpAdd {
 			n, _ := txn.ParseNumber(set.Value)
-			e.sums = append(e.sums, n)
+			if e.sums = append(e.sums, n); sums != nil {
+				sums[string(w.Key)] = set.Value
+			}
 		}
 		*w = set
 	}

@@ -41,7 +41,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 	if _, blocked := r.locks.Blocker(t.ID(), t.Work()); blocked || t.Work().Additions() > 0 {
 		return 0, nil, false
 	}
-	return status, nil, r.evaluate(t.Work()).why == 0
+	return status, nil, r.evaluate(t.Work(), nil).why == 0
 }
 
 // isBehind reports whether work has read something after an op that is not applied here. A leader

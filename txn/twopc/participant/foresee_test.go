@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // foreseesFromBehind gives a transaction to a state that lacks the last write before its read, as a
@@ -20,7 +20,7 @@ func foreseesFromBehind(t *testing.T) bool {
 		present.do(wire.KindSubmit, submit(2, txn.Work{Writes: []txn.Write{{Key: key, Delete: deletes}}}))
 		v, work := present.Value(key), writes("b")
 		work.Reads = []txn.Read{{Key: key, Found: v.Found, At: v.At}}
-		decoder := NewDecoder(0, shard.NewMap(1))
+		decoder := NewDecoder(0, topology.NewMap(1))
 		c, bad := decoder.Decode(Encode(wire.KindSubmit, submit(3, work)))
 		if bad != nil {
 			t.Fatal(bad)

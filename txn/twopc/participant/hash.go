@@ -1,7 +1,7 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/cespare/xxhash/v2"
 	"github.com/zeebo/xxh3"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -27,7 +27,7 @@ type one struct {
 	puts uint64
 }
 
-func newState() *State { return New(Config{Map: shard.NewMap(1)}) }
+func newState() *State { return New(Config{Map: topology.NewMap(1)}) }
 
 // newOne returns the state of group 0, with the session of me open by op 1.
 func newOne(t failer) *one {

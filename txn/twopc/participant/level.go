@@ -30,8 +30,10 @@ const (
 	partsLevel = twopc.PartsLevel
 	// MembersLevel is the level from which on the members of a shard can change.
 	MembersLevel wire.Level = 9
+	// yieldLevel is the level from which on a refused transaction raises the low-water mark.
+	yieldLevel wire.Level = 13
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 12
+	NewestLevel wire.Level = 13
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new

@@ -3,9 +3,9 @@ package participant
 import (
 	"math"
 
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // load stores a batch of a move at its target. The keys are hidden until the last batch makes the

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"pgregory.net/rapid"
 )
@@ -302,7 +302,7 @@ func (o *one) compare(t *rapid.T, model *serial) {
 // clock, and have the same effect on every replica.
 func TestAnyBytesInTheLog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		cfg := Config{Group: 1, Map: shard.NewMap(3)}
+		cfg := Config{Group: 1, Map: topology.NewMap(3)}
 		a, b := New(cfg), New(cfg)
 		for op := range rapid.IntRange(1, 10).Draw(t, "ops") {
 			var batch [][]byte
@@ -338,7 +338,7 @@ func FuzzApply(f *testing.F) {
 		f.Add(Encode(wire.KindSubmit+wire.Kind(i), b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		cfg := Config{Map: shard.NewMap(1)}
+		cfg := Config{Map: topology.NewMap(1)}
 		p, q := New(cfg), New(cfg)
 		open := Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1}))
 		p.Apply(1, 1, [][]byte{open, b, b}, nil)

@@ -1,7 +1,7 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -55,6 +55,7 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	if r, ok := c.known(&s.Reader); ok {
 		if r.Status == txn.StatusRefused {
 			s.counts.RefusedLate++
+			s.noteRefused(c, memberOf(c.Message.Members, s.group).Session)
 		}
 		return r
 	}
@@ -79,7 +80,7 @@ func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 		r.key = nil // a conflict with a move
 	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
-	} else if e := s.evaluate(&m.Work); e.why != 0 {
+	} else if e := s.evaluate(&m.Work, m.Parts); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
 	} else {
 		time := s.follow(m.After)

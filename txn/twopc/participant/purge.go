@@ -3,9 +3,9 @@ package participant
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/shard/mvcc"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // One purge looks at maxPurgeVisits keys and deletes maxPurged at most, so that it takes about a

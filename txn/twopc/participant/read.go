@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/occ"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -178,7 +178,7 @@ type Stats struct {
 	// Unreadable counts commands that no leader should have proposed. Alarms counts outcomes that
 	// contradict the log.
 	Unreadable uint64 `json:"unreadable" metric:"commands_unreadable_total" help:"Commands in the log that this shard cannot read."`
-	Alarms     uint64 `json:"contradictions" metric:"transaction_contradictions_total" help:"Outcomes that contradict what is chosen here. Each one is a bug or a forgery."`
+	Alarms     uint64 `json:"contradictions" metric:"transaction_contradictions_total" help:"Outcomes that contradict what is chosen here, and chosen entries that cannot be decoded. Each one is a bug or a forgery."`
 }
 
 // Stats returns what the state contains.

@@ -96,6 +96,14 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 	return open, 0
 }
 
+// noteRefused takes the low-water mark of a transaction that follows its refusal. During a long
+// turn a leader may refuse all transactions of a client, and their records would close its session.
+func (s *State) noteRefused(t Transaction, op wire.Op) {
+	if s.level >= yieldLevel {
+		s.admit(t, op)
+	}
+}
+
 func (s *State) updateLastUsed(open *session) {
 	if s.unusedFor(open) < usedPrecision {
 		return

@@ -3,7 +3,7 @@ package participant
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/anodekv/anode/internal/coder"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // ErrSnapshot means that bytes are not a complete snapshot of a shard's state.
@@ -276,4 +276,12 @@ func appendPart(dst, head, body []byte, start, end int) []byte {
 		dst = append(dst, body[max(start-n, 0):end-n]...)
 	}
 	return dst
+}
+
+// SnapshotBytes returns about how long the stream of a snapshot of the present state is.
+func (r *Reader) SnapshotBytes() int64 {
+	const perVersion, perRecord = 32, 64 // for the position, the time and the encoding
+	s := r.store.Stats()
+	return s.Bytes + int64(s.Versions)*perVersion + int64(r.records)*perRecord +
+		int64(r.locks.Size().Memory()) + r.history.Bytes()
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/coder"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/coder"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/coder"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"

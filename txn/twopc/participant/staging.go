@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/coder"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
+	"github.com/anodekv/anode/txn/mvcc"
 )
 
 // maxItem bounds one item of a snapshot in bytes. The longest one is the record of a prepared

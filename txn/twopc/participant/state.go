@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/rights"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/occ"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/cespare/xxhash/v2"
 	"github.com/tidwall/btree"
@@ -22,7 +22,7 @@ import (
 // Config identifies a shard. All replicas of its group have the same one, except for HistoryBytes.
 type Config struct {
 	Group wire.GroupID
-	Map   shard.Map // of the founding
+	Map   topology.Map // of the founding
 	// Generation is the group's generation when the log begins.
 	Generation wire.Generation
 	// HistoryBytes bounds the changes that this replica keeps for watches. 0 is the default.

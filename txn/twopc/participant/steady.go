@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/mvcc"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/cespare/xxhash/v2"
 )
 

@@ -43,6 +43,9 @@ func (c *Submit) known(r *Reader) (Result, bool) {
 
 func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	if r, ok := c.known(&s.Reader); ok {
+		if r.Status == txn.StatusRefused {
+			s.noteRefused(c, c.Message.Session)
+		}
 		return r
 	}
 	m := &c.Message
@@ -58,7 +61,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		r.key = nil // a conflict with a move
 	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
-	} else if e := s.evaluate(&m.Work); e.why != 0 {
+	} else if e := s.evaluate(&m.Work, m.Parts); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
 	} else {
 		time := s.follow(m.After)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/audit"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 // Denials counts what a server has denied.

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"math/big"
 	"strconv"
@@ -20,7 +22,7 @@ func (c *call) storedKey(name []byte) string { return keyIn(c.db, name) }
 func keyIn(db encoding.DB, name []byte) string {
 	key := encoding.Key(db, name)
 	if len(key) > encoding.MaxKeyBytes {
-		failf("ERR key is too long: %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
+		exceed("key is too long: %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
 	}
 	return key
 }
@@ -219,4 +221,29 @@ func stringSpan(start, stop, n int64) (first, count int64) {
 		return 0, 0
 	}
 	return span(start, max(stop, -n), n)
+}
+
+// Subcommand returns the subcommand in lower case, or the error for the client. arities has all
+// subcommands but HELP.
+func Subcommand(args [][]byte, arities map[string]int) (sub, refusal string) {
+	sub = strings.ToLower(string(args[1]))
+	arity := arities[sub]
+	switch {
+	case sub == "help":
+		arity = 2
+	case arity == 0:
+		return "", fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", args[1], bytes.ToUpper(args[0]))
+	}
+	if !(&Command{Arity: arity}).Accepts(len(args)) {
+		return "", ArityError(strings.ToLower(string(args[0])) + "|" + sub)
+	}
+	return sub, ""
+}
+
+func (c *call) subcommandOf(arities map[string]int) string {
+	sub, refusal := Subcommand(c.args, arities)
+	if refusal != "" {
+		fail(refusal)
+	}
+	return sub
 }

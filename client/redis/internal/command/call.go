@@ -4,14 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // WrongType is the error for a key of another type.
@@ -42,16 +41,18 @@ const (
 // its own writes. Reads may show different moments until the commit has validated them, so a
 // command must not trust a root to agree with its elements.
 type call struct {
-	ctx     context.Context
-	store   *Store
-	tx      *client.Txn // nil for RunAlone
-	user    *acl.User
-	db      encoding.DB
-	name    string
-	args    [][]byte
-	w       *resp.Writer
-	resumed bool
-	guesses *Guesses // nil outside scripts
+	ctx       context.Context
+	store     *Store
+	tx        *client.Txn // nil for RunAlone
+	user      *acl.User
+	db        encoding.DB
+	name      string
+	args      [][]byte
+	w         *resp.Writer
+	resumed   bool
+	guesses   *Guesses // nil outside scripts
+	inScript  bool
+	rehearsal *Rehearsal // nil in a real run
 	// countsLookups means that the next keys that it reads count as hits or misses.
 	countsLookups bool
 
@@ -84,6 +85,15 @@ func fail(reply string) { panic(failure{reply: reply}) }
 
 func failf(format string, args ...any) { fail(fmt.Sprintf(format, args...)) }
 
+// LimitError means that a command has met a limit that Redis lacks. Programs do not expect that,
+// and could lose data between two commands. So it fails the whole script or EXEC.
+type LimitError string
+
+func (e LimitError) Error() string { return string(e) }
+
+// exceed ends the command with a [LimitError].
+func exceed(format string, args ...any) { check(LimitError(fmt.Sprintf(format, args...))) }
+
 // check ends the command if the SDK has returned an error.
 func check(err error) {
 	if err != nil {
@@ -110,12 +120,13 @@ func (c *call) execute(cmd *Command) (err error) {
 	if !cmd.Accepts(len(c.args)) {
 		fail(ArityError(c.name))
 	}
+	if c.rehearsal != nil {
+		cmd.run(c)
+		return nil
+	}
 	if cmd.Flags&Write != 0 {
 		c.effects = effectsOf(c.ctx)
 		c.requireWritable(c.db)
-	}
-	if cmd.Flags&Alone != 0 || strings.HasPrefix(c.name, "x") && (cmd.Flags&Write != 0 || !cmd.FollowsItsKeys()) {
-		large.Unheld(c.tx) // consumer groups change without their stream's key
 	}
 	c.countsLookups = cmd.Flags&Write == 0
 	cmd.run(c)
@@ -148,6 +159,7 @@ func (c *call) getAll(keys ...string) [][]byte {
 		c.require(acl.Read, key)
 	}
 	c.hold(len(keys) * itemBytes) // before the transaction makes room for them
+	c.rehearseRead(keys)
 	c.guess(keys)
 	values, err := c.tx.GetAll(c.ctx, keys...)
 	check(err)
@@ -167,7 +179,7 @@ func (c *call) exist(keys ...string) []bool {
 		c.require(acl.Read, key)
 	}
 	c.guess(keys)
-	found, err := large.Exist(c.ctx, c.tx, keys)
+	found, err := link.Txn(c.tx).Exist(c.ctx, keys)
 	check(err)
 	c.countLookups(len(keys), existing(found))
 	return found
@@ -180,7 +192,7 @@ func (c *call) hold(bytes int) { check(c.memory.Add(bytes)) }
 // load counts an item that the command holds in memory, and may copy into its reply.
 func (c *call) load(bytes int) {
 	if c.loaded += bytes + itemBytes; c.loaded > maxLoadedBytes {
-		failf("ERR the command reads more than %d MiB: ask for less at a time", maxLoadedBytes>>20)
+		exceed("the command reads more than %d MiB: ask for less at a time", maxLoadedBytes>>20)
 	}
 	c.hold(2 * (bytes + itemBytes))
 }
@@ -196,7 +208,7 @@ func (c *call) delete(key string) { c.add(write{key: key, delete: true}) }
 func (c *call) add(w write) {
 	c.require(acl.Write, w.key)
 	if len(c.writes) == maxWrites {
-		failf("ERR the command writes more than %d keys and elements: change fewer at a time", maxWrites)
+		exceed("the command writes more than %d keys and elements: change fewer at a time", maxWrites)
 	}
 	c.hold(len(w.key) + 2*itemBytes)
 	if n := len(c.writes); n == cap(c.writes) { // append would copy a long list five times over
@@ -207,6 +219,6 @@ func (c *call) add(w write) {
 
 func checkLength(n int64) {
 	if n > encoding.MaxValueBytes {
-		failf("ERR string exceeds maximum allowed size (%d bytes)", encoding.MaxValueBytes)
+		exceed("string exceeds maximum allowed size (%d bytes)", encoding.MaxValueBytes)
 	}
 }

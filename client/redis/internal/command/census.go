@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -62,7 +63,7 @@ type sample struct {
 
 // Take counts the keys. It needs all shards, and is not safe for concurrent use.
 func (c *Census) Take(ctx context.Context, s *Store) (result Keyspace, err error) {
-	snapshot, err := s.db.Snapshot(ctx)
+	snapshot, err := s.db.Snapshot(link.Brief(ctx))
 	if err != nil {
 		return Keyspace{}, err
 	}
@@ -72,7 +73,9 @@ func (c *Census) Take(ctx context.Context, s *Store) (result Keyspace, err error
 		v := c.surveys[db]
 		read, whole, err := v.advance(ctx, snapshot, db)
 		if v.keys = v.last.keys; err == nil && !whole {
-			v.keys, err = s.countDatabase(ctx, db)
+			if v.keys, err = s.countDatabase(ctx, db); err == nil { // it can take longer than the snapshot lasts
+				snapshot, err = s.db.Snapshot(link.Brief(ctx))
+			}
 		}
 		if err != nil {
 			return Keyspace{}, err

@@ -12,7 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -125,7 +126,7 @@ func (cl *cleaner) pass(ctx context.Context) error {
 // orphans returns the collections without a root. It reads owner keys and roots at one moment,
 // because RENAME changes both.
 func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []encoding.ID, err error) {
-	snapshot, err := cl.db.Snapshot(ctx)
+	snapshot, err := cl.db.Snapshot(link.Brief(ctx))
 	if err != nil {
 		return nil, err
 	}

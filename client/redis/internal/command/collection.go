@@ -37,6 +37,7 @@ func (c *call) open(key string, t encoding.Type) *collection {
 	if root.Type != t {
 		fail(WrongType)
 	}
+	c.rehearseOpen(key, root.ID)
 	c.requireOwner(key, root.ID)
 	return &collection{Root: root, c: c, key: key, prefix: root.Elements(), expiry: c.expiryOf(key), stored: true}
 }
@@ -79,7 +80,7 @@ func (o *collection) save() {
 
 func (o *collection) elementKey(suffix string) string {
 	if n := len(o.prefix) + len(suffix); n > encoding.MaxKeyBytes {
-		failf("ERR key and field or member are too long: together they take %d bytes, the limit is %d", n, encoding.MaxKeyBytes)
+		exceed("key is too long: with the name of an element, group or consumer it takes %d bytes, the limit is %d", n, encoding.MaxKeyBytes)
 	}
 	return o.prefix + suffix
 }
@@ -104,7 +105,8 @@ func (o *collection) scan(start, end string, reverse bool, limit int64) iter.Seq
 			Prefix: o.prefix, Start: o.elementKey(start), End: o.elementKey(end),
 			Reverse: reverse, Limit: int(min(limit, math.MaxInt32)),
 		}
-		for pair, err := range o.c.tx.Scan(o.c.ctx, opts) {
+		o.c.rehearseScan(opts)
+		for pair, err := range o.pairs(opts) {
 			check(err)
 			if !yield(pair.Key[len(o.prefix):], pair.Value) {
 				return

@@ -128,15 +128,6 @@ func (c *Command) AppendKeys(keys []string, db encoding.DB, args [][]byte) []str
 	return keys
 }
 
-// FollowsItsKeys reports whether all that the command reads changes only together with its keys.
-func (c *Command) FollowsItsKeys() bool {
-	switch c.Name {
-	case "sort", "sort_ro", "xinfo", "xpending":
-		return false
-	}
-	return true
-}
-
 // Blind reports whether the command writes its keys without reading them. For other commands it
 // saves round trips to read the keys of a whole transaction first.
 func (c *Command) Blind(args [][]byte) bool {

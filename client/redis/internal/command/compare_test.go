@@ -23,17 +23,23 @@ import (
 
 var transactions = flag.Int("transactions", 1500, "length of TestSameRepliesAsRedis")
 
+// longNames begin alike. Some just fit into the key of a hash, or of a sorted set.
+var longNames = []string{as(5000) + "1", as(5000) + "2", as(5000), as(4077), as(4073), as(1024), as(2000) + "b", "b" + as(9000)}
+
+func as(n int) string { return strings.Repeat("a", n) }
+
 // placeholders are the capital letters of testdata/forms.txt.
 var placeholders = map[string]string{
 	"K": "v1|v2|h1|h2|s1|s2|l1|l2|z1|z2||\x00k",
 	"V": "v1|v2|v1|v2|v1|v2|K", "H": "h1|h2|h1|h2|h1|h2|K", "S": "s1|s2|s1|s2|s1|s2|K",
 	"L": "l1|l2|l1|l2|l1|l2|K", "Z": "z1|z2|z1|z2|z1|z2|K",
-	"M": "a|b|ab|1|2|10|-5||x\xffy|9223372036854775807",
+	"M": "a|b|ab|1|2|10|-5||x\xffy|9223372036854775807|W|W|W",
+	"W": strings.Join(longNames, "|"),
 	"N": "0|1|2|3|5|9",
 	"I": "N|N|N|N|-1|-1|-2|-3|-7|-100|100|01|9223372036854775807",
 	"F": "N|N|N|N|N|-1|0.1|-2.5|1e3|inf|-inf",
 	"B": "F|F|(1|(3|(0|-inf|+inf|(-inf|(inf|nan",
-	"X": "-|+|-|+|[a|(a|[b|(b|[|(|[1|a",
+	"X": "-|+|-|+|[a|(a|[b|(b|[|(|[1|a|[" + longNames[0] + "|(" + longNames[1],
 }
 
 // unordered are the commands whose replies have no defined order.
@@ -66,8 +72,10 @@ func randomCommand(r *rand.Rand, forms []string) string {
 		}
 		// The long double of other processors rounds differently.
 		portable := runtime.GOARCH == "amd64" || !strings.HasSuffix(args[0], "float")
-		if cmd := Lookup([]byte(args[0])); cmd.Accepts(len(args)) && portable {
-			return strings.Join(args, " ")
+		cmd, line := Lookup([]byte(args[0])), strings.Join(args, " ")
+		tooLongForLCS := len(line) > 1000 && slices.Contains(stringCommands, cmd)
+		if cmd.Accepts(len(args)) && portable && !tooLongForLCS {
+			return line
 		}
 	}
 }
@@ -161,7 +169,7 @@ func TestSameRepliesAsRedis(t *testing.T) {
 		got, want, same := h.run(lines...), redis.run(lines...), true
 		for i := 0; i < len(lines) && same; i++ {
 			if same = canonical(lines[i], got[i]) == canonical(lines[i], want[i]); !same {
-				t.Errorf("%q: got %q, Redis says %q", lines[i], got[i], want[i])
+				t.Errorf("%.200q: got %.300q, Redis says %.300q", lines[i], got[i], want[i])
 			}
 		}
 		if n%100 == 0 || !same {
@@ -182,7 +190,7 @@ func (h *harness) wantNoOrphans() {
 	var owners, elements int64
 	for _, pair := range pairs {
 		if root, ok := encoding.DecodeRoot(pair.Value); ok {
-			owners, elements = owners+1, elements+root.Count
+			owners, elements = owners+1, elements+root.Count+h.countStubs(&root)
 			if root.Type == encoding.SortedSet {
 				elements += root.Count
 			}

@@ -13,7 +13,7 @@ import (
 func (o *collection) abandon(start, end string) {
 	key := o.Dead(start, end)
 	if len(key) > encoding.MaxKeyBytes {
-		failf("ERR key is too long: with the bounds of a range it takes %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
+		exceed("key is too long: with the bounds of a range it takes %d bytes, the limit is %d", len(key), encoding.MaxKeyBytes)
 	}
 	o.c.put(key, nil, expiry{})
 	o.changed = true

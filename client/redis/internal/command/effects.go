@@ -89,6 +89,12 @@ var noteHeads = func() (heads [900]string) {
 	return heads
 }()
 
+// ReservedAt returns a reserved key of a kind that belongs to a shard.
+func (s *Store) ReservedAt(kind byte, shard uint32) string {
+	head := noteHeads[max(0, slices.IndexFunc(noteHeads[:], func(head string) bool { return s.db.ShardOf(head) == shard }))]
+	return encoding.Reserved(kind, head[noteHead-noteTag:])
+}
+
 // Note adds the note to a transaction whose commands have all run, if it needs one.
 func (s *Store) Note(ctx context.Context, tx *client.Txn, e *Effects) error {
 	// Without a note, the changes would count as "set" and "del" of an SDK program.
@@ -106,8 +112,7 @@ func (s *Store) Note(ctx context.Context, tx *client.Txn, e *Effects) error {
 
 // noteNear adds a note at the shard of a key.
 func (s *Store) noteNear(ctx context.Context, tx *client.Txn, e *Effects, key string) error {
-	shard := s.db.ShardOf(key)
-	head := noteHeads[max(0, slices.IndexFunc(noteHeads[:], func(head string) bool { return s.db.ShardOf(head) == shard }))]
+	head := s.ReservedAt(noteKind, s.db.ShardOf(key))
 	salt := string(binary.BigEndian.AppendUint64(nil, rand.Uint64()))
 	var index uint16
 	for piece := range slices.Chunk(e.encode(salt), encoding.MaxKeyBytes-notePiece) {
@@ -144,7 +149,7 @@ func (e *Effects) encode(salt string) []byte {
 			}
 			index := len(words)
 			words[word] = index
-			text = append(binary.AppendUvarint(binary.AppendUvarint(text, uint64(index)), uint64(len(word))), word...)
+			text = encoding.AppendText(binary.AppendUvarint(text, uint64(index)), word)
 		}
 	}
 	return text
@@ -152,28 +157,16 @@ func (e *Effects) encode(salt string) []byte {
 
 // noteText is the unread part of the text of a note.
 type noteText struct {
-	rest  []byte
+	rest  encoding.Reader
 	words []string
 }
 
-// number returns 0 and ends the text if that is damaged.
-func (t *noteText) number() uint64 {
-	n, size := binary.Uvarint(t.rest)
-	if size <= 0 {
-		size = len(t.rest)
-	}
-	t.rest = t.rest[size:]
-	return n
-}
-
 func (t *noteText) word() string {
-	if index := t.number(); index < uint64(len(t.words)) {
+	if index := t.rest.Number(); index < uint64(len(t.words)) {
 		return t.words[index]
 	}
-	size := t.number()
-	size = min(size, uint64(len(t.rest)))
-	word := string(t.rest[:size])
-	t.rest, t.words = t.rest[size:], append(t.words, word)
+	word := t.rest.Text()
+	t.words = append(t.words, word)
 	return word
 }
 
@@ -190,15 +183,15 @@ func noteOf(changes []client.Change) (text noteText, salt string) {
 // OriginOf returns the [Effects.Origin] of a commit, or 0.
 func OriginOf(changes []client.Change) uint64 {
 	text, _ := noteOf(changes)
-	return text.number()
+	return text.rest.Number()
 }
 
 // EventsOf returns the keyspace events of a commit. If its note has none to tell, they follow from
 // its changes: it is an expiry, or comes from an SDK program.
 func EventsOf(changes []client.Change) (events []Event) {
 	text, salt := noteOf(changes)
-	text.number() // the origin
-	if classes := text.number(); classes == 0 {
+	text.rest.Number() // the origin
+	if classes := text.rest.Number(); classes == 0 {
 		return plainEvents(changes)
 	}
 	hashed := map[string]string{}

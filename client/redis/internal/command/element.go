@@ -20,7 +20,10 @@ type element struct {
 	name  string
 	value []byte  // in a hash
 	score float64 // in a sorted set; members of sets have 1
+	stub  bool    // name is only a stub, see [collection.whole]
 }
+
+func (e *element) atScore() string { return encoding.AtScore(e.score, e.name) }
 
 func (o *collection) element(name string, value []byte) element {
 	if o.Type == encoding.SortedSet {
@@ -44,9 +47,9 @@ func (o *collection) values(names ...string) [][]byte {
 	}
 	keys := make([]string, len(names))
 	for i, name := range names {
-		keys[i] = o.elementKey(encoding.AtName(name))
+		keys[i] = o.elementKey(o.atName(name))
 	}
-	values := o.c.getAll(keys...)
+	values := o.getAll(keys)
 	for i, value := range values {
 		if o.hides(keys[i][len(o.prefix):], value) {
 			values[i] = nil
@@ -68,6 +71,7 @@ func (o *collection) find(names ...string) map[string]element {
 
 // insert adds an element that does not exist.
 func (o *collection) insert(e element) {
+	e.name = o.storeName(e.name)
 	if o.Type == encoding.SortedSet {
 		e.value = sortedSet{o}.insertScore(e)
 	}
@@ -77,6 +81,12 @@ func (o *collection) insert(e element) {
 
 // remove deletes an element that exists.
 func (o *collection) remove(e element) {
+	if !e.stub {
+		e.name, e.stub = o.Abridge(e.name)
+	}
+	if e.stub {
+		o.delete(encoding.AtWhole(e.name))
+	}
 	if o.Type == encoding.SortedSet {
 		sortedSet{o}.removeScore(e)
 	}
@@ -121,17 +131,22 @@ func removeNamed(c *call, t encoding.Type) {
 func (o *collection) between(start, end string, limit int64) (elements []element) {
 	for suffix, value := range o.visible(start, end, false, limit) {
 		o.c.load(len(o.prefix) + len(suffix) + len(value))
-		elements = append(elements, o.element(encoding.ParseName(suffix), value))
+		e := o.element(encoding.ParseName(suffix), value)
+		e.stub = o.Stubs && o.IsStub(e.name)
+		elements = append(elements, e)
 	}
 	return elements
 }
 
 // all returns all elements, in any order.
-func (o *collection) all() []element {
+func (o *collection) all() []element { return o.whole(o.allStored()) }
+
+// allStored is [collection.all] with stubs.
+func (o *collection) allStored() []element {
 	if o.Index.Hides { // only a scan by score can jump over hidden members
-		return sortedSet{o}.within(allScores, false, 0, -1)
+		return sortedSet{o}.storedWithin(allScores, false, 0, -1)
 	}
-	if o.c.guesses != nil && o.stored && o.Count <= fewKeys {
+	if o.c.guesses != nil && o.stored && !o.Stubs && o.Count <= fewKeys {
 		return o.allByName()
 	}
 	return o.between(encoding.ByName, after(encoding.ByName), o.Count)
@@ -164,7 +179,7 @@ func (o *collection) sample(n int64) []element {
 	n = min(n, o.Count)
 	var pool []element
 	if size := max(4*n, smallCollection); size >= o.Count {
-		pool = o.all()
+		pool = o.allStored()
 	} else {
 		start := encoding.AtHash(rand.Uint32())
 		pool = o.between(start, after(encoding.ByName), size)
@@ -176,10 +191,10 @@ func (o *collection) sample(n int64) []element {
 		fail(errDamaged)
 	}
 	if n == o.Count {
-		return sorted(o.Type, pool)
+		return sorted(o.Type, o.whole(pool))
 	}
 	rand.Shuffle(len(pool), func(i, j int) { pool[i], pool[j] = pool[j], pool[i] })
-	return pool[:n]
+	return o.whole(pool[:n])
 }
 
 // draw returns n random elements, which may repeat.
@@ -288,11 +303,11 @@ func scanElements(c *call, t encoding.Type) {
 	var next uint32
 	if o.stored {
 		opts := c.scanOptions(3)
-		if o.Count <= smallCollection {
+		if o.Count <= smallCollection && !o.Stubs {
 			opts.count = smallCollection
 		}
 		elements, next = o.page(uint32(cursor), opts.count)
-		elements = slices.DeleteFunc(elements, func(e element) bool { return !c.matches(opts.pattern, e.name) })
+		elements = slices.DeleteFunc(o.whole(elements), func(e element) bool { return !c.matches(opts.pattern, e.name) })
 	}
 	c.w.Array(2)
 	c.w.BulkString(strconv.FormatUint(uint64(next), 10))

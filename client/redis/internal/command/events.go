@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -95,11 +96,7 @@ var reporters = func() map[string]reporter {
 func each(class EventClass, name string) reporter {
 	return func(c *call, changes []*write) {
 		for _, w := range changes {
-			if name == "" {
-				c.event(class, c.name, w.key)
-			} else {
-				c.event(class, name, w.key)
-			}
+			c.event(class, cmp.Or(name, c.name), w.key)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/internal/assume"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -38,6 +38,9 @@ type Guesses struct {
 	guessed     []string     // the keys of those that the transaction has used
 	predicted   bool         // at any time
 
+	// scanned has the prefixes and the elements of preloaded collections.
+	scanned map[string][]byte
+
 	// The hashes of the script, of its command and of the one before that name a site.
 	script, command, previous uint64
 	// shards are those of the script's declared keys. Only their keys are guessed, so that the
@@ -54,7 +57,7 @@ type prediction struct {
 
 // Guesses returns the guesses for a transaction that writes. If cautious is set, it makes none.
 func (h *Hints) Guesses(tx *client.Txn, cautious bool) *Guesses {
-	return &Guesses{hints: h, tx: tx, cautious: cautious}
+	return &Guesses{hints: h, tx: tx, cautious: cautious, scanned: map[string][]byte{}}
 }
 
 // BeginScript is called before each script, with its declared keys. g may be nil.
@@ -78,12 +81,12 @@ func (g *Guesses) beginCommand(name string) {
 
 // Verify reads the keys that were guessed. The transaction may commit only if it returns nil.
 func (g *Guesses) Verify(ctx context.Context) error {
-	if err := assume.Read(ctx, g.tx, g.guessed); err != nil {
+	if err := link.Txn(g.tx).ReadAssumed(ctx, g.guessed); err != nil {
 		return err
 	}
 	var err error
 	for _, p := range g.predictions {
-		right := assume.Holds(g.tx, p.key, p.value)
+		right := link.Txn(g.tx).Holds(p.key, p.value)
 		if p.site.record(right); p.used && !right {
 			err = ErrWrongGuess
 		}
@@ -97,7 +100,7 @@ func (g *Guesses) Committed() {
 	if !g.predicted {
 		return
 	}
-	assume.Each(g.tx, func(key string, value []byte) {
+	link.Txn(g.tx).EachKnown(func(key string, value []byte) {
 		if !encoding.OnlyScanned(key) {
 			g.hints.set(key, value)
 		}
@@ -128,7 +131,7 @@ func (c *call) guess(keys []string) {
 	}
 	first, sure := len(g.predictions), !g.cautious
 	for i, key := range keys {
-		if assume.Known(c.tx, key) || slices.Contains(keys[:i], key) {
+		if link.Txn(c.tx).Known(key) || slices.Contains(keys[:i], key) {
 			continue
 		}
 		value := g.hints.get(key)
@@ -138,7 +141,7 @@ func (c *call) guess(keys []string) {
 	}
 	for i := first; sure && i < len(g.predictions); i++ {
 		p := &g.predictions[i]
-		assume.Value(c.tx, p.key, p.value)
+		link.Txn(c.tx).Assume(p.key, p.value)
 		p.used, g.guessed = true, append(g.guessed, p.key)
 	}
 }

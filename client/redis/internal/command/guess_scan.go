@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/client/internal/assume"
-	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -20,7 +19,9 @@ const (
 )
 
 // atHand reports whether a read of a key will probably need no round trip.
-func (g *Guesses) atHand(key string) bool { return assume.Known(g.tx, key) || g.hints.get(key) != nil }
+func (g *Guesses) atHand(key string) bool {
+	return link.Txn(g.tx).Known(key) || g.hints.get(key) != nil
+}
 
 // allByName is [collection.all] for a small collection in a script. A scan cannot be guessed, so it
 // first tries the names that this site has last found. If as many of them exist as the root counts,
@@ -88,13 +89,13 @@ func (l list) byIndex(first, n int64, end side, yield func([]byte) bool) (done i
 	}
 	for ; done < min(n, maxByIndex); done++ {
 		key := keyOf(done)
-		if !assume.Known(c.tx, key) {
+		if !link.Txn(c.tx).Known(key) {
 			var keys []string
 			for i := done; i < min(n, done+fewKeys); i++ {
 				keys = append(keys, keyOf(i))
 			}
 			c.guess(keys)
-			if check(large.Prefetch(c.ctx, c.tx, keys, maxByIndexBytes)); !assume.Known(c.tx, key) {
+			if check(link.Txn(c.tx).Prefetch(c.ctx, keys, maxByIndexBytes)); !link.Txn(c.tx).Known(key) {
 				break
 			}
 		}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 	"testing"
@@ -43,7 +44,7 @@ func start(t *testing.T) *harness {
 func (h *harness) holdLevel() (finish func()) {
 	ask := h.level.ask
 	h.level.ask = func(context.Context) (wire.Level, error) { return upgradeLevel - 1, nil }
-	h.level.reached.Store(false)
+	h.level.reached.Store(0)
 	return func() {
 		h.level.ask = ask
 		h.must(h.CheckLevel(h.t.Context()))
@@ -82,12 +83,16 @@ func (h *harness) run(lines ...string) (replies []string) {
 func (h *harness) in(tx *client.Txn, line string) string {
 	h.t.Helper()
 	w, args := resp.Writer{RESP3: h.resp3}, split(line)
+	var err error
 	if tx == nil {
-		h.must(h.RunAlone(h.t.Context(), nil, h.selected, Lookup(args[0]), args, &w))
+		err = h.RunAlone(h.t.Context(), nil, h.selected, Lookup(args[0]), args, &w)
 	} else {
-		_, err := h.Run(h.t.Context(), tx, nil, h.selected, Lookup(args[0]), args, &w)
-		h.must(err)
+		_, err = h.Run(h.t.Context(), tx, nil, h.selected, Lookup(args[0]), args, &w)
 	}
+	if limit, ok := errors.AsType[LimitError](err); ok {
+		return "-ERR " + limit.Error() + "\r\n"
+	}
+	h.must(err)
 	return string(w.Buf)
 }
 

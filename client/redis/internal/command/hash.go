@@ -34,10 +34,11 @@ func (c *call) field(o *collection) []byte { return o.values(string(c.args[2]))[
 
 // setField sets the field that argument 2 names, and saves the hash.
 func (c *call) setField(o *collection, value []byte) {
-	if c.field(o) == nil {
-		o.Count++
+	if name := string(c.args[2]); c.field(o) == nil {
+		o.insert(element{name: name, value: value})
+	} else {
+		o.put(o.atName(name), value)
 	}
-	o.put(encoding.AtName(string(c.args[2])), value)
 	o.save()
 }
 
@@ -48,13 +49,14 @@ func setFields(c *call) (added int64) {
 	o, names := c.hash(), c.every(2, 2)
 	found := o.find(names...)
 	for i, name := range names {
-		if _, ok := found[name]; !ok {
-			found[name] = element{}
-			added++
+		if _, ok := found[name]; ok {
+			o.put(o.atName(name), c.args[3+2*i])
+			continue
 		}
-		o.put(encoding.AtName(name), c.args[3+2*i])
+		found[name] = element{}
+		o.insert(element{name: name, value: c.args[3+2*i]})
+		added++
 	}
-	o.Count += added
 	o.save()
 	return added
 }

@@ -125,17 +125,28 @@ func copyKey(c *call) {
 		c.copyStream(from, to)
 	default:
 		source, target := c.open(from, t), c.replace(to, t)
-		target.Count, target.First, target.expiry = source.Count, source.First, c.moved(source.expiry)
-		target.Index = source.Index
-		start, end := "", "\xff"
-		if t == encoding.List { // without what was cut off
-			start, end = list{source}.at(0), list{source}.at(source.Count)
-		}
-		for suffix, value := range source.scan(start, end, false, 0) {
-			c.load(len(value))
-			target.put(suffix, value)
-		}
+		target.expiry = c.moved(source.expiry)
+		target.copyOf(source)
 		target.save()
 	}
 	c.w.Bit(ok)
+}
+
+// copyOf fills a new collection with the elements of another.
+func (o *collection) copyOf(source *collection) {
+	if o.Type != encoding.List && (source.Stubs || len(o.Tag) > len(source.Tag)) { // other names may need stubs
+		for _, e := range source.all() {
+			o.insert(e)
+		}
+		return
+	}
+	o.Count, o.First, o.Index = source.Count, source.First, source.Index
+	start, end := "", "\xff"
+	if o.Type == encoding.List { // without what was cut off
+		start, end = list{source}.at(0), list{source}.at(source.Count)
+	}
+	for suffix, value := range source.scan(start, end, false, 0) {
+		o.c.load(len(value))
+		o.put(suffix, value)
+	}
 }

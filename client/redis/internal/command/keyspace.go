@@ -78,6 +78,7 @@ func listKeys(c *call) {
 			names = append(names, k.name)
 		}
 	}
+	c.readListed(names)
 	c.w.Strings(names)
 }
 
@@ -129,6 +130,7 @@ func scan(c *call) {
 			names = append(names, k.name)
 		}
 	}
+	c.readListed(names)
 	c.w.Array(2)
 	c.w.BulkString(strconv.FormatUint(next, 10))
 	c.w.Strings(names)

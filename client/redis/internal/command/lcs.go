@@ -72,7 +72,7 @@ func (c *call) replyRuns(runs []commonRun, withLengths bool) {
 func commonRuns(a, b []byte) (runs []commonRun) {
 	rows, width := int64(len(a)+1), int64(len(b)+1)
 	if rows*width > maxLCSCells {
-		failf("ERR strings are too long for LCS: the product of their lengths must be below %d", maxLCSCells)
+		exceed("strings are too long for LCS: the product of their lengths must be below %d", maxLCSCells)
 	}
 	longest := make([]uint16, rows*width) // for each pair of prefixes
 	for i := int64(1); i < rows; i++ {

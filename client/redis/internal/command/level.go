@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -13,28 +13,35 @@ const (
 	// upgradeLevel is the feature level from which on servers store what those of earlier versions
 	// do not understand. Below it, such servers still run on the nodes.
 	upgradeLevel wire.Level = 10
+	// stubsLevel is the same for long fields and members.
+	stubsLevel wire.Level = 13
 	// levelPause is the time between two questions for the feature level.
 	levelPause = time.Second
 )
 
-// level knows whether all shards have reached upgradeLevel.
+// level knows a feature level that all shards have reached.
 type level struct {
-	reached atomic.Bool
+	reached atomic.Uint32
 	ask     func(context.Context) (lowest wire.Level, err error)
 }
 
 // Upgraded reports whether the store has seen all shards at feature level 10. It never waits, and
 // never goes back to false.
-func (s *Store) Upgraded() bool { return s.level.reached.Load() }
+func (s *Store) Upgraded() bool { return s.level.has(upgradeLevel) }
+
+func (l *level) has(wanted wire.Level) bool { return l.reached.Load() >= uint32(wanted) }
 
 // CheckLevel brings [Store.Upgraded] up to date. While that is false, it needs all shards.
-func (s *Store) CheckLevel(ctx context.Context) error {
-	if s.Upgraded() {
+func (s *Store) CheckLevel(ctx context.Context) error { return s.level.check(ctx, upgradeLevel) }
+
+// check asks the shards, unless they are known to have reached a level.
+func (l *level) check(ctx context.Context, wanted wire.Level) error {
+	if l.has(wanted) {
 		return nil
 	}
-	lowest, err := s.level.ask(ctx)
-	if err == nil && lowest >= upgradeLevel {
-		s.level.reached.Store(true)
+	lowest, err := l.ask(ctx)
+	for old := l.reached.Load(); err == nil && old < uint32(lowest); old = l.reached.Load() {
+		l.reached.CompareAndSwap(old, uint32(lowest))
 	}
 	return err
 }
@@ -54,9 +61,11 @@ func (c *call) upgraded() bool { return c.store.Upgraded() }
 
 // requireUpgrade ends the command unless the cluster is upgraded. what is a plural, such as
 // "streams".
-func (c *call) requireUpgrade(what string) {
-	if check(c.store.CheckLevel(c.ctx)); !c.upgraded() {
-		failf("ERR %s need feature level %d on all shards: finish the upgrade of the nodes, "+
-			"and check feature-level in their config files", what, upgradeLevel)
+func (c *call) requireUpgrade(what string) { c.requireLevel(upgradeLevel, what) }
+
+func (c *call) requireLevel(wanted wire.Level, what string) {
+	if check(c.store.level.check(c.ctx, wanted)); !c.store.level.has(wanted) {
+		exceed("%s need feature level %d on all shards: finish the upgrade of the nodes, "+
+			"and check feature-level in their config files", what, wanted)
 	}
 }

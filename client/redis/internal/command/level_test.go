@@ -12,7 +12,9 @@ func TestNewFormsWaitForTheUpgrade(t *testing.T) {
 	cmd := &Command{Name: "new", Arity: 1, run: func(c *call) { c.requireUpgrade("new forms"); c.w.OK() }}
 	reply := func() string {
 		var w resp.Writer
-		h.must(h.RunAlone(t.Context(), nil, 0, cmd, split("new"), &w))
+		if err := h.RunAlone(t.Context(), nil, 0, cmd, split("new"), &w); err != nil {
+			return "-ERR " + err.Error()
+		}
 		return string(w.Buf)
 	}
 	finish := h.holdLevel()
@@ -20,7 +22,7 @@ func TestNewFormsWaitForTheUpgrade(t *testing.T) {
 		t.Errorf("before the upgrade: %q", got)
 	}
 	finish()
-	h.level.reached.Store(false) // as at a server that has just started
+	h.level.reached.Store(0) // as at a server that has just started
 	if got := reply(); got != "+OK\r\n" {
 		t.Errorf("after the upgrade: %q", got)
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/internal/large"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // maxDropped is the number of elements at one end of a list that a command deletes itself.
@@ -72,8 +72,8 @@ func (cl *cleaner) deleteOutside(ctx context.Context, id encoding.ID, name strin
 	defer cancel()
 	tx, memory := cl.db.Begin(), cl.Budget.Account()
 	defer memory.Release()
-	large.Enable(tx, &memory)
-	if _, err := large.Exist(ctx, tx, keys); err != nil {
+	link.Txn(tx).SetMeter(&memory)
+	if _, err := link.Txn(tx).Exist(ctx, keys); err != nil {
 		return err
 	}
 	first, end, err := cl.boundsOf(ctx, id, name)

@@ -21,17 +21,7 @@ const errNoFrequency = "ERR An LFU maxmemory policy is not selected, access freq
 
 // object is OBJECT. Keys never share a value, and nothing records when they were last used.
 func object(c *call) {
-	sub, arity := c.word(1), 3
-	switch sub {
-	case "encoding", "freq", "idletime", "refcount":
-	case "help":
-		arity = 2
-	default:
-		failf("ERR unknown subcommand '%.128s'. Try OBJECT HELP.", c.args[1])
-	}
-	switch {
-	case len(c.args) != arity:
-		fail(ArityError("object|" + sub))
+	switch sub := c.subcommandOf(map[string]int{"encoding": 3, "freq": 3, "idletime": 3, "refcount": 3}); {
 	case sub == "help":
 		c.w.Lines("OBJECT <subcommand> describes a key:",
 			"ENCODING <key>", "    The encoding that Redis would choose for its value.",
@@ -53,7 +43,7 @@ func object(c *call) {
 func (c *call) encodingOf(key string) string {
 	short := func(e element) bool { return len(e.name) <= listpackBytes && len(e.value) <= listpackBytes }
 	choose := func(t encoding.Type, most int64, fits func(element) bool, compact, general string) string {
-		if o := c.open(key, t); o.Count > most || slices.ContainsFunc(o.all(), func(e element) bool { return !fits(e) }) {
+		if o := c.open(key, t); o.Count > most || slices.ContainsFunc(o.allStored(), func(e element) bool { return !fits(e) }) {
 			return general
 		}
 		return compact

@@ -141,7 +141,7 @@ func TestAFailedCommandWritesNothing(t *testing.T) {
 	for line, want := range map[string]string{
 		"mset a 1 b x" + large:               "ERR string exceeds*",
 		"mset a 1 x" + long + " 2":           "ERR key is too long*",
-		"sadd s a " + long:                   "ERR key and field or member are too long*",
+		"sadd " + long[1:] + " a":            "ERR key is too long*",
 		"rpush l" + numbered("#", maxWrites): "ERR the command writes more than*",
 		"rpoplpush l v":                      "WRONGTYPE*",
 		"setrange a 9223372036854775807 x":   "ERR string exceeds*",

@@ -142,18 +142,20 @@ func (c *call) substitute(pattern string, names []string) [][]byte {
 	if field != "" {
 		tail = keyTail
 	}
-	keys := make([]string, len(names))
+	var keys, fieldKeys []string
+	var named, positions []int
 	for i, name := range names {
-		keys[i] = c.storedKey([]byte(head + name + tail))
+		if key := encoding.Key(c.db, []byte(head+name+tail)); len(key) <= encoding.MaxKeyBytes { // longer ones do not exist
+			keys, named = append(keys, key), append(named, i)
+		}
 	}
-	var fieldKeys []string
-	var positions []int
 	for i, value := range c.getAll(keys...) {
 		if field == "" {
-			values[i], _ = encoding.DecodeString(value)
+			values[named[i]], _ = encoding.DecodeString(value)
 		} else if encoding.TypeOf(value) == encoding.Hash {
-			fieldKeys = append(fieldKeys, c.open(keys[i], encoding.Hash).elementKey(encoding.AtName(field)))
-			positions = append(positions, i)
+			o := c.open(keys[i], encoding.Hash)
+			fieldKeys = append(fieldKeys, o.elementKey(o.atName(field)))
+			positions = append(positions, named[i])
 		}
 	}
 	for i, value := range c.getAll(fieldKeys...) {

@@ -10,8 +10,7 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/users/link"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // Store runs the commands of one server. It is safe for concurrent use.
@@ -33,7 +32,7 @@ type Store struct {
 // New returns a store. The client must have been opened with ReservedKeys.
 func New(db *client.Client) *Store {
 	s := &Store{db: db, cursors: newCursors(), shape: defaultShape}
-	s.level.ask = func(ctx context.Context) (wire.Level, error) { return link.Level(ctx, db) }
+	s.level.ask = link.Client(db).Level
 	return s
 }
 
@@ -53,7 +52,8 @@ type Wait struct {
 // again. The arguments must not change until the transaction ends.
 //
 // A command that replies with an error has written nothing, and the transaction can go on. Errors
-// of the SDK are returned instead, without a reply. The transaction must not commit then.
+// of the SDK and a [LimitError] are returned instead, without a reply. The transaction must not
+// commit then.
 func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) (*Wait, error) {
 	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w}
 	err := c.execute(cmd)
@@ -63,7 +63,7 @@ func (s *Store) Run(ctx context.Context, tx *client.Txn, u *acl.User, db encodin
 // RunInScript is [Store.Run] for a command of a script. g may be nil.
 func (s *Store) RunInScript(ctx context.Context, tx *client.Txn, g *Guesses, u *acl.User, db encoding.DB, cmd *Command, args [][]byte, w *resp.Writer) error {
 	g.beginCommand(cmd.Name)
-	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w, guesses: g}
+	c := call{ctx: ctx, store: s, tx: tx, user: u, db: db, name: cmd.Name, args: args, w: w, guesses: g, inScript: true}
 	return c.execute(cmd)
 }
 

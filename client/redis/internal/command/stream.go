@@ -159,7 +159,7 @@ func (c *call) replyID(id streamID) { c.w.BulkString(id.String()) }
 func (c *call) replyEntry(e entry) {
 	c.w.Array(2)
 	c.replyID(e.id)
-	switch items, ok := encoding.DecodeEntry(e.value); {
+	switch items, ok := encoding.DecodeEntry[[]byte](e.value); {
 	case !ok:
 		fail(errDamaged)
 	case e.value == nil:

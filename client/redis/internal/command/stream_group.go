@@ -244,22 +244,6 @@ func (s *stream) addedUpTo(id streamID) int64 {
 	return s.Added - s.Count
 }
 
-// subcommandOf returns the subcommand of XGROUP or XINFO. arities has them all but HELP.
-func (c *call) subcommandOf(arities map[string]int) string {
-	word := c.word(1)
-	arity := arities[word]
-	switch {
-	case word == "help":
-		arity = 2
-	case arity == 0:
-		failf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.args[1], strings.ToUpper(c.name))
-	}
-	if !(&Command{Arity: arity}).Accepts(len(c.args)) {
-		fail(ArityError(c.name + "|" + word))
-	}
-	return word
-}
-
 func (c *call) failSubcommand() {
 	failf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try %s HELP.", c.args[1], strings.ToUpper(c.name))
 }

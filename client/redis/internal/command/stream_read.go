@@ -203,7 +203,7 @@ func (g *group) deliverNew(consumer string, limit int64, noAck bool) []entry {
 		g.remember(g.deliveries(g.Deliveries(), entries[0].id, entries[len(entries)-1].id, 0))
 	}
 	for _, e := range entries {
-		if g.Read != unknown && !g.s.hasGapFrom(e.id) {
+		if g.Read != unknown && !g.s.hasGapFrom(g.Delivered.Next()) {
 			g.Read++
 		} else if g.s.Added != 0 {
 			g.Read = g.s.addedUpTo(e.id)

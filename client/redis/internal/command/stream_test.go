@@ -256,3 +256,13 @@ func TestEventsOfStreams(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// Redis 7.0 has a lag of 1 here for ever.
+func TestNoLagAfterADeletedEntry(t *testing.T) {
+	h := start(t)
+	h.run("xadd x 1 a b", "xadd x 2 a b", "xadd x 3 a b", "xadd x 4 a b", "xgroup create x g 0",
+		"xreadgroup group g c count 2 streams x >", "xdel x 3", "xreadgroup group g c streams x >")
+	h.want("xinfo groups x", "* lag 0")
+	h.run("xadd x 5 a b")
+	h.want("xinfo groups x", "* lag 1")
+}

@@ -157,8 +157,8 @@ func (x *index) runOf(rank int64) *subtree {
 	return t
 }
 
-// count returns the number of members in an interval.
-func (z sortedSet) count(in interval) int64 {
+// storedCount returns the number of keys by score in an interval.
+func (z sortedSet) storedCount(in interval) int64 {
 	x := z.singleRun()
 	if x.shape.needsIndex(z.Count) {
 		x = z.index()

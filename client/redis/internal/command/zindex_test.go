@@ -67,7 +67,7 @@ func (h *harness) wantTidy(key string) (nodes int64) {
 	if len(w.Buf) > 0 || root.Index.Hides || root.Index.Unsplit || h.lacksIndex(&root) {
 		h.t.Fatalf("%s: %+v %q", key, root, w.Buf)
 	}
-	for letter, want := range map[string]int64{encoding.ByName: root.Count, encoding.ByScore: root.Count, encoding.AtNode(0)[:1]: nodes} {
+	for letter, want := range map[string]int64{encoding.ByName: root.Count, encoding.ByScore: root.Count, encoding.AtNode(0)[:1]: nodes, "w": h.countStubs(&root)} {
 		if n := h.countStored(root.Elements() + letter); n != want {
 			h.t.Fatalf("%s has %d keys of kind %q, want %d", key, n, letter, want)
 		}
@@ -76,7 +76,10 @@ func (h *harness) wantTidy(key string) (nodes int64) {
 }
 
 // sortedCommands draws commands for two sorted sets. In "e" all scores are equal.
-type sortedCommands struct{ *rand.Rand }
+type sortedCommands struct {
+	*rand.Rand
+	rename func(string) string
+}
 
 func (r sortedCommands) one(choices ...string) string { return choices[r.IntN(len(choices))] }
 
@@ -89,7 +92,7 @@ func (r sortedCommands) name() string {
 	case n < 60:
 		return strings.Repeat("2", 300) + fmt.Sprint(n)
 	default:
-		return fmt.Sprint(n)
+		return r.rename(fmt.Sprint(n))
 	}
 }
 
@@ -98,7 +101,9 @@ func (r sortedCommands) next(growing bool) string {
 	by, count, bound := "score", "zcount", func() string { return r.one("", "(") + score() }
 	if r.IntN(2) == 0 {
 		key, score = "e", func() string { return "7" }
-		by, count, bound = "lex", "zlexcount", func() string { return r.one("-", "+", fmt.Sprint("[", r.IntN(300)), fmt.Sprint("(", r.IntN(300))) }
+		by, count, bound = "lex", "zlexcount", func() string {
+			return r.one("-", "+", "["+r.rename(fmt.Sprint(r.IntN(300))), "("+r.rename(fmt.Sprint(r.IntN(300))))
+		}
 	}
 	forms := []string{
 		"zadd K S M", "zadd K ch S M S M S M", "zrem K M", "zrem K M M M M M M M M M M", "zincrby z S M", "zpopmin K", "zpopmax K",
@@ -139,7 +144,7 @@ func (r sortedCommands) compare(redis *reference, n int) {
 // Sorted sets begin without an index, and then grow and shrink. Members return to ranges that are
 // still hidden, because the clean-up runs seldom.
 func TestIndexedSetsReplyAsInRedis(t *testing.T) {
-	h, r := start(t), sortedCommands{rand.New(rand.NewPCG(3, uint64(*transactions)))}
+	h, r := start(t), sortedCommands{rand.New(rand.NewPCG(3, uint64(*transactions))), strings.Clone}
 	h.shape = tinyShape
 	redis, finish := startRedis(h), h.holdLevel()
 	var most, shrunk, hidden int64

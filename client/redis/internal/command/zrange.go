@@ -24,8 +24,8 @@ var allScores = interval{encoding.ByScore, after(encoding.ByScore)}
 // floor returns a suffix that no member is below.
 func (z sortedSet) floor() string { return encoding.AtScore(z.Lowest(), "") }
 
-// within returns up to n members of an interval, after skipping some. A negative n is no limit.
-func (z sortedSet) within(in interval, reverse bool, skip, n int64) (members []element) {
+// storedWithin is [sortedSet.within] in the order of the stored keys.
+func (z sortedSet) storedWithin(in interval, reverse bool, skip, n int64) (members []element) {
 	if n == 0 || skip < 0 || skip >= z.Count {
 		return nil
 	}
@@ -38,19 +38,19 @@ func (z sortedSet) within(in interval, reverse bool, skip, n int64) (members []e
 		if skip--; skip < 0 {
 			z.c.load(len(z.prefix) + len(suffix))
 			score, name := encoding.ParseScore(suffix)
-			members = append(members, element{name: name, score: score})
+			members = append(members, element{name: name, score: score, stub: z.Stubs && z.IsStub(name)})
 		}
 	}
 	return members
 }
 
-// ranked returns n members from a rank on. It scans from the nearer end.
-func (z sortedSet) ranked(first, n int64, reverse bool) (members []element) {
+// storedRanked is [sortedSet.ranked] in the order of the stored keys. It scans from the nearer end.
+func (z sortedSet) storedRanked(first, n int64, reverse bool) (members []element) {
 	if behind := z.Count - first - n; behind < first {
-		members = z.within(allScores, !reverse, behind, n)
+		members = z.storedWithin(allScores, !reverse, behind, n)
 		slices.Reverse(members)
 	} else {
-		members = z.within(allScores, reverse, first, n)
+		members = z.storedWithin(allScores, reverse, first, n)
 	}
 	if int64(len(members)) != n {
 		fail(errDamaged)
@@ -105,7 +105,7 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 	if !z.stored {
 		return z, names
 	}
-	if score := z.ranked(0, 1, false)[0].score; score == z.ranked(0, 1, true)[0].score {
+	if score := z.storedRanked(0, 1, false)[0].score; score == z.storedRanked(0, 1, true)[0].score {
 		return z, at(score)
 	}
 	return z, z.search(names)
@@ -115,7 +115,15 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 // not define the result, but gets the expected one if the names rise with the scores.
 func (z sortedSet) search(names interval) interval {
 	in := interval{allScores.end, allScores.end}
-	for suffix := range z.scores(allScores, false, 0) {
+	suffixes := z.scores(allScores, false, 0)
+	if z.Stubs {
+		var all []string
+		for _, m := range sorted(z.Type, z.all()) {
+			all = append(all, m.atScore())
+		}
+		suffixes = slices.Values(all)
+	}
+	for suffix := range suffixes {
 		_, name := encoding.ParseScore(suffix)
 		at := encoding.AtScore(0, name)
 		if at >= names.end {
@@ -173,10 +181,10 @@ func (o *rangeOptions) find(c *call, i int) []element {
 	if o.by == byRank {
 		start, stop, z := c.int(i+1), c.int(i+2), c.sortedSet(i)
 		first, n := span(start, stop, z.Count)
-		return z.ranked(first, n, o.reverse)
+		return z.whole(z.ranked(first, n, o.reverse))
 	}
 	z, in := c.interval(i, o.by, o.reverse)
-	return z.within(in, o.reverse, o.skip, o.limit)
+	return z.whole(z.within(in, o.reverse, o.skip, o.limit))
 }
 
 func zrange(c *call, o rangeOptions) {

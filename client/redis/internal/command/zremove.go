@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/txn/turn"
 )
 
 // A transaction cannot delete the keys of very many members. So a command removes a large range by
@@ -93,12 +94,11 @@ func (z sortedSet) above(suffix string) string {
 	if len(z.prefix)+len(suffix) < encoding.MaxKeyBytes {
 		return suffix + "\x00"
 	}
-	last := len(suffix) - 1
-	for suffix[last] == 0xff {
-		last--
-	}
-	return suffix[:last] + string([]byte{suffix[last] + 1})
+	return afterPrefix(suffix)
 }
+
+// afterPrefix returns the lowest suffix above all that begin with another.
+func afterPrefix(suffix string) string { return string(turn.Prefix([]byte(suffix)).End) }
 
 // epochOfNew returns what the values of a new member must end with, so that no removal hides it.
 func (z sortedSet) epochOfNew(suffix string) (epoch []byte) {
@@ -118,7 +118,7 @@ func (z sortedSet) epochOfNew(suffix string) (epoch []byte) {
 func (z sortedSet) few(members []element) bool {
 	bytes := 0
 	for _, m := range members {
-		bytes += len(z.prefix) + len(m.name)
+		bytes += len(z.prefix) + min(len(m.name), encoding.MaxKeyBytes)
 	}
 	return int64(len(members)) <= z.c.store.shape.deleted && bytes <= maxDeletedBytes
 }
@@ -139,7 +139,7 @@ func (z sortedSet) removeMany(r ranks) {
 		fail(errDamaged)
 	case r.n == z.Count:
 		z.c.delete(z.key)
-	case !z.Index.Exists && !z.c.upgraded(), rs != nil && len(rs.List) >= maxRemovals:
+	case !z.Index.Exists && !z.c.upgraded(), rs != nil && len(rs.List) >= maxRemovals, z.splitsTie(r.first), z.splitsTie(r.first + r.n):
 		z.deleteRange(z.ranked(r.first, r.n, false), r.first == 0)
 	default:
 		z.hide(r)
@@ -147,7 +147,7 @@ func (z sortedSet) removeMany(r ranks) {
 }
 
 func (z sortedSet) hide(r ranks) {
-	first, last := z.ranked(r.first, 1, false)[0], z.ranked(r.first+r.n-1, 1, false)[0]
+	first, last := z.storedRanked(r.first, 1, false)[0], z.storedRanked(r.first+r.n-1, 1, false)[0]
 	start, end := encoding.AtScore(first.score, first.name), z.above(encoding.AtScore(last.score, last.name))
 	if r.first == 0 {
 		z.SetLowest(last.score)
@@ -164,7 +164,7 @@ func (z sortedSet) hide(r ranks) {
 // pop removes up to n members at one end, and saves the set.
 func (z sortedSet) pop(end side, n int64) []element {
 	n = min(n, z.Count)
-	members := z.ranked(0, n, end == back)
+	members := z.whole(z.ranked(0, n, end == back))
 	switch {
 	case z.few(members):
 		z.deleteRange(members, end == front)

@@ -1,5 +1,3 @@
-//go:build slow
-
 package command
 
 import (
@@ -9,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 func TestSlowALargeOldSet(t *testing.T)           { testALargeOldSet(t, 100_002) }
 func TestSlowALargeSetOfEqualScores(t *testing.T) { testALargeSetOfEqualScores(t, 100_002) }
 
 func TestSlowCleanUpsChangeNoReply(t *testing.T) {
-	h, r := start(t), sortedCommands{rand.New(rand.NewPCG(4, uint64(*transactions)))}
+	h, r := start(t), sortedCommands{rand.New(rand.NewPCG(4, uint64(*transactions))), func(name string) string { return name }}
 	h.shape = tinyShape
 	redis := startRedis(h)
 	ctx, stop := context.WithCancel(t.Context())

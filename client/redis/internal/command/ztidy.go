@@ -30,7 +30,7 @@ func (cl *cleaner) tidy(ctx context.Context) (first error) {
 	for _, set := range cl.untidy {
 		var err error
 		if set.root.Index.Hides {
-			err = (&purge{cleaner: cl, prefix: set.root.Elements()}).run(ctx)
+			err = (&purge{cleaner: cl, root: set.root, prefix: set.root.Elements()}).run(ctx)
 		}
 		for more := true; more && err == nil; {
 			more, err = cl.extendIndex(ctx, set)
@@ -87,6 +87,7 @@ func (cl *cleaner) extendIndex(ctx context.Context, set untidySet) (more bool, e
 // does not read the root, so it seldom conflicts with commands.
 type purge struct {
 	*cleaner
+	root   encoding.Root // of some time
 	prefix string
 	// last is the suffix of the last key by score that it has deleted. Each step checks that the
 	// key has not returned with a loss of data. Without its removal, it would be a member again.
@@ -158,6 +159,9 @@ func (p *purge) deleteKeys(ctx context.Context, byScore []string) error {
 			suffix := byScore[i][len(p.prefix):]
 			if value != nil && rs.Hides(byName[i][len(p.prefix):], value) {
 				err = errors.Join(err, tx.Delete(ctx, byName[i]))
+				if _, name := encoding.ParseScore(suffix); p.root.IsStub(name) {
+					err = errors.Join(err, tx.Delete(ctx, p.prefix+encoding.AtWhole(name)))
+				}
 			} else if score, _ := encoding.ParseScore(suffix); value != nil && encoding.DecodeScore(value) == score {
 				continue
 			}

@@ -76,7 +76,7 @@ func EncodeParts(parts []Part) (b []byte) {
 	last := ""
 	for _, p := range parts {
 		shared := SharedBytes(last, p.Start)
-		b = appendText(binary.AppendUvarint(b, uint64(shared)), p.Start[shared:])
+		b = AppendText(binary.AppendUvarint(b, uint64(shared)), p.Start[shared:])
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Count)), p.Node)
 		last = p.Start
 	}
@@ -86,10 +86,10 @@ func EncodeParts(parts []Part) (b []byte) {
 // DecodeParts is the inverse of [EncodeParts].
 func DecodeParts(value []byte) (parts []Part) {
 	last := ""
-	for r := indexReader(value); len(r) > 0; {
-		shared := min(r.number(), uint64(len(last)))
-		last = last[:shared] + r.text()
-		parts = append(parts, Part{Start: last, Count: int64(r.number()), Node: r.number()})
+	for r := Reader(value); len(r) > 0; {
+		shared := min(r.Number(), uint64(len(last)))
+		last = last[:shared] + r.Text()
+		parts = append(parts, Part{Start: last, Count: int64(r.Number()), Node: r.Number()})
 	}
 	return parts
 }
@@ -135,7 +135,7 @@ func (rs *Removals) Encode() []byte {
 	for _, r := range rs.List {
 		b = binary.AppendUvarint(b, r.Epoch)
 		for _, suffix := range []string{r.Start, r.End, r.AddedStart, r.AddedEnd} {
-			b = appendText(b, suffix)
+			b = AppendText(b, suffix)
 		}
 	}
 	return b
@@ -143,22 +143,24 @@ func (rs *Removals) Encode() []byte {
 
 // DecodeRemovals is the inverse of [Removals.Encode]. The value may be nil.
 func DecodeRemovals(value []byte) *Removals {
-	r := indexReader(value)
-	rs := &Removals{Epoch: r.number()}
+	r := Reader(value)
+	rs := &Removals{Epoch: r.Number()}
 	for len(r) > 0 {
-		rs.List = append(rs.List, Removal{r.number(), r.text(), r.text(), r.text(), r.text()})
+		rs.List = append(rs.List, Removal{r.Number(), r.Text(), r.Text(), r.Text(), r.Text()})
 	}
 	return rs
 }
 
-func appendText(b []byte, s string) []byte {
+// AppendText appends a text after its length.
+func AppendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// indexReader is the rest of a value. At its end it returns zeros.
-type indexReader []byte
+// Reader is the rest of a value. At its end it returns zeros.
+type Reader []byte
 
-func (r *indexReader) number() uint64 {
+// Number reads an unsigned varint.
+func (r *Reader) Number() uint64 {
 	n, size := binary.Uvarint(*r)
 	if size <= 0 {
 		size = len(*r)
@@ -167,8 +169,9 @@ func (r *indexReader) number() uint64 {
 	return n
 }
 
-func (r *indexReader) text() string {
-	n := r.number()
+// Text reads a result of [AppendText].
+func (r *Reader) Text() string {
+	n := r.Number()
 	s := string((*r)[:min(n, uint64(len(*r)))])
 	*r = (*r)[len(s):]
 	return s

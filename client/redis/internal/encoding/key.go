@@ -167,13 +167,21 @@ const (
 // IsElement reports whether a key belongs to the elements of a collection.
 func IsElement(key string) bool { return len(key) >= headBytes && strings.HasPrefix(key, elements) }
 
+// ElementsOf returns the [ID.Elements] that a key begins with, or "".
+func ElementsOf(key string) string {
+	if !IsElement(key) {
+		return ""
+	}
+	return key[:min(headBytes+int(key[2])<<8+int(key[3])+8, len(key))]
+}
+
 // OnlyScanned reports whether a key is a member by its score or an entry of a stream. Commands find
 // those by scans.
 func OnlyScanned(key string) bool {
 	if !IsElement(key) {
 		return false
 	}
-	suffix := key[min(headBytes+int(key[2])<<8+int(key[3])+8, len(key)):]
+	suffix := key[len(ElementsOf(key)):]
 	return strings.HasPrefix(suffix, ByScore) || strings.HasPrefix(suffix, byEntry)
 }
 

@@ -128,8 +128,9 @@ const (
 // Entries returns what precedes the IDs in the suffixes of entries.
 func (s *StreamRoot) Entries() string { return byEntry + bigEndian(s.Epoch) }
 
-// EncodeEntry returns the value of an entry: its fields and values, each after its length.
-func EncodeEntry(items [][]byte) []byte {
+// EncodeEntry returns the value of an entry: its fields and values, each after its length. The
+// words of a question between servers have the same form.
+func EncodeEntry[T string | []byte](items []T) []byte {
 	size := 0
 	for _, item := range items {
 		size += 2 + len(item)
@@ -142,13 +143,13 @@ func EncodeEntry(items [][]byte) []byte {
 }
 
 // DecodeEntry is the inverse of [EncodeEntry]. It reports false for a damaged value.
-func DecodeEntry(value []byte) (items [][]byte, ok bool) {
+func DecodeEntry[T string | []byte](value []byte) (items []T, ok bool) {
 	for len(value) > 0 {
 		size, n := binary.Uvarint(value)
 		if n <= 0 || size > uint64(len(value)-n) {
 			return nil, false
 		}
-		items, value = append(items, value[n:n+int(size)]), value[n+int(size):]
+		items, value = append(items, T(value[n:n+int(size)])), value[n+int(size):]
 	}
 	return items, true
 }

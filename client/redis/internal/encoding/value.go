@@ -7,6 +7,7 @@ package encoding
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // magic begins every root and every escaped string. The letter of a [Type] follows it.
@@ -40,6 +41,9 @@ func TypeOf(stored []byte) Type {
 		case Hash, Set, List, SortedSet:
 			// A collection has at least one element.
 			if count := binary.BigEndian.Uint64(stored[len(magic)+1+8:]); 0 < count && count < 1<<48 {
+				if i := count & stubsMask >> stubsShift; t == lettersWithStubs[i] {
+					return typesWithStubs[i]
+				}
 				if t == Hash && count&indexBit != 0 {
 					return SortedSet
 				}
@@ -83,6 +87,8 @@ type Root struct {
 	// Stream is nil for the other types.
 	Stream *StreamRoot
 	Index  Index // of a sorted set
+	// Stubs means that some names may be stubs, see [Root.Abridge].
+	Stubs bool
 }
 
 // Lowest returns a score that no member of a sorted set is below.
@@ -103,6 +109,10 @@ func (r *Root) Encode() []byte {
 	t, count := r.Type, uint64(r.Count)
 	if r.Index.Exists {
 		t, count = Hash, r.Index.pack(r.Count)
+	}
+	if r.Stubs {
+		i := slices.Index(typesWithStubs, r.Type)
+		t, count = lettersWithStubs[i], count|uint64(i)<<stubsShift
 	}
 	b = append(b, byte(t))
 	b = binary.BigEndian.AppendUint64(b, r.Generation)
@@ -127,7 +137,11 @@ func DecodeRoot(stored []byte) (r Root, ok bool) {
 		Count: int64(binary.BigEndian.Uint64(b[8:])),
 		First: int64(binary.BigEndian.Uint64(b[16:])),
 	}
-	if t == SortedSet && Type(stored[len(magic)]) == Hash {
+	letter := Type(stored[len(magic)])
+	if r.Stubs = letter == lettersWithStubs[r.Count&stubsMask>>stubsShift]; r.Stubs {
+		r.Count &^= stubsMask
+	}
+	if t == SortedSet && letter != SortedSet && r.Count&indexBit != 0 {
 		r.Index, r.Count = unpackIndex(r.Count)
 	}
 	return r, true

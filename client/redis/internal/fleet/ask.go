@@ -3,7 +3,6 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/encoding"
 )
 
 const (
@@ -87,7 +87,7 @@ func (f *Fleet) collect(ctx context.Context, n uint64, question []string, got an
 	case <-ctx.Done():
 		return unreachable(ctx.Err())
 	}
-	if err := f.post(ctx, key(questionKey, f.id, n), encodeQuestion(question)); errors.Is(err, client.ErrTooLarge) {
+	if err := f.post(ctx, key(questionKey, f.id, n), encoding.EncodeEntry(question)); errors.Is(err, client.ErrTooLarge) {
 		return err
 	} else if err != nil {
 		return unreachable(err)
@@ -118,7 +118,7 @@ func (f *Fleet) post(ctx context.Context, key string, value []byte) error {
 func (f *Fleet) answer(asker, n uint64, encoded []byte) {
 	var text []byte
 	var err error
-	if question := decodeQuestion(encoded); len(question) == 0 {
+	if question, _ := encoding.DecodeEntry[string](encoded); len(question) == 0 {
 		err = f.apply()
 	} else if text, err = f.Answer(question); len(text) > maxAnswer {
 		err = fmt.Errorf("its answer has more than %d bytes", maxAnswer)
@@ -138,22 +138,5 @@ func (f *Fleet) answer(asker, n uint64, encoded []byte) {
 			return // the asking server reports that
 		}
 		text = text[size:]
-	}
-}
-
-func encodeQuestion(words []string) (b []byte) {
-	for _, word := range words {
-		b = append(binary.AppendUvarint(b, uint64(len(word))), word...)
-	}
-	return b
-}
-
-func decodeQuestion(b []byte) (words []string) {
-	for {
-		size, n := binary.Uvarint(b)
-		if n <= 0 || size > uint64(len(b)-n) {
-			return words
-		}
-		words, b = append(words, string(b[n:][:size])), b[n:][size:]
 	}
 }

@@ -1,5 +1,5 @@
 // Package fleet lets the Redis servers of a cluster act as one. They share the numbers of their
-// subscribers and their settings, ask each other questions, and take turns at contended keys.
+// subscribers, their settings and their scripts, and ask each other questions.
 //
 // Servers talk only through the store. Each writes a lease and its subscriptions, and keeps a copy
 // of what all have written. All these keys are on one shard.
@@ -23,14 +23,13 @@ const Tag = "messages"
 // prefix begins all keys. Dumps and backups leave out its kind.
 var prefix = encoding.Reserved('l', Tag)
 
-// One of these letters follows the prefix. Numbers have 8 bytes.
+// One of these letters follows the prefix. Numbers have 8 bytes. Earlier versions also use 't'.
 const (
 	leaseKey    = 'l' // server; the value is a term and a version
 	countKey    = 'c' // term, kind, name; the value is the number of subscribers
 	settingKey  = 's' // name
 	questionKey = 'q' // asking server, number
 	answerKey   = 'a' // asking server, number, answering server, part
-	turnKey     = 't' // a random number; the value is the followers and the hashes of keys
 	unusedKey   = 'u'
 )
 

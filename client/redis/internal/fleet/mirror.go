@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // rescanAfter is how long catchUp waits for the leases that it has read. The mirror may have passed
@@ -48,7 +48,6 @@ type mirror struct {
 	peers    map[uint64]lease // the other servers
 	terms    map[uint64]table
 	settings map[string]string
-	turns    turns
 	// stalled means that somebody has waited for the next commit in vain.
 	stalled bool
 }
@@ -92,8 +91,6 @@ func (f *Fleet) receive(commit *client.Commit) {
 			m.peers[first], f.own.alone = decodeLease(change.Value), false
 		case letter == countKey && len(rest) > 8:
 			m.set(first, subscription{Kind(rest[8]), rest[9:]}, int(number(change.Value, 0)))
-		case letter == turnKey:
-			m.turns.receive(&change)
 		case change.Deleted:
 		case letter == settingKey:
 			m.settings[rest] = string(change.Value)

@@ -7,7 +7,7 @@ import (
 	"maps"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // ErrNotApplied means that settings are stored, and that some server may not have applied them yet.

@@ -116,6 +116,9 @@ func (v *vm) baseFunctions() functions {
 		"loadstring": func(l *lua.LState) int {
 			proto, err := compile(stringArg(l, 1))
 			if err != nil {
+				if !isMistake(err) {
+					v.exceed(err.Error())
+				}
 				return push(l, lua.LNil, lua.LString(err.Error()))
 			}
 			return push(l, v.root.NewFunctionFromProto(proto))
@@ -146,6 +149,7 @@ func (v *vm) protect(l *lua.LState) (ok bool) {
 	defer func() { inner.SetTop(0); v.depth-- }()
 	l.XMoveTo(inner, l.GetTop())
 	if err := inner.PCall(inner.GetTop()-1, lua.MultRet, nil); err != nil {
+		v.caught(err)
 		v.threads[v.depth-1] = nil
 		push(l, lua.LFalse, thrown(err))
 		return false

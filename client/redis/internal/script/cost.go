@@ -96,6 +96,10 @@ func (c *cost) enter(node any, depth int64) {
 	case *ast.IdentExpr: // each function between its use and its declaration searches for it
 		c.spend((levelSteps*depth + c.locals) * c.enclosing)
 		c.use("'" + n.Value)
+	case *ast.AttrGetExpr:
+		c.index(n.Key, depth)
+	case *ast.Field:
+		c.index(n.Key, depth)
 	case *ast.BreakStmt:
 		c.spend(levelSteps * depth)
 	case *ast.StringExpr:
@@ -125,6 +129,14 @@ func (c *cost) enter(node any, depth int64) {
 	case *ast.StringConcatOpExpr: // the rewriter copies the operands on its right
 		c.spend(depth * (foldSteps + levelSteps*c.enclosing))
 		c.use(concatName)
+	}
+}
+
+// index counts the call that the rewriter adds for a key.
+func (c *cost) index(key ast.Expr, depth int64) {
+	if mayBeSparse(key) {
+		c.spend((levelSteps*depth + c.locals) * c.enclosing)
+		c.use(getName)
 	}
 }
 

@@ -64,7 +64,7 @@ func TestCostlyScriptsAreRefused(t *testing.T) {
 			t.Error(why)
 		}
 	}
-	expectReply(t, "local _, why = loadstring(string.rep('(', 250000)) return why", "syntax levels")
+	expectStop(t, "local _, why = loadstring(string.rep('(', 250000)) return why", "syntax levels")
 }
 
 func TestLargeScriptsCompile(t *testing.T) {

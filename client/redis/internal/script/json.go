@@ -48,7 +48,7 @@ func (v *vm) jsonFunctions() functions {
 		"encode_number_precision": one(&o.digits, luaDigits), "encode_keep_buffer": one(&o.keepBuffer, 1),
 		"encode_sparse_array": func(l *lua.LState) int {
 			return push(l, setOption(l, 1, &o.sparseAsObject, 1),
-				setOption(l, 2, &o.sparseRatio, maxArrayIndex), setOption(l, 3, &o.sparseSafe, maxArrayIndex))
+				setOption(l, 2, &o.sparseRatio, maxStringBytes), setOption(l, 3, &o.sparseSafe, maxStringBytes))
 		},
 	}
 }
@@ -106,7 +106,7 @@ func (v *vm) appendJSONTable(l *lua.LState, out []byte, t *lua.LTable, depth int
 	case !sparse && highest > 0:
 		out = append(out, '[')
 		for i := range highest {
-			out = append(v.appendJSON(l, out, t.RawGetInt(i+1), depth+1), ',')
+			out = append(v.appendJSON(l, out, rawGet(t, lua.LNumber(i+1)), depth+1), ',')
 		}
 		return append(out[:len(out)-1], ']')
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
@@ -20,16 +21,11 @@ const (
 	maxStackValues = 1 << 16
 	// maxProtectedCalls bounds the levels of pcall.
 	maxProtectedCalls = 32
-	// maxArrayIndex bounds the array part of a table. gopher-lua fills it up to the highest index,
-	// so with its default one assignment takes a gigabyte.
-	maxArrayIndex = 1 << 22
 	// checkEvery is how often time and memory are checked. Most scripts end before the first check.
 	checkEvery = 5 * time.Millisecond
 )
 
-func init() { lua.MaxArrayIndex = maxArrayIndex }
-
-// ErrLimit means that a script was stopped because it took too much time or memory.
+// ErrLimit means that a script was stopped at a limit that Redis lacks, such as time or memory.
 var ErrLimit = errors.New("the script was stopped")
 
 // Limits bound one run of a script.
@@ -111,4 +107,28 @@ func (v *vm) check(l *lua.LState, bytes int) {
 	if err := v.guard.Err(); err != nil {
 		l.RaiseError("%v", err)
 	}
+}
+
+// exceed stops the script at its next instruction.
+func (v *vm) exceed(why string) {
+	if v.guard.err == nil {
+		v.guard.err = fmt.Errorf("%w: %s", ErrLimit, why)
+	}
+}
+
+// beyondLimits matches the errors of the interpreter that Redis raises much later, or never.
+var beyondLimits = regexp.MustCompile(`(callstack|: stack|registry) overflow$|levels of pcall$|pattern too complex$|` +
+	`nonexistent global variable '(coroutine|load|getfenv|setfenv|collectgarbage|gcinfo)'$`)
+
+// caught is called with each error that ends a script or a pcall.
+func (v *vm) caught(err error) {
+	const longest = 200
+	if text, _ := thrown(err).(lua.LString); len(text) < longest && beyondLimits.MatchString(string(text)) {
+		v.exceed(string(text))
+	}
+}
+
+// missing stands in for a function of Redis's libraries.
+func (v *vm) missing(name string) *lua.LFunction {
+	return v.root.NewFunction(func(*lua.LState) int { v.exceed("anode has no " + name); return 0 })
 }

@@ -155,6 +155,7 @@ func (u *unpacker) value(depth int) lua.LValue {
 	u.vm.check(u.l, 0)
 	switch c := u.number(0); {
 	case depth > maxDepth:
+		u.vm.exceed("its MessagePack data is nested too deeply")
 	case c < fixMap || c >= fixNegative:
 		return lua.LNumber(int8(c))
 	case c < fixString:
@@ -188,11 +189,11 @@ func (u *unpacker) value(depth int) lua.LValue {
 func (u *unpacker) table(n uint64, isMap bool, depth int) lua.LValue {
 	t := u.l.CreateTable(1, 1)
 	for i := range n {
-		var key lua.LValue = lua.LNumber(i + 1)
-		if isMap {
-			key = u.value(depth + 1)
+		if first := u.value(depth + 1); isMap {
+			checkedSet(u.l, t, first, u.value(depth+1))
+		} else {
+			t.RawSet(lua.LNumber(i+1), first)
 		}
-		u.l.RawSet(t, key, u.value(depth+1))
 	}
 	return t
 }

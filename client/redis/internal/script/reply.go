@@ -57,7 +57,7 @@ func (v *vm) readReply(b []byte) (value lua.LValue, rest []byte) {
 		if value = lua.LTrue; tag == "map" {
 			value, rest = v.readReply(rest)
 		}
-		t.RawSet(key, value)
+		rawSet(t, key, value)
 	}
 	return v.tagged(tag, t), rest
 }

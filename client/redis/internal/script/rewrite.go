@@ -10,7 +10,10 @@ import (
 
 // Global functions that rewritten scripts call. Like the names of temporary variables, these are no
 // identifiers, so scripts cannot hide them.
-const concatName, numberName = "(concat)", "(number)"
+const (
+	concatName, numberName               = "(concat)", "(number)"
+	getName, setName, keyName, tableName = "(get)", "(set)", "(key)", "(table)"
+)
 
 // rewriter replaces the parts of a syntax tree that gopher-lua 1.1.2 would compile to something
 // else than Lua 5.1 does. The server's testdata/scripts.lua has an example of each.
@@ -57,7 +60,11 @@ func replace(node any, hasFunctions bool) any {
 	case *ast.AssignStmt:
 		return assignment(n)
 	case *ast.TableExpr:
-		rewriteTable(n)
+		return rewriteTable(n)
+	case *ast.AttrGetExpr:
+		if mayBeSparse(n.Key) {
+			return callOf(n, getName, n.Object, single(n.Key))
+		}
 	case *ast.NumberExpr: // 0010 is not octal
 		if value, ok := asNumber(lua.LString(n.Value)); ok {
 			n.Value = formatNumber(value, exactDigits)
@@ -98,6 +105,9 @@ func isLoop(node any) bool {
 	}
 	return false
 }
+
+// mayBeSparse reports whether a key can be an integer, see [sparseKey].
+func mayBeSparse(key ast.Expr) bool { return key != nil && !is[*ast.StringExpr](key) }
 
 func isLong(t *ast.TableExpr) bool { return len(t.Fields) > lua.FieldsPerFlush }
 
@@ -161,12 +171,19 @@ func assignment(s *ast.AssignStmt) ast.Stmt {
 		if field, ok := target.(*ast.AttrGetExpr); ok {
 			values.Exprs = append(values.Exprs, field.Object, field.Key)
 			field.Object, field.Key = temporary(), temporary()
+		} else if get, ok := target.(*ast.FuncCallExpr); ok {
+			values.Exprs = append(values.Exprs, get.Args...)
+			get.Args = []ast.Expr{temporary(), temporary()}
 		}
 	}
 	values.Exprs = append(values.Exprs, s.Rhs...)
 	block := make([]ast.Stmt, 1+len(s.Lhs))
 	block[0] = values
 	for i, target := range s.Lhs { // Lua assigns from right to left
+		if get, ok := target.(*ast.FuncCallExpr); ok {
+			block[len(s.Lhs)-i] = at(s, &ast.FuncCallStmt{Expr: callOf(s, setName, get.Args[0], get.Args[1], temporary())})
+			continue
+		}
 		block[len(s.Lhs)-i] = at(s, &ast.AssignStmt{Lhs: []ast.Expr{target}, Rhs: []ast.Expr{temporary()}})
 	}
 	return at(s, &ast.DoBlockStmt{Stmts: block})
@@ -174,9 +191,12 @@ func assignment(s *ast.AssignStmt) ast.Stmt {
 
 // rewriteTable gives keys to the elements of a long constructor. Elements without keys are stored
 // 50 at a time, and other fields after a full 50 overwrite them.
-func rewriteTable(t *ast.TableExpr) {
-	n, long := 0, isLong(t)
+func rewriteTable(t *ast.TableExpr) ast.Expr {
+	n, long, result := 0, isLong(t), ast.Expr(t)
 	for i, f := range t.Fields {
+		if mayBeSparse(f.Key) {
+			f.Key, result = callOf(t, keyName, single(f.Key)), callOf(t, tableName, t)
+		}
 		switch {
 		case f.Key != nil:
 			single(f.Value) // its further values would become elements
@@ -187,6 +207,7 @@ func rewriteTable(t *ast.TableExpr) {
 			f.Key = at(f.Value, &ast.NumberExpr{Value: strconv.Itoa(n)})
 		}
 	}
+	return result
 }
 
 // rewriteLoop begins the body with a plain instruction: a jump back to another jump gets a wrong

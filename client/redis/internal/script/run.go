@@ -64,6 +64,7 @@ func (s *Script) Run(ctx context.Context, call Call, w *resp.Writer) error {
 	before, l := len(w.Buf), v.enter()
 	l.Push(l.NewFunctionFromProto(s.proto))
 	if err := l.PCall(0, 1, nil); err != nil {
+		v.caught(err)
 		w.Error(fmt.Sprintf("%s script: %s, on @%s.", errorText(thrown(err)), s.SHA, lineOf(err)))
 		v.threads[0] = nil // an error can leave upvalues open
 	} else {

@@ -12,7 +12,7 @@ type functions = map[string]lua.LGFunction
 
 // keptGlobals are the globals of gopher-lua that scripts get. None reaches files, the process, or
 // the environment of a function.
-const keptGlobals = "_VERSION assert getmetatable ipairs rawequal rawset select setmetatable type math string table"
+const keptGlobals = "_VERSION assert getmetatable ipairs rawequal select type math string table"
 
 func newVM() *vm {
 	l := lua.NewState(lua.Options{
@@ -29,25 +29,32 @@ func newVM() *vm {
 	}
 	l.SetFuncs(v.globals, v.baseFunctions())
 	v.addRawReads()
-	for _, name := range []string{"rawset", "setmetatable"} {
-		f := v.globals.RawGetString(name).(*lua.LFunction)
-		change := f.GFunction
-		f.GFunction = func(l *lua.LState) int { v.writable(l); change(l); l.SetTop(1); return 1 }
-	}
+	l.SetFuncs(v.globals, indexFunctions)
+	setMetatable := l.GetGlobal("setmetatable").(*lua.LFunction).GFunction
+	l.SetFuncs(v.globals, functions{
+		"setmetatable": func(l *lua.LState) int { v.writable(l); setMetatable(l); return push(l, l.Get(1)) },
+		"rawset": func(l *lua.LState) int {
+			checkedSet(l, v.writable(l), l.CheckAny(2), l.CheckAny(3))
+			return push(l, l.Get(1))
+		},
+	})
 	v.globals.RawGetString("math").(*lua.LTable).ForEach(convertArguments)
 	v.addLibrary("math", v.mathFunctions()).RawSetString("huge", lua.LNumber(math.Inf(1)))
 	v.addLibrary("table", v.tableFunctions())
 	v.addLibrary("bit", bitFunctions)
 	v.addLibrary("struct", functions{"pack": v.structPack, "unpack": v.structUnpack, "size": structSize})
 	v.addLibrary("cmsgpack", v.msgpackFunctions())
-	v.addLibrary("cjson", v.jsonFunctions()).RawSetString("null", v.null)
+	json := v.addLibrary("cjson", v.jsonFunctions())
+	json.RawSetString("null", v.null)
+	json.RawSetString("new", v.missing("cjson.new"))
 	redis := v.addLibrary("redis", v.redisFunctions())
+	redis.RawSetString("acl_check_cmd", v.missing("redis.acl_check_cmd"))
 	for name, value := range redisConstants {
 		redis.RawSetString(name, value)
 	}
 	text := v.addLibrary("string", v.stringFunctions())
 	text.RawSetString("__index", lua.LNil) // gopher-lua uses the library as the metatable of strings
-	text.RawSetString("dump", lua.LNil)
+	text.RawSetString("dump", v.missing("string.dump"))
 	l.SetMetatable(lua.LString(""), l.SetFuncs(v.freeze(text).Metatable.(*lua.LTable), stringArithmetic))
 
 	v.globals.Metatable = l.SetFuncs(l.NewTable(), functions{"__index": func(l *lua.LState) int {
@@ -85,8 +92,8 @@ func (v *vm) addRawReads() {
 	readable := func(l *lua.LState) *lua.LTable { t := l.CheckTable(1); return cmp.Or(v.frozen[t], t) }
 	next := v.root.NewFunction(func(l *lua.LState) int {
 		t := readable(l)
-		key, value := t.Next(l.Get(2))
-		for t == v.globals && (key == lua.LString(concatName) || key == lua.LString(numberName)) {
+		key, value := rawNext(t, l.Get(2))
+		for t == v.globals && strings.HasPrefix(key.String(), "(") {
 			key, value = t.Next(key)
 		}
 		if key == lua.LNil {
@@ -97,7 +104,7 @@ func (v *vm) addRawReads() {
 	v.globals.RawSetString("next", next)
 	v.root.SetFuncs(v.globals, functions{
 		"pairs":  func(l *lua.LState) int { return push(l, next, l.CheckTable(1), lua.LNil) },
-		"rawget": func(l *lua.LState) int { return push(l, readable(l).RawGet(l.CheckAny(2))) },
+		"rawget": func(l *lua.LState) int { return push(l, rawGet(readable(l), l.CheckAny(2))) },
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	lua "github.com/yuin/gopher-lua"
@@ -41,6 +42,8 @@ type Script struct {
 	ReadOnly bool
 	// Bytes is about how much memory the script takes.
 	Bytes int
+	// Evaluated is set by the server at the first EVAL of the script.
+	Evaluated atomic.Bool
 
 	proto *lua.FunctionProto
 }
@@ -63,12 +66,28 @@ func newScript(sha, source string) (s *Script, err error) {
 		source = source[len(line):]
 	}
 	if s.proto, err = compile(source); err != nil {
-		return nil, fmt.Errorf("ERR Error compiling script (new function): %s", strings.TrimSpace(err.Error()))
+		text := "ERR Error compiling script (new function): " + strings.TrimSpace(err.Error())
+		if isMistake(err) {
+			return nil, errors.New(text)
+		}
+		return nil, tooLargeError(text)
 	}
 	if s.Bytes += shrink(s.proto); s.Bytes > maxCachedBytes {
-		return nil, fmt.Errorf("ERR the compiled script takes more than %d MiB", maxCachedBytes>>20)
+		return nil, tooLargeError(fmt.Sprintf("ERR the compiled script takes more than %d MiB", maxCachedBytes>>20))
 	}
 	return s, nil
+}
+
+// tooLargeError is the reply to a script that Redis may accept. It is an [ErrLimit].
+type tooLargeError string
+
+func (e tooLargeError) Error() string { return string(e) }
+
+func (tooLargeError) Unwrap() error { return ErrLimit }
+
+// isMistake reports whether an error of the compiler is one that Redis has, too.
+func isMistake(err error) bool {
+	return errors.As(err, new(*parse.Error)) || errors.As(err, new(*lua.CompileError))
 }
 
 // shrink frees the spare capacity that the compiler leaves, about 16 KiB for each function. It

@@ -49,13 +49,67 @@ func expectReply(t *testing.T, source, want string) {
 	}
 }
 
+func expectStop(t *testing.T, source, want string) {
+	t.Helper()
+	if got, err := evaluate(t.Context(), source, testCall()); !errors.Is(err, ErrLimit) || !strings.Contains(err.Error(), want) {
+		t.Errorf("%s: %.100q, %v; want %q", source, got, err, want)
+	}
+}
+
+func TestSparseKeysCostWhatTheirEntriesCost(t *testing.T) {
+	for _, source := range []string{
+		"t[n] = 1", "t = {[n] = 1}", "rawset(t, n, 1)", "table.insert(t, n, 1)", "setmetatable({}, {__newindex = t})[n] = 1",
+		"t = cmsgpack.unpack(cmsgpack.pack({[n] = 1}))", "t[n - 1], t[n] = nil, 1",
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		expectReply(t, "local t, n = {}, 4000000 "+source+" return t[n]", ":1")
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 8<<20 {
+			t.Errorf("%s takes %d bytes", source, after.TotalAlloc-before.TotalAlloc)
+		}
+	}
+}
+
+// A table with integer keys behaves like one with the same keys as strings.
+func TestRandomChangesOfATable(t *testing.T) {
+	expectReply(t, `for round = 1, 100 do
+		local t, m = {1, nil, nil, 4, [7] = 7, [3] = 3, [5] = 5}, {k1 = 1, k3 = 3, k4 = 4, k5 = 5, k7 = 7}
+		for step = 1, 40 do
+			local k, op, n = math.random(12), math.random(7), #t
+			assert(t[n + 1] == nil and (n == 0 or t[n]), 'border')
+			if op <= 2 then t[k], m['k' .. k] = step, step
+			elseif op <= 4 then t[k], m['k' .. k] = nil, nil
+			elseif op == 5 then
+				table.insert(t, k, step)
+				for i = n, k, -1 do m['k' .. i + 1] = m['k' .. i] end
+				m['k' .. k] = step
+			elseif op == 6 and k <= n then
+				assert(table.remove(t, k) == m['k' .. k], 'remove')
+				for i = k, n do m['k' .. i] = m['k' .. i + 1] end
+			end
+			local left = 0
+			for name, v in pairs(m) do left = left + 1 assert(t[tonumber(name:sub(2))] == v, 'get') end
+			for i, v in pairs(t) do
+				left = left - 1
+				assert(m['k' .. i] == v, 'pairs')
+				if op == 7 and i % 3 == 0 then t[i], m['k' .. i] = nil, nil else t[i] = v end
+			end
+			assert(left == 0, 'count')
+		end
+	end return 'same'`, "same")
+}
+
 func TestSandbox(t *testing.T) {
-	for name := range strings.FieldsSeq("os io debug package require module dofile loadfile load print getfenv setfenv newproxy collectgarbage _printregs channel") {
+	for name := range strings.FieldsSeq("load getfenv setfenv collectgarbage") {
+		expectStop(t, "return "+name, "nonexistent global variable")
+		expectStop(t, "return loadstring('return "+name+"')()", "nonexistent global variable")
+	}
+	for name := range strings.FieldsSeq("os io debug package require module dofile loadfile print newproxy _printregs channel") {
 		expectReply(t, "return "+name, "nonexistent global variable")
 		expectReply(t, "return loadstring('return "+name+"')()", "nonexistent global variable")
 	}
 	for table := range strings.FieldsSeq("_G redis string table math bit cjson cmsgpack struct getmetatable('') getmetatable(_G)") {
-		for _, change := range []string{"%s.type = 1", "rawset(%s, 'x', 1)", "setmetatable(%s, {})", "table.insert(%s, 1)"} {
+		for _, change := range []string{"%s.type = 1", "rawset(%s, 'x', 1)", "setmetatable(%s, {})", "table.insert(%s, 1)", "%s[9] = 1"} {
 			expectReply(t, fmt.Sprintf(change, table), "readonly table")
 		}
 	}
@@ -130,13 +184,13 @@ func TestLimits(t *testing.T) {
 
 func TestRecursionIsBounded(t *testing.T) {
 	expectReply(t, "local t = {} t[1] = t return t", "stack limit")
-	expectReply(t, "local function f() return select(2, pcall(f)) end return f()", "stack overflow")
-	expectReply(t, "local function f() ('a'):gsub('a', f) end f()", "overflow")
-	expectReply(t, "return cmsgpack.unpack(('\\145'):rep(1e6))", "Bad data")
-	expectReply(t, "return ('a'):find(('b?'):rep(1e6))", "too complex")
-	expectReply(t, "return select(2, loadstring('return ' .. ('not '):rep(5e3) .. 1))", "syntax levels")
-	expectReply(t, "return select(2, loadstring((' '):rep(1e6)))", "more than 256 KiB")
-	expectReply(t, "return ('a'):rep(1e6):byte(1, -1)", "overflow")
+	expectStop(t, "local function f() return select(2, pcall(f)) end return f()", "stack overflow")
+	expectStop(t, "local function f() ('a'):gsub('a', f) end f()", "overflow")
+	expectStop(t, "return cmsgpack.unpack(('\\145'):rep(1e6))", "too deeply")
+	expectStop(t, "return ('a'):find(('b?'):rep(1e6))", "too complex")
+	expectStop(t, "return select(2, loadstring('return ' .. ('not '):rep(5e3) .. 1))", "syntax levels")
+	expectStop(t, "return select(2, loadstring((' '):rep(1e6)))", "more than 256 KiB")
+	expectStop(t, "return ('a'):rep(1e6):byte(1, -1)", "overflow")
 }
 
 // A transaction must not commit after one of its commands has failed half-way.

@@ -186,7 +186,7 @@ func (m *matcher) appendReplacement(out []byte, with lua.LValue) []byte {
 	}
 	var value lua.LValue
 	if with.Type() == lua.LTTable {
-		value = m.l.GetTable(with, m.captured(0))
+		value = index(m.l, with, m.captured(0))
 	} else {
 		m.l.Push(with)
 		m.l.Call(m.pushCaptures(1), 1)

@@ -10,8 +10,8 @@ import (
 // entries yields the keys and values of a table in the order of pairs.
 func entries(t *lua.LTable) iter.Seq2[lua.LValue, lua.LValue] {
 	return func(yield func(key, value lua.LValue) bool) {
-		for key, value := t.Next(lua.LNil); key != lua.LNil && yield(key, value); {
-			key, value = t.Next(key)
+		for key, value := rawNext(t, lua.LNil); key != lua.LNil && yield(key, value); {
+			key, value = rawNext(t, key)
 		}
 	}
 }
@@ -32,18 +32,33 @@ func shape(t *lua.LTable) (count, highest int) {
 
 // tableFunctions replace those of gopher-lua, which count elements that were set to nil.
 func (v *vm) tableFunctions() functions {
-	return functions{"insert": v.insert, "remove": v.remove, "sort": v.sort, "concat": v.join}
+	return functions{"insert": v.insert, "remove": v.remove, "sort": v.sort, "concat": v.join, "maxn": maxn}
+}
+
+func maxn(l *lua.LState) int {
+	var highest lua.LNumber
+	for key := range entries(l.CheckTable(1)) {
+		n, _ := key.(lua.LNumber)
+		highest = max(highest, n)
+	}
+	return push(l, highest)
 }
 
 func (v *vm) insert(l *lua.LState) int {
 	t := v.writable(l)
 	switch n := t.Len(); {
-	case n+1 >= maxArrayIndex:
-		l.RaiseError("table overflow")
 	case l.GetTop() == 2:
-		t.RawSetInt(n+1, l.Get(2))
+		rawSet(t, lua.LNumber(n+1), l.Get(2))
 	case l.GetTop() == 3:
-		t.Insert(intArg(l, 2), l.Get(3))
+		at := intArg(l, 2)
+		if at <= n && !isSparse(t) {
+			t.Insert(at, l.Get(3))
+			break
+		}
+		for i := n; i >= at && at > 0; i-- {
+			rawSet(t, lua.LNumber(i+1), rawGet(t, lua.LNumber(i)))
+		}
+		rawSet(t, lua.LNumber(at), l.Get(3))
 	default:
 		l.RaiseError("wrong number of arguments to 'insert'")
 	}
@@ -53,17 +68,23 @@ func (v *vm) insert(l *lua.LState) int {
 func (v *vm) remove(l *lua.LState) int {
 	t := v.writable(l)
 	n := t.Len()
-	if i := optionalInt(l, 2, n); i >= 1 && i <= n {
-		return push(l, t.Remove(i))
+	i := optionalInt(l, 2, n)
+	if i < 1 || i > n {
+		return 0
 	}
-	return 0
+	value := rawGet(t, lua.LNumber(i))
+	for ; i < n && isSparse(t); i++ {
+		rawSet(t, lua.LNumber(i), rawGet(t, lua.LNumber(i+1)))
+	}
+	t.Remove(i)
+	return push(l, value)
 }
 
 func (v *vm) sort(l *lua.LState) int {
 	t, less := v.writable(l), l.OptFunction(2, nil)
 	values := make([]lua.LValue, t.Len())
 	for i := range values {
-		values[i] = t.RawGetInt(i + 1)
+		values[i] = rawGet(t, lua.LNumber(i+1))
 	}
 	sort.Slice(values, func(i, j int) bool {
 		if v.check(l, 0); less == nil {
@@ -76,7 +97,7 @@ func (v *vm) sort(l *lua.LState) int {
 		return result
 	})
 	for i, value := range values {
-		t.RawSetInt(i+1, value)
+		rawSet(t, lua.LNumber(i+1), value)
 	}
 	return 0
 }
@@ -88,7 +109,7 @@ func (v *vm) join(l *lua.LState) int {
 	}
 	var out []byte
 	for i, last := optionalInt(l, 3, 1), optionalInt(l, 4, t.Len()); i <= last; i++ {
-		value := t.RawGet(lua.LNumber(i))
+		value := rawGet(t, lua.LNumber(i))
 		s, ok := asString(value)
 		if !ok {
 			l.RaiseError("invalid value (%s) at index %d in table for 'concat'", value.Type(), i)
@@ -108,7 +129,7 @@ func unpack(l *lua.LState) int {
 		l.RaiseError("too many results to unpack")
 	}
 	for i := first; i <= last; i++ {
-		l.Push(t.RawGet(lua.LNumber(i)))
+		l.Push(rawGet(t, lua.LNumber(i)))
 	}
 	return max(0, last-first+1)
 }

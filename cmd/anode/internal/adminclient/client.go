@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/shard/admin"
 )
 

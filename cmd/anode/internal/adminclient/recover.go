@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // pollInterval is how often to check whether a recovered shard serves again.
@@ -67,7 +67,7 @@ func (c *Client) AwaitShards(ctx context.Context, lost []LostShard) {
 
 // update reports whether all accepted shards serve.
 func update(lost []LostShard, replicas []admin.ReplicaStatus) bool {
-	serving := map[shard.ID]uint32{}
+	serving := map[topology.ID]uint32{}
 	for i := range replicas {
 		if r := &replicas[i]; r.Status == "normal" && !r.Lost {
 			serving[r.Shard] = r.Generation

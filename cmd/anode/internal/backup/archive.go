@@ -1,89 +1,45 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/topology"
 )
-
-// headBytes is more than the head of a checkpoint usually has, and maxHead more than it can have.
-const headBytes, maxHead = 1 << 16, 1 << 24
 
 // Archive is a directory with the backups of one or more nodes of a cluster.
 type Archive struct {
-	info info
+	dir string
+	// own is the directory of the node that this process backs up, or "". The backups of other
+	// nodes cannot make that fail.
+	own string
+	// follows is set by [Backup.Follow].
+	follows bool
+	info    info
 	// replicas are the journals of each shard. If slots have moved, a shard may have none.
 	replicas [][]*replica
 	// Damaged says what cannot be read. Other replicas may have it.
 	Damaged []error
 }
 
-// replica is the backup of one journal.
-type replica struct {
-	*journal.History
-	dir    string
-	starts []start // in the order of time
-	// first is the time of the first entry, if the log is there from its beginning.
-	first txn.Timestamp
-	// end is the time up to which the journal is known to contain everything.
-	end txn.Timestamp
-	// wall is the time of day of the last entry. Times after undated are times of day.
-	wall, undated txn.Timestamp
-	losses        losses
-}
-
-// start is where a replay can begin: a checkpoint, or 0 for the beginning of the log.
-type start struct {
-	checkpoint uint64
-	// clock is the first time that can be restored from here. It is 0 for the beginning of a new
-	// cluster, because a shard is empty before its first entry.
-	clock      txn.Timestamp
-	generation wire.Generation
-	// clocks are those of the checkpoint.
-	clocks clocks
-}
-
 // Open finds the backups in a directory, or in its direct sub-directories.
 func Open(dir string) (*Archive, error) {
-	nodes := []string{dir}
-	if _, err := readInfo(dir); errors.Is(err, ErrNoBackup) {
-		found, _ := filepath.Glob(filepath.Join(dir, "*", infoFile)) // the pattern is valid
-		if len(found) == 0 {
-			return nil, fmt.Errorf("%w: name the directory that was given to `anode backup`", err)
-		}
-		nodes = nil
-		for _, path := range found {
-			nodes = append(nodes, filepath.Dir(path))
-		}
-	}
-	a := &Archive{}
-	for i, node := range nodes {
-		of, err := readInfo(node)
-		if err != nil {
-			return nil, err
-		}
-		if i == 0 {
-			a.info = of
-		}
-		if of.origin != a.info.origin {
-			return nil, fmt.Errorf("%s and %s are backups of different clusters: move one of them to another directory", nodes[0], node)
-		}
-		a.info = a.info.with(of)
-	}
-	a.replicas = make([][]*replica, a.info.allShards())
-	for _, node := range nodes {
-		if err := a.addNode(node); err != nil {
-			return nil, err
-		}
+	a := &Archive{dir: dir}
+	if err := a.refresh(); err != nil {
+		return nil, err
 	}
 	for id, all := range a.replicas {
 		if len(all) == 0 && len(a.info.Resharded) == 0 {
@@ -96,133 +52,127 @@ func Open(dir string) (*Archive, error) {
 	return a, nil
 }
 
-func (a *Archive) addNode(dir string) error {
-	for id := range a.replicas {
-		journals, _ := filepath.Glob(filepath.Join(shardDir(dir, shard.ID(id)), "journal-*"))
-		for _, path := range journals {
-			r, err := a.openReplica(path)
-			if errors.Is(err, journal.ErrNewer) {
-				return isNewer(path)
+// refresh reads what is new in the directory.
+func (a *Archive) refresh() error {
+	known := map[string]*replica{}
+	for _, r := range slices.Concat(a.replicas...) {
+		known[r.dir] = r
+	}
+	a.Damaged = nil
+	nodes, err := a.findNodes()
+	if err != nil {
+		return err
+	}
+	var all []*replica
+	var ids []topology.ID
+	for _, node := range nodes {
+		for id := range topology.ID(len(a.replicas)) {
+			for _, dir := range opendir.Glob(shardDir(node, id), "journal-*") {
+				all, ids = append(all, cmp.Or(known[dir], &replica{dir: dir, node: node, founding: a.shardMap(), losses: losses{}})), append(ids, id)
 			}
-			if err != nil {
-				a.Damaged = append(a.Damaged, err)
-				continue
-			}
-			a.replicas[id] = append(a.replicas[id], r)
+		}
+	}
+	errs := make([]error, len(all))
+	var readers errgroup.Group
+	readers.SetLimit(runtime.GOMAXPROCS(0))
+	for i, r := range all {
+		readers.Go(func() error { errs[i] = a.read(r); return nil })
+	}
+	_ = readers.Wait()
+	clear(a.replicas)
+	for i, r := range all {
+		a.Damaged = append(a.Damaged, r.damaged...)
+		switch newer := errors.Is(errs[i], journal.ErrNewer); {
+		case newer && (a.own == "" || a.own == r.node):
+			return isNewer(r.dir)
+		case newer:
+			a.Damaged = append(a.Damaged, isNewer(r.dir))
+		case errs[i] != nil:
+			a.Damaged = append(a.Damaged, errs[i])
+		default:
+			a.replicas[ids[i]] = append(a.replicas[ids[i]], r)
 		}
 	}
 	return nil
 }
 
-func shardDir(node string, id shard.ID) string {
+// read refreshes a replica. Only the backup of its node saves its index.
+func (a *Archive) read(r *replica) (err error) {
+	if r.History == nil {
+		if r.History, err = journal.OpenHistory(r.dir); err != nil {
+			return err
+		}
+	}
+	busy := a.follows && a.own != r.node && time.Since(lastWritten(opendir.Glob(r.dir, "*"))).Abs() < time.Duration(lagTime)
+	err = r.refresh(busy)
+	if err == nil && r.unsaved && a.own == r.node {
+		r.unsaved = r.write(r.dir) != nil // the next update reports a disk that fails
+	}
+	return err
+}
+
+// findNodes returns the directories of the nodes, and reads their descriptions.
+func (a *Archive) findNodes() (nodes []string, err error) {
+	found := opendir.Glob(a.dir, "*/"+infoFile)
+	switch _, err := readInfo(a.dir); {
+	case a.own != "":
+	case !errors.Is(err, ErrNoBackup):
+		found = []string{filepath.Join(a.dir, infoFile)}
+	case len(found) == 0:
+		return nil, fmt.Errorf("%w: name the directory that was given to `anode backup`%s", err, archivesIn(a.dir))
+	}
+	for _, path := range found {
+		node := filepath.Dir(path)
+		of, err := readInfo(node)
+		a.info.origin = cmp.Or(a.info.origin, of.origin)
+		if err == nil && of.origin != a.info.origin {
+			err = fmt.Errorf("%s and %s are backups of different clusters: move one of them to another directory", cmp.Or(a.own, filepath.Dir(found[0])), node)
+		}
+		switch {
+		case err == nil:
+			a.learn(of)
+			nodes = append(nodes, node)
+		case a.own == "":
+			return nil, err
+		default:
+			a.Damaged = append(a.Damaged, err)
+		}
+	}
+	return nodes, nil
+}
+
+// archivesIn lists the sub-directories that have backups, as a hint.
+func archivesIn(dir string) string {
+	var hint strings.Builder
+	for _, sub := range opendir.Glob(dir, "*") {
+		if len(opendir.Glob(sub, "*/"+infoFile)) > 0 {
+			fmt.Fprintf(&hint, "\nHint: %s has a backup, last written at %s", sub, lastWritten(opendir.Glob(sub, "*/shard-*/*/*")).UTC().Format(time.RFC3339))
+		}
+	}
+	return hint.String()
+}
+
+func (a *Archive) learn(known info) {
+	a.info = a.info.with(known)
+	a.replicas = append(a.replicas, make([][]*replica, a.info.allShards()-len(a.replicas))...)
+}
+
+// lastWritten returns when one of some files was last written, or the zero time.
+func lastWritten(paths []string) (last time.Time) {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.ModTime().After(last) {
+			last = info.ModTime()
+		}
+	}
+	return last
+}
+
+func shardDir(node string, id topology.ID) string {
 	return filepath.Join(node, fmt.Sprintf("shard-%d", id))
 }
 
-// openReplica finds out which time a journal covers.
-func (a *Archive) openReplica(dir string) (*replica, error) {
-	h, err := journal.OpenHistory(dir)
-	if err != nil {
-		return nil, err
-	}
-	r := &replica{History: h, dir: dir, losses: losses{}}
-	if h.Whole() {
-		var first span
-		err := h.Skim(0, &first, func() bool { return first.begin > 0 })
-		if errors.Is(err, journal.ErrNewer) {
-			return nil, err
-		}
-		if r.first = first.begin; r.first > 0 { // what is missing behind it matters only to those who need it
-			s := start{generation: first.generation}
-			if first.generation > 0 {
-				s.clock = r.first
-			}
-			r.starts = append(r.starts, s)
-		}
-	}
-	for _, n := range h.Checkpoints {
-		head, err := a.headOf(h, n)
-		if errors.Is(err, journal.ErrNewer) {
-			return nil, err
-		}
-		if err != nil {
-			a.Damaged = append(a.Damaged, err)
-			continue
-		}
-		s := start{n, head.Clock(), head.Op().Generation(), clocks{head.Clock(), head.Shift(), head.Undated()}}
-		usable, err := r.addLosses(&s, head.Endings())
-		if err != nil {
-			return nil, err
-		}
-		if usable {
-			r.starts = append(r.starts, s)
-		}
-	}
-	if len(r.starts) == 0 {
-		return nil, fmt.Errorf("%s has no usable checkpoint yet, and no beginning of the log", dir)
-	}
-	last := r.starts[len(r.starts)-1]
-	rest := span{end: last.clock, clocks: last.clocks}
-	if err := h.Skim(last.checkpoint, &rest, func() bool { return false }); err != nil {
-		return nil, err
-	}
-	r.end, r.wall, r.undated = rest.end, rest.wall, rest.undated
-	return r, nil
-}
-
-// headOf returns the beginning of the state in a checkpoint.
-func (a *Archive) headOf(h *journal.History, checkpoint uint64) (*participant.Staging, error) {
-	for size := headBytes; ; size *= 4 {
-		b := make([]byte, size)
-		n, err := h.Peek(checkpoint, b)
-		if err != nil {
-			return nil, err
-		}
-		state := participant.New(participant.Config{Group: h.Owner.Group, Map: a.shardMap()}).Stage()
-		err = state.Add(b[:n])
-		switch {
-		case state.Level() > participant.NewestLevel:
-			return nil, journal.ErrNewer
-		case state.Level() > 0:
-			return state, nil
-		case err != nil || n < size || size >= maxHead:
-			return nil, fmt.Errorf("checkpoint %016x of shard %d is damaged: %w",
-				checkpoint, h.Owner.Group, errors.Join(err, participant.ErrSnapshot))
-		}
-	}
-}
-
-func (a *Archive) shardMap() shard.Map { return shard.Map{Version: a.info.Map, Shards: a.info.Shards} }
-
-// Range returns the times at which the backup can be used, as far as it has the shards. A shard
-// counts only while it has slots. The end can be too late, if transactions or moves were under way.
-func (a *Archive) Range() (begin, end time.Time) {
-	first, last, written := txn.Timestamp(0), txn.Timestamp(math.MaxInt64), txn.Timestamp(math.MaxInt64)
-	for id, all := range a.replicas {
-		if len(all) > 0 && !a.info.vacant(shard.ID(id)) {
-			last = min(last, lastEnd(all))
-		}
-	}
-	last = a.limit(min(last, lastEnd(slices.Concat(a.replicas...))))
-	for id, all := range a.replicas {
-		b := txn.Timestamp(math.MaxInt64)
-		for _, r := range all {
-			if b = min(b, r.starts[0].clock); r.first > 0 {
-				written = min(written, r.first)
-			}
-		}
-		if a.info.vacant(shard.ID(id)) {
-			if left := a.info.Resharded[id].Changed; b > left || lastEnd(all) < min(left, last) {
-				b = left // its last move
-			}
-		}
-		if b < math.MaxInt64 {
-			first = max(first, b)
-		}
-	}
-	if first == 0 {
-		first = written // nobody asks for the time before the cluster
-	}
-	return timeOf(first), timeOf(last)
+func (a *Archive) shardMap() topology.Map {
+	return topology.Map{Version: a.info.Map, Shards: a.info.Shards}
 }
 
 // earliest returns the first time that any journal has.
@@ -240,6 +190,11 @@ func lastEnd(replicas []*replica) (end txn.Timestamp) {
 		end = max(end, r.end)
 	}
 	return end
+}
+
+// longest returns the journal that ends last.
+func longest(replicas []*replica) *replica {
+	return slices.MaxFunc(replicas, func(x, y *replica) int { return cmp.Compare(x.end, y.end) })
 }
 
 func timeOf(t txn.Timestamp) time.Time { return time.Unix(0, int64(t)).UTC() }

@@ -66,11 +66,14 @@ func restoreTimes(t testing.TB, seed uint64) string {
 		t.Fatal(err)
 	}
 	path := w.dumpPath()
-	latest, err := a.Dump(time.Time{}, path, io.Discard)
+	latest, err := dumpTo(a, time.Time{}, path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, end := a.Range()
+	if counted, err := a.Dump(time.Time{}, nil, io.Discard); err != nil || counted.Count != latest.Count {
+		t.Errorf("seed %d: a check counts %+v, want %+v: %v", seed, counted.Count, latest.Count, err)
+	}
+	begin, end := a.Times().Last().From, a.Times().Last().To
 	last := timeOf(txn.Timestamp(latest.Time))
 	if seed%2 == 0 && !last.Equal(end) {
 		t.Errorf("seed %d: the latest time is %v, and the backup ends at %v", seed, last, end)
@@ -80,14 +83,14 @@ func restoreTimes(t testing.TB, seed uint64) string {
 		if i == 0 {
 			at = last
 		}
-		if _, err := a.Dump(at, path, io.Discard); err != nil {
+		if _, err := dumpTo(a, at, path); err != nil {
 			t.Fatal(err)
 		}
 		if got, want := read(t, path), w.at(txn.Timestamp(at.UnixNano())); !maps.Equal(got, want) {
 			return fmt.Sprintf("seed %d, at %v: %s", seed, at, difference(got, want))
 		}
 	}
-	if _, err := a.Dump(last.Add(1), path, io.Discard); err == nil || !strings.Contains(err.Error(), "outside of the backup") {
+	if _, err := dumpTo(a, last.Add(1), path); err == nil || !strings.Contains(err.Error(), "outside of the backup") {
 		t.Errorf("seed %d: a time after the end: %v", seed, err)
 	}
 	return ""
@@ -144,7 +147,7 @@ func TestDamagedBackups(t *testing.T) {
 			return err
 		}
 		path := w.dumpPath()
-		s, err := a.Dump(time.Time{}, path, io.Discard)
+		s, err := dumpTo(a, time.Time{}, path)
 		if err == nil && !maps.Equal(read(t, path), w.at(txn.Timestamp(s.Time))) {
 			t.Error("the dump has other keys")
 		}
@@ -172,7 +175,7 @@ func TestBackupsOfANewerVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = a.Dump(time.Time{}, w.dumpPath(), io.Discard)
+	_, err = dumpTo(a, time.Time{}, w.dumpPath())
 	if err == nil || !strings.Contains(err.Error(), "newer version of anode: use that version") || strings.Contains(err.Error(), "empty") {
 		t.Error(err)
 	}

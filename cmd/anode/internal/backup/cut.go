@@ -2,15 +2,22 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -22,7 +29,8 @@ type part struct {
 	gap       error
 	undecided txn.Timestamp
 	// late are the writes that belong to the time and are not in the file.
-	late []txn.Write
+	late  []txn.Write
+	users rights.Table
 }
 
 // cut is the state of all shards at a time. It is complete if no slots are orphans.
@@ -33,25 +41,48 @@ type cut struct {
 	orphans slots.Set
 }
 
-// cutAt writes the keys of each shard to a file of its own, and finds the owner of each slot.
-func (a *Archive) cutAt(dir string, at txn.Timestamp, then shifts, progress io.Writer) (*cut, error) {
-	c := &cut{at: at}
-	var claims []*claim
-	for id := range shard.ID(len(a.replicas)) {
+// cutAt writes the keys of each shard to a file of its own, and finds the owner of each slot. It
+// replays as many shards at a time as cores and memory allow.
+func (a *Archive) cutAt(files partFiles, at txn.Timestamp, then shifts, progress io.Writer) (*cut, error) {
+	c := &cut{at: at, parts: make([]part, len(a.replicas))}
+	replays, ctx := errgroup.WithContext(context.Background())
+	replays.SetLimit(runtime.GOMAXPROCS(0))
+	limit := max(server.ProcessMemory()/2, 1)
+	memory := semaphore.NewWeighted(limit)
+	for id := range topology.ID(len(a.replicas)) {
+		need := min(a.memoryOf(id), limit)
+		if memory.Acquire(ctx, need) != nil {
+			break // another replay has failed
+		}
 		fmt.Fprintf(progress, "reading %v of %d at %s\n", id, len(a.replicas), formatTime(at))
-		p, err := a.replayShard(id, at, then, func(state *participant.Reader) error {
-			return a.writePart(partPath(dir, id), state, at, then.of(id, state))
+		replays.Go(func() (err error) {
+			defer memory.Release(need)
+			c.parts[id], err = a.replayShard(id, at, then, func(state *participant.Reader) error {
+				return files.write(id, state, at, then.of(id, state))
+			})
+			return err
 		})
-		if err != nil {
-			return nil, err
-		}
-		c.parts, claims = append(c.parts, p), append(claims, p.claim)
-		if p.claim == nil && a.info.gone(id, at) {
-			claims[id] = &claim{Fact: slots.Fact{Shard: wire.GroupID(id), Removed: true}}
-		}
+	}
+	if err := replays.Wait(); err != nil {
+		return nil, err
+	}
+	var claims []*claim
+	for id, p := range c.parts {
+		claims = append(claims, cmp.Or(p.claim, a.claimWithoutLog(topology.ID(id), at)))
 	}
 	c.shares, c.orphans = assign(claims)
 	return c, nil
+}
+
+// memoryOf estimates what the replay of a shard takes. The log after a checkpoint is about as long
+// as that, or leastLog, and the garbage collector doubles both.
+func (a *Archive) memoryOf(id topology.ID) int64 {
+	const leastLog = 256 << 20
+	var checkpoint int64
+	for _, r := range a.replicas[id] {
+		checkpoint = max(checkpoint, journal.CheckpointBytes(r.dir))
+	}
+	return 2 * (checkpoint + max(checkpoint, leastLog))
 }
 
 // undecided returns the time of the first vote whose outcome is not in the backup, or 0.
@@ -66,33 +97,11 @@ func (c *cut) undecided() (first txn.Timestamp) {
 
 func (p part) unsure() bool { return p.claim != nil && p.claim.unsure }
 
-// beforeMove returns the next earlier time that may be complete, if the backup ends during a move.
-// It can end long after one: linked files grow after the last update, but no new shard comes. The
-// result is 0 if anything else is wrong, so that nobody gets old data in place of an error.
-func (a *Archive) beforeMove(c *cut) (at txn.Timestamp) {
-	for id, p := range c.parts {
-		last := lastEnd(a.replicas[id])
-		if p.unsure() || p.gap != nil && !a.info.vacant(shard.ID(id)) {
-			return 0
-		}
-		if endsEarly := 0 < last && last < c.at; p.gap != nil && a.info.emptiedSince(shard.ID(id), c.at) && !endsEarly {
-			return 0
-		}
-		if p.claim != nil {
-			last = txn.Timestamp(p.claim.Changed) - 1
-		}
-		if last < c.at {
-			at = max(at, last)
-		}
-	}
-	return a.limit(at)
-}
-
 // incomplete returns the error for a cut with orphans. It names shards that seem to have had no
 // slots only if no other one is missing.
-func (c *cut) incomplete(known info) error {
+func (c *cut) incomplete(known info, times Times) error {
 	var gaps, vacant error
-	for id := range shard.ID(len(c.parts)) {
+	for id := range topology.ID(len(c.parts)) {
 		if !known.vacantAt(id, c.at) {
 			gaps = errors.Join(gaps, c.parts[id].gap)
 		} else if !known.gone(id, c.at) {
@@ -106,5 +115,5 @@ func (c *cut) incomplete(known info) error {
 		gaps = errors.New("they had moved to a shard that was added after the last backup")
 	}
 	return fmt.Errorf("the backup has no owner of the slots %v at %s: %w\n"+
-		"Hint: add the backups of other nodes, or choose another time with --at", c.orphans, formatTime(c.at), gaps)
+		"Hint: add the backups of other nodes, or choose another time with --at; it has %v", c.orphans, formatTime(c.at), gaps, times)
 }

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -143,10 +143,10 @@ func (d *dating) crossing() (crossing, error) {
 // shifts has the shift of the steady clock at the time of day that is restored, for the shards
 // whose clocks may have stepped since. No commit time tells it, because a step does not move the
 // shard's clock.
-type shifts map[shard.ID]txn.Timestamp
+type shifts map[topology.ID]txn.Timestamp
 
 // of returns the shift of a shard, whose state is of that time or a little later.
-func (s shifts) of(id shard.ID, state *participant.Reader) txn.Timestamp {
+func (s shifts) of(id topology.ID, state *participant.Reader) txn.Timestamp {
 	if shift, ok := s[id]; ok {
 		return shift
 	}
@@ -167,18 +167,18 @@ func (a *Archive) commitTime(at, end txn.Timestamp, then shifts) (txn.Timestamp,
 			continue
 		}
 		d := dateBest(replicas, at)
-		if len(d.crossings) == 0 && (a.info.vacant(shard.ID(id)) || a.info.added(shard.ID(id)) && d.wall > at) {
+		if len(d.crossings) == 0 && (a.info.vacant(topology.ID(id)) || a.info.added(topology.ID(id)) && d.wall > at) {
 			continue // it may have had no slots then
 		}
 		c, err := d.crossing()
 		if err != nil {
-			return 0, fmt.Errorf("nobody can tell what %v held at %s: %w%s", shard.ID(id), formatTime(at), err, hint)
+			return 0, fmt.Errorf("nobody can tell what %v held at %s: %w%s", topology.ID(id), formatTime(at), err, hint)
 		}
 		if len(d.crossings) == 0 {
 			return at, nil
 		}
 		if !c.hole {
-			then[shard.ID(id)] = c.shift
+			then[topology.ID(id)] = c.shift
 		}
 		clock, written, last = max(clock, c.clock), max(written, c.written), min(last, c.next-1)
 	}
@@ -201,7 +201,7 @@ func (a *Archive) Lacks(end time.Time) (err error) {
 		if len(replicas) == 0 {
 			continue
 		}
-		r := slices.MaxFunc(replicas, func(x, y *replica) int { return cmp.Compare(x.end, y.end) })
+		r := longest(replicas)
 		if r.undated <= t {
 			continue
 		}
@@ -215,7 +215,7 @@ func (a *Archive) Lacks(end time.Time) (err error) {
 		bad := r.Skim(from.checkpoint, &s, func() bool { return first != 0 })
 		if off := first - min(t, r.wall); bad != nil || first != 0 && max(off, -off) > 2*leastStep {
 			err = errors.Join(err, fmt.Errorf("the backup is not complete: it lacks writes of %v, whose clock was ahead of those of other shards; "+
-				"run `anode backup` again while the cluster runs", shard.ID(id)))
+				"run `anode backup` again while the cluster runs", topology.ID(id)))
 		}
 	}
 	return err
@@ -231,10 +231,9 @@ func (r *replica) startBefore(t txn.Timestamp) (last int) {
 	return last
 }
 
-// wallAfter returns the time of day of the first entry after a checkpoint, and false if there is
-// none.
-func wallAfter(h *journal.History, checkpoint uint64) (txn.Timestamp, bool) {
+// wallAfter returns the time of day of the first entry after a checkpoint, or 0.
+func wallAfter(h *journal.History, checkpoint uint64) txn.Timestamp {
 	var first span
-	err := h.Skim(checkpoint, &first, func() bool { return first.begin > 0 })
-	return first.begin, err == nil && first.begin > 0
+	_ = h.Skim(checkpoint, &first, func() bool { return first.begin > 0 }) // then there is no entry
+	return first.begin
 }

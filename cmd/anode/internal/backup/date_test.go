@@ -1,8 +1,8 @@
 package backup
 
 import (
+	"context"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -110,7 +110,7 @@ func (w *stepping) compare(a *Archive, at txn.Timestamp) (string, error) {
 	if at == twopc.Never {
 		asked = time.Time{}
 	}
-	if _, err := a.Dump(asked, path, io.Discard); err != nil {
+	if _, err := dumpTo(a, asked, path); err != nil {
 		return "", err
 	}
 	want := map[string]string{}
@@ -226,10 +226,10 @@ func TestOldPartsGoWhileTheClockIsAhead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close()
-	if err := b.Update(); err != nil {
+	if err := b.Update(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Drop(timeOf(times[2])); err != nil {
+	if err := drop(b, times[2]); err != nil {
 		t.Fatal(err)
 	}
 	dirs, _ := filepath.Glob(filepath.Join(w.into, "a", "shard-0", "journal-*"))
@@ -262,7 +262,7 @@ func TestABackupSaysThatItLacksWritesOfAShardAhead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, end := a.Range(); a.Lacks(end) == nil {
+	if end := a.Times().Last().To; a.Lacks(end) == nil {
 		t.Error("the writes of the first shard are missing without a word")
 	}
 	w.moment()
@@ -272,7 +272,7 @@ func TestABackupSaysThatItLacksWritesOfAShardAhead(t *testing.T) {
 	if a, err = Open(w.into); err != nil {
 		t.Fatal(err)
 	}
-	if _, end := a.Range(); a.Lacks(end) != nil {
+	if end := a.Times().Last().To; a.Lacks(end) != nil {
 		t.Error(a.Lacks(end))
 	}
 }

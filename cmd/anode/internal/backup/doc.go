@@ -8,6 +8,12 @@
 // commit time of a transaction over several shards is that of its latest vote, and the same in all
 // of them. So all shards agree about every transaction, although their clocks differ.
 //
+// # Which times a directory has
+//
+// [Archive.Times] answers that for all commands. Each journal consists of runs without a gap, and
+// each run of pieces in which the shard's slots stay the same. A time can be restored if the pieces
+// that cover it give all slots an owner.
+//
 // # Times of day
 //
 // A commit time is the time of day, unless clocks were wrong. After they were ahead, a shard's

@@ -1,71 +1,125 @@
 package backup
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/topology"
 )
 
-// Dump writes a dump of the cluster at a time to a new file. The zero time stands for the latest
-// that the backup has for all shards. One shard at a time is in memory. Until the dump is complete,
-// its directory needs room for it twice.
-func (a *Archive) Dump(at time.Time, path string, progress io.Writer) (s dump.Summary, err error) {
-	begin, end := a.Range()
-	t := txn.Timestamp(end.UnixNano())
-	// If slots have moved, the shard that begins last may not be needed.
-	fixed := len(a.info.Resharded) == 0
-	if fixed && begin.After(end) {
-		return s, fmt.Errorf("the backup is not complete yet: one shard begins at %s, and another one ends at %s", begin.Format(timeFormat), end.Format(timeFormat))
-	}
-	asked, then := txn.Timestamp(at.UnixNano()), shifts{}
-	if !at.IsZero() {
-		if t, err = a.commitTime(asked, t, then); err != nil {
-			return s, err
-		}
-	}
-	if fixed && timeOf(t).Before(begin) || t < a.earliest() || t > txn.Timestamp(end.UnixNano()) {
-		return s, outside(t, begin, end)
-	}
-	parts, err := os.MkdirTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
+// Dump writes a dump of the cluster at a time, with its users. The zero time stands for the end of
+// the backup. Meanwhile $TMPDIR needs room for the data. out may be nil, see [dump.Write].
+func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, err error) {
+	then := shifts{}
+	t, err := a.choose(at, then)
 	if err != nil {
 		return s, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(parts)) }()
+	dir, err := os.MkdirTemp("", "anode-restore-*.parts")
+	if err != nil {
+		return s, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	parts := partFiles{dir: dir}
+	if out == nil {
+		parts.blank = make([]byte, txn.MaxValueBytes)
+	}
 	for {
 		c, err := a.cutAt(parts, t, then, progress)
 		switch {
 		case err != nil:
 			return s, err
-		case len(c.orphans) == 0 && !at.IsZero():
-			return a.merge(parts, c, asked, path)
 		case len(c.orphans) == 0:
-			return a.merge(parts, c, t, path)
+			return dump.Write(out, a.headOf(c, cmp.Or(at, timeOf(t))), func(w *dump.Writer) error { return c.merge(parts, w) })
 		case c.undecided() > 0 && !at.IsZero():
-			return s, outside(t, begin, timeOf(c.undecided()-1))
+			return s, fmt.Errorf("%w; it lacks the outcome of a transaction of %s", a.outside(t), formatTime(c.undecided()))
 		case c.undecided() > 0:
 			t = c.undecided() - 1
-		case at.IsZero() && a.beforeMove(c) > 0:
-			t = a.beforeMove(c)
 		default:
-			return s, c.incomplete(a.info)
+			return s, c.incomplete(a.info, a.Times())
 		}
 	}
 }
 
-func outside(t txn.Timestamp, begin, end time.Time) error {
-	return fmt.Errorf("%s is outside of the backup, which has all times from %s to %s", formatTime(t), begin.Format(timeFormat), end.Format(timeFormat))
+// choose returns the commit time to restore. A replay can succeed a little beyond [Archive.Times],
+// so it may try any time that the logs reach.
+func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
+	end := a.times(false, nil).end()
+	switch {
+	case end == 0:
+		return 0, fmt.Errorf("the backup is not complete yet: at no time has it all shards%w%w\n"+
+			"Hint: repeat the backups of all nodes", also(a.extents()), also(a.Damaged))
+	case at.IsZero() && a.confirmed():
+		return cmp.Or(a.Times().end(), end), a.cutShort(end)
+	case at.IsZero(): // the backup has failed, and the last no in its log can be hours old
+		return end, a.cutShort(end)
+	}
+	t, err := a.commitTime(txn.Timestamp(at.UnixNano()), end, then)
+	if err == nil && (t < a.earliest() || t > end) {
+		err = errors.Join(a.outside(t), a.cutShort(end))
+	}
+	return t, err
+}
+
+// cutShort returns an error if the backup ends because files are missing, so that nobody gets old
+// data without asking for it.
+func (a *Archive) cutShort(end txn.Timestamp) (why error) {
+	ends := slices.ContainsFunc(a.replicas, func(all []*replica) bool { return lastEnd(all) == end })
+	for id, replicas := range a.replicas {
+		switch id := topology.ID(id); {
+		case a.info.vacantAt(id, end):
+		case len(replicas) == 0:
+			if !ends { // else the shard has got its slots later
+				why = errors.Join(why, fmt.Errorf("%v is missing%w", id, also(a.Damaged)))
+			}
+		case lastEnd(replicas) <= end && longest(replicas).last().Damage != "":
+			why = errors.Join(why, errors.New(longest(replicas).last().Damage))
+		}
+	}
+	if why == nil {
+		return nil
+	}
+	return fmt.Errorf("the backup has no owner of the slots of a shard after %s: %w\n"+
+		"Hint: add the backups of other nodes, or choose a time with --at; it has %v", formatTime(end), why, a.Times())
+}
+
+// extents says where the backup of each shard begins and ends.
+func (a *Archive) extents() (notes []error) {
+	for id, replicas := range a.replicas {
+		if len(replicas) == 0 && !a.info.vacant(topology.ID(id)) {
+			notes = append(notes, fmt.Errorf("%v is missing", topology.ID(id)))
+		}
+		for _, r := range replicas {
+			notes = append(notes, fmt.Errorf("%s goes %v", r.dir, Period{timeOf(max(r.first, r.starts[0].clock)), timeOf(r.end)}))
+		}
+	}
+	return notes
+}
+
+func (a *Archive) headOf(c *cut, at time.Time) dump.Head {
+	h := dump.Head{Cluster: a.info.Cluster, Time: at.UnixNano()}
+	var users rights.Table
+	for i, p := range c.parts {
+		users = users.Union(p.users)
+		if len(c.shares[i]) > 0 {
+			h.Shards++
+		}
+	}
+	h.SetUsers(users)
+	return h
+}
+
+func (a *Archive) outside(t txn.Timestamp) error {
+	return fmt.Errorf("%s is outside of the backup, which has %v", formatTime(t), a.Times())
 }
 
 const timeFormat = time.RFC3339Nano
@@ -79,121 +133,4 @@ func also(reasons []error) error {
 		fmt.Fprintf(&b, "\nNote: %v", err)
 	}
 	return errors.New(b.String())
-}
-
-func partPath(dir string, id shard.ID) string { return filepath.Join(dir, fmt.Sprint(uint32(id))) }
-
-func (a *Archive) writePart(path string, state *participant.Reader, at, shift txn.Timestamp) error {
-	_, err := a.create(path, at, 1, func(w *dump.Writer) error {
-		for key, v := range state.Store().Walk(nil, nil, at, false) {
-			if v.Deleted || dump.Omits(key) {
-				continue
-			}
-			if v.Steady != 0 {
-				v.Expires = max(txn.Expiry(-v.Steady).Time(shift), 1)
-			}
-			if err := w.Add(key, v.Value, v.Expires); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return err
-}
-
-func (a *Archive) create(path string, at txn.Timestamp, shards int, fill func(*dump.Writer) error) (s dump.Summary, err error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return s, err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	return dump.Write(f, dump.Head{Cluster: a.info.Cluster, Shards: uint32(shards), Time: int64(at)}, fill)
-}
-
-// merge joins the parts, which are in the order of keys, into one dump. The late writes replace
-// what the parts have.
-func (a *Archive) merge(dir string, c *cut, at txn.Timestamp, path string) (dump.Summary, error) {
-	var late []txn.Write
-	for i, p := range c.parts {
-		late = append(late, slices.DeleteFunc(p.late, func(w txn.Write) bool { return !c.shares[i].HasKey(w.Key) })...)
-	}
-	slices.SortFunc(late, func(x, y txn.Write) int { return bytes.Compare(x.Key, y.Key) })
-	sources := []*source{{next: func() (w txn.Write, err error) {
-		if len(late) == 0 {
-			return w, io.EOF
-		}
-		w, late = late[0], late[1:]
-		return w, nil
-	}}}
-	for i, share := range c.shares {
-		if len(share) == 0 {
-			continue
-		}
-		f, err := os.Open(partPath(dir, shard.ID(i)))
-		if err != nil {
-			return dump.Summary{}, err
-		}
-		defer f.Close()
-		r, err := dump.NewReader(bufio.NewReaderSize(f, 1<<18))
-		if err != nil {
-			return dump.Summary{}, err
-		}
-		sources = append(sources, &source{next: func() (w txn.Write, err error) {
-			w.Key, w.Value, err = r.Next()
-			for err == nil && !share.HasKey(w.Key) {
-				w.Key, w.Value, err = r.Next()
-			}
-			w.Expiry = txn.Expiry(r.Expires())
-			return w, err
-		}})
-	}
-	s, err := a.create(path, at, len(sources)-1, func(w *dump.Writer) error { return merge(sources, w) })
-	if err != nil {
-		err = errors.Join(err, os.Remove(path))
-	}
-	return s, err
-}
-
-// source is a list of writes in the order of keys. The key of the first one is nil at the end.
-// Their expiries are absolute times.
-type source struct {
-	first txn.Write
-	next  func() (txn.Write, error)
-}
-
-// advance goes to the next write if the first one has a certain key.
-func (s *source) advance(key []byte) (err error) {
-	if !bytes.Equal(s.first.Key, key) {
-		return nil
-	}
-	if s.first, err = s.next(); errors.Is(err, io.EOF) {
-		s.first, err = txn.Write{}, nil
-	}
-	return err
-}
-
-// merge writes what the sources have. Of several writes with the same key, the one of the first
-// source counts.
-func merge(sources []*source, w *dump.Writer) error {
-	for key := []byte(nil); ; {
-		var next *source
-		for _, s := range sources {
-			if err := s.advance(key); err != nil {
-				return err
-			}
-			if s.first.Key != nil && (next == nil || bytes.Compare(s.first.Key, next.first.Key) < 0) {
-				next = s
-			}
-		}
-		if next == nil {
-			return nil
-		}
-		key = next.first.Key
-		if next.first.Delete {
-			continue
-		}
-		if err := w.Add(key, next.first.Value, txn.Timestamp(next.first.Expiry)); err != nil {
-			return err
-		}
-	}
 }

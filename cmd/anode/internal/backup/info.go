@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -78,26 +78,21 @@ func (i info) with(other info) info {
 func (i info) allShards() int { return max(int(i.Shards), len(i.Resharded)) }
 
 // added reports whether a shard came after the founding.
-func (i info) added(id shard.ID) bool { return uint32(id) >= i.Shards }
+func (i info) added(id topology.ID) bool { return uint32(id) >= i.Shards }
 
 // vacant reports whether a shard had no slots at the last update. Nobody writes to such a shard, so
 // its log may end at any time.
-func (i info) vacant(id shard.ID) bool {
+func (i info) vacant(id topology.ID) bool {
 	return int(id) < len(i.Resharded) && i.Resharded[id].Slots == 0
 }
 
 // vacantAt reports whether a shard had given up all its slots before a time, or has never had any.
-func (i info) vacantAt(id shard.ID, at txn.Timestamp) bool {
+func (i info) vacantAt(id topology.ID, at txn.Timestamp) bool {
 	return i.vacant(id) && i.Resharded[id].Changed < at
 }
 
-// emptiedSince reports whether a shard has given up its last slots at a time or later.
-func (i info) emptiedSince(id shard.ID, at txn.Timestamp) bool {
-	return i.vacant(id) && !i.vacantAt(id, at)
-}
-
 // gone reports whether a shard is removed, and had given up all its slots before a time.
-func (i info) gone(id shard.ID, at txn.Timestamp) bool {
+func (i info) gone(id topology.ID, at txn.Timestamp) bool {
 	return i.vacantAt(id, at) && i.Resharded[id].Removed
 }
 
@@ -116,7 +111,7 @@ func readInfo(dir string) (i info, err error) {
 	if err := json.Unmarshal(b, &i); err != nil {
 		return i, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if i.Version > reshardedVersion || i.Map > shard.MapVersion {
+	if i.Version > reshardedVersion || i.Map > topology.MapVersion {
 		return i, isNewer(path)
 	}
 	return i, nil
@@ -135,16 +130,5 @@ func (i info) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_SYNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return fsync.Dir(dir)
+	return fsync.File{Path: path}.Replace(append(text, '\n'))
 }

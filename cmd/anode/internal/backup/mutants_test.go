@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutants(t *testing.T) {
@@ -48,6 +48,14 @@ func TestMutantsOfSlots(t *testing.T) {
 	for scenario, s := range slotScenarios {
 		for name := range strings.FieldsSeq(s.mutants) {
 			mutant.Catch(t, name, scenario, func() string { return s.play(t) })
+		}
+	}
+}
+
+func TestMutantsOfTimes(t *testing.T) {
+	for scenario, s := range timeScenarios {
+		if s.mutant != "" {
+			mutant.Catch(t, s.mutant, scenario, func() string { return s.play(t) })
 		}
 	}
 }

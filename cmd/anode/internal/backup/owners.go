@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -28,7 +28,7 @@ type release struct {
 	time   txn.Timestamp
 }
 
-func claimOf(id shard.ID, state *participant.Reader) claim {
+func claimOf(id topology.ID, state *participant.Reader) claim {
 	o := state.Ownership()
 	return claim{
 		Fact:     o.Fact(wire.GroupID(id)),

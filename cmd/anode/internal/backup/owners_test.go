@@ -1,9 +1,9 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,14 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/move"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -121,14 +122,14 @@ func (r *resharding) end() (txn.Timestamp, error) {
 		return 0, err
 	}
 	path := r.dumpPath()
-	s, err := a.Dump(time.Time{}, path, io.Discard)
+	s, err := dumpTo(a, time.Time{}, path)
 	if err == nil && !maps.Equal(read(r.t, path), r.at(txn.Timestamp(s.Time))) {
 		err = errors.New("the end of the backup has other keys")
 	}
 	return txn.Timestamp(s.Time), err
 }
 
-var quarter = slots.Between(0, shard.Slots/4)
+var quarter = slots.Between(0, topology.Slots/4)
 
 // growsAndShrinks follows a cluster that gets a shard, whose clock differs, and loses another one.
 // Some slots move on before their first move is finished, and later return.
@@ -137,19 +138,19 @@ func growsAndShrinks(t *testing.T, skew txn.Timestamp) string {
 	r.steps = append(r.steps, r.work())
 	b := r.begin(&r.node)
 	r.announce("a")
-	if err := b.Update(); err != nil {
+	if err := b.Update(context.Background()); err != nil {
 		return fmt.Sprint("before the new shard has a journal: ", err)
 	}
 	r.addMember(skew, oneSegment)
 	r.release(0, 2, quarter)
 	r.take(0)
 	r.release(2, 1, quarter)
-	r.must(b.Update())
+	r.must(b.Update(context.Background()))
 	r.checkpoint(r.shards[2])
 	r.take(2)
 	r.finish(2)
 	r.finish(0)
-	r.move(1, 2, slots.Between(shard.Slots/2, shard.Slots))
+	r.move(1, 2, slots.Between(topology.Slots/2, topology.Slots))
 	r.move(1, 0, quarter)
 	r.sync()
 	r.shards[1].Abandon()
@@ -159,17 +160,17 @@ func growsAndShrinks(t *testing.T, skew txn.Timestamp) string {
 	r.publish()
 	r.must(journal.Discard(server.JournalDir(r.node.DataDir, 1)))
 	last := r.work()
-	r.must(b.Update())
+	r.must(b.Update(context.Background()))
 	for _, step := range r.steps {
 		if err := errors.Join(r.restore(step-1), r.restore(step)); err != nil {
 			return err.Error()
 		}
 	}
-	if begin, end, err := b.Range(); err != nil || begin.After(timeOf(r.steps[0])) || end.Before(timeOf(last)) || b.ClusterShards() != 2 {
-		return fmt.Sprintf("the backup has %d shards from %v to %v: %v", b.ClusterShards(), begin, end, err)
+	if got := report(t, b); len(got.Times) != 1 || got.Times[0].From.After(timeOf(r.steps[0])) || got.Times.end() < last || got.Of != 2 {
+		return fmt.Sprintf("the backup has %d shards, and %v", got.Of, got.Times)
 	}
-	r.must(b.Drop(timeOf(last)))
-	if left := journalsIn(shardDir(b.dir, 1)); len(left) > 0 {
+	r.must(drop(b, last))
+	if left := opendir.Glob(shardDir(b.dir, 1), "*"); len(left) > 0 {
 		return fmt.Sprint(left, " is not needed, and stays")
 	}
 	if end, err := r.end(); err != nil || end < last {
@@ -195,17 +196,17 @@ func lacksTheTarget(t *testing.T) string {
 	r.release(0, 2, quarter)
 	r.take(0)
 	r.checkpoint(r.shards[0])
-	r.must(b.Update())
+	r.must(b.Update(context.Background()))
 	r.work()
 	r.checkpoint(r.shards[0])
 	after := r.work()
-	r.must(errors.Join(b.Update(), b.Drop(timeOf(after))))
-	if kept, _ := filepath.Glob(filepath.Join(shardDir(b.dir, 0), "*", "checkpoint-*")); len(kept) != 2 || !slices.Equal(b.Stranded(), []shard.ID{2}) {
-		return fmt.Sprintf("%v are kept, and %v are stranded", kept, b.Stranded())
+	r.must(errors.Join(b.Update(context.Background()), drop(b, after)))
+	if kept, _ := filepath.Glob(filepath.Join(shardDir(b.dir, 0), "*", "checkpoint-*")); len(kept) != 2 || !slices.Equal(report(t, b).Stranded, []topology.ID{2}) {
+		return fmt.Sprintf("%v are kept, and %v are stranded", kept, report(t, b).Stranded)
 	}
 	r.must(r.restore(before))
 	r.must(os.MkdirAll(shardDir(filepath.Join(r.into, "d"), 2), 0o700))
-	if len(b.Stranded()) > 0 {
+	if len(report(t, b).Stranded) > 0 {
 		return "a shard that is backed up elsewhere is stranded"
 	}
 	_, err := r.end()
@@ -254,28 +255,33 @@ func TestAPartialBackupNoticesANewShard(t *testing.T) {
 	r.addMember(0, oneSegment)
 	r.move(0, 2, quarter)
 	r.handOver()
-	if got := r.begin(&r.node).Stranded(); !slices.Equal(got, []shard.ID{2}) {
+	if got := report(t, r.begin(&r.node)).Stranded; !slices.Equal(got, []topology.ID{2}) {
 		t.Errorf("%v are stranded", got)
 	}
 }
 
-// growsAfterTheBackup makes one backup before the first move. Its linked files go on.
+// growsAfterTheBackup makes one backup before the first move. Its files go on, as earlier versions
+// have linked all of them.
 func growsAfterTheBackup(t *testing.T) string {
 	r := newResharding(t)
 	r.work()
 	r.backUp(r.into)
+	r.linkAll()
 	if i, err := readInfo(filepath.Join(r.into, "a")); i.Version != firstVersion {
 		return fmt.Sprintf("the version is %d before any move: %v", i.Version, err)
 	}
 	r.announce("a")
 	r.addMember(0, oneSegment)
 	r.move(0, 2, quarter)
-	r.move(1, 2, slots.Between(shard.Slots*3/4, shard.Slots))
+	r.move(1, 2, slots.Between(topology.Slots*3/4, topology.Slots))
 	after := r.work()
 	if end, err := r.end(); err != nil || end != r.shards[0].state.Ownership().Changed-1 {
 		return fmt.Sprintf("the backup ends at %v, and not just before the first release: %v", timeOf(end), err)
 	}
-	return wantOrphans(r.restore(after), "added after the last backup")
+	if err := r.restore(after); err == nil || !strings.Contains(err.Error(), "outside of the backup") {
+		return fmt.Sprint("a time after the move: ", err)
+	}
+	return ""
 }
 
 // takesAClockThatIsAhead moves slots from a shard whose clock is an hour ahead.
@@ -285,7 +291,9 @@ func takesAClockThatIsAhead(t *testing.T) string {
 	r.moveStep(0, move.Step{Action: move.Offer, Target: 1, Slots: quarter})
 	r.load(0, nil)
 	r.sync()
-	if end, want := r.begin(&r.node).endOf(1), r.shards[1].state.Clock(); end != want {
+	b := r.begin(&r.node)
+	report(t, b)
+	if end, want := lastEnd(b.archive.replicas[1]), r.shards[1].state.Clock(); end != want {
 		return fmt.Sprintf("the target ends at %v, want %v", timeOf(end), timeOf(want))
 	}
 	return ""
@@ -338,9 +346,9 @@ var slotScenarios = map[string]struct {
 	mutants string
 }{
 	"a new shard that is ahead": {func(t *testing.T) string { return growsAndShrinks(t, 3_000_000) },
-		"foreign-keys-restored released-slots-lost owner-after-the-entry vacant-shard-ends-backup keep-spares-removed"},
+		"orphans-left-out foreign-keys-restored released-slots-lost owner-after-the-entry vacant-shard-ends-backup keep-spares-removed"},
 	"a new shard that is behind": {func(t *testing.T) string { return growsAndShrinks(t, -3_000_000) }, ""},
-	"a missing target":           {lacksTheTarget, "orphans-left-out release-without-target keep-forgets-new-shards old-end-hides-gap"},
+	"a missing target":           {lacksTheTarget, "release-without-target keep-forgets-new-shards old-end-hides-gap"},
 	"a missing next owner":       {lacksTheNextOwner, "release-after-the-load"},
 	"a missing former owner":     {lacksAFormerOwner, "emptied-shard-hides-gap"},
 	"moves after the backup":     {growsAfterTheBackup, ""},
@@ -356,5 +364,14 @@ func TestEachSlotComesFromItsOwner(t *testing.T) {
 				t.Error(why)
 			}
 		})
+	}
+}
+
+// linkAll makes each segment in the backup of node a a link.
+func (m *handover) linkAll() {
+	for id := range topology.ID(len(m.shards)) {
+		for _, path := range opendir.Glob(shardDir(filepath.Join(m.into, "a"), id), "*/log-*") {
+			m.must(errors.Join(os.Remove(path), os.Link(filepath.Join(server.JournalDir(m.node.DataDir, id), filepath.Base(path)), path)))
+		}
 	}
 }

@@ -9,18 +9,20 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // replay builds the state of a shard at a time. It is a [journal.Loader].
 type replay struct {
 	*multipaxos.Saved
-	id   shard.ID
+	id   topology.ID
 	at   txn.Timestamp
 	then shifts
 	// keep is called with the state when the log has reached the time.
@@ -36,8 +38,9 @@ type replay struct {
 	waiting map[txn.ID]txn.Timestamp
 	// late are the writes of those that committed at the time or earlier.
 	late []txn.Write
-	// claim is that of the time, once it is reached.
+	// claim and users are those of the time, once it is reached.
 	claim claim
+	users rights.Table
 }
 
 func (r *replay) done() bool {
@@ -58,7 +61,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 	if r.done() {
 		return
 	}
-	before := claimOf(r.id, r.State())
+	before, users := claimOf(r.id, r.State()), r.State().Users()
 	r.Saved.Apply(op, body)
 	switch passed := r.State().Clock() > r.at; {
 	case r.reached:
@@ -69,6 +72,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 	case passed:
 		r.reach()
 		r.claim = before.until(r.at, r.claim)
+		r.users = users
 	}
 	r.begun = true
 }
@@ -76,7 +80,8 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 // reach is called when the state contains everything that belongs to the time.
 func (r *replay) reach() {
 	r.reached, r.waiting, r.claim = true, map[txn.ID]txn.Timestamp{}, claimOf(r.id, r.State())
-	for _, id := range r.State().Prepared() {
+	r.users = r.State().Users()
+	for _, id := range r.State().PreparedIn(slots.All()) { // the outcome of an empty one changes nothing
 		if vote, _ := r.State().Find(id); vote.Time <= r.at {
 			r.waiting[id] = vote.Time
 		}
@@ -118,7 +123,7 @@ func (r *replay) undecided() (first txn.Timestamp) {
 
 // replayShard calls keep with the state of a shard at a time, perhaps several times: the last call
 // counts. It is no error if the backup lacks the time, because the shard may have had no slots.
-func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep func(*participant.Reader) error) (part, error) {
+func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, keep func(*participant.Reader) error) (part, error) {
 	if len(a.replicas[id]) == 0 {
 		return part{gap: fmt.Errorf("%v is missing%w", id, also(a.Damaged))}, nil
 	}
@@ -147,7 +152,7 @@ func (a *Archive) replayShard(id shard.ID, at txn.Timestamp, then shifts, keep f
 			case r.err != nil:
 				return part{}, r.err
 			case r.reached && first == 0:
-				return part{claim: new(r.claim), late: r.late}, nil
+				return part{claim: new(r.claim), late: r.late, users: r.users}, nil
 			case r.reached:
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state

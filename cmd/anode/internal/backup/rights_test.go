@@ -2,12 +2,11 @@ package backup
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -51,7 +50,7 @@ func TestReplayDeniesWhatTheShardHasDenied(t *testing.T) {
 		w.backUp(into)
 		a, err := Open(into)
 		if err == nil {
-			_, err = a.Dump(time.Time{}, path, io.Discard)
+			_, err = dumpTo(a, time.Time{}, path)
 		}
 		if err != nil {
 			t.Fatal(err)

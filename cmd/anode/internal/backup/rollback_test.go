@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -130,7 +129,11 @@ func (p *powerCut) compare(t *testing.T, w *world, dir string, times []txn.Times
 	}
 	path, restored := w.dumpPath(), 0
 	for _, at := range times {
-		if _, err := a.Dump(time.Unix(0, int64(at)), path, io.Discard); err != nil {
+		_, err := dumpTo(a, time.Unix(0, int64(at)), path)
+		if a.Times().has(at) != (err == nil) {
+			return fmt.Sprintf("%s has %v, and at %s: %v", p.name, a.Times(), formatTime(at), err)
+		}
+		if err != nil {
 			continue
 		}
 		restored++

@@ -1,9 +1,9 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // handover is a world with two shards on node a, of which shard 1 moves to the new node d.
@@ -85,7 +86,7 @@ func (m *handover) begin(node *server.Config) *Backup {
 	b, err := Begin(node, m.into)
 	m.must(err)
 	m.t.Cleanup(b.Close)
-	m.must(b.Update())
+	m.must(b.Update(context.Background()))
 	return b
 }
 
@@ -96,7 +97,7 @@ func (m *handover) restore(at txn.Timestamp) error {
 		return err
 	}
 	path := m.dumpPath()
-	if _, err := a.Dump(timeOf(at), path, io.Discard); err != nil {
+	if _, err := dumpTo(a, timeOf(at), path); err != nil {
 		return err
 	}
 	if got, want := read(m.t, path), m.at(at); !maps.Equal(got, want) {
@@ -119,8 +120,8 @@ func followsAMove(t *testing.T) string {
 	times = append(times, m.work()) // in further segments
 	m.handOver()
 	times = append(times, m.work())
-	if err := errors.Join(a.Update(), d.Update()); err != nil || a.Shards() != 1 || d.Shards() != 1 || len(a.Stranded()) > 0 {
-		return fmt.Sprintf("%d and %d shards, %v are stranded: %v", a.Shards(), d.Shards(), a.Stranded(), err)
+	if err := errors.Join(a.Update(context.Background()), d.Update(context.Background())); err != nil || report(t, a).Shards != 1 || report(t, d).Shards != 1 || len(report(t, a).Stranded) > 0 {
+		return fmt.Sprintf("%d and %d shards, %v are stranded: %v", report(t, a).Shards, report(t, d).Shards, report(t, a).Stranded, err)
 	}
 	for _, at := range times {
 		if err := m.restore(at); err != nil {
@@ -130,8 +131,8 @@ func followsAMove(t *testing.T) string {
 	if spared, err := journal.Sweep(m.node.DataDir, false); spared || err != nil {
 		return fmt.Sprint("the node keeps the journal that is saved: ", err)
 	}
-	m.must(a.Drop(timeOf(times[2])))
-	if left := journalsIn(shardDir(a.dir, 1)); len(left) > 0 {
+	m.must(drop(a, times[2]))
+	if left := opendir.Glob(shardDir(a.dir, 1), "*"); len(left) > 0 {
 		return fmt.Sprint(left, " is not needed, and stays")
 	}
 	m.must(m.restore(times[2]))
@@ -163,10 +164,10 @@ func keepsWhatHasMoved(t *testing.T) string {
 	a := m.begin(&m.node)
 	stale := filepath.Join(shardDir(filepath.Join(m.into, "d"), 1), "journal-0", "segment") // of a service that has stopped
 	m.must(errors.Join(os.MkdirAll(filepath.Dir(stale), 0o700), os.WriteFile(stale, nil, 0o600), os.Chtimes(stale, time.Time{}, time.Now().Add(-time.Hour))))
-	if !slices.Equal(a.Stranded(), []shard.ID{1}) {
-		return fmt.Sprint(a.Stranded(), " are stranded")
+	if !slices.Equal(report(t, a).Stranded, []topology.ID{1}) {
+		return fmt.Sprint(report(t, a).Stranded, " are stranded")
 	}
-	m.must(errors.Join(a.Drop(timeOf(after)), os.RemoveAll(filepath.Join(m.into, "d"))))
+	m.must(errors.Join(drop(a, after), os.RemoveAll(filepath.Join(m.into, "d"))))
 	if err := m.restore(before); err != nil {
 		return fmt.Sprint("the last complete time is lost: ", err)
 	}
@@ -192,7 +193,7 @@ func TestABackupChecksWhoseDirectoryItReads(t *testing.T) {
 	d := m.begin(&m.d)
 	m.known.Founding++
 	m.publish()
-	if err := d.Update(); !errors.Is(err, journal.ErrForeign) {
+	if err := d.Update(context.Background()); !errors.Is(err, journal.ErrForeign) {
 		t.Errorf("another founding: %v", err)
 	}
 	m.d.Name = "e"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/anodekv/anode/internal/move"
+	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -31,6 +31,8 @@ type span struct {
 	// that may write.
 	reach func(wall txn.Timestamp, stepped bool)
 	write func()
+	// If it is set, see is called with the message of each command about transactions or slots.
+	see func(message any)
 
 	batch paxos.Batch
 }
@@ -90,61 +92,76 @@ func (s *span) setWall(t txn.Timestamp, stepped bool) {
 // command moves the clock to the time in a command. It reports whether the command may write, or
 // votes for a transaction that may.
 func (s *span) command(kind wire.Kind, body []byte) (writes bool) {
-	switch kind {
-	case wire.KindSubmit:
-		var m txn.Submit
-		if txn.SubmitBody.DecodeShared(body, &m) == nil {
-			s.follow(m.After)
+	var to txn.Timestamp
+	message := decode(kind, body)
+	switch m := message.(type) {
+	case *txn.Submit:
+		s.follow(m.After)
+		writes = len(m.Work.Writes) > 0
+	case *twopc.Prepare:
+		s.follow(m.After)
+		writes = !m.Work.Empty()
+	case *twopc.Advance:
+		s.follow(m.To)
+	case *twopc.Commit:
+		if m.Time <= s.clock+participant.MaxAhead {
+			to = m.Time
 		}
-		return len(m.Work.Writes) > 0
-	case wire.KindPrepare:
-		var m twopc.Prepare
-		if twopc.PrepareBody.DecodeShared(body, &m) == nil {
-			s.follow(m.After)
+	case *twopc.Settle:
+		if m.Commit {
+			to = m.Time
 		}
-		return !m.Work.Empty()
-	case wire.KindAdvance:
-		var m twopc.Advance
-		if twopc.AdvanceBody.Decode(body, &m) == nil {
-			s.follow(m.To)
+	case *move.Load:
+		to = m.Time + 1
+	case *move.Step:
+		if m.Action == move.Finish {
+			to = m.Time + 1
 		}
-	case wire.KindCommit:
-		var m twopc.Commit
-		if twopc.CommitBody.Decode(body, &m) == nil && m.Time <= s.clock+participant.MaxAhead {
-			s.clock, s.least = max(s.clock, m.Time), max(s.least, m.Time)
+	case *move.Own:
+		if !m.Unchanged {
+			to = max(s.least, m.Clock) + 1
 		}
-	case wire.KindSettle:
-		var m twopc.Settle
-		if twopc.SettleBody.Decode(body, &m) == nil && m.Commit {
-			s.clock, s.least = max(s.clock, m.Time), max(s.least, m.Time)
-		}
-	default:
-		t := s.clockOfMove(kind, body)
-		s.clock, s.least = max(s.clock, t), max(s.least, t)
 	}
-	return kind == wire.KindSweep
+	s.clock, s.least = max(s.clock, to), max(s.least, to)
+	if s.see != nil {
+		s.see(message)
+	}
+	return writes || kind == wire.KindSweep
 }
 
-// clockOfMove returns where a command about slots moves the clock, or 0.
-func (s *span) clockOfMove(kind wire.Kind, body []byte) txn.Timestamp {
+// decode returns the message of a command, or nil if it is invalid or of no interest.
+func decode(kind wire.Kind, body []byte) any {
 	switch kind {
+	case wire.KindSubmit:
+		return decodeWith(txn.SubmitBody.DecodeShared, body)
+	case wire.KindPrepare:
+		return decodeWith(twopc.PrepareBody.DecodeShared, body)
+	case wire.KindAdvance:
+		return decodeWith(twopc.AdvanceBody.Decode, body)
+	case wire.KindCommit:
+		return decodeWith(twopc.CommitBody.Decode, body)
+	case wire.KindAbort:
+		return decodeWith(twopc.AbortBody.Decode, body)
+	case wire.KindSettle:
+		return decodeWith(twopc.SettleBody.Decode, body)
+	case wire.KindEndSession:
+		return decodeWith(txn.EndSessionBody.Decode, body)
 	case wire.KindLoad:
-		var m move.Load
-		if move.LoadBody.DecodeShared(body, &m) == nil {
-			return m.Time + 1
-		}
+		return decodeWith(move.LoadBody.DecodeShared, body)
 	case wire.KindMove:
-		var m move.Step
-		if move.StepBody.Decode(body, &m) == nil && m.Action == move.Finish {
-			return m.Time + 1
-		}
+		return decodeWith(move.StepBody.Decode, body)
 	case wire.KindOwn:
-		var m move.Own
-		if move.OwnBody.Decode(body, &m) == nil && !m.Unchanged {
-			return max(s.least, m.Clock) + 1
-		}
+		return decodeWith(move.OwnBody.Decode, body)
 	}
-	return 0
+	return nil
+}
+
+func decodeWith[M any](decode func([]byte, *M) error, body []byte) any {
+	m := new(M)
+	if decode(body, m) != nil {
+		return nil
+	}
+	return m
 }
 
 // follow moves the clock past a time that a client has seen.

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,7 +35,7 @@ func TestATimeToLiveEndsByTheClocksOfTheRestoredTime(t *testing.T) {
 		a := w.open()
 		for _, at := range []txn.Timestamp{before, after} {
 			path := w.dumpPath()
-			if _, err := a.Dump(timeOf(at), path, io.Discard); err != nil {
+			if _, err := dumpTo(a, timeOf(at), path); err != nil {
 				t.Fatal(err)
 			}
 			if got := read(t, path)[string(key)]; got != want {

@@ -1,18 +1,24 @@
 package backup
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -77,9 +83,9 @@ func newWorld(t testing.TB, seed uint64, shards int) *world {
 
 func newWorldWith(t testing.TB, seed uint64, shards int, segmentBytes int) *world {
 	w := &world{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: txn.Timestamp(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())}
-	node := shard.Node{Name: "a", Host: "127.0.0.1", Port: 7000}
-	w.node = server.Config{Name: "a", DataDir: t.TempDir(), Durability: server.Async, Topology: shard.Topology{
-		Cluster: 9, Map: shard.NewMap(uint32(shards)), Nodes: []shard.Node{node}, Groups: shard.Place([]shard.Node{node}, shards, 1)}}
+	node := topology.Node{Name: "a", Host: "127.0.0.1", Port: 7000}
+	w.node = server.Config{Name: "a", DataDir: t.TempDir(), Durability: server.Async, Topology: topology.Topology{
+		Cluster: 9, Map: topology.NewMap(uint32(shards)), Nodes: []topology.Node{node}, Groups: topology.Place([]topology.Node{node}, shards, 1)}}
 	skew := 3_000_000 >> (seed % 4 * 3)
 	for range shards {
 		w.addMember(txn.Timestamp(w.r.IntN(skew)), segmentBytes)
@@ -91,7 +97,7 @@ func newWorldWith(t testing.TB, seed uint64, shards int, segmentBytes int) *worl
 func (w *world) addMember(skew txn.Timestamp, segmentBytes int) {
 	i := len(w.shards)
 	m := &member{state: participant.New(participant.Config{Group: wire.GroupID(i), Map: w.node.Topology.Map}), skew: skew, view: 1}
-	cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, shard.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
+	cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, topology.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
 		Owner: journal.Owner{Cluster: 9, Founding: 77, Group: wire.GroupID(i)}}
 	var err error
 	if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {
@@ -298,9 +304,29 @@ func (w *world) backUp(into string) {
 		w.t.Fatal(err)
 	}
 	defer b.Close()
-	if err := b.Update(); err != nil {
+	if err := b.Update(context.Background()); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
 func (w *world) dumpPath() string { return filepath.Join(w.t.TempDir(), "dump") }
+
+func dumpTo(a *Archive, at time.Time, path string) (dump.Summary, error) {
+	var out bytes.Buffer
+	s, err := a.Dump(at, &out, io.Discard)
+	return s, errors.Join(err, os.WriteFile(path, out.Bytes(), 0o600))
+}
+
+func drop(b *Backup, before txn.Timestamp) error {
+	_, err := b.Drop(timeOf(before))
+	return err
+}
+
+func report(t testing.TB, b *Backup) *Report {
+	t.Helper()
+	r, err := b.Report()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}

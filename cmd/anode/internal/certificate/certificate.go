@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/anodekv/anode/internal/adminsock"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/shard/admin"
 )
 

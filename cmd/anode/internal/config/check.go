@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -194,8 +194,8 @@ func (f *File) checkLayout(m *mistakes) {
 		if f.shards() != len(f.Groups) {
 			m.add("shards is %d and placement lists %d: remove shards", f.Shards, len(f.Groups))
 		}
-	case f.Replicas < 1 || f.Replicas > shard.MaxReplicas || f.Replicas%2 == 0:
-		m.add("replicas is %d: choose an odd number up to %d", f.Replicas, shard.MaxReplicas)
+	case f.Replicas < 1 || f.Replicas > topology.MaxReplicas || f.Replicas%2 == 0:
+		m.add("replicas is %d: choose an odd number up to %d", f.Replicas, topology.MaxReplicas)
 	case len(f.Nodes) > 0 && f.Replicas > len(f.Nodes):
 		m.add("replicas is %d and there are %d nodes: list more nodes, or set fewer replicas", f.Replicas, len(f.Nodes))
 	}

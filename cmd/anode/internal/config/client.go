@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 const (
@@ -27,7 +27,7 @@ type Client struct {
 	// AlsoKey is accepted as well, or nil.
 	AlsoKey []byte
 	// Keys are all of the key file. Commands that change members need the replica key.
-	Keys access.Keys
+	Keys keyfile.Keys
 	// RedisPassword is that of the key file. It may be empty.
 	RedisPassword string
 	// TLSCert and TLSKey name the files for a Redis server with TLS.
@@ -53,12 +53,20 @@ type clientFile struct {
 	Address   listener      `key:"address"`
 	TLSCert   filePath      `key:"tls-cert"`
 	TLSKey    filePath      `key:"tls-key"`
+	node      nodeHints
+}
+
+// nodeHints are settings of a node that only help a client to find more servers. Their mistakes do
+// not count, because a path can have variables that only the service sets.
+type nodeHints struct {
+	DataDir dataPath `key:"data-dir"`
+	Cluster uint64   `key:"cluster"`
 }
 
 // LoadClient returns how to connect to a cluster. Flags override the variables ANODE_SERVERS,
 // ANODE_KEY_FILE, ANODE_TIMEOUT and ANODE_TRANSPORT, and these override the file, if path is not
-// empty. If the file is that of a node, its nodes, address and join are the servers. All
-// mistakes are reported at once.
+// empty. If the file is that of a node, its nodes, address and join are the servers, and
+// so are the nodes that its data directory knows. All mistakes are reported at once.
 func LoadClient(path string, flags map[string]string) (Client, error) {
 	s, err := newSource(path, flags, clientKeys())
 	if err != nil {
@@ -66,6 +74,7 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 	}
 	var f clientFile
 	s.decode(&f, map[string]any{"timeout": DefaultTimeout})
+	(&source{file: s.file, layers: s.layers}).decode(&f.node, nil)
 	s.checkVariables([]string{"servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"})
 	if s.settleForClient(); s.err() != nil {
 		return Client{}, inFile(path, s.err())
@@ -106,13 +115,28 @@ func clientKeys() []string {
 
 // ReadKeys sets the keys and the password from a key file.
 func (c *Client) ReadKeys(path string) error {
-	keys, err := access.ReadKeys(path)
+	keys, err := keyfile.ReadKeys(path)
 	if err != nil {
 		return err
 	}
 	c.Key, c.AlsoKey = keys.OfClients()
 	c.Keys, c.RedisPassword = keys, keys.RedisPassword
 	return nil
+}
+
+// addStored adds the nodes that the data directory knows, if it can be read. Those in the file may
+// be down or gone.
+func (f *nodeHints) addStored(servers []string) []string {
+	file, found := readStored(string(f.DataDir))
+	if !found || len(servers) == 0 || f.Cluster != 0 && f.Cluster != file.Directory.Cluster {
+		return servers
+	}
+	for _, n := range file.Directory.Nodes {
+		if server := net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))); !n.Removed && !n.Displaced && !slices.Contains(servers, server) {
+			servers = append(servers, server)
+		}
+	}
+	return servers
 }
 
 func (f *clientFile) client() (Client, error) {
@@ -134,12 +158,13 @@ func (f *clientFile) client() (Client, error) {
 			c.Servers = append(c.Servers, string(f.Address))
 		}
 		c.Servers = append(c.Servers, f.Join...)
+		c.Servers = f.node.addStored(c.Servers)
 	}
 	if len(c.Servers) == 0 {
-		c.Servers = []string{access.DefaultServer}
+		c.Servers = []string{keyfile.DefaultServer}
 	}
-	m.join(access.CheckServers(c.Servers))
-	m.join(access.CheckTransport(c.Transport))
+	m.join(keyfile.CheckServers(c.Servers))
+	m.join(keyfile.CheckTransport(c.Transport))
 	inside(&m, "timeout", f.Timeout, time.Millisecond, maxTimeout)
 	if f.KeyFile != "" {
 		m.join(c.ReadKeys(string(f.KeyFile)))

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access"
+	"github.com/anodekv/anode/internal/access/keyfile"
 )
 
 // Flags go before the environment, that before the file, that before the defaults.
 func TestClientLayers(t *testing.T) {
 	c, err := LoadClient("", nil)
-	if err != nil || !slices.Equal(c.Servers, []string{access.DefaultServer}) ||
+	if err != nil || !slices.Equal(c.Servers, []string{keyfile.DefaultServer}) ||
 		c.Timeout != DefaultTimeout || c.Key != nil {
 		t.Fatalf("%+v, %v", c, err)
 	}
@@ -74,7 +74,7 @@ func TestClientMistakes(t *testing.T) {
 // A flag of a node goes before its variable and its file.
 func TestFlagsOfANode(t *testing.T) {
 	t.Setenv("ANODE_NODE", "b")
-	c, err := Load(write(t, "anode.yaml", good), map[string]string{"node": "c", "data-dir": "/flag"})
+	c, err := loadServer(write(t, "anode.yaml", good), map[string]string{"node": "c", "data-dir": "/flag"})
 	if err != nil || c.Name != "c" || c.DataDir != "/flag" {
 		t.Errorf("%+v, %v", c, err)
 	}

@@ -8,16 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // File is the content of a configuration file.
@@ -117,14 +117,11 @@ type Settings struct {
 	Redis  Redis
 	// Warnings name what the operator should mend. The node can run nevertheless.
 	Warnings []string
-	// Learns: encryption is not set, so a node that joins takes the mode of the cluster.
-	Learns bool
-}
+	// Recalled are the settings that were left out, and that the data directory has kept.
+	Recalled []string
 
-// Load is [LoadNode] for commands that need only the configuration of the server.
-func Load(path string, flags map[string]string) (server.Config, error) {
-	s, err := LoadNode(path, flags)
-	return s.Server, err
+	file  File
+	unset []string // see [source.recall]
 }
 
 // LoadNode reads the configuration file of a node. Environment variables override the file:
@@ -149,10 +146,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	s.checkVariables(keys)
 	f.matchNode()
 	f.complete(path == "")
-	learns := !s.layers.IsSet("encryption")
-	if learns && f.DataDir != "" {
-		f.recallEncryption(&s.mistakes)
-	}
+	unset, recalled := s.recall(&f)
 	unread := len(s.mistakes)
 	c, err := f.server(&s.findings)
 	s.join(err)
@@ -166,9 +160,13 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 		s.refuseDoubts()
 	}
 	if err := s.err(); err != nil {
-		return Settings{}, fmt.Errorf("%s%s: %w", strings.TrimSpace("config "+path), fromEnvironment(flags), err)
+		if err = fmt.Errorf("%s%s: %w", strings.TrimSpace("config "+path), fromEnvironment(flags), err); recalled != nil {
+			err = fmt.Errorf("%w\nHint: these settings are left out, and %s has kept them: %s; set them, or delete their files there",
+				err, f.DataDir, strings.Join(recalled, ", "))
+		}
+		return Settings{}, err
 	}
-	return Settings{c, redis, s.warnings, learns}, nil
+	return Settings{c, redis, s.warnings, recalled, f, unset}, nil
 }
 
 // matchNode removes spaces and quotes around the name of this node, unless they are part of it.
@@ -216,7 +214,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 	c.Durability, err = server.ParseDurability(string(f.Durability))
 	m.join(err)
 	if f.KeyFile != "" {
-		keys, err := access.ReadKeys(string(f.KeyFile))
+		keys, err := keyfile.ReadKeys(string(f.KeyFile))
 		if c.Keys = keys.Wire(); err != nil {
 			m.join(f.explainKeyFile(err))
 		} else if c.Keys.Replica.Zero() {
@@ -233,7 +231,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 
 // topology returns the nodes and shards of the cluster.
 // It has only the nodes if this node founds no cluster with them.
-func (f *File) topology(m *mistakes, found *findings) shard.Topology {
+func (f *File) topology(m *mistakes, found *findings) topology.Topology {
 	if f.joins() {
 		return f.withoutLayout()
 	}
@@ -251,20 +249,18 @@ func (f *File) topology(m *mistakes, found *findings) shard.Topology {
 }
 
 // layout returns the topology with which the cluster is founded.
-func (f *File) layout(m *mistakes) shard.Topology {
-	t := shard.Topology{Cluster: f.Cluster, Map: shard.NewMap(uint32(f.shards()))}
-	for _, n := range f.Nodes {
-		t.Nodes = append(t.Nodes, shard.Node{Name: n.Name, Host: n.Host, Port: uint16(n.Port)})
-	}
+func (f *File) layout(m *mistakes) topology.Topology {
+	t := f.withoutLayout()
+	t.Map = topology.NewMap(uint32(f.shards()))
 	switch {
 	case len(*m) > 0:
 		return t // the mistakes have been reported
 	case len(f.Groups) > 0:
 		for _, members := range f.Groups {
-			t.Groups = append(t.Groups, shard.Group{Members: members})
+			t.Groups = append(t.Groups, topology.Group{Members: members})
 		}
 	default:
-		t.Groups = shard.Place(t.Nodes, f.shards(), f.Replicas)
+		t.Groups = topology.Place(t.Nodes, f.shards(), f.Replicas)
 	}
 	m.join(t.Validate())
 	if n := len(txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: t})); n > wire.MaxBody {

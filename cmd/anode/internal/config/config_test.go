@@ -40,7 +40,7 @@ func write(t testing.TB, name, content string) (path string) {
 
 func load(t *testing.T, content string) (server.Config, error) {
 	t.Helper()
-	return Load(write(t, "anode.yaml", content), nil)
+	return loadServer(write(t, "anode.yaml", content), nil)
 }
 
 func TestLoad(t *testing.T) {
@@ -106,20 +106,20 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-// The file that README shows is loaded as it stands there, but for the place of the keys.
-func TestReadmeExample(t *testing.T) {
-	readme, err := os.ReadFile("../../../../README.md")
+// The file that docs/install.md shows is loaded as it stands there, but for the place of the keys.
+func TestFileOfTheManual(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, found := strings.Cut(string(readme), "```yaml\n")
+	_, block, found := strings.Cut(string(page), "```yaml\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !found || !closed {
-		t.Fatal("README shows no file")
+		t.Fatal("the page shows no file")
 	}
 	const keyFile = "/etc/anode/keys"
 	if !strings.Contains(block, keyFile) {
-		t.Errorf("README's file names no %s", keyFile)
+		t.Errorf("the page's file names no %s", keyFile)
 	}
 	c, err := load(t, strings.ReplaceAll(block, keyFile, write(t, "keys", goodKeys)))
 	if err != nil {
@@ -184,7 +184,7 @@ func TestMistakes(t *testing.T) {
 		"part of a part":      {set("clock-drift", "0.5ppm"), "'clock-drift' is 0.5ppm: write whole parts"},
 		"drift from anywhere": {set("clock-drift", "NaN%"), "'clock-drift' is NaN%"},
 		"short timeout":       {set("transaction-timeout", "1ms"), "transaction-timeout is 1ms: must be between 10ms and 1m0s"},
-		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 12"},
+		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 13"},
 		"short session":       {set("session-timeout", "1s"), "session-timeout is 1s: must be between 1m0s and 24h0m0s"},
 		"no window":           {set("window", "0"), "window is 0: must be between 1 and 4096"},
 		"small batch":         {set("batch-bytes", "10"), "batch-bytes is 10: must be between 256 and 65443"},
@@ -242,7 +242,7 @@ func TestMistakesOfTheEnvironment(t *testing.T) {
 		"anode.yaml with ANODE_KEY_FILE, ANODE_NODE from the environment: 2 mistakes": nil,
 		"anode.yaml with ANODE_KEY_FILE from the environment: key file " + keys:       {"node": "a"},
 	} {
-		if _, err := Load(write(t, "anode.yaml", good), flags); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := loadServer(write(t, "anode.yaml", good), flags); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v", flags, err)
 		}
 	}
@@ -250,7 +250,7 @@ func TestMistakesOfTheEnvironment(t *testing.T) {
 
 func TestNoFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "absent.yaml")
-	if _, err := Load(path, nil); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), path) {
+	if _, err := loadServer(path, nil); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), path) {
 		t.Errorf("%v", err)
 	}
 }
@@ -309,4 +309,9 @@ func TestMemoryLimit(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
+}
+
+func loadServer(path string, flags map[string]string) (server.Config, error) {
+	s, err := LoadNode(path, flags)
+	return s.Server, err
 }

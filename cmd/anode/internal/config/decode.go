@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

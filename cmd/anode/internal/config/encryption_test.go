@@ -1,7 +1,6 @@
 package config
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -47,28 +46,5 @@ func TestScriptsAroundTheExample(t *testing.T) {
 	_, err = load(t, strings.Replace(file, exampleKeyFile, filepath.Join(t.TempDir(), "keys"), 1))
 	if err == nil || !strings.Contains(err.Error(), "run: anode config keys > ") {
 		t.Errorf("without the key file: %v", err)
-	}
-}
-
-// A node keeps the mode that it has learned, unless a setting names one.
-func TestALearnedModeIsKept(t *testing.T) {
-	dir := t.TempDir()
-	flags := map[string]string{"node": "n4", "join": "127.0.0.1:7000", "data-dir": dir, "key-file": write(t, "keys", goodKeys)}
-	s, err := LoadServe("", flags)
-	if err != nil || !s.Learns || s.Learn(wire.EncryptionRequired) != nil {
-		t.Fatal(s.Learns, err)
-	}
-	if s, err = LoadServe("", flags); err != nil || s.Server.Encryption != wire.EncryptionRequired {
-		t.Errorf("after a restart: %v, %v", s.Server.Encryption, err)
-	}
-	if err := os.Truncate(filepath.Join(dir, learnedFile), 0); err != nil {
-		t.Fatal(err)
-	}
-	if _, err = LoadServe("", flags); err == nil || !strings.Contains(err.Error(), "cannot be read") {
-		t.Errorf("with a damaged file: %v", err)
-	}
-	flags["encryption"] = "on"
-	if s, err = LoadServe("", flags); err != nil || s.Learns || s.Server.Encryption != wire.EncryptionOn {
-		t.Errorf("with the setting: %v, %v", s.Server.Encryption, err)
 	}
 }

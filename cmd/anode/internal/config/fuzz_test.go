@@ -12,7 +12,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add("cluster: &c 1\nshards: *c\n<<: {node: a}\n? [a]\n: b\n")
 	f.Fuzz(func(t *testing.T, content string) {
 		path := write(t, "anode.yaml", content)
-		c, err := Load(path, map[string]string{"key-file": ""})
+		c, err := loadServer(path, map[string]string{"key-file": ""})
 		if err != nil {
 			if err.Error() == "" {
 				t.Fatal("an error says nothing")

@@ -5,14 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // foundingWait is four times the pause between the calls of nodes that have joined.
@@ -54,9 +53,9 @@ func (f *File) complete(plain bool) {
 	case found:
 		f.Node = cmp.Or(f.Node, file.Name)
 	case len(f.Join) == 0:
-		at, err := input.HostPort(cmp.Or(string(f.Address), access.DefaultServer), "")
+		at, err := input.HostPort(cmp.Or(string(f.Address), keyfile.DefaultServer), "")
 		if err != nil { // it is reported as a mistake of address
-			at, _ = input.HostPort(access.DefaultServer, "")
+			at, _ = input.HostPort(keyfile.DefaultServer, "")
 		}
 		f.Node, f.Cluster, f.Shards, f.Replicas = cmp.Or(f.Node, plainName), cmp.Or(f.Cluster, 1), cmp.Or(f.Shards, plainShards), 1
 		f.Nodes = []Node{{f.Node, at.Host, int(at.Port)}}
@@ -74,19 +73,19 @@ func (f *File) joins() bool {
 // upgrades reports whether the data directory has promises, and no layout. An earlier version has
 // written them, and only the file says whose they are.
 func (f *File) upgrades() bool {
-	entries, _ := os.ReadDir(string(f.DataDir)) // a directory that cannot be read is reported later
+	shards, _ := storedShards(string(f.DataDir)) // a directory that cannot be read is reported later
 	_, found := readStored(string(f.DataDir))
-	return !found && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "promise-") })
+	return !found && len(shards) > 0
 }
 
 // withoutLayout returns a topology that only says whom to ask, and what the file expects.
-func (f *File) withoutLayout() shard.Topology {
-	t := shard.Topology{Cluster: f.Cluster}
+func (f *File) withoutLayout() topology.Topology {
+	t := topology.Topology{Cluster: f.Cluster}
 	if f.Shards > 0 && f.Shards <= MaxShards {
-		t.Map = shard.NewMap(uint32(f.Shards))
+		t.Map = topology.NewMap(uint32(f.Shards))
 	}
 	for _, n := range f.Nodes {
-		t.Nodes = append(t.Nodes, shard.Node{Name: n.Name, Host: n.Host, Port: uint16(n.Port)})
+		t.Nodes = append(t.Nodes, topology.Node{Name: n.Name, Host: n.Host, Port: uint16(n.Port)})
 	}
 	return t
 }
@@ -117,22 +116,22 @@ func (f *File) addresses(m *mistakes) (own string, join []string) {
 
 // Present returns the layout with which a node would start now: that in its data directory if it
 // has one, with its configured address. Nodes without an address are left out.
-func Present(c *server.Config) shard.Topology {
+func Present(c *server.Config) topology.Topology {
 	top := c.Topology
 	self, known := top.Node(c.Name)
 	if file, found := readStored(c.DataDir); found && file.Name == c.Name && file.Directory.Served() {
 		top = file.Directory.Topology()
-		top.Nodes = slices.DeleteFunc(top.Nodes, func(n shard.Node) bool {
+		top.Nodes = slices.DeleteFunc(top.Nodes, func(n topology.Node) bool {
 			fact, _ := file.Directory.Node(n.Name)
 			return fact.Displaced
 		})
 	}
 	if a, err := input.HostPort(c.Address, ""); err == nil {
-		self, known = shard.Node{Name: c.Name, Host: a.Host, Port: a.Port}, true
+		self, known = topology.Node{Name: c.Name, Host: a.Host, Port: a.Port}, true
 	}
 	if known {
-		others := slices.DeleteFunc(slices.Clone(top.Nodes), func(n shard.Node) bool { return n.Name == c.Name })
-		at := slices.IndexFunc(top.Nodes, func(n shard.Node) bool { return n.Name == c.Name })
+		others := slices.DeleteFunc(slices.Clone(top.Nodes), func(n topology.Node) bool { return n.Name == c.Name })
+		at := slices.IndexFunc(top.Nodes, func(n topology.Node) bool { return n.Name == c.Name })
 		top.Nodes = slices.Insert(others, max(at, 0), self)
 	}
 	return top

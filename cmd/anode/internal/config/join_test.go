@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 )
 
 func TestANodeWithoutAFile(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const loopback = "127.0.0.1"
@@ -141,7 +141,7 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 }
 
 // meets reports whether a port of the node self is the same as another one.
-func (p port) meets(other port, self shard.Node) bool {
+func (p port) meets(other port, self topology.Node) bool {
 	everywhere := func(host string) bool { return host == "" || host == "0.0.0.0" || host == "::" }
 	here := other.node == self.Name || other.Host == sameHost(self.Host)
 	return p.Port == other.Port && (p.Host == other.Host || here && (everywhere(p.Host) || everywhere(other.Host)))

@@ -12,17 +12,17 @@ func TestOffload(t *testing.T) {
 		"": offload.Auto, "offload: auto\n": offload.Auto, "offload: on\n": offload.On,
 		"offload: off\n": offload.Off, "offload: 'off'\n": offload.Off,
 	} {
-		c, err := Load(write(t, "anode.yaml", good+line), nil)
+		c, err := loadServer(write(t, "anode.yaml", good+line), nil)
 		if err != nil || c.Offload != want {
 			t.Errorf("%q: %v, %v", line, c.Offload, err)
 		}
 	}
 	t.Setenv("ANODE_OFFLOAD", "on")
 	path := write(t, "anode.yaml", good+"offload: off\n")
-	if c, err := Load(path, nil); err != nil || c.Offload != offload.On {
+	if c, err := loadServer(path, nil); err != nil || c.Offload != offload.On {
 		t.Errorf("by a variable: %v, %v", c.Offload, err)
 	}
-	if c, err := Load(path, map[string]string{"offload": "auto"}); err != nil || c.Offload != offload.Auto {
+	if c, err := loadServer(path, map[string]string{"offload": "auto"}); err != nil || c.Offload != offload.Auto {
 		t.Errorf("by a flag: %v, %v", c.Offload, err)
 	}
 }

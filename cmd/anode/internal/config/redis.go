@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/certificate"
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -41,7 +41,7 @@ func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
 	if err != nil {
 		return r, fmt.Errorf("%s is %q: write host:port, as in %s%s", name, addr, DefaultRedis, cause(err))
 	}
-	c.Keys = access.Keys{}
+	c.Keys = keyfile.Keys{}
 	r = Redis{Listen: a.String(), Password: c.RedisPassword, Client: c}
 	r.Public = !strings.EqualFold(a.Host, "localhost") && !net.ParseIP(a.Host).IsLoopback()
 	if (c.TLSCert == "") != (c.TLSKey == "") {
@@ -80,6 +80,7 @@ func (f *File) redis(m *mistakes) (r Redis) {
 	}
 	c, err := (&clientFile{
 		KeyFile: f.KeyFile, Timeout: DefaultTimeout, Nodes: f.Nodes, Join: f.Join, Address: f.Address, TLSCert: f.TLSCert, TLSKey: f.TLSKey,
+		node: nodeHints{f.DataDir, f.Cluster},
 	}).client()
 	if err == nil {
 		r, err = NewRedis("redis", string(f.Redis), c, f.Encryption == wire.EncryptionRequired)

@@ -5,7 +5,7 @@ package config
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/mutant"
+	"github.com/anodekv/anode/internal/test/mutant"
 )
 
 func TestMutantsOfRedis(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/deprecated"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // source has the settings of a file, of the environment and of flags, as they are written. Flags

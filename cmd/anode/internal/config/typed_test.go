@@ -40,6 +40,7 @@ func mustLoad(t *testing.T, file string) Settings {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, file)
 	}
+	s.file = File{} // it has the values as they are written
 	return s
 }
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // growTimeout bounds the moves of all replicas and slots.
@@ -28,7 +28,7 @@ func (cfg *Config) grow(ctx context.Context, c *local.Cluster) error {
 	if err := c.Rebalance(ctx, cfg.Shards+1); err != nil {
 		return fmt.Errorf("add a shard: %w", err)
 	}
-	cfg.say("%v: added; everything has moved after %v", shard.ID(cfg.Shards), time.Since(began).Round(time.Millisecond))
+	cfg.say("%v: added; everything has moved after %v", topology.ID(cfg.Shards), time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -43,7 +43,7 @@ func (cfg *Config) grown(ctx context.Context, c *local.Cluster) (bool, error) {
 	if _, err := db.Snapshot(ctx); err != nil { // by which each shard confirms its slots
 		return false, fmt.Errorf("ask all shards: %w", err)
 	}
-	owned := link.Layout(db).Fact(wire.GroupID(cfg.Shards)).Slots.Count()
+	owned := link.Client(db).Layout().Fact(wire.GroupID(cfg.Shards)).Slots.Count()
 	spare := (cfg.Shards+1)*c.Topology.Replicas(0) <= cfg.Nodes // there are more nodes than replicas
-	return owned >= shard.Slots/(cfg.Shards+1) && (spare || len(c.Node(cfg.Nodes).Status(ctx)) > 0), nil
+	return owned >= topology.Slots/(cfg.Shards+1) && (spare || len(c.Node(cfg.Nodes).Status(ctx)) > 0), nil
 }

@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -95,7 +95,7 @@ func (l *Listener) config() (cfg local.Config, err error) {
 	if err := l.createKeys(); err != nil {
 		return cfg, err
 	}
-	keys, err := access.ReadKeys(l.KeyFile)
+	keys, err := keyfile.ReadKeys(l.KeyFile)
 	if err != nil {
 		return cfg, err
 	}
@@ -116,7 +116,7 @@ func (l *Listener) createKeys() error {
 	if err != nil {
 		return fmt.Errorf("create the key file: %w", err)
 	}
-	keys := access.NewKeys()
+	keys := keyfile.NewKeys()
 	_, err = fmt.Fprintf(f, "replica: %x\nclient: %x\n", keys.Replica, keys.Client)
 	fmt.Fprintf(l.Events, "created %s with new keys\n", l.KeyFile)
 	return errors.Join(err, f.Close())

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/base/hostnet"
 )
 
 // frameBytes is the size of the headers in a packet: IP, UDP and the frame. The MTU does not

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/paxos/transport"
 )
 

@@ -3,7 +3,7 @@ package doctor
 import (
 	"net/netip"
 
-	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/base/hostnet"
 )
 
 func route(from, to netip.Addr) (Route, error) {

@@ -13,15 +13,16 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
-// progressKeys is after how many keys the progress is printed.
-const progressKeys = 100_000
+// progressKeys is after how many keys the progress is reported.
+const progressKeys = 64
 
 // errStalled means that a dump has made no progress for the time that Dump.Timeout allows.
 var errStalled = errors.New("no progress within --timeout")
@@ -36,7 +37,9 @@ type Dump struct {
 	Spool int
 	// Incomplete includes shards without a leader, as far as a node still has their data.
 	Incomplete bool
-	Progress   io.Writer
+	// Users, if set, go into the dump.
+	Users    *rights.Table
+	Progress io.Writer
 }
 
 // ToFile writes the dump to a new file. The file gets its name when it is complete and synced,
@@ -51,10 +54,9 @@ func (d *Dump) ToFile(ctx context.Context, path string) (s Summary, err error) {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		// Unlike a rename, a link does not replace a file that was created in the meantime.
-		err = os.Link(f.Name(), path)
+		err = name(f.Name(), path, os.Link)
 	}
-	if err = errors.Join(err, os.Remove(f.Name())); err != nil {
+	if err = errors.Join(err, os.RemoveAll(f.Name())); err != nil {
 		return s, err
 	}
 	// Some directories cannot be synced: those that the user may not read, and those of some
@@ -64,6 +66,16 @@ func (d *Dump) ToFile(ctx context.Context, path string) (s Summary, err error) {
 		return s, nil
 	}
 	return s, err
+}
+
+// name gives a file its name. Unlike a rename, a link never replaces a file that was created in the
+// meantime. But exFAT and many network file systems have no links.
+func name(file, path string, link func(from, to string) error) error {
+	err := link(file, path)
+	if _, taken := os.Lstat(path); err != nil && errors.Is(taken, fs.ErrNotExist) {
+		return os.Rename(file, path)
+	}
+	return err
 }
 
 // To writes the dump to a stream.
@@ -77,7 +89,7 @@ func (d *Dump) To(ctx context.Context, stream io.Writer) (s Summary, err error) 
 	ahead := spool.New(ctx, stream, d.Spool)
 	defer ahead.Discard()
 	if s, err = d.write(ctx, copies, ahead); errors.Is(err, client.ErrTooOld) && ahead.Waited() > time.Second {
-		return s, fmt.Errorf("the output is too slow: the dump has waited %v for it, and the shards keep old versions for 30 s at most: %w\n"+
+		return s, fmt.Errorf("the output is too slow: the dump has waited %v for it, and the shards have not kept what was overwritten meanwhile: %w\n"+
 			"Hint: dump to a file on a fast disk, and pass that on", ahead.Waited().Round(time.Second), client.ErrTooOld)
 	} else if err != nil {
 		return s, err
@@ -107,9 +119,16 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 	if err != nil {
 		return s, explain(ctx, err)
 	}
-	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(link.Layout(d.DB)), Time: snapshot.Time().UnixNano()}
+	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(link.Client(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
-		head.Incomplete = append(head.Incomplete, Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()})
+		i := Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()}
+		if f := link.Client(d.DB).Layout().Fact(wire.GroupID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && link.PositionOf(c).Op < f.Version {
+			i.Slots = f.Slots.String()
+		}
+		head.Incomplete = append(head.Incomplete, i)
+	}
+	if d.Users != nil {
+		head.SetUsers(*d.Users)
 	}
 	return Write(untimed{stream, stalled, d.Timeout}, head, func(w *Writer) error {
 		n := 0
@@ -129,7 +148,7 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 			}
 			stalled.Reset(d.Timeout)
 			if n++; n%progressKeys == 0 {
-				fmt.Fprintf(d.Progress, "%d keys\n", n)
+				fmt.Fprintf(d.Progress, "%d keys, %d MB\n", n, (w.count.KeyBytes+w.count.ValueBytes)/1e6)
 			}
 		}
 		return nil
@@ -152,7 +171,8 @@ func explain(ctx context.Context, err error) error {
 	case errors.Is(context.Cause(ctx), errStalled):
 		return fmt.Errorf("%w: %w\nHint: if a shard has no leader, --incomplete dumps what a node still has of it", errStalled, err)
 	case errors.Is(err, client.ErrTooOld):
-		return fmt.Errorf("the dump took longer than the shards keep old versions: %w\nHint: repeat it when there are fewer writes", err)
+		return fmt.Errorf("the shards have not kept what was overwritten during the dump: %w\n"+
+			"Hint: that needs free memory, and nodes of this version; or repeat it when there are fewer writes, or use `anode backup`", err)
 	}
 	return err
 }

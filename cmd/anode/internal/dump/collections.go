@@ -169,6 +169,12 @@ func (w *restorer) page(ctx context.Context, start, end string, fn func(client.P
 // admit reports whether a pair of the dump is to be written. It lets an owner key name the key that
 // has the root now.
 func (w *restorer) admit(p *client.Pair) bool {
+	if w.Shard == nil && w.complete(p) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.counts.Same++
+		return false
+	}
 	if w.Shard == nil || len(w.collections) == 0 {
 		return w.selects(p.Key)
 	}
@@ -186,4 +192,13 @@ func (w *restorer) admit(p *client.Pair) bool {
 		return false // two roots would share the elements
 	}
 	return w.selects(p.Key)
+}
+
+// complete reports whether a pair is the root or an element of a collection that an earlier attempt
+// has restored: its owner key comes last. Since then a Redis server may have deleted hidden members
+// of a sorted set, which must not come back.
+func (w *restorer) complete(p *client.Pair) bool {
+	generation, _ := splitPart(p.Key)
+	c := w.collections[cmp.Or(generation, generationOf(p.Value))]
+	return c != nil && c.owned && c.lives == c.root && !isOwner(p.Key) && (generation != "" || p.Key == c.root)
 }

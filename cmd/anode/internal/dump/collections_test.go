@@ -134,6 +134,24 @@ func TestARestoreOfAShardKeepsCollectionsWhole(t *testing.T) {
 	}
 }
 
+// Between two attempts a Redis server has deleted a hidden member, and has noted that in the root.
+func TestAResumedRestoreLeavesCompleteCollectionsAlone(t *testing.T) {
+	l := startLostShard(t)
+	tidied := map[string]string{l.home: someRoot + "tidy", l.owner: l.home, element("x"): ""}
+	l.become(l.whole(l.home))
+	path := filepath.Join(t.TempDir(), "dump")
+	whole, err := (&Dump{DB: l.db, Timeout: time.Minute, Progress: io.Discard}).ToFile(t.Context(), path)
+	l.must(err)
+	file, err := Open(path)
+	l.must(err)
+	defer file.Close()
+	l.become(tidied)
+	counts, err := (&Restore{DB: l.db, File: file, Whole: whole, Timeout: time.Minute, Resume: true, Progress: io.Discard}).Run(t.Context())
+	if got := l.contents(); err != nil || !maps.Equal(got, tidied) || counts.total() != whole.Pairs {
+		t.Errorf("%q, %+v: %v", got, counts, err)
+	}
+}
+
 func TestWhatNeedsTheLevelOfRedis(t *testing.T) {
 	const hash = rootMagic + "h" + someGeneration
 	for pair, want := range map[[2]string]bool{

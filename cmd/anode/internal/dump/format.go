@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -21,6 +22,8 @@ const (
 	blockBytes = 256 << 10
 	// maxBody limits a frame: a block that is almost full, and the largest pair.
 	maxBody = blockBytes + txn.MaxValueBytes + 2*txn.MaxKeyBytes
+	// maxHead limits the first frame, which can have all users.
+	maxHead = rights.MaxRecords * 2 * rights.MaxPrefixBytes
 	// headBytes and sumBytes are the sizes before and after each body.
 	headBytes = 5
 	sumBytes  = 4
@@ -49,6 +52,16 @@ type Head struct {
 	Time int64
 	// Incomplete are the shards that had no leader.
 	Incomplete []Incomplete
+	// Users is nil if the dump was taken without them.
+	Users []rights.Encoded
+}
+
+// SetUsers adds the users to the head.
+func (h *Head) SetUsers(t rights.Table) {
+	h.Users = []rights.Encoded{}
+	for r := range t.All() {
+		h.Users = append(h.Users, r.Encoded())
+	}
 }
 
 // Incomplete is a shard that had no leader. The dump has the copy of one node. Later writes can be
@@ -59,6 +72,8 @@ type Incomplete struct {
 	Node string
 	// Until is the time of the last write in the copy, in nanoseconds since the Unix epoch.
 	Until int64
+	// Slots names those of which older writes can be missing, too, or is empty.
+	Slots string
 }
 
 // block has some pairs. Keys and values have the same indexes.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -20,7 +20,7 @@ const largeLevel = 11
 func (r *Restore) checkLevel(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	level, err := link.Level(ctx, r.DB)
+	level, err := link.Client(r.DB).Level(ctx)
 	if err != nil || level >= largeLevel {
 		return err
 	}

@@ -30,7 +30,11 @@ type resharded struct {
 }
 
 func startResharded(t *testing.T, nodes, shards int) *resharded {
-	cluster, err := local.Start(t.Context(), local.Config{Nodes: nodes, Shards: shards, MaxShards: 4})
+	return startWith(t, local.Config{Nodes: nodes, Shards: shards, MaxShards: 4})
+}
+
+func startWith(t *testing.T, cfg local.Config) *resharded {
+	cluster, err := local.Start(t.Context(), cfg)
 	c := &resharded{Cluster: cluster, t: t}
 	c.must(err)
 	t.Cleanup(c.Stop)
@@ -106,6 +110,20 @@ func TestADumpSpansMoves(t *testing.T) {
 	}
 }
 
+func TestADumpSpansAChangeOfLeader(t *testing.T) {
+	t.Parallel()
+	c := startResharded(t, 3, 1)
+	c.must(c.fill("a"))
+	c.dump(false, "a", func() error {
+		for i := 0; ; i = (i + 1) % 3 {
+			if c.Node(i).Status(t.Context())[0].Role.Serving {
+				c.Kill(i)
+				return errors.Join(c.fill("b"), c.fill("c"), c.fill("d")) // more than a shard keeps unasked
+			}
+		}
+	})
+}
+
 // A copy of the source still has the keys that it has given away.
 func TestAnIncompleteDumpHasMovedKeysOnce(t *testing.T) {
 	t.Parallel()
@@ -122,8 +140,25 @@ func TestAnIncompleteDumpHasMovedKeysOnce(t *testing.T) {
 	for slices.ContainsFunc(c.Node(0).Status(t.Context()), func(s server.ReplicaState) bool { return s.Role.Serving }) {
 		time.Sleep(10 * time.Millisecond)
 	}
-	if _, s := c.dump(true, "b", nil); len(s.Incomplete) != 2 {
+	if _, s := c.dump(true, "b", nil); len(s.Incomplete) != 2 || s.Incomplete[1].Slots != "" {
 		t.Errorf("the incomplete shards are %v", s.Incomplete)
+	}
+}
+
+// The only copy of the target is from before the move. It lacks keys that are older than itself.
+func TestAnIncompleteDumpNamesTheSlotsThatItLacks(t *testing.T) {
+	t.Parallel()
+	c := startWith(t, local.Config{Nodes: 3, Shards: 2, Durability: server.Async})
+	c.must(c.fill("a"))
+	c.Kill(2)
+	c.must(c.Rebalance(t.Context(), 1))
+	c.dump(false, "a", nil)
+	c.Kill(0)
+	c.Kill(1)
+	c.must(c.StartNode(t.Context(), 2))
+	s, err := (&Dump{DB: c.db, Timeout: time.Minute, Incomplete: true, Progress: io.Discard}).To(t.Context(), io.Discard)
+	if err != nil || len(s.Incomplete) == 0 || s.Incomplete[0].Slots != "0-16383" {
+		t.Errorf("%d keys, and the incomplete shards are %v: %v", s.Pairs, s.Incomplete, err)
 	}
 }
 

@@ -153,10 +153,10 @@ func (r *Reader) frame() (kind byte, body []byte, err error) {
 		return 0, nil, err
 	}
 	length := binary.LittleEndian.Uint32(head[:])
-	if length > maxBody && r.offset == 0 {
+	if length > maxHead && r.offset == 0 {
 		return 0, nil, damaged("it does not begin with the head of a dump")
 	}
-	if length > maxBody {
+	if length > maxBody && r.offset > 0 {
 		return 0, nil, damaged("the frame at byte %d has %d bytes, and the limit is %d", r.offset, length, maxBody)
 	}
 	rest := make([]byte, int(length)+sumBytes)

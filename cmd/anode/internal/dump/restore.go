@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/slots"
-	"github.com/anodekv/anode/internal/users/link"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -46,6 +46,8 @@ type Restore struct {
 	// Resume allows keys that exist with the value of the dump.
 	Resume   bool
 	Progress io.Writer
+	// Flags are further ones for the command that continues the restore, each followed by a space.
+	Flags string
 
 	mu     sync.Mutex
 	counts Counts
@@ -101,7 +103,7 @@ func (r *Restore) check(ctx context.Context) (slots.Set, error) {
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
 // accepted loss, a shard takes back those that it had released and that nobody has taken.
 func (r *Restore) awaitOwners(ctx context.Context) error {
-	if !hasMoved(link.Layout(r.DB)) {
+	if !hasMoved(link.Client(r.DB).Layout()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
@@ -123,7 +125,7 @@ func hasMoved(l *slots.Layout) bool {
 
 // slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
-	l := link.Layout(r.DB)
+	l := link.Client(r.DB).Layout()
 	owned, all, owners := l.Fact(wire.GroupID(id)).Slots, uint32(l.Shards()), countOwners(l)
 	resharded := all != l.Founding().Shards || hasMoved(l)
 	switch {
@@ -167,13 +169,13 @@ func (r *Restore) interrupted(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}
-	again := "anode restore --resume " + r.File.name
+	again := "anode restore --resume " + r.Flags + r.File.name
 	if r.Shard != nil {
-		again = fmt.Sprintf("anode restore --shard %d %s", *r.Shard, r.File.name)
+		again = fmt.Sprintf("anode restore --shard %d %s", *r.Shard, r.Flags+r.File.name)
 	}
 	// The error is not wrapped: an unknown outcome of a batch does not matter, because the next
 	// restore finds out.
-	return fmt.Errorf("%s: %v\nHint: keep Redis servers stopped until the restore has ended\nHint: to continue, run: %s", progress, err, again)
+	return fmt.Errorf("%s: %v\nHint: let no clients in until the restore has ended\nHint: to continue, run: %s", progress, err, again)
 }
 
 // conflictError means that a key has another value than in the dump.

@@ -15,12 +15,8 @@ import (
 // unreservedHead is the first byte of such a head: a MessagePack array of five elements.
 const unreservedHead = 0x95
 
-// redisMagic begins the values that the Redis server does not take for plain strings. It stores a
-// string that begins like this behind redisString.
-const (
-	redisMagic  = "\x00\xffA"
-	redisString = redisMagic + "v"
-)
+// redisString is what the Redis server puts before a string that begins with rootMagic.
+const redisString = rootMagic + "v"
 
 // Unreserved counts the pairs of an earlier dump that the Redis encoding affects.
 type Unreserved struct {
@@ -41,14 +37,14 @@ func (u *Unreserved) Warnings() (all []string) {
 	}
 	if u.Values > 0 {
 		all = append(all, fmt.Sprintf("warning: %d values begin with %q, such as that of key %.64q. They are restored as they are, "+
-			"but the Redis server can take them for its own encoding: do not read them with Redis clients", u.Values, redisMagic, u.FirstValue))
+			"but the Redis server can take them for its own encoding: do not read them with Redis clients", u.Values, rootMagic, u.FirstValue))
 	}
 	return all
 }
 
 // convert returns a pair of an earlier dump as it has to be stored.
 func (u *Unreserved) convert(key, value []byte) (storedKey, storedValue []byte, err error) {
-	likeRedis := len(value) > len(redisMagic) && bytes.HasPrefix(value, []byte(redisMagic))
+	likeRedis := len(value) > len(rootMagic) && bytes.HasPrefix(value, []byte(rootMagic))
 	if len(key) == 0 || key[0] != 0 {
 		if likeRedis {
 			u.Values, u.FirstValue = u.Values+1, cmp.Or(u.FirstValue, string(key))

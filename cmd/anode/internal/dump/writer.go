@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
@@ -11,12 +10,13 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
-// Writer writes a dump, with one block in memory.
+// Writer writes a dump, with two blocks in memory.
 type Writer struct {
 	out     io.Writer
 	sum     hash.Hash
@@ -25,24 +25,30 @@ type Writer struct {
 	block   block
 	expires []txn.Timestamp // of the keys in the block
 	bytes   int             // of the block
+	data    []byte          // has the keys and values of the block
 	last    []byte
-	buf     []byte
+	// buf is the last frame, and spare the one before. hashing waits until sum has them: the hash
+	// takes longer than all else, so it runs beside the next block.
+	buf, spare []byte
+	hashing    sync.WaitGroup
 }
 
-// Write writes a whole dump, with the pairs that fill adds.
+// Write writes a whole dump, with the pairs that fill adds. If to is nil, it only checks and counts
+// them, and the summary has no Sum.
 func Write(to io.Writer, h Head, fill func(*Writer) error) (s Summary, err error) {
-	out := bufio.NewWriterSize(to, 1<<20)
-	w, err := NewWriter(out, h)
+	if to == nil {
+		w := &Writer{}
+		err := fill(w)
+		return Summary{Head: h, Count: w.count}, err
+	}
+	w, err := NewWriter(to, h)
 	if err != nil {
 		return s, err
 	}
 	if err := fill(w); err != nil {
 		return s, err
 	}
-	if s, err = w.Close(); err != nil {
-		return s, err
-	}
-	return s, out.Flush()
+	return w.Close()
 }
 
 // NewWriter writes the head. It sets the fields Magic and Version.
@@ -61,11 +67,14 @@ func (w *Writer) Add(key, value []byte, expires txn.Timestamp) error {
 	case w.count.Pairs > 0 && bytes.Compare(key, w.last) <= 0:
 		return errors.New("keys are not in ascending order")
 	}
-	w.block.Keys = append(w.block.Keys, bytes.Clone(key))
-	w.block.Values = append(w.block.Values, append([]byte{}, value...))
-	w.expires = append(w.expires, expires)
-	w.last = w.block.Keys[len(w.block.Keys)-1]
+	w.last = append(w.last[:0], key...)
 	w.count.add(key, value)
+	if w.out == nil {
+		return nil
+	}
+	w.block.Keys = append(w.block.Keys, w.hold(key))
+	w.block.Values = append(w.block.Values, w.hold(value))
+	w.expires = append(w.expires, expires)
 	const perPairBytes = 24 // more than MessagePack adds
 	if w.bytes += len(key) + len(value) + perPairBytes; w.bytes < blockBytes {
 		return nil
@@ -73,16 +82,28 @@ func (w *Writer) Add(key, value []byte, expires txn.Timestamp) error {
 	return w.flush()
 }
 
+// hold returns a copy that is valid until the block is written.
+func (w *Writer) hold(b []byte) []byte {
+	w.data = append(w.data, b...)
+	return w.data[len(w.data)-len(b):]
+}
+
 func (w *Writer) flush() error {
 	if len(w.block.Keys) == 0 {
 		return nil
 	}
-	kind, body := kindBlock, any(&w.block)
-	if slices.Max(w.expires) > 0 {
-		kind, body = kindExpiring, &expiringBlock{w.block, w.expires}
+	b := w.begin(kindBlock)
+	expiring := slices.Max(w.expires) > 0
+	if expiring {
+		b = wire.AppendStruct(w.begin(kindExpiring), 2)
 	}
-	err := w.frame(kind, body)
-	w.block, w.expires, w.bytes = block{}, w.expires[:0], 0
+	b = wire.AppendList(wire.AppendStruct(b, 2), w.block.Keys, wire.AppendElem)
+	b = wire.AppendList(b, w.block.Values, wire.AppendElem)
+	if expiring {
+		b = wire.AppendList(b, w.expires, func(b []byte, t *txn.Timestamp) []byte { return wire.AppendInt(b, int64(*t)) })
+	}
+	err := w.finish(b)
+	w.block, w.expires, w.data, w.bytes = block{w.block.Keys[:0], w.block.Values[:0]}, w.expires[:0], w.data[:0], 0
 	return err
 }
 
@@ -91,17 +112,25 @@ func (w *Writer) Close() (Summary, error) {
 	if err := w.flush(); err != nil {
 		return Summary{}, err
 	}
+	w.hashing.Wait()
 	s := Summary{Head: w.head, Count: w.count, Sum: [sha256.Size]byte(w.sum.Sum(nil))}
 	return s, w.frame(kindEnd, &end{w.count, s.Sum[:]})
 }
 
 func (w *Writer) frame(kind byte, body any) error {
-	b := append(w.buf[:0], 0, 0, 0, 0, kind)
-	b = wire.AppendValue(b, body)
+	return w.finish(wire.AppendValue(w.begin(kind), body))
+}
+
+// begin returns the head of the next frame, to which its body is appended.
+func (w *Writer) begin(kind byte) []byte { return append(w.spare[:0], 0, 0, 0, 0, kind) }
+
+// finish completes a frame, and writes it.
+func (w *Writer) finish(b []byte) error {
 	binary.LittleEndian.PutUint32(b, uint32(len(b)-headBytes))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-	w.buf = b
-	w.sum.Write(b)
+	w.hashing.Wait()
+	w.buf, w.spare = b, w.buf
+	w.hashing.Go(func() { w.sum.Write(b) })
 	if _, err := w.out.Write(b); err != nil {
 		return fmt.Errorf("write the dump: %w", err)
 	}

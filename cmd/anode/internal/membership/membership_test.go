@@ -11,10 +11,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // world is a cluster whose nodes are named by letters. The first member of a shard that runs leads
@@ -27,12 +27,12 @@ type world struct {
 }
 
 func newWorld(nodes string, shards ...string) *world {
-	top := shard.Topology{Cluster: 1, Map: shard.NewMap(uint32(len(shards)))}
+	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(len(shards)))}
 	for _, name := range strings.Split(nodes, "") {
-		top.Nodes = append(top.Nodes, shard.Node{Name: name, Host: name, Port: 7000})
+		top.Nodes = append(top.Nodes, topology.Node{Name: name, Host: name, Port: 7000})
 	}
 	for _, members := range shards {
-		top.Groups = append(top.Groups, shard.Group{Members: strings.Split(members, "")})
+		top.Groups = append(top.Groups, topology.Group{Members: strings.Split(members, "")})
 	}
 	return &world{Directory: directory.New(&top), edit: map[string]func(*client.NodeStatus){}}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -169,7 +169,7 @@ func (s State) named(q Request) (names []string, err error) {
 			if meant := words.Nearest(name, known); meant != "" && len(name) > 3 { // n7 is no misspelled n1
 				hint = fmt.Sprintf("; do you mean %s?", meant)
 			}
-			return nil, fmt.Errorf("the cluster has no node %q: its nodes are %s%s", name, overview.List(overview.Sorted(known)), hint)
+			return nil, fmt.Errorf("the cluster has no node %q: its nodes are %s%s", name, nodeList(known), hint)
 		case n.Removed && s.replicas(name) == 0 && q.Action == Remove:
 		case n.Removed && s.replicas(name) == 0:
 			return nil, fmt.Errorf("%s was removed: to use the name again, start a node with it and an empty data directory", name)
@@ -233,11 +233,11 @@ func (s State) pairZones(members, wanted []string) {
 func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []string) error {
 	text := fmt.Sprintf("%d replicas need %[1]d nodes, and the plan would have %d", e.Replicas, len(e.Nodes))
 	if len(e.Nodes) > 0 {
-		text += ": " + overview.List(overview.Sorted(e.Nodes))
+		text += ": " + nodeList(e.Nodes)
 	}
 	hints := []string{"add a node with 'anode serve --join'"}
 	if len(down) > 0 {
-		hints = append(hints, "start "+overview.List(overview.Sorted(down)))
+		hints = append(hints, "start "+nodeList(down))
 	}
 	if len(drained) > 0 {
 		hints = append(hints, "run 'anode node undrain "+strings.Join(overview.Sorted(drained), " ")+"'")

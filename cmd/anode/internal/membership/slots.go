@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

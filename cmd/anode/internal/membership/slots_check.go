@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/slots"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -119,7 +119,7 @@ func growByPlan(d *directory.Directory) {
 // Port is where a node is to listen for a shard.
 type Port struct {
 	Node  string
-	Shard shard.ID
+	Shard topology.ID
 	Addr  netip.AddrPort
 }
 
@@ -128,7 +128,7 @@ func (p *Proposal) NewPorts(d *directory.Directory) (ports []Port) {
 	for g := max(len(d.Shards), len(d.Plan.Slots)); g < len(p.Plan.Slots); g++ {
 		for _, name := range p.Plan.Members[g] {
 			if n, _ := d.Node(name); n.IP.IsValid() {
-				ports = append(ports, Port{name, shard.ID(g), netip.AddrPortFrom(n.IP, n.Node().ReplicaPort(shard.ID(g)))})
+				ports = append(ports, Port{name, topology.ID(g), netip.AddrPortFrom(n.IP, n.Node().ReplicaPort(topology.ID(g)))})
 			}
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // joined is [world] with a fourth node that has no replicas.
 func joined() *client.ClusterStatus {
 	s := world()
-	s.Topology.Nodes = append(s.Topology.Nodes, shard.Node{Name: "n4", Host: "10.0.0.4", Port: 7000})
+	s.Topology.Nodes = append(s.Topology.Nodes, topology.Node{Name: "n4", Host: "10.0.0.4", Port: 7000})
 	s.Nodes = append(s.Nodes, client.NodeStatus{Node: &status.Node{Name: "n4"}})
 	everyNode(s, func(n *status.Node) { n.Level, n.DiskFree = 9, 5e9 })
 	for g := range 2 {

@@ -3,6 +3,9 @@ package overview
 import (
 	"strings"
 	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/status"
 )
 
 func TestNodesWithDifferentDurability(t *testing.T) {
@@ -20,6 +23,34 @@ func TestNodesWithDifferentDurability(t *testing.T) {
 		_, got, _ := strings.Cut(strings.Join(New(s).Lines(false, 0), "\n"), "durability:")
 		if got = strings.TrimSpace(got); got != want {
 			t.Errorf("%s: %q, want %q", durabilities, got, want)
+		}
+	}
+}
+
+func TestNodesWithDifferentLossWindows(t *testing.T) {
+	s := world()
+	s.Nodes[0].LossWindow, s.Nodes[1].LossWindow = 100*wire.Millisecond, wire.Second
+	if got := New(s).durabilityLine(); !strings.HasPrefix(got, "loss-window 100ms at n1; loss-window 1s at n2; give all") {
+		t.Error(got)
+	}
+}
+
+func TestDoubtfulZones(t *testing.T) {
+	for zones, want := range map[string]string{
+		"a,b,c":             "",
+		",,":                "",
+		"a,b,":              "n3 has no zone",
+		"rack-1,b,Rack1":    `"Rack1" and "rack-1" count as two zones`,
+		"rack1,rack2,rack3": "",
+	} {
+		s := world()
+		for i, zone := range strings.Split(zones, ",") {
+			if zone != "" {
+				s.Nodes[i].Zones = []status.Zone{{Name: zone, Nodes: []string{s.Topology.Nodes[i].Name}}}
+			}
+		}
+		if got := strings.Join(New(s).zoneDoubts(), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", zones, got, want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/status"
@@ -77,22 +78,24 @@ func (c *Cluster) zones() (all []Zone) {
 }
 
 // stoppedWithout returns the shards that serve now, and would not without some nodes.
-func (c *Cluster) stoppedWithout(nodes []string) (stops []uint32) {
-	for i := range c.Shards {
-		if s := &c.Shards[i]; s.Serves() && !s.servesWithout(nodes) {
-			stops = append(stops, s.Shard)
-		}
-	}
-	return stops
+func (c *Cluster) stoppedWithout(nodes []string) []uint32 {
+	return c.which(func(s *Shard) bool { return s.Serves() && !s.servesWithout(nodes) })
 }
 
 // durabilityLine says which nodes have which durability, if they differ. Otherwise it is empty.
 func (c *Cluster) durabilityLine() string {
-	nodes := map[string][]string{}
+	nodes, windows := map[string][]string{}, map[string][]string{}
 	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Error == "" && n.report.Durability != "" {
+		n := &c.Nodes[i]
+		if n.Error == "" && n.report.Durability != "" {
 			nodes[n.report.Durability] = append(nodes[n.report.Durability], n.Node)
 		}
+		if window := fmt.Sprint("loss-window ", time.Duration(n.report.LossWindow)); n.report.LossWindow != 0 {
+			windows[window] = append(windows[window], n.Node)
+		}
+	}
+	if len(nodes) < 2 {
+		nodes = windows
 	}
 	if len(nodes) < 2 {
 		return ""
@@ -129,6 +132,29 @@ func (c *Cluster) zoneLines() (lines []string) {
 	}
 	if len(lines) == 0 && len(c.Zones) > 0 && !slices.ContainsFunc(c.Shards, func(s Shard) bool { return !s.Serves() }) {
 		return []string{"every shard survives the loss of any one zone"}
+	}
+	return lines
+}
+
+// zoneDoubts names what looks like a mistake in the zones. It would make the loss of one seem
+// harmless.
+func (c *Cluster) zoneDoubts() (lines []string) {
+	var without []string
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; len(c.Zones) > 0 && n.Zone == "" && !n.retired() {
+			without = append(without, n.Node)
+		}
+	}
+	if len(without) > 0 {
+		lines = append(lines, fmt.Sprintf("%s %s no zone, which counts as one of its own: set zone", List(Sorted(without)), Plural(len(without), "has", "have")))
+	}
+	plain := strings.NewReplacer("-", "", "_", "", " ", "", ".", "").Replace
+	for i, a := range c.Zones {
+		for _, b := range c.Zones[i+1:] {
+			if strings.EqualFold(plain(a.Zone), plain(b.Zone)) {
+				lines = append(lines, fmt.Sprintf("%q and %q count as two zones: if they are one, write it in the same way", a.Zone, b.Zone))
+			}
+		}
 	}
 	return lines
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Problem is a problem that nodes report, or that a node does not answer.
@@ -38,7 +38,10 @@ func (c *Cluster) problems() []Problem {
 				(p.Cause == string(admin.CauseSilent) || p.Cause == string(admin.CauseWrongKey)) {
 				continue // see silentNode
 			}
-			if p.Cause == string(admin.CauseNoQuorum) && c.allSilent(n, shard.ID(p.Shard)) {
+			if p.Cause == string(admin.CauseSilent) && c.differs(p.Member, topology.ID(p.Shard)) {
+				continue // it is silent on purpose, and says so
+			}
+			if p.Cause == string(admin.CauseNoQuorum) && c.allSilent(n, topology.ID(p.Shard)) {
 				continue // the table says it, and why
 			}
 			cause := admin.Cause(p.Cause)
@@ -75,8 +78,14 @@ func (c *Cluster) silent(name string) bool {
 	})
 }
 
+// differs reports whether a node says that its replica of a shard has other data than the others.
+func (c *Cluster) differs(name string, g topology.ID) bool {
+	n := c.Node(name)
+	return n != nil && n.statusOf(g) == "differs"
+}
+
 // allSilent reports whether nobody answers from the nodes that a replica misses.
-func (c *Cluster) allSilent(n *Node, g shard.ID) bool {
+func (c *Cluster) allSilent(n *Node, g topology.ID) bool {
 	r := n.replica(g)
 	if r == nil {
 		return false

@@ -134,6 +134,9 @@ func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 	for _, text := range c.zoneLines() {
 		add("", "zones:", text)
 	}
+	for _, text := range c.zoneDoubts() {
+		add(severityColours[admin.Warning], "zones:", text)
+	}
 	if text := c.durabilityLine(); text != "" {
 		add(severityColours[admin.Warning], "durability:", text)
 	}

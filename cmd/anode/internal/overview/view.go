@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // State says whether a shard serves.
@@ -131,6 +131,8 @@ const (
 	badDisk   = "disk"    // its disk fails or is too slow, so that it acknowledges nothing
 	starting  = "starting"
 	unknown   = "unknown"
+	// recovering is reported by nodes.
+	recovering = "recovering"
 )
 
 // New judges the reports of the nodes.
@@ -141,7 +143,7 @@ func New(s *client.ClusterStatus) *Cluster {
 	}
 	for g, group := range s.Topology.Groups {
 		if len(group.Members) > 0 { // or it is removed
-			c.Shards = append(c.Shards, c.shard(shard.ID(g), group.Members))
+			c.Shards = append(c.Shards, c.shard(topology.ID(g), group.Members))
 		}
 	}
 	c.place(c.latest())
@@ -161,7 +163,7 @@ func (c *Cluster) Elects() bool {
 		slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Cause == admin.CauseElecting })
 }
 
-func newNode(at shard.Node, r client.NodeStatus) Node {
+func newNode(at topology.Node, r client.NodeStatus) Node {
 	r.Node = cmp.Or(r.Node, &status.Node{})
 	n := Node{Node: at.Name, report: r}
 	if at.Host != (directory.Node{Name: at.Name, Displaced: true}).Node().Host {
@@ -194,7 +196,7 @@ func (c *Cluster) Node(name string) *Node {
 }
 
 // replica returns what a node reports about its replica of a shard, or nil.
-func (n *Node) replica(g shard.ID) *status.Replica {
+func (n *Node) replica(g topology.ID) *status.Replica {
 	i := slices.IndexFunc(n.report.Replicas, func(r status.Replica) bool {
 		return r.Shard == uint32(g)
 	})
@@ -205,7 +207,7 @@ func (n *Node) replica(g shard.ID) *status.Replica {
 }
 
 // newest returns the report about a shard with the latest view, or nil.
-func (c *Cluster) newest(g shard.ID) (newest *status.Replica) {
+func (c *Cluster) newest(g topology.ID) (newest *status.Replica) {
 	for i := range c.Nodes {
 		r := c.Nodes[i].replica(g)
 		if r != nil && (newest == nil || r.View > newest.View || r.View == newest.View && r.Serving) {
@@ -217,7 +219,7 @@ func (c *Cluster) newest(g shard.ID) (newest *status.Replica) {
 
 // shard judges a shard. The reports are from other moments than the topology. Those of the latest
 // view name the members, because they refer to them by number.
-func (c *Cluster) shard(g shard.ID, members []string) Shard {
+func (c *Cluster) shard(g topology.ID, members []string) Shard {
 	s, newest := Shard{Shard: uint32(g), State: Unknown}, c.newest(g)
 	if newest != nil && len(newest.Members) > 0 && !slices.ContainsFunc(newest.Members, func(name string) bool { return c.Node(name) == nil }) {
 		members = newest.Members
@@ -284,12 +286,12 @@ func (c *Cluster) takesOver(s *Shard, newest *status.Replica) bool {
 	if int(newest.Leader) >= len(s.Replicas) || !s.Replicas[newest.Leader].TakesPart() {
 		return false
 	}
-	own := c.Node(s.Replicas[newest.Leader].Node).replica(shard.ID(s.Shard))
+	own := c.Node(s.Replicas[newest.Leader].Node).replica(topology.ID(s.Shard))
 	return own == nil || own.View < newest.View || len(newest.Change.Wanted) > 0
 }
 
 // statusOf returns the status of a replica by what its own node reports.
-func (n *Node) statusOf(g shard.ID) string {
+func (n *Node) statusOf(g topology.ID) string {
 	r, l := n.replica(g), n.learner(uint32(g))
 	switch {
 	case errors.Is(n.report.Err, client.ErrSilent):
@@ -311,21 +313,19 @@ func (n *Node) statusOf(g shard.ID) string {
 
 // serves judges a shard that has a leader, by what the leader knows of the others. A replica whose
 // disk does not keep up takes part, but does not help if another one fails. The same goes for one
-// whose node is silent: its leader notices that later than this program.
+// whose node is silent or says that it takes no part: its leader notices that later than this
+// program.
 func (s *Shard) serves(c *Cluster) {
 	s.State, s.Keys, s.Bytes = OK, s.leading.Keys, s.leading.Bytes
-	s.Survives = wire.MaxFailures(len(s.Replicas)) - len(s.leading.Missing)
+	s.Survives = max(0, wire.MaxFailures(len(s.Replicas))-len(s.leading.Missing))
 	for i := range s.Replicas {
 		r := &s.Replicas[i]
 		missing := slices.IndexFunc(s.leading.Missing, func(m status.Member) bool {
 			return int(m.Replica) == i
 		})
 		switch {
-		case missing < 0 && r.Status == takesPart && c.Node(r.Node).diskFails(s.Shard):
+		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).diskFails(s.Shard):
 			r.Status = badDisk
-			fallthrough
-		case missing < 0 && r.Status == silent:
-			s.State, s.Survives = Degraded, max(0, s.Survives-1)
 		case missing < 0:
 		case s.leading.Missing[missing].Status != silent:
 			r.Status = s.leading.Missing[missing].Status
@@ -335,6 +335,8 @@ func (s *Shard) serves(c *Cluster) {
 		if missing >= 0 {
 			s.State = Degraded
 			s.Seconds = max(s.Seconds, seconds(s.leading.Missing[missing].For))
+		} else if r.Status != takesPart && r.Status != unknown {
+			s.State, s.Survives = Degraded, max(0, s.Survives-1)
 		}
 	}
 }
@@ -353,7 +355,7 @@ func closes(p *status.Problem) bool {
 }
 
 // worst returns the worst problem of a shard that its members report.
-func (c *Cluster) worst(g shard.ID, members []string) (worst *status.Problem) {
+func (c *Cluster) worst(g topology.ID, members []string) (worst *status.Problem) {
 	rank := func(p *status.Problem) int {
 		if closes(p) {
 			return math.MaxInt

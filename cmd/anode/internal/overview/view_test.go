@@ -11,16 +11,16 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // world returns what three healthy nodes with two shards report. n1 leads both.
 func world() *client.ClusterStatus {
-	s := &client.ClusterStatus{Topology: shard.Topology{Cluster: 7, Map: shard.NewMap(2)}}
+	s := &client.ClusterStatus{Topology: topology.Topology{Cluster: 7, Map: topology.NewMap(2)}}
 	for i := 1; i <= 3; i++ {
 		name := fmt.Sprint("n", i)
-		s.Topology.Nodes = append(s.Topology.Nodes, shard.Node{Name: name})
+		s.Topology.Nodes = append(s.Topology.Nodes, topology.Node{Name: name})
 		n := &status.Node{Name: name, Durability: "async"}
 		for g := range 2 {
 			n.Replicas = append(n.Replicas, status.Replica{Shard: uint32(g), Status: "normal",
@@ -29,7 +29,7 @@ func world() *client.ClusterStatus {
 		s.Nodes = append(s.Nodes, client.NodeStatus{Node: n})
 	}
 	for range 2 {
-		s.Topology.Groups = append(s.Topology.Groups, shard.Group{Members: []string{"n1", "n2", "n3"}})
+		s.Topology.Groups = append(s.Topology.Groups, topology.Group{Members: []string{"n1", "n2", "n3"}})
 	}
 	return s
 }

@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/hosts"
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/shard"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // Dir is where the unit looks for its files.
@@ -36,6 +36,7 @@ node: %q
 join: %q
 data-dir: /var/lib/anode
 key-file: /etc/anode/keys
+encryption: required
 `
 
 // Host is what an operator has said about this host. It has either Hosts or Join.
@@ -59,7 +60,9 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 		return false, err
 	}
 	file, keys := filepath.Join(dir, "anode.yaml"), filepath.Join(dir, "keys")
-	if present, err := os.ReadFile(file); err == nil && string(present) != text {
+	if present, err := os.ReadFile(file); err == nil && sameSettings(string(present), text) {
+		text = string(present)
+	} else if err == nil {
 		return false, fmt.Errorf("%s exists, and has other settings\nHint: edit it, or delete it and repeat the command. "+
 			"If the node runs already, it then needs 'systemctl restart --no-block anode'", file)
 	}
@@ -79,7 +82,7 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 			return false, err
 		}
 	}
-	if err := errors.Join(create(stagedFile, text, 0o644), os.Chown(usedKeys, os.Geteuid(), group), os.Chmod(usedKeys, 0o640)); err != nil {
+	if err := errors.Join(fsync.File{Path: stagedFile, Shared: true}.Replace([]byte(text)), os.Chown(usedKeys, os.Geteuid(), group), os.Chmod(usedKeys, 0o640)); err != nil {
 		return false, err
 	}
 	settings, err := config.LoadNode(stagedFile, map[string]string{"node": h.Node, "key-file": usedKeys})
@@ -95,26 +98,34 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 	return newKeys, errors.Join(os.Rename(usedKeys, keys), os.Rename(stagedFile, file), fsync.Dir(dir))
 }
 
+// sameSettings compares two files without their comments. Earlier versions wrote no encryption for
+// a node that joins.
+func sameSettings(present, wanted string) bool {
+	have, unread := config.JSON(present)
+	want, _ := config.JSON(wanted) // this package has written it
+	return unread == nil && (have == want || strings.Contains(have, `"join":`) && have == strings.Replace(want, `"encryption":"required",`, "", 1))
+}
+
 // createKeys writes new keys on the first host only. Hosts with different keys would wait for each
 // other for ever.
 func (h *Host) createKeys(path, dir string) error {
 	if h.Join != "" || h.Node != "n1" {
 		return fmt.Errorf("%s/keys is missing, and all nodes need the same keys\nHint: copy them from a host that is set up: %s", dir, h.CopyKeys())
 	}
-	keys := access.NewKeys()
-	return create(path, fmt.Sprintf("replica: %x\nclient: %x\n", keys.Replica, keys.Client), 0o600)
+	keys := keyfile.NewKeys()
+	return fsync.File{Path: path}.Replace(fmt.Appendf(nil, "replica: %x\nclient: %x\n", keys.Replica, keys.Client))
 }
 
 // listening returns one of the nodes that accept a connection. Then the first host is being
 // installed again, and new keys would lock it out.
-func listening(ctx context.Context, nodes []shard.Node) (shard.Node, bool) {
+func listening(ctx context.Context, nodes []topology.Node) (topology.Node, bool) {
 	for _, n := range nodes {
 		if conn, err := dial(ctx, "tcp", net.JoinHostPort(n.Host, fmt.Sprint(n.Port))); err == nil {
 			_ = conn.Close() // nothing was sent
 			return n, true
 		}
 	}
-	return shard.Node{}, false
+	return topology.Node{}, false
 }
 
 // CopyKeys returns a command with which other hosts get the keys.
@@ -183,13 +194,4 @@ func findNode(ctx context.Context, all []string) (string, error) {
 			len(own), strings.Join(all, ", "))
 	}
 	return own[0], nil
-}
-
-func create(path, text string, mode fs.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	return errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
 }

@@ -72,7 +72,7 @@ func TestHostsGetTheKeysOfTheFirst(t *testing.T) {
 			keys = now
 		}
 		s, err := config.LoadNode(dir+"/anode.yaml", map[string]string{"key-file": dir + "/keys", "data-dir": dir})
-		if c := s.Server; err != nil || c.Name != h.Node || c.Zone != h.Zone || h.Join == "" && c.Encryption != wire.EncryptionRequired {
+		if c := s.Server; err != nil || c.Name != h.Node || c.Zone != h.Zone || c.Encryption != wire.EncryptionRequired {
 			t.Errorf("%s: node %q, zone %q, %v, %v", h.Node, c.Name, c.Zone, c.Encryption, err)
 		}
 		h.Zone = "other"

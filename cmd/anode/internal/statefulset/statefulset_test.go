@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/directory"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 )
 
 func TestOnlyPodsOfTheSetAreChanged(t *testing.T) {
@@ -63,6 +64,8 @@ func TestPending(t *testing.T) {
 
 func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
 	d := directory.Directory{Shards: []directory.Shard{{Members: []string{"db-3"}}}, Plan: directory.Plan{Drained: []string{"db-3", "db-4"}}}
+	d.Shards = append(d.Shards, directory.Shard{ID: 1, Members: []string{"db-4"}})
+	d.AddSlots(slots.Fact{Shard: 1, Version: 1, Removed: true}) // it keeps its last members
 	for name, want := range map[string]bool{"db-3": false, "db-4": true, "db-5": false} {
 		dir, file := t.TempDir(), directory.File{Disk: 1, Name: name, Directory: d}
 		if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/directory"
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/txn/directory"
 )
 
 // asidePrefix begins the names of the subdirectories with the files of removed nodes.
@@ -57,6 +57,6 @@ func retired(dataDir string) bool {
 	}
 	file, err := directory.Decode(b)
 	own, _ := file.Directory.Node(file.Name)
-	member := slices.ContainsFunc(file.Directory.Shards, func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
+	member := slices.ContainsFunc(slices.Collect(file.Directory.Live()), func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
 	return err == nil && (own.Removed || !member && slices.Contains(file.Directory.Plan.Drained, file.Name))
 }

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // usage is the syntax of each verb.

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/anodekv/anode/internal/input"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // word is one word of a text.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 const (
@@ -41,7 +41,7 @@ func notify(state string) error {
 // restart goes on to the next node only then. Before and after that, the status of the unit is the
 // current reason. NotifyReady returns when ctx ends.
 func NotifyReady(ctx context.Context, log *slog.Logger, unready func() string) {
-	if os.Getenv("NOTIFY_SOCKET") == "" {
+	if !Supervises() {
 		return
 	}
 	tick := time.Tick(interval)
@@ -66,6 +66,9 @@ func NotifyReady(ctx context.Context, log *slog.Logger, unready func() string) {
 func NotifyStopping(wait time.Duration) {
 	_ = notify(fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", (wait + stopMargin).Microseconds()))
 }
+
+// Supervises reports whether the service manager waits for the state of this process.
+func Supervises() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
 // NotifyStatus sets the status of the unit, which `systemctl status` shows.
 func NotifyStatus(status string) { _ = notify("STATUS=" + status) }

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/fsync"
-	"github.com/anodekv/anode/internal/login"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/fsync"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -37,7 +37,7 @@ func NewCredentialFile(path string) (*CredentialFile, error) {
 		if !info.Mode().IsRegular() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
 			return nil, fmt.Errorf("%s is not a file of yours: remove it, or choose another --out", f.Pending())
 		}
-		keys, err := access.ReadKeys(f.Pending())
+		keys, err := keyfile.ReadKeys(f.Pending())
 		if err != nil {
 			return nil, fmt.Errorf("%w cannot be read: %v: delete the file", ErrPending, err)
 		}

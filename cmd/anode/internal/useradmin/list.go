@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/input"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 )
 

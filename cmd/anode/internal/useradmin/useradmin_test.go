@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/access"
-	"github.com/anodekv/anode/internal/login"
-	"github.com/anodekv/anode/internal/rights"
+	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/access/rights"
 )
 
 func credential(n byte) *login.Credential {
@@ -79,7 +79,7 @@ func interruption(dir string) string {
 	if err = errors.Join(err, again.Begin(), again.Finish()); err != nil || !changed.Supersedes(&r) {
 		return fmt.Sprintf("the repeated command writes %+v, %v", changed, err)
 	}
-	keys, err := access.ReadKeys(path)
+	keys, err := keyfile.ReadKeys(path)
 	if left, _ := os.ReadDir(dir); err != nil || login.IDOf(keys.Client) != r.ID || len(left) != 1 {
 		return fmt.Sprintf("the directory has %v, %v", left, err)
 	}
@@ -101,7 +101,7 @@ func overtaken(dir string) string {
 	if text, _ := os.ReadFile(path); string(text) != "mine" {
 		return "the file was overwritten"
 	}
-	_, lost := access.ReadKeys(f.Pending())
+	_, lost := keyfile.ReadKeys(f.Pending())
 	return cmp.Or(wrong(err, "the credential works, and is in "+f.Pending()), wrong(lost, ""))
 }
 

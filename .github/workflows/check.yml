@@ -1,0 +1,25 @@
+name: check
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged # the tests run in a user namespace
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linter compares with a release
+      - run: bash .ci/run check
+        env: # the checkout belongs to another user than the container's
+          GIT_CONFIG_COUNT: 1
+          GIT_CONFIG_KEY_0: safe.directory
+          GIT_CONFIG_VALUE_0: "*"

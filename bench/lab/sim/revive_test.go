@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// runRevival lets a proposal fail because of a write just before it. Then all hosts lose power, and
+// their disks have the proposal but not the write. With an even seed, it has several shards.
+func runRevival(seed int64) error {
+	_, err := runPowerLoss(seed, func(p *Plan) {
+		p.Hosts, p.Groups, p.Replicas, p.Crowd = 3, 2, 3, 0
+		p.Early, p.AwaitSync, p.Large, p.Kernel = true, false, false, KernelPlan{}
+	}, func(p *powerLoss) {
+		p.work(busyFor)
+		p.await(healing, p.ledger.hasCommit)
+		p.stopping, p.mortality = true, 0
+		p.await(healing, p.quiet)
+		winner, loser := p.clients[0], p.clients[1]
+		loser.crash() // a new client begins with proposals
+		insert := func(name string) {
+			a := loser.begin()
+			a.operate(name, txn.OpIfAbsent, "loser", "")
+			for i := 0; seed%2 == 0 && len(a.write) == 1; i++ {
+				if other := fmt.Sprint("o", i); !loser.sameShard([]string{name, other}) {
+					a.put(other, loser.unique())
+				}
+			}
+			a.commit()
+		}
+		put := func(key string) {
+			work := txn.Work{Writes: []txn.Write{{Key: []byte(key)}}}
+			winner.coord.CommitStamped(winner.now(), winner.await(func(coordinator.Completion) {}), work, nil)
+			winner.plan()
+		}
+		put("{k}session")
+		insert("{k}first")
+		p.wait(2 * lossWindow)
+		group := p.c.groups[p.c.groupOf([]byte("k"))]
+		for _, s := range group {
+			s.journal.hangs = true
+		}
+		put("k")
+		insert("k")
+		p.wait(lossWindow / 2)
+		for _, s := range group {
+			s.journal.write(1 + slices.IndexFunc(s.journal.waiting, func(w written) bool { return len(w.Proposals) > 0 }))
+			p.cutPower(s.host)
+			s.journal.hangs = false
+		}
+	})
+	return err
+}
+
+func TestAColdStartRevivesNoFailure(t *testing.T) {
+	for seed := range int64(4) {
+		if err := runRevival(seed); err != nil {
+			t.Error(err)
+		}
+	}
+}

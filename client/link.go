@@ -1,0 +1,17 @@
+package client
+
+import "github.com/anodekv/anode/internal/client/link"
+
+// These types have the methods that package link describes. Each holds only a pointer, so that it
+// becomes an interface without an allocation.
+type (
+	linkedClient struct{ *Client }
+	linkedTxn    struct{ *Txn }
+)
+
+func init() {
+	link.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) link.Cluster {
+		return linkedClient{db.(*Client)}
+	}
+	link.Txn = func(tx interface{ Sum(key string) int64 }) link.Transaction { return linkedTxn{tx.(*Txn)} }
+}

@@ -1,0 +1,228 @@
+package client
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+// maxAsking bounds the callers that wait for a turn at the leaders. The others wait in the client,
+// so that those who have their turn find room for their calls.
+const maxAsking = windowCalls / 2
+
+// ownTurn is the turn of a transaction, see package turn. It keeps its rank through all runs.
+type ownTurn struct {
+	turn.Request
+	c      *Client
+	began  time.Time // the transaction
+	layout *slots.Layout
+	// open means that the coordinator may have the turn, and insists that each read extends it.
+	open, insists bool
+	queued        bool // the last request has waited for another turn
+	// endsAt is when the present run loses its turn. waited is for how long it has waited for
+	// turns.
+	endsAt time.Time
+	waited time.Duration
+}
+
+// outerRank is the key of a context's value: the rank of the turn in which its function runs. A
+// call that the function makes on a Client must not wait for that turn.
+type outerRank struct{}
+
+// plan drops the keys of the turn, so that others can be added.
+func (o *ownTurn) plan(purpose turn.Purpose, length wire.Duration) {
+	o.Purpose, o.Parts, o.layout, o.insists = purpose, nil, o.c.layout(), false
+	o.endsAt = time.Now().Add(time.Duration(length))
+}
+
+// addKey adds a key that is stable, or written, or both.
+func (o *ownTurn) addKey(key string, stable, written bool) {
+	r := turn.Key([]byte(key))
+	if g, owned := o.layout.Of(r.Start); owned {
+		o.addAt(g, r, stable, written)
+	}
+}
+
+// addRange adds a stable range at the owners of some slots. A slot that moves has none.
+func (o *ownTurn) addRange(of slots.Set, r txn.Range, written bool) {
+	groups, _ := o.layout.Owners(of)
+	for _, g := range groups {
+		o.addAt(g, r, true, written)
+	}
+}
+
+func (o *ownTurn) addAt(g wire.GroupID, r txn.Range, stable, written bool) {
+	p := o.At(g)
+	if p.Granted = false; stable {
+		p.Stable = append(p.Stable, r)
+	}
+	if written {
+		p.Written = append(p.Written, r)
+	}
+}
+
+// addRun adds the keys of a run. Of its scans it adds what they have passed, or their whole ranges.
+func (o *ownTurn) addRun(t *Txn, whole bool) {
+	locks := !t.inOneShard()
+	var writes turn.Spans
+	for i := range t.entries {
+		e := &t.entries[i]
+		if o.addKey(e.key, e.read || locks, e.written); e.written && len(t.cursors) > 0 {
+			writes = append(writes, turn.Key([]byte(e.key)))
+		}
+	}
+	writes = turn.Join(writes)
+	for _, cur := range t.cursors {
+		for of, r := range cur.spans(whole) {
+			o.addRange(of, r, writes.Overlaps(turn.Spans{r}))
+		}
+	}
+}
+
+// covers reports whether a range is stable at the owners of some slots.
+func (o *ownTurn) covers(of slots.Set, r txn.Range) bool {
+	groups, err := o.layout.Owners(of)
+	return err == nil && !slices.ContainsFunc(groups, func(g wire.GroupID) bool {
+		p := o.Find(g)
+		return p == nil || !p.Stable.Contains(r)
+	})
+}
+
+// partOf returns the part at the owner of a key, or nil.
+func (o *ownTurn) partOf(key string) *turn.Part {
+	if g, owned := o.layout.Of([]byte(key)); owned {
+		return o.Find(g)
+	}
+	return nil
+}
+
+func (o *ownTurn) coversKey(key string) bool {
+	p := o.partOf(key)
+	return p != nil && p.Stable.Has([]byte(key))
+}
+
+// take waits for the turn. If it is not granted, it is not open afterwards. The error is nil then,
+// unless the context has ended: the transaction can do without a turn.
+func (o *ownTurn) take(ctx context.Context) error {
+	c, began := o.c, time.Now()
+	defer func() {
+		waited := time.Since(began)
+		o.waited, o.endsAt = o.waited+waited, o.endsAt.Add(waited)
+	}()
+	if o.Length = wire.Duration(o.endsAt.Sub(began)); len(o.Parts) == 0 || o.Length <= 0 {
+		o.end()
+		return nil
+	}
+	o.Compact()
+	outer, nested := ctx.Value(outerRank{}).(uint64)
+	if nested {
+		o.Rank = outer - 1
+	} else if o.Rank == 0 {
+		o.Rank = c.loop.rankAt(o.Parts[0].Group, wire.Time(o.began.Sub(c.loop.epoch)))
+	}
+	if !o.open && !nested {
+		select {
+		case c.asking <- struct{}{}:
+			defer func() { <-c.asking }()
+		case <-ctx.Done():
+		}
+	}
+	k := c.pool.getCall(callTurn)
+	k.layout, k.turn, o.open = o.layout, &o.Request, true
+	err := c.do(ctx, k, "commit", "")
+	if err == nil {
+		if k.result.Result != coordinator.ResultValues && ctx.Err() != nil {
+			err = c.loop.failureOf(ctx, k, "commit", "")
+		}
+		o.queued = k.result.Cause.Reason == txn.ReasonQueued
+		c.pool.putCall(k)
+	}
+	if !o.Granted() {
+		o.end()
+	}
+	return err
+}
+
+// rankAt returns the rank of a transaction that began at a time of the loop: that time by the
+// clocks of a shard. A random part keeps ranks apart where clocks count only microseconds.
+func (l *loop) rankAt(g wire.GroupID, began wire.Time) uint64 {
+	const spread = 1000
+	at, _ := l.placement.Load().clocks[g].at(began, 0)
+	return uint64(max(at, spread)) + rand.Uint64N(spread)
+}
+
+// end ends the turn if it is open.
+func (o *ownTurn) end() {
+	if !o.isOpen() {
+		return
+	}
+	o.open, o.insists = false, false
+	l := o.c.loop
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.over {
+		l.coord.EndTurn(o.Rank)
+		l.carryOut()
+	}
+}
+
+// isOpen reports whether there is an open turn. o may be nil.
+func (o *ownTurn) isOpen() bool { return o != nil && o.open }
+
+// beforeRead prepares a read of keys in a turn that insists, or at a held moment.
+func (t *Txn) beforeRead(ctx context.Context, keys []string) error {
+	o := t.turn
+	if t.held && slices.ContainsFunc(keys, func(key string) bool { return o.partOf(key) == nil }) {
+		t.leaveMoment()
+	}
+	if o == nil || !o.insists {
+		return nil
+	}
+	missing := slices.DeleteFunc(slices.Clone(keys), o.coversKey)
+	if len(missing) == 0 {
+		return nil
+	}
+	for _, key := range missing {
+		o.addKey(key, true, false)
+	}
+	return o.take(ctx)
+}
+
+// beforeScan is beforeRead for a cursor.
+func (t *Txn) beforeScan(ctx context.Context, cur *cursor) error {
+	o := t.turn
+	for of, r := range cur.spans(true) {
+		switch {
+		case !t.held && (o == nil || !o.insists) || o.covers(of, r):
+		case !t.held:
+			o.addRange(of, r, false)
+			return o.take(ctx)
+		default:
+			if groups, _ := o.layout.Owners(of); slices.ContainsFunc(groups, func(g wire.GroupID) bool { return o.Find(g) == nil }) {
+				t.leaveMoment()
+				cur.request.Time = 0
+			}
+		}
+	}
+	return nil
+}
+
+// inOneShard reports whether one shard has all keys and ranges of the transaction.
+func (t *Txn) inOneShard() bool {
+	var only []uint32
+	differs := func(g uint32) bool {
+		if only == nil {
+			only = []uint32{g}
+		}
+		return g != only[0]
+	}
+	return !slices.ContainsFunc(t.entries, func(e entry) bool { return differs(t.c.ShardOf(e.key)) }) &&
+		!slices.ContainsFunc(t.scanned(), func(p coordinator.Part) bool { return differs(uint32(p.Group)) })
+}

@@ -1,0 +1,116 @@
+//go:build linux
+
+package main_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// A backup and a dump bring the users of their time into a new cluster.
+func TestSlowUsersAreRestored(t *testing.T) {
+	t.Parallel()
+	in := t.TempDir() + "/"
+	var f *fleet
+	start := func() {
+		if f != nil {
+			succeeds(t, f.end("a", syscall.SIGTERM))
+		}
+		f = newFleet(t)
+		f.server = f.address(0)
+		f.write("a.yaml", fmt.Sprintf("{node: a, admin: 'off', data-dir: %s/a, key-file: %[1]s/keys, offload: 'off', encryption: required, "+
+			"cluster: 1, shards: 2, replicas: 1, nodes: [{name: a, host: %s, port: 7000}]}", f.dir, f.host))
+		f.running["a"], f.logs["a"] = serve(t, filepath.Join(f.dir, "a.yaml"))
+		f.healthy(1, 1)
+	}
+	start()
+	defer func() { _ = f.end("a", syscall.SIGTERM) }()
+	f.want(0, "", "put k v")
+	f.want(0, "", "dump --users "+in+"nobody")
+	f.want(0, "", "restore --check --users "+in+"nobody")
+	f.want(0, "", "user add shop --read k --out "+in+"shop.key")
+	f.want(0, "", "dump "+in+"plain")
+	var dumped struct{ Time string }
+	succeeds(t, json.Unmarshal([]byte(f.want(0, "", "dump -o json --users "+in+"dump")), &dumped))
+	f.want(0, "", "user revoke shop")
+	if _, errs, exit := run(t, "backup", "--config", filepath.Join(f.dir, "a.yaml"), in+"backup"); exit != 0 {
+		t.Fatal(errs)
+	}
+	shop := func(says string, args ...string) {
+		t.Helper()
+		if out, errs, _ := run(t, append(args, "--servers", f.server, "--key-file", in+"shop.key")...); !strings.Contains(out+errs, says) {
+			t.Fatalf("%v: %s%s, want %q", args, out, errs, says)
+		}
+	}
+	for _, from := range []string{in + "dump", in + "backup --at " + dumped.Time} {
+		start()
+		f.want(1, "was taken without --users", "restore --users "+in+"plain")
+		f.want(0, "the users are left out", "restore "+from)
+		f.want(0, "repeat all later revocations", "restore --resume --users "+from)
+		shop("v\n", "get", "k")
+		shop("may not write", "put", "k", "w")
+	}
+	f.want(0, "", "restore --resume --users "+in+"backup")
+	f.want(0, "", "restore --resume --users "+in+"dump") // it undoes no revocation that the cluster knows
+	shop("revoked", "get", "k")
+}
+
+// A backup needs no file of its node. It follows a change of the keys, and ends with the node.
+func TestSlowTheLifeOfABackupService(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	defer func() {
+		for name := range f.running {
+			_ = f.end(name, syscall.SIGTERM)
+		}
+	}()
+	f.start("n1", "a", 1)
+	f.healthy(1, 1)
+	into := filepath.Join(f.dir, "backup")
+	out, err := os.Create(into + ".log")
+	succeeds(t, err)
+	defer out.Close()
+	follower := daemon(t, out, "backup", "--data-dir", f.dir+"/data1", "--key-file", f.dir+"/keys", "--timeout", "2s", "--follow", into)
+	says := func(text string) {
+		await(t, "the backup says "+text, func() bool {
+			said, _ := os.ReadFile(out.Name())
+			return bytes.Contains(said, []byte(text))
+		})
+	}
+	says("backed up: 4 of 4 shards")
+
+	succeeds(t, f.end("n1", syscall.SIGTERM))
+	f.write("keys", strings.ReplaceAll(keyFile, clientHex, clientHex[2:]+"5a"))
+	f.running["n1"], f.logs["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"))
+	f.healthy(1, 1)
+	changed := time.Now()
+	await(t, "the metric shows a time after the change of the keys", func() bool {
+		since := time.Since(changed)
+		answer, err := http.Get("http://" + f.admin(11) + "/metrics")
+		succeeds(t, err)
+		defer answer.Body.Close()
+		text, _ := io.ReadAll(answer.Body)
+		_, rest, _ := strings.Cut(string(text), `anode_backup_age_seconds{mode="follow"}`)
+		var age float64
+		_, err = fmt.Sscan(rest, &age)
+		return err == nil && age+1 < since.Seconds()
+	})
+
+	for i := 2; i <= 4; i++ {
+		f.start(fmt.Sprint("n", i), "a", i)
+	}
+	f.healthy(4, 1)
+	f.want(0, "", "rebalance --replicas 3 --yes")
+	f.want(0, "removed", "node remove n1 --yes")
+	says("node n1 has left the cluster")
+	succeeds(t, follower.Wait())
+}

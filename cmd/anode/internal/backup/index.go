@@ -1,0 +1,68 @@
+package backup
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"hash/crc32"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/anodekv/anode/internal/base/fsync"
+)
+
+// indexFile has the index of a journal's backup, in its directory: a checksum, and JSON. Another
+// format needs another name.
+const indexFile = "index-1"
+
+// index is what reading a journal's log has shown. Its file only saves the time to read the log
+// again, so it may be missing, outdated or damaged.
+type index struct {
+	// Sizes are those of the segments that were read, by their positions.
+	Sizes map[uint64]int64
+	Runs  []*run
+}
+
+func readIndex(dir string) (x index) {
+	b, err := os.ReadFile(filepath.Join(dir, indexFile))
+	if err != nil || len(b) < crc32.Size {
+		return index{}
+	}
+	if text := b[crc32.Size:]; binary.LittleEndian.Uint32(b) != crc32.ChecksumIEEE(text) || json.Unmarshal(text, &x) != nil {
+		return index{}
+	}
+	return x
+}
+
+func (x *index) write(dir string) error {
+	text, err := json.Marshal(x)
+	if err != nil {
+		return err
+	}
+	sum := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(text))
+	return fsync.File{Path: filepath.Join(dir, indexFile), Unsynced: true}.Replace(append(sum, text...))
+}
+
+// compare reports whether the index is still valid for some segments: the oldest may be gone, and
+// the log may have grown at its end.
+func (x *index) compare(sizes map[uint64]int64) (valid, grown bool) {
+	if len(x.Sizes) == 0 {
+		return false, true
+	}
+	first, last := slices.Min(slices.Collect(maps.Keys(sizes))), slices.Max(slices.Collect(maps.Keys(x.Sizes)))
+	for position, size := range x.Sizes {
+		if position >= first && sizes[position] < size {
+			return false, true
+		}
+	}
+	for position, size := range sizes {
+		if size != x.Sizes[position] {
+			if position < last {
+				return false, true
+			}
+			grown = true
+		}
+	}
+	return true, grown
+}

@@ -1,0 +1,52 @@
+// Package login turns a credential into a ticket and its keys. The exchange is
+// Noise_KNpsk0_25519_AESGCM_SHA256 in two frames at the base port of any node: the pre-shared key
+// proves the cluster, and the X25519 key the client.
+package login
+
+import (
+	"crypto/ecdh"
+	"crypto/subtle"
+
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Credential is what the 16 secret bytes of a user, or the client key, expand to.
+type Credential struct {
+	// ID is never 0. Tickets of the client key have 0 in its place.
+	ID wire.CredentialID
+	// PublicKey and PSK are those of the credential's [rights.Record].
+	PublicKey, PSK [32]byte
+	private        [32]byte
+}
+
+// NewCredential expands a secret. It takes one multiplication on the curve.
+func NewCredential(secret [wire.KeySize]byte) Credential {
+	c := Credential{private: [32]byte(seal.Expand(secret, "x25519 key", 32))}
+	c.ID, c.PSK = seal.Identity(secret)
+	key, err := ecdh.X25519().NewPrivateKey(c.private[:])
+	if err != nil {
+		panic(err) // all 32 bytes are a key
+	}
+	c.PublicKey = [32]byte(key.PublicKey().Bytes())
+	return c
+}
+
+// IDOf returns the ID of a secret's credential, much faster than [NewCredential].
+func IDOf(secret [wire.KeySize]byte) wire.CredentialID {
+	id, _ := seal.Identity(secret)
+	return id
+}
+
+// Record returns the first record of the credential.
+func (c *Credential) Record(name string, r rights.Rights) rights.Record {
+	return rights.Record{ID: c.ID, Name: name, Rights: r, Version: 1, PublicKey: c.PublicKey, PSK: c.PSK}
+}
+
+// Matches reports whether a record is that of the credential, revoked or not. Its time does not
+// depend on the keys.
+func (c *Credential) Matches(r *rights.Record) bool {
+	keys := subtle.ConstantTimeCompare(c.PublicKey[:], r.PublicKey[:]) & subtle.ConstantTimeCompare(c.PSK[:], r.PSK[:])
+	return keys == 1 && c.ID == r.ID
+}

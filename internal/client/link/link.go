@@ -1,0 +1,76 @@
+// Package link gives the Redis server and the commands those calls of the SDK that programs must
+// not rely on.
+package link
+
+import (
+	"context"
+	"errors"
+
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Package client sets the two links. This package cannot import it, so a method stands for the type
+// of each argument. Neither link allocates.
+var (
+	// Client takes a *client.Client.
+	Client func(db interface{ EarlyCommits() (early, sent uint64) }) Cluster
+	// Txn takes a *client.Txn.
+	Txn func(tx interface{ Sum(key string) int64 }) Transaction
+)
+
+// ErrUnfounded means that some nodes of the cluster have never run.
+var ErrUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes; `anode health` on a node says which are missing")
+
+// Cluster has the further calls of a client.
+type Cluster interface {
+	Users
+	// Level returns the lowest feature level among the shards.
+	Level(ctx context.Context) (wire.Level, error)
+	// Layout returns what the client knows about the owners of the slots.
+	Layout() *slots.Layout
+	// AwaitOwner returns when the client knows an owner of a key.
+	AwaitOwner(ctx context.Context, key string) error
+	// DeleteBatch makes one step of DeletePrefix. It returns the start of the next one, or "".
+	DeleteBatch(ctx context.Context, prefix, start string) (deleted int64, next string, err error)
+}
+
+// Users reads and writes the user records of single shards. Its errors are those of package client,
+// and name the shard.
+type Users interface {
+	// Serving returns the shards that answer clients, as far as is known: those that have slots,
+	// or have had some.
+	Serving() []wire.GroupID
+	// ConfirmServing is Serving for a moment during the call. It needs the owners of all slots.
+	ConfirmServing(ctx context.Context) ([]wire.GroupID, error)
+	// Encrypts returns an error if the client has no login.
+	Encrypts() error
+	Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error)
+	// Set returns when the records are on the disks of the shard.
+	Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error
+	// ClearNodes returns the names of the nodes that say that their encryption is off.
+	ClearNodes(ctx context.Context) ([]string, error)
+}
+
+// Position hides a position in a public type that embeds it.
+type Position struct{ at txn.Position }
+
+func (p Position) position() txn.Position { return p.at }
+
+// At hides a position.
+func At(at txn.Position) Position { return Position{at} }
+
+// PositionOf returns the position of the last write in a client.Copy.
+func PositionOf(held interface{ position() txn.Position }) txn.Position { return held.position() }
+
+type brief struct{}
+
+// Brief returns a context for a snapshot that is read at once, or never. The client keeps its
+// versions only while it is read. Snapshots of background work would otherwise keep some all the
+// time.
+func Brief(ctx context.Context) context.Context { return context.WithValue(ctx, brief{}, true) }
+
+// IsBrief reports whether a context comes from [Brief].
+func IsBrief(ctx context.Context) bool { return ctx.Value(brief{}) != nil }

@@ -1,0 +1,54 @@
+// Package backupage lets a backup tell its node the last time that can be restored, by a file in
+// the data directory. The node has the metrics, and outlives a backup that has stopped.
+package backupage
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/internal/base/fsync"
+)
+
+// Mode is how a backup runs. Each has a file, so that a backup by hand does not hide a service.
+type Mode string
+
+// The modes.
+const (
+	Once   Mode = "once"
+	Follow Mode = "follow"
+)
+
+func (m Mode) path(dataDir string) string { return filepath.Join(dataDir, "backup-"+string(m)) }
+
+// Write stores the last time that can be restored. The zero time stands for none: then the age
+// keeps growing, or counts from now.
+func Write(dataDir string, m Mode, last time.Time) error {
+	if _, known := read(dataDir, m); known && last.IsZero() {
+		return nil
+	}
+	if now := time.Now(); last.IsZero() || last.After(now) {
+		last = now
+	}
+	file := fsync.File{Path: m.path(dataDir), Shared: true} // the backup may run as root
+	return file.Replace([]byte(last.UTC().Format(time.RFC3339) + "\n"))
+}
+
+// Seconds returns the age for each mode in which a backup has run.
+func Seconds(dataDir string) map[string]uint64 {
+	ages := map[string]uint64{}
+	for _, m := range []Mode{Once, Follow} {
+		if last, known := read(dataDir, m); known && dataDir != "" {
+			ages[string(m)] = uint64(time.Since(last).Abs().Seconds())
+		}
+	}
+	return ages
+}
+
+// read returns the zero time for a damaged file, which therefore raises the alert.
+func read(dataDir string, m Mode) (last time.Time, known bool) {
+	b, err := os.ReadFile(m.path(dataDir))
+	last, _ = time.Parse(time.RFC3339, strings.TrimSpace(string(b)))
+	return last, err == nil
+}

@@ -1,0 +1,182 @@
+package gossip
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
+
+// foundingModel simulates only the founding of a cluster. Most messages arrive at once. Any message
+// can also arrive late, several times, or never.
+type foundingModel struct {
+	rand  *rand.Rand
+	nodes []foundingNode
+	sent  []foundingMessage // and about to arrive
+	late  []foundingMessage
+	// log has the events of the run, for the report of a failure.
+	log []string
+}
+
+type foundingNode struct {
+	process *founding // nil while the node is down
+	disk    uint64
+}
+
+type foundingMessage struct {
+	from, to           int
+	question           bool
+	nonce, number, run uint64
+}
+
+func (m *foundingModel) start(i int) {
+	m.nodes[i].process = newFounding(m.nodes[i].disk, i == 0, len(m.nodes)-1, func() uint64 { return m.rand.Uint64() | 1 })
+}
+
+// other returns the node that has an index among the peers of node i. index is the reverse.
+func other(i, index int) int {
+	if index >= i {
+		return index + 1
+	}
+	return index
+}
+
+func index(i, other int) int {
+	if other > i {
+		return other - 1
+	}
+	return other
+}
+
+// speak sends the questions of a node.
+func (m *foundingModel) speak(i int) {
+	if p := m.nodes[i].process; p != nil {
+		for o := range p.others {
+			if nonce := p.others[o].nonce; nonce != 0 {
+				m.sent = append(m.sent, foundingMessage{from: i, to: other(i, o), question: true, nonce: nonce})
+			}
+		}
+	}
+}
+
+func (m *foundingModel) deliver(d foundingMessage) {
+	p := m.nodes[d.to].process
+	switch {
+	case p == nil:
+	case d.question:
+		number, run := p.asked()
+		m.sent = append(m.sent, foundingMessage{from: d.to, to: d.from, nonce: d.nonce, number: number, run: run})
+	default:
+		before := p.number
+		if who := p.answered(d.nonce, d.number, d.run); who >= 0 && who != index(d.to, d.from) {
+			panic("an answer is taken for that of another")
+		}
+		if p.number != before {
+			m.log = append(m.log, fmt.Sprintf("node %d has number %x", d.to, p.number))
+		}
+	}
+}
+
+// step performs one random event.
+func (m *foundingModel) step() {
+	i := m.rand.IntN(len(m.nodes))
+	n := &m.nodes[i]
+	switch draw := m.rand.IntN(100); {
+	case draw < 2:
+		n.process = nil
+		m.log = append(m.log, fmt.Sprintf("node %d dies", i))
+	case draw < 6:
+		n.disk = 0
+		m.start(i)
+		m.log = append(m.log, fmt.Sprintf("node %d starts on a wiped disk", i))
+	case draw < 12 && n.process == nil:
+		m.start(i)
+		m.log = append(m.log, fmt.Sprintf("node %d starts with %x", i, n.disk))
+	case draw < 16 && n.process != nil && n.process.number != 0:
+		n.disk = n.process.number
+	case draw < 24 && len(m.late) > 0:
+		m.deliver(m.late[m.rand.IntN(len(m.late))])
+	case len(m.sent) == 0:
+		m.speak(i)
+	default:
+		next := m.sent[0]
+		m.sent = m.sent[1:]
+		if m.rand.IntN(4) == 0 {
+			m.late = append(m.late, next)
+		} else {
+			m.deliver(next)
+		}
+	}
+}
+
+// agreed returns the only founding number that processes and disks know, or 0.
+func (m *foundingModel) agreed() (number uint64, err error) {
+	for i, n := range m.nodes {
+		known := []uint64{n.disk}
+		if n.process != nil {
+			known = append(known, n.process.number)
+		}
+		for _, k := range known {
+			if k != 0 && number != 0 && k != number {
+				return 0, fmt.Errorf("node %d has %x, another one %x", i, k, number)
+			}
+			number = max(number, k)
+		}
+	}
+	return number, nil
+}
+
+// A cluster never has two founding numbers at the same time, whatever nodes crash or lose their
+// disks, and whatever messages are late, duplicated or lost. It has one as soon as all nodes run
+// and can reach each other.
+func TestAClusterIsFoundedOnce(t *testing.T) {
+	founded := 0
+	for seed := range uint64(3000) {
+		m := &foundingModel{rand: rand.New(rand.NewPCG(seed, 0)), nodes: make([]foundingNode, 2+seed%3)}
+		for range 400 {
+			m.step()
+			if _, err := m.agreed(); err != nil {
+				t.Fatalf("seed %d: %v\n%v", seed, err, m.log)
+			}
+		}
+		if number, _ := m.agreed(); number != 0 {
+			founded++
+		}
+		for i := range m.nodes {
+			if m.nodes[i].process == nil {
+				m.start(i)
+			}
+		}
+		for range 10 {
+			for i := range m.nodes {
+				m.sent = nil
+				m.speak(i)
+				for len(m.sent) > 0 {
+					next := m.sent[0]
+					m.sent = m.sent[1:]
+					m.deliver(next)
+				}
+			}
+		}
+		for i, n := range m.nodes {
+			if !n.process.settled() {
+				t.Fatalf("seed %d: node %d of %d does not know all: %+v", seed, i, len(m.nodes), n.process)
+			}
+		}
+		if _, err := m.agreed(); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+	if founded < 500 {
+		t.Errorf("only %d clusters were founded under faults: this test has lost its point", founded)
+	}
+}
+
+// settled reports whether the number is known, here and to all others.
+func (f *founding) settled() bool {
+	for i := range f.others {
+		if f.others[i].number != f.number {
+			return false
+		}
+	}
+	return f.number != 0
+}

@@ -1,0 +1,184 @@
+package gossip
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// cluster runs cores on a network without delay, with disks that write at once.
+type cluster struct {
+	now   wire.Time
+	drawn uint64
+	top   topology.Topology
+	runs  []*process
+}
+
+type process struct {
+	*Core
+	addr    wire.Addr
+	disk    directory.File
+	refusal *Refusal
+}
+
+// newCluster returns a cluster of the nodes a, b and c at 10.0.0.1 to 10.0.0.3. None of them runs.
+func newCluster() *cluster {
+	c := &cluster{top: topology.Topology{Cluster: 1, Map: topology.NewMap(1)}}
+	for i, name := range []string{"a", "b", "c"} {
+		c.top.Nodes = append(c.top.Nodes, topology.Node{Name: name, Host: fmt.Sprint("10.0.0.", i+1), Port: 7000})
+	}
+	c.top.Groups = topology.Place(c.top.Nodes, 1, 3)
+	return c
+}
+
+func bootstrapped() *cluster {
+	c := newCluster()
+	for _, n := range c.top.Nodes {
+		c.start(n.Name, n.Host, c.emptyDisk())
+	}
+	c.run(AskEvery)
+	return c
+}
+
+func (c *cluster) draw() uint64 {
+	c.drawn++
+	return c.drawn
+}
+
+func (c *cluster) emptyDisk() directory.File {
+	return directory.File{Disk: c.draw(), Directory: directory.New(&c.top)}
+}
+
+// start starts a process. It replaces the one at its host.
+func (c *cluster) start(name, host string, disk directory.File) *process {
+	p := &process{addr: netip.MustParseAddrPort(host + ":7000"), Core: New(Config{
+		Claim:  directory.Claim{Self: directory.Node{Name: name, Disk: disk.Disk, Host: host, Port: 7000, Founds: name == "a"}, Held: disk.Name != ""},
+		Listed: slices.Clone(c.top.Nodes), Seeds: slices.Clone(c.top.Nodes), Draw: c.draw,
+		Resolved: func(host string) netip.Addr {
+			ip, _ := netip.ParseAddr(host)
+			return ip
+		},
+	}, disk)}
+	p.save()
+	p.Start(c.now)
+	c.runs = append(slices.DeleteFunc(c.runs, func(other *process) bool { return other.addr == p.addr }), p)
+	return p
+}
+
+func (p *process) save() {
+	file, digest := p.File()
+	p.disk = file
+	p.Stored(file.Directory, digest)
+}
+
+func (c *cluster) run(d wire.Duration) {
+	for end := c.now.Add(d); c.now < end; c.now = c.now.Add(wire.Millisecond) {
+		for _, p := range c.runs {
+			p.Tick(c.now)
+			ready := p.Ready()
+			p.refusal = cmp.Or(p.refusal, ready.Refusal)
+			if ready.Save {
+				p.save()
+			}
+			for _, m := range ready.Send {
+				if i := slices.IndexFunc(c.runs, func(to *process) bool { return to.addr == m.Addr }); i >= 0 {
+					body := wire.AppendValue(nil, m.News)
+					c.runs[i].Step(c.now, 0, &Message{p.addr, m.Header, new(directory.ReadNews(body)), len(body)})
+				}
+			}
+		}
+	}
+}
+
+// discord says why the processes do not have their names and the same facts on disk, or returns "".
+func (c *cluster) discord() string {
+	for _, p := range c.runs {
+		if p.refusal != nil || p.disk.Name != p.Name() || p.disk.Directory.Digest() != c.runs[0].digest {
+			return fmt.Sprintf("%s has %+v, and the refusal %+v", p.Name(), p.disk, p.refusal)
+		}
+	}
+	return ""
+}
+
+// scenarios are named after the mutants that they catch. Each returns what is wrong, or "".
+var scenarios = map[string]func() string{
+	"founder-does-not-wait": func() string {
+		c := newCluster()
+		a := c.start("a", "10.0.0.1", c.emptyDisk())
+		c.start("b", "10.0.0.2", c.emptyDisk())
+		c.run(2 * SilentAfter)
+		if a.Standing().Number != 0 {
+			return "the cluster is bootstrapped without c"
+		}
+		c.start("c", "10.0.0.3", c.emptyDisk())
+		c.run(AskEvery)
+		return c.discord()
+	},
+	"new-disk-is-founder": func() string {
+		c := bootstrapped()
+		for _, n := range c.top.Nodes {
+			if c.runs[0].MayHaveServed(0, c.top.Groups[0].Members) {
+				return "a shard cannot form, although a disk of the bootstrap knows that it has not served"
+			}
+			c.start(n.Name, n.Host, c.emptyDisk())
+			c.run(AskEvery)
+		}
+		if !c.runs[0].MayHaveServed(0, c.top.Groups[0].Members) {
+			return "a shard can form on three new disks"
+		}
+		return c.discord()
+	},
+	"news-wait-for-the-round": func() string {
+		c := bootstrapped()
+		c.run(AskEvery / 2)
+		c.runs[1].Update(func(d *directory.Directory) bool { return d.AddPlan(directory.Plan{Counter: 1}) })
+		c.run(AskSoon / 5)
+		return c.discord()
+	},
+	"seeds-not-greeted": func() string {
+		c := bootstrapped()
+		before := c.runs
+		c.runs, c.top.Nodes[0].Host = nil, "10.0.1.1"
+		for i, p := range before {
+			c.start(p.Name(), fmt.Sprint("10.0.1.", i+1), p.disk)
+		}
+		c.run(3 * HolderPatience)
+		return c.discord()
+	},
+	"holder-not-heard": func() string {
+		c := bootstrapped()
+		twin := c.start("b", "10.0.0.9", c.emptyDisk())
+		c.run(3 * HolderPatience)
+		if twin.refusal == nil || twin.refusal.Verdict != directory.NameInUse {
+			return fmt.Sprintf("a second process with a name gets the refusal %+v", twin.refusal)
+		}
+		c.runs = c.runs[:3]
+		return c.discord()
+	},
+	"unproved-gets-directory": func() string {
+		c := bootstrapped()
+		ask := func(proof wire.Op, bytes int) *directory.News {
+			c.runs[0].Ready()
+			c.runs[0].Step(c.now, 0, &Message{netip.MustParseAddrPort("10.0.0.9:1"), wire.Header{Kind: wire.KindFounding, Chosen: proof}, &directory.News{}, bytes})
+			return c.runs[0].Ready().Send[0].News
+		}
+		if got := ask(0, 100); ask(0, 1) != nil || got.Directory.Complete() || !ask(got.Proof, 100).Directory.Complete() {
+			return "the directory must go to an address if it is proved, and only then"
+		}
+		return ""
+	},
+}
+
+func TestScenarios(t *testing.T) {
+	for name, play := range scenarios {
+		if wrong := play(); wrong != "" {
+			t.Errorf("%s: %s", name, wrong)
+		}
+	}
+}

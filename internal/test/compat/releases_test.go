@@ -1,0 +1,151 @@
+//go:build compat && linux
+
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// releases are the commits whose programs and data must keep working.
+var releases = []release{
+	{commit: "204c931", dumpsOnly: true, metricsQuery: "?labels=deprecated"},
+	{commit: "7e64ab8", basic: true},
+	{commit: "1cb7ce4e"},
+}
+
+type release struct {
+	commit string
+	// dumpsOnly: the release has no data on disk and speaks another protocol, so only a dump leads
+	// from it to this tree. The next release has changed Go types, too, and its types count. So of
+	// the Go API, only the names are checked.
+	dumpsOnly bool
+	// basic: the release has no encryption, merges no transactions, and knows no changes of members
+	// or shards.
+	basic bool
+	// metricsQuery makes /metrics show the labels of the release.
+	metricsQuery string
+}
+
+// build is a source tree and its binary.
+type build struct{ source, anode string }
+
+const root = "../../.."
+
+// scratch is a directory for what is made from this tree.
+var scratch string
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "anode-compat-"); err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	m.Run()
+}
+
+// output runs a program in a directory, and returns its standard output.
+func output(dir, program string, args ...string) (string, error) {
+	var errs strings.Builder
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stderr = dir, &errs
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s %s in %s: %w\n%s", program, strings.Join(args, " "), dir, err, &errs)
+	}
+	return string(out), err
+}
+
+var made sync.Map // the result of create, by path
+
+// once creates a file or a directory unless it exists, and returns its path. It exists only when it
+// is complete.
+func once(t *testing.T, path string, create func(path string) error) string {
+	t.Helper()
+	result, _ := made.LoadOrStore(path, sync.OnceValue(func() error {
+		if _, err := os.Stat(path); err == nil {
+			return nil
+		}
+		part := fmt.Sprintf("%s.part-%d", path, os.Getpid())
+		defer func() { _ = os.RemoveAll(part) }()
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), create(part)); err != nil {
+			return err
+		}
+		return os.Rename(part, path)
+	}))
+	if err := result.(func() error)(); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func compile(t *testing.T, source, dir string) build {
+	t.Helper()
+	return build{source, once(t, filepath.Join(dir, "anode"), func(path string) error {
+		_, err := output(source, "go", "build", "-buildvcs=false", "-o", path, "./cmd/anode")
+		return err
+	})}
+}
+
+// current builds this tree.
+func current(t *testing.T) build {
+	t.Helper()
+	source, err := filepath.Abs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return compile(t, source, scratch)
+}
+
+// build builds a release. The result stays in the user's cache, because a commit never changes.
+func (r release) build(t *testing.T) build {
+	t.Helper()
+	hash, err := output(root, "git", "rev-parse", "--verify", r.commit+"^{commit}")
+	if err != nil {
+		t.Fatalf("the history lacks release %s; in a shallow clone, run `git fetch --unshallow`: %v", r.commit, err)
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = scratch
+	}
+	dir := filepath.Join(cache, "anode-compat", strings.TrimSpace(hash))
+	source := once(t, filepath.Join(dir, "source"), func(path string) error {
+		archive := filepath.Join(scratch, r.commit+".tar")
+		if _, err := output(root, "git", "archive", "-o", archive, r.commit); err != nil {
+			return err
+		}
+		if err := os.Mkdir(path, 0o755); err != nil {
+			return err
+		}
+		_, err := output(path, "tar", "-xf", archive)
+		return err
+	})
+	return compile(t, source, dir)
+}
+
+// report fails for each thing that a release offered and this tree does not, unless it is a known
+// exception. A line of the exceptions is such a thing, or its beginning and a star.
+func (r release) report(t *testing.T, missing []string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", r.commit+".txt"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		t.Fatal(err)
+	}
+	exceptions := strings.Split(string(text), "\n")
+	for _, m := range missing {
+		if !slices.ContainsFunc(exceptions, func(line string) bool {
+			prefix, star := strings.CutSuffix(line, "*")
+			return m == line || star && strings.HasPrefix(m, prefix)
+		}) {
+			t.Errorf("breaks %s: %s", r.commit, m)
+		}
+	}
+}

@@ -1,0 +1,229 @@
+// Package directory holds the facts that the nodes of a cluster tell each other. Of two versions of
+// a fact the higher one wins, so nodes agree in whatever order they hear of them. The package does
+// no I/O.
+//
+// The types are encoded as arrays, on disk and in frames. New fields go at the end.
+package directory
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// Directory is the set of facts about one founding of a cluster. The lists inside of a fact never
+// change, so copies share them.
+type Directory struct {
+	// Founding is the founding number, or 0 if it is not known.
+	Founding uint64
+	// Layout is the digest of the layout with which the cluster was founded. It stays when members
+	// change.
+	Layout uint64
+	// Founders are the IDs of the data directories with which the cluster was founded, in ascending
+	// order. Any other data directory replaces a lost one, or has joined.
+	Founders []uint64
+	// Shards are in ascending order of ID. A directory that is [Directory.Complete] has all.
+	Shards []Shard
+	// Cluster and Map are those of the founding. Earlier versions lack them, and all that follows.
+	Cluster uint64
+	Map     topology.Map
+	// Nodes are in ascending order of name. Removed ones stay.
+	Nodes []Node
+	Plan  Plan
+	// Slots has the shards whose slots have changed, and Added those that came after the founding.
+	Slots slots.Facts
+	Added []Addition
+	// SlotsPlanned: a plan has named slots, so they may have moved even if no fact says so.
+	SlotsPlanned bool
+}
+
+// New returns the directory of a cluster that is founded with a topology. It has no founding number
+// yet, and no name is taken.
+func New(top *topology.Topology) Directory {
+	d := Directory{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
+	for g, group := range top.Groups {
+		d.Shards = append(d.Shards, Shard{ID: wire.GroupID(g), Members: slices.Clone(group.Members)})
+	}
+	for _, n := range top.Nodes {
+		d.AddNode(Node{Name: n.Name, Host: n.Host, Port: n.Port})
+	}
+	return d
+}
+
+// Complete reports whether the directory describes a cluster. That of an earlier version does not.
+func (d *Directory) Complete() bool {
+	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards)+int64(len(d.Added)) {
+		return false
+	}
+	for g, s := range d.Shards {
+		if int64(s.ID) != int64(g) || len(s.Members) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// Clone returns a copy that does not change with d.
+func (d *Directory) Clone() Directory {
+	c := *d
+	c.Founders, c.Shards, c.Nodes = slices.Clone(d.Founders), slices.Clone(d.Shards), slices.Clone(d.Nodes)
+	return c
+}
+
+// Topology returns the present layout. A removed node is part of it only while it is a member.
+func (d *Directory) Topology() topology.Topology {
+	top := topology.Topology{Cluster: d.Cluster, Map: d.Map}
+	if d.Resharded() {
+		top.Map = topology.Map{Version: topology.ReshardedVersion, Shards: uint32(len(d.Shards))}
+	}
+	for _, s := range d.Shards {
+		if d.Slots.Removed(s.ID) {
+			s.Members = nil
+		}
+		top.Groups = append(top.Groups, topology.Group{Members: s.Members})
+	}
+	for _, n := range d.Nodes {
+		if n.Removed && len(top.ReplicasOn(n.Name)) == 0 {
+			continue
+		}
+		if n.IP.IsValid() && slices.ContainsFunc(d.Nodes, func(o Node) bool {
+			return o.Name != n.Name && !o.Removed && o.Host == n.Host && o.IP != n.IP && o.Port == n.Port
+		}) {
+			n.Host = n.IP.String() // the name of the host has gone from one machine to another
+		}
+		top.Nodes = append(top.Nodes, n.Node())
+	}
+	return top
+}
+
+// Founder reports whether the cluster was founded with a data directory.
+func (d *Directory) Founder(disk uint64) bool {
+	_, found := slices.BinarySearch(d.Founders, disk)
+	return found
+}
+
+// AddFounder adds a founder, and reports whether it is news. 0 is no data directory.
+func (d *Directory) AddFounder(disk uint64) bool {
+	i, found := slices.BinarySearch(d.Founders, disk)
+	if found || disk == 0 {
+		return false
+	}
+	d.Founders = slices.Insert(d.Founders, i, disk)
+	return true
+}
+
+// Merge adds the facts of another directory, and reports whether any is news. It ignores the
+// directory of another founding, and all but the founders of another layout.
+func (d *Directory) Merge(other *Directory) (news bool) {
+	if other.Founding != d.Founding || d.Founding == 0 {
+		return false
+	}
+	for _, disk := range other.Founders {
+		news = d.AddFounder(disk) || news
+	}
+	if other.Layout != d.Layout {
+		return news
+	}
+	for _, n := range other.Nodes {
+		news = d.AddNode(n) || news
+	}
+	for _, a := range other.Added {
+		news = d.AddAddition(a) || d.settleAddition(a) || news
+	}
+	news = d.AddSlots(other.Slots...) || other.SlotsPlanned && !d.SlotsPlanned || news
+	d.SlotsPlanned = d.SlotsPlanned || other.SlotsPlanned
+	complete := d.Complete()
+	for _, s := range other.Shards {
+		if !complete || int64(s.ID) < int64(len(d.Shards)) { // an earlier version drops the additions
+			news = d.AddShard(s) || news
+		}
+	}
+	return d.AddPlan(other.Plan) || news
+}
+
+// Supersedes reports whether an empty data directory takes d in place of the directory that it has
+// made from its configuration: d has another layout, in which a shard has served.
+//
+// A founder keeps its own. A shard of one replica serves at once, so the file of a single node
+// could otherwise prevail over all others.
+func (d *Directory) Supersedes(configured *Directory, disk uint64) bool {
+	return d.Founding == configured.Founding && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.Founder(disk)
+}
+
+// Digest is the same for directories with the same facts. It is never 0. Until a plan names slots,
+// it is the digest of versions that know nothing of them.
+func (d *Directory) Digest() uint64 {
+	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
+		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",
+			d.Founding, d.Layout, d.Founders, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
+	}
+	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
+}
+
+// Earlier returns the facts that a version without facts about nodes knows.
+func (d *Directory) Earlier() Directory {
+	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
+	return Directory{Founding: d.Founding, Layout: d.Layout, Founders: d.Founders, Shards: served}
+}
+
+// EarlierDigest is the digest that a version without facts about nodes computes.
+func (d *Directory) EarlierDigest() uint64 {
+	type fact struct {
+		ID     wire.GroupID
+		Epoch  wire.Epoch
+		Served bool
+	}
+	earlier := struct {
+		Founding, Layout uint64
+		Founders         []uint64
+		Shards           []fact
+	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []fact{}}
+	for _, s := range d.Earlier().Shards {
+		earlier.Shards = append(earlier.Shards, fact{s.ID, s.Epoch, true})
+	}
+	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
+}
+
+// FileName is the name of the file in a data directory.
+const FileName = "directory"
+
+// File is what a node stores.
+type File struct {
+	// Disk is the ID of the node's data directory, a random number.
+	Disk      uint64
+	Directory Directory
+	// Name is the name that the data directory has taken, if any. Earlier versions lack it.
+	Name string
+}
+
+// The file begins with magic, which ends in the version of the layout, and a checksum of the rest.
+const (
+	magic    = "anodedr1"
+	headSize = len(magic) + 8
+)
+
+// Encode returns the content of the file.
+func (f *File) Encode() []byte {
+	body := wire.AppendValue(nil, f)
+	return append(binary.LittleEndian.AppendUint64([]byte(magic), xxhash.Sum64(body)), body...)
+}
+
+// Decode is the inverse of [File.Encode].
+func Decode(b []byte) (File, error) {
+	if len(b) < headSize || !bytes.HasPrefix(b, []byte(magic)) || binary.LittleEndian.Uint64(b[len(magic):]) != xxhash.Sum64(b[headSize:]) {
+		return File{}, errors.New("the file is damaged")
+	}
+	var f File
+	if err := wire.DecodeValue(b[headSize:], &f); err != nil {
+		return File{}, err
+	}
+	return f, nil
+}

@@ -1,0 +1,267 @@
+package share
+
+import (
+	"github.com/anodekv/anode/internal/paxos/rtt"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Waves. While calls are under way, new ones of a busy client wait for each other, because the
+// callers that are about to be answered will probably call again. Only delays change, and the
+// protocol tolerates every delay.
+//
+// Nothing waits if nothing is under way, if there are few callers, or under contention, where a
+// transaction that waits keeps others waiting. No call waits for longer than the round trip of
+// its kind, so its time doubles at most.
+
+const (
+	// busyCallers is the number of callers from which on calls wait.
+	busyCallers = 8
+	// Reads leave when readsPercent of the callers are in the queues, and commits when
+	// commitsPercent want to commit.
+	readsPercent, commitsPercent = 50, 75
+	// maxWait bounds the wait where the round trip is long because of the distance. Processors are
+	// not scarce then.
+	maxWait = 5 * wire.Millisecond
+	// congestedFactor is how many times slower than the fastest one commits are in a congestion.
+	// Distance alone makes a commit through the log at most three times as slow as an early one.
+	congestedFactor = 3
+	// minPeriod is the shortest period of a load.
+	minPeriod = 100 * wire.Microsecond
+	// defaultMaxConflicts is the default of [Config.MaxConflicts].
+	defaultMaxConflicts = 0.05
+)
+
+// queue has the calls that wait for a wave.
+type queue struct {
+	calls []*call
+	until wire.Time // when the first of them has waited long enough
+	held  int       // calls that a Tick has left here
+	// roundTrip is that of the calls of this kind.
+	roundTrip roundTrip
+}
+
+// roundTrip estimates how long the answer to a request takes.
+type roundTrip struct {
+	rtt.Estimate
+	// fastest is the shortest sample. It grows slowly, because the network may change.
+	fastest wire.Duration
+}
+
+// add adds a sample. One slow call changes little.
+func (r *roundTrip) add(d wire.Duration) {
+	if r.fastest += r.fastest>>16 + 1; r.Smoothed() == 0 || d < r.fastest {
+		r.fastest = d
+	}
+	if usual := r.Smoothed(); usual > 0 {
+		d = min(d, 4*usual)
+	}
+	r.Add(d)
+}
+
+// wait returns for how long a call may wait.
+func (q *queue) wait() wire.Duration { return min(q.roundTrip.Smoothed(), maxWait) }
+
+func (q *queue) clear() {
+	clear(q.calls)
+	q.calls, q.held = q.calls[:0], 0
+}
+
+// load measures how busy the client is. Time is cut into periods of two round trips. A call counts
+// as under way in the period in which it is sent, and in the next one. After that it is slow: it
+// waits for a lock or for a shard that is down, and nobody waits for it.
+type load struct {
+	period uint64
+	endsAt wire.Time
+	// underway and callers are for this period and for the one before. callers is the highest
+	// number of calls that were under way or in a queue at once.
+	underway, callers [2]int
+
+	roundTrip roundTrip // of all calls
+	conflicts conflictRate
+	skips     skipRate
+	// maxConflicts is that of the Config.
+	maxConflicts float64
+}
+
+// conflictRate is the recent share of commits that have met a conflict.
+type conflictRate float64
+
+func (r *conflictRate) add(conflict bool) {
+	const weight = 1.0 / 256
+	if *r *= 1 - weight; conflict {
+		*r += weight
+	}
+}
+
+// skipRate is the recent share of shared reads of which a key was skipped.
+type skipRate float64
+
+func (r *skipRate) add(skipped bool) {
+	const weight = 1.0 / 64
+	if *r *= 1 - weight; skipped {
+		*r += weight
+	}
+}
+
+// fade is for a call that is not shared. Only shared reads show skipped keys, and only commits show
+// conflicts. So a rate could stay high for ever, whatever became of the contention. While that
+// lasts, about one call in a hundred is shared.
+func (l *load) fade() {
+	l.skips *= 1 - 1.0/2048
+	l.conflicts *= 1 - 1.0/8192
+}
+
+// contended reports whether sharing costs more than it saves. A skipped key costs less than a
+// conflict.
+func (l *load) contended() bool {
+	return float64(l.conflicts) > l.maxConflicts || float64(l.skips) > 2*l.maxConflicts
+}
+
+// maxParts returns how many transactions may be merged into one. It has the conflicts of all of
+// them, and two are merged until the keys count as contended.
+func (l *load) maxParts() int {
+	failing := 2 * l.maxConflicts
+	if conflicts := float64(l.conflicts); conflicts*txn.MaxParts > failing {
+		return int(failing / conflicts)
+	}
+	return txn.MaxParts
+}
+
+// advance begins new periods.
+func (l *load) advance(now wire.Time) {
+	length := max(minPeriod, 2*l.roundTrip.Smoothed())
+	switch {
+	case now < l.endsAt:
+	case now < l.endsAt.Add(length):
+		l.period, l.endsAt = l.period+1, l.endsAt.Add(length)
+		l.underway, l.callers = [2]int{0, l.underway[0]}, [2]int{0, l.callers[0]}
+	default:
+		l.period, l.endsAt = l.period+2, now.Add(length)
+		l.underway, l.callers = [2]int{}, [2]int{}
+	}
+}
+
+// begin counts a call as under way.
+func (l *load) begin(k *call) {
+	k.period = l.period
+	l.underway[0]++
+}
+
+// end stops counting a call.
+func (l *load) end(k *call) {
+	if age := l.period - k.period; age < uint64(len(l.underway)) {
+		l.underway[age]--
+	}
+	k.period = 0
+}
+
+func (l *load) active() int { return l.underway[0] + l.underway[1] }
+
+// took records the round trip of a read or of a commit.
+func (c *Coordinator) took(commits bool, d wire.Duration) {
+	c.load.roundTrip.add(d)
+	if commits {
+		c.commits.roundTrip.add(d)
+	} else {
+		c.reads.roundTrip.add(d)
+	}
+}
+
+// callers returns the recent number of callers.
+func (c *Coordinator) callers() int {
+	l := &c.load
+	l.callers[0] = max(l.callers[0], l.active()+len(c.reads.calls)+len(c.commits.calls))
+	return max(l.callers[0], l.callers[1])
+}
+
+func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load.contended() }
+
+// congested reports whether the commits of several callers spend most of their time in queues. Then
+// the client does not try early decisions. They shorten only the way, and they lengthen the queues,
+// because they take more messages and are not merged.
+func (c *Coordinator) congested() bool {
+	r := &c.commits.roundTrip
+	return c.callers() > 1 && r.Smoothed() > congestedFactor*r.fastest
+}
+
+// Busy reports whether there have been many callers lately. Then a new call is probably one of
+// many, even if it is the only one now.
+func (c *Coordinator) Busy(now wire.Time) bool {
+	c.load.advance(now)
+	return c.busy()
+}
+
+// enqueue lets a call wait for the next wave.
+func (c *Coordinator) enqueue(now wire.Time, q *queue, k *call) {
+	if len(q.calls) == 0 {
+		if c.reads.held+c.commits.held > 0 { // the owner may have kept it back, see Awaited
+			now = c.now
+		}
+		q.until = now.Add(q.wait())
+	}
+	k.state, c.due = queued, true
+	q.calls = append(q.calls, k)
+}
+
+// missing returns how many more calls the calls in a queue wait for, if percent of the callers are
+// wanted and have are there.
+func (c *Coordinator) missing(now wire.Time, q *queue, have, percent int) int {
+	if c.load.active() == 0 || !c.busy() || len(q.calls) > 0 && now >= q.until {
+		return 0
+	}
+	return max(0, (c.callers()*percent+99)/100-have)
+}
+
+func (c *Coordinator) missingReads(now wire.Time) int {
+	return c.missing(now, &c.reads, len(c.reads.calls)+len(c.commits.calls), readsPercent)
+}
+
+func (c *Coordinator) missingCommits(now wire.Time) int {
+	return c.missing(now, &c.commits, len(c.commits.calls), commitsPercent)
+}
+
+func (c *Coordinator) readsAreDue(now wire.Time) bool {
+	return len(c.reads.calls) > 0 && c.missingReads(now) == 0
+}
+
+func (c *Coordinator) commitsAreDue(now wire.Time) bool {
+	return len(c.commits.calls) > 0 && c.missingCommits(now) == 0
+}
+
+// Awaited returns how many more calls must arrive before the waiting ones leave, at least, or 0 if
+// none waits. Until then, and until [Coordinator.NextDeadline], the owner may keep reads and
+// commits back.
+func (c *Coordinator) Awaited() int {
+	switch {
+	case len(c.reads.calls) > 0:
+		return c.missingReads(c.now)
+	case len(c.commits.calls) > 0:
+		return min(max(1, c.missingReads(c.now)), c.missingCommits(c.now))
+	}
+	return 0
+}
+
+// sendWaves sends the queues that have waited enough. Commits wait for reads that leave now,
+// because the callers of those will commit soon.
+func (c *Coordinator) sendWaves(now wire.Time) {
+	if c.readsAreDue(now) {
+		c.sendReads(now)
+	}
+	if c.commitsAreDue(now) {
+		c.sendCommits(now)
+	}
+	for _, q := range [...]*queue{&c.reads, &c.commits} {
+		c.stats.Held += uint64(max(0, len(q.calls)-q.held))
+		q.held = len(q.calls)
+	}
+}
+
+// commitDelay returns for how long a Commit may wait for the next Prepare to its shard, which comes
+// after a wave of reads.
+func (c *Coordinator) commitDelay() wire.Duration {
+	if !c.busy() {
+		return 0
+	}
+	return min(2*c.load.roundTrip.Smoothed(), maxWait)
+}

@@ -1,0 +1,75 @@
+package slots
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// Fact says which slots a shard owns. Its leader publishes it when it is on the disks of the shard.
+// It is encoded as an array. New fields go at the end.
+type Fact struct {
+	Shard wire.GroupID
+	// Version is the ownership version: the op that last changed the slots, or 0.
+	Version wire.Op
+	Slots   Set
+	// Changed is a commit time. At all later times the shard has owned exactly these slots.
+	Changed int64
+	// Sources are the shards from which it has taken slots.
+	Sources []Source
+	// Removed: the shard is gone for ever.
+	Removed bool
+}
+
+// Source is a shard that has given slots to another, and its version after the last such move.
+type Source struct {
+	Shard   wire.GroupID
+	Version wire.Op
+}
+
+// Took reports whether the shard has taken the slots of a move, which is named by its source and
+// its number.
+func (f *Fact) Took(source wire.GroupID, move wire.Op) bool {
+	return slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Shard == source && s.Version >= move })
+}
+
+// Facts are in ascending order of shard. A shard without a fact has version 0. No function changes
+// the list, so copies share it.
+type Facts []Fact
+
+func (all Facts) search(g wire.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(all, g, func(f Fact, g wire.GroupID) int { return cmp.Compare(f.Shard, g) })
+}
+
+// Of returns the fact about a shard of a cluster that was founded with a map.
+func (all Facts) Of(founding topology.Map, g wire.GroupID) Fact {
+	if i, found := all.search(g); found {
+		return all[i]
+	}
+	return Fact{Shard: g, Slots: AtFounding(founding, g)}
+}
+
+// Removed reports whether a shard is removed.
+func (all Facts) Removed(g wire.GroupID) bool {
+	i, found := all.search(g)
+	return found && all[i].Removed
+}
+
+// With returns what is known after further facts, and whether any of them is news. A removal wins
+// over all other facts, and otherwise the higher version.
+func (all Facts) With(more ...Fact) (_ Facts, news bool) {
+	for _, f := range more {
+		i, found := all.search(f.Shard)
+		switch {
+		case f.Version == 0 || !f.Slots.Valid():
+		case !found:
+			all, news = slices.Insert(slices.Clone(all), i, f), true
+		case f.Removed && !all[i].Removed, f.Removed == all[i].Removed && f.Version > all[i].Version:
+			all, news = slices.Clone(all), true
+			all[i] = f
+		}
+	}
+	return all, news
+}

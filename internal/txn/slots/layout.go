@@ -1,0 +1,120 @@
+package slots
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+var (
+	// ErrMoving means that facts are missing. They come when a move ends, or from another node.
+	ErrMoving = errors.New("hash slots are moving between shards")
+	// ErrRemoved means that a time is before the last move of a shard that no longer exists.
+	ErrRemoved = errors.New("a shard that had keys at that time has been removed")
+)
+
+// nobody owns a slot that no fact names, or more than one.
+const nobody = math.MaxUint16
+
+// Layout is what somebody knows about the owners of all slots. It never changes, and any goroutine
+// may use it. It can be outdated, so each request names [Layout.Version] of its shard.
+type Layout struct {
+	founding topology.Map
+	facts    []Fact   // by shard
+	owners   []uint16 // by slot; nil while the founding map holds
+	owned    Set      // the slots with exactly one owner
+}
+
+// NewLayout returns the layout of a cluster that has had so many shards, removed ones included.
+func NewLayout(founding topology.Map, shards int, known Facts) *Layout {
+	l := &Layout{founding: founding, owned: All()}
+	for g := range wire.GroupID(max(shards, int(founding.Shards))) {
+		l.facts = append(l.facts, known.Of(founding, g))
+	}
+	if len(known) == 0 {
+		return l
+	}
+	var named, twice Set
+	for _, f := range l.facts {
+		twice = twice.Union(named.Intersect(f.Slots))
+		named = named.Union(f.Slots)
+	}
+	l.owned, l.owners = named.Minus(twice), slices.Repeat([]uint16{nobody}, topology.Slots)
+	for _, f := range l.facts {
+		for _, r := range f.Slots.Minus(twice) {
+			for slot := r.From; slot < r.To; slot++ {
+				l.owners[slot] = uint16(f.Shard)
+			}
+		}
+	}
+	return l
+}
+
+// Founding returns the map with which the cluster was founded.
+func (l *Layout) Founding() topology.Map { return l.founding }
+
+// Shards returns a number above that of every shard.
+func (l *Layout) Shards() int { return len(l.facts) }
+
+// Fact returns the fact about a shard.
+func (l *Layout) Fact(g wire.GroupID) Fact {
+	if int64(g) >= int64(len(l.facts)) {
+		return Fact{Shard: g}
+	}
+	return l.facts[g]
+}
+
+// Version returns the ownership version of a shard.
+func (l *Layout) Version(g wire.GroupID) wire.Op {
+	if int64(g) >= int64(len(l.facts)) {
+		return 0
+	}
+	return l.facts[g].Version
+}
+
+// Of returns the owner of a key. It returns false if that is not known, because the key moves.
+func (l *Layout) Of(key []byte) (wire.GroupID, bool) {
+	if l.owners == nil {
+		return wire.GroupID(l.founding.Of(key)), true
+	}
+	if g := l.owners[topology.SlotOf(key)]; g != nobody {
+		return wire.GroupID(g), true
+	}
+	return 0, false
+}
+
+// Complete reports whether each slot has one owner.
+func (l *Layout) Complete() bool { return l.owned.Count() == topology.Slots }
+
+// Owners returns the shards that own some slots, in ascending order, or [ErrMoving].
+func (l *Layout) Owners(of Set) ([]wire.GroupID, error) { return l.OwnersSince(of, math.MaxInt64) }
+
+// OwnersSince returns the shards that may have owned some slots at a positive commit time or later,
+// in ascending order. The error is [ErrMoving] or [ErrRemoved]. With the latter it also returns the
+// shards that still exist.
+func (l *Layout) OwnersSince(of Set, time int64) (groups []wire.GroupID, err error) {
+	if len(of.Minus(l.owned)) > 0 {
+		return nil, ErrMoving
+	}
+	moved := slices.ContainsFunc(l.facts, func(f Fact) bool { return f.Changed >= time && f.Slots.Overlaps(of) })
+	for _, f := range l.facts {
+		switch former := moved && f.Changed >= time; {
+		case former && l.lacksSource(f):
+			return nil, ErrMoving
+		case former && f.Removed:
+			err = ErrRemoved
+		case former || f.Slots.Overlaps(of):
+			groups = append(groups, f.Shard)
+		}
+	}
+	return groups, err
+}
+
+// lacksSource reports whether a shard has taken slots by a move of which the source's fact knows
+// nothing. If slots have left a shard and returned, nothing else shows where they have been.
+func (l *Layout) lacksSource(f Fact) bool {
+	return slices.ContainsFunc(f.Sources, func(s Source) bool { return l.Version(s.Shard) < s.Version })
+}

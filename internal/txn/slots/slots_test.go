@@ -1,0 +1,76 @@
+package slots
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+func TestSetsAgreeWithBits(t *testing.T) {
+	setOf := func(bits uint16) (s Set) {
+		for i := range uint32(16) {
+			if bits>>i&1 == 1 {
+				s = s.Union(Between(i*1024, (i+1)*1024))
+			}
+		}
+		return s
+	}
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 500 {
+		x, y, slot := uint16(rng.Uint32()), uint16(rng.Uint32()), rng.Uint32N(topology.Slots)
+		a, b := setOf(x), setOf(y)
+		if !a.Valid() || !a.Union(b).Equal(setOf(x|y)) || !a.Intersect(b).Equal(setOf(x&y)) || !a.Minus(b).Equal(setOf(x&^y)) {
+			t.Fatalf("%v and %v", a, b)
+		}
+		if below := a.Intersect(Between(0, slot)); a.Has(slot) != (x>>(slot/1024)&1 == 1) || !a.First(below.Count()).Equal(below) {
+			t.Fatalf("%v and slot %d", a, slot)
+		}
+	}
+}
+
+func TestTheFoundingSlotsAreThoseOfTheMap(t *testing.T) {
+	for _, shards := range []uint32{1, 3, 7, 1000, topology.Slots} {
+		m := topology.NewMap(shards)
+		for i := range 50_000 {
+			if key := fmt.Append(nil, i); !AtFounding(m, wire.GroupID(m.Of(key))).HasKey(key) {
+				t.Fatalf("%d shards: key %s", shards, key)
+			}
+		}
+	}
+}
+
+func TestOwnersOfSlotsThatLeaveAndReturn(t *testing.T) {
+	x := Between(0, 1)
+	released := Fact{Shard: 0, Version: 5, Slots: All().Minus(x), Changed: 100}
+	taken := Fact{Shard: 1, Version: 7, Slots: x, Changed: 100, Sources: []Source{{0, 5}}}
+	left := Fact{Shard: 1, Version: 9, Changed: 200, Sources: taken.Sources}
+	back := Fact{Shard: 0, Version: 8, Slots: All(), Changed: 200, Sources: []Source{{1, 9}}}
+	removed := Fact{Shard: 1, Version: 12, Changed: 200, Removed: true}
+	for _, c := range []struct {
+		name  string
+		facts []Fact
+		time  int64
+		want  []wire.GroupID
+		err   error
+	}{
+		{"no owner", []Fact{released}, 101, nil, ErrMoving},
+		{"two owners", []Fact{taken}, 101, nil, ErrMoving},
+		{"at the border", []Fact{released, taken}, 100, []wire.GroupID{0, 1}, nil},
+		{"after it", []Fact{released, taken}, 101, []wire.GroupID{1}, nil},
+		{"the way back is not known", []Fact{back}, 150, nil, ErrMoving},
+		{"old facts come late", []Fact{back, left, released, taken}, 150, []wire.GroupID{0, 1}, nil},
+		{"removed since", []Fact{back, removed}, 150, []wire.GroupID{0}, ErrRemoved},
+		{"removed before", []Fact{back, removed}, 201, []wire.GroupID{0}, nil},
+	} {
+		known, _ := Facts{}.With(c.facts...)
+		got, err := NewLayout(topology.NewMap(1), 2, known).OwnersSince(x, c.time)
+		if !slices.Equal(got, c.want) || !errors.Is(err, c.err) {
+			t.Errorf("%s: %v, %v; want %v, %v", c.name, got, err, c.want, c.err)
+		}
+	}
+}

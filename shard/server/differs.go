@@ -1,0 +1,53 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// oddMark says that a replica has other data than most members of its shard, and takes no part. It
+// is a file beside that data. Otherwise the replica could lead after a restart, before anybody has
+// compared it again.
+type oddMark struct {
+	path string // empty if the replica has no data on disk
+	set  atomic.Bool
+}
+
+// load finds out whether an earlier process has left the mark.
+func (m *oddMark) load(cfg *Config, id topology.ID) error {
+	if cfg.Durability == Memory {
+		return nil
+	}
+	m.path = filepath.Join(cfg.DataDir, fmt.Sprintf("differs-%d", id))
+	_, err := os.Stat(m.path)
+	if m.set.Store(err == nil); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// save sets the mark.
+func (m *oddMark) save(cfg *Config) {
+	if m.set.Store(true); m.path == "" {
+		return
+	}
+	const text = "The data of this shard differs from that of the other members. See `anode health`.\n"
+	if err := (fsync.File{Path: m.path}).Replace([]byte(text)); err != nil {
+		cfg.Log.Error("the node cannot note that its data differs: empty its data directory before you restart it", "error", err)
+	}
+}
+
+// remove is for a replica whose data is deleted.
+func (m *oddMark) remove() error {
+	if m.path == "" || !m.set.Load() {
+		return nil
+	}
+	return os.RemoveAll(m.path)
+}

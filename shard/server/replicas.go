@@ -1,0 +1,299 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand"
+	randv2 "math/rand/v2"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/shard/hosting"
+	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/process"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
+	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// loadReplicas starts the replicas, which load their data first. As many load at the same time as
+// the process has processors. From then on replicas come and go, see [keeper].
+func (n *Node) loadReplicas(run context.Context) error {
+	n.hostFirst()
+	n.memory.Loading.Store(true)
+	saved, replicas := int64(0), n.hosted.all()
+	for _, s := range replicas {
+		saved += journal.CheckpointBytes(JournalDir(n.cfg.DataDir, s.Group))
+	}
+	process.GrowHeap(int(saved * heapPerSaved))
+	errs := make([]error, len(replicas))
+	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
+	var all sync.WaitGroup
+	for i, s := range replicas {
+		processors <- struct{}{}
+		all.Go(func() {
+			if err := n.startReplica(run, s); err != nil {
+				errs[i] = fmt.Errorf("shard %d: %w", s.Group, err)
+			}
+			<-processors
+		})
+	}
+	all.Wait()
+	time.AfterFunc(settleTime, func() { n.memory.Loading.Store(false) })
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	n.wg.Go(func() { n.keepReplicas(run) })
+	return nil
+}
+
+// addReplica starts another replica on a node that runs.
+func (n *Node) addReplica(run context.Context, id topology.ID) error {
+	s := n.newHosted(id)
+	if !n.keeps(id) {
+		if err := replica.Erase(s.disk); err != nil { // a promise that does not count
+			return err
+		}
+	}
+	late := n.offloads.device.Load() == nil // the device may come before the replica is listed
+	if err := n.startReplica(run, s); err != nil {
+		return err
+	}
+	n.hosted.add(s)
+	if late {
+		n.offloads.attachTo(run, s)
+	}
+	return nil
+}
+
+// startReplica opens the port of a replica and starts its loop.
+func (n *Node) startReplica(run context.Context, s *hosted) error {
+	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Group))
+	if err != nil {
+		return err
+	}
+	share := n.memory.Share()
+	r, err := n.newReplica(s, share)
+	if err != nil {
+		_ = conn.Close()
+		n.journals.close(s)
+		return err
+	}
+	run, s.end = context.WithCancel(run)
+	loop := replica.NewLoop(r, conn, n.cfg.Clock)
+	s.loop.Store(loop)
+	n.wg.Go(func() {
+		defer close(s.done)
+		s.err = loop.Run(run)
+		share(0)
+		n.journals.close(s)
+		if s.err != nil {
+			// The whole node stops, so that the operator or the service manager notices.
+			n.cfg.Log.Error("a replica has failed, and the node stops", "shard", uint32(s.Group), "error", s.err)
+			n.stop()
+		}
+	})
+	return nil
+}
+
+// newReplica begins a new incarnation of a replica.
+func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*replica.Replica, error) {
+	id, v := s.Group, n.view()
+	news := n.facts.news(v, id)
+	first := news.First()
+	first.Founding = n.founding.Load() // the directory may not be on disk
+	promise, err := replica.Boot(s.disk, first)
+	if err != nil {
+		return nil, err
+	}
+	if s.founding = promise.Replica == first.Replica && first.Replica != paxos.Guest && promise.Formation.Epoch.Configuration() == 0; s.founding {
+		s.pinDir = n.journals.pinDir(first.Founding, id, int(promise.Replica))
+	} else {
+		s.pinDir = n.journals.pinDir(first.Founding, id, "node-"+n.cfg.Name)
+	}
+	s.losses.begin(&promise.Formation)
+	if err := s.odd.load(&n.cfg, id); err != nil {
+		return nil, err
+	}
+	state := multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel)
+	saved, err := n.journals.open(s, &promise, state, v.Directory.Wanted(news.Shard))
+	if err != nil {
+		return nil, err
+	}
+	engine, err := n.newEngine(id, promise, share, saved, state)
+	if err != nil {
+		return nil, err
+	}
+	members := engine.Membership()
+	cfg := replica.Config{
+		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
+		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
+		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
+			return n.newEngine(id, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel))
+		},
+		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
+		Lost:        func(s replica.State) { n.lost(id, s) },
+		Forgot:      func() { n.journals.forgot(id) },
+		Differs:     func() { s.odd.save(&n.cfg) },
+		Differed:    s.odd.set.Load(),
+		OtherLayout: func(other wire.ReplicaID) { n.disagrees(n.place(id), other) },
+		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
+		DiskFails:   func(err error) { n.diskFails(n.place(id), err) },
+		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
+		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock, OldClient: n.status.oldClients.saw,
+	}
+	if n.cfg.Encryption == wire.EncryptionOn {
+		cfg.InClear = n.status.clearClients.saw
+	}
+	news.Locate(&cfg)
+	if s.journal != nil {
+		cfg.Journal = s.journal
+	}
+	if n.cfg.Durability == Async && n.offloads.noAck == "" {
+		cfg.PinDir, cfg.LossWindow = s.pinDir, wire.Duration(n.cfg.LossWindow)
+	}
+	kernel, err := n.offloads.ofReplica(s, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return replica.New(cfg, engine, s.disk, kernel), nil
+}
+
+// membersChanged logs a replica's new configuration, and publishes one that has begun. last is the
+// one before, and is replaced.
+func (n *Node) membersChanged(id topology.ID, last *paxos.Membership, m paxos.Membership) {
+	if m.Names != nil && !slices.Equal(m.Names, last.Names) {
+		n.cfg.Log.Info("the members have changed", "shard", uint32(id), "members", strings.Join(m.Names, ","), "replica", int(m.Self))
+	}
+	if *last = m; m.Publish {
+		n.facts.publish(hosting.Members(wire.GroupID(id), m))
+	}
+}
+
+// disagrees logs that another node has another layout of the cluster. The two do not cooperate,
+// because a key could have two owners.
+func (n *Node) disagrees(place topology.ReplicaRef, other wire.ReplicaID) {
+	n.cfg.Log.Error("the configuration files of two nodes disagree about the shards of the cluster or their members, and the two nodes do not cooperate: "+
+		"compare shards, replicas, nodes and placement in both files",
+		n.peer(place, other)...)
+}
+
+// misplaced logs that frames of a replica come from an address that this node does not expect.
+func (n *Node) misplaced(place topology.ReplicaRef, who wire.ReplicaID, from wire.Addr) {
+	about := append(n.peer(place, who), slog.String("from", from.String()))
+	n.cfg.Log.Warn("frames of another node come from an unexpected address and are rejected: "+
+		"unless that node has just moved, check from which address its host sends", about...)
+}
+
+// peer returns the log attributes of another replica of a shard.
+func (n *Node) peer(place topology.ReplicaRef, other wire.ReplicaID) []any {
+	about := []any{slog.Uint64("shard", uint64(place.Group)), slog.Int("replica", int(other))}
+	if members := n.members(place.Group); int(other) < len(members) {
+		about = append(about, slog.String("member", members[other]),
+			slog.String("expected", n.replicaAddr(members[other], place.Group).String()))
+	}
+	return about
+}
+
+// clockLogEvery limits the log lines about one change of the wall clock. All replicas of a node see
+// the change, and only the first logs it.
+const clockLogEvery = time.Second
+
+// clockSet logs that the wall clock was set.
+func (n *Node) clockSet(by wire.Duration) {
+	last, now := n.clockLogged.Load(), time.Now()
+	if (last == nil || now.Sub(*last) >= clockLogEvery) && n.clockLogged.CompareAndSwap(last, &now) {
+		n.cfg.Log.Warn("the wall clock of this host was set. Shards use the median of their nodes' clocks. While most of them are ahead, "+
+			"keys that expire at a time of day expire early, and do not come back. Keep the clocks of all nodes in step, with chrony or ntpd",
+			slog.Duration("by", time.Duration(by)))
+	}
+}
+
+// newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
+// state.
+func (n *Node) newEngine(id topology.ID, promise paxos.Promise, share func(taken int64) (limit int64),
+	saved *paxos.SavedState, state *multipaxos.Saved) (*multipaxos.Engine, error) {
+	seed, v := drawNumber(), n.view()
+	cfg := paxos.Config{
+		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
+		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, ColdStart: n.cfg.coldStart(),
+		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
+	}
+	news := n.facts.news(v, id)
+	news.Configure(&cfg)
+	core, err := paxos.New(cfg, promise, n.cfg.Clock.Now().Now)
+	if err != nil {
+		return nil, err
+	}
+	message, about := "replica starts", []any{"shard", uint32(id)}
+	if core.State().Status == paxos.Recovering {
+		message = "recovery starts: the replica copies its data from the other members"
+	}
+	if self := core.Membership().Self; self == paxos.Guest {
+		message = "the node copies a shard, to become one of its members"
+	} else {
+		about = append(about, "replica", int(self))
+	}
+	n.cfg.Log.Info(message, append(about, "incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())...)
+	engine := multipaxos.Resume(core, state, leader.Config{
+		Replicas:     func(g wire.GroupID) int { return n.topology().Replicas(topology.ID(g)) },
+		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
+		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
+		Directory: func() *directory.Directory { return &n.view().Directory }, Publish: n.facts.publish,
+		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
+	})
+	engine.SetMemory(share, v.Directory.Shard(news.Shard).Members)
+	return engine, nil
+}
+
+// shardConfig returns the configuration of a replica's state.
+func (n *Node) shardConfig(id topology.ID) participant.Config {
+	return participant.Config{Group: wire.GroupID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
+}
+
+// deleteReplica ends a replica that its shard no longer needs, and deletes what it has stored. It
+// may be called again after a failure.
+//
+// The promise goes last. Until then a node that restarts runs the replica, as one that has lost its
+// log, and so finds out again that it has left. A journal without its promise would stay for ever,
+// and a later replica of the shard could take it for its own.
+func (n *Node) deleteReplica(s *hosted) error {
+	n.hosted.remove(s)
+	s.files.close()
+	if s.end != nil { // that of a removed shard may not have started
+		s.end()
+		<-s.done
+	}
+	for _, p := range n.problems.Open() {
+		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck {
+			n.Solved(p)
+		}
+	}
+	if err := n.journals.discard(n.founding.Load(), s); err != nil {
+		return err
+	}
+	if err := s.odd.remove(); err != nil {
+		return err
+	}
+	if err := replica.Erase(s.disk); err != nil {
+		return err
+	}
+	if file, ok := s.disk.(*replica.PromiseFile); ok && n.data != nil {
+		n.data.dir.Forget(filepath.Base(file.Path))
+	}
+	n.cfg.Log.Info("the replica is deleted, because the shard no longer needs it", "shard", uint32(s.Group))
+	return nil
+}

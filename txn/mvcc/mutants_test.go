@@ -1,0 +1,101 @@
+//go:build mutants
+
+package mvcc
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+// The store changes a chain that it shares with a snapshot.
+func TestMutantSnapshotWritten(t *testing.T) {
+	mutant.Catch(t, "snapshot-written", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		for _, what := range []int{4, 0, 4, 3, 1} {
+			b.step("k", what)
+		}
+		return b.snapshots[0].moved()
+	})
+}
+
+// The store reuses the memory of a value that a snapshot still has.
+func TestMutantSharedValueUsedAgain(t *testing.T) {
+	mutant.Catch(t, "shared-value-used-again", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		for _, what := range []int{4, 0, 4, 4, 4, 4, 4, 1, 4} {
+			b.step("k", what)
+		}
+		return b.snapshots[0].moved()
+	})
+}
+
+// One of two snapshots is released, and the store changes a chain that the other one still has.
+func TestMutantReleaseFreesAll(t *testing.T) {
+	mutant.Catch(t, "release-frees-all", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		for _, what := range []int{4, 0, 0, 9, 4} {
+			b.step("k", what)
+		}
+		return b.snapshots[0].moved()
+	})
+}
+
+// The store changes the chain that the reader of a snapshot reads next.
+func TestMutantPassedTooFar(t *testing.T) {
+	mutant.Catch(t, "passed-too-far", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		for _, what := range []int{4, 0, 8, 4} {
+			b.step("k", what)
+		}
+		return b.snapshots[0].moved()
+	})
+}
+
+// The last of two snapshots was read past a key, and the store changes the key's chain, which the
+// first one still has.
+func TestMutantPassedByOne(t *testing.T) {
+	mutant.Catch(t, "passed-by-one", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		b.step("j", 4)
+		b.step("k", 0)
+		b.step("k", 0) // the 3rd operation, so the next one to choose is the last one
+		b.op++
+		b.step("k", 8)
+		b.step("j", 4)
+		return b.snapshots[0].moved()
+	})
+}
+
+// The store was loaded from a snapshot, and takes the position of its last key for the highest one.
+// So it reuses values that a later snapshot has.
+func TestMutantLoadedValueUsedAgain(t *testing.T) {
+	mutant.Catch(t, "loaded-value-used-again", "the model of txn/mvcc", func() string {
+		return loadedAndShared(t)
+	})
+}
+
+// The store inserts a key into a leaf that a snapshot has.
+func TestMutantSharedLeafWritten(t *testing.T) {
+	mutant.Catch(t, "shared-leaf-written", "the model of txn/mvcc", func() string {
+		b := busy{store: New()}
+		b.step("k", 0)
+		b.step("k", 4)
+		return b.snapshots[0].moved()
+	})
+}
+
+// Two keys have the same hash, and the first one is removed.
+func TestMutantIndexLeavesGap(t *testing.T) {
+	mutant.Catch(t, "index-leaves-gap", "the model of txn/mvcc", func() string {
+		s := New()
+		s.index.mask = 0
+		del(s, "a", 1)
+		put(s, "b", "v", 2)
+		s.Collect(Now)
+		if _, ok := s.Latest([]byte("b")); !ok {
+			return "b is gone"
+		}
+		return ""
+	})
+}

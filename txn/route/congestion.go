@@ -1,0 +1,43 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// With many clients, requests wait in queues that none of them sees: at the leaders, and for the
+// processors of the clients' hosts. Each client has few requests, so the estimates for one group
+// and class learn slowly. Whatever it sends because an answer is late makes the queues longer.
+
+const (
+	// promptAnswer is the time beyond which an answer counts as delayed.
+	promptAnswer = 50 * wire.Millisecond
+	// congestionFactor allows for the variation of delays, and maxCongestion bounds the result.
+	congestionFactor = 4
+	maxCongestion    = 2 * wire.Second
+)
+
+// congestion has the times of the last answers of all groups. A loss or a lock delays some answers,
+// and overload delays all.
+type congestion struct {
+	took    [4]wire.Duration
+	answers int
+}
+
+func (c *congestion) add(took wire.Duration) {
+	c.took[c.answers%len(c.took)] = took
+	c.answers++
+}
+
+// Congestion returns by how much the owner should lengthen its timers. It is 0 unless all of the
+// last answers were delayed.
+func (s *Sender) Congestion() wire.Duration {
+	c := &s.congestion
+	if c.answers == 0 {
+		return 0
+	}
+	delay := slices.Min(c.took[:min(c.answers, len(c.took))]) - promptAnswer
+	delay = min(delay, 2*(slices.Max(c.took[:])-slices.Min(c.took[:]))) // equal delays are distance
+	return min(congestionFactor*max(delay, 0), maxCongestion)
+}

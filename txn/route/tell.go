@@ -1,0 +1,27 @@
+package route
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Tell sends a message once, to the replica that has received the last copy of a request.
+func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body})
+}
+
+// TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
+// because it may only be slow.
+func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {
+	to := g.leader
+	if g.suspect {
+		to = g.leaderOf(g.view)
+	}
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
+}
+
+// TellAll sends a message once, to all replicas of a group.
+func (s *Sender) TellAll(g *Group, kind wire.Kind, body []byte) {
+	for to := range wire.ReplicaID(g.replicas) {
+		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
+	}
+}

@@ -1,0 +1,22 @@
+package coordinator
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// A leader refuses a stamped request if its clocks are behind. Readers would then never end.
+func TestALockedMomentIsNotStamped(t *testing.T) {
+	c, _ := early(t)
+	all := txn.Work{Ranges: []txn.Range{{}}}
+	c.LockedMoment(0, 1, []Part{{Work: all}})
+	c.LockedMoment(0, 2, []Part{{Work: all}, {Group: 1, Work: all}})
+	var s txn.Submit
+	var p twopc.Prepare
+	sent := c.Ready().Send
+	if txn.SubmitBody.Decode(sent[0].Body, &s) != nil || twopc.PrepareBody.Decode(sent[1].Body, &p) != nil || s.Stamped || p.Stamped {
+		t.Errorf("%+v, %+v", s, p)
+	}
+}

@@ -1,0 +1,124 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// openTurn is a turn that this client has, or waits for.
+type openTurn struct {
+	rank   uint64
+	groups []wire.GroupID
+	// asking is the last request. Once it is answered, until is when the turn ends.
+	asking *read
+	length wire.Duration
+	until  wire.Time
+}
+
+// turns are the open turns, by rank. dueAt is when to look after them.
+type turns struct {
+	open  []*openTurn
+	dueAt wire.Time
+}
+
+func (all *turns) search(rank uint64) (int, bool) {
+	return slices.BinarySearchFunc(all.open, rank, func(t *openTurn, rank uint64) int { return cmp.Compare(t.rank, rank) })
+}
+
+// TakeTurn asks for a turn at the parts that are not granted, and stores the answers there. Its
+// result is [ResultValues]. The keys replace those that the turn has had before.
+//
+// The turn lasts until its transaction has succeeded, until [Coordinator.EndTurn], or for its
+// length.
+func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
+	defer c.check()
+	if !c.admit(token, c.limitFor(false).callers) {
+		return
+	}
+	if len(c.turns.open) == 0 {
+		c.turns.dueAt = now.Add(remindEvery)
+	}
+	i, found := c.turns.search(r.Rank)
+	if !found {
+		c.turns.open = slices.Insert(c.turns.open, i, &openTurn{rank: r.Rank})
+	}
+	t := c.turns.open[i]
+	t.groups = slices.DeleteFunc(t.groups, func(g wire.GroupID) bool { return r.Find(g) != nil })
+	c.tellTurn(t, turn.End)
+	t.groups, t.length, t.asking = t.groups[:0], r.Length, &read{token: token, turn: t}
+	for i := range r.Parts {
+		p := &r.Parts[i]
+		if t.groups = append(t.groups, p.Group); p.Granted && found {
+			continue
+		}
+		req := c.addRequest(t.asking, wire.KindRead, p.Group)
+		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
+		req.part, req.Body = p, txn.ReadRequestBody.Append(req.Body, &body)
+	}
+	c.sendRead(now, t.asking, ResultValues)
+}
+
+// onTurn handles the answer of one shard.
+func (c *Coordinator) onTurn(now wire.Time, req *request, r *txn.ReadReply) {
+	p, t := req.part, req.read.turn
+	if p.Granted, p.Applied = r.Granted, r.Applied; len(r.Stable) > 0 {
+		p.Stable = turn.Clone(r.Stable)
+	}
+	t.until = now.Add(t.length)
+}
+
+// EndTurn ends a turn, unless it has ended. If the message is lost, the leader notices the silence.
+func (c *Coordinator) EndTurn(rank uint64) {
+	if i, found := c.turns.search(rank); found {
+		c.tellTurn(c.turns.open[i], turn.End)
+		c.turns.open = slices.Delete(c.turns.open, i, i+1)
+	}
+}
+
+func (c *Coordinator) tellTurn(t *openTurn, purpose turn.Purpose) {
+	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: purpose, Turn: t.rank})
+	for _, g := range t.groups {
+		asks := func(req *request) bool { return req.Group.ID == g } // its copies are signs of life
+		if purpose == turn.End || !slices.ContainsFunc(t.asking.requests, asks) {
+			c.sender.TellLeader(c.group(g).route, wire.KindRead, body)
+		}
+	}
+}
+
+// tickTurns ends the turns whose callers take too long, and shows that the others are in use. A
+// turn that waits for a shard which does not serve is left to expire at the other shards.
+func (c *Coordinator) tickTurns(now wire.Time) {
+	if len(c.turns.open) == 0 || now < c.turns.dueAt {
+		return
+	}
+	c.turns.dueAt = now.Add(remindEvery)
+	unserved := func(req *request) bool { return req.Cause != (Cause{}) && req.Cause.Reason != txn.ReasonQueued }
+	for _, t := range slices.Backward(c.turns.open) {
+		switch waits := c.operations[t.asking.token].read == t.asking; {
+		case !waits && now >= t.until:
+			c.EndTurn(t.rank)
+		case !slices.ContainsFunc(t.asking.requests, unserved):
+			c.tellTurn(t, turn.Alive)
+		}
+	}
+}
+
+// CommitInTurn is [Coordinator.CommitScanned] or [Coordinator.CommitStamped] in the turn of a rank.
+func (c *Coordinator) CommitInTurn(now wire.Time, token uint64, work txn.Work, scanned []Part, stamped bool, rank uint64) {
+	c.commitParts(now, token, c.splitScanned(&work, scanned), stamped, rank)
+}
+
+// KeepVersions tells all replicas that this client still reads at a time, and that a transaction
+// of some age is open. Zero means none. Replicas remember that for some seconds.
+func (c *Coordinator) KeepVersions(time txn.Timestamp, age wire.Duration) {
+	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.KeepVersions, Time: time, Age: age})
+	for g := range wire.GroupID(c.layout.Shards()) {
+		if !c.removed(g) {
+			c.sender.TellAll(c.group(g).route, wire.KindRead, body)
+		}
+	}
+}
