@@ -120,7 +120,7 @@ var (
 
 func listenWithKeys(addr wire.Addr, o Options) (Conn, error) {
 	o.Keys = func() wire.Keys { return testKeys }
-	return Listen(addr, o)
+	return listen(addr, o, patient)
 }
 
 // content is a datagram of a node to another one. What is large enough looks like a frame of a

@@ -11,7 +11,7 @@ func TestFramesAreHashedIfAllReceiversKnowThat(t *testing.T) {
 	if !wire.CanHash() {
 		t.Skip("this process takes no hashed frames")
 	}
-	alice, bob, oldNode := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
+	alice, bob, oldNode := listenHasty(t, patient), listenHasty(t, patient), listenHasty(t, patient)
 	client, oldClient := openClient(t, "127.0.0.1"), openClient(t, "127.0.0.1")
 	for _, c := range []*dualConn{oldNode, oldClient} {
 		c.streams.mu.Lock()

@@ -49,7 +49,7 @@ func intruder(t *testing.T, to Conn, answer func(number uint64) []byte) (c net.C
 // Any process on the host of a client or a node can open a connection from the address of that
 // host. Without the key it gets nothing, and data for the client or the node still arrives there.
 func TestNobodyTakesOverAConnection(t *testing.T) {
-	alice, bob, client := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), openClient(t, "127.0.0.1")
+	alice, bob, client := listenHasty(t, patient), listenHasty(t, patient), openClient(t, "127.0.0.1")
 	expectLarge(t, client, bob, 'x')
 	expectLarge(t, alice, bob, 'x')
 	invitation := bob.streams.invitation(client.Local(), 0)
@@ -127,7 +127,7 @@ func TestConnectionsWhileKeysAreChanged(t *testing.T) {
 	was := testKeys
 	was.AcceptOnly = wire.AcceptOnlyKeys{Replica: next.Replica, Client: next.Client}
 	open := func(keys wire.Keys) *dualConn {
-		c, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), optionsWith(keys))
+		c, err := listen(netip.MustParseAddrPort("127.0.0.1:0"), optionsWith(keys), patient)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func TestConnectionsWhileKeysAreChanged(t *testing.T) {
 // Twelve slow connections of strangers, and twelve of somebody with the client key, once stopped
 // all writes for nine seconds.
 func TestThatSlowConnectionsDelayNobody(t *testing.T) {
-	alice, bob, client, slow := listenHasty(t, defaultTimeouts), listenHasty(t, endless), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.1")
+	alice, bob, client, slow := listenHasty(t, patient), listenHasty(t, patient), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.1")
 	for range 12 {
 		stranger(t, bob)
 		friend(t, slow, bob, length(basicStreamed), make([]byte, 1000))
@@ -156,7 +156,7 @@ func TestThatSlowConnectionsDelayNobody(t *testing.T) {
 // It does not help either to send nearly all of a frame. One host has at most half of the clients'
 // room, and clients use none of the nodes' room.
 func TestOneHostDoesNotUseUpTheRoom(t *testing.T) {
-	alice, bob, client, slow := listenHasty(t, defaultTimeouts), listenHasty(t, endless), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.2")
+	alice, bob, client, slow := listenHasty(t, patient), listenHasty(t, patient), openClient(t, "127.0.0.1"), openClient(t, "127.0.0.2")
 	for range 4 {
 		c := friend(t, slow, bob, length(basicStreamed))
 		go func() { _, _ = c.Write(make([]byte, basicStreamed-1)) }()
@@ -168,14 +168,6 @@ func TestOneHostDoesNotUseUpTheRoom(t *testing.T) {
 	})
 	expectNoDelay(t, alice, bob, client)
 }
-
-// endless are timeouts that close no slow connection. If anybody has to wait for one, he waits for
-// ever.
-var endless = func() tcpTimeouts {
-	p := defaultTimeouts
-	p.hello, p.step, p.frame = time.Hour, time.Hour, time.Hour
-	return p
-}()
 
 func expectNoDelay(t *testing.T, alice, bob, client *dualConn) {
 	t.Helper()

@@ -108,9 +108,9 @@ func (r *router) splice(c net.Conn) {
 // Behind a router that translates addresses a client sends and receives large datagrams as
 // elsewhere, also when the router begins to use another address for it.
 func TestLargeDatagramsBehindNAT(t *testing.T) {
-	bob := listenHasty(t, defaultTimeouts)
+	bob := listenHasty(t, patient)
 	r := newRouter(t, bob.Local())
-	p := defaultTimeouts
+	p := patient
 	p.check = 20 * time.Millisecond
 	c, err := open(netip.MustParseAddrPort("127.0.0.1:0"), optionsWith(clientKeys), p)
 	if err != nil {

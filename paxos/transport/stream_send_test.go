@@ -10,8 +10,6 @@ import (
 // The socket takes a part of a batch at once, and the rest is queued. The caller overwrites the
 // batch, and sends another one, which must not overtake it.
 func TestABatchThatTheSocketTakesInPart(t *testing.T) {
-	patient := defaultTimeouts
-	patient.direct, patient.stuck = patience, patience
 	alice, bob := listenHasty(t, patient), listenHasty(t, patient)
 	send(t, alice, Datagram{Addr: bob.Local(), Data: content(0, 30_000)})
 	collect(t, bob, 1)

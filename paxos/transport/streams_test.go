@@ -31,6 +31,16 @@ var hasty = func() tcpTimeouts {
 	return p
 }()
 
+// patient are timeouts that close no slow connection, and send nothing in fragments. With the
+// default ones, a Conn on a busy machine may drop a datagram, and the protocols repeat it. So these
+// are for each test that sends only once, or counts connections.
+var patient = func() tcpTimeouts {
+	p := defaultTimeouts
+	p.dial = patience
+	p.hello, p.step, p.frame, p.idle, p.direct, p.stuck = time.Hour, time.Hour, time.Hour, time.Hour, time.Hour, time.Hour
+	return p
+}()
+
 func optionsWith(keys wire.Keys) Options { return Options{Keys: func() wire.Keys { return keys }} }
 
 // listenHasty opens a node.
@@ -47,7 +57,7 @@ func listenHasty(t *testing.T, p tcpTimeouts) *dualConn {
 // openClient opens a client on an address of this host.
 func openClient(t *testing.T, ip string) *dualConn {
 	t.Helper()
-	c, err := open(netip.AddrPortFrom(netip.MustParseAddr(ip), 0), optionsWith(clientKeys), defaultTimeouts)
+	c, err := open(netip.AddrPortFrom(netip.MustParseAddr(ip), 0), optionsWith(clientKeys), patient)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +85,10 @@ func stranger(t *testing.T, to Conn, says ...[]byte) net.Conn {
 func friend(t *testing.T, as *dualConn, to Conn, says ...[]byte) net.Conn {
 	t.Helper()
 	c, err := dialling(as, to)
-	if err != nil {
-		t.Fatal(err)
+	for until := time.Now().Add(patience); err != nil; c, err = dialling(as, to) { // a hasty node may hang up
+		if time.Now().After(until) {
+			t.Fatal(err)
+		}
 	}
 	t.Cleanup(func() { c.Close() })
 	for _, b := range says {
@@ -199,8 +211,6 @@ func TestHalfOpenConnectionsVanish(t *testing.T) {
 
 // Strangers have few places. One more takes the place of another.
 func TestStrangersTakeEachOthersPlaces(t *testing.T) {
-	patient := defaultTimeouts
-	patient.hello, patient.step = time.Hour, time.Hour
 	bob := listenHasty(t, patient)
 	for range 200 {
 		defer stranger(t, bob).Close()
@@ -209,7 +219,7 @@ func TestStrangersTakeEachOthersPlaces(t *testing.T) {
 }
 
 func TestGarbageIsRefused(t *testing.T) {
-	alice, bob := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
+	alice, bob := listenHasty(t, patient), listenHasty(t, patient)
 	expectLarge(t, alice, bob, 'x')
 	for name, say := range map[string]func() net.Conn{
 		"noise":          func() net.Conn { return stranger(t, bob, bytes.Repeat([]byte("GET / HTTP/1.1\r\n"), 10)) },
@@ -229,7 +239,7 @@ func TestGarbageIsRefused(t *testing.T) {
 
 // A peer that sends a byte now and then is cut off, whether it is authenticated or not.
 func TestTrickledBytesAreCutOff(t *testing.T) {
-	alice, bob := listenHasty(t, defaultTimeouts), listenHasty(t, hasty)
+	alice, bob := listenHasty(t, patient), listenHasty(t, hasty)
 	for i, open := range []func() net.Conn{
 		func() net.Conn { return stranger(t, bob) },
 		func() net.Conn { return friend(t, alice, bob) },
@@ -249,7 +259,7 @@ func TestTrickledBytesAreCutOff(t *testing.T) {
 
 // Announcing the largest frame takes next to no memory and room.
 func TestAnnouncedFramesTakeNoMemory(t *testing.T) {
-	alice, bob := openClient(t, "127.0.0.1"), listenHasty(t, defaultTimeouts)
+	alice, bob := openClient(t, "127.0.0.1"), listenHasty(t, patient)
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -277,7 +287,7 @@ func TestAnnouncedFramesTakeNoMemory(t *testing.T) {
 
 // An owner that takes nothing holds up those who send, and nothing grows.
 func TestAnInboxIsBounded(t *testing.T) {
-	alice, bob := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
+	alice, bob := listenHasty(t, patient), listenHasty(t, patient)
 	const each = 4 << 20
 	sent := 0
 	for ; alice.Stats().SendDrops == 0; time.Sleep(time.Millisecond) {
@@ -303,7 +313,7 @@ func TestAnInboxIsBounded(t *testing.T) {
 
 // A frame that is sent again differs in what is known to be chosen, or in a proof, and in its code.
 func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
-	alice := listenHasty(t, defaultTimeouts)
+	alice := listenHasty(t, patient)
 	deaf, err := net.Listen("tcp", "127.0.0.1:0") // takes the connection and reads nothing
 	if err != nil {
 		t.Fatal(err)
@@ -327,7 +337,7 @@ func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 // A client's connection carries both directions; nodes send on connections that they have opened,
 // and on no others.
 func TestWhoSendsOnWhichConnection(t *testing.T) {
-	alice, bob, client := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), openClient(t, "127.0.0.1")
+	alice, bob, client := listenHasty(t, patient), listenHasty(t, patient), openClient(t, "127.0.0.1")
 	for i := range byte(3) {
 		expectLarge(t, client, bob, i)
 		expectLarge(t, bob, client, i)
@@ -346,7 +356,7 @@ func TestWhoSendsOnWhichConnection(t *testing.T) {
 
 // The first large answer finds a client that has not opened a connection yet.
 func TestALargeAnswerToAClientWithoutAConnection(t *testing.T) {
-	bob, client := listenHasty(t, defaultTimeouts), openClient(t, "0.0.0.0")
+	bob, client := listenHasty(t, patient), openClient(t, "0.0.0.0")
 	send(t, client, Datagram{Addr: bob.Local(), Data: []byte("small")})
 	at := collect(t, bob, 1)[0].Addr
 	if from := transfer(t, bob, client, at, contentOf(wire.KindReadReply, 'x', 200_000)); from != bob.Local() {
@@ -432,7 +442,7 @@ func TestCloseInTheMiddleOfEverything(t *testing.T) {
 	}
 	defer deaf.Close()
 	for range 3 {
-		alice, bob, client := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts), openClient(t, "127.0.0.1")
+		alice, bob, client := listenHasty(t, patient), listenHasty(t, patient), openClient(t, "127.0.0.1")
 		friend(t, alice, bob, length(basicStreamed))
 		for _, to := range []Conn{alice, bob} {
 			for _, from := range []Conn{alice, bob, client} {
@@ -453,7 +463,7 @@ func TestCloseInTheMiddleOfEverything(t *testing.T) {
 
 // Many at once, in both directions, while a stranger makes noise.
 func TestManyStreamsAtOnce(t *testing.T) {
-	hub := listenHasty(t, defaultTimeouts)
+	hub := listenHasty(t, patient)
 	stop := make(chan struct{})
 	var noise, wg sync.WaitGroup
 	noise.Go(func() {

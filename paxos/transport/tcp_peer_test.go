@@ -10,8 +10,6 @@ import (
 // The caller overwrites a broadcast as soon as Send returns. The sockets take the first frame at
 // once, and only a part of the second one. The third one waits in the queues.
 func TestEachPeerGetsAWholeBroadcast(t *testing.T) {
-	patient := defaultTimeouts
-	patient.direct, patient.stuck, patient.step, patient.frame = patience, patience, patience, patience
 	alice, others := listenHasty(t, patient), []*dualConn{listenHasty(t, patient), listenHasty(t, patient)}
 	for _, to := range others {
 		send(t, alice, Datagram{Addr: to.Local(), Data: content(0, 30_000)})
