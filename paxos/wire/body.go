@@ -51,8 +51,8 @@ var codecs = map[Kind]interface{ decodeNew([]byte) (any, error) }{}
 // from a package variable, and panics at a second definition.
 func Define[T any](kind Kind) Codec[T] { return Codec[T]{kind: kind}.register() }
 
-// DefineWithTail is [Define] for a struct whose last n fields, integers, are left out as far as
-// they are zero. So a value that does not use them has the bytes of older senders.
+// DefineWithTail is [Define] for a struct whose last n fields, integers or booleans, are left out
+// as far as they are zero. So a value that does not use them has the bytes of older senders.
 func DefineWithTail[T any](kind Kind, n int) Codec[T] {
 	return Codec[T]{kind: kind, tail: n}.register()
 }

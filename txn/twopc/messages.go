@@ -76,6 +76,9 @@ type Resolve struct {
 	Credential wire.CredentialID
 	// Ownership is that of [txn.ReadRequest]. It counts only if another client asks.
 	Ownership wire.Op
+	// Undecidable comes from a coordinator that cannot decide, because a participant has lost its
+	// data. The leader starts transaction recovery at once. The log ignores it.
+	Undecidable bool
 }
 
 // Settle is a command of leaders. It ends a prepared transaction after transaction recovery. It has
@@ -213,7 +216,7 @@ var (
 	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
 	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
 	AbortBody        = wire.DefineWithTail[Abort](wire.KindAbort, 1)
-	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 2)
+	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 3)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)
 	ForgetBody       = wire.Define[Forget](wire.KindForget)
 	ExpireBody       = wire.Define[Expire](wire.KindExpire)

@@ -112,6 +112,16 @@ func TestAVoteThatIsLostIsNeverCommitted(t *testing.T) {
 	}
 }
 
+func TestACoordinatorSaysThatItCannotDecide(t *testing.T) {
+	c, _ := voting(t)
+	hears(c, 1, txn.TxnReply{Status: txn.StatusYes})
+	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusLost}))
+	var question twopc.Resolve
+	if err := twopc.ResolveBody.Decode(c.Ready().Send[0].Body, &question); err != nil || !question.Undecidable {
+		t.Errorf("%+v, %v", question, err)
+	}
+}
+
 func TestARequestThatWaitsAtOneShardHurriesTheOthers(t *testing.T) {
 	yes, awaited := txn.TxnReply{Status: txn.StatusYes, Provisional: true}, txn.TxnReply{Status: txn.StatusYes, Provisional: true, Awaited: true}
 	for _, order := range [][2]wire.GroupID{{0, 1}, {1, 0}} {

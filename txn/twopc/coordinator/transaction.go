@@ -221,7 +221,8 @@ func (c *Coordinator) askOutcome(now wire.Time, p *participant, kind wire.Kind) 
 
 // appendResolve appends the question about a transaction of this client.
 func (c *Coordinator) appendResolve(dst []byte, p *participant) []byte {
-	return twopc.ResolveBody.Append(dst, &twopc.Resolve{ID: c.id(p.transaction), Session: p.session, Credential: c.cfg.Credential})
+	t := p.transaction
+	return twopc.ResolveBody.Append(dst, &twopc.Resolve{ID: c.id(t), Session: p.session, Credential: c.cfg.Credential, Undecidable: t.lostState})
 }
 
 // secrets are the two secrets of one transaction.

@@ -98,6 +98,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	}
 	l.recovery.coordinators.hear(now, from.Addr, r)
 	l.hearOutcome(from, r)
+	if leftToShards(l.state, command) {
+		l.recoverNow(now, r.id())
+	}
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)

@@ -88,6 +88,18 @@ func (all *coordinators) hear(now wire.Time, from wire.Addr, r *request) {
 	}
 }
 
+// leftToShards reports whether a command says that the coordinator of a prepared transaction waits
+// for transaction recovery. If its questions only counted as signs of life, each side would wait
+// for the other.
+func leftToShards(state *participant.Reader, c participant.Command) bool {
+	question, ok := c.(*participant.Resolve)
+	if !ok || !question.Message.Undecidable {
+		return false
+	}
+	vote, found := state.Find(c.ID())
+	return found && vote.Status == txn.StatusYes && vote.Credential == question.Message.Credential
+}
+
 // harmed reports whether locks that were taken at a time may have delayed a request.
 func (all *coordinators) harmed(since wire.Time) bool { return all.contended >= since }
 

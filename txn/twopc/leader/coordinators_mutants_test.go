@@ -9,7 +9,7 @@ import (
 )
 
 func TestMutantCoordinators(t *testing.T) {
-	for _, name := range []string{"heard-is-silent", "anybody-vouches", "patient-while-awaited", "strain-ignored"} {
+	for _, name := range []string{"heard-is-silent", "anybody-vouches", "patient-while-awaited", "strain-ignored", "waits-for-undecidable"} {
 		mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return misjudgedSilence(t) })
 	}
 	mutant.Catch(t, "harmless-locks-owed", "a scenario of txn/twopc/leader", func() string { return owesForNothing(t) })

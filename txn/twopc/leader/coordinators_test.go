@@ -39,6 +39,9 @@ func misjudgedSilence(t *testing.T) string {
 			o.status(wire.KindSubmit, submitHere(seq, writes("other")))
 		}, 4000 * ms, 4250 * ms},
 		{"it asks about the transaction", func(o *one) { o.status(wire.KindResolve, resolveHere(2)) }, 4000 * ms, 4250 * ms},
+		{"it cannot decide", func(o *one) {
+			o.Request(o.now, peer, wire.KindResolve, enc(&twopc.Resolve{ID: tid(2), Session: opened, Undecidable: true}))
+		}, 100 * ms, 100 * ms},
 		{"another client asks about it", func(o *one) {
 			o.Request(o.now, peer, wire.KindResolve, resolveHere(2))
 			o.takeReady()
