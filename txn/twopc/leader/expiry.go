@@ -15,6 +15,9 @@ import (
 const (
 	// sweepInterval is the shortest time between two searches for keys that are due.
 	sweepInterval = wire.Millisecond
+	// lockedRest is added to it for each locked key that a search has passed over. So searches take
+	// a small share of the time, however many such keys there are.
+	lockedRest = 4 * wire.Microsecond
 	// longestSweepWait bounds the deadline for a key that is not due, so that it cannot overflow.
 	longestSweepWait = 3600 * wire.Second
 	// overdueAfter is how long locks may keep a key after its expiry before it gets no new ones.
@@ -73,6 +76,7 @@ func (l *Leader) sweep(now wire.Time) {
 			l.proposeOwn(wire.KindSweep, twopc.SweepBody.Append(nil, &twopc.Sweep{Until: l.wall(), Shift: l.state.Store().Shift()}))
 			return
 		}
+		e.next = e.next.Add(lockedRest)
 	}
 }
 

@@ -32,6 +32,8 @@ const (
 	MembersLevel wire.Level = 9
 	// yieldLevel is the level from which on a refused transaction raises the low-water mark.
 	yieldLevel wire.Level = 13
+	// sweepLevel is the level from which on a Sweep passes over any number of locked keys.
+	sweepLevel wire.Level = 13
 	// NewestLevel is the newest feature level that this version of the program knows.
 	NewestLevel wire.Level = 13
 )

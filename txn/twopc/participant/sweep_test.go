@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -49,6 +50,22 @@ func TestASweepLeavesOutLockedKeys(t *testing.T) {
 		o.do(wire.KindCommit, commit(2))
 		if o.sweep(200, 200); o.has("k") != (len(work.Writes) > 0) {
 			t.Errorf("%+v is committed: k exists: %v", work, o.has("k"))
+		}
+	}
+}
+
+// Members of an earlier version stop at the locked keys, so all do below the level.
+func TestLockedKeysKeepNoOtherFromExpiring(t *testing.T) {
+	for _, level := range []wire.Level{sweepLevel - 1, sweepLevel} {
+		o, many := newExpiring(t), txn.Work{}
+		for i := range maxSwept {
+			many.Writes = append(many.Writes, txn.Write{Key: fmt.Appendf(nil, "b%05d", i), Expiry: 90})
+		}
+		o.want(o.status(wire.KindSubmit, submit(2, many)), txn.StatusCommitted, "the keys")
+		o.want(o.status(wire.KindPrepare, prepare(3, o.scanned("a", "c"))), txn.StatusYes, "the vote")
+		o.do(wire.KindLevel, enc(&twopc.Level{To: level}))
+		if o.sweep(100, 100); !o.has("b00000") || o.has("x") != (level < sweepLevel) {
+			t.Errorf("level %d: a locked key exists: %v, and another one: %v", level, o.has("b00000"), o.has("x"))
 		}
 	}
 }
