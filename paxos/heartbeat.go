@@ -127,7 +127,7 @@ func (c *Core) sendHeartbeat() {
 	l := &c.lead
 	l.nonce++
 	held, counts := c.durable()
-	c.presence.lag.observe(c.now, c.log.chosen, held, counts && !c.journal.lags, c.presence.bound(&c.cfg.Timing))
+	c.presence.observeLag(c.now, c.lastNormal, c.log.chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
@@ -154,7 +154,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
 	held, counts := c.durable()
-	c.presence.lag.observe(c.now, m.Chosen, held, counts && !c.journal.lags, c.presence.bound(&c.cfg.Timing))
+	c.presence.observeLag(c.now, m.View, m.Chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}

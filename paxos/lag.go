@@ -14,6 +14,29 @@ type lag struct {
 	// mark was chosen at markAt, which is 0 if the replica lacks nothing.
 	mark   Op
 	markAt Time
+	// heardAt is the time of the last heartbeat, and view its view. Those before freshAt may be old.
+	heardAt, freshAt Time
+	view             View
+}
+
+// staleDivisor is the divisor of the bound for the time in which a process that has stood still
+// works off what has waited in its socket.
+const staleDivisor = 4
+
+// fresh takes a heartbeat, and reports whether it tells the present. After a pause of the process,
+// the first ones are as old as the pause, and a leader may have been replaced.
+func (l *lag) fresh(now Time, view View, bound Duration) bool {
+	if l.heardAt != 0 && view == l.view && now.Sub(l.heardAt) > bound {
+		l.freshAt, l.markAt = now.Add(bound/staleDivisor), 0
+	}
+	l.heardAt, l.view = now, view
+	return now >= l.freshAt
+}
+
+// observeLag takes the chosen op of a heartbeat, an own one or the leader's.
+func (p *presence) observeLag(now Time, view View, chosen, held Op, acknowledges bool, t *Timing) {
+	fresh := p.lag.fresh(now, view, p.bound(t))
+	p.lag.observe(now, chosen, held, acknowledges && fresh, p.bound(t))
 }
 
 // observe takes the chosen op of the group, and the last op that the replica holds. acknowledges is

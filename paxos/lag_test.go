@@ -13,6 +13,7 @@ var lagStories = map[string]func(*testing.T) string{
 	"lag-unreported":         followerWithoutEntries,
 	"lag-by-newest":          followerUnderLoad,
 	"ready-before-saved":     followerWithAnUnsavedSnapshot,
+	"ready-by-old-heartbeat": followerAfterAPause,
 	"new-disk-is-old":        newDiskWhileAnotherIsDown,
 }
 
@@ -90,6 +91,29 @@ func followerWithoutEntries(t *testing.T) string {
 	}
 	g.load(t, wire.Second, func() {})
 	return g.behind("with heartbeats alone", true)
+}
+
+// A heartbeat has waited in the socket of a paused follower. It names only ops that the follower has.
+func followerAfterAPause(t *testing.T) string {
+	g := journaledGroup()
+	g.load(t, 50*wire.Millisecond, func() {})
+	var waited []packet
+	g.lose = func(p packet) bool {
+		if p.to == 2 && p.frame.Kind == wire.KindHeartbeat && waited == nil {
+			waited = append(waited, p)
+		}
+		return p.to == 2
+	}
+	g.passAll(50 * wire.Millisecond)
+	paused := g.hosts[2].core
+	g.hosts[2].core = nil
+	g.load(t, 5*wire.Second, func() {})
+	g.hosts[2].core = paused
+	g.deliver(waited[0])
+	if p := paused.Presence(); !p.Led || !p.Behind {
+		return fmt.Sprintf("after an old heartbeat: led %v, behind %v", p.Led, p.Behind)
+	}
+	return ""
 }
 
 // A follower that lacks the newest entries at each heartbeat is in step.
