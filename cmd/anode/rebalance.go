@@ -29,7 +29,7 @@ With --shards, the keys are also spread over that many shards, more or fewer.
 Each gets an equal share of the 16,384 hash slots, and as few slots as possible
 move. Programs notice a short delay, unless they were built with a version of
 anode that cannot follow; the command warns of those that it sees. Without
---shards, it suggests a number for the cores that the nodes have.
+--shards, it suggests a number if some nodes would have no replica.
 
 With --cancel, end the change that is under way. Shards keep the members and
 slots that they have by then, and nodes that still have replicas are no longer

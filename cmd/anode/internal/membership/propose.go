@@ -67,7 +67,7 @@ type Proposal struct {
 	Notes   []string `json:"notes,omitempty"`
 	// Resharding is nil unless the action is a rebalance, and slots have to move.
 	Resharding *Resharding `json:"resharding,omitempty"`
-	// SuggestedShards is the number that fits the cores of the nodes, if that is known.
+	// SuggestedShards is the number that fits the nodes, if that is known.
 	SuggestedShards int `json:"suggested_shards,omitempty"`
 	// OldClients counts the recent clients that would fail after the resharding.
 	OldClients int      `json:"old_clients,omitempty"`

@@ -99,19 +99,20 @@ func SameSlots(a, b *directory.Plan) bool { return slices.EqualFunc(a.Slots, b.S
 
 // noteSlots adds what an operator has to know about the number of shards.
 func (p *Proposal) noteSlots(s State, q Request, next *directory.Directory) {
-	shards := len(next.Staying())
-	cores := s.cores(p.Plan.Drained)
-	switch far := 2*shards <= cores || shards > 2*cores; {
-	case cores == 0:
-	case q.Shards == 0 && p.Resharding == nil && far:
-		p.Notes = append(p.Notes, fmt.Sprintf("the cluster has %s for %d %s, and about one for each core is best: 'anode rebalance --shards %[2]d'",
-			shardCount(shards), cores, overview.Plural(cores, "core", "cores")))
-	case q.Shards == 0 && p.Resharding == nil:
-		p.Notes = append(p.Notes, fmt.Sprintf("the cluster has %s for %d %s, which fits", shardCount(shards), cores, overview.Plural(cores, "core", "cores")))
-	case shards > 2*cores:
-		p.Notes = append(p.Notes, fmt.Sprintf("the nodes have only %d %s, and many more shards than cores are slower", cores, overview.Plural(cores, "core", "cores")))
+	shards, replicas := len(next.Staying()), len(next.Wanted(0))
+	nodes, cores := len(except(names(next), p.Plan.Drained)), s.cores(p.Plan.Drained)
+	if cores > 0 {
+		p.SuggestedShards = shards
 	}
-	if p.SuggestedShards = cores; p.Resharding == nil {
+	switch enough := (nodes + replicas - 1) / replicas; {
+	case cores == 0:
+	case shards > 2*cores:
+		p.SuggestedShards = max(enough, cores/replicas)
+		p.Notes = append(p.Notes, fmt.Sprintf("the nodes have only %d %s, and many more shards than cores are slower", cores, overview.Plural(cores, "core", "cores")))
+	case q.Shards == 0 && p.Resharding == nil:
+		p.suggestMore(s, q, enough)
+	}
+	if p.Resharding == nil {
 		return
 	}
 	var emptied []uint32
@@ -127,6 +128,18 @@ func (p *Proposal) noteSlots(s State, q Request, next *directory.Directory) {
 		p.Notes = append(p.Notes, fmt.Sprintf("nodes and clients must reach the %d ports after each node's own, by UDP and TCP", added))
 	}
 	p.warnOfOldClients(s)
+}
+
+// suggestMore names a plan that gives replicas to the nodes without one, and that is not refused.
+// enough shards would use all nodes. More only help a leader whose core is full.
+func (p *Proposal) suggestMore(s State, q Request, enough int) {
+	for q.Shards = enough; q.Shards > p.SuggestedShards; q.Shards-- {
+		if _, err := Propose(s, q); err == nil {
+			p.Notes = append(p.Notes, fmt.Sprintf("with %s, some nodes have no replica: '%s' uses them", shardCount(p.SuggestedShards), q.command()))
+			p.SuggestedShards = q.Shards
+			return
+		}
+	}
 }
 
 // cores counts the processors of the nodes that may have replicas. It is 0 unless all have said.

@@ -104,12 +104,38 @@ func TestProposalsOfShards(t *testing.T) {
 		"nothing is left": {emptied().remove(1), request(Remove, "d"), "plan: remove d from the cluster"},
 		"a shard forms":   {forming(), shards(3), "go from 1 to 3 shards"},
 		"drain meanwhile": {forming(), request(Drain, "d"), "change the members of 1 shard"},
-		"a suggestion":    {oneShard(nil).reports("abc", func(r *client.NodeStatus) { r.Cores = 4 }), shards(0), "'anode rebalance --shards 12'"},
 		"old clients": {oneShard(func(r *client.NodeStatus) { r.OldClients, r.OldHosts = 2, []string{"10.0.0.9"} }), shards(2),
 			"warning: 2 clients of the last minute are too old"},
 	} {
 		if why := c.wrong(false); why != "" {
 			t.Errorf("%s:%s", name, why)
+		}
+	}
+}
+
+// A suggestion leaves no node empty, and the command that it names is not refused.
+func TestSuggestedShards(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes string
+		port  uint16
+		want  int
+	}{
+		"all nodes have a replica": {"abc", 7000, 1},
+		"five nodes":               {"abcde", 7000, 2},
+		"nine nodes":               {"abcdefghi", 7000, 3},
+		"ports for two shards":     {"abcdefghi", 65533, 2},
+	} {
+		w := newWorld(c.nodes, "abc").reports(c.nodes, func(r *client.NodeStatus) { r.Cores = 256 })
+		for i := range w.Nodes {
+			w.Nodes[i].Port = c.port
+		}
+		p, err := Propose(w.state(), shards(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		named := strings.Contains(strings.Join(p.Notes, " "), "'"+shards(c.want).command()+"'")
+		if _, err := Propose(w.state(), shards(p.SuggestedShards)); err != nil || p.SuggestedShards != c.want || named != (c.want > 1) {
+			t.Errorf("%s: %d shards, %q, %v", name, p.SuggestedShards, p.Notes, err)
 		}
 	}
 }
