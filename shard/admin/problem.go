@@ -52,6 +52,8 @@ const (
 	CauseUnsynced Cause = "unsynced"
 	// CauseMemory: the data of the node nearly fills the room that the memory limit leaves for it.
 	CauseMemory Cause = "memory"
+	// CauseFull: the shard refuses writes that add data, because a member has no memory for them.
+	CauseFull Cause = "full"
 	// CauseClockAhead: the clock of a shard is ahead of the wall clocks of its nodes, and nearly
 	// stands still until they reach it.
 	CauseClockAhead Cause = "clock_ahead"

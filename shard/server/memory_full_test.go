@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,4 +62,43 @@ func TestASmallNodeIsNotFilledBeyondItsMemory(t *testing.T) {
 		}
 	}
 	c.eventually("there is room again", func() bool { return db.Put(ctx, "k", value) == nil })
+}
+
+// Full shards say so, and a refusal says how much to delete.
+func TestFullShardsSayHowMuchToDelete(t *testing.T) {
+	const shards = 4
+	topology := layOut(1, shards, 1)
+	c, name := newCluster(t, topology, bothKeys), topology.Nodes[0].Name
+	cfg := c.config(name)
+	cfg.MemoryLimit = 128 << 20
+	node, err := server.Start(context.Background(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.nodes[name] = node
+	db, ctx, small, big := c.open(), within(t, patience), large(1, 100_000), large(2, 900_000)
+	full := func() bool {
+		return slices.ContainsFunc(node.Problems(ctx), func(p admin.Problem) bool { return p.Cause == admin.CauseFull })
+	}
+	for n := 0; n < 1000 && err == nil; n++ {
+		err = db.Put(ctx, fmt.Sprint("k", n), small)
+	}
+	if err = db.Put(ctx, "big", big); err == nil || !full() {
+		t.Fatalf("%v; problems: %+v", err, node.Problems(ctx))
+	}
+	var kB int
+	_, advice, _ := strings.Cut(err.Error(), "lacks ")
+	if _, _ = fmt.Sscanf(advice, "%d kB", &kB); kB < 700 || kB > 1100 {
+		t.Fatal(err)
+	}
+	for n := range shards*kB*1000/len(small) + 1 {
+		if err := db.Delete(ctx, fmt.Sprint("k", n)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.eventually("the value fits", func() bool { return db.Put(ctx, "big", big) == nil })
+	if _, err := db.DeletePrefix(ctx, "k"); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("no shard is full", func() bool { return !full() })
 }

@@ -274,15 +274,16 @@ func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
 // changeClock measures for how long a change of members has waited for the same thing. Only the
 // replica's goroutine uses it.
 type changeClock struct {
-	waits paxos.Wait
-	nodes []string
-	began time.Time
+	waits  paxos.Wait
+	nodes  []string
+	copied int64
+	began  time.Time
 }
 
 // since takes the present state of the change.
 func (c *changeClock) since(now time.Time, change *paxos.Change) time.Duration {
-	if c.began.IsZero() || c.waits != change.Waits || !slices.Equal(c.nodes, change.Nodes) {
-		*c = changeClock{change.Waits, change.Nodes, now}
+	if c.began.IsZero() || c.waits != change.Waits || !slices.Equal(c.nodes, change.Nodes) || c.copied != change.Copied {
+		*c = changeClock{change.Waits, change.Nodes, change.Copied, now}
 	}
 	return now.Sub(c.began)
 }

@@ -18,14 +18,22 @@ const changeStalls = 10 * time.Second
 // serving for a moment, and that is no problem unless it lasts.
 func (s *diagnosis) changing() bool { return len(s.Change.Wanted) > 0 }
 
-// OfLearner returns the problem that a new member hears none of the present ones, although its node
-// has the plan. port is that of its replica.
+// copyStalls is how long a copy may get no data before that is a problem.
+const copyStalls = 3 * changeStalls
+
+// OfLearner returns the problem that a new member hears none of the present ones, or gets no data
+// from them, although its node has the plan. port is that of its replica.
 func OfLearner(r *Replica, c *paxos.Change, port uint16) (p admin.Problem, found bool) {
-	if c.Ready || c.Waits != paxos.WaitsForLeader || time.Duration(r.Change.For) < changeStalls {
-		return p, false
+	p = admin.Problem{Cause: admin.CauseChangeWaits, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on"}
+	switch waited, arrived := time.Duration(r.Change.For), c.Total > 0 && c.Copied == c.Total; {
+	case c.Ready:
+	case c.Waits == paxos.WaitsForLeader && waited >= changeStalls:
+		p.Text = fmt.Sprintf("this node is to copy the shard, and no member answers: if they run, open port %d of this node for UDP and TCP, "+
+			"and the shard's ports at the members", port)
+	case c.Waits == paxos.WaitsForCopy && waited >= copyStalls && !arrived:
+		p.Text = fmt.Sprintf("this node's copy of the shard stands still at %d MB: probe the network from the members to port %d with `anode doctor`", c.Copied/1e6, port)
 	}
-	return admin.Problem{Cause: admin.CauseChangeWaits, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on", Text: fmt.Sprintf(
-		"this node is to copy the shard, and no member answers: if they run, open port %d of this node for UDP and TCP, and the shard's ports at the members", port)}, true
+	return p, p.Text != ""
 }
 
 // ofChange returns the problem that a change of members needs an operator. A copy may take long,

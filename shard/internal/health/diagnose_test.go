@@ -96,7 +96,10 @@ func TestANewMemberThatHearsNobodyNamesItsPort(t *testing.T) {
 		{paxos.Change{Waits: paxos.WaitsForLeader}, changeStalls, true},
 		{paxos.Change{Waits: paxos.WaitsForLeader}, changeStalls / 2, false},
 		{paxos.Change{Waits: paxos.WaitsForLeader, Ready: true}, time.Hour, false},
-		{paxos.Change{Waits: paxos.WaitsForCopy}, time.Hour, false},
+		{paxos.Change{Waits: paxos.WaitsForCopy}, changeStalls, false},
+		{paxos.Change{Waits: paxos.WaitsForCopy}, copyStalls, true},
+		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 5, Total: 9}, copyStalls, true},
+		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 9, Total: 9}, time.Hour, false}, // it writes to its disk
 	} {
 		var r Replica
 		r.Change.For = wire.Duration(c.waited)

@@ -51,7 +51,7 @@ func (s *diagnosis) problems() []admin.Problem {
 		return []admin.Problem{s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of most members, and the replica takes no part; "+
 			"nothing was deleted: save what you need, stop the node, empty its data directory, and start it again: it copies its data from them")}
 	}
-	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofChange(), s.ofSlots()}
+	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofChange(), s.ofSlots()}
 	if newer := s.Presence.Superseded; newer != 0 {
 		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs as this node: the other members "+
 			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+
@@ -197,6 +197,18 @@ func (s *diagnosis) ofJournal() admin.Problem {
 		p.Text += "; the last failure was: " + s.Journal.LastFailure
 	}
 	p.Since, p.Resolved = s.now.Add(-age).Round(time.Millisecond), "the disk has caught up"
+	return p
+}
+
+// ofMemory returns the problem that the shard is full. It is a warning, because a rolling restart
+// with a higher limit needs nodes that are ready.
+func (s *diagnosis) ofMemory() admin.Problem {
+	if s.Transactions.FullAt == "" {
+		return admin.Problem{}
+	}
+	p := s.problem(admin.CauseFull, admin.Warning, "full: writes that add data are refused, because %s has no memory for them; delete data, "+
+		"raise memory-limit, or add nodes and run `anode rebalance`", s.Transactions.FullAt)
+	p.Resolved = "the shard takes all writes again"
 	return p
 }
 

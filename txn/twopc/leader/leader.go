@@ -231,16 +231,22 @@ type Stats struct {
 	Recoveries uint64 `json:"recoveries" metric:"transaction_recoveries_total" help:"Transactions that the participants began to settle, because the coordinator was silent."`
 	// Ignored counts requests of an unknown kind.
 	Ignored uint64 `json:"ignored"`
+	// FullAt is the node for whose lack of memory the leader refuses ordinary writes, if it does.
+	FullAt string `json:"full_at,omitempty"`
 }
 
 // Stats returns the statistics of the shard.
 func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
 	state.Alarms += l.contradictions
+	fullAt := ""
+	if l.role == leading && l.memory.full(l.state.Memory()) {
+		fullAt = l.memory.node
+	}
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
 		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
 		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
-		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored,
+		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored, FullAt: fullAt,
 	}
 }

@@ -15,12 +15,20 @@ const numberBytes = 20
 type memoryLimit struct {
 	bytes int64
 	node  string
+	// refused is the size of the last command for which there was no room.
+	refused int
+}
+
+// full reports whether data of a size leaves no room for ordinary writes: for the last one that was
+// refused, or for the longest key. A shard that only refuses large values is not full.
+func (m *memoryLimit) full(taken int64) bool {
+	return m.bytes != 0 && taken+int64(min(max(m.refused, txn.MaxKeyBytes), txn.BasicValueBytes+txn.MaxKeyBytes)) > m.bytes
 }
 
 // SetMemory sets how much memory the shard's data may take, and which member's node has the least
 // room. 0 is no limit. The leader refuses more data beyond the limit. The log is applied
 // regardless of it.
-func (l *Leader) SetMemory(bytes int64, node string) { l.memory = memoryLimit{bytes, node} }
+func (l *Leader) SetMemory(bytes int64, node string) { l.memory.bytes, l.memory.node = bytes, node }
 
 // outOfMemory returns why there is no room for a command of so many bytes, or nil. Only commands
 // that add to the data are refused for good.
@@ -35,6 +43,7 @@ func (l *Leader) outOfMemory(work *txn.Work, size int) *txn.Refusal {
 		return nil
 	}
 	l.garbage.wanted, l.garbage.wantedUntil = int64(l.inFlight.bytes+size), l.now.Add(wantedTime)
+	l.memory.refused = size
 	return l.noRoomFor(size)
 }
 
@@ -69,9 +78,10 @@ func (l *Leader) noRoomFor(size int) *txn.Refusal {
 	if size > quickBytes {
 		needs = fmt.Sprintf("the transaction needs %d MB, ", size/1e6)
 	}
+	lacks := l.state.Memory() + int64(l.inFlight.bytes+size) - l.memory.bytes
 	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: needs + fmt.Sprintf(
-		"the shard's data takes %d MB, and its node %s has room for %d MB: delete something, or raise memory-limit there",
-		l.state.Memory()/1e6, l.memory.node, l.memory.bytes/1e6)}
+		"the shard's data takes %d MB, and it lacks %d kB at node %s, whose shards share the free memory: "+
+			"delete that much for each of them, or raise memory-limit there", l.state.Memory()/1e6, lacks/1e3+1, l.memory.node)}
 }
 
 func writesValues(work *txn.Work) bool {

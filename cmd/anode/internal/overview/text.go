@@ -90,6 +90,13 @@ func (s *Shard) replicas() string {
 
 // Words says how the shard is, in a few words.
 func (s *Shard) Words() string {
+	if s.Full {
+		return strings.TrimSuffix("FULL; "+s.stateWords(), "; ok")
+	}
+	return s.stateWords()
+}
+
+func (s *Shard) stateWords() string {
 	switch {
 	case s.State == OK:
 		return "ok"
@@ -187,6 +194,9 @@ func (c *Cluster) Verdict() string {
 	}
 	if len(down) > 0 {
 		all = append(all, fmt.Sprintf("%s of %d %s not serve", ShardList(down), len(c.Shards), Plural(len(down), "does", "do")))
+	}
+	if full := c.which(func(s *Shard) bool { return s.Full && !s.forms() }); len(full) > 0 {
+		all = append(all, ShardList(full)+Plural(len(full), " is full", " are full"))
 	}
 	say(silent, "does", "do", "answer")
 	say(unreported, "does", "do", "report")

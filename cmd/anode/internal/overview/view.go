@@ -34,8 +34,8 @@ const (
 // Cluster is the view of a cluster. Its JSON is the output of `anode status -o json`.
 type Cluster struct {
 	Cluster uint64 `json:"cluster"`
-	// OK: every shard serves, unless it is new, and every node answers and is ready, unless it is
-	// drained and has no replicas. There may be warnings.
+	// OK: every shard serves and takes writes, unless it is new, and every node answers and is ready,
+	// unless it is drained and has no replicas. There may be warnings.
 	OK       bool      `json:"ok"`
 	Shards   []Shard   `json:"shards"`
 	Nodes    []Node    `json:"nodes"`
@@ -57,6 +57,8 @@ type Shard struct {
 	Bytes    int64     `json:"bytes"`
 	// Survives is how many more replicas may fail while the shard serves.
 	Survives int `json:"survives"`
+	// Full: it refuses writes that add data.
+	Full bool `json:"full,omitempty"`
 	// Cause is why the shard does not serve, and Seconds is for how long.
 	Cause   string   `json:"cause,omitempty"`
 	Seconds float64  `json:"seconds,omitempty"`
@@ -148,7 +150,7 @@ func New(s *client.ClusterStatus) *Cluster {
 	}
 	c.place(c.latest())
 	c.share(c.latest())
-	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return !s.Serves() && !s.forms() })
+	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return (!s.Serves() || s.Full) && !s.forms() })
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		c.OK = c.OK && (n.Ready || n.retired() && c.silent(n.Node))
@@ -163,7 +165,14 @@ func (c *Cluster) Elects() bool {
 		slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Cause == admin.CauseElecting })
 }
 
+// staleAge is the age from which on a report says nothing about the present. A process that has
+// stood still first answers with one from before its pause.
+const staleAge = 2 * wire.Duration(admin.LookTime)
+
 func newNode(at topology.Node, r client.NodeStatus) Node {
+	if r.Node != nil && !r.Starting && r.Age > staleAge {
+		r = client.NodeStatus{Err: client.ErrSilent}
+	}
 	r.Node = cmp.Or(r.Node, &status.Node{})
 	n := Node{Node: at.Name, report: r}
 	if at.Host != (directory.Node{Name: at.Name, Displaced: true}).Node().Host {
@@ -250,6 +259,7 @@ func (c *Cluster) shard(g topology.ID, members []string) Shard {
 		s.explain(worst)
 	case s.leading != nil:
 		s.serves(c)
+		s.Full = c.Node(s.Leader).has(s.Shard, admin.CauseFull)
 	case worst == nil && c.takesOver(&s, newest):
 		s.leading = &status.Replica{Keys: newest.Keys, Bytes: newest.Bytes, Level: newest.Level, Memory: newest.Memory, Change: newest.Change}
 		if newest.Led {
@@ -324,7 +334,7 @@ func (s *Shard) serves(c *Cluster) {
 			return int(m.Replica) == i
 		})
 		switch {
-		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).diskFails(s.Shard):
+		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).has(s.Shard, admin.CauseDisk, admin.CauseUnsynced):
 			r.Status = badDisk
 		case missing < 0:
 		case s.leading.Missing[missing].Status != silent:
@@ -341,11 +351,10 @@ func (s *Shard) serves(c *Cluster) {
 	}
 }
 
-// diskFails reports whether the replica of a shard on this node waits for its disk.
-func (n *Node) diskFails(g uint32) bool {
+// has reports whether the replica of a shard on this node has a problem with one of some causes.
+func (n *Node) has(g uint32, causes ...admin.Cause) bool {
 	return slices.ContainsFunc(n.report.Problems, func(p status.Problem) bool {
-		return p.Shard == int64(g) &&
-			(p.Cause == string(admin.CauseDisk) || p.Cause == string(admin.CauseUnsynced))
+		return p.Shard == int64(g) && slices.Contains(causes, admin.Cause(p.Cause))
 	})
 }
 

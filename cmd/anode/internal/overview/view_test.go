@@ -63,6 +63,21 @@ func TestWhatAnOperatorReads(t *testing.T) {
 			rows:    []string{"0 n1 n1 n2 n3 25,012 ok", "1 n1 n1 n2 n3 25,012 ok"},
 			verdict: "ok: 3 nodes, 2 shards; every shard survives 1 failure",
 		},
+		"a full shard": {
+			happens: func(s *client.ClusterStatus) {
+				s.Nodes[0].Problems = []status.Problem{{Cause: "full", Severity: "warning", Shard: 1, Text: "full: delete data"}}
+			},
+			rows:    []string{"0 n1 n1 n2 n3 25,012 ok", "1 n1 n1 n2 n3 25,012 FULL"},
+			lines:   []string{"warning: n1: shard 1: full: delete data"},
+			verdict: "shard 1 is full",
+		},
+		"a report from before a pause": {
+			happens: func(s *client.ClusterStatus) { s.Nodes[2].Age = 30 * wire.Second },
+			rows: []string{"0 n1 n1 n2 n3(silent) 25,012 degraded: 1 more failure stops it",
+				"1 n1 n1 n2 n3(silent) 25,012 degraded: 1 more failure stops it"},
+			lines:   []string{"failure: n3 does not answer: start it, or look at the network"},
+			verdict: "n3 does not answer; 1 more failure stops shards 0-1",
+		},
 		"a dead node": {
 			happens: func(s *client.ClusterStatus) {
 				silence(s, 3)
