@@ -68,6 +68,8 @@ type Config struct {
 	Spares int
 	// Single gives each shard only one replica. Replicas then only sets the default of Nodes.
 	Single bool
+	// Zones are given to the nodes in turn.
+	Zones []string
 }
 
 // Lab is a running cluster. It is safe for concurrent use.

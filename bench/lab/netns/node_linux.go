@@ -55,6 +55,9 @@ func (l *Lab) writeConfig(i int) error {
 	if cfg.Encryption != wire.EncryptionOff {
 		fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)
 	}
+	if len(cfg.Zones) > 0 {
+		fmt.Fprintf(&b, "zone: %s\n", cfg.Zones[i%len(cfg.Zones)])
+	}
 	if cfg.keepsEntries() {
 		fmt.Fprintf(&b, "bpf-dir: %s\n", filepath.Join(bpfDir(cfg.Name), n.Name))
 	}

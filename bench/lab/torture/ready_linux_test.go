@@ -11,161 +11,165 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
-	"github.com/anodekv/anode/txn/topology"
 )
 
 var (
-	readyRounds  = flag.Int("ready.rounds", 3, "how many nodes TestReadyIsTrue takes down, one after the other")
-	readyNodes   = flag.Int("ready.nodes", 3, "number of its nodes")
-	readyKeys    = flag.Int("ready.keys", 20_000, "number of its values of 1 kB")
-	readySeed    = flag.Uint64("ready.seed", 1, "chooses the nodes, and how they go down")
-	readyProgram = flag.String("ready.program", "", "another binary of anode")
+	readyFor      = flag.Duration("ready.for", 0, "for how long TestReadyIsTrue goes on after its first rounds")
+	readyNodes    = flag.Int("ready.nodes", 3, "number of its nodes")
+	readyReplicas = flag.Int("ready.replicas", 3, "number of replicas of each shard")
+	readyKeys     = flag.Int("ready.keys", 20_000, "number of its values of 1 kB")
+	readySeed     = flag.Uint64("ready.seed", 1, "chooses the nodes, and how they go down")
+	readyProgram  = flag.String("ready.program", "", "another binary of anode")
 )
 
-// readyPatience is for a copy of gigabytes on a busy machine.
-const readyPatience = 10 * time.Minute
-
-// An operator restarts or replaces one node after the other under writes, and believes what the
-// cluster says: the next node goes down as soon as all are ready, or the status is ok. Each node
-// misses more than its leaders keep, so it has to copy its shards.
+// An operator believes what the cluster says. As soon as it claims to survive a failure, that
+// failure happens, under writes. Each victim misses more than its leaders keep, so it has to copy
+// its shards, and the next claim is awaited during that copy.
 func TestReadyIsTrue(t *testing.T) {
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
 		t.Skip("make bpf-test does it")
 	}
-	l := diskLab(t, "r", netns.Config{Nodes: *readyNodes, Shards: *readyNodes - 2, Durability: server.Async, Offload: offload.On,
-		DataDir: t.TempDir(), Program: *readyProgram})
-	o := believer{t, l}
-	o.bench(t.Context(), "--keys", fmt.Sprint(*readyKeys), "--for", "100ms")
-	writing, stop := context.WithCancel(t.Context())
+	l := diskLab(t, "r", netns.Config{Nodes: *readyNodes, Shards: (*readyNodes + 2) / 3, Durability: server.Async, Offload: offload.On,
+		Zones: []string{"a", "b", "c"}, DataDir: t.TempDir(), Program: *readyProgram})
+	o := &believer{t: t, l: l, rand: rand.New(rand.NewPCG(*readySeed, 0))}
+	if *readyNodes > 3 {
+		o.must(l.Operate(t.Context(), "rebalance", "--replicas", fmt.Sprint(*readyReplicas)))
+	}
+	o.bench("--keys", fmt.Sprint(*readyKeys), "--for", "100ms")
+	for end := time.Now().Add(*readyFor); !t.Failed(); {
+		o.underWrites(o.failures)
+		if o.isOK(); time.Now().After(end) {
+			return
+		}
+		if *readyNodes > *readyReplicas && o.rand.IntN(2) == 0 {
+			o.underWrites(o.stalledPlan)
+		} else {
+			o.powerCut()
+		}
+	}
+}
+
+// underWrites calls f beside a writer, none of whose puts may fail.
+func (o *believer) underWrites(f func()) {
+	writing, stop := context.WithCancel(o.t.Context())
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
 		for writing.Err() == nil {
-			o.bench(t.Context(), "--keys", fmt.Sprint(*readyKeys), "--no-load", "--rate", "300", "--for", "2s")
+			o.bench("--keys", fmt.Sprint(*readyKeys), "--no-load", "--rate", "300", "--for", "2s")
 		}
 	}()
 	defer func() { stop(); <-written }()
+	f()
+}
 
-	r := rand.New(rand.NewPCG(*readySeed, 0))
-	for round, node := 0, 0; round < *readyRounds && !t.Failed(); round++ {
-		node = (node + 1 + r.IntN(*readyNodes-1)) % *readyNodes
-		how := []Kind{Stop, Kill, Wipe}[(round+int(*readySeed))%3]
-		o.takeDown(node, how)
+// failures causes each kind of failure once, and acts on each kind of claim.
+func (o *believer) failures() {
+	kinds, claims := []Kind{Stop, Kill, Wipe, Pause, CutOff}, []func() []int{o.byReadiness, o.bySurvives, o.byZone}
+	next := o.rand.IntN(len(claims))
+	victims := claims[next]()
+	for _, k := range o.rand.Perm(len(kinds)) {
+		for _, node := range victims {
+			o.takeDown(node, kinds[k])
+		}
 		began := time.Now()
-		for g := range l.Shards() {
-			o.run(t.Context(), "put", keyOfShard(l, g), "value", "--timeout", "1m")
-		}
+		o.writeToAllShards()
 		wrote := time.Since(began)
-		o.bench(t.Context(), "--keys", fmt.Sprint(5000*l.Shards()), "--for", "100ms")
-		missed := o.chosen(node)
+		o.bench("--keys", fmt.Sprint(5000*o.l.Shards()), "--for", "100ms")
+		o.noteMissed(victims)
 		began = time.Now()
-		o.must(l.Start(node))
-		if round%2 == 0 {
-			o.await("all nodes are ready", o.allReady)
-		} else {
-			o.await("the status is ok", func() bool { return l.Command(t.Context(), l.Program(), "status").Run() == nil })
+		for _, node := range victims {
+			o.bringBack(node, kinds[k])
 		}
-		o.holds(node, missed)
-		t.Logf("%s of node %d: a put to each shard took %v in all, and the node was ready after %v", how, node, wrote, time.Since(began))
-	}
-	stop()
-	<-written
-	o.must(rest(t.Context(), l))
-	all, err := hashes(t.Context(), l)
-	if failures := wrong(all, false); err != nil || len(failures) > 0 {
-		t.Error(err, failures)
-	}
-}
-
-// believer acts on what a cluster says.
-type believer struct {
-	t *testing.T
-	l *netns.Lab
-}
-
-func (o believer) must(err error) {
-	o.t.Helper()
-	if err != nil {
-		o.t.Fatal(err)
-	}
-}
-
-func (o believer) run(ctx context.Context, args ...string) {
-	if out, err := o.l.Command(ctx, o.l.Program(), args...).CombinedOutput(); err != nil {
-		o.t.Errorf("%v: %v\n%s", args, err, out)
-	}
-}
-
-func (o believer) bench(ctx context.Context, more ...string) {
-	o.run(ctx, append([]string{"bench", "--workload", "put", "--value-bytes", "1000", "--warmup", "0s", "--timeout", "1m"}, more...)...)
-}
-
-func (o believer) takeDown(node int, how Kind) {
-	if how == Stop {
-		o.must(o.l.Stop(o.t.Context(), node))
-		return
-	}
-	if o.must(o.l.Kill(o.t.Context(), node)); how == Wipe {
-		o.must(o.l.Wipe(node))
-	}
-}
-
-func (o believer) await(what string, ok func() bool) {
-	for until := time.Now().Add(readyPatience); !ok(); wait.Sleep(o.t.Context(), 10*time.Millisecond) {
-		if time.Now().After(until) {
-			o.t.Fatalf("not within %v: %s", readyPatience, what)
+		next++
+		victims = claims[next%len(claims)]()
+		o.t.Logf("%s of %v: a put to each shard took %v in all; %v may fail after %v", kinds[k], o.returned, wrote, victims, time.Since(began))
+		if o.t.Failed() {
+			return
 		}
 	}
 }
 
-// allReady also checks that no node reports a loss, because none of the faults can cause one.
-func (o believer) allReady() bool {
-	ready := true
-	for node, s := range look(o.t.Context(), o.l) {
-		if ready = ready && s != nil && s.Normal; s != nil && slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
-			return p.Cause == admin.CauseDataLoss || p.Cause == admin.CauseDiffers || p.Cause == admin.CauseOldData
-		}) {
-			o.t.Fatalf("node %d reports %+v", node, s.Problems)
+func (o *believer) takeDown(node int, how Kind) {
+	switch ctx := o.t.Context(); how {
+	case Stop:
+		o.must(o.l.Stop(ctx, node))
+	case Pause:
+		o.must(o.l.Pause(node))
+	case CutOff:
+		o.must(o.l.CutOff(ctx, nameOf(node)))
+	default:
+		if o.must(o.l.Kill(ctx, node)); how == Wipe {
+			o.must(o.l.Wipe(node))
 		}
 	}
-	return ready
 }
 
-// chosen returns the chosen op of each shard, while a node is down.
-func (o believer) chosen(down int) map[topology.ID]uint64 {
-	ops := map[topology.ID]uint64{}
-	for node := range o.l.Nodes() {
-		if node == down {
-			continue
-		}
-		s, err := o.l.Status(o.t.Context(), node)
-		o.must(err)
-		for _, r := range s.Replicas {
-			ops[r.Shard] = max(ops[r.Shard], r.Log.Chosen)
-		}
+func (o *believer) bringBack(node int, after Kind) {
+	switch after {
+	case Pause:
+		o.must(o.l.Resume(node))
+	case CutOff:
+		o.must(o.l.Heal(o.t.Context()))
+	default:
+		o.must(o.l.Start(node))
 	}
-	return ops
 }
 
-// holds checks that a node has what it has missed, also if it were killed now.
-func (o believer) holds(node int, missed map[topology.ID]uint64) {
-	s, err := o.l.Status(o.t.Context(), node)
+// isOK waits until the status is ok. Then all shards must take writes, and replicas must be equal.
+func (o *believer) isOK() {
+	o.await("the status is ok", func() bool { return o.status().OK })
+	o.writeToAllShards()
+	o.must(rest(o.t.Context(), o.l))
+	all, err := hashes(o.t.Context(), o.l)
 	o.must(err)
-	for _, r := range s.Replicas {
-		if r.Error == "" && (r.Log.Last < missed[r.Shard] || !r.Journal.Complete) {
-			o.t.Errorf("node %d counts as ready, and has op %d of %d in shard %d; its journal is complete: %v", node, r.Log.Last, missed[r.Shard], r.Shard, r.Journal.Complete)
-		}
+	if failures, unowned := wrong(all, o.hadPowerCut), whyUnowned(all); len(failures) > 0 || unowned != "" {
+		o.t.Error(failures, unowned)
 	}
 }
 
-func keyOfShard(l *netns.Lab, g int) string {
-	for i, m := 0, topology.NewMap(uint32(l.Shards())); ; i++ {
-		if key := fmt.Sprint("probe", i); m.Of([]byte(key)) == topology.ID(g) {
-			return key
+// stalledPlan drains a node while no copy gets through. The status must warn of that.
+func (o *believer) stalledPlan() {
+	ctx, replicas := o.t.Context(), o.status().Shards[0].Replicas
+	drained := replicas[o.rand.IntN(len(replicas))].Node
+	for node := range o.l.Nodes() {
+		if !slices.ContainsFunc(replicas, func(r claimedReplica) bool { return r.Node == nameOf(node) }) {
+			o.must(o.l.BlockUDP(ctx, nameOf(node), wire.KindSnapshot, wire.KindPiece))
 		}
 	}
+	o.must(o.l.Operate(ctx, "node", "drain", drained, "--no-wait"))
+	began := time.Now()
+	o.await("the status warns of the plan", func() bool { return o.status().has(admin.CauseChangeWaits) })
+	o.t.Logf("the drain of %s stands still, which is a warning after %v", drained, time.Since(began))
+	for node := range o.l.Nodes() {
+		o.must(o.l.Unblock(ctx, nameOf(node)))
+	}
+	o.must(o.l.Operate(ctx, "node", "drain", drained))
+	o.must(o.l.Operate(ctx, "node", "undrain", drained))
+	o.must(o.l.Operate(ctx, "rebalance"))
+	o.returned = nil
+}
+
+// powerCut takes what is in memory from all nodes but one. Only this fault may be reported as a
+// loss of data.
+func (o *believer) powerCut() {
+	ctx, victims := o.t.Context(), o.rand.Perm(len(o.l.Nodes()))[1:]
+	before, err := o.l.Status(ctx, 0)
+	o.must(err)
+	for _, node := range victims {
+		o.must(o.l.Kill(ctx, node))
+		o.must(clearMemory(o.l, node, before.Founding))
+	}
+	for _, node := range victims {
+		o.must(o.l.Start(node))
+	}
+	began := time.Now()
+	o.mayLose, o.hadPowerCut, o.returned = true, true, nil
+	o.await("the status is ok", func() bool { return o.status().OK })
+	o.mayLose = false
+	o.t.Logf("power cut of %v: ok after %v", victims, time.Since(began))
 }
