@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -199,21 +199,21 @@ func confirm(ctx context.Context) error {
 
 // publish gives the nodes a directory with a plan that replaces its own.
 func (c *change) publish(ctx context.Context, read *directory.Directory, plan directory.Plan) (*directory.Directory, error) {
-	next := read.Clone()
-	plan.Counter, plan.ID = read.Plan.Counter+1, rand.Uint64()
-	next.AddPlan(plan)
-	stored, err := c.cluster.publish(ctx, &next)
+	s, err := c.cluster.remote.ReplacePlan(ctx, c.cluster.timeout, read, plan)
 	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%w: publish the plan: %v\nHint: repeat the command", client.ErrOutcomeUnknown, err)
-	case stored.Plan.ID != plan.ID:
+	case errors.Is(err, remote.ErrUnconfirmed):
+		return nil, fmt.Errorf("%w: %v\nHint: repeat the command", client.ErrOutcomeUnknown, err)
+	case errors.Is(err, remote.ErrReplaced):
 		return nil, errReplaced
+	case err != nil:
+		return nil, err
 	}
-	return stored, nil
+	return c.cluster.learn(&s), nil
 }
 
 // overtaken reports whether a command that ran at the same time has won against a published plan.
-// A command that follows its plan finds that out anyway.
+// That takes a command or nodes of a version without ballots. A command that follows its plan finds
+// it out anyway.
 func (c *change) overtaken(ctx context.Context, own directory.Plan) bool {
 	if !c.unwatch && c.request.Action != membership.Undrain || !wait.Sleep(ctx, lookEvery) {
 		return false

@@ -53,7 +53,7 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	var unreported error
 	var asking sync.WaitGroup
 	asking.Go(func() { reports, unreported = l.monitor.Status(ctx) })
-	d, err := l.publish(ctx, &directory.Directory{})
+	d, err := l.read(ctx)
 	asking.Wait()
 	switch {
 	case err != nil && unreported == nil && errors.Is(err, remote.ErrOld):
@@ -66,14 +66,19 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	return membership.State{Directory: d, Cluster: overview.New(&reports)}, nil
 }
 
-// publish gives facts to the nodes, and returns all that are known then.
-func (l *clusterLink) publish(ctx context.Context, facts *directory.Directory) (*directory.Directory, error) {
+// read asks the nodes, and returns all facts that are known then.
+func (l *clusterLink) read(ctx context.Context) (*directory.Directory, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	s, err := l.remote.Publish(ctx, facts)
+	s, err := l.remote.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return l.learn(&s), nil
+}
+
+// learn adds the answers of the nodes to the known facts, and returns these.
+func (l *clusterLink) learn(s *remote.State) *directory.Directory {
 	if l.known != nil {
 		s.Directory.Merge(l.known)
 	}
@@ -83,5 +88,5 @@ func (l *clusterLink) publish(ctx context.Context, facts *directory.Directory) (
 			l.remote.Servers = append(l.remote.Servers, addr)
 		}
 	}
-	return l.known, nil
+	return l.known
 }

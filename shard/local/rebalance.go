@@ -1,9 +1,9 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -14,6 +14,9 @@ import (
 
 // lookEvery is how often [Cluster.Rebalance] asks for the progress.
 const lookEvery = 20 * time.Millisecond
+
+// publishTime is how long it waits for the nodes that a plan needs.
+const publishTime = time.Minute
 
 // AddNode starts another node, at the ports after those of the last one, and returns its index. It
 // has no replicas until [Cluster.Rebalance].
@@ -50,12 +53,16 @@ func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 	if err != nil {
 		return fmt.Errorf("rebalance: %w", err)
 	}
-	plan.Counter, plan.ID = plan.Counter+1, rand.Uint64()
-	d.AddPlan(plan)
-	if err := d.CheckPorts(); err != nil {
+	next := *d
+	next.Plan = plan
+	if err := next.CheckPorts(); err != nil {
 		return fmt.Errorf("rebalance: %w: raise Config.MaxShards", err)
 	}
-	_, err = await(ctx, nodes, d, func(d *directory.Directory) bool { return !d.Resharding() && !d.Changing() })
+	stored, err := nodes.ReplacePlan(ctx, publishTime, d, plan)
+	if err != nil {
+		return fmt.Errorf("rebalance: %w", cmp.Or(ctx.Err(), err))
+	}
+	_, err = await(ctx, nodes, &stored.Directory, func(d *directory.Directory) bool { return !d.Resharding() && !d.Changing() })
 	return err
 }
 

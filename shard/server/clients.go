@@ -77,7 +77,7 @@ func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *righ
 	var answer *directory.News
 	var news bool
 	d.facts.use(func(c *gossip.Core) {
-		answer, news = c.Command(d.facts.now(), directory.ReadNews(question.Body).Directory)
+		answer, news = c.Command(d.facts.now(), new(directory.ReadNews(question.Body)))
 	})
 	if news {
 		d.auditCommand("user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())

@@ -187,7 +187,7 @@ func (n *node) known() *directory.Directory {
 
 // command takes the facts of a command.
 func (n *node) command(facts directory.Directory) {
-	n.core.Command(n.host.clock.read(n.c.w.now).Now, facts)
+	n.core.Command(n.host.clock.read(n.c.w.now).Now, &directory.News{Directory: facts})
 	n.tick()
 }
 

@@ -130,7 +130,7 @@ func (c *Core) answer(wall int64, question *Message) {
 			reply.News = proof
 		}
 	case got.Disk == 0:
-		reply.News = c.newsForCommand()
+		reply.News = c.answerCommand(got)
 	default:
 		reply.News = c.newsFor(&Peer{digest: got.Digest, earlierDigest: got.EarlierDigest})
 	}

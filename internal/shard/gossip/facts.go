@@ -28,10 +28,10 @@ func (c *Core) changed() {
 }
 
 // Command adds the facts of an admin. It returns the answer, and whether they were news.
-func (c *Core) Command(now wire.Time, facts directory.Directory) (answer *directory.News, news bool) {
+func (c *Core) Command(now wire.Time, got *directory.News) (answer *directory.News, news bool) {
 	c.now = now
-	news = c.merge(&directory.News{Directory: facts})
-	return c.newsForCommand(), news
+	news = c.merge(&directory.News{Directory: got.Directory})
+	return c.answerCommand(got), news
 }
 
 // newsFor returns the body of a frame. It has the whole directory if the receiver is known to have
@@ -57,9 +57,11 @@ func (c *Core) newsFor(p *Peer) *directory.News {
 	return out
 }
 
-// newsForCommand returns the body of an answer to a command. It has the facts that are on disk.
-func (c *Core) newsForCommand() *directory.News {
-	return &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Directory: c.view.Directory, Doubtful: c.outvoted() || c.unconfirmed()}
+// answerCommand notes the ballot of a command, and returns the body of the answer. It has the facts
+// that are on disk.
+func (c *Core) answerCommand(got *directory.News) *directory.News {
+	c.ballot = c.ballot.Max(got.Ballot)
+	return &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Directory: c.view.Directory, Doubtful: c.outvoted() || c.unconfirmed(), Ballot: c.ballot}
 }
 
 // merge adds the facts of another node, or of a command.

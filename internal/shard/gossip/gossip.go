@@ -93,6 +93,8 @@ type Core struct {
 	file                  directory.File
 	// view is the latest one, and followed the one that the peers are from.
 	view, followed *View
+	// ballot is the highest one that a command has announced to this process.
+	ballot directory.Ballot
 
 	founding    *founding
 	oldFounder  oldFounder

@@ -182,3 +182,13 @@ func TestScenarios(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsLearnTheHighestBallot(t *testing.T) {
+	c := bootstrapped()
+	high := directory.Ballot{Counter: 2, ID: 1}
+	for _, b := range []directory.Ballot{high, {Counter: 1, ID: 9}, {}} {
+		if answer, news := c.runs[0].Command(c.now, &directory.News{Ballot: b}); news || answer.Ballot != high {
+			t.Errorf("after the ballot %v: got %v, and news is %v", b, answer.Ballot, news)
+		}
+	}
+}

@@ -80,6 +80,8 @@ type State struct {
 	Nodes map[string]Presence
 	// Encryption is the weakest mode of the nodes that have given their directory.
 	Encryption wire.Encryption
+
+	ballot directory.Ballot // the highest one in the answers
 }
 
 // Read asks the servers, and then all nodes of the directory. It waits for a first answer until the
@@ -90,13 +92,18 @@ func (c Cluster) Read(ctx context.Context) (State, error) {
 
 // Publish gives the nodes a directory that was read and then changed. It succeeds if at least one
 // node has synced its facts, or later ones; this node tells the others. It waits like
-// [Cluster.Read]. The caller sees in the result whether another plan has won.
+// [Cluster.Read]. For a new plan, use [Cluster.ReplacePlan].
 func (c Cluster) Publish(ctx context.Context, facts *directory.Directory) (State, error) {
+	return c.exchange(ctx, &directory.News{Directory: *facts})
+}
+
+// exchange sends a question to all nodes, and collects the answers.
+func (c Cluster) exchange(ctx context.Context, question *directory.News) (State, error) {
 	first, other, err := baseport.Resolver{LookUp: c.LookUp}.Servers(ctx, c.Servers)
 	if err != nil {
 		return State{}, err
 	}
-	body := wire.AppendValue(nil, &directory.News{Directory: *facts})
+	facts, body := &question.Directory, wire.AppendValue(nil, question)
 	if limit := wire.MaxBody - seal.ClientOverhead; len(body) > limit {
 		return State{}, fmt.Errorf("the directory would take %d bytes, more than the %d of one frame: use shorter names, or fewer replicas", len(body), limit)
 	}
@@ -104,6 +111,7 @@ func (c Cluster) Publish(ctx context.Context, facts *directory.Directory) (State
 	// A name can have both address families, and nodes listen at one. So the families take turns.
 	for turn := patience; ; turn *= 2 {
 		v := visit{Cluster: c, facts: facts, body: body, state: State{Directory: facts.Clone(), Nodes: map[string]Presence{}}}
+		v.needsQuorum = question.Ballot != directory.Ballot{}
 		if len(other) > 0 {
 			v.turnEnds = time.Now().Add(turn)
 		}
@@ -133,6 +141,8 @@ type visit struct {
 	// why is the likely reason for which no node has given its directory. It is nil while nothing
 	// is heard.
 	why error
+	// needsQuorum: the visit waits for most nodes of shard 0 until its context ends.
+	needsQuorum bool
 }
 
 // target is an address to ask. A greeting brings the cluster ID and a proof of the sender's
@@ -255,6 +265,8 @@ func (v *visit) over(conn transport.Conn) bool {
 		return !v.turnEnds.IsZero() && time.Now().After(v.turnEnds)
 	case v.answeredAt.IsZero():
 		return !v.oldAt.IsZero() && time.Since(v.oldAt) > wait
+	case v.needsQuorum && v.state.checkQuorum() != nil:
+		return false
 	}
 	return time.Since(v.answeredAt) > wait || !slices.ContainsFunc(v.state.Directory.Nodes, func(n directory.Node) bool {
 		return !n.Removed && v.state.Nodes[n.Name] == Silent
@@ -330,6 +342,7 @@ func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
 			*known = got.Directory.Clone()
 		}
 		known.Merge(&got.Directory)
+		v.state.ballot = v.state.ballot.Max(got.Ballot)
 		if got.Directory.Merge(v.facts) {
 			v.why = errUnstored
 			return

@@ -28,6 +28,8 @@ type News struct {
 	To string
 	// Doubtful: most nodes have another founding number than the sender, or it cannot tell yet.
 	Doubtful bool
+	// Ballot is that of a command's plan. In the answer it is the highest one that the node knows.
+	Ballot Ballot
 }
 
 // ReadNews returns the news in the body of a frame. They are zero if it has none.

@@ -1,0 +1,88 @@
+package remote
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/txn/directory"
+)
+
+// race is a model of three nodes, with commands that each add a name to the plan.
+type race struct {
+	*rand.Rand
+	lossy   bool
+	nodes   [3]State
+	results map[string]error
+}
+
+var raceNodes = []string{"a", "b", "c"}
+
+// ask reaches the nodes one by one. Other commands run in between.
+func (r *race) ask(question *directory.News, yield func(struct{}) bool) State {
+	s := State{Directory: directory.Directory{Founding: 1}, Nodes: map[string]Presence{}}
+	for _, i := range r.Perm(len(r.nodes)) {
+		if yield(struct{}{}); r.lossy && r.IntN(3) == 0 {
+			continue
+		}
+		n := &r.nodes[i]
+		n.Directory.Merge(&question.Directory)
+		n.ballot = n.ballot.Max(question.Ballot)
+		s.Directory.Merge(&n.Directory)
+		s.ballot, s.Nodes[raceNodes[i]] = s.ballot.Max(n.ballot), Answers
+	}
+	return s
+}
+
+func (r *race) command(name string) iter.Seq[struct{}] {
+	return func(yield func(struct{}) bool) {
+		c := replacement{draw: r.Uint64, pause: func(time.Duration) {}, ask: func(q *directory.News) (State, error) { return r.ask(q, yield), nil }}
+		read := r.nodes[r.IntN(3)].Directory.Clone()
+		_, r.results[name] = c.run(&read, directory.Plan{Drained: append(slices.Clone(read.Plan.Drained), name)})
+	}
+}
+
+// runRace returns what is wrong after three commands, or "".
+func runRace(seed uint64) string {
+	r := race{Rand: rand.New(rand.NewPCG(seed, 0)), lossy: seed%2 == 0, results: map[string]error{}}
+	for i := range r.nodes { // the ballot is that of a command that was killed
+		r.nodes[i] = State{Directory: directory.Directory{Founding: 1, Shards: []directory.Shard{{Members: raceNodes}}}, ballot: directory.Ballot{Counter: seed % 3}}
+	}
+	var steps []func() (struct{}, bool)
+	for _, name := range []string{"x", "y", "z"} {
+		next, _ := iter.Pull(r.command(name)) // each one runs to its end
+		steps = append(steps, next)
+	}
+	for len(r.results) < len(steps) {
+		step := steps[r.IntN(len(steps))]
+		for range r.IntN(8) {
+			step()
+		}
+		r.nodes[r.IntN(3)].Directory.Merge(&r.nodes[r.IntN(3)].Directory)
+	}
+	last := &r.nodes[0].Directory
+	last.Merge(&r.nodes[1].Directory)
+	last.Merge(&r.nodes[2].Directory)
+	for name, err := range r.results {
+		counts := slices.Contains(last.Plan.Drained, name)
+		if counts != (err == nil) && !errors.Is(err, ErrUnconfirmed) {
+			return fmt.Sprintf("seed %d: the plan has %v after the results %v", seed, last.Plan.Drained, r.results)
+		}
+	}
+	if !r.lossy && len(last.Plan.Drained) == 0 {
+		return fmt.Sprintf("seed %d: no command has changed the plan: %v", seed, r.results)
+	}
+	return ""
+}
+
+func TestThePlanHasTheChangesOfTheCommandsThatSucceed(t *testing.T) {
+	for seed := range uint64(3000) {
+		if wrong := runRace(seed); wrong != "" {
+			t.Fatal(wrong)
+		}
+	}
+}
