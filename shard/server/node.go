@@ -234,6 +234,7 @@ func (n *Node) startReplicas(run context.Context) error {
 	}
 	n.Solved(unfounded)
 	close(n.loaded)
+	n.wg.Go(func() { n.facts.spreadOverZones(run) })
 	return nil
 }
 
