@@ -20,6 +20,7 @@ type configuration struct {
 	names    []string
 	entered  Claim
 	settled  bool // a majority has entered this configuration
+	followed bool // a majority is known to have followed a leader
 	later    laterConfiguration
 	reported Membership
 }
@@ -45,11 +46,24 @@ func (l *laterConfiguration) lists(name string) bool { return slices.Contains(l.
 func (l *laterConfiguration) start() Op { return l.formation.Origin.Op }
 
 func (f *configuration) membership() Membership {
-	m := Membership{Epoch: f.formation.Epoch, Names: f.names, Self: f.cfg.Self, Publish: f.formation.Stage == Served && !f.unsettled()}
+	m := Membership{Epoch: f.formation.Epoch, Names: f.names, Self: f.cfg.Self, Publish: f.formation.Stage == Served && !f.unsettled() && !f.tentative()}
 	if f.learner() {
 		m.Self = Guest
 	}
 	return m
+}
+
+// tentative reports whether the group has formed for the first time, and only a minority may know
+// that. If these disks are lost, the others have to form again, which a published group never does.
+// That loses nothing: a leader serves no client before a majority follows it.
+func (f *configuration) tentative() bool {
+	return !f.followed && !f.members.alone() && f.formation.LossEpoch == 0 && f.formation.Epoch.Configuration() == 0
+}
+
+// noteFollowed notes that a majority has followed a leader: this replica is an established one, or
+// an op is chosen.
+func (f *configuration) noteFollowed(established bool, log *oplog) {
+	f.followed = f.followed || f.formation.Stage == Served && (established || log.chosen > f.formation.Epoch.Base())
 }
 
 // report adds the membership to a Ready if it has changed.

@@ -336,6 +336,7 @@ func (c *Core) collectReady() {
 	if c.cfg.Name != "" {
 		complete := c.changeMembers()
 		if !c.ended {
+			c.conf.noteFollowed(c.lead.established, &c.log)
 			c.conf.report(&c.out)
 		}
 		if complete {

@@ -171,7 +171,13 @@ func (f *facts) save() {
 }
 
 // addServed adds that a shard has served, if a promise says so. It reports whether that is news.
+//
+// An added shard gets no keys before a replica has published it. Until then the promise may be the
+// only one that says so, and the shard must be able to form again without it.
 func addServed(d *directory.Directory, p *paxos.Promise) bool {
+	if d.Complete() && d.Unused(p.Group) && p.Formation.LossEpoch == 0 {
+		return false
+	}
 	return p.Formation.Stage == paxos.Served && d.AddShard(directory.Shard{ID: p.Group, Epoch: p.Formation.Epoch, Served: true})
 }
 

@@ -5,6 +5,8 @@ import (
 
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A node can learn its own fact from others, if it has crashed before it could save that. Then its
@@ -20,5 +22,15 @@ func TestANameIsSavedWithoutANewFact(t *testing.T) {
 	f.save()
 	if file, err := directory.Decode(stored); err != nil || file.Name != self.Name || file.Directory.Nodes[0] != self {
 		t.Errorf("the file has %+v, %v", file, err)
+	}
+}
+
+func TestOnePromiseDoesNotPublishAnAddedShard(t *testing.T) {
+	members := []string{"a", "b", "c"}
+	d := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: members}}})
+	d.AddAddition(directory.Addition{ID: 1, Members: members})
+	served := paxos.Formation{Stage: paxos.Served}
+	if !addServed(&d, &paxos.Promise{Formation: served}) || addServed(&d, &paxos.Promise{Group: 1, Formation: served}) {
+		t.Errorf("the shards are %+v", d.Shards)
 	}
 }
