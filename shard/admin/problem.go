@@ -65,7 +65,7 @@ const (
 	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know.
 	CauseFeatureLevel Cause = "feature_level"
 	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been
-	// started.
+	// started. Or the node has not reached the cluster that it is to join.
 	CauseFounding Cause = "founding"
 	// CauseSocket: the node cannot open the Unix socket at which it takes commands.
 	CauseSocket Cause = "admin_socket"

@@ -52,7 +52,7 @@ func (e *Endpoint) handler() http.Handler {
 	mux := http.NewServeMux()
 	var paths []string
 	for _, r := range e.routes() {
-		mux.Handle(r.path, e.allowed(r))
+		mux.Handle(r.path, e.available(r))
 		paths = append(paths, r.path)
 	}
 	slices.Sort(paths)
@@ -87,6 +87,16 @@ func (e *Endpoint) handler() http.Handler {
 			busy(w, r)
 		}
 	})
+}
+
+// available returns the handler of a route. A node that has not started answers only the probes,
+// and refuses all else with its reason.
+func (e *Endpoint) available(r route) http.Handler {
+	waiting, ok := e.node.(interface{ Unavailable() string })
+	if !ok || r.path == "/livez" || r.path == "/readyz" {
+		return e.allowed(r)
+	}
+	return inJSON(func(*http.Request) (int, any) { return http.StatusServiceUnavailable, Error{waiting.Unavailable()} })
 }
 
 // named reports whether the Host header of a request names this node. A page in a browser can make

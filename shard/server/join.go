@@ -82,6 +82,8 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 		return directory.Directory{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
 	}
 	var logged time.Time
+	var endpoint joinEndpoint
+	defer endpoint.close()
 	for {
 		state, err := f.read(ctx, servers, joinPatience)
 		if err == nil && f.cfg.Joining != nil {
@@ -105,6 +107,9 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 		if time.Since(logged) > 5*joinPatience {
 			logged = time.Now()
 			f.cfg.Log.Warn("the node cannot join the cluster yet, and tries again", "error", err)
+		}
+		if err := endpoint.report(ctx, f.cfg, f.self.Host, err); err != nil {
+			return state.Directory, err
 		}
 		wait.Sleep(ctx, lookUpEvery)
 	}
