@@ -105,7 +105,7 @@ func serveCommand() *cobra.Command {
 	cmd.Flags().String("address", "", "`address` of this node, as host:port [$ANODE_ADDRESS]")
 	cmd.Flags().String("zone", "", "`name` of the rack or data center of this node [$ANODE_ZONE]")
 	choiceFlag(cmd, new(string), "encryption", "", "", "`mode` of encryption: off, on or required [$ANODE_ENCRYPTION]", "off", "on", "required")
-	cmd.Flags().BoolVar(&reclaim, "reclaim", false, "take the name back from a node that has replaced this one by mistake")
+	cmd.Flags().BoolVar(&reclaim, "reclaim", false, "take the name back from a replacement that has not begun to copy")
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
 	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
 	cmd.Flags().Bool("native-xdp", false, "try native XDP, even if that resets the link [$ANODE_NATIVE_XDP]")

@@ -167,7 +167,8 @@ func refusal(r *gossip.Refusal, path string) error {
 		return fmt.Errorf("a copy of the data directory %s has started under this name at %s: use only one of the two", path, at)
 	}
 	return fmt.Errorf("this node was replaced: another data directory has taken its name, at %s. If that was meant, %s is no longer needed. "+
-		"If not, stop that node, and start this one once with --reclaim", at, path)
+		"If not, stop that node. If it has not begun to copy shards, start this one once with --reclaim. If it has, the data here is out of date: "+
+		"start this one with an empty data directory and --join", at, path)
 }
 
 // awaitName waits until the node has its name, and that is on disk. It returns false if the node

@@ -53,7 +53,7 @@ func (s *diagnosis) problems() []admin.Problem {
 	}
 	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofChange(), s.ofSlots()}
 	if newer := s.Presence.Superseded; newer != 0 {
-		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs as this node: the other members "+
+		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs or has run as this node: the other members "+
 			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+
 			"it again: it copies its data from them", newer, s.Incarnation))
 	}

@@ -148,6 +148,7 @@ func refusals() map[string]answerCase {
 			"d has durability async, and the members of shard 0 have sync"},
 		"the directory outgrows its frame": {manyShards(), replicas(5), "more than the"},
 		"the only replica":                 {newWorld("abcd", "a"), request(Drain, "a"), "shard 0 has its only replica on a"},
+		"the way out for the only replica": {newWorld("abcd", "a"), request(Drain, "a"), "run 'anode node drain a --replicas 3'"},
 		"back to one":                      {newWorld("abc", "abc"), replicas(1), "a shard cannot go back to one replica"},
 		"a dead member would stay": {newWorld("abcde", "abc").down("c"), request(Drain, "b"),
 			"c does not take part in shard 0, and would be among the next members; the change could cost the quorum " +

@@ -201,8 +201,9 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 			return plan, fmt.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
 				single.Shard, single.Members[0])
 		}
-		return plan, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three more nodes, run "+
-			"'anode rebalance --replicas 3' first; or stop %[2]s and move its data directory to the new machine", single.Shard, single.Members[0])
+		q.Replicas = 3
+		return plan, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three other nodes, run "+
+			"'%s'; or stop %[2]s, copy its data directory to the new machine, and start it there with its new --address", single.Shard, single.Members[0], q.command())
 	}
 	for g, wanted := range plan.Members {
 		s.pairZones(s.Directory.Shard(wire.GroupID(g)).Members, wanted)
