@@ -42,6 +42,8 @@ func (c *Core) newsFor(p *Peer) *directory.News {
 	out.Directory = directory.Directory{Founding: known.Founding, Layout: known.Layout}
 	if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
 		out.Directory.Nodes = []directory.Node{own}
+	} else {
+		out.Padding = make([]byte, c.cfg.Overhead)
 	}
 	switch {
 	case p == nil:

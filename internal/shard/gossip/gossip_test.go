@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/topology"
@@ -18,6 +19,8 @@ type cluster struct {
 	drawn uint64
 	top   topology.Topology
 	runs  []*process
+
+	overhead int // of encryption
 }
 
 type process struct {
@@ -59,7 +62,7 @@ func (c *cluster) emptyDisk() directory.File {
 func (c *cluster) start(name, host string, disk directory.File) *process {
 	p := &process{addr: netip.MustParseAddrPort(host + ":7000"), Core: New(Config{
 		Claim:  directory.Claim{Self: directory.Node{Name: name, Disk: disk.Disk, Host: host, Port: 7000, Founds: name == "a"}, Held: disk.Name != ""},
-		Listed: slices.Clone(c.top.Nodes), Seeds: slices.Clone(c.top.Nodes), Draw: c.draw,
+		Listed: slices.Clone(c.top.Nodes), Seeds: slices.Clone(c.top.Nodes), Draw: c.draw, Overhead: c.overhead,
 		Resolved: func(host string) netip.Addr {
 			ip, _ := netip.ParseAddr(host)
 			return ip
@@ -190,5 +193,24 @@ func TestCommandsLearnTheHighestBallot(t *testing.T) {
 		if answer, news := c.runs[0].Command(c.now, &directory.News{Ballot: b}); news || answer.Ballot != high {
 			t.Errorf("after the ballot %v: got %v, and news is %v", b, answer.Ballot, news)
 		}
+	}
+}
+
+// The file of c lists a and b for a bootstrap, but they are an encrypted cluster already.
+func TestAListedNodeJoinsTheClusterOfTheOthers(t *testing.T) {
+	c := newCluster()
+	three := c.top
+	c.overhead, c.top.Nodes, c.top.Groups = seal.NodeOverhead, three.Nodes[:2], topology.Place(three.Nodes[:2], 1, 1)
+	for _, n := range c.top.Nodes {
+		c.start(n.Name, n.Host, c.emptyDisk())
+	}
+	c.run(AskEvery)
+	c.runs[0].Update(func(d *directory.Directory) bool { return d.AddShard(directory.Shard{Served: true}) })
+	c.run(AskEvery)
+	c.top = three
+	c.start("c", "10.0.0.3", c.emptyDisk())
+	c.run(3 * HolderPatience)
+	if wrong := c.discord(); wrong != "" {
+		t.Error(wrong)
 	}
 }

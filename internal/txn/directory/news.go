@@ -30,6 +30,9 @@ type News struct {
 	Doubtful bool
 	// Ballot is that of a command's plan. In the answer it is the highest one that the node knows.
 	Ballot Ballot
+	// Padding makes a short question as large as an encrypted answer with a Proof. An unknown
+	// address gets no answer that is larger than its question.
+	Padding []byte
 }
 
 // ReadNews returns the news in the body of a frame. They are zero if it has none.
