@@ -41,8 +41,11 @@ const (
 
 const broadcast, silent, encrypted = uint16(wire.FlagBroadcast), uint16(wire.FlagSilent), uint16(wire.FlagEncrypted)
 
-// allowedFlags returns the flags that an incoming frame of this kind may have.
-func (h *header) allowedFlags() uint16 {
+// validFlags can be valid in frames of any kind.
+const validFlags = broadcast | uint16(wire.FlagHashed) | encrypted
+
+// handledFlags returns the flags with which the programs handle an incoming frame of this kind.
+func (h *header) handledFlags() uint16 {
 	switch h.kind {
 	case accept:
 		return silent | encrypted
@@ -106,8 +109,10 @@ func (s *Slot) decide(d *datagram) (Reason, []byte) {
 	switch {
 	case !d.exact || uint64(d.length) != uint64(len(d.frame)-wire.HeaderSize):
 		return ReasonLength, nil
-	case d.version != wire.Version || d.reserved != 0, d.flags&^d.allowedFlags() != 0:
+	case d.version != wire.Version || d.reserved != 0, d.flags&^(d.handledFlags()|validFlags) != 0:
 		return ReasonMalformed, nil
+	case d.flags&^d.handledFlags() != 0:
+		return ReasonOtherKind, nil
 	case d.kind == accept:
 		return s.followed(d)
 	case d.kind == accepted:

@@ -222,15 +222,18 @@ static __always_inline enum reason check_lengths(const struct packet *p, __u32 l
 	return REASON_NONE;
 }
 
+/* A frame is malformed only if wire.Parse refuses it, too. */
 static __always_inline enum reason check_form(const struct frame *f)
 {
-	__u16 allowed = 0;
+	__u16 handled = 0, valid = FLAG_BROADCAST | FLAG_HASHED | FLAG_ENCRYPTED;
 
 	if (f->kind == KIND_ACCEPT)
-		allowed = FLAG_SILENT | FLAG_ENCRYPTED;
+		handled = FLAG_SILENT | FLAG_ENCRYPTED;
 	else if (f->kind == KIND_PROPOSE)
-		allowed = FLAG_ENCRYPTED;
-	if (f->version != FRAME_VERSION || f->reserved != 0 || f->flags & ~allowed)
+		handled = FLAG_ENCRYPTED;
+	if (f->version != FRAME_VERSION || f->reserved != 0 || f->flags & ~(handled | valid))
 		return REASON_MALFORMED;
+	if (f->flags & ~handled)
+		return REASON_OTHER_KIND;
 	return REASON_NONE;
 }

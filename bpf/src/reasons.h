@@ -14,7 +14,7 @@ enum reason {
 	REASON_NO_SLOT,    /* no slot for this address, port and group */
 	REASON_LENGTH,     /* the payload is not exactly one frame */
 	REASON_MALFORMED,  /* wrong version, flags or reserved bits */
-	REASON_OTHER_KIND, /* none that the programs handle */
+	REASON_OTHER_KIND, /* a kind, or a valid flag, that the programs do not handle */
 	REASON_FENCED,     /* the slot is not armed */
 
 	/* Passed up: a check of sender, destination or content failed. */
