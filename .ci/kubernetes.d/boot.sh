@@ -5,6 +5,8 @@ set -euo pipefail
 source .ci/lib.sh
 [[ $$ == 1 ]] || fail "run .ci/kubernetes, which makes the namespaces"
 readonly here=$PWD/.ci/kubernetes.d address=10.87.0.1
+# There is no kube-proxy, so the API server listens at the address of its Service.
+readonly api=10.96.0.1
 
 # shadow puts a private file with some content in the place of one of the machine.
 shadow() {
@@ -28,6 +30,7 @@ say "start Kubernetes"
 hostname kube
 ip link set lo up
 ip address add "$address/32" dev lo
+ip address add "$api/32" dev lo
 # Without an address of its own, a bridge takes that of a pod, and changes it when the pod ends.
 ip link add pods address 02:00:00:00:00:01 type bridge
 mount -t tmpfs tmpfs /run
@@ -51,14 +54,14 @@ ln -s ~/cni /run/cni-plugins
 install -D "$here/network.json" /run/cni-config/pods.conflist
 trap '(($? == 0)) || (report) 2>&1 | cut -c 1-400' EXIT
 
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=kube -addext subjectAltName=IP:127.0.0.1 \
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=kube -addext "subjectAltName=IP:$api" \
   -keyout /run/key -out /run/certificate 2>/var/log/openssl.log
 token=$(openssl rand -hex 16)
 echo "$token,admin,1,system:masters" >/run/tokens
 install -D -m 0600 /dev/stdin ~/.kube/config <<END
 apiVersion: v1
 kind: Config
-clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", certificate-authority: /run/certificate}}]
+clusters: [{name: test, cluster: {server: "https://$api", certificate-authority: /run/certificate}}]
 users: [{name: admin, user: {token: "$token"}}]
 contexts: [{name: test, context: {cluster: test, user: admin}}]
 current-context: test
@@ -68,10 +71,10 @@ start etcd --data-dir /run/etcd --listen-client-urls http://127.0.0.1:2379 --adv
   --listen-peer-urls http://127.0.0.1:2380 --initial-advertise-peer-urls http://127.0.0.1:2380 --initial-cluster default=http://127.0.0.1:2380
 start containerd --config "$here/containerd.toml"
 eventually curl -sf http://127.0.0.1:2379/health
-start kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address "$address" \
+start kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address "$api" --secure-port 443 --advertise-address "$address" \
   --endpoint-reconciler-type none --tls-cert-file /run/certificate --tls-private-key-file /run/key --token-auth-file /run/tokens \
   --service-account-key-file /run/certificate --service-account-signing-key-file /run/key --service-account-issuer test \
-  --service-cluster-ip-range 10.96.0.0/24 --kubelet-preferred-address-types InternalIP \
+  --service-cluster-ip-range 10.96.0.0/24 --kubelet-preferred-address-types InternalIP --authorization-mode RBAC \
   --feature-gates PodTopologyLabelsAdmission=true,SizeBasedListCostEstimate=false
 eventually ctr version
 for image in ~/images/*.tar; do ctr -n k8s.io images import "$image" >/dev/null; done

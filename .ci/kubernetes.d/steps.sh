@@ -6,7 +6,7 @@ readonly nodes=app.kubernetes.io/component=node
 export ANODE_KEY_FILE=~/client-keys ANODE_TIMEOUT=60s
 
 install() {
-  helm install anode deploy/chart --wait --timeout 4m -f .ci/kubernetes.d/values.yaml "$@" >~/notes
+  helm install anode "$1" --wait --timeout 4m -f .ci/kubernetes.d/values.yaml >~/notes
   ANODE_SERVERS=$(sed -n 's/ *ANODE_SERVERS=//p' ~/notes)
   export ANODE_SERVERS
   (umask 077 && secret anode-keys client-keys >"$ANODE_KEY_FILE")
@@ -29,6 +29,20 @@ settled() {
   eventually prints "^$*$" spread
 }
 
+# render and run_jobs use the chart as Argo CD does: without lookup, and with all jobs at each change.
+render() {
+  helm template anode deploy/chart -f .ci/kubernetes.d/values.yaml --set existingSecret=my-keys,redis.enabled=false,backup.claim=backup "$@"
+}
+run_jobs() {
+  local job
+  for job in "${@:2}"; do
+    render --set "$1" | awk -v RS='\n---' "/kind: Job\\nmetadata:\\n  name: anode-$job/" | kubectl replace --force -f - >/dev/null
+    eventually prints 'SuccessCriteriaMet|Complete|Fail' kubectl get job "anode-$job" -o jsonpath='{.status.conditions[*].type}'
+    kubectl logs --tail 5 -l "controller-uid=$(kubectl get job "anode-$job" -o jsonpath='{.metadata.uid}')"
+    prints 'SuccessCriteriaMet|Complete' kubectl get job "anode-$job" -o jsonpath='{.status.conditions[*].type}' || return
+  done
+}
+
 # Between open_bank and close_bank, a client transfers money. It fails if money or a transfer is lost,
 # and without the argument "outage" at any error.
 open_bank() {
@@ -49,7 +63,7 @@ kubectl label namespace default pod-security.kubernetes.io/enforce=restricted >/
 refuses 'image.repository is not set' helm install anode deploy/chart
 helm template anode deploy/chart --set image.repository=anode,existingSecret=mine | kubectl create --dry-run=server -f - >/dev/null
 prints 'kind: PodMonitor' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
-install
+install deploy/chart
 settled 4 4 4
 on anode-0 put greeting hello --timeout 60s
 eventually on anode-0 commit tapir
@@ -73,6 +87,7 @@ say "refuse wrong values"
 refuses 'each shard needs 3 pods' upgrade --set replicas=2
 refuses 'cannot go back to one pod' upgrade --set replicas=1
 refuses 'set it to 4 again' upgrade --set shards=8
+refuses 'founders is 1, and cannot change' upgrade --set founders=1
 refuses 'config.encryption cannot be set' upgrade --set config.encryption=off
 refuses 'replicaCount' upgrade --set replicaCount=5
 
@@ -131,10 +146,46 @@ helm rollback anode 3 --wait --timeout 4m >/dev/null
 settled 4 4 4
 close_bank
 
-say "upgrade to another image, with offloads"
-kubectl label namespace default pod-security.kubernetes.io/enforce- >/dev/null
+say "an upgrade gets stuck at the second pod, and its rollback stops no other"
+uids() { kubectl get pods "$@" -o jsonpath='{..metadata.uid}'; }
+# A pod that runs keeps its mount, and its successor cannot start.
+volume=/var/lib/$(kubectl get pvc data-anode-1 -o jsonpath='{.spec.volumeName}')
+mv "$volume" "$volume.away"
+first=$(uids anode-0)
 open_bank
-upgrade --set image.tag=v2,offloads=true,hostShm=true
+helm upgrade anode deploy/chart --reset-then-reuse-values --wait --timeout 8m --set resources.requests.cpu=201m &>~/stuck &
+eventually prints '^200m 201m 201m$' pods '.spec.containers[0].resources.requests.cpu'
+kill $!
+wait $! || true
+others=$(uids anode-0 anode-2)
+job=$(kubectl get job anode-replace -o jsonpath='{.metadata.uid}')
+helm rollback anode --wait --timeout 8m >/dev/null &
+eventually prints '^200m 200m 201m$' pods '.spec.containers[0].resources.requests.cpu'
+eventually prints 'not ready: anode-1' kubectl logs -l "job-name=anode-replace,controller-uid!=$job"
+anode put written 'while anode-1 is down'
+prints "^$others$" uids anode-0 anode-2
+mv "$volume.away" "$volume"
+wait $!
+prints '^200m 200m 200m$' pods '.spec.containers[0].resources.requests.cpu'
+prints "^$first$" uids anode-0
+close_bank
+
+say "uninstall, and find keys and data again, with the chart of the last release"
+transfers=$(anode get transfers)
+helm uninstall anode --wait --cascade foreground >/dev/null
+install ~/earlier-chart
+secret anode-redis ca.crt | cmp - ~/ca.crt
+prints "^$transfers$" anode get transfers
+prints "^$REDISCLI_AUTH$" secret anode-keys redis-password
+
+say "upgrade to this chart and another image, with offloads and backups"
+kubectl label namespace default pod-security.kubernetes.io/enforce- >/dev/null
+mkdir /var/lib/backup
+kubectl create -f .ci/kubernetes.d/backup.yaml >/dev/null
+open_bank
+refuses 'patch sts anode' upgrade
+sed -n 's/^\$ \(kubectl patch sts anode .*OnDelete\)/\1/p' docs/kubernetes.md | bash
+upgrade --set image.tag=v2,offloads=true,hostShm=true,backup.claim=backup
 settled 4 4 4
 close_bank
 for pod in anode-{0..2}; do prints '^anode v2' on "$pod" version; done
@@ -145,17 +196,7 @@ else
 fi
 eventually prints '^hello$' redis get greeting
 
-say "uninstall, and find keys and data again"
-transfers=$(anode get transfers)
-helm uninstall anode --wait --cascade foreground >/dev/null
-secret anode-redis ca.crt | cmp - ~/ca.crt
-mkdir /var/lib/backup
-kubectl create -f .ci/kubernetes.d/backup.yaml >/dev/null
-install --set redis.enabled=false,backup.claim=backup
-prints "^$transfers$" anode get transfers
-prints "^$REDISCLI_AUTH$" secret anode-keys redis-password
-
-say "delete the cluster with its volumes and keys, and restore its backup"
+say "delete the cluster with its volumes and keys"
 restore() { kubectl exec anode-0 -c backup -- /anode restore --timeout 60s "$@"; }
 anode put last write
 keys=$(anode count)
@@ -166,7 +207,18 @@ eventually prints 'anode_backup_age_seconds.mode="follow"' curl -sSf "http://$(p
 anode scan >~/before
 helm uninstall anode --wait --cascade foreground >/dev/null
 kubectl delete pvc/data-anode-{0..2} secret/anode-keys >/dev/null
-install --set redis.enabled=false,backup.claim=backup
+
+say "install one pod from rendered templates, grow to three, and restore the backup"
+anode config keys >~/keys
+grep ^client: ~/keys >"$ANODE_KEY_FILE"
+kubectl create secret generic my-keys --from-file ~/keys --from-file "$ANODE_KEY_FILE" >/dev/null
+render --no-hooks --set replicas=1 | kubectl apply -f - >/dev/null
+refuses 'set founders to 1' run_jobs replicas=3 drain
+settled 4
+run_jobs replicas=3,founders=1 drain
+render --no-hooks --set replicas=3,founders=1 | kubectl apply -f - >/dev/null
+run_jobs replicas=3,founders=1 replace settle
+settled 4 4 4
 prints '^0$' anode count
 restore --users "$backup"
 anode scan | cmp - ~/before

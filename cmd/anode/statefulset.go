@@ -35,7 +35,7 @@ Exit codes:
 // statefulSetCommand returns the commands that the Helm chart runs. The image has no shell.
 func statefulSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "statefulset", Short: "Commands of the Helm chart", Hidden: true}
-	cmd.AddCommand(podServeCommand(), podAwaitCommand(), podTakeCommand(), podBackupCommand(),
+	cmd.AddCommand(podServeCommand(), podAwaitCommand(), podTakeCommand(), podBackupCommand(), podReplaceCommand(),
 		hookCommand("drain", "Drain the nodes of the pods that a StatefulSet is about to lose", hook.drain),
 		hookCommand("settle", "Wait for the pods, remove the nodes of former ones, and rebalance", hook.settle))
 	return cmd
@@ -146,6 +146,11 @@ func hookCommand(name, short string, run func(hook, context.Context) error) *cob
 // drain empties the surplus nodes. Tools that only render templates run it before every change,
 // also before the installation and before the repair of a cluster that is down.
 func (h hook) drain(ctx context.Context) error {
+	// Those tools cannot look up the founders. New pods that took themselves for founders would
+	// never join.
+	if present, next := os.Getenv("PRESENT_FOUNDERS"), os.Getenv("NEXT_FOUNDERS"); present != "" && present != next {
+		return fmt.Errorf("the number of founders would change from %s to %s\nHint: set founders to %[1]s in the values of the chart", present, next)
+	}
 	path, err := configPath(h.cmd)
 	if err != nil {
 		return err

@@ -11,6 +11,9 @@ image:
 # Number of pods, each of which is a node: 3 or more, or 1 for a trial. Change it with helm upgrade,
 # which moves the data, and never with kubectl scale.
 replicas: 3
+# How many pods have founded the cluster: 1 if it began with one pod, otherwise 3. With 0, Helm looks
+# that up. Tools that only render templates need the 1 when a single pod gets company.
+founders: 0
 # Copies of each shard: 3, 5, 7 or 9. A single pod has one.
 shardReplicas: 3
 # Number of shards with which the cluster is founded: about as many as all pods together have cores.

@@ -22,7 +22,7 @@
 {{/* How many pods have founded the cluster, or will: 1 or 3. All others join. */}}
 {{- define "anode.founders" -}}
 {{- $present := lookup "v1" "ConfigMap" .Release.Namespace (include "anode.name" .) -}}
-{{ dig "data" "founders" (min 3 .Values.replicas) $present }}
+{{ dig "data" "founders" (.Values.founders | default (min 3 .Values.replicas)) $present }}
 {{- end }}
 
 {{/* The replicas of the StatefulSet now, or 0 if that is not known. */}}
@@ -87,13 +87,16 @@ env:
   - {name: ANODE_ADDRESS, value: "[$(POD_IP)]:7000"}
 {{- end }}
 
-{{/* A container that is a client of the cluster. It has to mount anode.clientKeys at /keys. */}}
+{{/*
+A container that is a client of the cluster. It has to mount anode.clientKeys at /keys. More entries
+of env may follow.
+*/}}
 {{- define "anode.client" -}}
 {{ include "anode.image" . }}
+{{ include "anode.unprivileged" . }}
 env:
   - {name: ANODE_SERVERS, value: {{ include "anode.servers" . | quote }}}
   - {name: ANODE_KEY_FILE, value: /keys/client-keys}
-{{ include "anode.unprivileged" . }}
 {{- end }}
 
 {{- define "anode.unprivileged" -}}

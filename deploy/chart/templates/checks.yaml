@@ -18,6 +18,17 @@
 {{- fail "replicas is 1, and a cluster cannot go back to one pod: keep three, or restore a dump into a new release" }}
 {{- end }}
 
+{{- $founders := include "anode.founders" . }}
+{{- if and .Values.founders (ne (int .Values.founders) (int $founders)) }}
+{{- fail (printf "founders is %v, and cannot change: set it to %s" .Values.founders $founders) }}
+{{- end }}
+
+{{- /* A server-side apply cannot remove this field, which Kubernetes has added as a default. */}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "updateStrategy" "rollingUpdate" nil }}
+{{- $patch := `{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}` }}
+{{- fail (printf "the StatefulSet has the update strategy of an earlier chart. Change it, which restarts no pod, and repeat the upgrade: kubectl -n %s patch sts %s -p '%s'" .Release.Namespace $name $patch) }}
+{{- end }}
+
 {{- $founded := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "shards" .Values.shards }}
 {{- if ne (int $founded) (int .Values.shards) }}
 {{- fail (printf "shards is %v, and counts only when a cluster is founded: set it to %v again, and run 'anode rebalance --shards %v' in a pod" .Values.shards $founded .Values.shards) }}

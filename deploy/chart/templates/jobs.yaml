@@ -1,16 +1,16 @@
 {{- /*
-The job "check" tries the image and the configuration, because a StatefulSet does not replace broken
-pods by itself. Helm runs jobs in the order of their names.
+The job "check" tries the image and the configuration before any pod gets them.
 The job "drain" empties the pods that are about to go. If it fails, Helm changes nothing. An upgrade
 that is known to remove no pod does without it.
-The job "settle" removes the nodes of those pods afterwards, and gives shards to new ones.
+The job "replace" evicts the outdated pods afterwards, each when all others are ready.
+The job "settle" removes the nodes of former pods, and gives shards to new ones.
 */}}
 {{- $present := include "anode.presentReplicas" . | int }}
 {{- $keepsAll := and $present (le $present (int .Values.replicas)) }}
 {{- $before := $keepsAll | empty | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
 {{- /* The check comes before the Secret. */}}
 {{- $keyless := omit (include "anode.config" . | fromYaml) "key-file" "encryption" | toYaml }}
-{{- range $job, $hooks := dict "check" "pre-install,pre-upgrade" "drain" $before "settle" "post-install,post-upgrade,post-rollback" }}
+{{- range $job, $hooks := dict "check" "pre-install,pre-upgrade" "drain" $before "replace" "post-upgrade,post-rollback" "settle" "post-install,post-upgrade,post-rollback" }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -19,6 +19,8 @@ metadata:
   labels: {{- include "anode.labels" $ | nindent 4 }}
   annotations:
     helm.sh/hook: {{ $hooks }}
+    # Argo CD runs jobs of the same weight at once.
+    helm.sh/hook-weight: {{ has $job (list "drain" "settle") | ternary 1 0 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
@@ -45,8 +47,26 @@ spec:
           volumeMounts: [{name: config, mountPath: /etc/anode}]
       volumes:
         - {{- include "anode.configVolume" $ | nindent 10 }}
+      {{- else if eq $job "replace" }}
+          {{- include "anode.image" $ | nindent 10 }}
+          {{- include "anode.unprivileged" $ | nindent 10 }}
+          args: [statefulset, replace, {{ include "anode.name" $ }}, /account]
+          volumeMounts: [{name: account, mountPath: /account}]
+      serviceAccountName: {{ include "anode.name" $ }}-replace
+      volumes:
+        - name: account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
       {{- else }}
           {{- include "anode.client" $ | nindent 10 }}
+            {{- if eq $job "drain" }}
+            - {name: NEXT_FOUNDERS, value: {{ include "anode.founders" $ | quote }}}
+            - name: PRESENT_FOUNDERS
+              valueFrom: {configMapKeyRef: {name: {{ include "anode.name" $ }}, key: founders, optional: true}}
+            {{- end }}
           args:
             - statefulset
             - {{ $job }}

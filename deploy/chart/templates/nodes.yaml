@@ -31,8 +31,10 @@ metadata:
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.replicas }}
-  # No node is ready without others. An upgrade still replaces one pod at a time.
+  # No node is ready without others.
   podManagementPolicy: Parallel
+  # A rolling update would stop a pod while another one is down. The job "replace" does not.
+  updateStrategy: {type: OnDelete}
   selector: {matchLabels: {{ $selector }}}
   template:
     metadata:
@@ -65,12 +67,12 @@ spec:
           ports:
             - {name: anode, containerPort: 7000}
             - {name: admin, containerPort: 6999}
-          # The port is silent while the node loads its data, which may take an hour.
+          # The port is silent while the node loads its data, and a restart would begin that again.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1
             timeoutSeconds: 5
-            failureThreshold: 3600
+            failureThreshold: 2147483647
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 5
