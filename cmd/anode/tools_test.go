@@ -47,7 +47,7 @@ func TestDemoListens(t *testing.T) {
 	t.Parallel()
 	host := loopback()
 	cmd, line := standing(t, "--listen", host+":7000", "--shards", "2", "--admin", host+":7070")
-	if want := fmt.Sprintf("%[1]s:7000,%[1]s:7003,%[1]s:7006\n", host); line != want {
+	if want := fmt.Sprintf("%[1]s:7000,%[1]s:7020,%[1]s:7040\n", host); line != want {
 		t.Errorf("%q, want %q", line, want)
 	}
 	servers := strings.TrimSpace(line)
@@ -56,6 +56,7 @@ func TestDemoListens(t *testing.T) {
 		{"health", "--admin", host + ":7070"}, {"health", "--live", "--admin", host + ":7072"},
 		{"status", "--admin", host + ":7070," + host + ":7071"},
 		{"health", "-o", "json", "--admin", host + ":7071"},
+		{"rebalance", "--shards", "3", "--yes", "--servers", servers},
 	} {
 		// On a busy machine a node is not ready now and then, because a leader changes.
 		for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {

@@ -22,6 +22,9 @@ import (
 	"github.com/anodekv/anode/shard/offload"
 )
 
+// nodePorts is how many ports a node gets if there is room, so that shards can be added.
+const nodePorts = 20
+
 // Listener is a cluster for other programs to use, without load and without faults.
 type Listener struct {
 	// Listen is the address of the first node. The others use the ports above it.
@@ -79,13 +82,21 @@ func (l *Listener) config() (cfg local.Config, err error) {
 	if cfg.Host, cfg.Port, err = splitHostPort("listen", l.Listen, cfg.Ports()); err != nil {
 		return cfg, err
 	}
+	end := 1 << 16
 	if !input.Off(l.Admin) {
 		host, port, err := splitHostPort("admin", l.Admin, l.Nodes)
 		if err != nil {
 			return cfg, err
 		}
+		if last := cfg.Port + cfg.Ports() - 1; host == cfg.Host && port <= last && port+l.Nodes > cfg.Port {
+			return cfg, fmt.Errorf("--admin is %s, and the nodes and their shards need the ports %d to %d: choose another port, or off", l.Admin, cfg.Port, last)
+		}
 		cfg.Admin = func(node int) string { return net.JoinHostPort(host, strconv.Itoa(port+node)) }
+		if port > cfg.Port {
+			end = port
+		}
 	}
+	cfg.MaxShards = min(nodePorts, (end-cfg.Port)/l.Nodes) - 1
 	if l.KeyFile == "" {
 		if ip := net.ParseIP(cfg.Host); cfg.Host != "localhost" && !ip.IsLoopback() {
 			return cfg, fmt.Errorf("--listen is %s, which other hosts can reach: set --key-file, or listen on 127.0.0.1", l.Listen)
