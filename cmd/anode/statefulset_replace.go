@@ -17,15 +17,15 @@ import (
 const apiPatience = 2 * time.Minute
 
 func podReplaceCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "replace NAME DIRECTORY",
-		Short: "Replace the outdated pods of a StatefulSet",
-		Long: `Evict the outdated pods of a StatefulSet, each when all others are ready. The
-directory has the files of a service account: ca.crt, namespace and token.` + hookExitCodes,
-		Example: "  anode statefulset replace db /account",
-		Args:    cobra.ExactArgs(2),
+	var account string
+	cmd := &cobra.Command{
+		Use:     "replace NAME --account DIRECTORY",
+		Short:   "Replace the outdated pods of a StatefulSet",
+		Long:    "Evict the outdated pods of a StatefulSet, each when all others are ready." + hookExitCodes,
+		Example: "  anode statefulset replace db --account /account",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := rollout.NewAPI(net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")), args[1])
+			api, err := rollout.NewAPI(net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")), account)
 			if err != nil {
 				return fmt.Errorf("read the service account: %w", err)
 			}
@@ -34,6 +34,10 @@ directory has the files of a service account: ca.crt, namespace and token.` + ho
 			return replacePods(ctx, api, args[0])
 		},
 	}
+	// An image without this command fails at the flag. With arguments alone it would print its help
+	// and succeed.
+	cmd.Flags().StringVar(&account, "account", "", "`directory` with ca.crt, namespace and token of a service account")
+	return cmd
 }
 
 func replacePods(ctx context.Context, api *rollout.API, set string) error {

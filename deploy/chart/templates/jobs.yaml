@@ -50,7 +50,7 @@ spec:
       {{- else if eq $job "replace" }}
           {{- include "anode.image" $ | nindent 10 }}
           {{- include "anode.unprivileged" $ | nindent 10 }}
-          args: [statefulset, replace, {{ include "anode.name" $ }}, /account]
+          args: [statefulset, replace, {{ include "anode.name" $ }}, --account=/account]
           volumeMounts: [{name: account, mountPath: /account}]
       serviceAccountName: {{ include "anode.name" $ }}-replace
       volumes:

@@ -94,7 +94,7 @@ func (a *API) pod(ctx context.Context, name, revision string) (pod, error) {
 	return p, err
 }
 
-// evict deletes a pod if the disruption budget allows it, which also counts the evictions of others.
+// evict deletes a pod if the disruption budget allows it, which counts evictions by others, too.
 // The precondition spares a successor of the same name.
 func (a *API) evict(ctx context.Context, p *pod) error {
 	const eviction = `{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":%q},"deleteOptions":{"preconditions":{"uid":%q}}}`
