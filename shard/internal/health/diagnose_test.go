@@ -108,3 +108,14 @@ func TestANewMemberThatHearsNobodyNamesItsPort(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSourceOfAColdStartRaisesNoAlarm(t *testing.T) {
+	for third, want := range map[paxos.MemberState]admin.Cause{paxos.MemberRecovering: admin.CauseRecovering, paxos.MemberSilent: admin.CauseNoQuorum} {
+		r := Replica{Members: []string{"a", "b", "c"}, Now: wire.Time(100 * wire.Second)}
+		r.Status, r.Role.Leads = paxos.Normal, true
+		r.Presence.Members[1].State, r.Presence.Members[2].State = paxos.MemberRecovering, third
+		if got := Diagnose(time.Now(), &Node{Replicas: []Replica{r}}); len(got) != 1 || got[0].Cause != want {
+			t.Errorf("%+v, want %s", got, want)
+		}
+	}
+}

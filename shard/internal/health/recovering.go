@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/paxos"
@@ -23,6 +24,14 @@ func (s *diagnosis) recovering() admin.Problem {
 	p := s.problem(admin.CauseRecovering, admin.Passing, "recovering: the replica %s", what)
 	p.Since = s.at(max(s.Presence.Since, s.Presence.InStepAt))
 	return p
+}
+
+// othersCopy reports whether the replica leads, and only waits for members that recover from it, as
+// after a power cut.
+func (s *diagnosis) othersCopy() bool {
+	return s.Role.Leads && !slices.ContainsFunc(s.Presence.Members[:len(s.Members)], func(m paxos.Member) bool {
+		return m.State != paxos.MemberPresent && m.State != paxos.MemberRecovering
+	})
 }
 
 // copied says how far a snapshot has come, and how long the rest takes at the speed so far.

@@ -95,6 +95,8 @@ func (s *diagnosis) ofShard() admin.Problem {
 		}
 		p.Since = s.at(s.Presence.Since)
 		return p
+	case answer < quorum && !s.ledLately() && s.othersCopy():
+		p = s.problem(admin.CauseRecovering, admin.Passing, "recovering: %s copy the data of this node, and the shard serves when a majority has it", strings.Join(missing, ", "))
 	case answer < quorum && !s.ledLately():
 		p = s.problem(admin.CauseNoQuorum, admin.Failure, "no quorum: %d of %d members take part, and the shard does not serve; no answer from %s: start them, or look at the network "+
 			"between the nodes", answer, answer+len(missing), strings.Join(missing, ", "))
