@@ -16,7 +16,7 @@ replicas: 3
 founders: 0
 # Copies of each shard: 3, 5, 7 or 9. A single pod has one.
 shardReplicas: 3
-# Number of shards with which the cluster is founded: about as many as all pods together have cores.
+# Number of shards with which the cluster is founded: at most as many as one pod has cores.
 shards: 4
 
 # Further keys of the configuration file, such as "durability: sync". `anode config example` lists
