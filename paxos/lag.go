@@ -14,7 +14,8 @@ type lag struct {
 	// mark was chosen at markAt, which is 0 if the replica lacks nothing.
 	mark   Op
 	markAt Time
-	// heardAt is the time of the last heartbeat, and view its view. Those before freshAt may be old.
+	// heardAt is the time of the last heartbeat, and view its view. Those before freshAt may be
+	// old.
 	heardAt, freshAt Time
 	view             View
 }

@@ -93,7 +93,8 @@ func followerWithoutEntries(t *testing.T) string {
 	return g.behind("with heartbeats alone", true)
 }
 
-// A heartbeat has waited in the socket of a paused follower. It names only ops that the follower has.
+// A heartbeat has waited in the socket of a paused follower. It names only ops that the follower
+// has.
 func followerAfterAPause(t *testing.T) string {
 	g := journaledGroup()
 	g.load(t, 50*wire.Millisecond, func() {})

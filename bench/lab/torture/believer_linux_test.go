@@ -26,7 +26,8 @@ type believer struct {
 	t    *testing.T
 	l    *netns.Lab
 	rand *rand.Rand
-	// returned are the last victims, and missed has an op of each shard that was chosen without them.
+	// returned are the last victims, and missed has an op of each shard that was chosen without
+	// them.
 	returned []int
 	missed   map[topology.ID]uint64
 	// mayLose is set while a loss of data may be reported.
@@ -113,7 +114,8 @@ func (o *believer) bySurvives() []int {
 	return o.others()[:c.survives()]
 }
 
-// byZone waits until the status says that the loss of another zone is survived, and returns its nodes.
+// byZone waits until the status says that the loss of another zone is survived, and returns its
+// nodes.
 func (o *believer) byZone() (victims []int) {
 	var c claims
 	name := nameOf(o.others()[0])
@@ -155,8 +157,8 @@ func (o *believer) replicas(node int) (all []admin.ReplicaStatus) {
 	return all
 }
 
-// caughtUp checks that the replicas on which a claim counts have what they have missed, also if they
-// were killed now.
+// caughtUp checks that the replicas on which a claim counts have what they have missed, also if
+// they were killed now.
 func (o *believer) caughtUp(counts func(node int, g topology.ID) bool) {
 	for _, node := range o.returned {
 		for _, r := range o.replicas(node) {

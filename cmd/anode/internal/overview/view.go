@@ -34,8 +34,8 @@ const (
 // Cluster is the view of a cluster. Its JSON is the output of `anode status -o json`.
 type Cluster struct {
 	Cluster uint64 `json:"cluster"`
-	// OK: every shard serves and takes writes, unless it is new, and every node answers and is ready,
-	// unless it is drained and has no replicas. There may be warnings.
+	// OK: every shard serves and takes writes, unless it is new, and every node answers and is
+	// ready, unless it is drained and has no replicas. There may be warnings.
 	OK       bool      `json:"ok"`
 	Shards   []Shard   `json:"shards"`
 	Nodes    []Node    `json:"nodes"`
