@@ -88,7 +88,7 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
 	number := e.nodes["n0"].Founding()
-	e.eventually("n0 knows n1", func() bool { d := e.facts(); return len(d.Nodes) == 2 })
+	e.awaitSaved("n0", "n1")
 	restart := func(wait time.Duration) {
 		e.stop("n0")
 		e.must(os.RemoveAll(filepath.Join(e.dir, "n0")))
@@ -113,6 +113,17 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	e.run("n1")
 	e.eventually("n0 says what has happened", func() bool {
 		return slices.ContainsFunc(e.problemsOf("n0", admin.CauseOtherFounding), func(p admin.Problem) bool { return strings.Contains(p.Text, "--join") })
+	})
+}
+
+// awaitSaved waits until a node has another one on its disk.
+func (e *elastic) awaitSaved(name, other string) {
+	e.tb.Helper()
+	e.eventually(name+" knows "+other, func() bool {
+		saved, _ := os.ReadFile(filepath.Join(e.dir, name, directory.FileName))
+		file, _ := directory.Decode(saved) // it is empty after an error
+		_, found := file.Directory.Node(other)
+		return found
 	})
 }
 
@@ -148,7 +159,7 @@ func TestSlowARemovedNodeEndsAfterTheOthersHaveMoved(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
-	e.eventually("n0 knows n1", func() bool { d := e.facts(); return len(d.Nodes) == 2 })
+	e.awaitSaved("n0", "n1")
 	e.stop("n1")
 	d := e.facts()
 	fact, _ := d.Node("n1")
