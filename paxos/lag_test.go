@@ -14,6 +14,7 @@ var lagStories = map[string]func(*testing.T) string{
 	"lag-by-newest":          followerUnderLoad,
 	"ready-before-saved":     followerWithAnUnsavedSnapshot,
 	"ready-by-old-heartbeat": followerAfterAPause,
+	"ready-by-own-delay":     lastFollowerIsLate,
 	"new-disk-is-old":        newDiskWhileAnotherIsDown,
 }
 
@@ -113,6 +114,19 @@ func followerAfterAPause(t *testing.T) string {
 	g.deliver(waited[0])
 	if p := paused.Presence(); !p.Led || !p.Behind {
 		return fmt.Sprintf("after an old heartbeat: led %v, behind %v", p.Led, p.Behind)
+	}
+	return ""
+}
+
+// The last replica has missed its leader, and then waits for the processor.
+func lastFollowerIsLate(*testing.T) string {
+	g, election := journaledGroup(), DefaultTiming().Election
+	g.kill(g.hosts[0])
+	g.kill(g.hosts[1])
+	g.passAll(3 * election)
+	last := g.hosts[2].core
+	if last.Late(g.now, election); last.Presence().Led {
+		return "it reports a leader"
 	}
 	return ""
 }

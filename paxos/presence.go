@@ -149,7 +149,8 @@ func (c *Core) led() bool {
 	if c.leads() {
 		return c.serving()
 	}
-	return c.follows() && !c.missed(c.detector.heard, c.detector.timeout)
+	// A follower that has not run waits longer for its leader, but that brings no missed one back.
+	return c.follows() && !c.detector.asking && !c.missed(c.detector.heard, c.detector.timeout)
 }
 
 // Presence returns what is known now.
