@@ -91,7 +91,7 @@ func TestFullShardsSayHowMuchToDelete(t *testing.T) {
 	if _, _ = fmt.Sscanf(advice, "%d kB", &kB); kB < 700 || kB > 1100 {
 		t.Fatal(err)
 	}
-	for n := range shards*kB*1000/len(small) + 1 {
+	for n := range 2*shards*kB*1000/len(small) + 1 {
 		if err := db.Delete(ctx, fmt.Sprint("k", n)); err != nil {
 			t.Fatal(err)
 		}

@@ -73,6 +73,7 @@ func (l *Leader) growth(work *txn.Work) (bytes int) {
 	return bytes
 }
 
+// noRoomFor asks for more than is lacking, because other shards keep a part of it as old versions.
 func (l *Leader) noRoomFor(size int) *txn.Refusal {
 	needs := ""
 	if size > quickBytes {
@@ -81,7 +82,7 @@ func (l *Leader) noRoomFor(size int) *txn.Refusal {
 	lacks := l.state.Memory() + int64(l.inFlight.bytes+size) - l.memory.bytes
 	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: needs + fmt.Sprintf(
 		"the shard's data takes %d MB, and it lacks %d kB at node %s, whose shards share the free memory: "+
-			"delete that much for each of them, or raise memory-limit there", l.state.Memory()/1e6, lacks/1e3+1, l.memory.node)}
+			"delete twice that for each of them, or raise memory-limit there", l.state.Memory()/1e6, lacks/1e3+1, l.memory.node)}
 }
 
 func writesValues(work *txn.Work) bool {
