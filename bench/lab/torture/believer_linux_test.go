@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -185,14 +186,19 @@ func (o *believer) await(what string, ok func() bool) {
 	}
 }
 
-func (o *believer) run(args ...string) {
-	if out, err := o.l.Command(o.t.Context(), o.l.Program(), args...).CombinedOutput(); err != nil {
+func (o *believer) run(args ...string) string {
+	out, err := o.l.Command(o.t.Context(), o.l.Program(), args...).CombinedOutput()
+	if err != nil {
 		o.t.Errorf("%v: %v\n%s", args, err, out)
 	}
+	return string(out)
 }
 
 func (o *believer) bench(more ...string) {
-	o.run(append([]string{"bench", "--workload", "put", "--value-bytes", "1000", "--warmup", "0s", "--timeout", "1m"}, more...)...)
+	out := o.run(append([]string{"bench", "--workload", "put", "--value-bytes", "1000", "--warmup", "0s", "--timeout", "1m", "-o", "json"}, more...)...)
+	if !strings.Contains(out, `"errors":0,`) {
+		o.t.Errorf("puts have failed: %s", out)
+	}
 }
 
 func (o *believer) writeToAllShards() {
