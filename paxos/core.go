@@ -353,7 +353,7 @@ func (c *Core) collectReady() {
 	for c.log.delivered < c.log.chosen {
 		c.out.Chosen = append(c.out.Chosen, c.log.deliver())
 	}
-	c.followers.trim(c.now, &c.log, c.leads())
+	c.followers.trim(c.now, &c.log, &c.claims, c.leads())
 	c.xfer.collect(&c.out)
 	if c.Role() != c.reportedRole {
 		c.reportedRole = c.Role()

@@ -116,8 +116,6 @@ func (t *Timing) idleHeartbeat() Duration {
 	return max(1, longest/t.Heartbeat) * t.Heartbeat
 }
 
-func (c *Core) reachable(r ReplicaID) bool { return c.followers.reachable(c.now, r) }
-
 // RoundTrip returns the average time in which f followers answered while this replica last led, or
 // 0 if that is not known.
 func (c *Core) RoundTrip() Duration { return c.followers.roundTrip().Smoothed() }
@@ -127,7 +125,7 @@ func (c *Core) sendHeartbeat() {
 	l := &c.lead
 	l.nonce++
 	held, counts := c.durable()
-	c.presence.observeLag(c.now, c.lastNormal, c.log.chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
+	c.presence.observeLag(c.now, c.clocks.wall(c.cfg.Self, c.now), c.log.chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
@@ -154,7 +152,9 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
 	held, counts := c.durable()
-	c.presence.observeLag(c.now, m.View, m.Chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
+	// A heartbeat for an earlier incarnation has waited in the socket while the data was loaded.
+	current := hb.Vector[c.cfg.Self] == c.incarnation
+	c.presence.observeLag(c.now, hb.Wall, m.Chosen, held, current && counts && !c.journal.lags, &c.cfg.Timing)
 	if hb.Wall != 0 {
 		c.clocks.learn(m.Sender, hb.Wall, c.now)
 	}

@@ -14,29 +14,40 @@ type lag struct {
 	// mark was chosen at markAt, which is 0 if the replica lacks nothing.
 	mark   Op
 	markAt Time
-	// heardAt is the time of the last heartbeat, and view its view. Those before freshAt may be
-	// old.
-	heardAt, freshAt Time
-	view             View
+	// heardAt is the time of the last heartbeat. Those before doubtUntil may be old.
+	heardAt, doubtUntil Time
+	// ahead is by how much the wall clock in the last fresh heartbeat was ahead of the own time.
+	ahead Duration
 }
 
-// staleDivisor is the divisor of the bound for the time in which a process that has stood still
-// works off what has waited in its socket.
-const staleDivisor = 4
+// doubtFactor is for how many bounds heartbeats may be old after a silence. Later, a wall clock
+// that is behind is taken for wrong.
+const doubtFactor = 10
 
-// fresh takes a heartbeat, and reports whether it tells the present. After a pause of the process,
-// the first ones are as old as the pause, and a leader may have been replaced.
-func (l *lag) fresh(now Time, view View, bound Duration) bool {
-	if l.heardAt != 0 && view == l.view && now.Sub(l.heardAt) > bound {
-		l.freshAt, l.markAt = now.Add(bound/staleDivisor), 0
+// fresh takes the wall clock of a heartbeat, and reports whether that tells the present. After a
+// pause of the process, the first ones in its socket are as old as the pause.
+func (l *lag) fresh(now Time, wall int64, bound Duration) bool {
+	if l.heardAt != 0 && now.Sub(l.heardAt) > bound {
+		l.doubtUntil, l.markAt = now.Add(doubtFactor*bound), 0
 	}
-	l.heardAt, l.view = now, view
-	return now >= l.freshAt
+	l.heardAt = now
+	ahead := Time(wall).Sub(now)
+	if now < l.doubtUntil && l.ahead-ahead > bound {
+		return false
+	}
+	l.ahead = ahead
+	return true
+}
+
+// behind reports whether the replica is not known to be in step. Old entries from the socket can
+// show it a leader before any heartbeat does.
+func (p *presence) behind(now Time, t *Timing) bool {
+	return !p.lag.inStep || now.Sub(p.lag.heardAt) > p.bound(t)
 }
 
 // observeLag takes the chosen op of a heartbeat, an own one or the leader's.
-func (p *presence) observeLag(now Time, view View, chosen, held Op, acknowledges bool, t *Timing) {
-	fresh := p.lag.fresh(now, view, p.bound(t))
+func (p *presence) observeLag(now Time, wall int64, chosen, held Op, acknowledges bool, t *Timing) {
+	fresh := p.lag.fresh(now, wall, p.bound(t))
 	p.lag.observe(now, chosen, held, acknowledges && fresh, p.bound(t))
 }
 

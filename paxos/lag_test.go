@@ -13,7 +13,9 @@ var lagStories = map[string]func(*testing.T) string{
 	"lag-unreported":         followerWithoutEntries,
 	"lag-by-newest":          followerUnderLoad,
 	"ready-before-saved":     followerWithAnUnsavedSnapshot,
-	"ready-by-old-heartbeat": followerAfterAPause,
+	"ready-by-old-heartbeat": func(t *testing.T) string { return followerAfterAPause(t, wire.KindHeartbeat, false) },
+	"ready-by-old-entry":     func(t *testing.T) string { return followerAfterAPause(t, wire.KindAccept, false) },
+	"ready-after-loading":    func(t *testing.T) string { return followerAfterAPause(t, wire.KindHeartbeat, true) },
 	"ready-by-own-delay":     lastFollowerIsLate,
 	"new-disk-is-old":        newDiskWhileAnotherIsDown,
 }
@@ -94,14 +96,14 @@ func followerWithoutEntries(t *testing.T) string {
 	return g.behind("with heartbeats alone", true)
 }
 
-// A heartbeat has waited in the socket of a paused follower. It names only ops that the follower
-// has.
-func followerAfterAPause(t *testing.T) string {
+// A frame has waited in the socket of a follower that was paused, or has loaded its data. It
+// shows no gap, and the follower takes half a second to work off its copies.
+func followerAfterAPause(t *testing.T, kind wire.Kind, restarts bool) string {
 	g := journaledGroup()
 	g.load(t, 50*wire.Millisecond, func() {})
 	var waited []packet
 	g.lose = func(p packet) bool {
-		if p.to == 2 && p.frame.Kind == wire.KindHeartbeat && waited == nil {
+		if p.to == 2 && p.frame.Kind == kind && waited == nil {
 			waited = append(waited, p)
 		}
 		return p.to == 2
@@ -111,9 +113,15 @@ func followerAfterAPause(t *testing.T) string {
 	g.hosts[2].core = nil
 	g.load(t, 5*wire.Second, func() {})
 	g.hosts[2].core = paused
+	if restarts {
+		g.kill(g.hosts[2])
+		g.start(g.hosts[2])
+	}
 	g.deliver(waited[0])
-	if p := paused.Presence(); !p.Led || !p.Behind {
-		return fmt.Sprintf("after an old heartbeat: led %v, behind %v", p.Led, p.Behind)
+	g.now = g.now.Add(500 * wire.Millisecond)
+	g.deliver(waited[0])
+	if p := g.hosts[2].core.Presence(); !p.Led || !p.Behind {
+		return fmt.Sprintf("after an old frame: led %v, behind %v", p.Led, p.Behind)
 	}
 	return ""
 }

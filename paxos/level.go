@@ -37,7 +37,7 @@ func (c *Core) offeredLevel() wire.Level { return min(c.cfg.Levels.Known, c.cfg.
 // this replica does not lead, or if a member is away: the member may come back with an older
 // version.
 func (c *Core) CommonLevel() wire.Level {
-	if !c.serving() || !c.members.allOthers(c.reachable) {
+	if !c.serving() || !c.followers.allReachable(c.now) {
 		return 0
 	}
 	common := c.offeredLevel()

@@ -162,7 +162,7 @@ func (c *Core) Presence() Presence {
 	}
 	if out.Led {
 		out.Leader = c.members.leader(c.lastNormal)
-		out.Behind, out.InStepAt = !p.lag.inStep && !c.members.alone(), p.lag.heldAt
+		out.Behind, out.InStepAt = p.behind(c.now, &c.cfg.Timing) && !c.members.alone(), p.lag.heldAt
 	}
 	held, ok := c.durable()
 	out.Unsaved = c.journal.lags || !ok || held < c.log.base

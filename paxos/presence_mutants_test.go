@@ -19,3 +19,9 @@ func TestMutantLag(t *testing.T) {
 		mutant.Catch(t, name, "the lag of a follower in paxos", func() string { return story(t) })
 	}
 }
+
+func TestMutantAbsence(t *testing.T) {
+	for name, story := range absenceStories {
+		mutant.Catch(t, name, "a member that returns in paxos", func() string { return story(t) })
+	}
+}

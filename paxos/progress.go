@@ -25,6 +25,8 @@ import (
 type tracker struct {
 	// patience is for how much longer the log is kept for a silent follower, see patience.go.
 	patience Duration
+	// absenceRoom bounds the log that is kept for members that are away, see absence.go.
+	absenceRoom int
 
 	members *members
 	timing  *Timing
@@ -98,6 +100,10 @@ func (t *tracker) heard(r ReplicaID) Time { return t.all[r].heard }
 // reachable reports whether a follower was heard within an election timeout.
 func (t *tracker) reachable(now Time, r ReplicaID) bool {
 	return now.Sub(t.all[r].heard) <= t.timing.Election
+}
+
+func (t *tracker) allReachable(now Time) bool {
+	return t.members.allOthers(func(r ReplicaID) bool { return t.reachable(now, r) })
 }
 
 // ack records that a follower holds the log up to op, and reports whether that is new.

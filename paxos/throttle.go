@@ -40,11 +40,11 @@ func (t *tracker) keepsLogFor(now Time, p *progress, log *oplog) bool {
 
 // trim shortens a log that exceeds its limits, except for the entries that are kept for others.
 // Acknowledgements count only while this replica leads.
-func (t *tracker) trim(now Time, log *oplog, leads bool) {
+func (t *tracker) trim(now Time, log *oplog, known *claims, leads bool) {
 	if !log.tooLong(t.limits, 1) {
 		return
 	}
-	pinned := log.delivered
+	pinned, room := t.missedAfter(known, log)
 	for r := range t.all {
 		p := &t.all[r]
 		if leads && t.keepsLogFor(now, p, log) {
@@ -54,7 +54,7 @@ func (t *tracker) trim(now Time, log *oplog, leads bool) {
 			pinned = min(pinned, p.pin.op)
 		}
 	}
-	log.trim(t.limits, pinned, t.budget(now, log))
+	log.trim(t.limits, pinned, max(room, t.budget(now, log)))
 }
 
 // throttle limits how fast a leader's log grows.

@@ -143,6 +143,7 @@ func (e *Engine) measure() {
 	own := e.share(taken)
 	e.core.SetMemoryLimit(own)
 	e.core.SetRoom(receiverRoom(own, taken))
+	e.core.SetAbsenceRoom(e.absenceRoom())
 	limit, of := e.core.MemoryLimit()
 	e.leader.SetMemory(limit, e.nodeOf(of))
 }

@@ -146,6 +146,16 @@ func (e *Engine) logRoom() int64 {
 	return taken
 }
 
+// absenceRoom returns how much log may be kept for a member that is away. Entries take longer to
+// apply than as many bytes of a snapshot, and a small state is copied in a moment anyway.
+func (e *Engine) absenceRoom() int {
+	const smallState = 32 << 20
+	if e.state.Memory() < smallState {
+		return 0
+	}
+	return int(e.logRoom() / 2)
+}
+
 // logRoomFor returns how much more log may be kept for one receiver of the held snapshot. The
 // leader may not know its limit, but its requests tell its room.
 func (e *Engine) logRoomFor(r paxos.ReplicaID) int {

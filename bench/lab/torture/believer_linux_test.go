@@ -94,11 +94,20 @@ func (o *believer) others() []int {
 
 // byReadiness waits until all nodes are ready, and returns one that may fail.
 func (o *believer) byReadiness() []int {
+	// What is chosen while a node loads its data counts as missed, too.
+	seen := map[time.Time][]admin.ReplicaStatus{}
 	o.await("all nodes are ready", func() bool {
+		for at, replicas := range seen {
+			if time.Since(at) > noticeTime {
+				o.noteChosen(replicas)
+				delete(seen, at)
+			}
+		}
 		ready := true
 		for _, s := range look(o.t.Context(), o.l) {
 			if ready = ready && s != nil && s.Normal; s != nil {
 				o.noFalseAlarm(claims{Problems: s.Problems})
+				seen[time.Now()] = s.Replicas
 			}
 		}
 		return ready
@@ -141,11 +150,15 @@ func (c claims) countsOn(node int, g topology.ID) bool {
 func (o *believer) noteMissed(down []int) {
 	o.returned, o.missed = down, map[topology.ID]uint64{}
 	for _, node := range o.others()[:len(o.l.Nodes())-len(down)] {
-		for _, r := range o.replicas(node) {
-			o.missed[r.Shard] = max(o.missed[r.Shard], r.Log.Chosen)
-		}
+		o.noteChosen(o.replicas(node))
 	}
 	wait.Sleep(o.t.Context(), noticeTime)
+}
+
+func (o *believer) noteChosen(replicas []admin.ReplicaStatus) {
+	for _, r := range replicas {
+		o.missed[r.Shard] = max(o.missed[r.Shard], r.Log.Chosen)
+	}
 }
 
 // replicas asks a node until all of its replicas answer.

@@ -15,6 +15,7 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 var (
@@ -27,15 +28,15 @@ var (
 )
 
 // An operator believes what the cluster says. As soon as it claims to survive a failure, that
-// failure happens, under writes. Each victim misses more than its leaders keep, so it has to copy
-// its shards, and the next claim is awaited during that copy.
+// failure happens, under writes. Each victim has to copy its shards, or what it has missed of large
+// ones, and the next claim is awaited during that copy.
 func TestReadyIsTrue(t *testing.T) {
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
 		t.Skip("make bpf-test does it")
 	}
 	l := diskLab(t, "r", netns.Config{Nodes: *readyNodes, Shards: (*readyNodes + 2) / 3, Durability: server.Async, Offload: offload.On,
 		Zones: []string{"a", "b", "c"}, DataDir: t.TempDir(), Program: *readyProgram})
-	o := &believer{t: t, l: l, rand: rand.New(rand.NewPCG(*readySeed, 0))}
+	o := &believer{t: t, l: l, missed: map[topology.ID]uint64{}, rand: rand.New(rand.NewPCG(*readySeed, 0))}
 	if *readyNodes > 3 {
 		o.must(l.Operate(t.Context(), "rebalance", "--replicas", fmt.Sprint(*readyReplicas)))
 	}
