@@ -15,8 +15,9 @@ const (
 	// idleChecks is how many times per SessionTimeout a leader looks for idle sessions.
 	idleChecks = 8
 	// maxExpired bounds the sessions that expire at the same time, so that they fit the log's
-	// queue.
-	maxExpired = 4096
+	// queue. The next ones follow after expiryPause.
+	maxExpired  = 4096
+	expiryPause = wire.Second
 )
 
 // cleanup removes what clients that are gone have left: their sessions, and records of commits that
@@ -35,8 +36,7 @@ func (l *Leader) cleanupTick(now wire.Time) {
 		l.inquireOrphans(now)
 	}
 	if c.sessionsAt <= now {
-		c.sessionsAt = now.Add(l.cfg.SessionTimeout / idleChecks)
-		l.expireSessions()
+		c.sessionsAt = now.Add(l.expireSessions())
 	}
 }
 
@@ -74,17 +74,21 @@ func (l *Leader) inquireOrphans(now wire.Time) {
 
 // expireSessions proposes to expire the sessions that were idle for too long at the last call and
 // have not been used since. One look is not enough, because the shard's clock can jump. Then it
-// looks for the next ones.
-func (l *Leader) expireSessions() {
+// looks for the next ones. It returns the time until its next call.
+func (l *Leader) expireSessions() wire.Duration {
 	c := &l.recovery.cleanup
-	for i := range c.idle {
+	for i := range min(len(c.idle), maxExpired) {
 		if e := &c.idle[i]; l.state.Idle(e) {
 			l.proposeOwn(wire.KindExpire, twopc.ExpireBody.Append(nil, e))
 		}
+	}
+	if len(c.idle) > maxExpired {
+		c.idle = c.idle[maxExpired:]
+		return expiryPause
 	}
 	c.idle = l.state.IdleSessions(txn.Timestamp(l.cfg.SessionTimeout), c.idle[:0])
 	slices.SortFunc(c.idle, func(a, b twopc.Expire) int {
 		return cmp.Or(cmp.Compare(a.Used, b.Used), cmp.Compare(a.Client, b.Client))
 	})
-	c.idle = c.idle[:min(len(c.idle), maxExpired)]
+	return l.cfg.SessionTimeout / idleChecks
 }

@@ -583,6 +583,22 @@ func TestSessionsExpire(t *testing.T) {
 	o.restored()
 }
 
+// Programs that end without Close can leave more sessions than one batch removes.
+func TestManySessionsExpireInSeconds(t *testing.T) {
+	o := newPeer(t)
+	for i := range maxExpired + 10 {
+		o.log(participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1 + txn.ClientID(i), First: 1})))
+	}
+	o.logAt(o.s.Clock()+2*txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
+	for _, d := range []wire.Duration{defaultSessionTimeout / idleChecks, defaultSessionTimeout / idleChecks, expiryPause} {
+		o.pass(d)
+		o.flush()
+	}
+	if s := o.Stats(); s.Sessions != 0 || s.Expired <= maxExpired {
+		t.Errorf("%d sessions are left, and %d have expired", s.Sessions, s.Expired)
+	}
+}
+
 // The last record of an expired session is removed together with the session.
 func TestOrphansAreForgottenByAgreement(t *testing.T) {
 	for name, c := range map[string]struct {
