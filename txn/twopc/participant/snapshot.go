@@ -33,9 +33,7 @@ type Snapshot struct {
 	sessions []*session // in ascending order of client
 	changes  []history.Block
 	users    []*rights.Record
-	// cut is the item in which the last piece ended. So a long item is not encoded for each of its
-	// pieces.
-	cut cutItem
+	cut      cutItems
 	// piece is the memory of the last piece.
 	piece []byte
 }
@@ -208,7 +206,7 @@ type snapshotWriter struct {
 	scratch []byte          // for one item
 	version snapshotVersion // reused, because most items are versions
 	next    snapshotCursor
-	cut     *cutItem // of the previous piece, and then of this one
+	cut     *cutItems
 }
 
 // cutItem is the encoded item at a cursor.
@@ -217,12 +215,28 @@ type cutItem struct {
 	body []byte
 }
 
-// of returns the item at a cursor, or nil.
-func (c *cutItem) of(at *snapshotCursor) []byte {
-	if c.at.Section != at.Section || c.at.Client != at.Client || c.at.Index != at.Index || !bytes.Equal(c.at.Key, at.Key) {
-		return nil
+// cutItems are the items in which the last pieces ended, the latest first. So a long item is not
+// encoded for each of its pieces, also if several receivers take turns.
+type cutItems [4]cutItem
+
+func (c *cutItems) index(at *snapshotCursor) int {
+	return slices.IndexFunc(c[:], func(k cutItem) bool {
+		return k.at.Section == at.Section && k.at.Client == at.Client && k.at.Index == at.Index && bytes.Equal(k.at.Key, at.Key)
+	})
+}
+
+// take removes the item at a cursor and returns it, or returns nil.
+func (c *cutItems) take(at *snapshotCursor) (body []byte) {
+	if i := c.index(at); i >= 0 {
+		body = c[i].body
+		_ = slices.Delete(c[:], i, i+1) // it clears the last one
 	}
-	return c.body
+	return body
+}
+
+func (c *cutItems) put(item cutItem) {
+	copy(c[1:], c[:])
+	c[0] = item
 }
 
 // wholeVersion writes w.version if it certainly fits, and reports whether it did. It writes the
@@ -245,7 +259,7 @@ func (w *snapshotWriter) item(at snapshotCursor, encode func() any) bool {
 		w.next = at
 		return false
 	}
-	body := w.cut.of(&at)
+	body := w.cut.take(&at)
 	if body == nil || w.skip == 0 {
 		body = appendItem(w.scratch[:0], encode())
 		w.scratch = body
@@ -258,7 +272,7 @@ func (w *snapshotWriter) item(at snapshotCursor, encode func() any) bool {
 	end := min(size, skip+w.budget-len(w.data))
 	w.data = appendPart(w.data, head, body, skip, end)
 	if end < size {
-		*w.cut = cutItem{at, body}
+		w.cut.put(cutItem{at, body})
 		at.Skip = uint32(end)
 		w.next = at
 		return false

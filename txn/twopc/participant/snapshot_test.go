@@ -244,6 +244,27 @@ func TestSnapshotsSplitLongItems(t *testing.T) {
 	}
 }
 
+// Two receivers take turns, each in another long value. Neither value is encoded again.
+func TestReceiversOfLongItemsTakeTurns(t *testing.T) {
+	p, keys := newState(), []string{"a", "b"}
+	var cursors [2][]byte
+	for i, key := range keys {
+		p.store.Put([]byte(key), bytes.Repeat([]byte(key), 1<<20), txn.Position{Op: 1, Index: uint32(i)}, 1)
+		cursors[i] = wire.AppendValue(nil, &snapshotCursor{Section: sectionVersions, Key: []byte(key)})
+	}
+	snapshot, encodings := p.Snapshot(), map[*byte]bool{}
+	for turn := range 20 {
+		data, next, _, err := snapshot.Piece(cursors[turn%2], 1000)
+		if err != nil || data[999] != keys[turn%2][0] {
+			t.Fatalf("turn %d: %q, %v", turn, data, err)
+		}
+		cursors[turn%2], encodings[&snapshot.cut[0].body[0]] = next, true
+	}
+	if len(encodings) != 2 {
+		t.Errorf("two values were encoded %d times", len(encodings))
+	}
+}
+
 // The cost of a piece depends on its size and not on the size of the shard.
 func TestPieceCostsItself(t *testing.T) {
 	cost := func(keys int) float64 {
