@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -32,6 +33,7 @@ type cursor struct {
 	c          *Client
 	reverse    bool
 	start, end string // an empty end is no bound
+	limited    bool   // the caller wants only request.Limit keys, from all shards together
 	// request is that of the first pages, and slots are those of the range. shards have been the
 	// right ones up to layout, which is nil before the first page. moved means that some keys
 	// have come from others. copies replace the shards that have no leader.
@@ -83,6 +85,7 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 		Start: []byte(cur.start), End: []byte(cur.end), Reverse: cur.reverse, Time: when.at, TimeOfDay: when.timeOfDay, Limit: firstPage,
 	}
 	if opts.Limit > 0 {
+		cur.limited = opts.Limit <= txn.MaxScanVisits
 		request.Limit = uint32(min(opts.Limit, txn.MaxScanVisits))
 	}
 	prefix := turn.PrefixOf(txn.Range{Start: request.Start, End: request.End})
@@ -91,6 +94,16 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	}
 	cur.request, cur.slots = request, slots.OfPrefix(prefix)
 	return cur, nil
+}
+
+// shareOf returns how many of the first keys of a range to ask of each shard. Hashes spread the
+// keys, so a shard rarely has more than its mean and a few standard deviations. If it does, the
+// scan takes another page.
+func shareOf(limit uint32, shards int) uint32 {
+	const deviations, spare = 2.5, 2
+	part := 1 / float64(shards)
+	mean := float64(limit) * part
+	return min(limit, uint32(mean+deviations*math.Sqrt(mean*(1-part)))+spare)
 }
 
 // linearize makes the first pages linearizable, so that they can be consistent.

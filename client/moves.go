@@ -163,6 +163,9 @@ func (c *cursor) place(ctx context.Context) (err error) {
 		}
 	}
 	q.Linearizable = q.Linearizable && c.rounds == 0
+	if c.limited && len(groups) > 1 {
+		q.Limit = shareOf(q.Limit, len(groups))
+	}
 	c.layout, c.shards = l, make([]shardCursor, len(groups))
 	for i, g := range groups {
 		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Group: g, ScanRequest: q}}

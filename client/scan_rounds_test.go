@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -88,5 +89,29 @@ func misplacedValidation(t *testing.T) string {
 func TestOnlyASinglePageNeedsNoValidation(t *testing.T) {
 	if wrong := misplacedValidation(t); wrong != "" {
 		t.Error(wrong)
+	}
+}
+
+// Each shard is first asked for its share of a limit. One that has all keys is asked again, and
+// its pages are validated.
+func TestAScanWithALimitAsksForShares(t *testing.T) {
+	const limit = 100
+	f := newFake(t, 4)
+	db, ctx := f.open(), within(t, patience)
+	var keys []string
+	for i := range limit + 20 {
+		keys = append(keys, f.keyAt(0, fmt.Sprintf("k%03d-", i)))
+	}
+	put(t, db, keys...)
+	for _, reverse := range []bool{false, true} {
+		seen := f.requests(0)
+		pairs, err := db.Scan(ctx, client.ScanOptions{Prefix: "k", Limit: limit, Reverse: reverse})
+		if err != nil || !slices.EqualFunc(pairs, keys[:limit], func(p client.Pair, key string) bool { return p.Key == key }) {
+			t.Errorf("reverse %v: %v, %v", reverse, pairs, err)
+		}
+		if got := seen(); got[wire.KindScan] < 2 || got[wire.KindValidate] == 0 {
+			t.Errorf("reverse %v: asked %v", reverse, got)
+		}
+		slices.Reverse(keys)
 	}
 }

@@ -44,12 +44,13 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 		l.waitForOutcome(l.waiterFor(r, w), blocked)
 		return
 	}
-	if !l.admitAnswer(r, w, sizeOf(page.Pairs)) {
+	size := sizeOf(page.Pairs)
+	if !l.admitAnswer(r, w, size) {
 		return
 	}
 	l.keepLast(0)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
-	l.reply(r.from, wire.KindScanReply, txn.ScanReplyBody.Append(nil, &page))
+	l.reply(r.from, wire.KindScanReply, txn.ScanReplyBody.Append(make([]byte, 0, size+pageBytes-txn.MaxBoundBytes+len(page.Next)), &page))
 }
 
 // page returns what the store holds of a range, up to the first key that a prepared transaction
