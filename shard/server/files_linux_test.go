@@ -15,10 +15,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // loneNode is a cluster of one node with its data on disk.
@@ -119,24 +117,17 @@ func TestSlowAStopAwaitsASlowCheck(t *testing.T) {
 	}
 }
 
-// A repair has to wait for the checkpoint that is being written.
-func TestSlowACheckpointHurriesForARepair(t *testing.T) {
+// A repair needs a checkpoint, while that of another replica stands still.
+func TestSlowNoCheckpointWaitsForAnother(t *testing.T) {
 	t.Parallel()
 	n := startLoneNode(t, t.TempDir(), 2, 1)
-	n.block(1)
-	s := n.hosted.all()[0]
-	var file *journal.Checkpoint
-	var state *participant.Snapshot
-	for file == nil {
-		n.must(s.do(n.ctx, func(r *replica.Replica) {
-			if snapshot, records, ok := r.Engine().(*multipaxos.Engine).Checkpoint(); ok {
-				state = snapshot
-				file, _ = s.journal.BeginCheckpoint(snapshot.Op(), records)
-			}
-		}))
-	}
-	const forHours = 1e8
-	n.must(n.journals.writeSnapshot(n.ctx, s, file, state, forHours))
+	n.must(n.hosted.all()[0].do(n.ctx, func(*replica.Replica) {
+		time.Sleep(2 * checkpointEvery) // the writer comes to this replica
+		n.loseSegments(1)
+		for n.ctx.Err() == nil && journal.CheckpointBytes(JournalDir(n.cfg.DataDir, 1)) == 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}), n.ctx.Err())
 }
 
 func TestSlowARepairNamesAFullDisk(t *testing.T) {

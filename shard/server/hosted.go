@@ -29,6 +29,8 @@ type hosted struct {
 	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
 	// noCheckpoint says why the last checkpoint has failed. It is nil if it has not.
 	noCheckpoint atomic.Pointer[error]
+	// checkpointing is set while a goroutine looks for a checkpoint that is due, or writes one.
+	checkpointing atomic.Bool
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error

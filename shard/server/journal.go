@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,24 +8,20 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
-	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Durability says what an acknowledged write survives.
@@ -79,7 +74,7 @@ const (
 	// asideSuffix ends the name of a journal that is not used, see [journals.setAside].
 	asideSuffix = ".old"
 	// RingBytes is how much memory each replica takes for them.
-	RingBytes = 16 << 20
+	RingBytes = process.RingBytes
 	// DefaultLossWindow is the default of Config.LossWindow.
 	DefaultLossWindow = 100 * time.Millisecond
 	// windowShare is the part of the loss window for which entries may wait before they are written
@@ -93,11 +88,6 @@ const (
 	heapPerSaved = 2
 	// coldStartAfter is for how long a shard waits for missing nodes after a power cut.
 	coldStartAfter = 10 * wire.Second
-	// checkpointEvery is how often the node looks whether a checkpoint is due.
-	checkpointEvery = 250 * time.Millisecond
-	// checkpointPiece is how much of a checkpoint is written at a time. checkpointRest is how long
-	// to pause afterwards, as a multiple of the time that the piece took.
-	checkpointPiece, checkpointRest = 256 << 10, 31
 )
 
 // JournalDir returns where a node keeps the journal of a shard.
@@ -105,8 +95,8 @@ func JournalDir(dataDir string, id topology.ID) string {
 	return filepath.Join(dataDir, fmt.Sprintf("journal-%d", id))
 }
 
-// journals opens and closes the journals of a node's replicas, and writes their checkpoints.
-// files.go repairs them.
+// journals opens and closes the journals of a node's replicas. checkpoints.go writes their
+// checkpoints, and files.go repairs them.
 type journals struct {
 	cfg     *Config
 	hosted  *hostedSet
@@ -115,7 +105,9 @@ type journals struct {
 	// beat is the time from which all journals count the moments of their writes.
 	beat time.Time
 	// due gets a signal when a checkpoint should not wait for the next look.
-	due    chan struct{}
+	due chan struct{}
+	// turns has a token for each piece of a checkpoint that is being written.
+	turns  chan struct{}
 	killed atomic.Bool // the journals end as with their process
 }
 
@@ -226,120 +218,6 @@ func (s *hosted) describeJournal() admin.JournalStatus {
 		out.LastFailure = j.LastError.Error()
 	}
 	return out
-}
-
-// writeCheckpoints writes checkpoints, one at a time, until the context ends. Those for which a
-// replica waits come first.
-func (j *journals) writeCheckpoints(run context.Context) {
-	for tick := time.Tick(checkpointEvery); ; {
-		select {
-		case <-run.Done():
-			return
-		case <-tick:
-		case <-j.due:
-		}
-		for rest := slices.Clone(j.hosted.all()); len(rest) > 0; {
-			i := max(0, slices.IndexFunc(rest, (*hosted).awaitsCheckpoint))
-			s := rest[i]
-			rest = slices.Delete(rest, i, i+1)
-			var err error
-			if s.files.use(func() { err = j.checkpoint(run, s) }); err != nil && run.Err() == nil && !errors.Is(err, replica.ErrStopped) {
-				s.noCheckpoint.Store(&err)
-				j.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
-			}
-		}
-	}
-}
-
-// awaitsCheckpoint reports whether the replica needs a checkpoint to repair its journal, or soon
-// will to become a member.
-func (s *hosted) awaitsCheckpoint() bool { return s.needsRepair() || s.copies.Load() }
-
-// checkpointFailure says why the last checkpoint of a replica has failed, or returns nil.
-func (s *hosted) checkpointFailure(dataDir string) error {
-	failed := s.noCheckpoint.Load()
-	if failed == nil {
-		return nil
-	}
-	err := *failed
-	// Each try has another file, and a problem is logged whenever its text changes.
-	if errno := syscall.Errno(0); errors.As(err, &errno) {
-		err = errno
-	}
-	return fmt.Errorf("a checkpoint in %s fails: %w", JournalDir(dataDir, s.Group), err)
-}
-
-// checkpoint writes a checkpoint of a replica if one is due.
-func (j *journals) checkpoint(run context.Context, s *hosted) error {
-	var file *journal.Checkpoint
-	var state *participant.Snapshot
-	var failed error
-	rest := time.Duration(checkpointRest)
-	err := s.do(run, func(r *replica.Replica) {
-		e := engineOf(r)
-		if !s.journal.CheckpointDue(e.DataBytes()) {
-			return
-		}
-		if !s.journal.Complete() {
-			rest = 0 // the replica acknowledges nothing before it has a checkpoint
-		}
-		snapshot, records, ok := e.Checkpoint()
-		if !ok {
-			return
-		}
-		state = snapshot
-		if file, failed = s.journal.BeginCheckpoint(snapshot.Op(), records); failed != nil {
-			snapshot.Release()
-		}
-	})
-	switch {
-	case errors.Is(err, health.ErrNotStarted):
-		return nil // later
-	case err != nil: // the function may still run, so its results must not be read
-		return err
-	case errors.Is(failed, journal.ErrFull):
-		return nil // later
-	case failed != nil || file == nil:
-		return failed
-	}
-	if err = j.writeSnapshot(run, s, file, state, rest); err == nil {
-		s.noCheckpoint.Store(nil)
-	}
-	// A replica that has ended makes no copies.
-	_ = s.do(run, func(*replica.Replica) { state.Release() })
-	return err
-}
-
-// writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
-// keeps pace with the journal, and hurries while any replica waits for a checkpoint.
-func (j *journals) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
-	var cursor []byte
-	for last := false; !last; {
-		began := time.Now()
-		data, next, end, err := state.Piece(cursor, checkpointPiece)
-		if err == nil {
-			_, err = file.Write(data)
-		}
-		if err == nil {
-			err = s.do(run, func(*replica.Replica) { state.Passed(next) })
-		}
-		if s.files.closed.Load() {
-			err = replica.ErrStopped
-		}
-		if err != nil {
-			file.Abort()
-			return err
-		}
-		cursor, last = next, end
-		if file.Behind() || slices.ContainsFunc(j.hosted.all(), (*hosted).awaitsCheckpoint) {
-			continue
-		}
-		if !wait.Sleep(run, min(rest*time.Since(began), time.Second)) {
-			file.Abort()
-			return run.Err()
-		}
-	}
-	return file.Commit()
 }
 
 // close writes what is left to disk, unless the node was killed. The replica has ended. The

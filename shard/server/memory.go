@@ -59,8 +59,14 @@ func (n *Node) divideMemory() {
 		n.machine = machineShare{nodes, process.Limit(nodes)}
 	}
 	limit := cmp.Or(n.cfg.MemoryLimit, n.machine.limit)
+	n.memory.SharedRings.Store(n.cfg.Durability == Async)
 	if n.memory.Divide(limit, len(n.hosted.all())) && limit > 0 {
-		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", n.memory.Plan().Data/1e6)
+		plan := n.memory.Plan()
+		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", plan.Data/1e6)
+		if limit < plan.Least() && n.cfg.Durability != Memory {
+			n.cfg.Log.Warn("the node can exceed its memory limit, which is too low for its replicas: raise memory-limit, or use fewer shards",
+				"replicas", plan.Replicas, "least_mib", plan.Least()>>20)
+		}
 	}
 }
 

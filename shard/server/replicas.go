@@ -52,7 +52,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 		})
 	}
 	all.Wait()
-	time.AfterFunc(settleTime, func() { n.memory.Loading.Store(false) })
+	time.AfterFunc(settleTime, n.memory.Loaded)
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package process
 
 import (
 	"math"
+	"runtime"
 	"sync/atomic"
 )
 
@@ -18,6 +19,8 @@ const (
 	// of each replica.
 	processBytes = 32 << 20
 	replicaBytes = 8 << 20
+	// RingBytes is the memory of each replica for the newest part of its journal.
+	RingBytes = 16 << 20
 	// pinnedLogs is how many times as long a log may become while a member catches up; see
 	// paxos.Limits.
 	pinnedLogs = 8
@@ -55,7 +58,7 @@ func planMemory(limit int64, replicas int) Plan {
 	}
 	keep := max(min(nodeLogBytes, limit/leastData/pinnedLogs)/n, minLogBytes)
 	pin := min(limit/leastData/n, maxPinBytes)
-	data := (limit - limit/garbageRoom - processBytes - n*(replicaBytes+max(pinnedLogs*keep, pin))) / stateCopies
+	data := (limit - limit/garbageRoom - processBytes - n*(replicaBytes+RingBytes+max(pinnedLogs*keep, pin))) / stateCopies
 	return Plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin), Replicas: n}
 }
 
@@ -64,6 +67,9 @@ func planMemory(limit int64, replicas int) Plan {
 type Memory struct {
 	// Loading is set while the replicas load their data, and until they can have elected a leader.
 	Loading atomic.Bool
+
+	// SharedRings is set if the rings are outside of the heap. Control groups count them, too.
+	SharedRings atomic.Bool
 
 	plan  atomic.Pointer[Plan]
 	taken atomic.Int64 // by the data of all replicas
@@ -83,6 +89,15 @@ func (m *Memory) Divide(limit int64, replicas int) (changed bool) {
 	p := planMemory(limit, replicas)
 	before := m.plan.Swap(&p)
 	return before == nil || *before != p
+}
+
+// Loaded ends Loading. Unless the data is small, it first collects garbage. A collection that began
+// far beyond its goal would make the replicas stand still until it ends.
+func (m *Memory) Loaded() {
+	if m.Taken() > memoryBase {
+		runtime.GC()
+	}
+	m.Loading.Store(false)
 }
 
 // Plan returns how the memory is divided at present.
@@ -106,10 +121,22 @@ func (m *Memory) Share() func(taken int64) (limit int64) {
 	}
 }
 
+// Least returns the lowest limit that a node with the replicas of a plan can keep.
+func (p Plan) Least() int64 { return 2 * p.Replicas * RingBytes }
+
+// shared returns the memory that Go's runtime does not count. Below [Plan.Least] the node serves
+// and exceeds its limit.
+func (m *Memory) shared() int64 {
+	if p := m.Plan(); m.SharedRings.Load() && p.Limit >= p.Least() {
+		return p.Replicas * RingBytes
+	}
+	return 0
+}
+
 // measured records how much memory the process uses.
 func (m *Memory) measured(used int64) {
 	if limit := m.Plan().Limit; limit != 0 {
-		m.spare.Store(limit/100*fullShare - used)
+		m.spare.Store(limit/100*fullShare - used - m.shared())
 	}
 }
 
@@ -120,5 +147,5 @@ func (m *Memory) within(limit int64) int64 {
 	if own == 0 {
 		return limit
 	}
-	return min(limit, own-own/(2*garbageRoom))
+	return min(limit, own-own/(2*garbageRoom)-m.shared())
 }

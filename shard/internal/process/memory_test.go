@@ -1,6 +1,7 @@
 package process
 
 import (
+	"runtime"
 	"testing"
 	"testing/fstest"
 )
@@ -109,5 +110,40 @@ func TestReplicasShareTheMemory(t *testing.T) {
 	}
 	if limit := none.Share()(5); limit != 0 {
 		t.Errorf("%d without a limit", limit)
+	}
+}
+
+func TestRingsCountAsMemory(t *testing.T) {
+	const limit, replicas = 2 * gib, 16
+	m := NewMemory(limit, replicas)
+	m.SharedRings.Store(true)
+	p, rest := m.Plan(), int64(limit-replicas*RingBytes)
+	if sum := stateCopies*p.Data + replicas*int64(p.Pin+replicaBytes); sum > rest-limit/garbageRoom {
+		t.Errorf("%+v leaves no room for the rings", p)
+	}
+	if heap := m.within(limit); heap >= rest {
+		t.Errorf("the heap may take %d MiB", heap/mib)
+	}
+	if m.measured(rest * 9 / 10); m.Share()(mib) > mib {
+		t.Error("a process near its limit takes more data")
+	}
+}
+
+func TestTheLimitRisesAtOnceAndFallsInSteps(t *testing.T) {
+	if up, down, last := approach(gib, 4*gib), approach(4*gib, gib), approach(gib+mib, gib); up != 4*gib || down != 4*gib-32*mib || last != gib {
+		t.Errorf("%d, %d and %d MiB", up/mib, down/mib, last/mib)
+	}
+}
+
+// The first collection after a large load happens while the heap still has no goal.
+func TestLoadingEndsWithACollection(t *testing.T) {
+	m := NewMemory(gib, 1)
+	m.Loading.Store(true)
+	m.Share()(100 * mib)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	m.Loaded()
+	if runtime.ReadMemStats(&after); after.NumForcedGC == before.NumForcedGC || m.Loading.Load() {
+		t.Errorf("%d collections, loading %v", after.NumForcedGC-before.NumForcedGC, m.Loading.Load())
 	}
 }

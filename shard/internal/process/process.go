@@ -141,13 +141,28 @@ func (n *Node) holdMemory(ctx context.Context) {
 		}
 		// SetMemoryLimit stops the world for a moment.
 		if next := n.Memory.within(nextLimit); !givenLimit && moved(limit, next) {
-			limit = next
+			limit = approach(min(limit, heldMemory()), next)
 			debug.SetMemoryLimit(limit)
 		}
 		if !wait.For(ctx, tick) {
 			return
 		}
 	}
+}
+
+// approach returns the next limit on the way to a goal. It falls in small steps, because whoever
+// allocates next returns all memory above the limit to the system, and can stop the whole process
+// meanwhile. For gigabytes that takes longer than an election.
+func approach(from, goal int64) int64 {
+	const step = 32 << 20
+	return max(goal, from-step)
+}
+
+// heldMemory returns what the runtime compares with its limit.
+func heldMemory() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
 }
 
 // moved reports whether a limit has changed enough to set it again.

@@ -1,0 +1,150 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+const (
+	// checkpointEvery is how often the node looks whether a checkpoint is due.
+	checkpointEvery = 250 * time.Millisecond
+	// checkpointPiece is how much of a checkpoint is written at a time. checkpointRest is how long
+	// to pause afterwards, as a multiple of the time that the piece took.
+	checkpointPiece, checkpointRest = 256 << 10, 31
+)
+
+// checkpointTurns lets checkpoints take half of the processors.
+func checkpointTurns() chan struct{} { return make(chan struct{}, (runtime.GOMAXPROCS(0)+1)/2) }
+
+// writeCheckpoints writes checkpoints until the context ends. None waits for the end of another,
+// because its journal would grow meanwhile. They take turns for each piece.
+func (j *journals) writeCheckpoints(run context.Context) {
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	for tick := time.Tick(checkpointEvery); ; {
+		select {
+		case <-run.Done():
+			return
+		case <-tick:
+		case <-j.due:
+		}
+		for _, s := range j.hosted.all() {
+			if s.checkpointing.CompareAndSwap(false, true) {
+				writers.Go(func() { j.tryCheckpoint(run, s) })
+			}
+		}
+	}
+}
+
+func (j *journals) tryCheckpoint(run context.Context, s *hosted) {
+	defer s.checkpointing.Store(false)
+	var err error
+	if s.files.use(func() { err = j.checkpoint(run, s) }); err != nil && run.Err() == nil && !errors.Is(err, replica.ErrStopped) {
+		s.noCheckpoint.Store(&err)
+		j.cfg.Log.Warn("a checkpoint failed, and is tried again", "shard", uint32(s.Group), "error", err)
+	}
+}
+
+// awaitsCheckpoint reports whether the replica needs a checkpoint to repair its journal, or soon
+// will to become a member.
+func (s *hosted) awaitsCheckpoint() bool { return s.needsRepair() || s.copies.Load() }
+
+// checkpointFailure says why the last checkpoint of a replica has failed, or returns nil.
+func (s *hosted) checkpointFailure(dataDir string) error {
+	failed := s.noCheckpoint.Load()
+	if failed == nil {
+		return nil
+	}
+	err := *failed
+	// Each try has another file, and a problem is logged whenever its text changes.
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		err = errno
+	}
+	return fmt.Errorf("a checkpoint in %s fails: %w", JournalDir(dataDir, s.Group), err)
+}
+
+// checkpoint writes a checkpoint of a replica if one is due.
+func (j *journals) checkpoint(run context.Context, s *hosted) error {
+	var file *journal.Checkpoint
+	var state *participant.Snapshot
+	var failed error
+	rest := time.Duration(checkpointRest)
+	err := s.do(run, func(r *replica.Replica) {
+		e := engineOf(r)
+		if !s.journal.CheckpointDue(e.DataBytes()) {
+			return
+		}
+		if !s.journal.Complete() {
+			rest = 0 // the replica acknowledges nothing before it has a checkpoint
+		}
+		snapshot, records, ok := e.Checkpoint()
+		if !ok {
+			return
+		}
+		state = snapshot
+		if file, failed = s.journal.BeginCheckpoint(snapshot.Op(), records); failed != nil {
+			snapshot.Release()
+		}
+	})
+	switch {
+	case errors.Is(err, health.ErrNotStarted):
+		return nil // later
+	case err != nil: // the function may still run, so its results must not be read
+		return err
+	case errors.Is(failed, journal.ErrFull):
+		return nil // later
+	case failed != nil || file == nil:
+		return failed
+	}
+	if err = j.writeSnapshot(run, s, file, state, rest); err == nil {
+		s.noCheckpoint.Store(nil)
+	}
+	// A replica that has ended makes no copies.
+	_ = s.do(run, func(*replica.Replica) { state.Release() })
+	return err
+}
+
+// writeSnapshot writes slowly, because the replica needs the processor and the disk, too. But it
+// keeps pace with the journal, and hurries while the replica waits for a checkpoint.
+func (j *journals) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
+	var cursor []byte
+	for last := false; !last; {
+		j.turns <- struct{}{}
+		began := time.Now()
+		data, next, end, err := state.Piece(cursor, checkpointPiece)
+		if err == nil {
+			_, err = file.Write(data)
+		}
+		<-j.turns
+		if err == nil {
+			err = s.do(run, func(*replica.Replica) { state.Passed(next) })
+		}
+		if s.files.closed.Load() {
+			err = replica.ErrStopped
+		}
+		if err != nil {
+			file.Abort()
+			return err
+		}
+		cursor, last = next, end
+		if file.Behind() || s.awaitsCheckpoint() {
+			continue
+		}
+		if !wait.Sleep(run, min(rest*time.Since(began), time.Second)) {
+			file.Abort()
+			return run.Err()
+		}
+	}
+	return file.Commit()
+}
