@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -113,6 +114,7 @@ type backupRun struct {
 	node  *server.Config
 	reach config.Client
 	db    *client.Client
+	asked []string // the servers with which db was opened
 	into  string
 	keep  time.Duration
 	began time.Time
@@ -183,18 +185,22 @@ func (r *backupRun) servers() []string {
 	return all
 }
 
-// connect opens the client, unless it is open and has the present keys.
+// connect opens the client, unless it is open and has the present keys and addresses. A client
+// cannot follow nodes that have all moved at once.
 func (r *backupRun) connect(ctx context.Context) error {
+	servers := r.servers()
+	outdated := !slices.Equal(servers, r.asked)
 	// The keys may have been changed. A file that is being written has to wait for the next moment.
 	if now, err := r.loadClient(); err == nil && (!bytes.Equal(now.Key, r.reach.Key) || !bytes.Equal(now.AlsoKey, r.reach.AlsoKey)) {
-		if r.db != nil {
-			_ = r.db.Close() // it has written nothing
-		}
-		r.reach, r.db = now, nil
+		r.reach, outdated = now, true
+	}
+	if outdated && r.db != nil {
+		_ = r.db.Close() // it has written nothing
+		r.db = nil
 	}
 	if r.db == nil {
 		reach := r.reach
-		reach.Servers = r.servers()
+		reach.Servers, r.asked = servers, servers
 		db, err := openClient(ctx, &reach)
 		if err != nil {
 			return err

@@ -64,7 +64,7 @@ func TestSlowUsersAreRestored(t *testing.T) {
 	shop("revoked", "get", "k")
 }
 
-// A backup needs no file of its node. It follows a change of the keys, and ends with the node.
+// A backup needs no file of its node. It follows new keys and addresses, and ends with the node.
 func TestSlowTheLifeOfABackupService(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
@@ -90,10 +90,27 @@ func TestSlowTheLifeOfABackupService(t *testing.T) {
 
 	succeeds(t, f.end("n1", syscall.SIGTERM))
 	f.write("keys", strings.ReplaceAll(keyFile, clientHex, clientHex[2:]+"5a"))
-	f.running["n1"], f.logs["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"))
+	restartBackedUp(t, f)
+	succeeds(t, f.end("n1", syscall.SIGTERM))
+	f.server = f.address(5)
+	restartBackedUp(t, f)
+
+	for i := 2; i <= 4; i++ {
+		f.start(fmt.Sprint("n", i), "a", i)
+	}
+	f.healthy(4, 1)
+	f.want(0, "", "rebalance --replicas 3 --yes")
+	f.want(0, "removed", "node remove n1 --yes")
+	says("node n1 has left the cluster")
+	succeeds(t, follower.Wait())
+}
+
+// restartBackedUp starts n1 again, and waits until its backup goes on.
+func restartBackedUp(t *testing.T, f *fleet) {
+	f.running["n1"], f.logs["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"), "--address", f.server)
 	f.healthy(1, 1)
 	changed := time.Now()
-	await(t, "the metric shows a time after the change of the keys", func() bool {
+	await(t, "the metric shows a time after the restart", func() bool {
 		since := time.Since(changed)
 		answer, err := http.Get("http://" + f.admin(11) + "/metrics")
 		succeeds(t, err)
@@ -104,13 +121,4 @@ func TestSlowTheLifeOfABackupService(t *testing.T) {
 		_, err = fmt.Sscan(rest, &age)
 		return err == nil && age+1 < since.Seconds()
 	})
-
-	for i := 2; i <= 4; i++ {
-		f.start(fmt.Sprint("n", i), "a", i)
-	}
-	f.healthy(4, 1)
-	f.want(0, "", "rebalance --replicas 3 --yes")
-	f.want(0, "removed", "node remove n1 --yes")
-	says("node n1 has left the cluster")
-	succeeds(t, follower.Wait())
 }
