@@ -50,8 +50,8 @@ type Config struct {
 	// plan says, and adds its own facts with Publish, which must not block.
 	Directory func() *directory.Directory
 	Publish   func(update func(*directory.Directory) (news bool))
-	// MoveBytes is about the size of a move, by default 256 MiB. BatchBytes is that of one of its
-	// batches, by default 1 MiB.
+	// MoveBytes is about the size of a move, by default 256 MiB, or an eighth of a larger shard.
+	// BatchBytes is that of one of its batches, by default 1 MiB.
 	MoveBytes, BatchBytes int64
 }
 
@@ -62,7 +62,6 @@ func (cfg *Config) setDefaults(group wire.GroupID) {
 	orElse(&cfg.SessionTimeout, defaultSessionTimeout)
 	orElse(&cfg.Retention, defaultRetention)
 	orElse(&cfg.GarbageBytes, defaultGarbageBytes)
-	orElse(&cfg.MoveBytes, defaultMoveBytes)
 	orElse(&cfg.BatchBytes, defaultBatchBytes)
 	if cfg.Replicas == nil {
 		cfg.Replicas = func(wire.GroupID) int { return 1 }

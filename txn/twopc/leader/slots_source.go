@@ -129,12 +129,21 @@ func (s *source) begin(d *directory.Directory) {
 // nodes.
 func (s *source) slotsPerMove() int {
 	l, o := s.l, s.l.state.Ownership()
-	bytes, taken := l.cfg.MoveBytes, l.state.Memory()
-	if limit := l.memory.bytes; limit > 0 {
-		bytes = min(bytes, max((limit-taken)/2, limit/leastRoomDivisor))
-	}
+	taken := l.state.Memory()
+	bytes := moveBytes(l.cfg.MoveBytes, taken, l.memory.bytes)
 	n := min(bytes, taken+1) * int64(o.Slots.Count()+o.Foreign.Count()) / (taken + 1)
 	return max(1, min(int(n), cmp.Or(s.maxSlots, math.MaxInt)))
+}
+
+// moveBytes returns the size of a move from a shard whose data takes some of a limit. Each move
+// walks the whole shard, so by default their number does not grow with the data.
+func moveBytes(configured, taken, limit int64) int64 {
+	const share = 8
+	bytes := cmp.Or(configured, max(defaultMoveBytes, taken/share))
+	if limit > 0 {
+		bytes = min(bytes, max((limit-taken)/2, limit/leastRoomDivisor))
+	}
+	return bytes
 }
 
 // offer begins an attempt.
