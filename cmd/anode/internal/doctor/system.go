@@ -14,8 +14,8 @@ import (
 
 // system checks what does not depend on an interface.
 func (m *Machine) system() []Finding {
-	return []Finding{m.kernel(), m.types(), m.capabilities(), m.lockedMemory(), m.programs(), m.compiler(), m.statistics(), m.clockSource(), m.bootClock(),
-		m.socketBuffers()}
+	return append([]Finding{m.kernel(), m.types(), m.capabilities(), m.lockedMemory(), m.programs(), m.compiler(), m.statistics(), m.clockSource(), m.bootClock(),
+		m.socketBuffers()}, m.trackedFlows()...)
 }
 
 // kernel checks the version. Before 6.1 the verifier refuses the programs.
