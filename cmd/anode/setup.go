@@ -78,7 +78,7 @@ func setUp(cmd *cobra.Command, host *setup.Host, start bool) error {
 	}
 	next := ""
 	if host.Join != "" {
-		next = fmt.Sprintf("To give it shards, run:\n  anode rebalance --config %s/anode.yaml\n", setup.Dir)
+		next = fmt.Sprintf("Unless it replaces a node, give it shards with:\n  anode rebalance --config %s/anode.yaml\n", setup.Dir)
 	} else if newKeys && len(host.Hosts) > 1 {
 		next = fmt.Sprintf("The cluster has new keys. On each other host, run:\n  %s\n  anode setup --hosts %s --shards %d\n",
 			host.CopyKeys(), strings.Join(host.Hosts, ","), host.Shards)

@@ -100,8 +100,8 @@ func (n *Node) watchMemory(ctx context.Context) {
 			n.Solved(about)
 			continue
 		}
-		about.Text = fmt.Sprintf("the data takes %d MB of the %d MB for which this node has room; beyond that its shards refuse all writes but "+
-			"deletes. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, plan.Limit>>20)
+		about.Text = fmt.Sprintf("the data takes %d MB of the %d MB for which this node has room; beyond that its shards refuse writes that "+
+			"add data. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, plan.Limit>>20)
 		about.Resolved = "there is room for more data again"
 		n.Report(about)
 	}

@@ -37,7 +37,7 @@ var (
 	ErrOld      = errors.New("the nodes that answer run a version whose members cannot change: upgrade all nodes")
 	ErrNoAnswer = errors.New("no node answers")
 
-	errUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes")
+	errUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes, each with the list of nodes, not with join alone")
 	errDoubtful  = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
 	errKey       = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
 	errNeedsUDP  = errors.New("a node that runs an older version takes this command only by UDP: upgrade it, or run the command where UDP reaches it")
