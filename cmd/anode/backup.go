@@ -30,7 +30,7 @@ func backupCommand() *cobra.Command {
 	var keep time.Duration
 	cmd := &cobra.Command{
 		Use:   "backup {--config FILE | --data-dir DIRECTORY} DIR",
-		Short: "Back up the data of a node, to restore any time",
+		Short: "Back up the data of a node, for point-in-time recovery",
 		Long: `Back up the data of a node that runs on this machine. 'anode restore --at TIME
 DIR' restores the state that the cluster had at any time of the backup.
 

@@ -63,7 +63,8 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "anode",
 		Short: "Transactional, replicated, in-memory key-value store",
-		Long: `anode is a transactional, replicated, in-memory key-value store.
+		Long: `anode is a transactional, replicated key-value store. Nodes serve their data
+from memory, and keep a write-ahead log and checkpoints on disk.
 
 To try it, start a cluster in one process and use it from another terminal:
 
@@ -84,7 +85,7 @@ Exit codes:
 	root.SetVersionTemplate("anode {{.Version}}\n")
 	root.DisableSuggestions = true // see suggest
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	addGroup(root, "keys", "Keys:", append(keyCommands(), shellCommand())...)
+	addGroup(root, "keys", "Data and backups:", append(keyCommands(), shellCommand())...)
 	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), setupCommand(), serveCommand(), redisCommand(), configCommand(),
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand(), userCommand())

@@ -28,7 +28,7 @@ It takes encryption, durability and loss-window from the cluster, unless they
 are set. A setting that is left out weakens nothing: the data directory keeps
 these three, and key-file, clock-drift, tls-cert and tls-key.
 
-Nodes that found a cluster use one configuration file, except for "node", and
+The nodes of a bootstrap use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
 example' prints a file with comments on all settings. Environment variables
 override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:

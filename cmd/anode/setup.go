@@ -21,7 +21,7 @@ func setupCommand() *cobra.Command {
 		Long: `Write /etc/anode/anode.yaml, and enable and start the systemd service. It needs
 root, and the user and the unit that the package has installed.
 
-To found a cluster, run the same command on each host. The nodes are called n1,
+For a new cluster, run the same command on each host. The nodes are called n1,
 n2, ... in the order of --hosts, and each host finds itself by its address. The
 first one creates /etc/anode/keys. Copy that file to each other host before you
 set it up. The cluster requires encryption, and serves when all nodes run.

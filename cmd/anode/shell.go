@@ -241,7 +241,7 @@ func shellRoot() *cobra.Command {
 'help COMMAND' shows more about a command.`,
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
-	addGroup(root, "keys", "Keys:", keyCommands()...)
+	addGroup(root, "keys", "Data and backups:", keyCommands()...)
 	root.AddCommand(statusCommand())
 	return finishRoot(root)
 }
