@@ -98,7 +98,7 @@ prints 'MainPID=0 UnitFileState=disabled$' state 4
 on 4 'rm /etc/anode/anode.env'
 on 4 'anode setup --join 10.0.0.1:7000 --node n4 --zone west'
 eventually prints '^ActiveState=active' state 4
-eventually prints 'n4 +10.0.0.4:7000 +west +[1-9]' on 4 "anode rebalance --yes $config; anode node list $config"
+eventually prints 'n4 +10.0.0.4:7000 +west +[1-9]' on 4 "anode rebalance --shards 2 --yes $config; anode node list $config"
 
 say "commands on the fourth host do not need the first"
 on 1 'systemctl stop anode'
@@ -121,7 +121,7 @@ for host in 1 4; do
 done
 follow 1 first 0 1
 on 1 'mv /etc/anode/keys /run/keys'
-refuses 'scp 10.0.0.[23]:/etc/anode/keys' on 1 'anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 8'
+refuses 'scp 10.0.0.[23]:/etc/anode/keys' on 1 'anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 1'
 on 1 'mv /run/keys /etc/anode/keys'
 follow 1 first 1 1
 prints '^hello$' on 1 "anode get greeting $config"

@@ -34,7 +34,7 @@ The command replaces no file and restarts no node, so you can repeat it.
 Exit codes:
   0  success; the node may still wait for the others
   1  failure`,
-		Example: `  anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 8
+		Example: `  anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 1
   anode setup --join 10.0.0.1:7000 --node n4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
