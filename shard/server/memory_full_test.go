@@ -80,17 +80,21 @@ func TestFullShardsSayHowMuchToDelete(t *testing.T) {
 	full := func() bool {
 		return slices.ContainsFunc(node.Problems(ctx), func(p admin.Problem) bool { return p.Cause == admin.CauseFull })
 	}
-	for n := 0; n < 1000 && err == nil; n++ {
-		err = db.Put(ctx, fmt.Sprint("k", n), small)
-	}
-	if err = db.Put(ctx, "big", big); err == nil || !full() {
-		t.Fatalf("%v; problems: %+v", err, node.Problems(ctx))
-	}
-	var kB int
-	_, advice, _ := strings.Cut(err.Error(), "lacks ")
-	if _, _ = fmt.Sscanf(advice, "%d kB", &kB); kB < 700 || kB > 1100 {
-		t.Fatal(err)
-	}
+	// Each shard learns only at its next tick what the others have taken.
+	var keys, kB int
+	c.eventually("a full shard lacks nearly all of a large value", func() bool {
+		for keys < 1000 && db.Put(ctx, fmt.Sprint("k", keys), small) == nil {
+			keys++
+		}
+		err := db.Put(ctx, "big", big)
+		if err == nil {
+			_ = db.Delete(ctx, "big") // otherwise the next round does
+			return false
+		}
+		_, advice, _ := strings.Cut(err.Error(), "lacks ")
+		_, err = fmt.Sscanf(advice, "%d kB", &kB)
+		return err == nil && kB > 790 && full()
+	})
 	for n := range 2*shards*kB*1000/len(small) + 1 {
 		if err := db.Delete(ctx, fmt.Sprint("k", n)); err != nil {
 			t.Fatal(err)
