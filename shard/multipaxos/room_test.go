@@ -59,3 +59,33 @@ func TestTheLogForASnapshotGrowsWithTheState(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+// A follower of a large state misses several times the usual log, and gets no snapshot.
+func TestSlowALargeStateIsNotCopiedAfterAnAbsence(t *testing.T) {
+	const keys = 200_000
+	limits := paxos.DefaultLimits()
+	limits.KeepBytes = 256 << 10
+	g := newGroupWithin(t, bothKeys, limits)
+	w, leader := newWriter(g), g.leader()
+	for range keys / 2000 {
+		w.write(100, 20, keys)
+	}
+	g.settled()
+	leader.engine.SetMemory(func(int64) int64 { return 1 << 40 }, []string{"a", "b", "c"})
+	g.run(50 * turn)
+	taken := leader.engine.State().Snapshots.Taken
+	g.tap = func(to *member, _ transport.Datagram) {
+		if to == g.members[2] {
+			to.inbox = nil
+		}
+	}
+	for range 6 {
+		w.write(100, 20, keys)
+	}
+	kept := leader.engine.State().LogBytes
+	g.tap = nil
+	g.settled()
+	if n := leader.engine.State().Snapshots.Taken - taken; n > 0 || kept < 3*limits.KeepBytes {
+		t.Errorf("%d bytes of log were kept, and %d snapshots taken", kept, n)
+	}
+}
