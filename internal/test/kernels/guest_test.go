@@ -75,7 +75,7 @@ func boot(t *testing.T, k kernel, program string) *guest {
 	t.Cleanup(func() {
 		<-ended // the end of the test kills qemu
 		if t.Failed() {
-			t.Log("the console ends with:\n" + run(t, "tail", "-n", "40", console))
+			t.Log("the console ends with:\n" + run(t, "tail", "-n", "200", console))
 		}
 	})
 	await(t, "the guest has booted", func() error {

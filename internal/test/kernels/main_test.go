@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,6 +25,10 @@ const (
 	// programVariable tells a test in its namespaces where the command anode is.
 	programVariable = "KERNELS_PROGRAM"
 )
+
+// oops finds the cause and the functions of a kernel's panic. They are repeated in one line, because
+// a log that is cut short would show only its registers.
+var oops = regexp.MustCompile(`(Oops|BUG)\b.*|RIP: \S+|\]  \w\S*\+0x\w+`)
 
 // kernel is a directory with the files vmlinuz and release, and with modules below root.
 type kernel struct {
@@ -75,7 +80,7 @@ func eachKernel(t *testing.T, test func(t *testing.T, k kernel, program string))
 			cmd.Stdout = io.MultiWriter(&out, t.Output())
 			cmd.Stderr = cmd.Stdout
 			if err := cmd.Run(); err != nil || !strings.Contains(out.String(), "--- PASS: "+t.Name()+"/") {
-				t.Fatalf("it has not passed: %v", err)
+				t.Fatalf("it has not passed: %v %s", err, strings.Join(oops.FindAllString(out.String(), 30), " < "))
 			}
 		})
 	}
