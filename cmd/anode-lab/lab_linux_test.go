@@ -297,7 +297,7 @@ func TestPaper(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "index.html") {
 		t.Fatalf("%d, %s", code, out)
 	}
-	for _, f := range []string{"index.html", "load-3.png", "load-5.svg", "load-7.png", "offloads.svg", "cpu.png", "transactions.svg"} {
+	for _, f := range []string{"index.html", "load-3.png", "load-5.svg", "load-7.png", "offloads.svg", "cpu.png", "leader.svg", "transactions.svg"} {
 		if _, err := os.Stat(filepath.Join(whole, f)); err != nil {
 			t.Error(err)
 		}

@@ -16,12 +16,20 @@ import (
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/internal/test/csvrow"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/server"
 )
 
 const maxClients = 10_000
 
 var measuredWorkloads = []string{"put", "rmw2", "retwis"}
+
+// prepareIsolation configures nodes whose leader gets a core of its own. The followers must not
+// replace it when they wait for theirs.
+func prepareIsolation(cfg *netns.Config) {
+	cfg.Env, cfg.Settings = []string{"GOMAXPROCS=1"}, map[string]string{"election-timeout": "5s"}
+}
 
 // offloadRun has the flags of anode-lab offload.
 type offloadRun struct {
@@ -45,13 +53,18 @@ followers' commands that kernel programs acknowledged; for broadcast alone, of t
 were sent once for all followers; for quorum alone, of the acknowledgements that the leader's
 programs counted.
 
+--leader measures the leader's machine alone, in the fields that begin with leader_. The leader gets
+core 0 with its packets, and everything else gets the other cores. The cluster then has one shard,
+encryption and "durability: async". Counts are per operation, and 0 if the machine lacks them.
+
 --loopback runs all nodes and clients in one namespace, as "anode demo" does. --batch off puts one
 command in each log entry. --ablate also measures each offload alone. Run it on an idle machine, and
 check steal_percent. The command needs root.
 
 ` + networkHelp,
 		Example: "  anode-lab offload --replicas 3,5,7 --clients 1,32,256 --batch both --pairs 5 --for 5s -o json\n" +
-			"  anode-lab offload --workload retwis --shards 4 -o csv\n  anode-lab offload --ablate",
+			"  anode-lab offload --workload retwis --shards 4 -o csv\n  anode-lab offload --ablate\n" +
+			"  anode-lab offload --leader --batch on --clients 32 --connections 32",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(cmd); err != nil {
@@ -75,6 +88,7 @@ check steal_percent. The command needs root.
 	f.BoolVar(&o.cfg.Loopback, "loopback", false, "run all nodes on one loopback; the default is then 3 replicas and 32 clients")
 	f.Var(&o.cfg.Network, "network", "network between the hosts")
 	f.BoolVar(&o.ablate, "ablate", false, "also measure each offload alone; the default is then 5 replicas and 32 clients")
+	f.BoolVar(&o.spec.Leader, "leader", false, "give the leader a core of its own, and measure that core")
 	f.StringVarP(&o.output, "output", "o", "json", "output format: json or csv")
 	f.StringVar(&o.cfg.Program, "program", "", "path of the anode binary; the default is to build it from this tree")
 	return cmd
@@ -98,6 +112,10 @@ func (o *offloadRun) check(cmd *cobra.Command) error {
 			o.spec.Clients = []int{32}
 		}
 	}
+	if o.spec.Leader {
+		o.cfg.Durability, o.cfg.Encryption = server.Async, wire.EncryptionRequired
+		prepareIsolation(&o.cfg)
+	}
 	bad := func(n int) bool { return n < 1 || n > maxClients }
 	badReplicas := func(n int) bool { return n != 3 && n != 5 && n != 7 }
 	switch {
@@ -109,6 +127,8 @@ func (o *offloadRun) check(cmd *cobra.Command) error {
 		return fmt.Errorf("--workload is %q: must be one of %v", o.spec.Workload.Name, measuredWorkloads)
 	case len(o.replicas) == 0 || slices.ContainsFunc(o.replicas, badReplicas) || len(o.spec.Clients) == 0 || slices.ContainsFunc(o.spec.Clients, bad) || bad(o.spec.Connections):
 		return fmt.Errorf("--replicas, --clients and --connections: give numbers of clients from 1 to %d, and of replicas 3, 5 or 7", maxClients)
+	case o.spec.Leader && (o.cfg.Loopback || o.cfg.Shards != 1):
+		return errors.New("--leader measures one leader on a network: leave out --loopback and --shards")
 	case o.spec.Pairs < 1 || o.spec.For < 100*time.Millisecond:
 		return errors.New("--pairs must be at least 1, and --for at least 100ms")
 	}

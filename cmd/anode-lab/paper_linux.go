@@ -38,11 +38,11 @@ func paperCommand() *cobra.Command {
 		Use:   "paper [DIR]",
 		Short: "Measure and draw the figures of the paper on Electrode",
 		Long: `Measure what the paper on Electrode (NSDI 2023) shows, and draw it: load and latency of 3, 5 and 7
-replicas with offloads and without, the gain of each offload alone, the CPU time per operation, and
-transactions on 4 shards. Each log entry has one command, and nothing is written to a disk, as in
-the paper.
+replicas with offloads and without, the gain of each offload alone, the CPU time per operation of
+the machine and of the leader alone, and transactions on 4 shards. Each log entry has one command,
+and nothing is written to a disk, as in the paper.
 
-With --defaults, measure only the load and latency of a cluster as "anode setup" founds it: 4 shards
+With --defaults, measure only the load and latency of a cluster with the default settings: 4 shards
 of 3 replicas, with batches and encryption, and with its data in DIR, which should be on a disk.
 
 The command creates DIR (the default is "paper") with index.html, which needs no other file, with an
@@ -144,7 +144,11 @@ func (p *paperRun) measure(ctx context.Context, file *os.File) (err error) {
 	}
 	for _, p.plan.Cluster = range clusters {
 		p.cfg.Replicas, p.cfg.Shards = p.plan.Replicas, p.plan.Shards
-		if err := measureCluster(ctx, p.cfg, paperClients, &p.plan, file); err != nil {
+		cfg := p.cfg
+		if p.plan.Leader {
+			prepareIsolation(&cfg)
+		}
+		if err := measureCluster(ctx, cfg, paperClients, &p.plan, file); err != nil {
 			return err
 		}
 	}

@@ -23,6 +23,20 @@ func (m *measurement) compare(on, off []*runner.Report) Row {
 		Errors: rounds.Failed(on, off), StealPercent: rounds.Steal.Of(on, off).Max}
 }
 
+// compareCore is compare for the leader's core.
+func (m *measurement) compareCore(on, off []*runner.Report) (row LeaderRow) {
+	medians := func(f rounds.Figure) (float64, float64) { return digits(f.Of(on).Median), digits(f.Of(off).Median) }
+	micros := rounds.Figure(func(r *runner.Report) float64 { return m.CoreUse(r).Micros })
+	relief := micros.Ratios(off, on)
+	row.Relief, row.ReliefRange = digits(relief.Median), [2]float64{digits(relief.Min), digits(relief.Max)}
+	row.MicrosOn, row.MicrosOff = medians(micros)
+	row.InstructionsOn, row.InstructionsOff = medians(func(r *runner.Report) float64 { return m.CoreUse(r).Instructions })
+	row.SystemCallsOn, row.SystemCallsOff = medians(func(r *runner.Report) float64 { return m.CoreUse(r).SystemCalls })
+	row.WakeUpsOn, row.WakeUpsOff = medians(func(r *runner.Report) float64 { return m.CoreUse(r).WakeUps })
+	row.PacketsOn, row.PacketsOff = medians(func(r *runner.Report) float64 { return m.CoreUse(r).Packets })
+	return row
+}
+
 // digits rounds to three decimal places.
 func digits(x float64) float64 { return math.Round(1e3*x) / 1e3 }
 

@@ -25,6 +25,8 @@ type Spec struct {
 	Offloads []string
 	Pairs    int
 	For      time.Duration
+	// Leader gives the leader a core of its own, and measures that.
+	Leader bool
 }
 
 // Row compares a cluster with offloads and without. Ratios are on / off, medians of the pairs.
@@ -61,6 +63,24 @@ type Row struct {
 	StealPercent float64 `json:"steal_percent"`
 	// Network is "loopback", "namespaces" for [Plain], or the name of another [Network].
 	Network string `json:"network"`
+	LeaderRow
+}
+
+// LeaderRow has the medians of [CoreUse]. It is zero without Spec.Leader.
+type LeaderRow struct {
+	// Relief is the ratio off / on of the core's time, and ReliefRange its minimum and maximum.
+	Relief          float64    `json:"leader_relief"`
+	ReliefRange     [2]float64 `json:"leader_relief_range"`
+	MicrosOn        float64    `json:"leader_us_on"`
+	MicrosOff       float64    `json:"leader_us_off"`
+	InstructionsOn  float64    `json:"leader_instructions_on"`
+	InstructionsOff float64    `json:"leader_instructions_off"`
+	SystemCallsOn   float64    `json:"leader_system_calls_on"`
+	SystemCallsOff  float64    `json:"leader_system_calls_off"`
+	WakeUpsOn       float64    `json:"leader_wake_ups_on"`
+	WakeUpsOff      float64    `json:"leader_wake_ups_off"`
+	PacketsOn       float64    `json:"leader_packets_on"`
+	PacketsOff      float64    `json:"leader_packets_off"`
 }
 
 // measurement is the state of a measurement.
@@ -78,6 +98,11 @@ func Measure(ctx context.Context, spec Spec, log io.Writer) (rows []Row, err err
 		return nil, err
 	}
 	defer m.Close()
+	if spec.Leader {
+		if err := m.IsolateLeader(ctx); err != nil {
+			return nil, err
+		}
+	}
 	for _, clients := range spec.Clients {
 		for _, offload := range spec.Offloads {
 			row, err := m.row(ctx, clients, offload)
@@ -108,5 +133,8 @@ func (m *measurement) row(ctx context.Context, clients int, offload string) (Row
 	}
 	row := m.compare(runs[offload], runs[None])
 	row.Clients, row.Offload, row.FastShare = clients, offload, sum.share(offload)
+	if m.Leader {
+		row.LeaderRow = m.compareCore(runs[offload], runs[None])
+	}
 	return row, nil
 }

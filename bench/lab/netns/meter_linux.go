@@ -30,6 +30,8 @@ type Meter struct {
 	work       *workload.Workload
 	dbs        []*client.Client
 	attachMode string
+	core       *leaderCore // or nil
+	coreUse    map[*runner.Report]CoreUse
 }
 
 // NewMeter inserts the keys of the workload into a lab. The SDK clients of the load share the
@@ -85,7 +87,21 @@ func (m *Meter) Close() {
 	for _, db := range m.dbs {
 		_ = db.Close()
 	}
+	if m.core != nil {
+		m.core.close()
+	}
 }
+
+// IsolateLeader gives the leader of the first shard a core of its own, for as long as the lab
+// exists. The nodes should run with GOMAXPROCS=1.
+func (m *Meter) IsolateLeader(ctx context.Context) (err error) {
+	m.coreUse = map[*runner.Report]CoreUse{}
+	m.core, err = m.lab.isolateLeader(ctx)
+	return err
+}
+
+// CoreUse returns what the leader's core has done in a run after [Meter.IsolateLeader].
+func (m *Meter) CoreUse(run *runner.Report) CoreUse { return m.coreUse[run] }
 
 // AttachMode is the attach mode of all nodes.
 func (m *Meter) AttachMode() string { return m.attachMode }
@@ -122,7 +138,7 @@ func (m *Meter) measure(ctx context.Context, l Load) (*runner.Report, counts, er
 	if err != nil {
 		return nil, counts{}, err
 	}
-	report, err := runner.Run(ctx,
+	report, err := m.run(ctx,
 		runner.Config{Workload: m.work, Stores: m.stores(l.Clients), Rate: l.Rate,
 			Warmup: min(maxWarmup, l.For/4), For: l.For, Timeout: opTimeout})
 	if err != nil {
@@ -130,6 +146,27 @@ func (m *Meter) measure(ctx context.Context, l Load) (*runner.Report, counts, er
 	}
 	after, err := m.lab.count(ctx)
 	return report, after.minus(before), err
+}
+
+// run runs a load, and reads the leader's core between the warm-up and the end.
+func (m *Meter) run(ctx context.Context, cfg runner.Config) (*runner.Report, error) {
+	if m.core == nil {
+		return runner.Run(ctx, cfg)
+	}
+	warmup := cfg
+	warmup.For, warmup.Warmup, cfg.Warmup = cfg.Warmup, 0, 0
+	_, _ = runner.Run(ctx, warmup) // a lasting failure also ends the run
+	before, err := m.core.read()
+	if err != nil {
+		return nil, err
+	}
+	report, err := runner.Run(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	after, err := m.core.read()
+	m.coreUse[report] = after.perOp(before, report.OpsPerSecond*report.Seconds)
+	return report, errors.Join(err, m.core.stillLeads(ctx))
 }
 
 // switchTo sets the offloads and waits until every replica has applied them.

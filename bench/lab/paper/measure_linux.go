@@ -30,6 +30,8 @@ type Cluster struct {
 	Alone bool
 	// FixedLoad measures at half of the maximum throughput without offloads.
 	FixedLoad bool
+	// Leader gives the leader a core of its own, and each client its own connection.
+	Leader bool
 }
 
 // Clusters returns all that the figures need.
@@ -40,10 +42,12 @@ func Clusters() []Cluster {
 		{Replicas: 5, Shards: 1, Workload: "put", Clients: load, FixedLoad: true, Alone: true},
 		{Replicas: 7, Shards: 1, Workload: "put", Clients: load, FixedLoad: true},
 		{Replicas: 3, Shards: 4, Workload: "retwis", Clients: []int{1, 4, 16, 64}},
+		{Replicas: 3, Shards: 1, Workload: "put", Clients: []int{AblationClients}, Leader: true},
+		{Replicas: 7, Shards: 1, Workload: "put", Clients: []int{AblationClients}, Leader: true},
 	}
 }
 
-// DefaultCluster returns the cluster that "anode setup" founds on three hosts.
+// DefaultCluster returns a cluster of four shards on three hosts.
 func DefaultCluster() Cluster {
 	return Cluster{Replicas: 3, Shards: defaultShards, Workload: "put", Clients: []int{1, 2, 4, 8, 16, 32, 64}}
 }
@@ -65,11 +69,20 @@ type Plan struct {
 // of a point includes changes of the machine's speed, and an interrupted measurement has all
 // points.
 func Measure(ctx context.Context, p Plan, out, log io.Writer) error {
-	meter, err := netns.NewMeter(ctx, p.Lab, workload.Config{Name: p.Workload, Keys: keys}, 1)
+	connections := 1
+	if p.Leader {
+		connections, p.For = AblationClients, max(p.For, time.Second) // a core's time has steps of 10 ms
+	}
+	meter, err := netns.NewMeter(ctx, p.Lab, workload.Config{Name: p.Workload, Keys: keys}, connections)
 	if err != nil {
 		return err
 	}
 	defer meter.Close()
+	if p.Leader {
+		if err := meter.IsolateLeader(ctx); err != nil {
+			return err
+		}
+	}
 	measure := func(load netns.Load) (*runner.Report, error) {
 		report, err := meter.Run(ctx, load)
 		if err != nil {
@@ -77,7 +90,7 @@ func Measure(ctx context.Context, p Plan, out, log io.Writer) error {
 		}
 		fmt.Fprintf(log, "%d replicas, offloads %s: ", p.Replicas, load.Offloads)
 		run := Run{Setting: p.Setting, Replicas: p.Replicas, Shards: p.Shards, Offloads: load.Offloads,
-			AttachMode: meter.AttachMode(), Report: *report}
+			AttachMode: meter.AttachMode(), Report: *report, LeaderMicros: meter.CoreUse(report).Micros}
 		return report, errors.Join(report.Text(log), run.Write(out))
 	}
 	var points [][]netns.Load

@@ -27,6 +27,8 @@ type Run struct {
 	Offloads   string `json:"offloads"`
 	AttachMode string `json:"attach_mode"`
 	runner.Report
+	// LeaderMicros is the time of the leader's core for one operation, if it had one of its own.
+	LeaderMicros float64 `json:"leader_us"`
 }
 
 const defaultShards = 4
@@ -57,13 +59,14 @@ func Read(r io.Reader) (runs []Run, err error) {
 		return nil, err
 	}
 	header, _ := csvrow.Columns(&Run{})
-	if len(lines) == 0 || !slices.Equal(lines[0], header) {
+	earlier := header[:len(header)-1] // without the leader's core
+	if len(lines) == 0 || !slices.Equal(lines[0], header) && !slices.Equal(lines[0], earlier) {
 		return nil, fmt.Errorf("the first line has not the columns %v", header)
 	}
 	for i, cells := range lines[1:] {
 		var run Run
 		_, fields := csvrow.Columns(&run)
-		for k, field := range fields {
+		for k, field := range fields[:len(cells)] {
 			if err := set(field, cells[k]); err != nil {
 				return nil, fmt.Errorf("run %d, %s: %w", i+1, header[k], err)
 			}

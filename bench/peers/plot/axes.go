@@ -93,7 +93,7 @@ func fixedPlot(load, unit string, all points, value func(*point) span) *plot.Plo
 	p := newPlot(load, unit)
 	var names []string
 	for _, replicas := range []int{3, 5, 7} {
-		with, without := all.fixed(replicas, "all"), all.fixed(replicas, "none")
+		with, without := all.first(replicas, "all"), all.first(replicas, "none")
 		if with == nil || without == nil {
 			continue
 		}

@@ -52,6 +52,26 @@ func (ps points) figures() (all []figure) {
 	return all
 }
 
+// leaderFigures returns the figure of the runs whose leader had a core of its own, if there are any.
+func leaderFigures(runs []paper.Run) []figure {
+	var alone []paper.Run
+	for _, r := range runs {
+		if r.LeaderMicros != 0 {
+			r.CPUMicrosPerOp = r.LeaderMicros
+			alone = append(alone, r)
+		}
+	}
+	if len(alone) == 0 {
+		return nil
+	}
+	all, title := summarize(alone), "32 separate clients"
+	return []figure{{Name: "leader", Caption: "The leader on a core of its own, with " + title + ". Followers and clients share the other cores.",
+		plots: [2]*plot.Plot{
+			fixedPlot(title, "leader's core per put (µs)", all, func(p *point) span { return p.CPU }),
+			fixedPlot(title, "thousand puts/s", all, func(p *point) span { return p.Ops.times(1e-3) }),
+		}}}
+}
+
 func p50(p *point) span { return p.P50 }
 
 func p99(p *point) span { return p.P99 }

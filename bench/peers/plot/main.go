@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/anodekv/anode/bench/lab/paper"
 	"github.com/anodekv/anode/bench/lab/scale"
@@ -48,8 +49,8 @@ func drawAll(dir string) error {
 	if len(runs) == 0 {
 		return errors.New("nothing was measured")
 	}
-	points := summarize(runs)
-	figures := points.figures()
+	points := summarize(slices.DeleteFunc(slices.Clone(runs), func(r paper.Run) bool { return r.LeaderMicros != 0 }))
+	figures := append(points.figures(), leaderFigures(runs)...)
 	for i := range figures {
 		if err := figures[i].save(dir); err != nil {
 			return err

@@ -91,9 +91,12 @@ func (ps points) curve(workload string, replicas int, offloads string) points {
 
 // fixed returns the point of the fixed load, or nil.
 func (ps points) fixed(replicas int, offloads string) *point {
-	some := ps.where(func(p *point) bool {
-		return p.Replicas == replicas && p.Offloads == offloads && p.Fixed
-	})
+	return ps.where(func(p *point) bool { return p.Fixed }).first(replicas, offloads)
+}
+
+// first returns the first point of a cluster, or nil.
+func (ps points) first(replicas int, offloads string) *point {
+	some := ps.where(func(p *point) bool { return p.Replicas == replicas && p.Offloads == offloads })
 	if len(some) == 0 {
 		return nil
 	}
