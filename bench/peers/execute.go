@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-var errNotOffered = errors.New("only anode is measured with scans and additions: choose another workload")
+var errNotOffered = errors.New("only anode is measured with additions: choose another workload")
 
 // attempt runs an operation once: it reads, and writes if what it has read is unchanged. done is
 // false after a conflict. missing counts the keys that were read and do not exist.
@@ -22,8 +22,11 @@ type attempt func(context.Context, *workload.Op) (done bool, missing int, err er
 // execute runs an operation in a system other than anode. After a conflict it backs off by the
 // rule of anode's clients, and tries again.
 func execute(ctx context.Context, op *workload.Op, try attempt) (out runner.Outcome) {
-	if op.Kind == workload.Scan || op.Kind == workload.Add {
+	if op.Kind == workload.Add {
 		return runner.Outcome{Err: errNotOffered}
+	}
+	if op.Kind == workload.Scan {
+		op = &workload.Op{Kind: workload.Read, Reads: keysFrom(op.Reads[0], op.ScanKeys)}
 	}
 	var backoff txn.Backoff
 	for {
@@ -41,6 +44,21 @@ func execute(ctx context.Context, op *workload.Op, try attempt) (out runner.Outc
 			return out
 		}
 	}
+}
+
+// keysFrom returns the keys that a scan finds. They end in successive numbers. So the other systems
+// read them by name, and need no ordered index.
+func keysFrom(first string, n int) []string {
+	keys, key := make([]string, n), []byte(first)
+	for i := range keys {
+		keys[i] = string(key)
+		digit := len(key) - 1
+		for ; key[digit] == '9'; digit-- {
+			key[digit] = '0'
+		}
+		key[digit]++
+	}
+	return keys
 }
 
 // newValue returns the value that an operation writes. last is the last one that it has read.

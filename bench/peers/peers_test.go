@@ -84,9 +84,12 @@ func TestRaftSystem(t *testing.T) {
 				t.Fatalf("measured %+v", r)
 			}
 		}
-		l := loadOf("ycsb-e", 100*time.Millisecond)
+		if got := keysFrom("user098", 3); got[0] != "user098" || got[2] != "user100" {
+			t.Errorf("a scan reads %v", got)
+		}
+		l := loadOf("add2", 100*time.Millisecond)
 		if _, err := l.run(t.Context(), s, 1); !errors.Is(err, errNotOffered) {
-			t.Errorf("raft scans: %v", err)
+			t.Errorf("raft adds: %v", err)
 		}
 		countTogether(t, s)
 	}
