@@ -94,6 +94,7 @@ const (
 	kernelKindKIND_ACCEPTED         kernelKind = 2
 	kernelKindKIND_READ_INDEX_PROBE kernelKind = 20
 	kernelKindKIND_READ_INDEX_REPLY kernelKind = 21
+	kernelKindKIND_PIECE            kernelKind = 28
 	kernelKindKIND_PROPOSE          kernelKind = 76
 	kernelKindKIND_NOTED            kernelKind = 106
 )

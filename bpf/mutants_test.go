@@ -72,6 +72,8 @@ var noticing = map[string]string{
 	"c-cells-go-back":   quorums,
 
 	"c-overflow-overrun": "TestLargeEntries",
+	"c-first-piece-only": "TestTrains",
+	"c-unverified-train": "TestTrains",
 
 	"c-silent-duplicate": "TestSilentEntries",
 	"c-silent-cleared":   twinned,

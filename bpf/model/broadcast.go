@@ -10,6 +10,7 @@ import (
 // original packet.
 func (m *Machine) Egress(packet []byte) [][]byte {
 	d, reason := parsePacket(packet)
+	d.openTrain()
 	if reason != ReasonNone || d.flags&^(silent|encrypted) != broadcast {
 		return [][]byte{packet}
 	}
@@ -23,7 +24,7 @@ func (m *Machine) Egress(packet []byte) [][]byte {
 		s.Counts[reason]++
 		return [][]byte{packet}
 	}
-	return s.spread(packet, c)
+	return s.spread(packet, d.offset, c)
 }
 
 func (s *Slot) checkOwn(d *datagram, c *Config) Reason {
@@ -47,7 +48,7 @@ func (s *Slot) checkOwn(d *datagram, c *Config) Reason {
 }
 
 // spread returns one copy for each member whose hardware address is known.
-func (s *Slot) spread(packet []byte, c *Config) (out [][]byte) {
+func (s *Slot) spread(packet []byte, offset int, c *Config) (out [][]byte) {
 	var missing int
 	for i := range c.Members {
 		switch {
@@ -55,7 +56,7 @@ func (s *Slot) spread(packet []byte, c *Config) (out [][]byte) {
 		case s.Neighbours[i] == nil:
 			missing++
 		default:
-			out = append(out, headedFor(packet, c.Members[i].Addr, *s.Neighbours[i]))
+			out = append(out, headedFor(packet, offset, c.Members[i].Addr, *s.Neighbours[i]))
 		}
 	}
 	if len(out) == 0 {
@@ -70,10 +71,11 @@ func (s *Slot) spread(packet []byte, c *Config) (out [][]byte) {
 
 // headedFor returns the packet addressed to a member, with the broadcast flag clear. Checksums are
 // updated by the difference, so a wrong one stays wrong and a missing one stays missing.
-func headedFor(packet []byte, to wire.Addr, hardware Hardware) []byte {
+func headedFor(packet []byte, offset int, to wire.Addr, hardware Hardware) []byte {
 	p, l := slices.Clone(packet), layoutOf(packet)
 	var d differences
-	d.put(p[l.frame()+6:], []byte{p[l.frame()+6] &^ byte(broadcast), 0})
+	flags := p[l.frame()+offset+6:]
+	d.put(flags, []byte{flags[0] &^ byte(broadcast), 0})
 	d.put(p[l.udp+2:], be.AppendUint16(nil, to.Port()))
 	ports := d
 	d.put(l.to(p), to.Addr().AsSlice())

@@ -24,6 +24,8 @@ type datagram struct {
 	// frame is the payload, which has at least a header.
 	frame []byte
 	header
+	// offset is that of the frame's header in the payload of a train.
+	offset int
 }
 
 // header is a frame header that has not been checked.
@@ -76,6 +78,7 @@ func (m *Machine) Datagram(from, to wire.Addr, payload []byte) (v Verdict, answe
 		return Pass, nil
 	}
 	d.header = parseHeader(payload)
+	d.openTrain()
 	if s := m.find(Key{to, d.Group}); s != nil {
 		d.hardware = s.hardwareFor(&d)
 	}

@@ -14,13 +14,15 @@ const (
 
 var be = binary.BigEndian
 
-// Ingress handles an incoming Ethernet packet, and returns the reply if there is one.
+// Ingress handles an incoming Ethernet packet, and returns the reply if there is one. A packet
+// with a whole train is handled as at a tc hook; XDP gets each piece alone.
 func (m *Machine) Ingress(packet []byte) (Verdict, []byte) {
 	d, reason := parsePacket(packet)
 	if reason != ReasonNone {
 		m.Elsewhere[reason]++
 		return Pass, nil
 	}
+	d.openTrain()
 	v, answer := m.handle(&d)
 	if answer == nil {
 		return v, nil

@@ -11,6 +11,7 @@
 #include "proposal.h"
 #include "quorum.h"
 #include "reasons.h"
+#include "train.h"
 
 char terms[] SEC("license") = "Dual BSD/GPL";
 
@@ -26,13 +27,14 @@ static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 lengt
 	reason = read_headers(ctx, hook, length, &s->in);
 	if (reason != REASON_NONE)
 		return reason;
+	open_train(ctx, hook, s);
 	reason = find_slot(&s->in, DESTINATION, slot);
 	if (reason != REASON_NONE)
 		return reason;
 	control = bpf_map_lookup_elem(&controls, slot);
 	if (!control)
 		return REASON_NO_SLOT;
-	reason = check_lengths(&s->in, length);
+	reason = joined(hook, s) ? REASON_NONE : check_lengths(&s->in, length);
 	if (reason == REASON_NONE)
 		reason = check_form(&s->in.frame);
 	if (reason != REASON_NONE)

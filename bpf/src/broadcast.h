@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
 /* Broadcast. User space sends one Accept with the broadcast flag, and the program sends one copy to
  * every other member. It clears the flag before it makes the first copy; the MAC was computed with
- * the flag clear. */
+ * the flag clear. A train is copied whole, before the device cuts it. */
 #pragma once
 
 #include <linux/pkt_cls.h>
@@ -9,6 +9,7 @@
 #include "identity.h"
 #include "packet.h"
 #include "state.h"
+#include "train.h"
 
 /* A copy passes this hook again. This value of tc_index marks it. The field stays with the packet
  * inside this machine, is 0 in a new packet, and has no effect unless a traffic control filter uses
@@ -31,12 +32,13 @@ struct heading {
 	__u16 more; /* as in struct packet */
 };
 
-static __always_inline long clear_flag(struct __sk_buff *skb, const struct heading *h, __u16 flags)
+/* The frame begins at an offset in the payload. */
+static __always_inline long clear_flag(struct __sk_buff *skb, const struct heading *h, __u32 offset, __u16 flags)
 {
 	__u16 rest = flags & ~FLAG_BROADCAST;
 
 	skb->tc_index = COPY;
-	if (bpf_skb_store_bytes(skb, FLAGS + h->more, &rest, sizeof(rest), 0))
+	if (bpf_skb_store_bytes(skb, FLAGS + h->more + offset, &rest, sizeof(rest), 0))
 		return -1;
 	return bpf_l4_csum_replace(skb, UDP_CHECK + h->more, flags, rest, BPF_F_MARK_MANGLED_0 | sizeof(rest));
 }
@@ -131,16 +133,17 @@ static __always_inline __u32 last_known(struct control *control, const struct co
 	return last;
 }
 
-static __always_inline enum reason spread(struct __sk_buff *skb, struct packet *p, __u32 slot, struct control *control,
+static __always_inline enum reason spread(struct __sk_buff *skb, struct scratch *s, __u32 slot, struct control *control,
 					  const struct config *c)
 {
+	struct packet *p = &s->in;
 	struct heading h = { .addr6 = p->ip6.daddr, .addr = p->ip.daddr, .port = p->udp.dest, .more = more(p) };
 	__u32 last = last_known(control, c);
 	__u64 hardware;
 
 	if (last >= MAX_MEMBERS)
 		return REASON_NO_NEIGHBOUR;
-	if (clear_flag(skb, &h, p->frame.flags))
+	if (clear_flag(skb, &h, READ_ONCE(s->joined) * FRAME_BYTES, p->frame.flags))
 		return REASON_CLONE_FAILED;
 	copy_to_members(skb, &h, control, c, slot, last);
 	hardware = READ_ONCE(control->neighbours[last]);
@@ -166,18 +169,20 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	if (!s)
 		return REASON_NONE;
 	p = &s->in;
-	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE ||
-	    (p->frame.flags & ~(FLAG_SILENT | FLAG_ENCRYPTED)) != FLAG_BROADCAST)
+	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE)
+		return REASON_NONE;
+	open_train(skb, HOOK_TC, s);
+	if ((p->frame.flags & ~(FLAG_SILENT | FLAG_ENCRYPTED)) != FLAG_BROADCAST)
 		return REASON_NONE;
 	reason = find_slot(p, SOURCE, slot);
 	if (reason != REASON_NONE)
 		return reason;
-	if (skb->gso_segs > 1)
+	if (skb->gso_segs > 1 && !joined(HOOK_TC, s))
 		return REASON_SEGMENTED;
 	control = bpf_map_lookup_elem(&controls, slot);
 	if (!control)
 		return REASON_NO_SLOT;
-	reason = check_lengths(p, skb->len);
+	reason = joined(HOOK_TC, s) ? REASON_NONE : check_lengths(p, skb->len);
 	if (reason != REASON_NONE)
 		return reason;
 	state = READ_ONCE(control->lead);
@@ -187,5 +192,5 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	reason = check_own(p, config);
 	if (reason != REASON_NONE)
 		return reason;
-	return spread(skb, p, *slot, control, config);
+	return spread(skb, s, *slot, control, config);
 }

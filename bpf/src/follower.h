@@ -12,6 +12,7 @@
 #include "answer.h"
 #include "identity.h"
 #include "state.h"
+#include "train.h"
 
 #define TRIES 8 /* attempts to change a cell that other CPUs change too */
 
@@ -36,7 +37,7 @@ static __always_inline enum reason read_body(void *ctx, enum hook hook, struct s
 {
 	__u64 length = s->in.frame.length, last = length - 1;
 
-	if (length == 0)
+	if (length == 0 || joined(hook, s))
 		return REASON_NONE;
 	/* The helper takes no length 0, and before Linux 6.8 the verifier learns no bound from "!= 0".
 	 * So the bound is checked on the index of the last byte, which the compiler must not fold. */

@@ -66,6 +66,9 @@ static __always_inline __u32 more(const struct packet *p)
 	return READ_ONCE(p->more);
 }
 
+/* The body of the largest piece. A train has at least two of equal size. */
+#define MAX_PIECE ((FRAME_BYTES + MAX_ENTRY) / 2)
+
 /* The incoming packet and the reply, of which only a Noted has a body. The reply comes first, because
  * siphash() takes a pointer to a struct parts, and so many bytes must follow the frame of the
  * reply, too. */
@@ -80,7 +83,12 @@ struct scratch {
 			struct proposal proposal;
 			struct ticket ticket;
 		};
+		/* The verifier adds the largest offset of a piece to the largest size. */
+		__u8 for_pieces[MAX_ENTRY + MAX_PIECE];
 	};
+	/* See train.h. */
+	struct frame first_piece, piece;
+	__u64 joined;
 };
 
 _Static_assert(offsetof(struct scratch, noted) == sizeof(struct packet), "no hole in front of the reply's body");
@@ -210,16 +218,20 @@ static __always_inline enum reason find_slot(const struct packet *p, enum end en
 	return REASON_NONE;
 }
 
-/* Checks that the lengths in the IP, UDP and frame headers match the length of the packet. */
-static __always_inline enum reason check_lengths(const struct packet *p, __u32 length)
+/* Reports whether the IP header, the UDP header and the packet's length agree on a payload. */
+static __always_inline int has_payload(const struct packet *p, __u32 length, __u64 payload)
 {
 	__u32 datagram = length - UDP_OFFSET - more(p);
 
 	if (more(p) ? bpf_ntohs(p->ip6.payload_len) != datagram : bpf_ntohs(p->ip.tot_len) != length - ETH_HLEN)
-		return REASON_LENGTH;
-	if (bpf_ntohs(p->udp.len) != datagram || p->frame.length != datagram - sizeof(p->udp) - FRAME_BYTES)
-		return REASON_LENGTH;
-	return REASON_NONE;
+		return 0;
+	return bpf_ntohs(p->udp.len) == datagram && payload == datagram - sizeof(p->udp);
+}
+
+/* Checks that the payload is exactly one frame. */
+static __always_inline enum reason check_lengths(const struct packet *p, __u32 length)
+{
+	return has_payload(p, length, (__u64)FRAME_BYTES + p->frame.length) ? REASON_NONE : REASON_LENGTH;
 }
 
 /* A frame is malformed only if wire.Parse refuses it, too. */

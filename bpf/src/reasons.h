@@ -57,7 +57,7 @@ enum reason {
 
 	/* Broadcast. The first two count datagrams, the others copies. */
 	REASON_BROADCAST,
-	REASON_SEGMENTED, /* several datagrams in one packet (GSO); sent unchanged */
+	REASON_SEGMENTED, /* several datagrams in one packet (GSO) that are no train; sent unchanged */
 	REASON_CLONED,
 	REASON_NO_NEIGHBOUR, /* hardware address unknown: no copy was made */
 	REASON_CLONE_FAILED,
