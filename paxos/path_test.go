@@ -53,3 +53,20 @@ func TestBatchesFitThePath(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCommandsThatNeedPiecesShareATrain(t *testing.T) {
+	c := newLiving(t, 3).hosts[0].core
+	for _, s := range []struct {
+		level      wire.Level
+		size, want int
+	}{{piecesLevel, 1000, 1}, {piecesLevel, 3000, 5}, {piecesLevel - 1, 3000, 1}} {
+		c.level.applied = s.level
+		commands := make([][]byte, 20)
+		for i := range commands {
+			commands[i] = make([]byte, s.size)
+		}
+		if n, _ := c.cut(commands); n != s.want {
+			t.Errorf("%+v: an entry has %d commands", s, n)
+		}
+	}
+}

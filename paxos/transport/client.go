@@ -241,6 +241,17 @@ func (c *ClientConn) takesHashed(d Datagram) bool {
 	return c.udp.takesHashed(d)
 }
 
+// PacketBytes returns the size of the largest datagram that all probed paths carry whole.
+func (c *ClientConn) PacketBytes() int {
+	if c.udp == nil {
+		return MaxDatagram
+	}
+	return c.udp.PacketBytes()
+}
+
+// Trains implements [TrainFinder].
+func (c *ClientConn) Trains(to wire.Addr) bool { return !c.Tunneled() && c.udp.Trains(to) }
+
 // Local returns the address of the UDP socket. It is invalid if there is none.
 func (c *ClientConn) Local() wire.Addr {
 	if c.udp == nil {

@@ -86,6 +86,9 @@ func (p *gatewayPort) PathTo(node wire.Addr, bytes int) Path {
 	return Path{Bytes: MaxDatagram}
 }
 
+// Trains implements [TrainFinder].
+func (p *gatewayPort) Trains(to wire.Addr) bool { return p.dual != nil && p.dual.Trains(to) }
+
 func (p *gatewayPort) takesHashed(d Datagram) bool {
 	if !wire.IsTunneled(d.Addr) {
 		return p.dual != nil && p.dual.takesHashed(d)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -27,8 +28,12 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // An Accept or a proposal is alone in its datagram, because the kernel programs handle only
 // datagrams with exactly one frame. So is a frame above the limit, and an Unreadable, which would
 // make [Each] reject the frames after it.
+//
+// A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [TrainFinder] whose
+// trains reach the destination. A limit below [LimitBytes] always holds.
 type Outbox struct {
 	limit  int
+	trains TrainFinder  // or nil
 	cipher *seal.Cipher // or nil
 	queue  []Datagram
 	// growing has, for each destination, the index in queue of the datagram that can take more
@@ -188,10 +193,24 @@ func (o *Outbox) place(to wire.Addr, f *outgoing) int {
 		return o.add(to, f.size)
 	case ok && len(o.queue[i].Data)+f.size <= o.limit:
 		return i
+	case ok && len(o.queue[i].Data)+f.size <= pathmtu.MaxTrain && o.makeTrain(&o.queue[i]):
+		return i
 	}
 	i = o.add(to, o.limit)
 	o.growing[to] = i
 	return i
+}
+
+// makeTrain gives a datagram the room of a train, and reports false if its destination takes none.
+func (o *Outbox) makeTrain(d *Datagram) bool {
+	if len(d.Data) > o.limit {
+		return true // it is one already
+	}
+	if o.trains == nil || o.limit < LimitBytes || !o.trains.Trains(d.Addr) {
+		return false
+	}
+	d.Data = append(o.buffer(pathmtu.MaxTrain), d.Data...)
+	return true
 }
 
 // add queues an empty datagram with room for n bytes and returns its index.
@@ -215,6 +234,7 @@ func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil
 	}
+	o.trains, _ = conn.(TrainFinder)
 	o.sealLarge(conn)
 	if login := o.cipher.Keys().OfStreams(); login != nil {
 		for i := range o.queue {

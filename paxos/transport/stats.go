@@ -104,10 +104,13 @@ func (c *counters) countSent(batch []Datagram) { countBatch(batch, &c.sent, &c.s
 func (c *counters) countReceived(batch []Datagram) { countBatch(batch, &c.received, &c.receivedBytes) }
 
 func countBatch(batch []Datagram, datagrams, bytes *atomic.Uint64) {
-	sum := 0
+	n, sum := len(batch), 0
 	for i := range batch {
 		sum += len(batch[i].Data)
+		if each := batch[i].segment; each > 0 {
+			n += (len(batch[i].Data) - 1) / each
+		}
 	}
-	datagrams.Add(uint64(len(batch)))
+	datagrams.Add(uint64(n))
 	bytes.Add(uint64(sum))
 }

@@ -36,11 +36,13 @@ type receiveState struct {
 	msgs  [recvBatch]mmsghdr
 	iovs  [recvBatch]unix.Iovec
 	names [recvBatch]sockaddr
-	// buffers holds one datagram each. Their number doubles whenever a call has filled all of them.
-	// A client that waits for one answer at a time would otherwise keep 2 MB.
+	sizes [recvBatch]joinedMessage
+	// buffers holds one datagram or train each. Their number doubles whenever a call has filled all
+	// of them. A client that waits for one answer at a time would otherwise keep 2 MB.
 	buffers [][]byte
-	// busy: the last call returned more than one datagram, so more have probably arrived since.
-	busy bool
+	// arrived has the datagrams in the buffers, and unread those that Recv has not returned.
+	arrived, unread []Datagram
+	joining         joining
 	// attempt is the function that the poller calls when the socket may be readable. It sets n and
 	// err, and fills into. It is made once, to avoid an allocation for every wait.
 	attempt func(uintptr) bool
@@ -69,6 +71,7 @@ func (r *receiveState) grow(more int) {
 		r.msgs[i].hdr.Name = &r.names[i][0]
 		r.msgs[i].hdr.Iov = &r.iovs[i]
 		r.msgs[i].hdr.SetIovlen(1)
+		r.msgs[i].hdr.Control = (*byte)(unsafe.Pointer(&r.sizes[i]))
 	}
 }
 
@@ -79,11 +82,6 @@ func (c *udpConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 	defer c.woken.Store(false)
 	if wait <= 0 {
 		return c.receive(into)
-	}
-	if c.recv.busy {
-		if n, err := c.receive(into); n > 0 || err != nil {
-			return n, err
-		}
 	}
 	return c.sleep(into, wait)
 }
@@ -149,12 +147,22 @@ func (c *udpConn) receive(into []Datagram) (int, error) {
 		return 0, c.errClosed("receive")
 	}
 	r := &c.recv
-	want := min(len(into), len(r.buffers))
-	if want == 0 {
-		return 0, nil
+	if len(r.unread) == 0 && len(into) > 0 {
+		if err := c.fill(min(len(into), len(r.buffers))); err != nil {
+			return 0, err
+		}
 	}
+	n := copy(into, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
+}
+
+// fill receives into so many buffers at most.
+func (c *udpConn) fill(want int) error {
+	r := &c.recv
 	for i := range want {
 		r.msgs[i].hdr.Namelen = uint32(len(r.names[i]))
+		r.msgs[i].hdr.SetControllen(int(unsafe.Sizeof(r.sizes[i])))
 	}
 	c.counters.recvCalls.Add(1)
 	// The call does not block, so the scheduler need not know about it. With Syscall6, the
@@ -163,20 +171,24 @@ func (c *udpConn) receive(into []Datagram) (int, error) {
 	got, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(c.fd), uintptr(unsafe.Pointer(&r.msgs)),
 		uintptr(want), unix.MSG_DONTWAIT, 0, 0)
 	if errno != 0 {
-		r.busy = false
-		return 0, c.recvError(errno)
+		return c.recvError(errno)
 	}
-	r.busy = got > 1
-	for i := range into[:got] {
-		n := int(r.msgs[i].n)
-		into[i] = Datagram{Addr: r.names[i].get(), Data: r.buffers[i][:n:n]}
+	r.arrived = r.arrived[:0]
+	for i := range int(got) {
+		n, first := int(r.msgs[i].n), len(r.arrived)
+		r.arrived = appendPackets(r.arrived, Datagram{Addr: r.names[i].get(), Data: r.buffers[i][:n:n]}, &r.sizes[i])
+		r.sizes[i] = joinedMessage{}
+		if r.joining.count(r.arrived[first:]) {
+			r.joining.apply(c.fd)
+		}
 	}
 	if int(got) == len(r.buffers) {
 		r.grow(len(r.buffers))
 	}
-	c.counters.countReceived(into[:got])
-	c.silent.note(into[:got])
-	return int(got), nil
+	r.unread = r.arrived
+	c.counters.countReceived(r.arrived)
+	c.silent.note(r.arrived)
+	return nil
 }
 
 // recvError returns nil for errors that mean that no datagram has arrived: signals, and ICMP

@@ -13,6 +13,7 @@ type sendState struct {
 	msgs  [sendBatch]mmsghdr
 	iovs  [sendBatch]unix.Iovec
 	names [sendBatch]sockaddr
+	sizes [sendBatch]segmentMessage
 	v6    bool
 }
 
@@ -45,7 +46,11 @@ func (c *udpConn) Send(batch []Datagram) error {
 		if err == nil {
 			continue
 		}
-		batch = batch[1:] // the failed one
+		failed := &batch[0]
+		if batch = batch[1:]; failed.segment > 0 {
+			c.sendApart(failed)
+			continue
+		}
 		c.counters.sendDrops.Add(1)
 		if first == nil && !dropped(err) {
 			first = fmt.Errorf("send on udp %v: %w", c.local, err)
@@ -94,6 +99,12 @@ func (c *udpConn) prepare(batch []Datagram) (int, error) {
 			s.iovs[i].Base = &d.Data[0]
 		}
 		s.iovs[i].SetLen(len(d.Data))
+		var control []byte
+		if d.segment > 0 {
+			control = s.sizes[i].set(d.segment)
+		}
+		s.msgs[i].hdr.Control = unsafe.SliceData(control)
+		s.msgs[i].hdr.SetControllen(len(control))
 	}
 	return len(batch), nil
 }
@@ -102,7 +113,7 @@ func (c *udpConn) prepare(batch []Datagram) (int, error) {
 func (c *udpConn) transmit(n int) (int, unix.Errno) {
 	s := &c.send
 	c.counters.sendCalls.Add(1)
-	if n > 1 {
+	if n > 1 || s.msgs[0].hdr.Control != nil {
 		sent, _, errno := unix.RawSyscall6(unix.SYS_SENDMMSG, uintptr(c.fd), uintptr(unsafe.Pointer(&s.msgs)),
 			uintptr(n), unix.MSG_DONTWAIT, 0, 0)
 		return int(sent), errno

@@ -340,15 +340,17 @@ func (r *Replica) updateOffload() {
 }
 
 // broadcast reports whether one datagram can carry a frame to all followers, and where to send it.
-// The kernel copies no frame that travels by TCP or in pieces, even if it fits the MTU.
+// The kernel copies no frame that travels by TCP or in single pieces, even if it fits the MTU.
 func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 	o := &r.offload
 	if f.Kind != wire.KindAccept {
 		return via, false // unicasts keep the entries of the neighbour table valid
 	}
-	if size := r.acceptSize(len(f.Body)); o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View && r.arrivesWhole(size) {
-		via, ok = o.kernel.Broadcast(size)
-		via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
+	if o.leads && o.offered.Has(OffloadBroadcast) && f.View == o.term.View {
+		if size, same := r.commonPackets(r.acceptSize(len(f.Body))); same {
+			via, ok = o.kernel.Broadcast(size)
+			via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
+		}
 	}
 	if ok {
 		o.stats.Broadcasts++

@@ -47,6 +47,23 @@ func (r *Replica) arrivesWhole(bytes int) bool {
 	return bytes <= pathmtu.Floor || bytes <= r.pathBytes(bytes)
 }
 
+// commonPackets reports whether a datagram leaves for all other members in the same form: as one
+// packet, or as one train. size bounds its packets.
+func (r *Replica) commonPackets(bytes int) (size int, same bool) {
+	if r.arrivesWhole(bytes) {
+		return bytes, true
+	}
+	paths, same := r.conn.(interface {
+		transport.PathFinder
+		transport.TrainFinder
+	})
+	size = r.pathBytes(0)
+	for _, member := range r.others {
+		same = same && paths.Trains(member) && paths.PathTo(member, 0).Bytes == size
+	}
+	return size, same && bytes <= pathmtu.MaxTrain
+}
+
 // pathBytes returns the size of the largest datagram that reaches all other members whole. sending
 // is as in [transport.PathFinder].
 func (r *Replica) pathBytes(sending int) int {

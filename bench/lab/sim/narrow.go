@@ -89,6 +89,12 @@ func (l *narrowLinks) equip(at *port, client bool, awake func() bool) {
 			l.n.send(at, to, clone(datagram))
 			return true
 		},
+		SendTrain: func(to wire.Addr, train []byte, each int) bool {
+			for probe := range slices.Chunk(train, each) {
+				l.n.send(at, to, clone(probe))
+			}
+			return true
+		},
 		Changed: func(wire.Addr, pathmtu.Path) { l.situations[narrowFound]++ },
 	})
 	at.prober, at.receive = p, func(d transport.Datagram) {
@@ -155,4 +161,9 @@ func (s sender) PathTo(node wire.Addr, bytes int) transport.Path {
 	}
 	defer p.setAlarm()
 	return transport.Path(p.paths.To(s.n.w.now, node, bytes))
+}
+
+// Trains implements [transport.TrainFinder]. Each packet of a train has a fate of its own.
+func (s sender) Trains(to wire.Addr) bool {
+	return s.from.prober != nil && s.from.prober.paths.Trains(s.n.w.now, to)
 }

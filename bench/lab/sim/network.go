@@ -54,18 +54,17 @@ func (s sender) Send(batch []transport.Datagram) error {
 		if s.n.tap != nil {
 			s.n.tap(s.from, batch[i].Addr, batch[i].Data)
 		}
-		if s.from.prober != nil && s.from.prober.cut(&batch[i]) {
-			continue
-		}
+		receivers, data := []wire.Addr{batch[i].Addr}, batch[i].Data
 		if s.from.egress != nil {
-			if to, frame := s.from.egress(batch[i].Data); len(to) > 0 {
-				for _, addr := range to {
-					s.n.send(s.from, addr, clone(frame))
-				}
-				continue
+			if to, frame := s.from.egress(data); len(to) > 0 {
+				receivers, data = to, frame
 			}
 		}
-		s.n.send(s.from, batch[i].Addr, clone(batch[i].Data))
+		for _, to := range receivers {
+			if s.from.prober == nil || !s.from.prober.cut(&transport.Datagram{Addr: to, Data: data}) {
+				s.n.send(s.from, to, clone(data))
+			}
+		}
 	}
 	return nil
 }

@@ -34,6 +34,8 @@ type Config struct {
 	// Send sends a probe, or the answer to one, and forbids IP fragments. It reports false if the
 	// datagram is too large for this host's route.
 	Send func(to wire.Addr, datagram []byte) (fits bool)
+	// SendTrain, if set, sends probes of a size in one call. It reports false if that is refused.
+	SendTrain func(to wire.Addr, train []byte, each int) (sent bool)
 	// Changed, if set, is called when a path turns out to be narrow, has another size while it is,
 	// or no longer is.
 	Changed func(to wire.Addr, now Path)
@@ -121,6 +123,17 @@ func (ps *Paths) Fit(now wire.Time, to wire.Addr, kind wire.Kind, bytes int) int
 	return ps.use(now, to, bytes, ps.cfg.Client || kind.ToClient()).Bytes
 }
 
+// Narrowest returns the smallest size of the settled paths that were used lately.
+func (ps *Paths) Narrowest() int {
+	least := ps.cfg.Max
+	for _, p := range ps.recent {
+		if p.Settled {
+			least = min(least, p.Bytes)
+		}
+	}
+	return least
+}
+
 // Ours reports whether a datagram is for [Paths.Receive].
 func Ours(datagram []byte) bool {
 	k := wire.KindOf(datagram)
@@ -140,6 +153,8 @@ func (ps *Paths) Receive(now wire.Time, from wire.Addr, datagram []byte) (joined
 	case f.Kind == wire.KindPathReply:
 		if p := ps.find(from); p != nil && p.probe.size != 0 && p.probe.number == f.Op {
 			ps.answered(now, p, int(f.View), f.Chosen)
+		} else if p != nil {
+			p.trains.answered(f.Op)
 		}
 	}
 	return nil
@@ -175,7 +190,11 @@ var padding [wire.MaxBody]byte
 
 // send sends a header, padded to a size.
 func (ps *Paths) send(to wire.Addr, h wire.Header, size int) (fits bool) {
-	f := wire.Frame{Header: h, Body: padding[:size-wire.HeaderSize]}
-	ps.scratch = append(f.AppendHeader(ps.scratch[:0]), f.Body...)
+	ps.scratch = appendPadded(ps.scratch[:0], h, size)
 	return ps.cfg.Send(to, ps.scratch)
+}
+
+func appendPadded(to []byte, h wire.Header, size int) []byte {
+	f := wire.Frame{Header: h, Body: padding[:size-wire.HeaderSize]}
+	return append(f.AppendHeader(to), f.Body...)
 }

@@ -86,7 +86,7 @@ func (m *Machine) state(d Device, t Target) Finding {
 	return f
 }
 
-// mtu checks the MTU. Log entries that do not fit one packet are not offloaded.
+// mtu checks the MTU. Log entries that do not fit one packet can miss the offloads.
 func (m *Machine) mtu(d Device, t Target) Finding {
 	f := ok("mtu", "%d", d.MTU)
 	headers, most := frameBytes, bpf.MaxBody

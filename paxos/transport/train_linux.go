@@ -1,0 +1,92 @@
+package transport
+
+import (
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// segmentMessage is the control message UDP_SEGMENT. It has the size of a train's packets.
+type segmentMessage struct {
+	unix.Cmsghdr
+	size uint16
+}
+
+// set fills in the message, and returns its bytes.
+func (m *segmentMessage) set(size int) []byte {
+	m.Level, m.Type, m.size = unix.SOL_UDP, unix.UDP_SEGMENT, uint16(size)
+	m.SetLen(unix.CmsgLen(int(unsafe.Sizeof(m.size))))
+	return unsafe.Slice((*byte)(unsafe.Pointer(m)), unsafe.Sizeof(*m))
+}
+
+func (c *udpConn) sendTrain(to wire.Addr, train []byte, each int) (sent bool) {
+	c.open.RLock()
+	defer c.open.RUnlock()
+	sa, _, err := bindAddr(to)
+	if err != nil || c.closed.Load() || unix.Sendmsg(c.fd, train, new(segmentMessage).set(each), sa, unix.MSG_DONTWAIT) != nil {
+		return false
+	}
+	c.counters.countSent([]Datagram{{Addr: to, Data: train, segment: each}})
+	return true
+}
+
+// sendApart sends the packets of a train that the system has refused.
+func (c *udpConn) sendApart(train *Datagram) {
+	for packet := range slices.Chunk(train.Data, train.segment) {
+		_ = c.sendOne(train.Addr, packet) // it is counted
+	}
+}
+
+// joinedMessage is the control message UDP_GRO. It has the size of the packets in a buffer.
+type joinedMessage struct {
+	unix.Cmsghdr
+	size int32
+}
+
+// appendPackets appends the datagrams in a received buffer. The system joins any packets of one
+// sender that have the same size, whether or not they were sent as a train.
+func appendPackets(to []Datagram, buffer Datagram, m *joinedMessage) []Datagram {
+	if m.Level != unix.SOL_UDP || m.Type != unix.UDP_GRO || m.size <= 0 {
+		return append(to, buffer)
+	}
+	for buffer.Data = range slices.Chunk(buffer.Data, int(m.size)) {
+		to = append(to, buffer)
+	}
+	return to
+}
+
+// joinAfter is by how many packets one kind must outnumber the other before joining changes.
+const joinAfter = 64
+
+// joining decides whether the system may join the packets for a socket (UDP_GRO). That makes trains
+// cheap, and shows them whole to the kernel programs. But it also joins entries of one packet,
+// which the programs then pass up. So it is on while more pieces arrive than such entries.
+type joining struct {
+	on     bool
+	pieces int // less the entries, from 0 to joinAfter
+}
+
+// count counts the packets of one buffer, and reports whether on has changed.
+func (j *joining) count(packets []Datagram) (changed bool) {
+	if kind := wire.KindOf(packets[0].Data); kind == wire.KindPiece {
+		j.pieces = min(j.pieces+len(packets), joinAfter)
+	} else if kind == wire.KindAccept && len(packets) > 1 {
+		j.pieces = max(j.pieces-len(packets), 0)
+	}
+	was := j.on
+	j.on = j.pieces == joinAfter || was && j.pieces > 0
+	return j.on != was
+}
+
+// apply tells the system. Packets that it has joined before may still arrive as one datagram. Whole
+// frames are valid in that form, and pieces are lost.
+func (j *joining) apply(fd int) {
+	on := 0
+	if j.on {
+		on = 1
+	}
+	_ = unix.SetsockoptInt(fd, unix.SOL_UDP, unix.UDP_GRO, on) // without it, packets arrive alone
+}

@@ -1,0 +1,99 @@
+package transport
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Whether the system joins packets, delivers them alone, or refuses trains: each arrives by itself.
+func TestThePacketsOfATrainArriveAsDatagrams(t *testing.T) {
+	for _, how := range []string{"joined", "alone", "refused"} {
+		conn, err := ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		fd := conn.(*udpConn).fd
+		(&joining{on: how == "joined"}).apply(fd)
+		if how == "refused" {
+			_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NO_CHECK, 1)
+		}
+		want := []string{"first", "other", "third", "end", "a longer one"}
+		if err := conn.Send([]Datagram{{Addr: conn.Local(), Data: []byte("firstotherthirdend"), segment: 5}, {Addr: conn.Local(), Data: []byte(want[4])}}); err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for in := make([]Datagram, 1); !slices.Contains(got, want[4]); got = append(got, string(in[0].Data)) {
+			if n, err := conn.Recv(in, time.Minute); n == 0 {
+				t.Fatalf("%s: only %q: %v", how, got, err)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q", how, got)
+		}
+	}
+}
+
+func TestEntriesOfOnePacketAreNotJoinedForLong(t *testing.T) {
+	var j joining
+	for _, step := range []struct {
+		kind    wire.Kind
+		packets int
+		on      bool
+	}{{wire.KindAccept, 1, false}, {wire.KindPiece, 1, true}, {wire.KindAccept, 1, true}, {wire.KindSubmit, 4, true}, {wire.KindAccept, 2, false}} {
+		f := wire.Frame{Header: wire.Header{Kind: step.kind}}
+		for range joinAfter {
+			j.count(slices.Repeat([]Datagram{{Data: f.AppendHeader(nil)}}, step.packets))
+		}
+		if j.on != step.on {
+			t.Errorf("after %+v: %+v", step, j)
+		}
+	}
+}
+
+// trainsTo is a Sender whose trains reach one port. It notes the sizes of datagrams.
+type trainsTo struct {
+	port  uint16
+	sizes []int
+}
+
+func (s *trainsTo) Trains(to wire.Addr) bool { return to.Port() == s.port }
+
+func (s *trainsTo) Send(batch []Datagram) error {
+	s.sizes = nil
+	for _, d := range batch {
+		s.sizes = append(s.sizes, len(d.Data))
+	}
+	return nil
+}
+
+func TestOnlyDestinationsOfTrainsGetLargerDatagrams(t *testing.T) {
+	packets := slices.Repeat([]int{1000}, 20)
+	for _, c := range []struct {
+		port  uint16
+		limit int
+		kind  wire.Kind
+		want  []int
+	}{{1, 0, wire.KindSubmit, []int{16000, 4000}}, {2, 0, wire.KindSubmit, packets}, {1, 1200, wire.KindSubmit, packets}, {1, 0, wire.KindAccept, packets}} {
+		o, conn := NewOutbox(c.limit), &trainsTo{port: c.port}
+		for range 2 {
+			for range 20 {
+				f := wire.Frame{Header: wire.Header{Kind: c.kind}, Body: bytes.Repeat([]byte{1}, 1000-wire.HeaderSize)}
+				if err := o.Put(netip.MustParseAddrPort("192.0.2.1:1"), &f, wire.Key{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_ = o.Flush(conn)
+		}
+		if !slices.Equal(conn.sizes, c.want) {
+			t.Errorf("%+v: got %v", c, conn.sizes)
+		}
+	}
+}
