@@ -18,9 +18,6 @@ const maxBatchWait = 200 * time.Microsecond
 // called again. While fewer calls are queued, it yields the processor, which takes one or two
 // microseconds. It stops when a yield brings no new call, and after maxBatchWait at the latest,
 // because answers and deadlines wait, too. A single caller never waits.
-//
-// The waves of package share do not replace it. They hold back nothing while no call is under way,
-// with few callers or under contention, and never a call that cannot be shared.
 type batcher struct {
 	// expected is the number of callers that were answered and have not called again. It is an
 	// estimate, because some never call again.

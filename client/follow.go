@@ -228,6 +228,13 @@ func (l *loop) resize(bytes int) {
 	}
 }
 
+// fitPackets keeps merged requests of small transactions within one packet of the narrowest path.
+func (l *loop) fitPackets() {
+	if conn, ok := l.conn.(interface{ PacketBytes() int }); ok && l.follower.datagramBytes > 0 {
+		l.coord.SetDatagramBytes(min(l.follower.datagramBytes, conn.PacketBytes()))
+	}
+}
+
 // useLogin sends requests under the present login, if there is one. A later login replaces only the
 // keys: sessions and calls go on.
 func (l *loop) useLogin() {

@@ -223,6 +223,7 @@ func (l *loop) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	if now >= l.probe.lookAt {
 		l.tickProbe(now)
 		l.poll(now)
+		l.fitPackets()
 	}
 	l.flush()
 	if l.end.Load() != nil {
@@ -278,7 +279,7 @@ func (l *loop) now() wire.Time { return wire.Time(time.Since(l.epoch)) }
 
 // sleepTime returns for how long nothing is due.
 func (l *loop) sleepTime(now wire.Time, received bool) time.Duration {
-	if l.queue.await(l.coord.Awaited()) {
+	if l.queue.len() > 0 {
 		return 0
 	}
 	longest := l.idle

@@ -25,11 +25,7 @@ type queue struct {
 	mu       sync.Mutex
 	messages []queued
 	closed   bool
-	// awaited is the number of messages for which the loop wants to be woken, and woken means that
-	// somebody has been told to wake it.
-	awaited int
-	woken   bool
-	notFull chan struct{} // closed when there is space again; nil if nobody waits
+	notFull  chan struct{} // closed when there is space again; nil if nobody waits
 }
 
 // put adds a message. If wake is true, the caller must wake the loop. If the queue is full, put
@@ -49,25 +45,7 @@ func (q *queue) put(m queued) (wake bool, full <-chan struct{}, ok bool) {
 	}
 	q.messages = append(q.messages, m)
 	q.length.Store(int32(len(q.messages)))
-	wake = !q.woken && (len(q.messages) >= q.awaited || !m.joinsWaves())
-	q.woken = q.woken || wake
-	return wake, nil, true
-}
-
-// joinsWaves reports whether the message is a call of a kind that waits for others.
-func (m queued) joinsWaves() bool {
-	k := m.call
-	return !m.cancel && (k.kind == callCommit || k.kind == callRead && k.readOptions.age == 0)
-}
-
-// await lets the loop sleep until n calls are queued, which a wave waits for. It reports whether
-// the loop must take the queue at once.
-func (q *queue) await(n int) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.awaited = min(n, maxQueued)
-	q.woken = q.woken || len(q.messages) >= max(1, q.awaited)
-	return q.woken
+	return len(q.messages) == 1, nil, true
 }
 
 // take returns all messages and empties the queue. It reuses the memory of last, which it returned
@@ -79,7 +57,7 @@ func (q *queue) take(last []queued) []queued {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	messages := q.messages
-	q.messages, q.woken = last[:0], false
+	q.messages = last[:0]
 	q.length.Store(0)
 	q.signalNotFull()
 	return messages

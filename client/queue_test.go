@@ -81,25 +81,3 @@ func TestACancelledCallIsNotReused(t *testing.T) {
 		t.Error("the call is reused")
 	}
 }
-
-// While a wave waits for calls, the last of them wakes the loop. Other messages do so at once.
-func TestQueueWakesTheLoopForAWave(t *testing.T) {
-	read := queued{call: &call{kind: callRead}}
-	for name, urgent := range map[string]queued{
-		"a cancellation":          {call: read.call, cancel: true},
-		"a scan":                  {call: &call{kind: callScan}},
-		"a read after a conflict": {call: &call{kind: callRead, readOptions: readOptions{age: 1}}},
-	} {
-		var q queue
-		wakes := func(m queued) bool { wake, _, _ := q.put(m); return wake }
-		if q.await(3) || wakes(read) || wakes(read) || q.await(3) || !wakes(read) || wakes(read) {
-			t.Error("the loop is not woken by the third call alone")
-		}
-		if q.take(nil); wakes(read) || !wakes(urgent) || !q.await(3) {
-			t.Errorf("%s does not wake the loop", name)
-		}
-		if q.take(nil); wakes(read) || !q.await(0) {
-			t.Error("a call stays in the queue after the wave has left")
-		}
-	}
-}

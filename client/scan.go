@@ -45,6 +45,8 @@ type Pair struct {
 // Scan fetches the keys in pages while the loop runs. The commit validates the part of the range
 // that the loop has reached. If another transaction adds, changes or deletes a key there, the
 // result is a conflict. [Client.Update] and [Client.View] protect the range in their next run.
+//
+// The values of a page share their memory. To keep a few of many for long, copy them.
 func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		if err := t.scan(ctx, &opts, nil, yield); err != nil {

@@ -21,7 +21,6 @@ const (
 	sharedRead    = "read that shared a request"
 	sharedSkipped = "shared read with a key that the leader skipped"
 	sharedOverdue = "shared read that was given up"
-	sharedHeld    = "call that waited for a wave"
 	mergedCommit  = "commit merged with others"
 	mergedAcross  = "commit over several shards merged with others"
 	mergedSum     = "addition merged with others"
@@ -183,7 +182,7 @@ func (p *process) countShared() {
 	}
 	for name, n := range map[string]uint64{
 		sharedRead: now.Reads - was.Reads, sharedSkipped: now.Skipped - was.Skipped, sharedOverdue: now.Overdue - was.Overdue,
-		sharedHeld: now.Held - was.Held, mergedCommit: now.Commits - was.Commits, mergedResent: now.Resent - was.Resent,
+		mergedCommit: now.Commits - was.Commits, mergedResent: now.Resent - was.Resent,
 		mergedLeft: now.Left - was.Left,
 	} {
 		if n > 0 {

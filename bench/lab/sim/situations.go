@@ -51,7 +51,7 @@ func Situations(loss bool) (all []Situation) {
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		turnUsed, turnResent, turnHeld, turnDied,
 		readOnlyOneRound, readOnlyValidated, scanOneRound,
-		sharedRead, sharedSkipped, sharedOverdue, sharedHeld, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
+		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,

@@ -3,12 +3,16 @@
 package kernels
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -49,6 +53,7 @@ func (s scene) card(t *testing.T) {
 	c := &cluster{t: t, guest: s.guest, device: "eth1", mode: nativeXDP}
 	c.start(s.program, ipv4, 3)
 	c.usesAllOffloads()
+	c.carriesCrowds()
 }
 
 // The node has its address on a VLAN. The switch drops frames without its tag.
@@ -75,6 +80,7 @@ func (s scene) bond(t *testing.T) {
 	c := &cluster{t: t, guest: s.guest, device: "bond0", mode: s.tcMode()}
 	c.start(s.program, ipv4, 5)
 	c.usesAllOffloads()
+	c.carriesCrowds()
 
 	t.Log("the active card fails")
 	s.sh(t, "ip link set $(cat /sys/class/net/bond0/bonding/active_slave) down")
@@ -122,6 +128,30 @@ func (c *cluster) usesAllOffloads() {
 	c.t.Helper()
 	c.acknowledges()
 	c.leads()
+}
+
+// carriesCrowds checks that the guest sends and receives trains, and that its kernel acknowledges
+// the small puts of many callers afterwards.
+func (c *cluster) carriesCrowds() {
+	put := func(size int) error {
+		ctx, cancel := context.WithTimeout(c.t.Context(), attempt)
+		defer cancel()
+		var callers errgroup.Group
+		for i := range 128 {
+			callers.Go(func() error { return c.db.Put(ctx, fmt.Sprint("crowd", i), make([]byte, size)) })
+		}
+		return callers.Wait()
+	}
+	await(c.t, "large values are committed", func() error { return put(3000) })
+	await(c.t, "the guest's kernel acknowledges nine in ten small commands", func() error {
+		before := c.replica(n3, followed).Offload
+		err := errors.Join(put(100), put(100), put(100))
+		after := c.replica(n3, followed).Offload
+		if kernel, process := after.KernelCommands-before.KernelCommands, after.ProcessCommands-before.ProcessCommands; kernel <= 9*process {
+			return fmt.Errorf("%d in the kernel, and %d in the process", kernel, process)
+		}
+		return err
+	})
 }
 
 // respectsIPsec gives the running leader a policy towards n2 alone, which is the state while IPsec

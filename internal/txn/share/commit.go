@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Merged transactions. The commits of a wave that have the same participants become one
+// Merged transactions. The commits of a turn that have the same participants become one
 // transaction, whose parts they are. All their callers wait during the whole commit, and no two
 // have a key in common. So every order among them is serial, and fits real time.
 //
@@ -19,8 +19,8 @@ import (
 const (
 	// maxMergedEntries bounds the reads and writes of a transaction that is merged.
 	maxMergedEntries = 32
-	// maxMergedBytes bounds a request however large datagrams are. More would save little, and one
-	// conflict would cost many.
+	// maxMergedBytes bounds a request of small transactions however large datagrams are. More would
+	// save little, and one conflict would cost many.
 	maxMergedBytes = 4 << 10
 	// These are what the encoding adds to a key that is read, without its position, to one that is
 	// written, to an expiry, to a request in its log entry, and to that for each participant.
@@ -31,7 +31,7 @@ const (
 	credentialOverhead          = 9
 )
 
-// merger is the memory for merging the commits of a wave.
+// merger is the memory for merging the commits of a turn.
 type merger struct {
 	open []*batch
 	// used has the hashes of the keys in open, with their calls. A collision only makes a
@@ -46,7 +46,7 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 	k.commits, k.work = true, work
 	if c.mergeable(k) && !c.load.contended() {
 		if c.MayMerge(now, k.groups, &k.work) {
-			c.enqueue(now, &c.commits, k)
+			c.enqueue(&c.commits, k)
 			return
 		}
 		k.sent = now
@@ -92,7 +92,7 @@ func (c *Coordinator) mergeable(k *call) bool {
 		}
 		add(x.Key, size)
 	}
-	return owned && 3*slices.Max(k.bytes) <= 2*c.requestRoom(len(k.groups))
+	return owned && 3*slices.Max(k.bytes) <= 2*c.requestRoom(k)
 }
 
 // uintBytes returns the size of an encoded number.
@@ -109,20 +109,24 @@ func (k *call) writes(key []byte) bool {
 	return slices.ContainsFunc(k.work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, key) })
 }
 
-// requestRoom returns the bytes of work that a merged transaction may have at each participant. Its
-// log entry must fit into a datagram, so that the kernels of followers can store it.
-func (c *Coordinator) requestRoom(participants int) int {
-	room := min(c.datagramBytes(), maxMergedBytes) - requestOverhead
+// requestRoom returns the bytes of work at each participant for a merged transaction with this one.
+// The log entry of small ones must fit into a packet, so that the kernels of followers store it on
+// every device. Those of which no two fit share a train.
+func (c *Coordinator) requestRoom(k *call) int {
+	overhead := requestOverhead + len(k.groups)*participantOverhead
 	if c.cfg.Credential != 0 {
-		room -= credentialOverhead
+		overhead += credentialOverhead
 	}
-	return room - participants*participantOverhead
+	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room {
+		return room
+	}
+	return trainBytes - overhead
 }
 
 // sendCommits sends the commits in the queue. Those that go alone follow the merged ones, so that
 // they are the ones to lose a common key.
 func (c *Coordinator) sendCommits(now wire.Time) {
-	m, calls, limit := &c.merger, c.commits.calls, c.load.maxParts()
+	m, calls, limit := &c.merger, c.commits, c.load.maxParts()
 	for _, k := range calls {
 		if c.outdated(k) {
 			continue
@@ -144,10 +148,11 @@ func (c *Coordinator) sendCommits(now wire.Time) {
 		clear(m.used)
 	}
 	m.open = m.open[:0]
-	c.commits.clear()
+	clear(calls)
+	c.commits = calls[:0]
 }
 
-// claimKeys reports whether no other transaction of the wave has a key of this one. Otherwise two
+// claimKeys reports whether no other transaction of the turn has a key of this one. Otherwise two
 // increments could be validated against one version.
 func (m *merger) claimKeys(k *call) bool {
 	claim := func(key []byte) bool {
@@ -171,11 +176,14 @@ func (m *merger) claimKeys(k *call) bool {
 	return true
 }
 
-// commitBatch returns a batch of this wave with room for a transaction, and takes the room.
+// commitBatch returns a batch of this turn with room for a transaction, and takes the room.
 func (c *Coordinator) commitBatch(k *call, limit int) *batch {
-	m, room := &c.merger, c.requestRoom(len(k.groups))
+	m, room := &c.merger, c.requestRoom(k)
 	for _, b := range slices.Backward(m.open) {
 		if !slices.Equal(b.groups, k.groups) {
+			continue
+		}
+		if b.room != room {
 			continue
 		}
 		fits := len(b.members) < limit
@@ -192,7 +200,7 @@ func (c *Coordinator) commitBatch(k *call, limit int) *batch {
 	}
 	b := c.pool.getBatch()
 	b.commits, b.groups, b.bytes = true, append(b.groups, k.groups...), append(b.bytes, k.bytes...)
-	m.open = append(m.open, b)
+	b.room, m.open = room, append(m.open, b)
 	return b
 }
 
@@ -293,7 +301,7 @@ func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 	c.load.end(k)
 	k.failed = append(k.failed, done.ID)
 	if named && !own {
-		c.enqueue(c.now, &c.commits, k)
+		c.enqueue(&c.commits, k)
 	} else {
 		c.separate(k)
 	}

@@ -156,7 +156,7 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 		p.put("v", c.key(g, "first"))
 		p.settle()
 	}
-	p.load.roundTrip, p.commits.roundTrip = roundTrip{}, roundTrip{}
+	p.load.roundTrip, p.load.commitTrip = roundTrip{}, roundTrip{}
 	p.took(false, trip)
 	p.took(true, trip)
 	p.forget()

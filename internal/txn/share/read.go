@@ -21,13 +21,15 @@ const (
 	// valueOverhead is about what an answer adds to each value, and answerOverhead to all of them.
 	valueOverhead  = 24
 	answerOverhead = wire.HeaderSize + 48
+	// maxAnswerBytes leaves room for values that are larger than expected.
+	maxAnswerBytes = txn.MaxSharedBytes * 7 / 8
 	// overdueAfter is by how much the answer to a batch may exceed the round trip.
 	overdueAfter = 10 * wire.Millisecond
 )
 
 // reader is the state of shared reads.
 type reader struct {
-	open []*batch // of the wave that is being sent
+	open []*batch // of this turn
 	sent []*batch // unanswered, in the order in which they are overdue
 	keys [][]byte // memory for a request
 	// valueBytes is the recent size of a value.
@@ -60,25 +62,29 @@ func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, 
 }
 
 func (c *Coordinator) addRead(now wire.Time, k *call) {
-	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > c.answerRoom()
+	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > maxAnswerBytes
 	if len(k.keys) == 0 || large || c.load.contended() || !c.owned(k.keys) {
 		c.load.fade()
 		c.load.begin(k)
 		c.sendAlone(now, k)
 		return
 	}
-	c.enqueue(now, &c.reads, k)
+	c.enqueue(&c.reads, k)
 }
 
-// answerRoom returns the bytes of values that an answer to a batch should have at most.
-func (c *Coordinator) answerRoom() int {
+// answerRoom returns the bytes of values that an answer to a batch should have at most. A
+// leader that skips no keys is of a version that sends no pieces, either.
+func (c *Coordinator) answerRoom(g wire.GroupID) int {
+	if c.Skips(g) {
+		return maxAnswerBytes
+	}
 	return min(c.datagramBytes(), txn.MaxSharedBytes/2) - answerOverhead
 }
 
 // sendReads sends the reads in the queue. All their requests leave together. So what the
 // coordinator knows about the shards now, it has known before the first request of each read.
 func (c *Coordinator) sendReads(now wire.Time) {
-	r, calls := &c.reader, c.reads.calls
+	r, calls := &c.reader, c.reads
 	// A busy client shares even a single read, to learn whether its keys are contended.
 	single := len(calls) == 1 && !c.busy()
 	for _, k := range calls {
@@ -107,15 +113,16 @@ func (c *Coordinator) sendReads(now wire.Time) {
 		r.keys = r.keys[:0]
 	}
 	r.sent, r.open = append(r.sent, r.open...), r.open[:0]
-	c.reads.clear()
+	clear(calls)
+	c.reads = calls[:0]
 }
 
-// readBatch returns a batch of this wave with room for one more key, and takes the room.
+// readBatch returns a batch of this turn with room for one more key, and takes the room.
 func (c *Coordinator) readBatch(g wire.GroupID, linearizable bool, bytes int) *batch {
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {
 		return b.groups[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
-			b.bytes[0]+bytes <= c.answerRoom()
+			b.bytes[0]+bytes <= c.answerRoom(g)
 	})
 	if i < 0 {
 		b := c.pool.getBatch()
@@ -175,7 +182,7 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, Values: k.values, Consistent: k.consistent, Cause: done.Cause})
 }
 
-// separateRead lets a read begin again, alone. It will probably wait, so no wave waits for it.
+// separateRead lets a read begin again, alone. It will probably wait, so it no longer counts.
 func (c *Coordinator) separateRead(k *call) {
 	k.leaveBatches()
 	c.load.end(k)

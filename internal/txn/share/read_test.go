@@ -91,13 +91,15 @@ func viewsAreJudgedByTheirOwnKeys() {
 
 // The keys of a view can be in two requests to one shard, and a transaction can come between them.
 func twoAnswersAreTwoMoments() {
-	c, p := start(func(cfg *Config) { cfg.DatagramBytes = answerOverhead + 3*valueOverhead })
+	c, p := start()
 	q, a, b := c.newClient(), c.key(0, "a"), c.key(0, "b")
 	q.put("old", a, b)
 	q.settle()
 	p.read(true, a, b)
 	p.settle()
-	p.read(true, c.key(0, "c"), c.key(0, "d"))
+	for i := range txn.MaxSharedKeys - 1 {
+		p.read(true, c.key(0, i))
+	}
 	view := p.read(true, a, b)
 	p.turn()
 	expect(len(p.flying) == 2, "%d requests", len(p.flying))

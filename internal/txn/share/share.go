@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -13,6 +14,9 @@ import (
 
 // firstBatchToken is the first token of a batch. Those of callers must be lower.
 const firstBatchToken = 1 << 63
+
+// trainBytes is the room for frames in a datagram that travels in pieces.
+const trainBytes = pathmtu.MaxTrain - wire.MaxEncryptionBytes
 
 // Config configures a [Coordinator].
 type Config struct {
@@ -36,8 +40,6 @@ type Stats struct {
 	Resent uint64
 	// Left counts the callers that have left a merged transaction after it was sent.
 	Left uint64
-	// Held counts the calls that have waited for a wave.
-	Held uint64
 }
 
 // Coordinator is a [coordinator.Coordinator] whose reads and commits share requests. They begin in
@@ -51,8 +53,8 @@ type Coordinator struct {
 	calls   map[uint64]*call  // incomplete, by token
 	batches map[uint64]*batch // under way, by token
 	token   uint64            // of the next batch
-	// reads and commits wait for a wave. lone are the calls that will be sent alone.
-	reads, commits queue
+	// reads and commits wait for the end of the turn. lone are the calls that will be sent alone.
+	reads, commits []*call
 	lone           []*call
 	counters       []*counter
 	// due means that a call has arrived, or that one in a queue may be free to go.
@@ -110,7 +112,7 @@ type call struct {
 type state uint8
 
 const (
-	queued  state = iota // for a wave
+	queued  state = iota // until the end of the turn
 	lone                 // it will be sent alone
 	batched              // it is a member of batches that were sent
 	alone                // the coordinator has it under its own token
@@ -126,6 +128,7 @@ type batch struct {
 
 	groups []wire.GroupID // one, if it is a read
 	bytes  []int          // of its request at each group, or of the answer to a read
+	room   int            // the bound on each of those, if it commits
 
 	commits      bool
 	linearizable bool
@@ -177,6 +180,12 @@ func (c *Coordinator) newCall(now wire.Time, token uint64) *call {
 	k := c.pool.getCall()
 	k.token, k.layout, c.calls[token] = token, c.Layout(), k
 	return k
+}
+
+// enqueue lets a call wait for the others of its turn.
+func (c *Coordinator) enqueue(queue *[]*call, k *call) {
+	k.state, c.due = queued, true
+	*queue = append(*queue, k)
 }
 
 // join makes a call a member of a batch that was not sent yet.
@@ -248,18 +257,19 @@ func (k *call) class() coordinator.Class {
 	return coordinator.ClassRead
 }
 
-// Tick sends the calls whose time has come, and does what [coordinator.Coordinator.Tick] does. It
+// Tick sends the calls that have arrived, and does what [coordinator.Coordinator.Tick] does. It
 // must follow the messages and calls of each turn.
 func (c *Coordinator) Tick(now wire.Time) {
 	c.now = now
 	c.load.advance(now)
 	c.separateOverdue(now)
-	c.sendWaves(now)
+	callers := c.callers()
+	c.sendReads(now)
+	c.sendCommits(now)
 	c.sendLone(now)
 	c.sendCounters(now)
 	c.due = false
-	c.SetCallers(c.callers())
-	c.SetCommitDelay(now, c.commitDelay())
+	c.SetCallers(callers)
 	c.Coordinator.Tick(now)
 }
 
@@ -269,19 +279,8 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 		return c.now, true
 	}
 	due, ok := c.Coordinator.NextDeadline()
-	sooner := func(t wire.Time) {
-		if !ok || t < due {
-			due, ok = t, true
-		}
-	}
-	if len(c.reads.calls) > 0 {
-		sooner(c.reads.until)
-	}
-	if len(c.commits.calls) > 0 {
-		sooner(c.commits.until)
-	}
-	if len(c.reader.sent) > 0 {
-		sooner(c.overdueAt(c.reader.sent[0]))
+	if sent := c.reader.sent; len(sent) > 0 && (!ok || c.overdueAt(sent[0]) < due) {
+		return c.overdueAt(sent[0]), true
 	}
 	return due, ok
 }
@@ -317,9 +316,9 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		done.Cause = c.CauseOfRead(k.counter.token)
 		done.Group = done.Cause.Group
 	case k.commits:
-		c.commits.calls = slices.DeleteFunc(c.commits.calls, is)
+		c.commits = slices.DeleteFunc(c.commits, is)
 	default:
-		c.reads.calls = slices.DeleteFunc(c.reads.calls, is)
+		c.reads = slices.DeleteFunc(c.reads, is)
 	}
 	c.complete(k, &done)
 }
@@ -339,9 +338,6 @@ func (c *Coordinator) Ready() coordinator.Ready {
 	r := c.Coordinator.Ready()
 	for i := range r.Done {
 		c.distribute(&r.Done[i])
-	}
-	if len(c.out.done) > 0 && (c.readsAreDue(c.now) || c.commitsAreDue(c.now)) {
-		c.due = true
 	}
 	for _, k := range c.last.calls {
 		c.pool.putCall(k)

@@ -116,8 +116,6 @@ type Coordinator struct {
 	across acrossShards
 	// delaying are the groups with delayed Commits, in the order of their deadlines.
 	delaying []*group
-	// commitDelay is that of [Coordinator.SetCommitDelay].
-	commitDelay wire.Duration
 	// ownersCallers is that of [Coordinator.SetCallers].
 	ownersCallers int
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.

@@ -15,10 +15,9 @@ import (
 //
 //   - the leader reports that a request waits for the transaction,
 //   - this client reads a key that the transaction writes, or
-//   - no caller is left and none is expected, because the program may end then.
+//   - no caller is left, because the program may end then.
 
-// maxCommitDelay bounds how long a Commit waits for a later request, unless the owner of the
-// coordinator sets a longer time.
+// maxCommitDelay bounds how long a Commit waits for a later request.
 const maxCommitDelay = 300 * wire.Microsecond
 
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
@@ -34,10 +33,7 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 		p := &t.participants[i]
 		g := p.group
 		if len(g.delayed) == 0 {
-			g.delayedUntil = now.Add(max(maxCommitDelay, c.commitDelay))
-			if n := len(c.delaying); n > 0 { // the delay may have become shorter
-				g.delayedUntil = max(g.delayedUntil, c.delaying[n-1].delayedUntil)
-			}
+			g.delayedUntil = now.Add(maxCommitDelay)
 			c.delaying = append(c.delaying, g)
 		}
 		g.delayed = append(g.delayed, p)

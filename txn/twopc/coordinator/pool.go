@@ -16,7 +16,7 @@ const (
 	maxPooled = 1024
 	// maxPooledBody bounds the buffer that a request keeps for its body. newBody is the size of a
 	// new one, which suffices for most requests.
-	maxPooledBody = 4 << 10
+	maxPooledBody = 16 << 10
 	newBody       = 256
 )
 

@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"bytes"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -42,7 +44,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 
 func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	var r txn.ScanReply
-	if txn.ScanReplyBody.Decode(body, &r) != nil {
+	if txn.ScanReplyBody.DecodeShared(bytes.Clone(body), &r) != nil { // one copy for all pairs
 		c.ignore(IgnoredMalformed)
 		return
 	}

@@ -100,18 +100,16 @@ func (c *Coordinator) countMerged(t *transaction, parts int) {
 }
 
 // SetCallers says how many callers the owner has had lately. The operations under way do not show
-// that, because one stands for many calls, and calls wait for each other.
+// that, because one stands for many calls.
 func (c *Coordinator) SetCallers(n int) { c.ownersCallers = n }
 
 // underway returns the number of commits that are usually under way at once.
 func (c *Coordinator) underway() int { return max(c.callers(), c.ownersCallers) }
 
-// SetCommitDelay says that the owner expects more transactions within some time, even if no caller
-// waits now. Commits wait so long for them. 0 ends this.
-func (c *Coordinator) SetCommitDelay(now wire.Time, d wire.Duration) {
-	c.commitDelay = d
-	c.sendDue(now)
-}
+// SetCommitDelay has no effect.
+//
+// Deprecated: a Commit waits for a later request only while callers wait, and for a fixed time.
+func (*Coordinator) SetCommitDelay(wire.Time, wire.Duration) {}
 
 // expectsMore reports whether a later request may take delayed Commits along.
-func (c *Coordinator) expectsMore() bool { return c.callers() > 0 || c.commitDelay > 0 }
+func (c *Coordinator) expectsMore() bool { return c.callers() > 0 }

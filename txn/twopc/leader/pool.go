@@ -144,10 +144,19 @@ func (p *batchPool) put(b *readBatch) {
 // arena is a buffer from which the bodies of replies are cut.
 //
 // Invariant: no body since the last reset uses the capacity of free.
-type arena struct{ buffer, free []byte }
+type arena struct {
+	buffer, free []byte
+	large        [][]byte // from wire.GetBuffer
+}
 
 // reset frees the memory of all bodies.
-func (a *arena) reset() { a.free = a.buffer[:0] }
+func (a *arena) reset() {
+	for _, buffer := range a.large {
+		wire.PutBuffer(buffer)
+	}
+	clear(a.large)
+	a.free, a.large = a.buffer[:0], a.large[:0]
+}
 
 // append returns what write appends to an empty slice. It does not change before the next reset.
 func (a *arena) append(write func([]byte) []byte) []byte {
@@ -166,7 +175,9 @@ func (a *arena) append(write func([]byte) []byte) []byte {
 // own.
 func (a *arena) appendSized(bytes int, write func([]byte) []byte) []byte {
 	if bytes > max(cap(a.buffer), arenaBytes)/8 {
-		return write(nil)
+		buffer := wire.GetBuffer(bytes + bytes/8)
+		a.large = append(a.large, buffer)
+		return write(buffer)
 	}
 	return a.append(write)
 }

@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"slices"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
@@ -12,6 +14,8 @@ const (
 	// the encoding adds to a pair.
 	pageBytes = txn.MaxBoundBytes + 64
 	pairBytes = 16
+	// usualPairs bounds the pairs for which a page has room from its beginning.
+	usualPairs = 128
 )
 
 func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
@@ -50,7 +54,7 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 	}
 	l.keepLast(0)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
-	l.reply(r.from, wire.KindScanReply, txn.ScanReplyBody.Append(make([]byte, 0, size+pageBytes-txn.MaxBoundBytes+len(page.Next)), &page))
+	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))
 }
 
 // page returns what the store holds of a range, up to the first key that a prepared transaction
@@ -98,6 +102,9 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 	}
 	visits, room := 0, txn.MaxPageBytes-pageBytes
 	hidden := l.hiddenFrom(s)
+	if !s.CountOnly {
+		page.Pairs = slices.Grow(page.Pairs, min(int(s.Limit), usualPairs))
+	}
 	for key, v := range l.state.Store().Walk(start, end, time, s.Reverse) {
 		if hidden.HasKey(key) {
 			v = mvcc.Version{Deleted: true}

@@ -6,23 +6,12 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Waves. While calls are under way, new ones of a busy client wait for each other, because the
-// callers that are about to be answered will probably call again. Only delays change, and the
-// protocol tolerates every delay.
-//
-// Nothing waits if nothing is under way, if there are few callers, or under contention, where a
-// transaction that waits keeps others waiting. No call waits for longer than the round trip of
-// its kind, so its time doubles at most.
+// The load of a client: its callers, round trips and conflicts. They decide whether sharing pays,
+// and whether early decisions do.
 
 const (
-	// busyCallers is the number of callers from which on calls wait.
+	// busyCallers is the number of callers from which on a client is busy.
 	busyCallers = 8
-	// Reads leave when readsPercent of the callers are in the queues, and commits when
-	// commitsPercent want to commit.
-	readsPercent, commitsPercent = 50, 75
-	// maxWait bounds the wait where the round trip is long because of the distance. Processors are
-	// not scarce then.
-	maxWait = 5 * wire.Millisecond
 	// congestedFactor is how many times slower than the fastest one commits are in a congestion.
 	// Distance alone makes a commit through the log at most three times as slow as an early one.
 	congestedFactor = 3
@@ -31,15 +20,6 @@ const (
 	// defaultMaxConflicts is the default of [Config.MaxConflicts].
 	defaultMaxConflicts = 0.05
 )
-
-// queue has the calls that wait for a wave.
-type queue struct {
-	calls []*call
-	until wire.Time // when the first of them has waited long enough
-	held  int       // calls that a Tick has left here
-	// roundTrip is that of the calls of this kind.
-	roundTrip roundTrip
-}
 
 // roundTrip estimates how long the answer to a request takes.
 type roundTrip struct {
@@ -59,17 +39,9 @@ func (r *roundTrip) add(d wire.Duration) {
 	r.Add(d)
 }
 
-// wait returns for how long a call may wait.
-func (q *queue) wait() wire.Duration { return min(q.roundTrip.Smoothed(), maxWait) }
-
-func (q *queue) clear() {
-	clear(q.calls)
-	q.calls, q.held = q.calls[:0], 0
-}
-
 // load measures how busy the client is. Time is cut into periods of two round trips. A call counts
 // as under way in the period in which it is sent, and in the next one. After that it is slow: it
-// waits for a lock or for a shard that is down, and nobody waits for it.
+// waits for a lock or for a shard that is down.
 type load struct {
 	period uint64
 	endsAt wire.Time
@@ -77,9 +49,10 @@ type load struct {
 	// number of calls that were under way or in a queue at once.
 	underway, callers [2]int
 
-	roundTrip roundTrip // of all calls
-	conflicts conflictRate
-	skips     skipRate
+	roundTrip  roundTrip // of all calls
+	commitTrip roundTrip // of commits
+	conflicts  conflictRate
+	skips      skipRate
 	// maxConflicts is that of the Config.
 	maxConflicts float64
 }
@@ -162,16 +135,14 @@ func (l *load) active() int { return l.underway[0] + l.underway[1] }
 func (c *Coordinator) took(commits bool, d wire.Duration) {
 	c.load.roundTrip.add(d)
 	if commits {
-		c.commits.roundTrip.add(d)
-	} else {
-		c.reads.roundTrip.add(d)
+		c.load.commitTrip.add(d)
 	}
 }
 
 // callers returns the recent number of callers.
 func (c *Coordinator) callers() int {
 	l := &c.load
-	l.callers[0] = max(l.callers[0], l.active()+len(c.reads.calls)+len(c.commits.calls))
+	l.callers[0] = max(l.callers[0], l.active()+len(c.reads)+len(c.commits))
 	return max(l.callers[0], l.callers[1])
 }
 
@@ -181,7 +152,7 @@ func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load
 // the client does not try early decisions. They shorten only the way, and they lengthen the queues,
 // because they take more messages and are not merged.
 func (c *Coordinator) congested() bool {
-	r := &c.commits.roundTrip
+	r := &c.load.commitTrip
 	return c.callers() > 1 && r.Smoothed() > congestedFactor*r.fastest
 }
 
@@ -190,78 +161,4 @@ func (c *Coordinator) congested() bool {
 func (c *Coordinator) Busy(now wire.Time) bool {
 	c.load.advance(now)
 	return c.busy()
-}
-
-// enqueue lets a call wait for the next wave.
-func (c *Coordinator) enqueue(now wire.Time, q *queue, k *call) {
-	if len(q.calls) == 0 {
-		if c.reads.held+c.commits.held > 0 { // the owner may have kept it back, see Awaited
-			now = c.now
-		}
-		q.until = now.Add(q.wait())
-	}
-	k.state, c.due = queued, true
-	q.calls = append(q.calls, k)
-}
-
-// missing returns how many more calls the calls in a queue wait for, if percent of the callers are
-// wanted and have are there.
-func (c *Coordinator) missing(now wire.Time, q *queue, have, percent int) int {
-	if c.load.active() == 0 || !c.busy() || len(q.calls) > 0 && now >= q.until {
-		return 0
-	}
-	return max(0, (c.callers()*percent+99)/100-have)
-}
-
-func (c *Coordinator) missingReads(now wire.Time) int {
-	return c.missing(now, &c.reads, len(c.reads.calls)+len(c.commits.calls), readsPercent)
-}
-
-func (c *Coordinator) missingCommits(now wire.Time) int {
-	return c.missing(now, &c.commits, len(c.commits.calls), commitsPercent)
-}
-
-func (c *Coordinator) readsAreDue(now wire.Time) bool {
-	return len(c.reads.calls) > 0 && c.missingReads(now) == 0
-}
-
-func (c *Coordinator) commitsAreDue(now wire.Time) bool {
-	return len(c.commits.calls) > 0 && c.missingCommits(now) == 0
-}
-
-// Awaited returns how many more calls must arrive before the waiting ones leave, at least, or 0 if
-// none waits. Until then, and until [Coordinator.NextDeadline], the owner may keep reads and
-// commits back.
-func (c *Coordinator) Awaited() int {
-	switch {
-	case len(c.reads.calls) > 0:
-		return c.missingReads(c.now)
-	case len(c.commits.calls) > 0:
-		return min(max(1, c.missingReads(c.now)), c.missingCommits(c.now))
-	}
-	return 0
-}
-
-// sendWaves sends the queues that have waited enough. Commits wait for reads that leave now,
-// because the callers of those will commit soon.
-func (c *Coordinator) sendWaves(now wire.Time) {
-	if c.readsAreDue(now) {
-		c.sendReads(now)
-	}
-	if c.commitsAreDue(now) {
-		c.sendCommits(now)
-	}
-	for _, q := range [...]*queue{&c.reads, &c.commits} {
-		c.stats.Held += uint64(max(0, len(q.calls)-q.held))
-		q.held = len(q.calls)
-	}
-}
-
-// commitDelay returns for how long a Commit may wait for the next Prepare to its shard, which comes
-// after a wave of reads.
-func (c *Coordinator) commitDelay() wire.Duration {
-	if !c.busy() {
-		return 0
-	}
-	return min(2*c.load.roundTrip.Smoothed(), maxWait)
 }

@@ -3,7 +3,6 @@ package share
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
 	"github.com/anodekv/anode/txn/watch"
 )
 
@@ -16,31 +15,10 @@ func (p *client) reading(n int) {
 	p.forget()
 }
 
-// While calls are under way, reads wait for half of the callers, and commits for 75 %.
-func callsWaitForEachOther() {
-	c, p := start()
+// A read and a commit each leave in their own turn, however many calls are under way.
+func callsLeaveInTheirTurn() {
+	_, p := start()
 	p.reading(20)
-	p.settle()
-	p.reading(1)
-	for i := range 10 {
-		p.expectSent(0, wire.KindRead)
-		p.read(true, c.key(0, i))
-		p.turn()
-		expect(p.Awaited() == 9-i, "%d calls are awaited after %d", p.Awaited(), i+1)
-	}
-	p.expectSent(1, wire.KindRead)
-	p.deliver(to(0))
-	for i := range 15 {
-		p.expectSent(0, wire.KindSubmit)
-		p.put("v", c.key(0, i))
-		p.turn()
-	}
-	p.expectSent(1, wire.KindSubmit)
-}
-
-// sendsAtOnce ends the scenario unless a read and a commit each leave in their own turn.
-func (p *client) sendsAtOnce() {
-	p.forget()
 	p.read(true, p.cluster.key(0, "now"))
 	p.turn()
 	p.expectSent(1, wire.KindRead)
@@ -50,27 +28,7 @@ func (p *client) sendsAtOnce() {
 	p.expectSent(1, wire.KindSubmit)
 }
 
-func nothingWaitsIfNothingIsUnderWay() {
-	c, p := start()
-	p.reading(20)
-	p.settle()
-	p.sendsAtOnce()
-
-	p.read(true, c.key(0, "waits"))
-	p.turn()
-	p.expectSent(1, wire.KindRead)
-	p.arrive(0)
-	p.turn()
-	p.expectSent(2, wire.KindRead)
-}
-
-func fewCallersDoNotWait() {
-	_, p := start()
-	p.reading(busyCallers - 2)
-	p.sendsAtOnce()
-}
-
-// As conflicts rise, fewer transactions are merged. Then none are, and nothing waits.
+// As conflicts rise, fewer transactions are merged. Then none are.
 func contentionEndsSharing() {
 	c, p := start()
 	stale := p.updating("stale", c.key(1, "hot"))
@@ -90,8 +48,6 @@ func contentionEndsSharing() {
 	}
 	few, some, many := submits(0), submits(6), submits(20)
 	expect(few == 1 && some > 1 && some <= 6 && many == 12, "12 transactions take %d, %d and %d requests", few, some, many)
-	p.reading(20)
-	p.sendsAtOnce()
 }
 
 // Leaders let the transactions of a hot key take turns, so that there are no conflicts. The skipped
@@ -105,7 +61,7 @@ func skippedKeysShowContention() {
 	}
 	p.settle()
 	p.reading(20)
-	p.sendsAtOnce()
+	expect(len(p.flying) == 20, "20 reads take %d requests under contention", len(p.flying))
 	q.settle()
 	for range 200 {
 		p.settle()
@@ -134,35 +90,6 @@ func contentionIsForgotten() {
 	expect(len(p.flying) == 1, "10 puts still take %d requests", len(p.flying))
 }
 
-// A call waits for one round trip at most.
-func waitsAreShort() {
-	c, p := start()
-	p.reading(20)
-	p.read(true, c.key(0, "a"))
-	p.put("v", c.key(0, "b"))
-	p.turn()
-	p.expectSent(0, wire.KindRead, wire.KindSubmit)
-	due, _ := p.NextDeadline()
-	expect(due == c.now.Add(trip), "the next deadline is in %d ns", due.Sub(c.now))
-	c.wait(trip)
-	p.expectSent(2, wire.KindRead, wire.KindSubmit)
-}
-
-// A read does not wait longer because commits are slow.
-func eachKindHasItsRoundTrip() {
-	c, p := start()
-	for range 100 {
-		p.took(true, 3*trip)
-	}
-	p.reading(20)
-	p.read(true, c.key(0, "a"))
-	p.put("v", c.key(0, "b"))
-	p.turn()
-	c.wait(trip)
-	p.expectSent(1, wire.KindRead)
-	p.expectSent(0, wire.KindSubmit)
-}
-
 // A client asks for early decisions where commits are slow because of the distance, and not where
 // they wait in queues. A single caller causes no queue.
 func congestionEndsEarlyDecisions() {
@@ -180,32 +107,18 @@ func congestionEndsEarlyDecisions() {
 	}
 }
 
-// Nobody waits for a shard that is down, or for a watch.
+// Neither a watch nor a call to a shard that is down makes a client busy for long.
 func slowCallsAreNotUnderWay() {
 	c, p := start()
 	for range 20 {
 		p.tokens++
 		p.Watch(c.now, p.tokens, []watch.Request{{Group: 2, WatchRequest: txn.WatchRequest{}}})
 	}
-	p.sendsAtOnce()
-	p.deliver(to(0))
+	expect(!p.Busy(c.now), "watches count as callers")
 	p.reading(20)
-	for range 2 {
+	expect(p.Busy(c.now), "reads do not count as callers")
+	for range 4 {
 		c.wait(2 * trip)
 	}
-	p.sendsAtOnce()
-}
-
-// The Commit of a busy client leaves with its next Prepare, or after a short time.
-func commitsWaitForTheNextPrepare() {
-	c, p := start()
-	for round := range 2 {
-		for i := range 10 {
-			p.put("v", c.pair(10*round+i)...)
-		}
-		p.deliver(func(coordinator.Outgoing) bool { return true })
-		p.expectSent(2*round, wire.KindCommit)
-	}
-	c.wait(2 * trip)
-	p.expectSent(4, wire.KindCommit)
+	expect(!p.Busy(c.now), "slow reads count as callers")
 }

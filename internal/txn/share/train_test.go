@@ -1,0 +1,47 @@
+package share
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+func largeValuesShareATrain() {
+	c, p := start()
+	for i := range 30 {
+		p.put(strings.Repeat("L", 1000), c.key(0, i))
+		p.put(strings.Repeat("s", 100), c.key(0, -1-i))
+	}
+	p.settle()
+	trains := 0
+	for _, m := range p.requests(wire.KindSubmit) {
+		large, size := strings.Contains(string(m.Body), "LLLL"), wire.HeaderSize+len(m.Body)
+		expect(size <= 1400 || size <= trainBytes && !strings.Contains(string(m.Body), "ssss"), "a request has %d bytes", size)
+		if large {
+			trains++
+		}
+	}
+	expect(trains == 2, "30 kB take %d requests", trains)
+}
+
+// A leader that knows no pieces would send a larger answer in IP fragments.
+func olderLeadersAnswerInOnePacket() {
+	var requests []int
+	for _, skips := range []bool{true, false} {
+		c, p := start()
+		c.shards[0].edit = func(r *txn.ReadReply) { r.Skips = skips }
+		p.put(strings.Repeat("L", 1000), c.key(0, "a"))
+		for range 5 {
+			p.settle()
+			p.forget()
+			for range 10 {
+				p.read(true, c.key(0, "a"))
+			}
+		}
+		p.settle()
+		requests = append(requests, len(p.requests(wire.KindRead)))
+	}
+	expect(slices.Equal(requests, []int{1, 10}), "10 reads take %v requests at a new and an old leader", requests)
+}
