@@ -100,6 +100,8 @@ func number(x reflect.Value) float64 {
 		return float64(x.Len())
 	case x.Kind() == reflect.Bool:
 		return truth(x.Bool())
+	case x.CanFloat():
+		return x.Float()
 	case x.CanInt():
 		return float64(x.Int())
 	default:

@@ -75,6 +75,8 @@ const (
 	CauseMoveWaits Cause = "move_waits"
 	// CauseReclaiming: after a loss of data, the shard asks the others which hash slots it owns.
 	CauseReclaiming Cause = "reclaiming"
+	// CauseFewShards: one core limits the shard's requests or its start, and the node has more.
+	CauseFewShards Cause = "few_shards"
 
 	// The following are about another member, or about this node if no member is named.
 

@@ -98,6 +98,8 @@ type ReplicaStatus struct {
 	Leads   bool `json:"leads"`
 	Serving bool `json:"serving" metric:"replica_serving" help:"Whether the replica leads its shard and may answer clients."`
 	Led     bool `json:"led" metric:"replica_led" help:"Whether the shard has a leader, as far as the replica knows."`
+	// Busy is the share of about the last minute in which the replica's loop has worked.
+	Busy float64 `json:"busy" metric:"replica_busy_ratio" help:"Share of about the last minute in which the loop of the replica has worked. It uses at most one core."`
 	// MembersMissing counts the members that do not take part, as far as a leader knows.
 	MembersMissing int `json:"members_missing" metric:"members_missing" help:"Members of the shard that do not take part, as far as its leader knows."`
 	// Lost: the shard has lost its data, and is closed until an operator decides with the command

@@ -14,3 +14,6 @@ func (e *Engine) Late(t replica.Instant, by wire.Duration) { e.core.Late(t.Now, 
 func (e *Engine) Expect(t replica.Instant, bytes int) bool {
 	return e.core.Expect(t.Now, leader.SilenceOfRequest(bytes))
 }
+
+// SetIdle says whether the replica has time to spare, see [leader.Leader.SetIdle].
+func (e *Engine) SetIdle(idle bool) { e.leader.SetIdle(idle) }

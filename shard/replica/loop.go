@@ -45,7 +45,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, l.conn.Wake)
 	defer stop()
 	in := make([]transport.Datagram, recvBatch)
-	now, asked := l.clock.Now(), false
+	now, asked, start := l.clock.Now(), false, time.Now()
 	for ctx.Err() == nil {
 		wait := l.replica.BeforeWait(now.Now)
 		if asked {
@@ -59,11 +59,13 @@ func (l *Loop) Run(ctx context.Context) error {
 			}
 			return fmt.Errorf("receive: %w", err)
 		}
+		began := time.Since(start)
 		now = l.clock.Now()
 		if err := l.replica.Step(now, turn, l.conn); err != nil {
 			return err
 		}
 		asked = l.answer()
+		l.replica.worked(began, time.Since(start))
 	}
 	return nil
 }

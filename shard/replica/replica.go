@@ -117,6 +117,7 @@ type Replica struct {
 	counters    Counters
 	rejected    [wire.MaxReplicas]Rejected
 	oldClients  oldClients
+	busy        busyMeter
 }
 
 // New returns a replica that has not started.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -91,7 +92,7 @@ func (n *Node) Problems(ctx context.Context) []admin.Problem {
 func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 	state := &health.Node{
 		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
-		Decide: n.deciding(),
+		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
 	state.Offload, state.Reported = n.Offload(), append(state.Reported, n.problems.Open()...) // the replicas may have taken long
@@ -182,7 +183,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
 	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Memory()
 	out.Contended, out.ContendedFor = e.Contended()
-	out.Users = e.Participant().Users().Digest()
+	out.Users, out.Busy = e.Participant().Users().Digest(), r.Busy()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}

@@ -102,7 +102,7 @@ func (r *reporter) describeReplica(v *gossip.View, s *health.Replica, decide str
 	op := func(o wire.Op) uint64 { return uint64(max(o, s.Epoch.Base()) - s.Epoch.Base()) }
 	out.Log = admin.LogStatus{Base: op(s.Base), Applied: op(s.Applied), Chosen: op(s.Chosen), Last: op(s.Last),
 		Bytes: s.LogBytes, Throttled: s.Throttled}
-	out.Hash, out.Journal = r.shownHash(s.Hash), s.Journal
+	out.Hash, out.Journal, out.Busy = r.shownHash(s.Hash), s.Journal, s.Busy.Lasting
 	out.Store, out.Transactions, out.Reads, out.Snapshots = s.Transactions.Store, s.Transactions, s.Reads, s.Snapshots
 	out.Requests = admin.RequestsStatus{Traffic: s.Traffic, Refused: refused(&s.Traffic)}
 	out.Frames = admin.FramesStatus{Counters: s.Counters, Malformed: byReason[transport.Reject](s.Counters.BadFrames[:])}

@@ -15,6 +15,10 @@ const (
 	// With busy commits under way, a trial of early decisions is long and slows all of them down.
 	// If it shows no gain at all, the next one comes busyFactor times later than usual.
 	busy, busyFactor = 16, 16
+	// Commits that take queuedFactor times as long as the fastest one mostly wait in queues. Early
+	// decisions shorten only the way, and their messages lengthen the queues of all clients. A gain
+	// that one client measures then is noise, or is taken from the others.
+	queuedFactor = 4
 )
 
 // Pace finds out for one client whether commits with early decisions are faster than those without.
@@ -31,6 +35,8 @@ type Pace struct {
 	factor int   // the faster path is used for so many times the length of a trial
 	usual  mean  // of the faster path, before the trial
 	now    mean  // since the trial began or ended
+	// fastest is the shortest recent commit. It grows slowly, because the network may change.
+	fastest wire.Duration
 }
 
 // slower reports whether early decisions have lost half of the trials.
@@ -70,7 +76,7 @@ func (p *Pace) compare() (gain bool) {
 		early, log = log, early
 	}
 	p.lost <<= 1
-	if 8*early > 7*log {
+	if 8*early > 7*log || early > queuedFactor*p.fastest {
 		p.lost |= 1
 	}
 	if p.factor == 0 && p.lost == 1 {
@@ -86,6 +92,9 @@ func (p *Pace) compare() (gain bool) {
 
 // Took records how long a commit took that had asked for an early decision, or that had not.
 func (p *Pace) Took(proposed bool, d wire.Duration) {
+	if p.fastest += p.fastest >> 12; p.fastest == 0 || d < p.fastest {
+		p.fastest = d
+	}
 	if proposed == p.Proposes() {
 		p.now.sum += d
 		p.now.n++

@@ -87,3 +87,23 @@ func TestABusyClientRarelyTriesWhatGainsNothing(t *testing.T) {
 		t.Errorf("%d of 40,000 commits were proposed after that had become faster", n)
 	}
 }
+
+// On a full machine, a proposal can overtake the commits of other clients, and slows all of them.
+func TestPaceProposesNothingIntoQueues(t *testing.T) {
+	var p Pace
+	proposed := 0
+	for i := range 10_000 {
+		if i%500 == 0 {
+			p.Took(!p.Proposes(), 200*wire.Microsecond)
+		}
+		if p.Propose(0) {
+			p.Took(true, 3*wire.Millisecond)
+			proposed++
+		} else {
+			p.Took(false, 4*wire.Millisecond)
+		}
+	}
+	if proposed > 200 {
+		t.Errorf("%d of 10,000 commits were proposed", proposed)
+	}
+}

@@ -29,10 +29,17 @@ func TestProblemsOfANode(t *testing.T) {
 	reported := func(cause admin.Cause, severity admin.Severity) func(*Node) {
 		return func(n *Node) { n.Reported = append(n.Reported, admin.Problem{Cause: cause, Severity: severity}) }
 	}
+	loaded := func(cores int, busy float64, memory int64) []func(*Node) {
+		return []func(*Node){func(n *Node) { n.Cores, n.Replicas[0].Busy.Lasting, n.Replicas[0].Memory = cores, busy, memory }}
+	}
 	for name, c := range map[string]struct {
 		is   []func(*Node)
 		want []string
 	}{
+		"the leader's core is full":     {loaded(4, 0.8, 0), []string{"few_shards warning "}},
+		"the shard is large":            {loaded(4, 0, 20<<30), []string{"few_shards warning "}},
+		"there is no core for another":  {loaded(2, 0.8, 20<<30), nil},
+		"one shard is enough":           {loaded(64, 0.6, 10<<30), nil},
 		"all is well":                   {nil, nil},
 		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},
 		"it did so long ago":            {[]func(*Node){rejected(RejectionTime)}, nil},

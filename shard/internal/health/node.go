@@ -27,6 +27,7 @@ type Node struct {
 	Durability string
 	LossWindow time.Duration
 	DataDir    string
+	Cores      int // that the process may use
 	// Decide is the command that shows a loss of data, and accepts it.
 	Decide  string
 	Offload offload.State
@@ -103,6 +104,7 @@ type Replica struct {
 	Hash         uint64 // of the applied state
 	Users        uint64 // the digest of its user records
 	Memory       int64  // that its data takes
+	Busy         replica.Busy
 	Counters     replica.Counters
 	Transport    transport.Stats
 	Transactions leader.Stats

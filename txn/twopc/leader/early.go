@@ -24,9 +24,11 @@ const maxAhead = 16
 
 // With busyAhead unapplied commands, a leader's replies tell clients for busyFor that it does not
 // reply early. Their proposals would gain nothing, and followers search the log for each.
+// crowdAhead are enough if its core is busy, because an early reply is a second packet for each.
 const (
-	busyAhead = 4 * maxAhead
-	busyFor   = 100 * wire.Millisecond
+	crowdAhead = maxAhead / 2
+	busyAhead  = 4 * maxAhead
+	busyFor    = 100 * wire.Millisecond
 )
 
 // Terms are what an early reply names: the leader's view, and the incarnations of all members of
@@ -123,7 +125,7 @@ func (l *Leader) Leads() bool { return l.role == leading }
 // next replies are sent.
 func (l *Leader) Logged(n uint64, terms Terms) {
 	u := &l.unapplied
-	if len(u.list)-u.removed >= busyAhead {
+	if n := len(u.list) - u.removed; n >= busyAhead || n >= crowdAhead && l.load == busy {
 		u.busyUntil = l.now.Add(busyFor)
 	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()

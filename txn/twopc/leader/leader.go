@@ -133,6 +133,7 @@ type Leader struct {
 	ignored uint64 // see Stats
 	// contradictions counts answers of other participants that contradict the log.
 	contradictions uint64
+	load           load
 }
 
 // New returns a leader for a state, which follows view 0.

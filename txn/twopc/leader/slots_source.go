@@ -261,8 +261,8 @@ func (s *source) receive(from route.Target, body []byte) bool {
 	return true
 }
 
-// rest returns the pause after a batch that has taken some time. While clients write, the copy
-// leaves them two thirds of the time.
+// rest returns the pause after a batch that has taken some time. While clients write and the
+// leader is busy, the copy leaves them two thirds of the time.
 func (s *source) rest(took wire.Duration) wire.Duration {
 	l, a := s.l, &s.attempt
 	switch {
@@ -270,7 +270,7 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 		return 0
 	case a.copy.Walked() && (s.waits != "" || l.now < s.hold.next):
 		return busyPause
-	case a.copy.Walked() || a.sentAt == l.state.Applied():
+	case a.copy.Walked() || a.sentAt == l.state.Applied() || l.load == idle:
 		return 0
 	}
 	return 2 * min(took, busyPause)

@@ -171,6 +171,16 @@ var copyScenarios = []moveScenario{
 		w.moveTo(w.a)
 		w.a.shows("c=1")
 	}},
+	{"a copy rests only while its leader is busy", "", func(w *moving) {
+		w.a.write("a=1", "b=1", "c=1")
+		w.copyTo(w.b, 1)
+		w.a.mover.source.attempt.sentAt-- // a client has written since
+		for _, spare := range []bool{true, false} {
+			w.a.SetIdle(spare)
+			rest := w.a.mover.source.rest(wire.Millisecond)
+			must((rest == 0) == spare, "with time to spare %v, it rests for %v", spare, rest)
+		}
+	}},
 	{"both get new leaders after the Release", "", func(w *moving) {
 		w.a.write("a=1")
 		w.releaseTo(w.b)

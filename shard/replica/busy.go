@@ -1,0 +1,58 @@
+package replica
+
+import "time"
+
+const (
+	// busyPeriod is the time over which [Busy.Share] is measured, at least.
+	busyPeriod = 250 * time.Millisecond
+	// lastingTime is about the time over which [Busy.Lasting] is averaged.
+	lastingTime = time.Minute
+	// idleBelow is the share below which a replica has time for background work.
+	idleBelow = 1.0 / 3
+)
+
+// Busy says how busy a replica's loop is. It uses at most one core.
+type Busy struct {
+	// Share is the part of the last moment in which the loop did not wait for datagrams.
+	Share float64
+	// Lasting is its average over about a minute.
+	Lasting float64
+}
+
+// yielding is implemented by an engine that slows its background work down for clients.
+type yielding interface {
+	// SetIdle says whether the loop has time to spare.
+	SetIdle(idle bool)
+}
+
+// busyMeter measures a [Busy].
+type busyMeter struct {
+	Busy
+	began, worked time.Duration // of this period
+}
+
+// add counts a turn, and reports whether it has ended a period.
+func (m *busyMeter) add(from, to time.Duration) bool {
+	m.worked += to - from
+	length := to - m.began
+	if length < busyPeriod {
+		return false
+	}
+	m.Share = m.worked.Seconds() / length.Seconds()
+	m.Lasting += (m.Share - m.Lasting) * min(1, length.Seconds()/lastingTime.Seconds())
+	m.began, m.worked = to, 0
+	return true
+}
+
+// worked records the time of a turn, counted from the start of the loop.
+func (r *Replica) worked(from, to time.Duration) {
+	if !r.busy.add(from, to) {
+		return
+	}
+	if e, ok := r.engine.(yielding); ok {
+		e.SetIdle(r.busy.Share < idleBelow)
+	}
+}
+
+// Busy returns how busy the replica is. It is zero unless a [Loop] runs it.
+func (r *Replica) Busy() Busy { return r.busy.Busy }

@@ -1,0 +1,20 @@
+package leader
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+func TestAFullCoreWantsNoProposalsFromACrowd(t *testing.T) {
+	for _, spare := range []bool{true, false} {
+		o := newEarly(t)
+		o.SetIdle(spare)
+		for n := uint64(1); n <= crowdAhead; n++ {
+			o.send(wire.KindSubmit, submit(1+n, writes("k")))
+			if o.logged(); o.wantsProposals() != (spare || n < crowdAhead) {
+				t.Fatalf("with %d unapplied commands, and time to spare %v: %v", n, spare, o.wantsProposals())
+			}
+		}
+	}
+}
