@@ -6,7 +6,7 @@ readonly nodes=app.kubernetes.io/component=node
 export ANODE_KEY_FILE=~/client-keys ANODE_TIMEOUT=60s
 
 install() {
-  helm install anode "$1" --wait --timeout 4m -f .ci/kubernetes.d/values.yaml >~/notes
+  helm install anode "$@" --wait --timeout 4m -f .ci/kubernetes.d/values.yaml >~/notes
   ANODE_SERVERS=$(sed -n 's/ *ANODE_SERVERS=//p' ~/notes)
   export ANODE_SERVERS
   (umask 077 && secret anode-keys client-keys >"$ANODE_KEY_FILE")
@@ -63,7 +63,8 @@ kubectl label namespace default pod-security.kubernetes.io/enforce=restricted >/
 refuses 'image.repository is not set' helm install anode deploy/chart
 helm template anode deploy/chart --set image.repository=anode,existingSecret=mine | kubectl create --dry-run=server -f - >/dev/null
 prints 'kind: PodMonitor' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
-install deploy/chart
+prints 'shards: "2"' render --set replicas=5
+install deploy/chart --set shards=4
 settled 4 4 4
 on anode-0 put greeting hello --timeout 60s
 eventually on anode-0 commit tapir
@@ -186,6 +187,7 @@ open_bank
 refuses 'patch sts anode' upgrade
 sed -n 's/^\$ \(kubectl patch sts anode .*OnDelete\)/\1/p' docs/kubernetes.md | bash
 upgrade --set image.tag=v2,offloads=true,hostShm=true,backup.claim=backup
+prints '^4$' kubectl get configmap anode -o jsonpath='{.data.shards}' # the earlier chart's default
 settled 4 4 4
 close_bank
 for pod in anode-{0..2}; do prints '^anode v2' on "$pod" version; done
@@ -214,11 +216,11 @@ grep ^client: ~/keys >"$ANODE_KEY_FILE"
 kubectl create secret generic my-keys --from-file ~/keys --from-file "$ANODE_KEY_FILE" >/dev/null
 render --no-hooks --set replicas=1 | kubectl apply -f - >/dev/null
 refuses 'set founders to 1' run_jobs replicas=3 drain
-settled 4
+settled 1
 run_jobs replicas=3,founders=1 drain
 render --no-hooks --set replicas=3,founders=1 | kubectl apply -f - >/dev/null
 run_jobs replicas=3,founders=1 replace settle
-settled 4 4 4
+settled 1 1 1
 prints '^0$' anode count
 restore --users "$backup"
 anode scan | cmp - ~/before

@@ -121,7 +121,7 @@ for host in 1 4; do
 done
 follow 1 first 0 1
 on 1 'mv /etc/anode/keys /run/keys'
-refuses 'scp 10.0.0.[23]:/etc/anode/keys' on 1 'anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 1'
+refuses 'scp 10.0.0.[23]:/etc/anode/keys' on 1 'anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3'
 on 1 'mv /run/keys /etc/anode/keys'
 follow 1 first 1 1
 prints '^hello$' on 1 "anode get greeting $config"

@@ -34,17 +34,20 @@ The command replaces no file and restarts no node, so you can repeat it.
 Exit codes:
   0  success; the node may still wait for the others
   1  failure`,
-		Example: `  anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 1
+		Example: `  anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3
   anode setup --join 10.0.0.1:7000 --node n4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			host.Hosts = input.List(strings.Join(host.Hosts, ","))
+			if !cmd.Flags().Changed("shards") {
+				host.Shards = host.DefaultShards(setup.Dir)
+			}
 			return setUp(cmd, &host, !noStart)
 		},
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&host.Hosts, "hosts", nil, "`host` of each node of a new cluster, separated by commas")
-	f.IntVar(&host.Shards, "shards", 4, "number of shards of a new cluster")
+	f.IntVar(&host.Shards, "shards", 0, "number of shards of a new cluster; the default is one for every three hosts")
 	f.StringVar(&host.Join, "join", "", "`addresses` of running nodes, as host:port, separated by commas")
 	f.StringVar(&host.Node, "node", "", "`name` of this node")
 	f.StringVar(&host.Zone, "zone", "", "`name` of the rack or data center of this node")

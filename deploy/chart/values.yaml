@@ -16,8 +16,9 @@ replicas: 3
 founders: 0
 # Copies of each shard: 3, 5, 7 or 9. A single pod has one.
 shardReplicas: 3
-# Number of shards with which the cluster is founded: at most as many as one pod has cores.
-shards: 4
+# Number of shards with which the cluster is founded. 0 keeps those of an existing cluster, and
+# gives a new one the fewest that use all pods.
+shards: 0
 
 # Further keys of the configuration file, such as "durability: sync". `anode config example` lists
 # them.

@@ -25,6 +25,17 @@
 {{ dig "data" "founders" (.Values.founders | default (min 3 .Values.replicas)) $present }}
 {{- end }}
 
+{{/* The fewest shards that give each pod a replica. */}}
+{{- define "anode.enoughShards" -}}
+{{ div (add .Values.replicas .Values.shardReplicas -1) .Values.shardReplicas }}
+{{- end }}
+
+{{/* With how many shards the cluster was founded, or will be. */}}
+{{- define "anode.shards" -}}
+{{- $present := lookup "v1" "ConfigMap" .Release.Namespace (include "anode.name" .) -}}
+{{ dig "data" "shards" (.Values.shards | default (include "anode.enoughShards" .)) $present }}
+{{- end }}
+
 {{/* The replicas of the StatefulSet now, or 0 if that is not known. */}}
 {{- define "anode.presentReplicas" -}}
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "anode.name" .) | dig "spec" "replicas" 0 }}
@@ -125,7 +136,7 @@ key-file: /keys/keys
 encryption: required
 admin: ":6999"
 offload: {{ ternary "auto" "off" .Values.offloads | quote }}
-shards: {{ .Values.shards }}
+shards: {{ include "anode.shards" . }}
 replicas: {{ $founders }}
 nodes:
   {{- range $i := until $founders }}

@@ -29,8 +29,8 @@
 {{- fail (printf "the StatefulSet has the update strategy of an earlier chart. Change it, which restarts no pod, and repeat the upgrade: kubectl -n %s patch sts %s -p '%s'" .Release.Namespace $name $patch) }}
 {{- end }}
 
-{{- $founded := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "shards" .Values.shards }}
-{{- if ne (int $founded) (int .Values.shards) }}
+{{- $founded := include "anode.shards" . }}
+{{- if and .Values.shards (ne (int $founded) (int .Values.shards)) }}
 {{- fail (printf "shards is %v, and counts only when a cluster is founded: set it to %v again, and run 'anode rebalance --shards %v' in a pod" .Values.shards $founded .Values.shards) }}
 {{- end }}
 

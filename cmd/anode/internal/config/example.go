@@ -48,10 +48,6 @@ func Example(hosts []string, shards int) (string, error) {
 	}
 	timing, limits := paxos.DefaultTiming(), paxos.DefaultLimits()
 	heartbeat, election := time.Duration(timing.Heartbeat), time.Duration(timing.Election)
-	replicas := 3
-	if len(hosts) < 3 {
-		replicas = 1
-	}
 	var nodes strings.Builder
 	seen, adminLine := map[string]int{}, "# admin: "+admin.DefaultAddr
 	for i, host := range hosts {
@@ -65,8 +61,16 @@ func Example(hosts []string, shards int) (string, error) {
 		}
 		fmt.Fprintf(&nodes, "  - {name: n%d, host: %s, port: %d}\n", i+1, host, port)
 	}
-	return fmt.Sprintf(exampleFile, replicas, shards, server.DefaultLossWindow, nodes.String(), adminLine,
+	return fmt.Sprintf(exampleFile, ExampleReplicas(len(hosts)), shards, server.DefaultLossWindow, nodes.String(), adminLine,
 		heartbeat, election, 2*heartbeat, election, ppm(timing.DriftPPM), limits.Window, offload.Auto), nil
+}
+
+// ExampleReplicas returns the replicas of each shard in an [Example] for so many hosts.
+func ExampleReplicas(hosts int) int {
+	if hosts < 3 {
+		return 1
+	}
+	return 3
 }
 
 // JSON returns the settings of a file as one line of JSON. A node can read that as well.

@@ -4,6 +4,7 @@ package setup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -49,6 +50,18 @@ type Host struct {
 	// Node is the name of this node. With Hosts, [Host.Write] finds it if it is empty.
 	Node string
 	Zone string
+}
+
+// DefaultShards returns the number of shards in the directory's configuration file. Without one, it
+// returns the fewest that give each host a replica: more only help a leader whose core is full.
+func (h *Host) DefaultShards(dir string) int {
+	var present struct{ Shards int }
+	text, _ := os.ReadFile(filepath.Join(dir, "anode.yaml")) // Write reports a file that is wrong
+	if settings, err := config.JSON(string(text)); err == nil && json.Unmarshal([]byte(settings), &present) == nil && present.Shards > 0 {
+		return present.Shards
+	}
+	replicas := config.ExampleReplicas(len(h.Hosts))
+	return max(1, (len(h.Hosts)+replicas-1)/replicas)
 }
 
 // Write creates the configuration file in a directory, and on the first of the hosts the keys,

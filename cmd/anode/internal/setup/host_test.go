@@ -101,3 +101,19 @@ func TestMistakesWriteNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultShardsUseEachHostAndKeepAFile(t *testing.T) {
+	dir := t.TempDir()
+	for hosts, want := range map[int]int{1: 1, 2: 2, 3: 1, 4: 2, 6: 2, 7: 3} {
+		if got := (&Host{Hosts: make([]string, hosts)}).DefaultShards(dir); got != want {
+			t.Errorf("%d hosts get %d shards, want %d", hosts, got, want)
+		}
+	}
+	h := Host{Hosts: three, Shards: 4, Node: "n1"}
+	for range 2 {
+		if _, err := h.Write(t.Context(), dir, os.Getegid()); err != nil {
+			t.Fatal(err)
+		}
+		h.Shards = h.DefaultShards(dir)
+	}
+}
