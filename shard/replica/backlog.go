@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 
+	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -10,9 +11,12 @@ import (
 const (
 	// burstBytes is the most that one turn takes of requests without a backlog: about a thousand.
 	burstBytes = 256 << 10
-	// fullBatch is the most that a socket returns at once. After fullTurns such batches in
-	// succession it has a long queue.
+	// fullBatch is the most packets that a socket returns at once, unless it joins them. After
+	// fullTurns such batches in succession it has a long queue.
 	fullBatch, fullTurns = 32, 4
+	// packetBytes of a train count as a packet. That is fewer than it has, because the last train
+	// of a full batch is usually incomplete.
+	packetBytes = 1 << 10
 	// turnBytes is what one turn takes from a backlog. After a full batch it takes shortTurnBytes,
 	// so that the queue moves out of the socket.
 	turnBytes, shortTurnBytes = 64 << 10, 8 << 10
@@ -21,8 +25,8 @@ const (
 	// minDatagramCost is the least size with which a datagram counts.
 	minDatagramCost = 1 << 10
 	// largeRequest is the size above which a request takes little time for its size, so that a copy
-	// would not pay. It does not wait in a backlog.
-	largeRequest = 2 << 10
+	// would not pay. It does not wait in a backlog. A train may have many merged requests.
+	largeRequest = pathmtu.MaxTrain
 )
 
 // backlog holds the requests of clients that a busy replica has received and not processed.
@@ -47,12 +51,15 @@ func cost(d *transport.Datagram) int {
 func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 	clear(b.turn)
 	b.turn = b.turn[:0]
-	arrived := 0
+	arrived, packets := 0, 0
 	for i := range in {
 		arrived += len(in[i].Data)
+		if packets++; len(in[i].Data) > ethernetMTU && len(in[i].Data) <= pathmtu.MaxTrain {
+			packets += len(in[i].Data) / packetBytes
+		}
 	}
 	take := shortTurnBytes
-	if b.full++; len(in) < fullBatch {
+	if b.full++; packets < fullBatch {
 		b.full, take = 0, turnBytes
 	}
 	if b.bytes == 0 && b.full < fullTurns && arrived <= burstBytes {

@@ -9,6 +9,11 @@ import (
 
 // Messages of replicas overtake a backlog of requests. Those keep their order, and none is lost.
 func TestBacklog(t *testing.T) {
+	t.Run("packets", func(t *testing.T) { overtake(t, recvBatch, 2<<10) })
+	t.Run("trains", func(t *testing.T) { overtake(t, 5, 8<<10) })
+}
+
+func overtake(t *testing.T, batch, size int) {
 	var b backlog
 	var sent, taken wire.Op
 	turn := func(in []transport.Datagram) (requests, others int) {
@@ -21,7 +26,7 @@ func TestBacklog(t *testing.T) {
 		}
 		return requests, others
 	}
-	in, body := make([]transport.Datagram, recvBatch), make([]byte, largeRequest-wire.HeaderSize)
+	in, body := make([]transport.Datagram, batch), make([]byte, size-wire.HeaderSize)
 	for round := range 80 {
 		for i := range in {
 			f := wire.Frame{Header: wire.Header{Kind: wire.KindAccepted}}
@@ -32,7 +37,7 @@ func TestBacklog(t *testing.T) {
 			in[i].Data, _ = f.Append(in[i].Data[:0]) // the transport reuses its buffers, too
 		}
 		requests, others := turn(in)
-		if others != 1 || round == fullTurns && requests != shortTurnBytes/largeRequest || b.bytes > maxBacklogBytes {
+		if others != 1 || round == fullTurns && requests != shortTurnBytes/size || b.bytes > maxBacklogBytes {
 			t.Fatalf("turn %d has %d requests and %d other messages; %d bytes wait", round, requests, others, b.bytes)
 		}
 	}
