@@ -53,8 +53,8 @@ type Config struct {
 	CloseWait time.Duration
 	// DatagramBytes is the maximum size of a datagram that several requests share. The default fits
 	// into an Ethernet frame, and is larger if all servers run on this machine. Set it higher only
-	// if every link on the way carries such datagrams without fragmentation. From 1,400 on,
-	// requests also share larger datagrams where these can be sent as several packets in one call.
+	// if every link on the way carries such datagrams without fragmentation. From 1,200 on,
+	// requests also share datagrams of up to 16 KiB, which are sent in pieces that fit the path.
 	DatagramBytes int
 	// ReservedKeys allows keys that begin with byte 0. It is for package redis, which keeps the
 	// elements of collections there, and for tools that copy all data. Scans return such keys only

@@ -30,7 +30,7 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // make [Each] reject the frames after it.
 //
 // A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [TrainFinder] whose
-// trains reach the destination. A limit below [LimitBytes] always holds.
+// trains reach the destination. A limit below 1,200 always holds.
 type Outbox struct {
 	limit  int
 	trains TrainFinder  // or nil
@@ -206,7 +206,7 @@ func (o *Outbox) makeTrain(d *Datagram) bool {
 	if len(d.Data) > o.limit {
 		return true // it is one already
 	}
-	if o.trains == nil || o.limit < LimitBytes || !o.trains.Trains(d.Addr) {
+	if o.trains == nil || o.limit < pathmtu.Safe || !o.trains.Trains(d.Addr) {
 		return false
 	}
 	d.Data = append(o.buffer(pathmtu.MaxTrain), d.Data...)

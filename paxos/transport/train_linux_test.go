@@ -81,7 +81,7 @@ func TestOnlyDestinationsOfTrainsGetLargerDatagrams(t *testing.T) {
 		limit int
 		kind  wire.Kind
 		want  []int
-	}{{1, 0, wire.KindSubmit, []int{16000, 4000}}, {2, 0, wire.KindSubmit, packets}, {1, 1200, wire.KindSubmit, packets}, {1, 0, wire.KindAccept, packets}} {
+	}{{1, 0, wire.KindSubmit, []int{16000, 4000}}, {2, 0, wire.KindSubmit, packets}, {1, 1100, wire.KindSubmit, packets}, {1, 0, wire.KindAccept, packets}} {
 		o, conn := NewOutbox(c.limit), &trainsTo{port: c.port}
 		for range 2 {
 			for range 20 {

@@ -117,7 +117,7 @@ func (c *Coordinator) requestRoom(k *call) int {
 	if c.cfg.Credential != 0 {
 		overhead += credentialOverhead
 	}
-	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room {
+	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room || !c.usesTrains() {
 		return room
 	}
 	return trainBytes - overhead

@@ -75,7 +75,7 @@ func (c *Coordinator) addRead(now wire.Time, k *call) {
 // answerRoom returns the bytes of values that an answer to a batch should have at most. A
 // leader that skips no keys is of a version that sends no pieces, either.
 func (c *Coordinator) answerRoom(g wire.GroupID) int {
-	if c.Skips(g) {
+	if c.Skips(g) && c.usesTrains() {
 		return maxAnswerBytes
 	}
 	return min(c.datagramBytes(), txn.MaxSharedBytes/2) - answerOverhead

@@ -168,6 +168,10 @@ func (c *Coordinator) datagramBytes() int {
 	return c.cfg.DatagramBytes
 }
 
+// usesTrains reports whether requests and answers may exceed a datagram. With very small ones, too
+// many pieces would be lost together.
+func (c *Coordinator) usesTrains() bool { return c.cfg.DatagramBytes >= pathmtu.Safe }
+
 // Shared returns what the coordinator has shared.
 func (c *Coordinator) Shared() Stats { return c.stats }
 

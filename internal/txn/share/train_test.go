@@ -24,6 +24,14 @@ func largeValuesShareATrain() {
 		}
 	}
 	expect(trains == 2, "30 kB take %d requests", trains)
+
+	p.SetDatagramBytes(576)
+	p.forget()
+	for i := range 10 {
+		p.put(strings.Repeat("L", 300), c.key(0, i))
+	}
+	p.settle()
+	p.expectSent(10, wire.KindSubmit)
 }
 
 // A leader that knows no pieces would send a larger answer in IP fragments.
