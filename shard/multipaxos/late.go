@@ -15,5 +15,9 @@ func (e *Engine) Expect(t replica.Instant, bytes int) bool {
 	return e.core.Expect(t.Now, leader.SilenceOfRequest(bytes))
 }
 
-// SetIdle says whether the replica has time to spare, see [leader.Leader.SetIdle].
-func (e *Engine) SetIdle(idle bool) { e.leader.SetIdle(idle) }
+// SetIdle says whether the replica has time to spare, see [leader.Load].
+func (e *Engine) SetIdle(idle bool) {
+	if e.leader.Load = leader.Busy; idle {
+		e.leader.Load = leader.Idle
+	}
+}

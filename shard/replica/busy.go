@@ -45,14 +45,14 @@ func (m *busyMeter) add(from, to time.Duration) bool {
 }
 
 // worked records the time of a turn, counted from the start of the loop.
-func (r *Replica) worked(from, to time.Duration) {
-	if !r.busy.add(from, to) {
+func (l *Loop) worked(from, to time.Duration) {
+	if !l.busy.add(from, to) {
 		return
 	}
-	if e, ok := r.engine.(yielding); ok {
-		e.SetIdle(r.busy.Share < idleBelow)
+	if e, ok := l.replica.engine.(yielding); ok {
+		e.SetIdle(l.busy.Share < idleBelow)
 	}
 }
 
-// Busy returns how busy the replica is. It is zero unless a [Loop] runs it.
-func (r *Replica) Busy() Busy { return r.busy.Busy }
+// Busy returns how busy the replica is. Call it within [Loop.Do].
+func (l *Loop) Busy() Busy { return l.busy.Busy }

@@ -31,6 +31,7 @@ type Loop struct {
 	asked   chan func(*Replica)
 	done    chan struct{}
 	backlog backlog
+	busy    busyMeter
 }
 
 // NewLoop prepares a loop. The loop owns the connection from now on.
@@ -65,7 +66,7 @@ func (l *Loop) Run(ctx context.Context) error {
 			return err
 		}
 		asked = l.answer()
-		l.replica.worked(began, time.Since(start))
+		l.worked(began, time.Since(start))
 	}
 	return nil
 }

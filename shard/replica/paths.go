@@ -42,15 +42,10 @@ func (r *Replica) watchPaths(now wire.Time) {
 	}
 }
 
-// arrivesWhole reports whether a datagram of this size reaches all other members in one packet.
-func (r *Replica) arrivesWhole(bytes int) bool {
-	return bytes <= pathmtu.Floor || bytes <= r.pathBytes(bytes)
-}
-
 // commonPackets reports whether a datagram leaves for all other members in the same form: as one
 // packet, or as one train. size bounds its packets.
 func (r *Replica) commonPackets(bytes int) (size int, same bool) {
-	if r.arrivesWhole(bytes) {
+	if bytes <= pathmtu.Floor || bytes <= r.pathBytes(bytes) {
 		return bytes, true
 	}
 	paths, same := r.conn.(interface {

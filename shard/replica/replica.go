@@ -117,7 +117,6 @@ type Replica struct {
 	counters    Counters
 	rejected    [wire.MaxReplicas]Rejected
 	oldClients  oldClients
-	busy        busyMeter
 }
 
 // New returns a replica that has not started.

@@ -183,7 +183,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
 	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Memory()
 	out.Contended, out.ContendedFor = e.Contended()
-	out.Users, out.Busy = e.Participant().Users().Digest(), r.Busy()
+	out.Users, out.Busy = e.Participant().Users().Digest(), s.loop.Load().Busy()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}

@@ -48,7 +48,7 @@ type leaderCore struct {
 // isolateLeader gives core 0 to the leader of shard 0. The other nodes, this process and the switch
 // get the other cores. On a veth, the sender's core would also receive a packet. So receive packet
 // steering (RPS) hands it to the receiver's core, as the interrupt of a NIC does.
-func (l *Lab) isolateLeader(ctx context.Context) (*leaderCore, error) {
+func isolateLeader(ctx context.Context, l *Lab) (*leaderCore, error) {
 	var own, others unix.CPUSet
 	if unix.SchedGetaffinity(0, &others) != nil || !others.IsSet(0) || !others.IsSet(1) {
 		return nil, errors.New("the leader can only be measured alone if this process may use the cores 0 and 1")

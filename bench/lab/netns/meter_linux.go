@@ -96,7 +96,7 @@ func (m *Meter) Close() {
 // exists. The nodes should run with GOMAXPROCS=1.
 func (m *Meter) IsolateLeader(ctx context.Context) (err error) {
 	m.coreUse = map[*runner.Report]CoreUse{}
-	m.core, err = m.lab.isolateLeader(ctx)
+	m.core, err = isolateLeader(ctx, m.lab)
 	return err
 }
 

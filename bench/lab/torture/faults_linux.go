@@ -251,7 +251,7 @@ func (n *nemesis) all() []int { return n.lab.Members() }
 
 // families groups the kinds of frames that packet faults select.
 var families = [][]wire.Kind{
-	{wire.KindAccept},
+	{wire.KindAccept, wire.KindPiece},
 	{wire.KindAccepted},
 	{wire.KindHeartbeat, wire.KindEcho},
 	{wire.KindAsk, wire.KindAnswer, wire.KindSuspect, wire.KindViewChange, wire.KindNewView},
@@ -259,7 +259,7 @@ var families = [][]wire.Kind{
 	{wire.KindRecover, wire.KindRecoverReply},
 	{wire.KindInquiry, wire.KindInquiryReply, wire.KindLoad, wire.KindLoadReply},
 	{wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindReadReply, wire.KindValidateReply, wire.KindScanReply},
-	{wire.KindOpenSession, wire.KindSubmit, wire.KindPrepare, wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindEndSession},
+	{wire.KindOpenSession, wire.KindSubmit, wire.KindPrepare, wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindEndSession, wire.KindPiece},
 	{wire.KindTxnReply, wire.KindSessionReply, wire.KindRefusal, wire.KindTopologyReply},
 	nil, // all kinds
 }

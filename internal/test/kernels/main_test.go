@@ -26,8 +26,8 @@ const (
 	programVariable = "KERNELS_PROGRAM"
 )
 
-// oops finds the cause and the functions of a kernel's panic. They are repeated in one line, because
-// a log that is cut short would show only its registers.
+// oops finds the cause and the functions of a kernel's panic. They are repeated in one line,
+// because a log that is cut short would show only its registers.
 var oops = regexp.MustCompile(`(Oops|BUG)\b.*|RIP: \S+|\]  \w\S*\+0x\w+`)
 
 // kernel is a directory with the files vmlinuz and release, and with modules below root.

@@ -125,7 +125,7 @@ func (l *Leader) Leads() bool { return l.role == leading }
 // next replies are sent.
 func (l *Leader) Logged(n uint64, terms Terms) {
 	u := &l.unapplied
-	if n := len(u.list) - u.removed; n >= busyAhead || n >= crowdAhead && l.load == busy {
+	if n := len(u.list) - u.removed; n >= busyAhead || n >= crowdAhead && l.Load == Busy {
 		u.busyUntil = l.now.Add(busyFor)
 	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()

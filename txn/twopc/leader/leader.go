@@ -133,7 +133,9 @@ type Leader struct {
 	ignored uint64 // see Stats
 	// contradictions counts answers of other participants that contradict the log.
 	contradictions uint64
-	load           load
+
+	// Load is set by the owner.
+	Load Load
 }
 
 // New returns a leader for a state, which follows view 0.

@@ -1,18 +1,13 @@
 package leader
 
-// load is what a leader knows about the time that its replica has to spare.
-type load uint8
+// Load is what a leader knows about the time that its replica has to spare.
+type Load uint8
 
 const (
-	unmeasured load = iota
-	idle
-	busy
+	// Unmeasured is the zero value.
+	Unmeasured Load = iota
+	// Idle lets a leader copy moving slots without pauses.
+	Idle
+	// Busy makes it quicker to tell clients that they should send no proposals.
+	Busy
 )
-
-// SetIdle says whether the replica has time to spare. An idle leader copies moving slots without
-// pauses. A busy one is quicker to tell clients that they should send no proposals.
-func (l *Leader) SetIdle(spare bool) {
-	if l.load = busy; spare {
-		l.load = idle
-	}
-}

@@ -7,9 +7,9 @@ import (
 )
 
 func TestAFullCoreWantsNoProposalsFromACrowd(t *testing.T) {
-	for _, spare := range []bool{true, false} {
+	for load, spare := range map[Load]bool{Idle: true, Busy: false} {
 		o := newEarly(t)
-		o.SetIdle(spare)
+		o.Load = load
 		for n := uint64(1); n <= crowdAhead; n++ {
 			o.send(wire.KindSubmit, submit(1+n, writes("k")))
 			if o.logged(); o.wantsProposals() != (spare || n < crowdAhead) {

@@ -270,7 +270,7 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 		return 0
 	case a.copy.Walked() && (s.waits != "" || l.now < s.hold.next):
 		return busyPause
-	case a.copy.Walked() || a.sentAt == l.state.Applied() || l.load == idle:
+	case a.copy.Walked() || a.sentAt == l.state.Applied() || l.Load == Idle:
 		return 0
 	}
 	return 2 * min(took, busyPause)

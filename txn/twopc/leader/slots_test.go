@@ -175,8 +175,8 @@ var copyScenarios = []moveScenario{
 		w.a.write("a=1", "b=1", "c=1")
 		w.copyTo(w.b, 1)
 		w.a.mover.source.attempt.sentAt-- // a client has written since
-		for _, spare := range []bool{true, false} {
-			w.a.SetIdle(spare)
+		for load, spare := range map[Load]bool{Idle: true, Busy: false} {
+			w.a.Load = load
 			rest := w.a.mover.source.rest(wire.Millisecond)
 			must((rest == 0) == spare, "with time to spare %v, it rests for %v", spare, rest)
 		}
