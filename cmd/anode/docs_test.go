@@ -96,7 +96,7 @@ func understood(line string) error {
 	if err := cmd.ParseFlags(rest); err != nil && err != pflag.ErrHelp {
 		return err
 	}
-	if len(rest) == 0 && !cmd.HasSubCommands() {
+	if (len(rest) == 0 || len(rest) == 1 && rest[0] == "--help") && !cmd.HasSubCommands() {
 		return nil
 	}
 	return cmd.ValidateArgs(cmd.Flags().Args())
