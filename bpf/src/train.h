@@ -8,6 +8,8 @@
 
 #define MAX_PIECES 16
 
+_Static_assert((MAX_PIECE & (MAX_PIECE - 1)) == 0, "a mask can bound it");
+
 static __always_inline int is_piece(const struct frame *f, const struct frame *first, __u32 index, __u32 bytes)
 {
 	return f->magic == FRAME_MAGIC && f->version == FRAME_VERSION && f->kind == KIND_PIECE && !f->flags &&
@@ -30,9 +32,8 @@ __noinline int take_piece(struct __sk_buff *skb, struct scratch *s, __u32 index)
 	at = FRAME_OFFSET + more(&s->in) + index * (FRAME_BYTES + each);
 	if (bpf_skb_load_bytes(skb, at, &s->piece, FRAME_BYTES) || !is_piece(&s->piece, &s->first_piece, index, last + 1))
 		return 0;
-	asm volatile("" : "+r"(last), "+r"(from)); /* as in read_body() */
-	if (last >= MAX_PIECE || from >= FRAME_BYTES + MAX_ENTRY)
-		return 0;
+	/* Both are below these powers of two already. The masks tell the verifier, as in bounded(). */
+	asm volatile("%0 &= %2; %1 &= %3" : "+r"(last), "+r"(from) : "i"(MAX_PIECE - 1), "i"(2 * MAX_PIECE - 1));
 	return !bpf_skb_load_bytes(skb, at + FRAME_BYTES, (__u8 *)&s->in.frame + from, last + 1);
 }
 
