@@ -20,7 +20,9 @@ import (
 // sends again are taken, one that is too large for the programs never is; and when the leader dies,
 // that follower has all that was acknowledged.
 func TestWhatIsPassedUpAndLostIsNotAcknowledged(t *testing.T) {
-	holds(t, patient, lostAfterPass)
+	cfg := patient
+	cfg.Network = netns.SmallMTU // its packets arrive alone, so the programs store no train
+	holds(t, cfg, lostAfterPass)
 }
 
 func lostAfterPass(ctx context.Context, l *netns.Lab) error {
