@@ -25,8 +25,9 @@ func TestSlowAllOffloadsWorkOnIPv6(t *testing.T) {
 			if time.Now().After(until) {
 				return fmt.Errorf("the programs have counted no packet as %s", missing)
 			}
-			// Around the largest entry that fits an MTU of 1,500, and beyond.
-			for _, size := range []int{1, 1200, 1300, 1350, 1380, 1400, 3000} {
+			// Around the largest entry that fits an MTU of 1,500, and beyond. Processes
+			// acknowledge the last one, late enough to find the leader asleep.
+			for _, size := range []int{1, 1200, 1300, 1350, 1380, 1400, 3000, 20_000} {
 				key, want := fmt.Sprint(time.Now().UnixNano()), strings.Repeat("v", size)
 				if err := db.Put(ctx, key, []byte(want)); err != nil {
 					return err

@@ -48,6 +48,8 @@ func contentionEndsSharing() {
 	}
 	few, some, many := submits(0), submits(6), submits(20)
 	expect(few == 1 && some > 1 && some <= 6 && many == 12, "12 transactions take %d, %d and %d requests", few, some, many)
+	p.reading(20)
+	expect(len(p.flying) == 20, "20 reads take %d requests under contention", len(p.flying))
 }
 
 // Leaders let the transactions of a hot key take turns, so that there are no conflicts. The skipped
