@@ -3,7 +3,7 @@ package paxos
 // A member that returns after a restart lacks far less than the whole state. So the others keep the
 // entries that it has missed, as long as these fit into a room that the owner sets. Followers keep
 // them, too, because one of them may lead by then. They know from heartbeats what each member
-// holds.
+// holds. With an [Archive], the room is there, and takes no memory.
 //
 // Nobody slows down for an absent member. When the room is used up, the log shrinks to its usual
 // size, and the member gets a snapshot.
@@ -19,6 +19,9 @@ func (t *tracker) setAbsenceRoom(bytes int) { t.absenceRoom = bytes }
 // it does not know to be chosen, and a power cut takes its newest entries.
 func (t *tracker) missedAfter(known *claims, log *oplog) (op Op, room int) {
 	op = log.delivered
+	if t.archive != nil {
+		return op, 0
+	}
 	entries := int(log.delivered - log.base)
 	if entries == 0 || !t.fitsAbsenceRoom(entries, log.kept) {
 		return op, 0

@@ -16,7 +16,7 @@ func (c *Core) stepAccept(m *Message) {
 	case m.Op > last+1:
 		c.reorder.keep(m.View, m.Op, last+1, m.Body)
 		c.ignore(IgnoredGap)
-		c.askForGap()
+		c.askForGap(m.Chosen)
 	case m.Op <= last:
 		c.ignore(IgnoredDuplicate)
 		c.acknowledge()
@@ -118,11 +118,17 @@ func (c *Core) claim(kind wire.Kind, body []byte) {
 	c.send(c.members.leader(c.lastNormal), frame(kind, c.lastNormal, last, c.log.chosen, body))
 }
 
+// farBehind returns how many entries a follower lacks that is far behind: more than it can reorder,
+// or a window more than logs keep.
+func (l *Limits) farBehind() Op { return Op(min(reorderEntries, l.KeepEntries+DefaultLimits().Window)) }
+
 // askForGap asks the leader for the entries that follow this replica's log. It asks once per
 // interval, because otherwise every packet behind a gap would cause a request. While the disk lags
 // it does not ask: the entries would not count, and the leader takes the last op that does for the
 // end of the log. Nor does it ask for what a snapshot has replaced that is not saved yet.
-func (c *Core) askForGap() {
+//
+// A follower that is far behind the chosen op fetches the entries, many in each frame.
+func (c *Core) askForGap(chosen Op) {
 	if c.now < c.detector.gapAt || c.xfer.active() || c.journal.lags {
 		return
 	}
@@ -130,6 +136,10 @@ func (c *Core) askForGap() {
 		return
 	}
 	c.detector.gapAt = c.now.Add(c.cfg.Timing.Retransmit / 4)
+	if chosen > c.log.last()+c.cfg.Limits.farBehind() {
+		c.startTransfer(Extend, c.members.leader(c.lastNormal), c.lastNormal, chosen)
+		return
+	}
 	c.claim(wire.KindGap, nil)
 }
 
@@ -202,16 +212,16 @@ func (c *Core) stepGap(m *Message) {
 		c.ignore(IgnoredDuplicate)
 	case !c.followers.reportGap(c.now, m.Sender, m.Op):
 		c.ignore(IgnoredArriving)
-	case m.Op < c.log.base:
+	case m.Op < c.log.oldest():
 		c.requestSnapshot(m.Sender, Extend, &Fetch{})
 	default:
 		c.resend(m.Sender, m.Op, c.followers.fillGap(c.now, m.Sender, m.Op, &c.log))
 	}
 }
 
-// resend sends the entries after one op, up to another, to one follower.
-func (c *Core) resend(to ReplicaID, after, end Op) {
-	for op := after + 1; op <= end; op++ {
-		c.send(to, frame(wire.KindAccept, c.lastNormal, op, c.log.chosen, c.log.at(op)))
+// resend sends the entries after an op to one follower.
+func (c *Core) resend(to ReplicaID, after Op, bodies [][]byte) {
+	for i, body := range bodies {
+		c.send(to, frame(wire.KindAccept, c.lastNormal, after+Op(i)+1, c.log.chosen, body))
 	}
 }

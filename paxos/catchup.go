@@ -7,7 +7,7 @@ import (
 )
 
 // What a replica that lags is sent. It gets one burst at a time: when it reports a gap, when it
-// fetches entries or a snapshot, or when its acknowledgement is overdue. Two rules size and time
+// fetches entries or a snapshot, or when its acknowledgement is overdue. Three rules size and time
 // all bursts.
 //
 // Nothing is sent again while it is on its way. Large entries look lost in that time, and a second
@@ -17,6 +17,8 @@ import (
 // replica would never catch up if the leader logs more than a burst in a round trip: if it is far
 // away, or if the machines are so busy that each turn takes long. Invariant: the extra parts of all
 // bursts to a replica are together at most twice what the leader has logged.
+//
+// The bursts of a copy also grow while they arrive in time, see [stride].
 
 const (
 	// burstBytes ends a usual burst with the entry that exceeds it.
@@ -26,9 +28,6 @@ const (
 	extraFactor     = 2
 	maxExtraBytes   = 4 << 20
 	maxExtraEntries = 512
-	// learnerBursts is by how many usual bursts a part of a learner's snapshot is longer. A busy
-	// leader sends one part in each of its turns, and an operator waits for the copy.
-	learnerBursts = 3
 	// paceBytes is what every replica can receive in a millisecond: half of the capacity of a
 	// network of 1 Gbit/s.
 	paceBytes = 64 << 10
@@ -62,6 +61,7 @@ type sending struct {
 	// way. It gets a usual burst, so that the extra part is not spent on duplicates.
 	burstEnd    Op
 	snapshotEnd uint64
+	stride      stride
 	counted     Op // the end of the log at the last call of takeExtra, or 0
 }
 
@@ -156,17 +156,17 @@ func (t *tracker) resendDeadline(latest Time, last Op) Time {
 // overdue returns the entries to send again because a follower has not acknowledged them in time,
 // with exponential back-off. There are none if the log no longer has them. The follower may hold
 // more than it has acknowledged; if it does need those entries, it reports the gap.
-func (t *tracker) overdue(now Time, r ReplicaID, log *oplog) (after, end Op) {
+func (t *tracker) overdue(now Time, r ReplicaID, log *oplog) (after Op, bodies [][]byte) {
 	p := &t.all[r]
 	if at, lacks := p.due(log.last()); !lacks || now < at {
-		return 0, 0
+		return 0, nil
 	}
 	t.resendAfter(now, p, min(2*p.resendDelay, t.timing.RetransmitMax))
 	if p.acked < log.base {
-		return 0, 0
+		return 0, nil
 	}
 	p.beginRepair(now, p.acked)
-	return p.acked, t.resendBurst(now, p, p.acked, log)
+	return p.acked, t.resendBurst(now, r, p.acked, log)
 }
 
 // reportGap records that a follower lacks what follows op. It returns false if the report was sent
@@ -185,51 +185,59 @@ func (p *progress) beginRepair(now Time, after Op) {
 	p.gapAfter, p.repairBy = after, now.Add(trip+trip/8)
 }
 
-// fillGap returns the end of the burst for the reported gap after op.
-func (t *tracker) fillGap(now Time, r ReplicaID, op Op, log *oplog) Op {
+// fillGap returns the burst for the reported gap after op.
+func (t *tracker) fillGap(now Time, r ReplicaID, op Op, log *oplog) [][]byte {
 	p := &t.all[r]
-	end := t.resendBurst(now, p, op, log)
+	bodies := t.resendBurst(now, r, op, log)
 	p.repairingUntil = max(now, p.arriveBy, p.repairBy).Add(t.throttleTime())
 	t.resendAfter(now, p, p.resendDelay)
-	return end
+	return bodies
 }
 
-// resendBurst returns the end of a burst of single entries that begins after op.
-func (t *tracker) resendBurst(now Time, p *progress, op Op, log *oplog) Op {
+// resendBurst returns a burst of single entries that begins after op.
+func (t *tracker) resendBurst(now Time, r ReplicaID, op Op, log *oplog) [][]byte {
+	p, after, from := &t.all[r], op, t.after(r, op, log)
+	if from == nil {
+		return nil
+	}
 	var moreEntries, moreBytes int
 	if op >= p.burstEnd {
 		moreEntries, moreBytes = p.takeExtra(log)
 	}
-	end, bytes := min(log.last(), op+Op(t.limits.Burst+moreEntries)), 0
+	end, bytes := min(from.last(), op+Op(t.limits.Burst+moreEntries)), 0
 	for op < end && bytes < burstBytes+moreBytes {
 		op++
-		bytes += len(log.at(op))
+		bytes += len(from.at(op))
 	}
 	p.sent(now, bytes)
 	t.allowFor(now, p, bytes)
 	p.resent, p.burstEnd = op, max(p.burstEnd, op)
-	return op
+	return from.between(after, op)
 }
 
 // fetchBurst returns the frames that answer a request for the entries after op. It returns false if
-// the answer to the same request is on its way.
+// the answer to the same request is on its way, or is still being read.
 func (t *tracker) fetchBurst(now Time, r ReplicaID, op Op, log *oplog) (burst []Entries, ok bool) {
 	p, bytes := &t.all[r], 0
 	p.copied.note(now, op)
 	if p.arriving(now) && op == p.fetched {
 		return nil, false
 	}
+	from := t.after(r, op, log)
+	if from == nil {
+		return nil, false
+	}
 	p.fetched, p.arriveBy = op, 0 // it has received everything before this op
-	frames, limit, end := t.limits.Burst, t.limits.BatchBytes, log.last()
+	frames, limit, end := t.limits.Burst, t.limits.BatchBytes, from.last()
 	if op < p.burstEnd {
 		// The answer ends where the earlier one does. If both brought new entries, each would cause
 		// another request, and so on.
 		end = min(end, p.burstEnd)
-	} else if long, ok := p.longBurst(min(frames*limit, burstBytes), log); ok {
+	} else if long, ok := t.longBurst(now, p, uint64(op), min(frames*limit, burstBytes), log); ok {
 		frames, limit = 1, long
 	}
 	for left := frames - 1; left >= 0 && op < end; left-- {
-		rest := log.between(op, end)
+		rest := from.between(op, end)
 		n, size := fit(rest, limit, 0)
 		op, bytes = op+Op(n), bytes+size
 		if bytes >= burstBytes || op == p.burstEnd {
@@ -244,17 +252,13 @@ func (t *tracker) fetchBurst(now Time, r ReplicaID, op Op, log *oplog) (burst []
 
 // snapshotBurst returns how many bytes answer a request for a part of a snapshot, and whether they
 // are a long burst.
-func (t *tracker) snapshotBurst(r ReplicaID, f *Fetch, log *oplog) (bytes int, long bool) {
+func (t *tracker) snapshotBurst(now Time, r ReplicaID, f *Fetch, log *oplog) (bytes int, long bool) {
 	// A longer burst would take longer to make than the receiver waits. A repeated request gets the
 	// rest of its burst, so that losses cannot make Skip grow beyond its bound.
 	size := t.limits.chunkBytes()
 	bytes = size * max(min(t.limits.Burst, burstBytes/size)-f.Skip/size, 1)
 	if p := &t.all[r]; f.At != 0 && f.Skip == 0 && f.Offset >= p.snapshotEnd {
-		if f.Purpose == Learn {
-			long, _ := p.longBurst(bytes, log)
-			return long + learnerBursts*bytes, true
-		}
-		return p.longBurst(bytes, log)
+		return t.longBurst(now, p, f.Offset, bytes, log)
 	}
 	return bytes, false
 }
@@ -266,7 +270,8 @@ func (t *tracker) sentSnapshot(now Time, r ReplicaID, piece *SnapshotPiece, offs
 	if offset == 0 && p.pin.covers(now, piece.Op, log) {
 		p.pin.extend(now, t.timing)
 	} else {
-		p.pin.sent(now, piece, int(min(offset, maxOffset)), bytes, t.timing)
+		// The stride needs no extra time, because it only grows while it arrives at once.
+		p.pin.sent(now, piece, int(min(offset, maxOffset)), max(bytes-p.stride.bytes, 0), t.timing)
 	}
 	if long {
 		p.snapshotEnd = offset + uint64(bytes)
@@ -275,10 +280,11 @@ func (t *tracker) sentSnapshot(now Time, r ReplicaID, piece *SnapshotPiece, offs
 	}
 }
 
-// longBurst adds the extra part to a burst of the usual size, unless it is small. A long burst is
-// one frame, because small frames would overtake large ones.
-func (p *progress) longBurst(usual int, log *oplog) (bytes int, long bool) {
-	if _, more := p.takeExtra(log); more > usual/2 {
+// longBurst adds the extra part or the stride to a burst of the usual size, unless they are small.
+// A long burst is one frame, because small frames would overtake large ones.
+func (t *tracker) longBurst(now Time, p *progress, position uint64, usual int, log *oplog) (bytes int, long bool) {
+	_, more := p.takeExtra(log)
+	if more = max(more, p.stride.next(now, position, usual, t.timing)); more > usual/2 {
 		return usual + more, true
 	}
 	return usual, false

@@ -49,7 +49,7 @@ func burstSizes(t *testing.T) string {
 	// Each way sends a burst from a number of entries on, and returns its size in entries.
 	ways := map[string]func(c *Core, first, from Op) Op{
 		"a gap": func(c *Core, first, from Op) Op {
-			return c.followers.fillGap(c.now, 1, first+from, &c.log) - first - from
+			return Op(len(c.followers.fillGap(c.now, 1, first+from, &c.log)))
 		},
 		"a log transfer": func(c *Core, first, from Op) (n Op) {
 			c.followers.all[1].arriveBy = 0

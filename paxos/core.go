@@ -354,6 +354,7 @@ func (c *Core) collectReady() {
 		c.out.Chosen = append(c.out.Chosen, c.log.deliver())
 	}
 	c.followers.trim(c.now, &c.log, &c.claims, c.leads())
+	c.followers.noteArchive(&c.log, c.status.journals())
 	c.xfer.collect(&c.out)
 	if c.Role() != c.reportedRole {
 		c.reportedRole = c.Role()

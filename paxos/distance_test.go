@@ -318,9 +318,9 @@ func TestOneSnapshotAnswersTheReportsOfAGap(t *testing.T) {
 	d.drop = func(p packet) bool {
 		return p.to == 2 && p.frame.Kind == wire.KindAccept || p.frame.Kind == wire.KindGap
 	}
-	d.run(80, d.every(1))
+	d.run(30, d.every(1))
 	d.drop = nil
-	d.until("the snapshot arrives", d.every(1), func() bool { return d.hosts[2].core.log.base > 50 })
+	d.until("the snapshot arrives", d.every(1), func() bool { return d.hosts[2].core.log.base > 20 })
 	if d.auditor.images != 1 {
 		t.Errorf("%d snapshots", d.auditor.images)
 	}

@@ -66,8 +66,9 @@ type host struct {
 	// skew and drift change its clock: an offset, and a rate in thousandths.
 	skew, drift Duration
 	// wrong is how far its wall clock is ahead.
-	wrong Duration
-	facts facts // the directory of a named host
+	wrong   Duration
+	archive *testArchive // or nil
+	facts   facts        // the directory of a named host
 }
 
 // packet is a frame for one replica.
@@ -263,6 +264,7 @@ func (g *group) carryOut(h *host) {
 		if r.Empty() {
 			return
 		}
+		h.archive.add(r.Chosen)
 		if r.Fence {
 			h.offload.fence()
 			g.say("%d fences its offload", h.id)
@@ -383,7 +385,7 @@ func (g *group) carryOutImages(h *host, r *Ready) {
 		if n := len(h.gallery); n > 0 && g.ballast != nil {
 			at = h.gallery[n-1].op // all requests share a large snapshot, as in a node
 		}
-		p := h.gallery.find(&h.toy, at, h.core.State().Base)
+		p := h.gallery.find(&h.toy, at, h.core.State().Oldest)
 		g.auditor.images++
 		stream := append(g.ballast, p.stream...) // the ballast is not copied
 		piece := pieceOf(p.op, stream, want)

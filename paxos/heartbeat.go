@@ -76,8 +76,8 @@ func (c *Core) tickLeading() {
 		c.send(Everyone, c.reads.probe(c.lastNormal))
 	}
 	for _, r := range c.members.others() {
-		after, end := c.followers.overdue(c.now, r, &c.log)
-		c.resend(r, after, end)
+		after, bodies := c.followers.overdue(c.now, r, &c.log)
+		c.resend(r, after, bodies)
 	}
 }
 
@@ -161,8 +161,9 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if !c.noteWrite(hb) {
 		c.echo(hb.Nonce)
 	}
+	c.xfer.endOvertaken(c.log.last())
 	if m.Op > c.log.last() {
-		c.askForGap()
+		c.askForGap(m.Chosen)
 	}
 }
 

@@ -22,7 +22,7 @@ func (k *copyMark) note(now Time, op Op) {
 // lateGap reports whether a follower has acknowledged entries that it lacked when it reported a gap
 // after op. If it has another gap, it reports that, too.
 func (t *tracker) lateGap(now Time, r ReplicaID, op Op, log *oplog) bool {
-	return op < t.all[r].acked || op < log.base && t.copiedBeyond(now, r, op, log)
+	return op < t.all[r].acked || op < log.oldest() && t.copiedBeyond(now, r, op, log)
 }
 
 // lateFetch reports whether a request for a snapshot comes from a replica that has got further
@@ -36,5 +36,5 @@ func (t *tracker) lateFetch(now Time, r ReplicaID, op Op, f *Fetch, log *oplog) 
 // snapshot. A copy can be given up, so that is believed only for some time.
 func (t *tracker) copiedBeyond(now Time, r ReplicaID, op Op, log *oplog) bool {
 	k := t.all[r].copied
-	return k.op >= op && max(k.op, t.all[r].acked) >= log.base && now.Sub(k.at) <= pinElections*t.timing.Election
+	return k.op >= op && max(k.op, t.all[r].acked) >= log.oldest() && now.Sub(k.at) <= pinElections*t.timing.Election
 }

@@ -235,7 +235,7 @@ func (c *Core) stepFetchChosen(m *Message, f *Fetch) {
 	}
 	c.rooms[to] = f.Room
 	c.followers.learned(c.now, to, m.Op, &c.log)
-	if f.At != 0 || m.Op < log.base {
+	if f.At != 0 || m.Op < log.oldest() {
 		c.answerFetch(to, m.Op, f)
 		return
 	}

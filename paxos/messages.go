@@ -121,7 +121,7 @@ const (
 	Collect Purpose = iota + 1
 	// Install: a replica copies the log of the leader of Header.View.
 	Install
-	// Extend: a follower in status Normal lacks entries that its leader no longer holds.
+	// Extend: a follower in status Normal lacks many entries, or some that its leader has dropped.
 	Extend
 	// Learn: a replica copies chosen entries from one that it knows by name, see learner.go.
 	Learn

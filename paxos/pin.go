@@ -8,7 +8,8 @@ import (
 
 // A snapshot is useless without the entries that follow it. So its source pins them, until the
 // receiver has loaded the snapshot, saved it, and caught up. The pinned log has a budget, which
-// grows with the state as far as there is memory, see [SnapshotPiece].
+// grows with the state as far as there is memory, see [SnapshotPiece]. It is at least the room of
+// the [Archive].
 //
 // One rule keeps the log within the budget, however large the state and the load are: the leader
 // spreads what is left of the budget over a horizon. The horizon is the time that the snapshot will
@@ -21,7 +22,7 @@ import (
 //
 // A load that would fit into the budget is below that rate, and is not slowed down. Neither is any
 // load for a receiver that is gone, stuck, or slower than leastSpeed. If the log outgrows the
-// budget then, it is trimmed, and the receiver begins again.
+// budget then, it is trimmed, and the receiver begins again. slowdown.go has a further bound.
 //
 // A receiver that is slower than the load falls behind again. So its pin follows it for some time
 // after it has caught up, and the same rule spares it the next snapshot.
@@ -84,7 +85,7 @@ type pin struct {
 func timeFor(bytes, speed int) Duration { return Duration(bytes) * wire.Millisecond / Duration(speed) }
 
 // holds reports whether the pin keeps entries of a log.
-func (p *pin) holds(now Time, log *oplog) bool { return now < p.until && p.op >= log.base }
+func (p *pin) holds(now Time, log *oplog) bool { return now < p.until && p.op >= log.oldest() }
 
 func (p *pin) extend(now Time, t *Timing) { p.until = max(p.until, now.Add(pinElections*t.Election)) }
 
@@ -134,7 +135,7 @@ func (p *pin) awaitSave(now Time, t *Timing) {
 func (p *pin) advance(now Time, op Op, log *oplog, t *tracker) (bytes int) {
 	counted := 0
 	for ; p.op < op; p.op++ {
-		n := len(log.at(p.op + 1))
+		n := log.size(p.op + 1)
 		bytes, counted = bytes+n, counted+max(n, t.limits.BatchBytes)
 	}
 	p.earn(now, counted, t.timing)
@@ -193,7 +194,7 @@ func (t *tracker) followPin(now Time, f *progress, log *oplog) {
 // as long as its snapshot might take. If it falls far behind, the leader slows down again.
 func (t *tracker) watchPin(now Time, p *pin, lacks int, log *oplog) {
 	if lacks > t.limits.KeepBytes {
-		if p.behindAt = now; lacks > t.budget(now, log)/unpacedShare {
+		if p.behindAt = now; lacks > max(t.budget(now, log), t.archiveRoom())/unpacedShare {
 			p.began = now
 			p.follow(now, t.timing)
 		}
@@ -247,7 +248,7 @@ func (t *tracker) pace(now Time, log *oplog) (pace float64) {
 			continue
 		}
 		// What is kept only for another receiver does not count, because it would be trimmed first.
-		budget, used := t.budget(now, log), log.bytesAfter(p.op)
+		budget, used := max(t.budget(now, log), t.archiveRoom()), log.bytesAfter(p.op)
 		if p.stage != receiving || used > budget/unpacedShare {
 			pace = max(pace, p.horizon(now)/float64(max(budget-used, budget/leastShare)))
 		}

@@ -8,6 +8,12 @@ import (
 	"github.com/anodekv/anode/internal/test/mutant"
 )
 
+func TestMutantArchive(t *testing.T) {
+	for name, story := range archiveStories {
+		mutant.Catch(t, name, "entries from the journal in paxos", func() string { return story(t) })
+	}
+}
+
 func TestMutantPins(t *testing.T) {
 	for name, story := range map[string]func(*testing.T) string{
 		"unpaced":                 catchUpStory("large values"),

@@ -47,6 +47,8 @@ type Presence struct {
 	Unsaved bool
 	// Copy is what this replica receives to catch up.
 	Copy CopyProgress
+	// Outrun: this replica leads, and one that copies its state is too slow for the writes.
+	Outrun bool
 }
 
 // Member is what a replica knows about another one.
@@ -167,6 +169,7 @@ func (c *Core) Presence() Presence {
 	held, ok := c.durable()
 	out.Unsaved = c.journal.lags || !ok || held < c.log.base
 	out.Copy = c.xfer.progress(c.now, p.bound(&c.cfg.Timing))
+	out.Outrun = c.serving() && c.followers.outrun()
 	for _, r := range c.members.others() {
 		out.Members[r] = c.member(r, out.Led)
 	}

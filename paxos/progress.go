@@ -27,6 +27,7 @@ type tracker struct {
 	patience Duration
 	// absenceRoom bounds the log that is kept for members that are away, see absence.go.
 	absenceRoom int
+	archive     Archive
 
 	members *members
 	timing  *Timing
@@ -62,7 +63,7 @@ type progress struct {
 }
 
 func newTracker(m *members, cfg *Config) tracker {
-	return tracker{members: m, timing: &cfg.Timing, limits: &cfg.Limits, all: make([]progress, m.size())}
+	return tracker{archive: cfg.Archive, members: m, timing: &cfg.Timing, limits: &cfg.Limits, all: make([]progress, m.size())}
 }
 
 // reset begins another view, in which all replicas count as heard at a time.

@@ -32,6 +32,7 @@ type transfer struct {
 	need   Op // the copy is complete when it reaches this op
 	chosen Op // known to be chosen at the source
 	bodies [][]byte
+	bytes  int // of the frames with entries
 	timer  fetchTimer
 }
 
@@ -170,6 +171,18 @@ func (r *receiver) progressed(now Time, m *Message, t *Timing) {
 	r.arrivedAt = now
 }
 
+// extendBytes is how much a follower in status Normal copies before it appends that to its log. So
+// what it has missed need not fit into its memory, nor into one turn.
+const extendBytes = 4 << 20
+
+// endOvertaken ends a follower's copy of entries that its log has got meanwhile. The leader may
+// have dropped them, and would answer with a snapshot.
+func (r *receiver) endOvertaken(last Op) {
+	if r.runs(Extend) && !r.hasSnapshot() && last > r.have() {
+		r.reset()
+	}
+}
+
 // addEntries takes the entries that continue the copy.
 func (r *receiver) addEntries(now Time, m *Message, e *Entries, t *Timing) arrival {
 	switch {
@@ -182,6 +195,9 @@ func (r *receiver) addEntries(now Time, m *Message, e *Entries, t *Timing) arriv
 	// A long burst can arrive after the answer to a repeated request, which has its first entries.
 	r.bodies = append(r.bodies, e.Bodies[r.have()-m.Op:]...)
 	r.progressed(now, m, t)
+	if r.bytes += len(m.Body); r.purpose == Extend && r.bytes >= extendBytes {
+		r.need = r.have()
+	}
 	if r.complete() || e.Left == 0 {
 		return takenLast
 	}

@@ -13,8 +13,8 @@ import "github.com/anodekv/anode/paxos/wire"
 // snapshot is dropped.
 
 // SnapshotRequest asks the owner of a core for a part of a snapshot, which it passes to
-// [Core.SendSnapshot]. Any snapshot will do whose op is not below [State.Base]. The one at op At is
-// preferred, and otherwise a new one.
+// [Core.SendSnapshot]. Any snapshot will do whose op is not below [State.Oldest]. The one at op At
+// is preferred, and otherwise a new one.
 type SnapshotRequest struct {
 	To      ReplicaID
 	Purpose Purpose
@@ -74,7 +74,7 @@ func (c *Core) requestSnapshot(to ReplicaID, purpose Purpose, f *Fetch) {
 	r := SnapshotRequest{
 		To: to, Purpose: purpose, View: c.promised, At: f.At, Offset: f.Offset, Cursor: f.Cursor, Skip: f.Skip,
 	}
-	r.Bytes, r.long = c.followers.snapshotBurst(to, f, &c.log)
+	r.Bytes, r.long = c.followers.snapshotBurst(c.now, to, f, &c.log)
 	c.out.Snapshots = append(c.out.Snapshots, r)
 }
 
@@ -88,7 +88,7 @@ func (l *Limits) chunkBytes() int { return max(l.BatchBytes-chunkOverhead, 16) }
 // snapshot for the receiver.
 func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
 	c.now = now
-	if p.Op < c.log.base || p.Op > c.log.chosen {
+	if p.Op < c.log.oldest() || p.Op > c.log.chosen {
 		return // useless, because the entries after it are gone
 	}
 	data, offset := p.Data, uint64(0)

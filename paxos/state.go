@@ -11,6 +11,10 @@ type State struct {
 	Role                 Role
 	Epoch                Epoch
 	Stage                Stage
+	// Oldest is the op after which others can get all entries, from memory or from the [Archive].
+	// Archived: there is one.
+	Oldest   Op
+	Archived bool
 	// LossEpoch is the epoch that began after the last loss of data, or 0.
 	LossEpoch Epoch
 	// Reads counts the reads that this replica has confirmed as leader.
@@ -41,7 +45,7 @@ func (c *Core) Standing() (View, Incarnation) { return c.promised, c.incarnation
 func (c *Core) State() State {
 	return State{
 		Status: c.status, Promised: c.promised, LastNormal: c.lastNormal,
-		Base: c.log.base, Chosen: c.log.chosen, Last: c.log.last(),
+		Base: c.log.base, Chosen: c.log.chosen, Last: c.log.last(), Oldest: c.log.oldest(), Archived: c.cfg.Archive != nil,
 		Incarnation: c.incarnation, Role: c.Role(), Epoch: c.formation.Epoch, Stage: c.formation.Stage, LossEpoch: c.formation.LossEpoch,
 		Reads: c.reads.confirmed(), Merged: c.merged, Lost: c.lost(), OtherLayout: c.otherLayout, Forgot: c.forgot,
 		Level: c.level.applied, UnknownLevel: c.level.unknown,

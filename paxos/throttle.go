@@ -65,6 +65,8 @@ type throttle struct {
 	// pace and nextPaced are the same for the receivers of snapshots, see [tracker.pace].
 	pace      float64
 	nextPaced Time
+	slowdown  slowdown
+	outrun    bool   // see [Presence]
 	entries   uint64 // see [Core.Throttled]
 }
 
@@ -78,6 +80,7 @@ func (t *tracker) adjustThrottle(now Time, log *oplog) {
 	if t.throttle.pace = t.pace(now, log); t.throttle.pace == 0 {
 		t.throttle.nextPaced = 0
 	}
+	t.noteOutrun(now, log)
 	running := now < t.throttle.until
 	steady := func(r ReplicaID) bool { return !t.repairing(now, &t.all[r], log) }
 	if (running || log.tooLong(t.limits, throttleFactor)) && !t.members.allOthers(steady) {
@@ -97,14 +100,15 @@ func (t *tracker) nextEntryAt() Time {
 func (t *tracker) delayNext(now Time, bytes int) {
 	s, earliest := &t.throttle, now.Add(-t.timing.Heartbeat)
 	if s.pace > 0 {
-		s.nextPaced = max(s.nextPaced, earliest).Add(Duration(s.pace * float64(bytes+entryOverhead)))
+		s.nextPaced = max(s.nextPaced, earliest).Add(t.bounded(Duration(s.pace*float64(bytes+entryOverhead)), bytes))
 	}
 	if now < s.until {
-		s.next = max(s.next, earliest).Add(timeFor(bytes, throttledBytes))
+		s.next = max(s.next, earliest).Add(t.bounded(timeFor(bytes, throttledBytes), bytes))
 	}
 	if now < s.until || now < s.nextPaced {
 		s.entries++
 	}
+	s.slowdown.logged(now, bytes, now < t.nextEntryAt())
 }
 
 func (t *tracker) throttledEntries() uint64 { return t.throttle.entries }

@@ -71,7 +71,7 @@ func (c *Core) stepFetch(m *Message, f *Fetch) {
 
 func (c *Core) answerFetch(to ReplicaID, op Op, f *Fetch) {
 	switch {
-	case f.At == 0 && op >= c.log.base:
+	case f.At == 0 && op >= c.log.oldest():
 		c.sendEntries(to, f.Purpose, op)
 	case c.followers.lateFetch(c.now, to, op, f, &c.log):
 		c.ignore(IgnoredDuplicate)

@@ -111,7 +111,7 @@ type Limits struct {
 	// sends more, see catchup.go.
 	Burst int
 	// KeepBytes and KeepEntries bound the applied entries that are kept for replicas that lag,
-	// whichever is reached first. Replicas that lag further are sent a snapshot. Zero is the
+	// whichever is reached first. Beyond that, an [Archive] or a snapshot serves. Zero is the
 	// default. While a snapshot is being sent, and for some time after, a multiple of this is kept.
 	// A leader also keeps more bytes for a follower that lacks large entries and still answers.
 	KeepBytes, KeepEntries int
@@ -167,6 +167,8 @@ type Config struct {
 	ColdStart Duration
 	// Saved is the state that this replica found in its journal, or nil.
 	Saved *SavedState
+	// Archive reads the journal for replicas that lag, or is nil.
+	Archive Archive
 	// Past is what others know about the group, see past.go.
 	Past Past
 	// Levels are the feature levels that this replica knows and allows, see level.go.

@@ -77,6 +77,8 @@ const (
 	CauseReclaiming Cause = "reclaiming"
 	// CauseFewShards: one core limits the shard's requests or its start, and the node has more.
 	CauseFewShards Cause = "few_shards"
+	// CauseSlowCopy: a node that copies the shard is too slow for the shard's writes.
+	CauseSlowCopy Cause = "slow_copy"
 
 	// The following are about another member, or about this node if no member is named.
 

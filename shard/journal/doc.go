@@ -61,6 +61,11 @@
 // ring is missing or does not fit, the host was restarted, and the state is incomplete. An
 // incomplete state is recorded, and lasts until the replica enters a view again.
 //
+// # Members that lag
+//
+// An index in memory says where entries are in the stream, so that they can be read again for other
+// members. A start builds it from the newest checkpoint on. See archive.go.
+//
 // # Lost files
 //
 // If files or the ring are removed while the replica runs, the stream continues in a new segment

@@ -91,6 +91,7 @@ type Journal struct {
 	replaced uint64
 	gap      gap
 	ended    atomic.Bool
+	archive  archive
 
 	checkpoints
 }
@@ -151,6 +152,7 @@ func (j *Journal) appended(r *paxos.JournalRecords) {
 	j.writer.appended(end)
 	m := mark{position: end, view: j.view, op: j.last}
 	if r.Enter != nil {
+		j.archive.index.enter(r.Enter)
 		j.view, j.entered = r.Enter.View, true
 		m.view, m.op = r.Enter.View, r.Enter.From
 		if b := r.Enter.Begins; b == paxos.Replaced || b == paxos.Pending {
@@ -161,6 +163,9 @@ func (j *Journal) appended(r *paxos.JournalRecords) {
 		m.op = r.Entries[n-1].Op
 	}
 	j.last = m.op
+	if j.entered {
+		j.archive.index.add(end, m.op)
+	}
 	j.OnDisk() // frees the marks that the disk has passed
 	j.marks = append(j.marks, m)
 }

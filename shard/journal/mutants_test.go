@@ -80,3 +80,8 @@ func TestMutantsOfLargeWrites(t *testing.T) {
 	mutant.Catch(t, "unsynced-batches-count", "a power cut after a restart", func() string { return repeatWrite(t) })
 	mutant.Catch(t, "ring-freed-late", "killed starts", func() string { return killStarts(t) })
 }
+
+func TestMutantsOfTheArchive(t *testing.T) {
+	mutant.Catch(t, "index-keeps-replaced", "a reader from each op", func() string { return readFromEachOp(t) })
+	mutant.Catch(t, "archive-ahead-of-disk", "a disk that hangs", func() string { return readBeforeTheDisk(t) })
+}

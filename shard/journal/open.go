@@ -67,7 +67,8 @@ func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
 	if err := j.resume(d, r); err != nil {
 		return nil, err
 	}
-	j.incomplete = r.incomplete
+	j.incomplete, j.end = r.incomplete, j.ring.end.Load()
+	j.archive = archive{journal: j, index: r.index, readers: map[paxos.ReplicaID]*reader{}}
 	saved := r.result()
 	if saved != nil && saved.Complete {
 		j.view, j.entered = saved.View, true
@@ -84,7 +85,7 @@ func (j *Journal) load(state Loader) (*disk, *replay, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	r := &replay{state: state, keep: j.cfg.KeepBytes}
+	r := &replay{state: state, keep: j.cfg.KeepBytes, index: index{step: uint64(j.cfg.SegmentBytes / startsOfSegment)}}
 	if err := j.loadCheckpoint(d, r); err != nil {
 		return nil, nil, err
 	}

@@ -36,6 +36,7 @@ var (
 type replay struct {
 	state Loader
 	keep  int // bytes of applied entries
+	index index
 
 	// next is the position of the next byte to feed. whole is the position after the last record
 	// that counts: staged entries behind it are void, and so is the beginning of a record.
@@ -63,6 +64,7 @@ func (r *replay) begin(op wire.Op, position uint64) {
 	r.next, r.whole = position, position
 	r.saved = paxos.SavedState{Base: op, Chosen: op, Applied: op}
 	r.incomplete = errNoLog
+	r.index.add(position, op)
 }
 
 // feed continues the stream.
@@ -82,9 +84,14 @@ func (r *replay) feed(data []byte) {
 		if b[0] != stagedRecord && b[0] != continuedRecord && !r.pending {
 			r.whole = r.next - uint64(len(b)-n)
 		}
+		if b[0] == entryRecord && !r.detached {
+			r.index.add(r.whole, r.last())
+		}
 		b = b[n:]
 	}
-	r.partial = append(r.partial[:0], b...)
+	if len(b) < len(r.partial) {
+		r.partial = append(r.partial[:0], b...)
+	}
 }
 
 func (r *replay) record(kind byte, b []byte) error {
@@ -114,6 +121,7 @@ func (r *replay) record(kind byte, b []byte) error {
 		}
 		entries := r.staged[len(r.staged)-int(staged):]
 		r.staged = nil
+		r.index.enter(&e)
 		return r.enter(e, entries, chosen)
 	case proposalRecord, settledRecord:
 		p, err := parseProposal(b)

@@ -38,6 +38,8 @@ type Engine struct {
 	// members. See SetMemory.
 	share func(taken int64) (limit int64)
 	nodes []string
+	// archived: members get what they have missed from the journal.
+	archived bool
 }
 
 // New returns the engine of a replica with an empty log.
@@ -51,7 +53,7 @@ func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *E
 		return paxos.Summary{Keys: int64(held.Keys), Bytes: held.Live, Time: int64(state.Clock())}
 	})
 	core.SetIdentify(identify)
-	return &Engine{core: core, state: state, leader: leader.New(&state.Reader, cfg), decoder: state.NewDecoder()}
+	return &Engine{core: core, state: state, leader: leader.New(&state.Reader, cfg), decoder: state.NewDecoder(), archived: core.State().Archived}
 }
 
 // Step passes frames of the own group to the core, and those of clients and other groups to the

@@ -153,6 +153,9 @@ func (e *Engine) absenceRoom() int {
 	if e.state.Memory() < smallState {
 		return 0
 	}
+	if e.archived {
+		return int(e.state.SnapshotBytes() / 2)
+	}
 	return int(e.logRoom() / 2)
 }
 
@@ -178,7 +181,7 @@ func receiverRoom(limit, taken int64) int64 {
 // release drops the snapshot when no replica copies it any more, or when the log no longer has the
 // entries after it.
 func (e *Engine) release(t replica.Instant) {
-	if held := e.transfers.held; held != nil && (held.Op() < e.core.State().Base || t.Now.Sub(e.transfers.usedAt) > snapshotIdle) {
+	if held := e.transfers.held; held != nil && (held.Op() < e.core.State().Oldest || t.Now.Sub(e.transfers.usedAt) > snapshotIdle) {
 		held.Release()
 		e.transfers.held = nil
 	}

@@ -133,7 +133,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 	if err != nil {
 		return nil, err
 	}
-	engine, err := n.newEngine(id, promise, share, saved, state)
+	engine, err := n.newEngine(s, promise, share, saved, state)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
 		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
-			return n.newEngine(id, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel))
+			return n.newEngine(s, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel))
 		},
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
@@ -224,13 +224,16 @@ func (n *Node) clockSet(by wire.Duration) {
 
 // newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
 // state.
-func (n *Node) newEngine(id topology.ID, promise paxos.Promise, share func(taken int64) (limit int64),
+func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int64) (limit int64),
 	saved *paxos.SavedState, state *multipaxos.Saved) (*multipaxos.Engine, error) {
-	seed, v := drawNumber(), n.view()
+	id, seed, v := s.Group, drawNumber(), n.view()
 	cfg := paxos.Config{
 		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, ColdStart: n.cfg.coldStart(),
 		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
+	}
+	if s.journal != nil {
+		cfg.Archive = s.journal.Archive()
 	}
 	news := n.facts.news(v, id)
 	news.Configure(&cfg)

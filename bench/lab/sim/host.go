@@ -189,6 +189,9 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		Rand:    rand.New(rand.NewSource(s.c.w.rand.Int63())),
 		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, Saved: saved, ColdStart: coldStart,
 	}
+	if cfg.Journal {
+		cfg.Archive = &archive{journal: &s.journal}
+	}
 	leading := leader.Config{
 		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(topology.ID(g)) },
 		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),

@@ -43,3 +43,14 @@ func (s *diagnosis) copied() string {
 	left := time.Duration(float64(s.Now.Sub(c.Began)) * float64(c.Size-c.Bytes) / float64(c.Bytes))
 	return fmt.Sprintf("%d of %d MB, about %v left", c.Bytes/1e6, (c.Size-1)/1e6+1, max(left.Round(time.Second), time.Second))
 }
+
+// ofSlowCopy returns the problem that a member or a new node cannot catch up with the writes.
+func (s *diagnosis) ofSlowCopy() admin.Problem {
+	if !s.Presence.Outrun {
+		return admin.Problem{}
+	}
+	p := s.problem(admin.CauseSlowCopy, admin.Warning, "a node that copies the shard is too slow for its writes, and may never catch up: "+
+		"write less for a while, or look at the network, disk and processor of the node that is recovering")
+	p.Resolved = "no copy lags behind the writes any more"
+	return p
+}

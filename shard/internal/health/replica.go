@@ -51,7 +51,7 @@ func (s *diagnosis) problems() []admin.Problem {
 		return []admin.Problem{s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of most members, and the replica takes no part; "+
 			"nothing was deleted: save what you need, stop the node, empty its data directory, and start it again: it copies its data from them")}
 	}
-	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofChange(), s.ofSlots(), s.ofShardCount()}
+	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofSlowCopy(), s.ofChange(), s.ofSlots(), s.ofShardCount()}
 	if newer := s.Presence.Superseded; newer != 0 {
 		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs or has run as this node: the other members "+
 			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+
