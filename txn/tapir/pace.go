@@ -15,7 +15,7 @@ const (
 	// With busy commits under way, a trial of early decisions is long and slows all of them down.
 	// If it shows no gain at all, the next one comes busyFactor times later than usual.
 	busy, busyFactor = 16, 16
-	// Commits that take queuedFactor times as long as the fastest one mostly wait in queues. Early
+	// Commits that take queuedFactor times as long as their way needs mostly wait in queues. Early
 	// decisions shorten only the way, and their messages lengthen the queues of all clients. A gain
 	// that one client measures then is noise, or is taken from the others.
 	queuedFactor = 4
@@ -35,8 +35,6 @@ type Pace struct {
 	factor int   // the faster path is used for so many times the length of a trial
 	usual  mean  // of the faster path, before the trial
 	now    mean  // since the trial began or ended
-	// fastest is the shortest recent commit. It grows slowly, because the network may change.
-	fastest wire.Duration
 }
 
 // slower reports whether early decisions have lost half of the trials.
@@ -71,12 +69,12 @@ func (p *Pace) Propose(underway int) bool {
 // time. While trials confirm the choice, they become rarer. compare reports whether early decisions
 // have saved any time.
 func (p *Pace) compare() (gain bool) {
-	early, log := p.usual.of(), p.now.of()
+	early, log := p.usual, p.now
 	if p.slower() {
 		early, log = log, early
 	}
 	p.lost <<= 1
-	if 8*early > 7*log || early > queuedFactor*p.fastest {
+	if 8*early.of() > 7*log.of() || early.sum > queuedFactor*early.unqueued {
 		p.lost |= 1
 	}
 	if p.factor == 0 && p.lost == 1 {
@@ -87,23 +85,24 @@ func (p *Pace) compare() (gain bool) {
 	} else {
 		p.factor = max(1, p.factor/2)
 	}
-	return early < log
+	return early.of() < log.of()
 }
 
 // Took records how long a commit took that had asked for an early decision, or that had not.
-func (p *Pace) Took(proposed bool, d wire.Duration) {
-	if p.fastest += p.fastest >> 12; p.fastest == 0 || d < p.fastest {
-		p.fastest = d
-	}
+func (p *Pace) Took(proposed bool, d wire.Duration) { p.TookQueued(proposed, d, d) }
+
+// TookQueued is like Took, for a caller that knows how long the commit would take without queues.
+func (p *Pace) TookQueued(proposed bool, d, unqueued wire.Duration) {
 	if proposed == p.Proposes() {
 		p.now.sum += d
+		p.now.unqueued += unqueued
 		p.now.n++
 	}
 }
 
 type mean struct {
-	sum wire.Duration
-	n   int
+	sum, unqueued wire.Duration
+	n             int
 }
 
 func (m mean) of() wire.Duration { return m.sum / wire.Duration(m.n) }

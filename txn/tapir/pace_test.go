@@ -92,15 +92,12 @@ func TestABusyClientRarelyTriesWhatGainsNothing(t *testing.T) {
 func TestPaceProposesNothingIntoQueues(t *testing.T) {
 	var p Pace
 	proposed := 0
-	for i := range 10_000 {
-		if i%500 == 0 {
-			p.Took(!p.Proposes(), 200*wire.Microsecond)
-		}
+	for range 10_000 {
 		if p.Propose(0) {
-			p.Took(true, 3*wire.Millisecond)
+			p.TookQueued(true, 3*wire.Millisecond, 200*wire.Microsecond)
 			proposed++
 		} else {
-			p.Took(false, 4*wire.Millisecond)
+			p.TookQueued(false, 4*wire.Millisecond, 200*wire.Microsecond)
 		}
 	}
 	if proposed > 200 {

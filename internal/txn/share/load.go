@@ -12,7 +12,7 @@ import (
 const (
 	// busyCallers is the number of callers from which on a client is busy.
 	busyCallers = 8
-	// congestedFactor is how many times slower than the fastest one commits are in a congestion.
+	// congestedFactor is how many times slower than without queues commits are in a congestion.
 	// Distance alone makes a commit through the log at most three times as slow as an early one.
 	congestedFactor = 3
 	// minPeriod is the shortest period of a load.
@@ -22,17 +22,10 @@ const (
 )
 
 // roundTrip estimates how long the answer to a request takes.
-type roundTrip struct {
-	rtt.Estimate
-	// fastest is the shortest sample. It grows slowly, because the network may change.
-	fastest wire.Duration
-}
+type roundTrip struct{ rtt.Estimate }
 
 // add adds a sample. One slow call changes little.
 func (r *roundTrip) add(d wire.Duration) {
-	if r.fastest += r.fastest>>16 + 1; r.Smoothed() == 0 || d < r.fastest {
-		r.fastest = d
-	}
 	if usual := r.Smoothed(); usual > 0 {
 		d = min(d, 4*usual)
 	}
@@ -152,8 +145,8 @@ func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load
 // the client does not try early decisions. They shorten only the way, and they lengthen the queues,
 // because they take more messages and are not merged.
 func (c *Coordinator) congested() bool {
-	r := &c.load.commitTrip
-	return c.callers() > 1 && r.Smoothed() > congestedFactor*r.fastest
+	unqueued := c.Unqueued()
+	return c.callers() > 1 && unqueued > 0 && c.load.commitTrip.Smoothed() > congestedFactor*unqueued
 }
 
 // Busy reports whether there have been many callers lately. Then a new call is probably one of

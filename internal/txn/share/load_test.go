@@ -100,13 +100,32 @@ func congestionEndsEarlyDecisions() {
 		usual     wire.Duration
 		congested bool
 	}{{20, 2 * trip, false}, {20, 4 * trip, true}, {2, 4 * trip, true}, {1, 4 * trip, false}} {
-		_, p := start()
-		for range 100 {
-			p.took(true, s.usual)
+		c, p := start()
+		for i := range 100 {
+			p.put("v", c.key(0, i))
+			p.turn()
+			if i == 0 {
+				c.now = c.now.Add(trip)
+			} else {
+				c.now = c.now.Add(s.usual)
+			}
+			p.settle()
 		}
 		p.reading(s.callers)
 		expect(p.congested() == s.congested, "%+v: the client sees it otherwise", s)
 	}
+}
+
+func aFarShardIsNoCongestion() {
+	c, p := start()
+	for i := range 100 {
+		p.put("v", c.key(i%2, i))
+		p.turn()
+		c.now = c.now.Add([]wire.Duration{trip, 20 * trip}[i%2])
+		p.settle()
+	}
+	p.reading(20)
+	expect(!p.congested(), "the commits of a far shard are compared with those of a near one")
 }
 
 // Neither a watch nor a call to a shard that is down makes a client busy for long.

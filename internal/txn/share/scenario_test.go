@@ -53,6 +53,7 @@ var scenarios = []struct {
 	{"requests fit into datagrams", requestsFitIntoDatagrams, nil},
 	{"calls wait for room", callsWaitForRoom, nil},
 	{"calls leave in their turn", callsLeaveInTheirTurn, nil},
+	{"a far shard is no congestion", aFarShardIsNoCongestion, nil},
 	{"large values share a train, and small ones a packet", largeValuesShareATrain, nil},
 	{"older leaders answer in one packet", olderLeadersAnswerInOnePacket, nil},
 	{"contention ends sharing", contentionEndsSharing, []string{"conflicts-ignored"}},

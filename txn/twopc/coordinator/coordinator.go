@@ -123,6 +123,7 @@ type Coordinator struct {
 	turns    turns
 	// Whether transactions at one group are decided early, and those at several.
 	paceOfOne, paceOfMany tapir.Pace
+	unqueued              unqueuedTime
 	failed                failedKeys
 
 	outcomes outcomes

@@ -135,7 +135,8 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 
 // countTime records how long the caller of a transaction has waited for the outcome.
 func (c *Coordinator) countTime(now wire.Time, t *transaction) {
-	c.pace(t).Took(t.participants[0].tally != nil, now.Sub(t.begun))
+	took := now.Sub(t.begun)
+	c.pace(t).TookQueued(t.participants[0].tally != nil, took, c.unqueued.add(now, t, took))
 }
 
 // decideEarly reports a transaction as committed if each participant has decided early or has voted

@@ -35,6 +35,9 @@ type group struct {
 
 	remindedAt wire.Time // see remind
 
+	// The fastest commits of this group alone, and together with others.
+	fastestAlone, fastestAcross fastest
+
 	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
 	delayed      []*participant
 	delayedUntil wire.Time

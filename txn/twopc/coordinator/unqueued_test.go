@@ -1,0 +1,48 @@
+package coordinator
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
+	const short, long = 100 * wire.Microsecond, 10 * wire.Millisecond
+	for slow, far := range []bool{false, true} { // the slow commits are at the near shard, or another
+		c, keys := early(t)
+		var now wire.Time
+		proposed := 0
+		for i := range uint64(200) {
+			g, took := slow, long
+			if i%4 == 0 {
+				g, took = 0, short
+			}
+			c.Commit(now, 1+i, putWork(keys[g]))
+			seq := c.nextSeq - 1
+			if c.unfinished[seq].participants[0].tally != nil {
+				proposed++
+			} else {
+				took *= 2
+			}
+			now = now.Add(took)
+			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: seq}, Status: txn.StatusCommitted, Early: true}
+			c.Step(now, Target{Group: wire.GroupID(g)}, wire.KindTxnReply, enc(&reply))
+			c.Ready()
+		}
+		if (proposed > 100) != far || (c.Unqueued() > long/2) != far {
+			t.Errorf("far %v: %d of 200 commits were proposed, and need %v", far, proposed, c.Unqueued())
+		}
+	}
+}
+
+func TestTheFastestCommitIsForgotten(t *testing.T) {
+	var f fastest
+	f.add(0, wire.Millisecond)
+	for second := range wire.Duration(60) {
+		f.add(wire.Time(second*wire.Second), 20*wire.Millisecond)
+	}
+	if f.took != 20*wire.Millisecond {
+		t.Errorf("a minute after the leader has moved away: %v", f.took)
+	}
+}
