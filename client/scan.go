@@ -21,6 +21,9 @@ type ScanOptions struct {
 }
 
 // Pair is a key and its value. The value must not be changed.
+//
+// The values of one page of a scan share their memory, so one value keeps the whole page from being
+// freed. To keep a few of many for long, copy them.
 type Pair struct {
 	Key   string
 	Value []byte
@@ -151,6 +154,8 @@ func (t *Txn) scanned() []coordinator.Part {
 // A scan that needs one page of each shard usually takes a single round trip. Like [Client.View] it
 // needs a second one if it asks several shards, and one of the pages has changed since this client
 // last read from its shard.
+//
+// The values share their memory, see [Pair].
 func (c *Client) Scan(ctx context.Context, opts ScanOptions) ([]Pair, error) {
 	var pairs []Pair
 	err := c.run(ctx, "scan", true, func(ctx context.Context, tx *Txn) error {

@@ -179,7 +179,7 @@ func (s *Snapshot) begin() *Txn {
 }
 
 // Scan returns the keys of a range in order, from all shards. Use it like [Txn.Scan]. An error is
-// the last element.
+// the last element. The values share their memory, see [Pair].
 func (s *Snapshot) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		t := s.begin()

@@ -50,7 +50,7 @@ type Commit struct {
 	// Changes are in the order of their keys.
 	Changes []Change
 	// Reset means that Changes has all keys that exist. Forget all others. Only [Client.Follow]
-	// sets it.
+	// sets it. The values come from a scan then, and share their memory, see [Pair].
 	Reset bool
 }
 
