@@ -14,10 +14,3 @@ func (e *Engine) Late(t replica.Instant, by wire.Duration) { e.core.Late(t.Now, 
 func (e *Engine) Expect(t replica.Instant, bytes int) bool {
 	return e.core.Expect(t.Now, leader.SilenceOfRequest(bytes))
 }
-
-// SetIdle says whether the replica has time to spare, see [leader.Load].
-func (e *Engine) SetIdle(idle bool) {
-	if e.leader.Load = leader.Busy; idle {
-		e.leader.Load = leader.Idle
-	}
-}

@@ -1,0 +1,59 @@
+package replica_test
+
+import (
+	"net"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// worker is an engine that works in each turn, and records what it learns about its load.
+type worker struct {
+	listener
+	work time.Duration
+	idle []bool
+}
+
+func (e *worker) SetIdle(idle bool) { e.idle = append(e.idle, idle) }
+
+func (e *worker) Ready(replica.Instant) replica.Ready {
+	time.Sleep(e.work)
+	e.work = 0
+	return replica.Ready{}
+}
+
+// workConn begins a turn after each second of waiting, and closes when no work is left.
+type workConn struct {
+	transport.Conn
+	engine *worker
+	work   []time.Duration
+}
+
+func (c *workConn) Recv([]transport.Datagram, time.Duration) (int, error) {
+	if len(c.work) == 0 {
+		return 0, net.ErrClosed
+	}
+	time.Sleep(time.Second)
+	c.engine.work, c.work = c.work[0], c.work[1:]
+	return 0, nil
+}
+
+func TestTheEngineLearnsTheLoadOfItsLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, err := transport.NewNetwork().Listen(at(0, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := &worker{}
+		r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0)}, DatagramBytes: 1400}, e, &replica.MemoryDisk{}, replica.UserSpace{})
+		l := replica.NewLoop(r, &workConn{conn, e, []time.Duration{0, time.Second, time.Second / 4}}, replica.SystemClock{})
+		if err := l.Run(t.Context()); err != nil || !slices.Equal(e.idle, []bool{true, false, true}) {
+			t.Errorf("idle: %v, %v", e.idle, err)
+		}
+	})
+}
