@@ -71,3 +71,47 @@ func TestTrains(t *testing.T) {
 		t.Error("a whole train is not stored")
 	}
 }
+
+// The program broadcasts the same trains as its model. A test run returns only the original packet,
+// so the copies are compared by their number.
+func TestBroadcastOfTrains(t *testing.T) {
+	namespace(t)
+	k, s, c := leader(t, 3, 1)
+	machine := model.NewMachine(1)
+	twin := machine.Open(model.Key{Addr: replicaAddr(0), Group: testGroup})
+	twin.Lead(toModel(c), make([]wire.Op, 3), 1)
+	for member := wire.ReplicaID(1); member < 3; member++ {
+		twin.Neighbours[member] = &model.Hardware{2, 0, 0, 0, 0, byte(member)}
+		s.SetNeighbour(member, twin.Neighbours[member][:])
+	}
+	send := func(pieces [][]byte) []byte {
+		t.Helper()
+		in := packet(replicaAddr(0), replicaAddr(1), slices.Concat(pieces...))
+		_, out := runProgram(t, k.objects.AnodeEgress, in)
+		if all := machine.Egress(in); !bytes.Equal(out, all[len(all)-1]) {
+			t.Fatalf("in    %x\nout   %x\nmodel %x", in, out, all[len(all)-1])
+		}
+		return out
+	}
+	const flagsAt = 6
+	frame := accept(c, testGroup, 1, bytes.Repeat([]byte("abcdefg"), 300))
+	want := slices.Concat(piecesOf(frame, 800)...)
+	frame[flagsAt] |= byte(wire.FlagBroadcast)
+	p := piecesOf(frame, 800)
+	if !bytes.HasSuffix(send(p), want) {
+		t.Error("a whole train does not leave with its flag clear")
+	}
+	for _, pieces := range [][][]byte{p[:1], p[:2], p[1:], {p[0], p[2], p[1]}, {p[0], p[1], p[2], p[0]}} {
+		send(pieces)
+	}
+	for _, piece := range p {
+		for at := range 2 * wire.HeaderSize {
+			piece[at] ^= 0x10
+			send(p)
+			piece[at] ^= 0x10
+		}
+	}
+	if counts, err := s.Counters(); err != nil || [model.Reasons]uint64(counts) != twin.Counts {
+		t.Errorf("counted %v, and %v in the model: %v", counts, twin.Counts, err)
+	}
+}
