@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -92,7 +93,7 @@ func (n *Node) Problems(ctx context.Context) []admin.Problem {
 func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 	state := &health.Node{
 		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
-		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0),
+		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0), IdleCores: process.IdleCores(os.DirFS("/proc")),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
 	state.Offload, state.Reported = n.Offload(), append(state.Reported, n.problems.Open()...) // the replicas may have taken long

@@ -30,7 +30,9 @@ func TestProblemsOfANode(t *testing.T) {
 		return func(n *Node) { n.Reported = append(n.Reported, admin.Problem{Cause: cause, Severity: severity}) }
 	}
 	loaded := func(cores int, busy float64, memory int64) []func(*Node) {
-		return []func(*Node){func(n *Node) { n.Cores, n.Replicas[0].Busy.Lasting, n.Replicas[0].Memory = cores, busy, memory }}
+		return []func(*Node){func(n *Node) {
+			n.Cores, n.IdleCores, n.Replicas[0].Busy.Lasting, n.Replicas[0].Memory = cores, 64, busy, memory
+		}}
 	}
 	for name, c := range map[string]struct {
 		is   []func(*Node)
@@ -39,6 +41,7 @@ func TestProblemsOfANode(t *testing.T) {
 		"the leader's core is full":     {loaded(4, 0.8, 0), []string{"few_shards warning "}},
 		"the shard is large":            {loaded(4, 0, 20<<30), []string{"few_shards warning "}},
 		"there is no core for another":  {loaded(2, 0.8, 20<<30), nil},
+		"other processes use the cores": {append(loaded(4, 0.8, 0), func(n *Node) { n.IdleCores = 1 }), nil},
 		"one shard is enough":           {loaded(64, 0.6, 10<<30), nil},
 		"all is well":                   {nil, nil},
 		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},

@@ -27,7 +27,8 @@ type Node struct {
 	Durability string
 	LossWindow time.Duration
 	DataDir    string
-	Cores      int // that the process may use
+	Cores      int     // that the process may use
+	IdleCores  float64 // that all processes of the machine leave
 	// Decide is the command that shows a loss of data, and accepts it.
 	Decide  string
 	Offload offload.State

@@ -23,7 +23,7 @@ func (s *diagnosis) ofShardCount() admin.Problem {
 	switch {
 	case !s.Role.Serving:
 		return admin.Problem{}
-	case s.Busy.Lasting > fullLoop && s.node.idleCores() >= spareCores:
+	case s.Busy.Lasting > fullLoop && s.node.freeCores() >= spareCores:
 		why = fmt.Sprintf("the leader is busy for more than %.0f %% of the time, and the node has idle cores", 100*fullLoop)
 	case s.Memory > largeShard && s.node.Cores-len(s.node.Replicas) >= spareCores:
 		why = fmt.Sprintf("the shard has more than %d GiB, so its start or copy takes minutes on one core", largeShard>>30)
@@ -36,11 +36,11 @@ func (s *diagnosis) ofShardCount() admin.Problem {
 	return p
 }
 
-// idleCores returns how many cores the loops of the replicas leave.
-func (n *Node) idleCores() float64 {
+// freeCores returns how many cores the replicas' loops and other processes leave to the node.
+func (n *Node) freeCores() float64 {
 	idle := float64(n.Cores)
 	for i := range n.Replicas {
 		idle -= n.Replicas[i].Busy.Lasting
 	}
-	return idle
+	return min(idle, n.IdleCores)
 }
