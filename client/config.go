@@ -55,6 +55,7 @@ type Config struct {
 	// into an Ethernet frame, and is larger if all servers run on this machine. Set it higher only
 	// if every link on the way carries such datagrams without fragmentation. From 1,200 on,
 	// requests also share datagrams of up to 16 KiB, which are sent in pieces that fit the path.
+	// If it is set, no piece that the client sends is larger, unless Conn is set too.
 	DatagramBytes int
 	// ReservedKeys allows keys that begin with byte 0. It is for package redis, which keeps the
 	// elements of collections there, and for tools that copy all data. Scans return such keys only
@@ -65,7 +66,8 @@ type Config struct {
 	Observer Observer
 	// Conn carries the datagrams. By default, Open creates one as Transport says. Servers never
 	// open connections to the client, so it may be behind a NAT. Use [transport.Network] for
-	// clusters inside one process. The client closes Conn, even if Open fails.
+	// clusters inside one process. The client closes Conn, even if Open fails. Unless it is a
+	// [transport.TrainFinder], requests share only what fits DatagramBytes.
 	Conn transport.Conn
 }
 
@@ -121,7 +123,8 @@ func newCoordinator(d *discovery, known *txn.TopologyReply, proposalKeys func() 
 	var b [24 + 32]byte
 	_, _ = crand.Read(b[:]) // it never fails
 	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
-	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), Config: coordinator.Config{
+	_, cuts := d.conn.(transport.TrainFinder)
+	return share.New(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoTrains: !cuts, Config: coordinator.Config{
 		Client:     txn.ClientID(max(word(0), 1)), // 0 is not a valid ID
 		Credential: d.base.Login().Ticket().Credential,
 		Map:        known.Layout().Founding(),

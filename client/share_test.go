@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -78,6 +79,37 @@ func TestCallersShareRequests(t *testing.T) {
 			t.Errorf("%d gets took %d requests", callers, n)
 		}
 	})
+}
+
+// cuttingConn claims to send large datagrams in pieces.
+type cuttingConn struct{ transport.Conn }
+
+func (cuttingConn) Trains(wire.Addr) bool { return false }
+
+// A Conn that knows no pieces, such as that of ListenUDP, would send IP fragments.
+func TestLargeValuesShareOnlyWithPieces(t *testing.T) {
+	for cuts, want := range map[bool]int32{true: 1, false: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			f, ctx := newFake(t, 1), within(t, patience)
+			cfg := f.config()
+			if cuts {
+				cfg.Conn = cuttingConn{cfg.Conn}
+			}
+			db, err := client.Open(ctx, cfg)
+			must(t, err)
+			defer db.Close()
+			put(t, db, "first")
+			submits := f.count(wire.KindSubmit)
+			together(db, 10, func(i int) {
+				if err := db.Put(ctx, fmt.Sprint("k", i), make([]byte, 1000)); err != nil {
+					t.Error(err)
+				}
+			})
+			if n := submits.Load(); n != want {
+				t.Errorf("pieces %v: 10 kB took %d requests, want %d", cuts, n, want)
+			}
+		})
+	}
 }
 
 // The context of one caller ends only its own call, whose outcome it can ask for.

@@ -38,7 +38,8 @@ func tunneled(conn transport.Conn) bool {
 
 // open opens a connection that can reach a server.
 func (d *discovery) open(server wire.Addr) (err error) {
-	d.conn, err = baseport.Open(string(d.cfg.Transport), server, d.keys, transport.Options{DatagramBytes: d.cfg.DatagramBytes, Keys: d.frameKeys})
+	o := transport.Options{DatagramBytes: d.cfg.DatagramBytes, PacketBytes: d.cfg.DatagramBytes, Keys: d.frameKeys}
+	d.conn, err = baseport.Open(string(d.cfg.Transport), server, d.keys, o)
 	d.base = baseport.New(d.conn, d.keys)
 	return err
 }

@@ -21,6 +21,10 @@ type Options struct {
 	// DatagramBytes is the largest datagram of this network. [Listen] and [Open] send what is
 	// larger than that, and larger than 16 KiB, over a stream.
 	DatagramBytes int
+	// PacketBytes, if set, bounds the payload of UDP packets, also of probes and on paths that
+	// carry more. Larger datagrams travel in pieces, except to a peer that answers no probes.
+	// [ListenUDP] ignores it.
+	PacketBytes int
 	// Keys returns the keys that authenticate streams. It is called for each stream, by any
 	// goroutine. Nil is for clusters without keys.
 	Keys func() wire.Keys
@@ -46,6 +50,15 @@ func (o *Options) fragmentBytes() int {
 		return LimitBytes
 	}
 	return min(max(o.DatagramBytes, minFragmentBytes), maxPackedBytes)
+}
+
+// packetBytes returns the size of the largest datagram that any path gets whole.
+func (o *Options) packetBytes() int {
+	most := StreamedAbove(o.DatagramBytes)
+	if o.PacketBytes <= 0 {
+		return most
+	}
+	return min(max(o.PacketBytes, minFragmentBytes), most)
 }
 
 // bufferBytes returns the buffer size to request.

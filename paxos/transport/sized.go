@@ -87,7 +87,7 @@ func ProbePath(ctx context.Context, from netip.Addr, node wire.Addr) (Path, erro
 func newSized(s socket, o *Options, client bool) *sizedConn {
 	c := &sizedConn{socket: s, began: time.Now(), changed: o.PathChanged}
 	c.paths = pathmtu.New(pathmtu.Config{
-		Local: s.Local(), Client: client, Max: StreamedAbove(o.DatagramBytes), Random: rand.Uint64, Send: s.sendWhole, SendTrain: s.sendTrain,
+		Local: s.Local(), Client: client, Max: o.packetBytes(), Random: rand.Uint64, Send: s.sendWhole, SendTrain: s.sendTrain,
 		Changed: func(to wire.Addr, p pathmtu.Path) {
 			if c.changed != nil {
 				c.changes = append(c.changes, func() { c.changed(to, Path(p)) })

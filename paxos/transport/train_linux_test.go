@@ -97,3 +97,28 @@ func TestOnlyDestinationsOfTrainsGetLargerDatagrams(t *testing.T) {
 		}
 	}
 }
+
+// Loopback carries any size, so only the option bounds probes and pieces. What fits is sent whole.
+func TestNoPacketExceedsPacketBytes(t *testing.T) {
+	const limit = 1300
+	local := netip.MustParseAddrPort("127.0.0.1:0")
+	from, err := ListenDatagrams(local, Options{PacketBytes: limit})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	to, err := ListenUDP(local, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer to.Close()
+	fits := bytes.Repeat([]byte{1}, limit)
+	if err := from.Send([]Datagram{{Addr: to.Local(), Data: make([]byte, 10_000)}, {Addr: to.Local(), Data: fits}}); err != nil {
+		t.Fatal(err)
+	}
+	for in := make([]Datagram, 1); !bytes.Equal(in[0].Data, fits); {
+		if n, err := to.Recv(in, time.Minute); n == 0 || len(in[0].Data) > limit {
+			t.Fatalf("%d packets of %d bytes: %v", n, len(in[0].Data), err)
+		}
+	}
+}

@@ -68,8 +68,8 @@ type Config struct {
 	// results that are kept for its retries; 0 means 10 minutes. Clients open a new session after
 	// 30 s without a request.
 	SessionTimeout time.Duration
-	// DatagramBytes is the largest datagram into which frames are packed; 0 means the largest that
-	// the node's interface sends without fragmentation.
+	// DatagramBytes bounds the payload of the node's UDP packets, as PacketBytes of
+	// [transport.Options] does. 0 means what the interface and the path carry without fragments.
 	DatagramBytes int
 	// MemoryLimit is how many bytes the node's process may use. 0 means the limit of its control
 	// group or, if there is none, the machine's memory divided by the number of nodes on it. The

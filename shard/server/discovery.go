@@ -66,7 +66,7 @@ func (n *Node) openDiscovery(run context.Context) error {
 	d.node, d.mode, d.cipher, d.logins = n, n.cfg.Encryption, seal.NewCipher(n.secrets, nil), newLoginService(n)
 	d.out.SetCipher(d.cipher)
 	var err error
-	if d.conn, err = transport.ListenDatagrams(addr, transport.Options{}); err != nil {
+	if d.conn, err = transport.ListenDatagrams(addr, transport.Options{PacketBytes: n.packetBytes}); err != nil {
 		return err
 	}
 	if d.gateway, err = transport.ListenGateway(addr, n.cfg.Keys); err != nil {

@@ -32,6 +32,8 @@ type Node struct {
 	audit     *audit.Log
 	// loaded is closed when the first replicas have started.
 	loaded chan struct{}
+	// packetBytes is [Config.DatagramBytes] before it gets its default.
+	packetBytes int
 	// proofKey is for the proofs of clients' addresses.
 	proofKey wire.Key
 	secrets  *seal.Keys // for the base port; nil without keys
@@ -69,7 +71,7 @@ type Node struct {
 // newNode returns a node of which nothing runs.
 func newNode(cfg Config, data *dataDir) *Node {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
-		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now()}
+		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now(), packetBytes: cfg.DatagramBytes}
 	n.earlyCommits.Store(cfg.EarlyCommits)
 	n.facts.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}

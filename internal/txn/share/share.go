@@ -23,6 +23,8 @@ type Config struct {
 	coordinator.Config
 	// DatagramBytes is the size of a datagram that needs no fragments.
 	DatagramBytes int
+	// NoTrains means that the connection knows no pieces, so larger datagrams need IP fragments.
+	NoTrains bool
 	// MaxConflicts is the share of commits with a conflict above which nothing is shared. 0 means
 	// the default.
 	MaxConflicts float64
@@ -170,7 +172,9 @@ func (c *Coordinator) datagramBytes() int {
 
 // usesTrains reports whether requests and answers may exceed a datagram. With very small ones, too
 // many pieces would be lost together.
-func (c *Coordinator) usesTrains() bool { return c.cfg.DatagramBytes >= pathmtu.Safe }
+func (c *Coordinator) usesTrains() bool {
+	return !c.cfg.NoTrains && c.cfg.DatagramBytes >= pathmtu.Safe
+}
 
 // Shared returns what the coordinator has shared.
 func (c *Coordinator) Shared() Stats { return c.stats }
