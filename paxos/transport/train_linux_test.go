@@ -122,3 +122,21 @@ func TestNoPacketExceedsPacketBytes(t *testing.T) {
 		}
 	}
 }
+
+// silentSocket answers no probes, and notes the sizes of datagrams instead of sending them.
+type silentSocket struct {
+	socket
+	sent trainsTo
+}
+
+func (*silentSocket) Local() wire.Addr                 { return netip.MustParseAddrPort("192.0.2.1:1") }
+func (*silentSocket) sendWhole(wire.Addr, []byte) bool { return true }
+func (s *silentSocket) Send(batch []Datagram) error    { return s.sent.Send(batch) }
+
+func TestPiecesLeaveOneByOneUntilATrainHasArrived(t *testing.T) {
+	s := &silentSocket{}
+	err := newSized(s, &Options{}, false).Send([]Datagram{{Addr: netip.MustParseAddrPort("192.0.2.2:1"), Data: make([]byte, 3000)}})
+	if err != nil || len(s.sent.sizes) != 3 {
+		t.Errorf("sent %v: %v", s.sent.sizes, err)
+	}
+}

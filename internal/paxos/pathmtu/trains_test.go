@@ -27,3 +27,14 @@ func TestTrainsAreUsedOnlyWhileTheirProbesArrive(t *testing.T) {
 		}
 	}
 }
+
+func TestOneRefusedProbeEndsTrains(t *testing.T) {
+	l := newLink(1472, 1472)
+	l.busy(wire.Second)
+	p := l.sender.find(there)
+	p.trains.arrive = true
+	l.sender.cfg.SendTrain = func(wire.Addr, []byte, int) bool { return false }
+	if l.sender.probeTrains(p); l.sender.Trains(l.now, there) {
+		t.Error("trains are still used")
+	}
+}
