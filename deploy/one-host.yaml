@@ -8,7 +8,7 @@ cluster: 1                  # identifies the cluster: any number but 0
 node: n1                    # name of this node
 data-dir: /var/lib/anode    # the data, and the votes of the replicas
 replicas: 3                 # of each shard: 1, 3, 5, 7 or 9; later: anode rebalance --replicas N
-shards: 4                   # at first; later: anode rebalance --shards N
+shards: 1                   # at first; later: anode rebalance --shards N
 
 # What an acknowledged write survives. With memory, the loss of a minority of the replicas of a
 # shard. With async, also the end of all processes at once; if most machines lose power, the last
@@ -81,8 +81,8 @@ encryption: required
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
 # Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
-# batch-bytes: 0
-# datagram-bytes: 0
+# batch-bytes: 0     # of a log entry, unless its first command needs several packets
+# datagram-bytes: 0  # of a UDP packet's payload; larger messages travel in pieces
 
 # Memory of the node, such as 2GiB. When the data has no more room in it, writes are
 # refused. 0 is the limit of the container or systemd unit, or else the memory of the

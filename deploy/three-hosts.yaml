@@ -81,8 +81,8 @@ encryption: required
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
 # Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
-# batch-bytes: 0
-# datagram-bytes: 0
+# batch-bytes: 0     # of a log entry, unless its first command needs several packets
+# datagram-bytes: 0  # of a UDP packet's payload; larger messages travel in pieces
 
 # Memory of the node, such as 2GiB. When the data has no more room in it, writes are
 # refused. 0 is the limit of the container or systemd unit, or else the memory of the

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/access/keyfile"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -62,7 +63,7 @@ Exit codes:
 			if len(c.Topology.Groups) == 0 {
 				fmt.Printf("%s: ok: node %s, which joins a cluster\n", args[0], c.Name)
 			} else {
-				fmt.Printf("%s: ok: node %s of %d, %d shards\n", args[0], c.Name, len(c.Topology.Nodes), shards)
+				fmt.Printf("%s: ok: node %s of %d, %d %s\n", args[0], c.Name, len(c.Topology.Nodes), shards, overview.Plural(shards, "shard", "shards"))
 			}
 			for _, setting := range s.Recalled {
 				fmt.Println("kept by the data directory:", setting)
@@ -101,6 +102,9 @@ Exit codes:
   anode config example --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --shards 8`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("shards") {
+				shards = config.FewestShards(len(hosts))
+			}
 			file, err := config.Example(hosts, shards)
 			if err == nil && outputOf(cmd) == "json" {
 				file, err = config.JSON(file)
@@ -113,7 +117,7 @@ Exit codes:
 		},
 	}
 	cmd.Flags().StringSliceVar(&hosts, "hosts", []string{"127.0.0.1", "127.0.0.1", "127.0.0.1"}, "`host` of each node, separated by commas")
-	cmd.Flags().IntVar(&shards, "shards", 4, "number of shards with which the cluster begins")
+	cmd.Flags().IntVar(&shards, "shards", 0, "number of shards of a new cluster; the default is one for every three hosts")
 	return cmd
 }
 

@@ -165,11 +165,11 @@ func TestConfigCommands(t *testing.T) {
 	} {
 		write(c[0])
 		out, errs, exit := run(t, "config", "check", path)
-		if exit != 0 || !strings.Contains(out, "ok: node n1 of 3, 4 shards") || !strings.HasPrefix(errs, c[1]) || c[1] == "" && errs != "" {
+		if exit != 0 || !strings.Contains(out, "ok: node n1 of 3, 1 shard") || !strings.HasPrefix(errs, c[1]) || c[1] == "" && errs != "" {
 			t.Errorf("%d, %q, %q", exit, out, errs)
 		}
 	}
-	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"encryption":"required","keys":true,"node":"n3","nodes":3,"shards":4}`+"\n" {
+	if out, _, exit := run(t, "config", "check", "--node", "n3", "-o", "json", path); exit != 0 || out != `{"encryption":"required","keys":true,"node":"n3","nodes":3,"shards":1}`+"\n" {
 		t.Errorf("%d, %q", exit, out)
 	}
 	write(file + "heartbaet: 5ms\nwindow: 0\nlease: soon\n")

@@ -61,12 +61,18 @@ func Example(hosts []string, shards int) (string, error) {
 		}
 		fmt.Fprintf(&nodes, "  - {name: n%d, host: %s, port: %d}\n", i+1, host, port)
 	}
-	return fmt.Sprintf(exampleFile, ExampleReplicas(len(hosts)), shards, server.DefaultLossWindow, nodes.String(), adminLine,
+	return fmt.Sprintf(exampleFile, exampleReplicas(len(hosts)), shards, server.DefaultLossWindow, nodes.String(), adminLine,
 		heartbeat, election, 2*heartbeat, election, ppm(timing.DriftPPM), limits.Window, offload.Auto), nil
 }
 
-// ExampleReplicas returns the replicas of each shard in an [Example] for so many hosts.
-func ExampleReplicas(hosts int) int {
+// FewestShards returns how many shards give each host of an [Example] a replica.
+func FewestShards(hosts int) int {
+	replicas := exampleReplicas(hosts)
+	return max(1, (hosts+replicas-1)/replicas)
+}
+
+// exampleReplicas returns the replicas of each shard in an [Example] for so many hosts.
+func exampleReplicas(hosts int) int {
 	if hosts < 3 {
 		return 1
 	}
@@ -165,8 +171,8 @@ encryption: required
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
 # Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
-# batch-bytes: 0
-# datagram-bytes: 0
+# batch-bytes: 0     # of a log entry, unless its first command needs several packets
+# datagram-bytes: 0  # of a UDP packet's payload; larger messages travel in pieces
 
 # Memory of the node, such as 2GiB. When the data has no more room in it, writes are
 # refused. 0 is the limit of the container or systemd unit, or else the memory of the

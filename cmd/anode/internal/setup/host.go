@@ -60,8 +60,7 @@ func (h *Host) DefaultShards(dir string) int {
 	if settings, err := config.JSON(string(text)); err == nil && json.Unmarshal([]byte(settings), &present) == nil && present.Shards > 0 {
 		return present.Shards
 	}
-	replicas := config.ExampleReplicas(len(h.Hosts))
-	return max(1, (len(h.Hosts)+replicas-1)/replicas)
+	return config.FewestShards(len(h.Hosts))
 }
 
 // Write creates the configuration file in a directory, and on the first of the hosts the keys,
