@@ -72,7 +72,7 @@ func (s *streams) wantsAnswer(to wire.Addr, n int) bool {
 	return (all == 0 || all+n <= maxAnswers) && (host == 0 || host+n <= maxAnswers/2)
 }
 
-// peer returns the state of an address. It returns nil if too many addresses are known already, or
+// peer returns the state of an address. It returns nil if too many nodes are known already, or
 // if the Conn is closed. It is called with mu held.
 func (s *streams) peer(addr wire.Addr, client bool) *peer {
 	if s.ctx.Err() != nil {
@@ -81,8 +81,7 @@ func (s *streams) peer(addr wire.Addr, client bool) *peer {
 	if p := s.peers[addr]; p != nil {
 		return p
 	}
-	all, host := s.usageOf(group{clients: client}).peers, s.usageOf(group{client, wire.HostOf(addr)}).peers
-	if client && (all >= maxClients || host >= maxClientsPerHost) || !client && all >= maxNodes {
+	if !client && s.usageOf(group{}).peers >= maxNodes {
 		return nil
 	}
 	p := s.addPeer(addr, client)

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"math"
 	"net"
 	"os"
 	"time"
@@ -9,15 +10,11 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// maxNodes bounds the nodes that have a stream or a queue, and maxClients the clients. One host has
-// at most maxClientsPerHost of them.
-const (
-	maxNodes          = 256
-	maxClients        = 1024
-	maxClientsPerHost = 256
-)
+// maxNodes bounds the nodes that have a stream or a queue. Clients need no such number: connBudget
+// bounds those with a stream, and maxClientBytes those with a queue.
+const maxNodes = 256
 
-var maxStreams = connLimits{unauthenticated: 128, fromClient: 256, fromNode: 256, dialed: 256}
+var maxStreams = connLimits{unauthenticated: maxHandshakes, fromClient: math.MaxInt, fromNode: maxNodes, dialed: maxNodes}
 
 // streams carries what is too large for datagrams, over connections that are opened when there is
 // something to send. A node opens them to other nodes, and only writes to them. A client opens them

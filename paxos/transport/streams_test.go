@@ -212,10 +212,13 @@ func TestHalfOpenConnectionsVanish(t *testing.T) {
 // Strangers have few places. One more takes the place of another.
 func TestStrangersTakeEachOthersPlaces(t *testing.T) {
 	bob := listenHasty(t, patient)
+	bob.streams.mu.Lock()
+	bob.streams.limits[unauthenticated] = minHandshakes
+	bob.streams.mu.Unlock()
 	for range 200 {
 		defer stranger(t, bob).Close()
 	}
-	eventually(t, "too many stay", func() bool { return bob.Stats().Stream.Evicted == uint64(200-maxStreams[unauthenticated]) })
+	eventually(t, "too many stay", func() bool { return bob.Stats().Stream.Evicted == uint64(200-minHandshakes) })
 }
 
 func TestGarbageIsRefused(t *testing.T) {

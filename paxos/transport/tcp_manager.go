@@ -74,8 +74,8 @@ const (
 	connClasses
 )
 
-// connLimits limits the open connections of each class. At the limit, the host with the most
-// connections loses the one that was idle for longest.
+// connLimits limits the open connections of each class, and so does connBudget. At a limit, the
+// host with the most connections loses the one that was idle for longest.
 type connLimits [connClasses]int
 
 // manager has the TCP connections of one format, and the peers that they lead to: the streams of a
@@ -91,6 +91,7 @@ type manager struct {
 	features wire.View // that this end offers
 	timeouts tcpTimeouts
 	listener *net.TCPListener // nil at a client
+	budget   *connBudget
 	counters streamCounters
 	ctx      context.Context // ends, with mu held, when the manager is closed
 	cancel   context.CancelFunc
@@ -106,7 +107,7 @@ type manager struct {
 func newManager(f format, limits connLimits, keys func() wire.Keys, timeouts tcpTimeouts) *manager {
 	m := &manager{
 		format: f, limits: limits, keys: keys, features: ownFeatures(), timeouts: timeouts,
-		peers: map[wire.Addr]*peer{}, usage: map[group]*usage{},
+		peers: map[wire.Addr]*peer{}, usage: map[group]*usage{}, budget: processBudget(),
 	}
 	m.secrets = m.login.Load
 	for class := range m.open {
@@ -127,6 +128,7 @@ func listenTCP(addr wire.Addr) (*net.TCPListener, error) {
 // listen accepts connections until the manager is closed. Each one gets a goroutine for serve.
 func (m *manager) listen(l *net.TCPListener, serve func(*tcpConn)) {
 	m.listener = l
+	m.budget.ports.Add(1)
 	m.wg.Go(func() {
 		for {
 			conn, err := l.AcceptTCP()
@@ -196,10 +198,13 @@ func (m *manager) register(c *tcpConn) bool {
 		_ = c.conn.Close()
 		return false
 	}
-	if open := m.open[c.class]; len(open) >= m.limits[c.class] {
+	if open := m.open[c.class]; len(open) >= m.limits[c.class] || m.budget.full(c.class, len(open)) {
 		m.evict(leastNeeded(open))
 	}
 	m.open[c.class][c] = struct{}{}
+	if c.class == fromClient {
+		m.budget.clients.Add(1)
+	}
 	return true
 }
 
@@ -221,6 +226,9 @@ func (m *manager) evict(c *tcpConn) {
 // unregister closes a connection and removes it. Further calls have no effect.
 func (m *manager) unregister(c *tcpConn) {
 	_ = c.conn.Close() // data that was not sent is lost, and the protocols repeat it
+	if _, open := m.open[c.class][c]; open && c.class == fromClient {
+		m.budget.clients.Add(-1)
+	}
 	delete(m.open[c.class], c)
 	if p := m.peers[c.addr]; p != nil && p.conn == c {
 		p.conn = nil
@@ -235,13 +243,18 @@ func (m *manager) hashed(to wire.Addr) bool {
 }
 
 // leastNeeded returns the connection that was idle for longest, of the host that has the most.
+// Among many it looks at a random sample, because the loops of replicas wait for mu meanwhile.
 func leastNeeded(open map[*tcpConn]struct{}) (found *tcpConn) {
-	hosts := map[wire.Host]int{}
+	const sampleSize = 256
+	hosts, sample := map[wire.Host]int{}, make([]*tcpConn, 0, sampleSize)
 	for c := range open {
 		hosts[wire.HostOf(c.addr)]++
+		if sample = append(sample, c); len(sample) == sampleSize {
+			break
+		}
 	}
 	most, oldest := 0, int64(0)
-	for c := range open {
+	for _, c := range sample {
 		if n, at := hosts[wire.HostOf(c.addr)], c.usedAt.Load(); n > most || n == most && at < oldest {
 			found, most, oldest = c, n, at
 		}
@@ -262,10 +275,11 @@ func (m *manager) drop(c *tcpConn) {
 func (m *manager) shut() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.cancel()
-	if m.listener != nil {
+	if m.listener != nil && m.ctx.Err() == nil {
 		_ = m.listener.Close()
+		m.budget.ports.Add(-1)
 	}
+	m.cancel()
 	for _, open := range m.open {
 		for c := range open {
 			m.unregister(c)

@@ -20,7 +20,7 @@ const (
 	writeBytes = 1 << 20
 )
 
-var maxTunnels = connLimits{unauthenticated: 128, fromClient: 4096, dialed: math.MaxInt}
+var maxTunnels = connLimits{unauthenticated: maxHandshakes, fromClient: math.MaxInt, dialed: math.MaxInt}
 
 // newTunnels returns the manager of the tunnels of a node or a client.
 func newTunnels(keys wire.Keys, timeouts tcpTimeouts) *manager {
