@@ -46,11 +46,12 @@ func (m *kernelState) load() (*bpf.Kernel, error) {
 	m.loading.Lock()
 	defer m.loading.Unlock()
 	if m.kernel == nil {
-		k, err := bpf.Load(bpf.Options{})
+		k, err := bpf.Load(bpf.Options{LogSlots: int(wantedSlots.Load())})
 		if err != nil {
 			return nil, err
 		}
 		m.kernel = k
+		loadedSlots.Store(int64(k.LogSlots()))
 	}
 	m.loads++
 	return m.kernel, nil

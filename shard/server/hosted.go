@@ -49,6 +49,9 @@ type hosted struct {
 	end  context.CancelFunc
 	done chan struct{}
 	err  error // set before done is closed
+
+	// ringBytes is the Ring of the memory plan when the replica started, and 0 before.
+	ringBytes atomic.Int64
 }
 
 // fileUse keeps the deletion of a replica's files apart from the goroutines that write them.

@@ -73,7 +73,7 @@ const (
 	ringPrefix = RingDir + "/anode-"
 	// asideSuffix ends the name of a journal that is not used, see [journals.setAside].
 	asideSuffix = ".old"
-	// RingBytes is how much memory each replica takes for them.
+	// RingBytes is how much memory each replica takes for them at most.
 	RingBytes = process.RingBytes
 	// DefaultLossWindow is the default of Config.LossWindow.
 	DefaultLossWindow = 100 * time.Millisecond
@@ -100,6 +100,7 @@ func JournalDir(dataDir string, id topology.ID) string {
 type journals struct {
 	cfg     *Config
 	hosted  *hostedSet
+	memory  *process.Memory
 	secrets *seal.Keys
 
 	// beat is the time from which all journals count the moments of their writes.
@@ -114,7 +115,8 @@ type journals struct {
 // open opens the journal of a replica, applies it to state, and returns what the replica continues
 // from. members are those that the shard has, or is to get.
 func (j *journals) open(s *hosted, promise *paxos.Promise, state *multipaxos.Saved, members []string) (*paxos.SavedState, error) {
-	dir := JournalDir(j.cfg.DataDir, s.Group)
+	dir, ring := JournalDir(j.cfg.DataDir, s.Group), j.memory.Plan().Ring
+	s.ringBytes.Store(int64(ring))
 	if j.cfg.Durability == Memory {
 		return nil, j.setAside(dir)
 	}
@@ -123,7 +125,7 @@ func (j *journals) open(s *hosted, promise *paxos.Promise, state *multipaxos.Sav
 		Dir:         dir,
 		Owner:       journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: promise.Replica},
 		Incarnation: promise.Incarnation,
-		Delay:       j.cfg.LossWindow / windowShare, LossWindow: j.cfg.LossWindow, RingBytes: RingBytes,
+		Delay:       j.cfg.LossWindow / windowShare, LossWindow: j.cfg.LossWindow, RingBytes: ring,
 		Beat:             j.beat,
 		CheckpointOffset: float64(max(slices.Index(members, j.cfg.Name), 0)) / float64(len(members)),
 	}

@@ -8,14 +8,21 @@ import (
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/process"
+	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/txn/history"
 )
 
 const (
 	// historyShare is the divisor of a node's memory for the histories of all its replicas.
 	historyShare = 16
+	// clientShare is that for the TCP connections of clients.
+	clientShare = 8
+	// ringPerBuffer is the divisor of a replica's ring for its receive buffer, and for its log in
+	// the kernel.
+	ringPerBuffer = 4
 	// warnShare is the part of the room for data, in percent, at which an operator is warned.
 	warnShare = 80
 	// memoryWatch is how often to check that.
@@ -59,7 +66,6 @@ func (n *Node) divideMemory() {
 		n.machine = machineShare{nodes, process.Limit(nodes)}
 	}
 	limit := cmp.Or(n.cfg.MemoryLimit, n.machine.limit)
-	n.memory.SharedRings.Store(n.cfg.Durability == Async)
 	if n.memory.Divide(limit, len(n.hosted.all())) && limit > 0 {
 		plan := n.memory.Plan()
 		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", plan.Data/1e6)
@@ -68,6 +74,28 @@ func (n *Node) divideMemory() {
 				"replicas", plan.Replicas, "least_mib", plan.Least()>>20)
 		}
 	}
+	if n.cfg.OwnProcess {
+		transport.SetClientMemory(limit / clientShare)
+		offload.SetLogBytes(n.memory.Plan().Ring / ringPerBuffer)
+	}
+	n.memory.Outside.Store(n.outsideHeap())
+}
+
+// outsideHeap returns how much memory the kernel may hold for the replicas. Each keeps the sizes
+// with which it has started.
+func (n *Node) outsideHeap() (sum int64) {
+	replicas := n.hosted.all()
+	for _, s := range replicas {
+		ring := cmp.Or(s.ringBytes.Load(), int64(n.memory.Plan().Ring))
+		sum += 2 * ring / ringPerBuffer // Linux doubles the size of a receive buffer
+		if n.cfg.Durability == Async {
+			sum += ring
+		}
+	}
+	if n.cfg.Offload != offload.Off {
+		sum += offload.KernelBytes(len(replicas))
+	}
+	return sum
 }
 
 // limits returns the present limits of each replica's log.

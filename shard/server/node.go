@@ -76,7 +76,8 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n.facts.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
-	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, secrets: n.secrets, beat: n.startedAt, due: make(chan struct{}, 1), turns: checkpointTurns()}
+	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
+		due: make(chan struct{}, 1), turns: checkpointTurns()}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
 	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit}
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})

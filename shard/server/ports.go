@@ -26,7 +26,7 @@ type blockedPorts struct {
 // listen opens the port of a replica.
 func (n *Node) listen(addr wire.Addr) (transport.Conn, error) {
 	conn, err := transport.Listen(addr, transport.Options{
-		DatagramBytes: n.cfg.DatagramBytes, PacketBytes: n.packetBytes,
+		DatagramBytes: n.cfg.DatagramBytes, PacketBytes: n.packetBytes, RecvBufferBytes: n.memory.Plan().Ring / ringPerBuffer,
 		Keys: n.keys, Secrets: n.frameSecrets, PathChanged: n.pathChanged,
 		Blocked: func(port wire.Addr, why error) { n.blocked.set(nodeAt(n.view(), port), port, why) },
 	})

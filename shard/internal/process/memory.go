@@ -19,8 +19,12 @@ const (
 	// of each replica.
 	processBytes = 32 << 20
 	replicaBytes = 8 << 20
-	// RingBytes is the memory of each replica for the newest part of its journal.
-	RingBytes = 16 << 20
+	// RingBytes is the memory of each replica for the newest part of its journal. It is halved,
+	// down to minRingBytes, until the rings take at most the limit divided by ringShare. The least
+	// ring must hold all proposals that a replica can record.
+	RingBytes    = 16 << 20
+	minRingBytes = 2 << 20
+	ringShare    = 8
 	// pinnedLogs is how many times as long a log may become while a member catches up; see
 	// paxos.Limits.
 	pinnedLogs = 8
@@ -47,6 +51,7 @@ type Plan struct {
 	Data  int64 // for the data of all replicas, as participant.Reader.Memory counts it
 	Keep  int   // of the log of each replica, see paxos.Limits
 	Pin   int
+	Ring  int // of a replica that starts now
 	// Replicas is the number of replicas among which it is divided, at least 1.
 	Replicas int64
 }
@@ -54,12 +59,16 @@ type Plan struct {
 func planMemory(limit int64, replicas int) Plan {
 	n := int64(max(replicas, 1))
 	if limit == 0 {
-		return Plan{Keep: int(max(nodeLogBytes/n, minLogBytes)), Pin: math.MaxInt, Replicas: n}
+		return Plan{Keep: int(max(nodeLogBytes/n, minLogBytes)), Pin: math.MaxInt, Ring: RingBytes, Replicas: n}
 	}
 	keep := max(min(nodeLogBytes, limit/leastData/pinnedLogs)/n, minLogBytes)
 	pin := min(limit/leastData/n, maxPinBytes)
 	data := (limit - limit/garbageRoom - processBytes - n*(replicaBytes+RingBytes+max(pinnedLogs*keep, pin))) / stateCopies
-	return Plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin), Replicas: n}
+	ring := RingBytes
+	for ring > minRingBytes && int64(ring) > limit/ringShare/n {
+		ring /= 2
+	}
+	return Plan{Limit: limit, Data: max(data, limit/leastData), Keep: int(keep), Pin: int(pin), Ring: ring, Replicas: n}
 }
 
 // Memory records how the memory of a node is used. The replicas write to it, each in its own
@@ -68,8 +77,9 @@ type Memory struct {
 	// Loading is set while the replicas load their data, and until they can have elected a leader.
 	Loading atomic.Bool
 
-	// SharedRings is set if the rings are outside of the heap. Control groups count them, too.
-	SharedRings atomic.Bool
+	// Outside is the memory that control groups count and Go's runtime does not: rings in shared
+	// memory, the buffers of sockets, and the maps of the kernel programs.
+	Outside atomic.Int64
 
 	plan  atomic.Pointer[Plan]
 	taken atomic.Int64 // by the data of all replicas
@@ -122,13 +132,13 @@ func (m *Memory) Share() func(taken int64) (limit int64) {
 }
 
 // Least returns the lowest limit that a node with the replicas of a plan can keep.
-func (p Plan) Least() int64 { return 2 * p.Replicas * RingBytes }
+func (p Plan) Least() int64 { return p.Replicas * minRingBytes * ringShare }
 
 // shared returns the memory that Go's runtime does not count. Below [Plan.Least] the node serves
 // and exceeds its limit.
 func (m *Memory) shared() int64 {
-	if p := m.Plan(); m.SharedRings.Load() && p.Limit >= p.Least() {
-		return p.Replicas * RingBytes
+	if p := m.Plan(); p.Limit >= p.Least() {
+		return m.Outside.Load()
 	}
 	return 0
 }

@@ -116,7 +116,7 @@ func TestReplicasShareTheMemory(t *testing.T) {
 func TestRingsCountAsMemory(t *testing.T) {
 	const limit, replicas = 2 * gib, 16
 	m := NewMemory(limit, replicas)
-	m.SharedRings.Store(true)
+	m.Outside.Store(replicas * RingBytes)
 	p, rest := m.Plan(), int64(limit-replicas*RingBytes)
 	if sum := stateCopies*p.Data + replicas*int64(p.Pin+replicaBytes); sum > rest-limit/garbageRoom {
 		t.Errorf("%+v leaves no room for the rings", p)

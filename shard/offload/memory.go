@@ -1,0 +1,37 @@
+package offload
+
+import (
+	"cmp"
+	"runtime"
+	"sync/atomic"
+)
+
+const (
+	// These bound the entries in a follower's log in the kernel.
+	minLogSlots, maxLogSlots = 256, 1024
+	// logSlotBytes is the memory for each, with the records of proposals and large entries.
+	logSlotBytes = 3 << 10
+	// programBytes is about the memory of the programs and their common maps, and cpuBytes that of
+	// the counters of each processor.
+	programBytes, cpuBytes = 2 << 20, 96 << 10
+)
+
+// wantedSlots is the size of the logs for the next load of the programs, and loadedSlots that of
+// the last one. Both begin as 0.
+var wantedSlots, loadedSlots atomic.Int64
+
+// SetLogBytes makes the log of each replica in the kernel fit into some memory, as far as possible.
+// It has no effect on programs that this process has loaded already.
+func SetLogBytes(bytes int) {
+	slots := maxLogSlots
+	for slots > minLogSlots && slots*logSlotBytes > bytes {
+		slots /= 2
+	}
+	wantedSlots.Store(int64(slots))
+}
+
+// KernelBytes returns about how much memory the kernel takes for the offloads of some replicas.
+func KernelBytes(replicas int) int64 {
+	slots := cmp.Or(loadedSlots.Load(), wantedSlots.Load(), maxLogSlots)
+	return programBytes + int64(runtime.NumCPU())*cpuBytes + int64(replicas)*slots*logSlotBytes
+}
