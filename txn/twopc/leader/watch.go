@@ -15,8 +15,10 @@ import (
 // between two requests. Like reads of the past, watches need a read-index round only for rights.
 
 const (
-	// maxWatches bounds the requests that wait.
-	maxWatches = 4096
+	// maxWatches bounds the requests that wait. A shard with a high memory limit takes one for each
+	// memoryPerWatch of it, up to mostWatches. A pass over those takes a third of a second.
+	maxWatches, mostWatches = 4096, 16384
+	memoryPerWatch          = 64 << 10
 	// The leader looks at watchesPerTurn waiting requests at a time, and then does other work for
 	// watchPause each. So many watches delay each other, and not the writers or the heartbeats.
 	watchesPerTurn = 64
@@ -90,7 +92,7 @@ func (l *Leader) admitWatch(w *watch) {
 	}
 	switch {
 	case l.answerWatch(w):
-	case len(s.list) >= maxWatches:
+	case len(s.list) >= max(maxWatches, int(min(l.memory.bytes/memoryPerWatch, mostWatches))):
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
 	default:
 		s.list, s.byID[id], s.due = append(s.list, w), w, min(s.due, w.due(l.now))

@@ -84,6 +84,17 @@ func TestNewestRequestOfAWatchGetsTheAnswer(t *testing.T) {
 	}
 }
 
+func TestALargeShardKeepsMoreWatches(t *testing.T) {
+	o := newOne(t)
+	o.memory.bytes = 1 << 30
+	for id := range uint64(5000) {
+		o.askChanges(txn.WatchRequest{Watch: id})
+	}
+	if len(o.replies) != 0 {
+		t.Errorf("%d are refused", len(o.replies))
+	}
+}
+
 func TestWaitingWatchesAreBounded(t *testing.T) {
 	o := newOne(t)
 	for id := range uint64(maxWatches + 1) {
