@@ -28,16 +28,27 @@ import (
 // shard that comes later, finds the same cuts. Nobody removes anything that is older than the
 // oldest entry that was lost.
 
-// rollbackPatience is how long a shard waits for others. It then serves without their answers. A
-// transaction of which they have lost a part remains here.
-const rollbackPatience = 120 * wire.Second
+const (
+	// rollbackPatience is how long a shard with little data waits for others. It then serves
+	// without their answers. A transaction of which they have lost a part remains here.
+	rollbackPatience = 120 * wire.Second
+	// loadedPerSecond is about how fast a slow node loads its data.
+	loadedPerSecond = 64 << 20
+)
+
+// patienceFor returns how long a shard of some size waits for others. They may still be loading,
+// one after the other, and hashing makes them about as large.
+func patienceFor(bytes, shards int64) wire.Duration {
+	return rollbackPatience + wire.Duration(bytes*(shards-1)/loadedPerSecond)*wire.Second
+}
 
 // rollback is the state of the search for the cut, in one term.
 type rollback struct {
-	until   wire.Time // when to go on without those that have not answered
-	commits []participant.RecentCommit
-	cuts    []txn.Timestamp // by round
-	others  []rollbackPeer
+	until    wire.Time // when to go on without those that have not answered
+	patience wire.Duration
+	commits  []participant.RecentCommit
+	cuts     []txn.Timestamp // by round
+	others   []rollbackPeer
 	// found is the command with the result, or nil.
 	found []byte
 }
@@ -62,7 +73,8 @@ type loss struct {
 // beginRollback asks all other shards. A shard without recent commits over several shards has
 // nothing to roll back, whatever they have lost.
 func (l *Leader) beginRollback(now wire.Time) {
-	b := rollback{until: now.Add(rollbackPatience), commits: l.state.EndingCommits(), cuts: []txn.Timestamp{twopc.Never}}
+	patience := patienceFor(l.state.Memory(), int64(l.state.Shards()))
+	b := rollback{until: now.Add(patience), patience: patience, commits: l.state.EndingCommits(), cuts: []txn.Timestamp{twopc.Never}}
 	for g := range wire.GroupID(l.state.Shards()) {
 		if g != l.state.Group() && len(b.commits) > 0 && l.cfg.Replicas(g) > 0 {
 			b.others = append(b.others, rollbackPeer{group: g, cut: twopc.Never})
@@ -115,7 +127,7 @@ func (l *Leader) rollbackTick(now wire.Time) {
 // stopAwaiting goes on without the shards that have not answered in this round.
 func (l *Leader) stopAwaiting(now wire.Time) {
 	b := &l.rollback
-	b.until = now.Add(rollbackPatience)
+	b.until = now.Add(b.patience)
 	b.others = slices.DeleteFunc(b.others, func(p rollbackPeer) bool {
 		if p.request != nil {
 			l.recovery.sender.Stop(p.request)
@@ -210,7 +222,7 @@ type RollbackState struct {
 // Rollback returns the state of the rollback.
 func (l *Leader) Rollback() RollbackState {
 	counts := l.state.Stats().Counts
-	out := RollbackState{Awaited: l.rollback.awaited(), Began: l.rollback.until.Add(-rollbackPatience), Writes: counts.RolledBack, Split: counts.Split, Since: twopc.Never}
+	out := RollbackState{Awaited: l.rollback.awaited(), Began: l.rollback.until.Add(-l.rollback.patience), Writes: counts.RolledBack, Split: counts.Split, Since: twopc.Never}
 	if e := l.state.Ending(); e != nil && len(e.Cuts) > 0 {
 		out.Since = e.Cuts[len(e.Cuts)-1]
 	}
