@@ -21,11 +21,12 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-// labCommands returns the commands that need network namespaces.
+// labCommands returns the commands that need Linux, most of them for network namespaces.
 func labCommands() []*cobra.Command {
 	return []*cobra.Command{upCommand(), downCommand(), runCommand(), delayCommand(), offloadCommand(),
 		clientsCommand(offloadClients, measureOffloads), tortureCommand(), tortureClientsCommand(),
-		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure), scaleCommand(), encryptionCommand()}
+		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure), scaleCommand(), encryptionCommand(),
+		sizingCommand()}
 }
 
 func nameFlag(cmd *cobra.Command, name *string) {

@@ -26,6 +26,7 @@ const (
 type Cluster struct {
 	Program    string // path of the binary; empty builds it from this tree
 	Shards     int
+	MaxShards  int      // leaves ports free, so that the cluster can grow to this many shards
 	Port       int      // of the first node, with the others above it; 0 is DefaultPort
 	Admin      bool     // whether nodes have admin endpoints
 	Parent     string   // where the cluster creates its directory; empty is the temporary directory
@@ -52,7 +53,7 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 	}
 	if c.Key != nil {
 		keys := fmt.Appendf(nil, "client: %x\nreplica: %x\n", c.Key, NewKey())
-		if err := os.WriteFile(c.keyFile(), keys, 0o600); err != nil {
+		if err := os.WriteFile(c.KeyFile(), keys, 0o600); err != nil {
 			return err
 		}
 	}
@@ -72,17 +73,18 @@ func NewKey() []byte {
 	return key
 }
 
-func (c *Cluster) keyFile() string { return filepath.Join(c.Dir, "keys") }
+// KeyFile is the path of the nodes' keys, if the cluster has a Key.
+func (c *Cluster) KeyFile() string { return filepath.Join(c.Dir, "keys") }
 
 func (c *Cluster) config(node int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: 1\nnode: n%d\nadmin: %s\ndata-dir: %s\nshards: %d\nreplicas: %d\nnodes:\n",
-		node, c.AdminOf(node), filepath.Join(c.Dir, strconv.Itoa(node)), c.Shards, Nodes)
+		node, c.AdminOf(node), c.DataDir(node), c.Shards, Nodes)
 	for n := range Nodes {
 		fmt.Fprintf(&b, "  - {name: n%d, host: 127.0.0.1, port: %d}\n", n, c.portOf(n))
 	}
 	if c.Key != nil {
-		fmt.Fprintf(&b, "key-file: %s\nencryption: required\n", c.keyFile())
+		fmt.Fprintf(&b, "key-file: %s\nencryption: required\n", c.KeyFile())
 	}
 	if c.Durability != "" {
 		fmt.Fprintln(&b, "durability:", c.Durability)
@@ -90,7 +92,9 @@ func (c *Cluster) config(node int) string {
 	return b.String() + strings.Join(c.Extra, "\n")
 }
 
-func (c *Cluster) portOf(node int) int { return cmp.Or(c.Port, DefaultPort) + node*(c.Shards+1) }
+func (c *Cluster) portOf(node int) int {
+	return cmp.Or(c.Port, DefaultPort) + node*(max(c.Shards, c.MaxShards)+1)
+}
 
 // portsAreFree fails if another process uses a port of the cluster. Otherwise the clients would
 // measure that process.

@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -37,6 +38,9 @@ func (g *Group) MakeDir(parent, prefix string) (err error) {
 	g.Dir, err = os.MkdirTemp(parent, prefix)
 	return err
 }
+
+// DataDir is the path of a server's data directory.
+func (g *Group) DataDir(server int) string { return filepath.Join(g.Dir, fmt.Sprint(server)) }
 
 // SpawnWith writes a configuration file, and starts a server with its path as the last argument.
 func (g *Group) SpawnWith(config, name, program string, args ...string) error {
@@ -89,6 +93,27 @@ func (g *Group) Spawn(name, program string, args ...string) (err error) {
 		_ = p.cmd.Wait() // stderr shows the reason
 	}()
 	g.Processes = append(g.Processes, p)
+	return nil
+}
+
+// Respawn starts a stopped server again, with the same arguments.
+func (g *Group) Respawn(server int) error {
+	old, last := g.Processes[server], len(g.Processes)
+	if err := g.Spawn(old.name, old.cmd.Path, old.cmd.Args[1:]...); err != nil {
+		return err
+	}
+	g.Processes[server] = g.Processes[last]
+	g.Processes = g.Processes[:last]
+	return nil
+}
+
+// Check returns an error if a server has ended.
+func (g *Group) Check() error {
+	for _, p := range g.Processes {
+		if errors.Is(p.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) {
+			return p.Explain(fmt.Errorf("%s has ended", p.name))
+		}
+	}
 	return nil
 }
 
