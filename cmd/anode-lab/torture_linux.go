@@ -26,7 +26,7 @@ type tortureFlags struct {
 	seed             uint64
 	seeds            int
 	replicas, shards int
-	nodes            int
+	nodes, ballast   int
 	power, changes   bool
 	access, moves    bool
 	offload, commit  string
@@ -64,6 +64,10 @@ also waits until empty shards are removed. --moves combines with --changes, --po
 With --access, encryption is required, and the load has limited rights. Users are added, changed and
 revoked during the faults. Each change must hold as soon as its command has returned.
 
+With --ballast, rounds and time limits grow with the data, and its load does not count for --for.
+Each node may take 1 GiB of memory plus three times the ballast, and 4 GiB in /var/tmp plus six
+times the ballast.
+
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
 written after each seed. It says what was tested and what was not covered.
@@ -93,6 +97,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
 	f.BoolVar(&t.moves, "moves", false, "change the number of shards during the faults")
 	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke rights during the faults")
+	f.IntVar(&t.ballast, "ballast", 0, "MB of data that are loaded before the faults, and verified at the end of each seed")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
@@ -122,7 +127,7 @@ func kindNames() string {
 // given are the flags that were, but for those that [tortureFlags.repeat] sets.
 func given(cmd *cobra.Command) string {
 	var b strings.Builder
-	for _, name := range []string{"replicas", "nodes", "shards", "offload", "commit", "durability", "network", "only", "env"} {
+	for _, name := range []string{"replicas", "nodes", "shards", "ballast", "offload", "commit", "durability", "network", "only", "env"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
@@ -153,6 +158,8 @@ func (t *tortureFlags) check() error {
 		return fmt.Errorf("--only %q would lose all data with --durability memory", torture.KillAll)
 	case t.replicas < 0 || t.shards < 0 || t.nodes < 0:
 		return errors.New("--replicas, --nodes and --shards must not be negative")
+	case t.ballast < 0 || t.ballast > 100_000:
+		return fmt.Errorf("--ballast is %d: must be from 0 to 100000 MB", t.ballast)
 	case t.nodes > 0 && t.nodes < max(t.replicas, 3):
 		return fmt.Errorf("--nodes is %d: must be at least the number of replicas, %d", t.nodes, max(t.replicas, 3))
 	}
@@ -239,7 +246,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	if t.power {
 		p = torture.DrawPower(seed)
 	}
-	p.Changes, p.Moves, p.Access = t.changes, t.moves, t.access
+	p.Changes, p.Moves, p.Access, p.Ballast = t.changes, t.moves, t.access, t.ballast
 	if t.replicas > 0 {
 		p.Replicas = t.replicas
 	}

@@ -39,7 +39,8 @@ func (r *run) prepareAccess(ctx context.Context) (err error) {
 // admitGuests starts the process that grants and revokes rights during a round, and returns the
 // function that stops it.
 func (r *run) admitGuests(ctx context.Context) (stop func() error, err error) {
-	p, err := launch(ctx, r.lab, r.Self, task{Access: &accessTask{Cluster: r.admin, Program: r.lab.Program(), Dir: r.dir, Round: len(r.rounds)}})
+	p, err := launch(ctx, r.lab, r.Self, task{Access: &accessTask{Cluster: r.admin, Program: r.lab.Program(), Dir: r.dir, Round: len(r.rounds),
+		Patience: r.Plan.patience(restTime)}})
 	return func() error {
 		var done Accessed
 		err := p.finish(&done)
@@ -57,6 +58,8 @@ type accessTask struct {
 	// Dir receives the credentials.
 	Dir   string `json:"dir"`
 	Round int    `json:"round"`
+	// Patience bounds the work after the end of the faults.
+	Patience time.Duration `json:"patience"`
 
 	admin *client.Client
 	done  Accessed
@@ -71,7 +74,7 @@ func (t *accessTask) run(ctx, over context.Context) (_ Accessed, err error) {
 	defer t.admin.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(over, func() { time.AfterFunc(restTime, cancel) })
+	context.AfterFunc(over, func() { time.AfterFunc(t.Patience, cancel) })
 	for n := 0; n == 0 || over.Err() == nil; n++ {
 		name := fmt.Sprintf("guest-%d-%d", t.Round, n)
 		if err := t.visit(ctx, name); err != nil {

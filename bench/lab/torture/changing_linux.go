@@ -45,6 +45,13 @@ func (r *run) disturb(ctx context.Context, faults func() error) error {
 		defer func() { r.failOn(stop()) }()
 	}
 	if r.operator == nil {
+		if r.Plan.Ballast > 0 { // beside an operator, rewrites would displace the history of the watch
+			p, err := launch(ctx, r.lab, r.Self, r.ballastTask(false))
+			if err != nil {
+				return err
+			}
+			defer func() { r.failOn(p.finish(new(any))) }()
+		}
 		return errors.Join(faults(), r.nemesis.heal(ctx))
 	}
 	stopWriting, err := r.witness.write(ctx)
@@ -63,7 +70,7 @@ func (r *run) disturb(ctx context.Context, faults func() error) error {
 		<-changed //nolint:errcheck // it was interrupted, so its error says nothing
 		return err
 	}
-	patience := restTime
+	patience := r.Plan.patience(restTime)
 	if r.Plan.Moves { // slots return to a shard only when snapshots no longer need its old keys
 		patience *= 3
 	}
@@ -95,7 +102,7 @@ func (r *run) overview(ctx context.Context) string {
 func (r *run) arranged(ctx context.Context) error {
 	var first []*admin.NodeStatus
 	why := ""
-	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, watchEvery) {
+	for until := time.Now().Add(r.Plan.patience(restTime)); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, watchEvery) {
 		all := look(ctx, r.lab)
 		if why = cmp.Or(r.operator.whyUnplanned(all), r.operator.whyMoving(all)); why != "" {
 			first = nil
@@ -108,7 +115,7 @@ func (r *run) arranged(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%v after the last change and the last fault: %s", restTime, why)
+	return fmt.Errorf("%v after the last change and the last fault: %s", r.Plan.patience(restTime), why)
 }
 
 // whyUnplanned says which shard has other members than the operator has asked for, or returns "".

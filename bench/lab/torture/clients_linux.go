@@ -30,6 +30,8 @@ type task struct {
 	Watch *watchTask `json:"watch,omitempty"`
 	// Access is that of a run with users.
 	Access *accessTask `json:"access,omitempty"`
+	// Ballast is that of a run with [Plan.Ballast].
+	Ballast *ballastTask `json:"ballast,omitempty"`
 }
 
 type loadTask struct {
@@ -75,6 +77,8 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 		result, err = t.Watch.run(ctx, run)
 	case t.Access != nil:
 		result, err = t.Access.run(ctx, run)
+	case t.Ballast != nil:
+		err = t.Ballast.run(ctx, run)
 	case t.Load != nil:
 		result, err = history.RunLoad(run, t.Load.Spec, t.Load.Dir, t.Load.CrashSafe)
 	case t.Last != nil:

@@ -18,7 +18,17 @@ const (
 	disksDir = "/run/anode-torture"
 	// diskBytes is enough for the journals of a run. Disks take only as much memory as they use.
 	diskBytes = 1 << 30
+	// largestInMemory is the size above which the image of a disk is on the machine's own disk.
+	largestInMemory = 4 * diskBytes
 )
+
+// diskSize has room for three checkpoints of the ballast, and for the journals of all shards.
+func (p *Plan) diskSize() int64 {
+	if p.Ballast == 0 {
+		return diskBytes
+	}
+	return largestInMemory + 6*int64(p.Ballast)<<20
+}
 
 // makeDisks mounts a disk for each node, see [makeImage]. It first removes the disks of a run that
 // was killed.
@@ -45,12 +55,12 @@ func makeDisks(name string, nodes int, size int64) (dir string, err error) {
 	return dir, nil
 }
 
-// ballast is the file that fills a disk.
-const ballast = "ballast"
+// filler is the file that fills a disk.
+const filler = "ballast"
 
 // fillDisk reserves all of a disk's space.
 func fillDisk(disk string) error {
-	f, err := os.Create(filepath.Join(disk, ballast))
+	f, err := os.Create(filepath.Join(disk, filler))
 	if err != nil {
 		return err
 	}
@@ -70,7 +80,7 @@ func fillDisk(disk string) error {
 
 // emptyDisk frees the space again. A power cut must not undo that, or the node could not start.
 func emptyDisk(disk string) error {
-	return errors.Join(os.Remove(filepath.Join(disk, ballast)), fsync.Dir(disk))
+	return errors.Join(os.Remove(filepath.Join(disk, filler)), fsync.Dir(disk))
 }
 
 // DropDisks removes the disks that a killed run has left. name is the name of its lab, which must
@@ -91,8 +101,8 @@ func dropDisks(dir string) (err error) {
 	if e := unix.Unmount(dir, unix.MNT_DETACH); e != nil && !errors.Is(e, unix.EINVAL) && !errors.Is(e, unix.ENOENT) {
 		return errors.Join(err, fmt.Errorf("%s: %w", dir, e))
 	}
-	images, _ := filepath.Glob(imageOf(filepath.Join(dir, "n*")))
-	for _, image := range images {
+	images := imageName(filepath.Join(dir, "n*"))
+	for _, image := range append(opendir.Glob(smallImages, images), opendir.Glob(largeImages, images)...) {
 		err = errors.Join(err, os.Remove(image))
 	}
 	return errors.Join(err, os.RemoveAll(dir))

@@ -47,11 +47,29 @@ func (n *nemesis) oneByOne(ctx context.Context, kind Kind, s Fault, nodes []int)
 			return done, err
 		}
 		done = true
-		for until := time.Now().Add(5 * time.Second); n.isRecovering(node) && time.Now().Before(until) && ctx.Err() == nil; {
+		for until := time.Now().Add(n.plan.patience(5 * time.Second)); n.isRecovering(node) && time.Now().Before(until) && ctx.Err() == nil; {
 			wait.Sleep(ctx, 10*time.Millisecond)
 		}
 	}
 	return done, nil
+}
+
+// replaceClients kills a client process and starts another. Nodes can take longer to load the
+// ballast than a client waits for them, so one ready node is then kept from restarts.
+func (n *nemesis) replaceClients(ctx context.Context) bool {
+	if n.plan.Ballast == 0 {
+		n.killClients()
+		return true
+	}
+	for node, s := range look(ctx, n.lab) {
+		if s != nil && s.Normal && n.claim(node, Clients) {
+			n.killClients()
+			wait.Sleep(ctx, claimTime)
+			n.release(node)
+			return true
+		}
+	}
+	return false
 }
 
 // killAll kills all nodes at once, perhaps with a power cut, and restarts them.

@@ -80,7 +80,7 @@ func TestFaults(t *testing.T) {
 			if err := n.heal(t.Context()); err != nil {
 				t.Fatalf("%s: %v", k, err)
 			}
-			if err := rest(t.Context(), n.lab); err != nil {
+			if err := rest(t.Context(), n.lab, restTime); err != nil {
 				t.Fatalf("%s: %v", k, err)
 			}
 			n.awaitRecovery(t, k)

@@ -182,8 +182,7 @@ func (n *nemesis) inject(ctx context.Context, s Fault) {
 // carryOut returns false if the fault is impossible now.
 func (n *nemesis) carryOut(ctx context.Context, s Fault) (bool, error) {
 	if s.Kind == Clients {
-		n.killClients()
-		return true, nil
+		return n.replaceClients(ctx), nil
 	}
 	node := n.victim(ctx, s.Victim)
 	switch s.Kind {
@@ -254,7 +253,13 @@ func (n *nemesis) restart(ctx context.Context, s Fault, node int) error {
 func (n *nemesis) end(ctx context.Context, kind Kind, node int) error {
 	n.note(node)
 	if kind == Stop {
-		return n.lab.Stop(ctx, node)
+		err := n.lab.Stop(ctx, node)
+		if errors.Is(err, netns.ErrRuns) && n.plan.Ballast > 0 { // it may be loading or saving its data
+			ctx, cancel := context.WithTimeout(ctx, n.plan.patience(recoverTime)-recoverTime)
+			defer cancel()
+			return until(ctx, nameOf(node)+" has stopped", func() bool { return !n.lab.Runs(node) })
+		}
+		return err
 	}
 	err := n.lab.Kill(ctx, node)
 	if err == nil && kind == Wipe {

@@ -103,7 +103,7 @@ func (o *operator) whyMoving(all []*admin.NodeStatus) string {
 // awaitRemoval empties shards between two rounds, and waits until their replicas are gone. Within a
 // round, no leader lasts long enough.
 func (r *run) awaitRemoval(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*sessionTimeout+restTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*sessionTimeout+r.Plan.patience(restTime))
 	defer cancel()
 	o, before := r.operator, len(slotsOf(look(ctx, r.lab)))
 	if err := o.reshard(ctx, max(1, min(o.shards.wanted, before-1)), true); err != nil {

@@ -124,7 +124,9 @@ func (o *outages) awaitWrites(ctx context.Context) {
 	const writes = 20
 	first, why := map[[2]int]uint64{}, ""
 	began := time.Now().UnixNano()
-	overdue := func() bool { return time.Since(time.Unix(0, max(began, o.nemesis.allRestarted.Load()))) > restTime }
+	overdue := func() bool {
+		return time.Since(time.Unix(0, max(began, o.nemesis.allRestarted.Load()))) > o.Plan.patience(restTime)
+	}
 	for ; !overdue() && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		why = ""
 		nodes, all := o.lab.Members(), look(ctx, o.lab)
@@ -158,7 +160,7 @@ func (o *outages) awaitWrites(ctx context.Context) {
 		}
 	}
 	if ctx.Err() == nil {
-		o.fail(fmt.Sprintf("not all shards take writes after %v: %s", restTime, why))
+		o.fail(fmt.Sprintf("not all shards take writes after %v: %s", o.Plan.patience(restTime), why))
 	}
 }
 
@@ -228,7 +230,7 @@ func clearMemory(l *netns.Lab, node int, founding string) error {
 
 // judge waits until the cluster is at rest, reads the keys of the round, and checks them.
 func (o *outages) judge(ctx context.Context, round *Round, l *ledger, prefix string) error {
-	if err := rest(ctx, o.lab); err != nil {
+	if err := o.rest(ctx); err != nil {
 		return err
 	}
 	after, err := hashes(ctx, o.lab)

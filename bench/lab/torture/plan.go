@@ -157,6 +157,8 @@ type Plan struct {
 	// Access says that encryption is required, that the load has limited rights, and that users
 	// come and go in each round.
 	Access bool `json:"access,omitempty"`
+	// Ballast is the MB of data that are loaded before the first fault, and verified at the end.
+	Ballast int `json:"ballast_mb,omitempty"`
 	// Durability is that of the nodes.
 	Durability server.Durability `json:"durability"`
 	// Commit is that of the nodes: [admin.CommitTapir] or [admin.CommitLog].
@@ -234,7 +236,32 @@ func (p *Plan) Round(number int) Round {
 		round.Faults = append(round.Faults, p.drawFault(r, round.Kinds, at))
 	}
 	round.Crowd = []int{0, 16, 32}[r.IntN(3)]
+	if p.Ballast > 0 {
+		p.stretch(&round)
+	}
 	return round
+}
+
+// stretch adapts a round to the ballast. With 1 GB it is four times as long, so that faults also
+// meet nodes that have loaded their data and catch up. Half of the absences last until the member
+// has missed more than the log in memory. Later faults wait for those and for a start, because
+// nothing is missed without a quorum.
+func (p *Plan) stretch(r *Round) {
+	mb, postponed := time.Duration(p.Ballast), time.Duration(0)
+	slower := func(d time.Duration) time.Duration { return d + d/1000*3*mb }
+	// The replicas of a node share 24 MiB of log, which are 13 s of rewrites.
+	away := 3*time.Second + 13*time.Second/time.Duration(max(1, p.Shards*p.Replicas/p.nodes()))
+	r.Length = slower(r.Length)
+	for i := range r.Faults {
+		f := &r.Faults[i]
+		if f.At = slower(f.At) + postponed; f.Part%2 == 0 && slices.Contains([]Kind{Kill, Stop, Pause, CutOff, CutIn}, f.Kind) {
+			f.For += away
+			if postponed += away; f.Kind == Kill || f.Kind == Stop {
+				postponed += mb * 20 * time.Millisecond
+			}
+		}
+	}
+	r.Faults = slices.DeleteFunc(r.Faults, func(f Fault) bool { return f.At >= r.Length })
 }
 
 // drawMix draws a subset of the workloads (swarm testing).

@@ -11,21 +11,33 @@ import (
 )
 
 // A node's disk is an ext4 file system in an image, because that can lose power. The image is a
-// file in shared memory, so that synced writes take little time.
+// file in shared memory, so that synced writes take little time. Large images would not fit there.
 
 const (
+	smallImages, largeImages = "/dev/shm", "/var/tmp"
 	// ext4Shutdown ends a file system without writing anything, not even its log.
 	ext4Shutdown, withoutLog = 0x8004587d, 2
 )
 
 // imageOf returns the path of the image behind a disk.
 func imageOf(disk string) string {
-	return filepath.Join("/dev/shm", fmt.Sprintf("anode-torture-%s-%s", filepath.Base(filepath.Dir(disk)), filepath.Base(disk)))
+	large := filepath.Join(largeImages, imageName(disk))
+	if _, err := os.Stat(large); err == nil {
+		return large
+	}
+	return filepath.Join(smallImages, imageName(disk))
+}
+
+func imageName(disk string) string {
+	return fmt.Sprintf("anode-torture-%s-%s", filepath.Base(filepath.Dir(disk)), filepath.Base(disk))
 }
 
 // makeImage creates an empty disk.
 func makeImage(disk string, size int64) error {
 	image := imageOf(disk)
+	if size > largestInMemory {
+		image = filepath.Join(largeImages, imageName(disk))
+	}
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func TestEmptiedDiskStaysEmpty(t *testing.T) {
 	if err := errors.Join(fillDisk(disk), fsync.Dir(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(disk, ballast)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(disk, filler)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the disk is full again: %v", err)
 	}
 }

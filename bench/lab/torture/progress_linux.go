@@ -25,5 +25,5 @@ func (r *run) judgeProgress(ctx context.Context, round int) error {
 	}
 	r.report.Tally.Add(tally)
 	r.say("round %d: without faults %d committed, and %d did not", round, tally.Committed, tally.Aborted+tally.Unknown)
-	return rest(ctx, r.lab)
+	return r.rest(ctx)
 }

@@ -125,7 +125,7 @@ func (o *believer) bringBack(node int, after Kind) {
 func (o *believer) isOK() {
 	o.await("the status is ok", func() bool { return o.status().OK })
 	o.writeToAllShards()
-	o.must(rest(o.t.Context(), o.l))
+	o.must(rest(o.t.Context(), o.l, restTime))
 	all, err := hashes(o.t.Context(), o.l)
 	o.must(err)
 	if failures, unowned := wrong(all, o.hadPowerCut), whyUnowned(all); len(failures) > 0 || unowned != "" {

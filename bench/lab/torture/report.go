@@ -182,6 +182,9 @@ func (r *Report) String() string {
 	if r.Plan.nodes() > r.Plan.Replicas {
 		s += fmt.Sprintf(", %d nodes", r.Plan.nodes())
 	}
+	if r.Plan.Ballast > 0 {
+		s += fmt.Sprintf(", %d MB of ballast", r.Plan.Ballast)
+	}
 	if r.Plan.Power {
 		s += fmt.Sprintf(", %d cold starts took %d acknowledged transactions", r.ColdStarts, r.Lost)
 	}

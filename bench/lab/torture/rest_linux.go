@@ -17,12 +17,17 @@ const (
 	hashTime = 10 * time.Second
 )
 
+// patience extends a time limit that includes starts and copies: sixfold with 1 GB of ballast.
+func (p *Plan) patience(limit time.Duration) time.Duration {
+	return limit + limit/200*time.Duration(p.Ballast)
+}
+
 // rest waits until an idle cluster has converged: all replicas have recovered, each group has a
 // leader, no transaction is prepared or waits, and all replicas of a group have the same state at
 // the same op.
-func rest(ctx context.Context, l *netns.Lab) error {
+func rest(ctx context.Context, l *netns.Lab, limit time.Duration) error {
 	why := "no status yet"
-	for until := time.Now().Add(restTime); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
+	for until := time.Now().Add(limit); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 50*time.Millisecond) {
 		all, err := hashes(ctx, l)
 		if err != nil {
 			why = err.Error()
@@ -33,8 +38,10 @@ func rest(ctx context.Context, l *netns.Lab) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fmt.Errorf("the cluster has not converged %v after all faults were repaired: %s", restTime, why)
+	return fmt.Errorf("the cluster has not converged %v after all faults were repaired: %s", limit, why)
 }
+
+func (r *run) rest(ctx context.Context) error { return rest(ctx, r.lab, r.Plan.patience(restTime)) }
 
 // hashes returns the status of all nodes with the hashes of their states. It is nil for spare
 // hosts.

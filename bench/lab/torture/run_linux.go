@@ -87,7 +87,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 
 // up starts the cluster.
 func (r *run) up(ctx context.Context) (err error) {
-	if r.disks, err = makeDisks(r.Name, r.Plan.hosts(), diskBytes); err != nil {
+	if r.disks, err = makeDisks(r.Name, r.Plan.hosts(), r.Plan.diskSize()); err != nil {
 		return err
 	}
 	clocks := newClocks(filepath.Join(r.dir, "clocks"))
@@ -96,11 +96,6 @@ func (r *run) up(ctx context.Context) (err error) {
 	}
 	if r.lab, err = netns.Up(ctx, r.labConfig(clocks.dir)); err != nil {
 		return err
-	}
-	if r.Plan.Commit == admin.CommitTapir {
-		if r.delay, err = r.lab.Delay(farApart); err != nil {
-			return err
-		}
 	}
 	if r.Plan.Changes {
 		if r.names, err = r.lab.ServeNames(r.Plan.Seed%2 == 0); err != nil {
@@ -112,6 +107,16 @@ func (r *run) up(ctx context.Context) (err error) {
 	}
 	if r.admin = r.cluster; r.Plan.Access {
 		if err := r.prepareAccess(ctx); err != nil {
+			return err
+		}
+	}
+	if r.Plan.Ballast > 0 { // before the delay, which takes each packet through this process
+		if err := r.loadBallast(ctx); err != nil {
+			return err
+		}
+	}
+	if r.Plan.Commit == admin.CommitTapir {
+		if r.delay, err = r.lab.Delay(farApart); err != nil {
 			return err
 		}
 	}
@@ -161,6 +166,9 @@ func (r *run) labConfig(clocks string) netns.Config {
 	}
 	if r.Plan.Access {
 		c.Encryption = wire.EncryptionRequired
+	}
+	if r.Plan.Ballast > 0 { // leaves room for the data, and bounds the garbage of all nodes together
+		c.Settings["memory-limit"] = fmt.Sprint(1024+3*r.Plan.Ballast, "MiB")
 	}
 	if r.Plan.Moves {
 		c.Settings["session-timeout"] = sessionTimeout.String()
@@ -235,6 +243,11 @@ func (r *run) play(ctx context.Context) error {
 	if r.witness != nil {
 		r.failOn(r.witness.testify(ctx))
 	}
+	if r.Plan.Ballast > 0 {
+		if _, err := perform[any](ctx, r, r.ballastTask(true)); !r.failOn(err) {
+			r.say("all %d MB of ballast are unchanged", r.Plan.Ballast)
+		}
+	}
 	return again(ctx)
 }
 
@@ -275,7 +288,7 @@ func (r *run) roundDir(number int) string {
 
 // settle waits until the cluster is idle, judges progress, reads all keys, and starts the checks.
 func (r *run) settle(ctx context.Context, round Round, lasted time.Duration) error {
-	if r.failOn(rest(ctx, r.lab)) || r.failOn(r.judgeProgress(ctx, round.Number)) {
+	if r.failOn(r.rest(ctx)) || r.failOn(r.judgeProgress(ctx, round.Number)) {
 		return ctx.Err()
 	}
 	last := history.LastRound{Number: round.Number, Lasted: lasted}

@@ -57,7 +57,7 @@ func TestTPCC(t *testing.T) {
 	}
 	out := bench(args...)
 	t.Log("\n" + out)
-	if err := errors.Join(faults.Wait(), rest(t.Context(), l)); err != nil {
+	if err := errors.Join(faults.Wait(), rest(t.Context(), l, restTime)); err != nil {
 		t.Fatal(err)
 	}
 	if !*tpccFaults && strings.Contains(out, "warning") {

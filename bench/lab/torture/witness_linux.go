@@ -35,7 +35,7 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 	}
 	w.redis = redis
 	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power, Bulk: w.bulk,
-		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir}})
+		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir, Patience: w.Plan.patience(5 * restTime)}})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package torture
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -43,6 +44,8 @@ type watchTask struct {
 	Seed    uint64 `json:"seed"`
 	// Clocks is the directory with a file for each process whose clocks have been wrong.
 	Clocks string `json:"clocks"`
+	// Patience bounds all restores together.
+	Patience time.Duration `json:"patience"`
 }
 
 // watcher is the state of a [watchTask].
@@ -147,7 +150,7 @@ func (w *watcher) catchUp(ctx context.Context) error {
 
 // compare checks the present state. From a backup it restores that state, and earlier ones.
 func (w *watcher) compare(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*restTime)
+	ctx, cancel := context.WithTimeout(ctx, w.Patience)
 	defer cancel()
 	want, now, err := readAll(ctx, w.db)
 	if err != nil {
@@ -157,7 +160,7 @@ func (w *watcher) compare(ctx context.Context) error {
 		return err
 	}
 	var got map[string]string
-	for until := time.Now().Add(settleTimeout); ; { // until the backup has reached that time
+	for until := time.Now().Add(w.Patience / 10); ; { // until the backup has reached that time
 		if got, err = w.restore(ctx, now); err == nil {
 			break
 		} else if time.Now().After(until) || !wait.Sleep(ctx, time.Second) {
@@ -241,6 +244,9 @@ func readAll(ctx context.Context, db *client.Client) (map[string]string, time.Ti
 	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{}) {
 		if err != nil {
 			return nil, time.Time{}, err
+		}
+		if strings.HasPrefix(pair.Key, ballastPrefix) { // a digest saves memory
+			pair.Value = fmt.Appendf(nil, "%x", sha256.Sum256(pair.Value))
 		}
 		if pair.Expires.IsZero() {
 			all[pair.Key] = strconv.Quote(string(pair.Value))
