@@ -118,7 +118,7 @@ const (
 	chunksIdle = wire.Second
 )
 
-// chunkBuffer is the memory for the parts of snapshots in a Ready. Without it, a transfer would
+// chunkBuffer is the memory for the parts of copies in a Ready. Without it, a transfer would
 // leave as much garbage as the snapshot is large, on both sides.
 //
 // Invariant: the memory of one Ready does not change until the next one is returned.

@@ -1,6 +1,10 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"math"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Log transfer between replicas. The [receiver] keeps the entries aside until they are complete,
 // and the replica then replaces its log in one step. If it dropped the end of its log first, and
@@ -93,7 +97,8 @@ func (c *Core) sendBurst(to ReplicaID, purpose Purpose, op Op, burst []Entries) 
 	for i := range burst {
 		e := &burst[i]
 		e.Purpose = purpose
-		c.send(to, frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, e)))
+		_, size := fit(e.Bodies, math.MaxInt, 0)
+		c.send(to, frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(c.chunks.get(c.now, size), e)))
 		op += Op(len(e.Bodies))
 	}
 }

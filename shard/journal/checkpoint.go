@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -134,12 +132,12 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 // small state under heavy writes would spend much of its disk's time on checkpoints.
 const leadSegments = 16
 
-// Behind reports whether the journal has grown much more than the checkpoint. The caller must not
-// pause between writes then, or the journal would reach many times the size of the data. Nor
-// must it while files are lost, because the replica acknowledges nothing then.
+// Behind reports whether the journal has grown by much more than a quarter of the checkpoint. The
+// caller must not pause between writes then, or the journal would reach many times the size of the
+// data. Nor must it while files are lost, because the replica acknowledges nothing then.
 func (c *Checkpoint) Behind() bool {
 	return !c.journal.Repaired() ||
-		c.journal.writer.synced.Load() > c.end+c.length+leadSegments*uint64(c.journal.cfg.SegmentBytes)
+		c.journal.writer.synced.Load() > c.end+c.length/4+leadSegments*uint64(c.journal.cfg.SegmentBytes)
 }
 
 // flush writes what is in the buffer. All but the last time that is the whole buffer.
@@ -241,89 +239,4 @@ func (c *Checkpoint) Abort() {
 		_ = c.journal.files.remove(c.path + unfinished)
 	}
 	c.journal.writing.Store(false)
-}
-
-// loadCheckpoint loads the newest valid checkpoint.
-func (j *Journal) loadCheckpoint(d *disk, r *replay) error {
-	numbers, err := list(j.cfg.Dir, checkpointPrefix)
-	if err != nil {
-		return err
-	}
-	if n := len(numbers); n > 0 {
-		r.newest = numbers[n-1]
-	}
-	for i := len(numbers) - 1; i >= 0; i-- {
-		err := j.readCheckpoint(numbers[i], d, r)
-		if errors.Is(err, ErrNewer) || errors.Is(err, os.ErrPermission) {
-			return fmt.Errorf("%s: %w", numbered(j.cfg.Dir, checkpointPrefix, numbers[i]), err)
-		}
-		if err == nil {
-			j.kept = numbers[max(0, i-1) : i+1]
-			j.covered.Store(numbers[i])
-			d.useless = append(d.useless, numbers[:max(0, i-1)]...)
-			return nil
-		}
-		d.useless = append(d.useless, numbers[i])
-	}
-	return nil
-}
-
-// readCheckpoint verifies a checkpoint, and then loads it.
-func (j *Journal) readCheckpoint(number uint64, d *disk, r *replay) error {
-	f, err := os.Open(numbered(j.cfg.Dir, checkpointPrefix, number))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	var footer checkpointFooter
-	if err := binary.Read(io.NewSectionReader(f, info.Size()-int64(footerSize), int64(footerSize)), binary.LittleEndian, &footer); err != nil {
-		return err
-	}
-	if footer.Length > uint64(info.Size()) {
-		return errDamaged
-	}
-	content := io.NewSectionReader(f, 0, int64(footer.Length))
-	sum := xxhash.New()
-	if _, err := io.Copy(sum, content); err != nil || sum.Sum64() != footer.Sum {
-		return errDamaged
-	}
-	_, _ = content.Seek(0, io.SeekStart)
-	var h checkpointHeader
-	if err := binary.Read(content, binary.LittleEndian, &h); err != nil || h.Magic != checkpointMagic {
-		return errDamaged
-	}
-	switch {
-	case h.Version > version:
-		return ErrNewer
-	case !j.cfg.Owner.owns(h.Owner) || h.Position != number || d.journal != 0 && h.Journal != d.journal:
-		return errDamaged
-	}
-	err = r.state.Load(h.Op, content)
-	switch {
-	case r.state.Newer():
-		return ErrNewer
-	case err != nil:
-		return err
-	}
-	d.journal = h.Journal
-	r.begin(h.Op, h.Position)
-	j.loaded = CheckpointStats{h.Op, info.ModTime(), info.Size()}
-	return nil
-}
-
-// CheckpointBytes returns the size of the newest checkpoint in a directory, or 0.
-func CheckpointBytes(dir string) int64 {
-	numbers, err := list(dir, checkpointPrefix)
-	if err != nil || len(numbers) == 0 {
-		return 0
-	}
-	info, err := os.Stat(numbered(dir, checkpointPrefix, numbers[len(numbers)-1]))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
 }

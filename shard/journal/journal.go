@@ -40,6 +40,9 @@ type Config struct {
 	// The replicas of a shard have different ones. So they do not write checkpoints at the same
 	// time, and a majority works at full speed.
 	CheckpointOffset float64
+	// Streamed saves a start a pass over the checkpoint, and most of its garbage. The [Loader] must
+	// keep no body then, and Load must have no effect unless its data has ended with [io.EOF].
+	Streamed bool
 	// SegmentBytes, RingBytes and KeepBytes are the size of a segment, that of the ring, and that
 	// of the applied entries in a saved state. Zero is the default.
 	SegmentBytes, RingBytes, KeepBytes int

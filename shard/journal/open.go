@@ -85,7 +85,7 @@ func (j *Journal) load(state Loader) (*disk, *replay, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	r := &replay{state: state, keep: j.cfg.KeepBytes, index: index{step: uint64(j.cfg.SegmentBytes / startsOfSegment)}}
+	r := &replay{state: state, keep: j.cfg.KeepBytes, reuse: j.cfg.Streamed, index: index{step: uint64(j.cfg.SegmentBytes / startsOfSegment)}}
 	if err := j.loadCheckpoint(d, r); err != nil {
 		return nil, nil, err
 	}

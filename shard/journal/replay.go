@@ -37,6 +37,7 @@ type replay struct {
 	state Loader
 	keep  int // bytes of applied entries
 	index index
+	reuse bool // the memory of the other applied entries
 
 	// next is the position of the next byte to feed. whole is the position after the last record
 	// that counts: staged entries behind it are void, and so is the beginning of a record.
@@ -101,7 +102,7 @@ func (r *replay) record(kind byte, b []byte) error {
 		if err != nil || r.detached && kind == entryRecord {
 			return err
 		}
-		e.Body = bytes.Clone(e.Body)
+		e.Body = append(wire.GetBuffer(len(e.Body)), e.Body...)
 		if kind == stagedRecord {
 			r.staged = append(r.staged, e)
 			return nil
@@ -208,6 +209,9 @@ func (r *replay) extend(entries []paxos.Entry, chosen wire.Op) error {
 	}
 	for r.kept > r.keep && s.Base < s.Applied {
 		r.kept -= len(s.Bodies[0])
+		if r.reuse {
+			wire.PutBuffer(s.Bodies[0])
+		}
 		s.Bodies[0] = nil // the array is still in use
 		s.Bodies = s.Bodies[1:]
 		s.Base++

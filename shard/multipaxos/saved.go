@@ -41,7 +41,7 @@ func (s *Saved) Empty(e wire.Epoch) {
 	s.state.RestoreEmpty(e.Generation())
 }
 
-// Load replaces the state by that of a checkpoint.
+// Load replaces the state by that of a checkpoint. It has no effect if data ends with an error.
 func (s *Saved) Load(op wire.Op, data io.Reader) error {
 	staging := s.state.Stage()
 	buffer := make([]byte, 1<<20)
@@ -49,7 +49,9 @@ func (s *Saved) Load(op wire.Op, data io.Reader) error {
 		n, err := data.Read(buffer)
 		bad := staging.Add(buffer[:n])
 		if s.newer = staging.Level() > s.known; s.newer || bad != nil {
-			return bad
+			_, damage := io.Copy(io.Discard, data) // which may have changed the level
+			s.newer = s.newer && damage == nil
+			return errors.Join(bad, damage)
 		}
 		if errors.Is(err, io.EOF) {
 			break

@@ -19,10 +19,29 @@ import (
 const (
 	// checkpointEvery is how often the node looks whether a checkpoint is due.
 	checkpointEvery = 250 * time.Millisecond
-	// checkpointPiece is how much of a checkpoint is written at a time. checkpointRest is how long
-	// to pause afterwards, as a multiple of the time that the piece took.
-	checkpointPiece, checkpointRest = 256 << 10, 31
+	// checkpointPiece is how much of a checkpoint is written at a time.
+	checkpointPiece = 256 << 10
+	// checkpointShare is the divisor of all processors for one checkpoint.
+	checkpointShare = 32
+	// idleLoop is how busy a replica is at most that has time for an early checkpoint.
+	idleLoop = 0.05
 )
+
+// checkpointRest returns how long to pause after a piece, as a multiple of the time that it took.
+// The journals always get half of the disk's time.
+func checkpointRest(processors int) time.Duration {
+	return time.Duration(max(checkpointShare/processors-1, 1))
+}
+
+// growthBeforeCheckpoint returns by how much a journal grows before the next checkpoint. While keys
+// are added, it never outgrows the data. So an idle replica also saves what has outgrown the last
+// checkpoint, because a start loads that several times as fast as the journal.
+func growthBeforeCheckpoint(data, lastCheckpoint int64, busy replica.Busy) int64 {
+	if max(busy.Share, busy.Lasting) < idleLoop {
+		return min(data, lastCheckpoint)
+	}
+	return data
+}
 
 // checkpointTurns lets checkpoints take half of the processors.
 func checkpointTurns() chan struct{} { return make(chan struct{}, (runtime.GOMAXPROCS(0)+1)/2) }
@@ -79,10 +98,10 @@ func (j *journals) checkpoint(run context.Context, s *hosted) error {
 	var file *journal.Checkpoint
 	var state *participant.Snapshot
 	var failed error
-	rest := time.Duration(checkpointRest)
+	rest := checkpointRest(runtime.GOMAXPROCS(0))
 	err := s.do(run, func(r *replica.Replica) {
 		e := engineOf(r)
-		if !s.journal.CheckpointDue(e.DataBytes()) {
+		if !s.journal.CheckpointDue(growthBeforeCheckpoint(e.DataBytes(), s.journal.Stats().Checkpoint.Bytes, s.loop.Load().Busy())) {
 			return
 		}
 		if !s.journal.Complete() {

@@ -126,7 +126,7 @@ func (j *journals) open(s *hosted, promise *paxos.Promise, state *multipaxos.Sav
 		Owner:       journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: promise.Replica},
 		Incarnation: promise.Incarnation,
 		Delay:       j.cfg.LossWindow / windowShare, LossWindow: j.cfg.LossWindow, RingBytes: ring,
-		Beat:             j.beat,
+		Beat: j.beat, Streamed: true, KeepBytes: min(j.memory.Plan().Keep, paxos.DefaultLimits().KeepBytes),
 		CheckpointOffset: float64(max(slices.Index(members, j.cfg.Name), 0)) / float64(len(members)),
 	}
 	if !s.founding {

@@ -36,9 +36,10 @@ func (n *Node) loadReplicas(run context.Context) error {
 	n.memory.Loading.Store(true)
 	saved, replicas := int64(0), n.hosted.all()
 	for _, s := range replicas {
-		saved += journal.CheckpointBytes(JournalDir(n.cfg.DataDir, s.Group))
+		dir := JournalDir(n.cfg.DataDir, s.Group)
+		saved += max(journal.CheckpointBytes(dir), journal.SegmentBytes(dir))
 	}
-	process.GrowHeap(int(saved * heapPerSaved))
+	process.GrowHeap(int(min(saved*heapPerSaved, n.memory.Plan().Data)), n.memory.Loading.Load)
 	errs := make([]error, len(replicas))
 	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
 	var all sync.WaitGroup

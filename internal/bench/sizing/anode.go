@@ -19,7 +19,7 @@ import (
 
 const (
 	// A stopped follower misses a rewrite of the data, within these bounds. The upper one exceeds
-	// the log in memory, which has 24 MiB, and 64 MiB for a member that has answered lately.
+	// the 64 MiB that a log keeps in memory for a member that has answered lately.
 	leastMissed, mostMissed = 10_000_000, 80_000_000
 	// sampleTime is the time for the peak rate, and for the latency without a copy.
 	sampleTime = 3 * time.Second
@@ -51,6 +51,7 @@ func (a *anodeSystem) measure(ctx context.Context) (err error) {
 		func() error { return a.restart(ctx) }, settle,
 		func() error { return a.empty(a.follower) },
 		func() error { return a.timed("copy_s", func() error { return a.rejoin(ctx, a.follower) }) }, settle,
+		func() error { return a.restartFromCheckpoint(ctx) }, settle,
 		func() error { return a.copyUnderLoad(ctx) }, settle,
 		func() error { return a.timed("reshard_s", func() error { return a.reshard(ctx) }) },
 		func() error { return a.checkCount(a.db.Count(ctx, "")) })
@@ -149,6 +150,13 @@ func (a *anodeSystem) restart(ctx context.Context) error {
 		a.note("received_per_missed", (float64(s.Transport.ReceivedBytes)-meanwhile)/missed)
 	}
 	return err
+}
+
+// restartFromCheckpoint times the start of the follower that has just saved a copy. After the load,
+// its data was in the journal.
+func (a *anodeSystem) restartFromCheckpoint(ctx context.Context) error {
+	a.stop(a.follower)
+	return a.timed("start_checkpoint_s", func() error { return a.rejoin(ctx, a.follower) })
 }
 
 // copyUnderLoad compares puts at a third of the peak rate, without a copy and during one.

@@ -56,7 +56,7 @@ type Result struct {
 	Rows       []Row `json:"rows"`
 }
 
-var figures = []string{"load_s", "memory_mb", "disk_mb", "start_s", "missed_mb", "received_per_missed", "copy_s",
+var figures = []string{"load_s", "memory_mb", "disk_mb", "start_s", "start_checkpoint_s", "missed_mb", "received_per_missed", "copy_s",
 	"peak_puts_per_s", "p99_ms", "p99_copy_ms", "p99_copy_ratio", "reshard_s", "steal_percent"}
 
 // Measure runs the plan, and logs each figure. After an error it returns the complete rounds.

@@ -108,7 +108,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 			awaited = append(awaited, g.String())
 		}
 		p = s.problem(admin.CauseRollingBack, admin.Failure, "after a loss of data, the shard must know which transactions other shards have lost, and does not serve yet: no answer from "+
-			"%s; start their nodes. After two minutes the shard serves without them", strings.Join(awaited, ", "))
+			"%s; start their nodes. After two minutes, or more with much data, the shard serves without them", strings.Join(awaited, ", "))
 		if p.Since = s.at(s.Rollback.Began); s.now.Sub(p.Since) < electionTime {
 			p.Severity = admin.Passing
 		}

@@ -28,9 +28,6 @@ const (
 	// hugeWork is the processor time after which a search pauses, and hugeRest the pause as a
 	// multiple of that time.
 	hugeWork, hugeRest = 5 * time.Millisecond, 100
-	// leastGrowth is how much GrowHeap adds at least. For less it is not worth a garbage
-	// collection.
-	leastGrowth = 64 << 20
 	// hugeSettings has the system's settings for transparent huge pages.
 	hugeSettings = "/sys/kernel/mm/transparent_hugepage"
 )
@@ -101,19 +98,6 @@ func pageFaults() int64 {
 	var u unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &u) // it fails only for wrong arguments
 	return int64(u.Minflt)                   //nolint:unconvert // it has 32 bits on some systems
-}
-
-// GrowHeap lets the heap grow by a size in huge pages, before the data is loaded that will fill it.
-// With small pages, page faults would take a third of the time. It touches no memory, so the
-// process uses only what it needs.
-func GrowHeap(size int) {
-	if size < leastGrowth || !asksForHugePages(os.DirFS(hugeSettings), os.Getpagesize()) {
-		return
-	}
-	room := make([]byte, size)
-	_ = unix.Madvise(room, unix.MADV_HUGEPAGE)
-	runtime.KeepAlive(room)
-	runtime.GC() // now the runtime can use it for other things
 }
 
 // moveToHugePages moves all ranges that need no more memory for that. It calls rest after each,
