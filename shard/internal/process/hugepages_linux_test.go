@@ -106,6 +106,10 @@ func TestMemoryMovesToHugePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = unix.Munmap(mapped) }()
+	// Without a flag of its own, the system would merge the range with a neighbour that grows.
+	if err := unix.Madvise(mapped, unix.MADV_DONTFORK); err != nil {
+		t.Fatal(err)
+	}
 	for i := range size {
 		mapped[i] = byte(i / smallPage)
 	}
