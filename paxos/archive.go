@@ -9,6 +9,8 @@ type Archive interface {
 	// Oldest returns the op after which it has all entries, within a room of so many bytes. The op
 	// rises when entries turn out to be damaged or gone.
 	Oldest(room int) Op
+	// Bytes returns about how large the entries after an op are, up to the end of the log.
+	Bytes(after Op) int
 	// Entries returns some of the entries after an op, up to another one that is chosen and in the
 	// journal. It returns none while it reads them; the reader then repeats its request.
 	Entries(reader ReplicaID, after, upTo Op) [][]byte
@@ -31,6 +33,22 @@ func (t *tracker) archiveRoom() int {
 		return 0
 	}
 	return t.absenceRoom
+}
+
+// bytesAfter is [oplog.bytesAfter]. The entries in memory tell little about the size of older ones.
+func (t *tracker) bytesAfter(op Op, log *oplog) int {
+	if op < log.base && t.archive != nil {
+		return t.archive.Bytes(op)
+	}
+	return log.bytesAfter(op)
+}
+
+// size returns the length of an entry, or an estimate if only the archive has it.
+func (t *tracker) size(op Op, log *oplog) int {
+	if op <= log.base {
+		return t.bytesAfter(op-1, log) / int(log.last()-op+1)
+	}
+	return len(log.at(op))
 }
 
 // after returns a log with the next entries after op, which must not be below [oplog.oldest]. It

@@ -37,6 +37,10 @@ func (a *testArchive) Oldest(room int) Op {
 	return a.log.base
 }
 
+func (a *testArchive) Bytes(after Op) int {
+	return a.log.kept * int(a.log.last()-after) / max(len(a.log.bodies), 1)
+}
+
 func (a *testArchive) Entries(_ ReplicaID, after, upTo Op) [][]byte {
 	if after < a.damaged {
 		a.Oldest(0)
@@ -54,13 +58,14 @@ var archiveStories = map[string]func(*testing.T) string{
 	"far-behind-by-gaps":    returning{entries: 2500}.play,
 	"extension-unbounded":   returning{entries: 2500}.play,
 	"archive-never-shrinks": returning{entries: 300, damaged: true}.play,
+	"far-behind-leads":      farBehindCandidate,
 	"overtaken-copy-stays":  overtakenCopy,
 	"unrecorded-archive":    unrecordedArchive,
 	"archive-adds-no-room":  func(t *testing.T) string { return withArchive(t, usualCase, stateBytes).catchesUp(99) },
 	"slowdown-unbounded":    outrunReceiver,
 	"outrun-untold":         outrunReceiver,
-	"stride-stays-short":     growingBursts,
-	"stride-stays-long":      growingBursts,
+	"stride-stays-short":    growingBursts,
+	"stride-stays-long":     growingBursts,
 }
 
 func TestSlowArchive(t *testing.T) {
@@ -112,6 +117,17 @@ func (r returning) play(t *testing.T) string {
 	if copied := d.auditor.images > 0; copied != r.damaged || c.log.last() != d.serving().core.log.last() ||
 		received > r.entries*missedEntryBytes*3/2 || frames > 1500 || aside > extendBytes+2*maxStride {
 		return fmt.Sprintf("a snapshot: %v; %d bytes in %d frames, %d at once; %+v", copied, received, frames, aside, c.State())
+	}
+	return ""
+}
+
+// farBehindCandidate begins the view of a member that has missed much.
+func farBehindCandidate(t *testing.T) string {
+	d := returning{entries: 1500}.leave(t)
+	d.drop = nil
+	d.hosts[0].core.leaveView(2)
+	if d.run(30, nil); d.serving() != d.hosts[0] {
+		return "nobody serves, or the member that is behind"
 	}
 	return ""
 }
@@ -184,4 +200,16 @@ func growingBursts(t *testing.T) string {
 		return fmt.Sprintf("bursts grow to %d bytes; long on a slow network: %v", bytes, long)
 	}
 	return ""
+}
+
+// Earlier versions encode and decode entries by reflection.
+func TestEntriesKeepTheirEncoding(t *testing.T) {
+	for _, e := range []Entries{{Purpose: Learn}, {Extend, [][]byte{{1}, make([]byte, 70_000)}, 31}} {
+		var byOld, byNew Entries
+		oldErr := wire.DecodeValue(entriesBody.Append(nil, &e), &byOld)
+		newErr := entriesBody.Decode(wire.AppendValue(nil, &e), &byNew)
+		if want := fmt.Sprint(e); oldErr != nil || newErr != nil || fmt.Sprint(byOld) != want || fmt.Sprint(byNew) != want {
+			t.Errorf("%d entries: %v, %v", len(e.Bodies), oldErr, newErr)
+		}
+	}
 }

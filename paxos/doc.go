@@ -88,6 +88,7 @@
 //	heartbeat.go                    leadership
 //	suspect.go, viewchange.go       failure detection and view change
 //	transfer.go, snapshot.go        copying of log entries and of snapshots
+//	archive.go, absence.go          the entries that a member has missed
 //	proposals.go                    early decisions
 //	promise.go, journal.go          the state on disk
 //	disks.go, forgotten.go          what the disks of a majority hold, and what a disk has lost

@@ -10,7 +10,6 @@ type oplog struct {
 	archived  Op // how many entries up to base the [Archive] has
 	bodies    [][]byte
 	kept      int   // the memory of the delivered entries that are still held
-	dropped   int   // the length of the last entry that was dropped
 	pages     pages // the memory of bodies that were appended one by one
 }
 
@@ -94,18 +93,7 @@ func (l *oplog) bytesAfter(op Op) int {
 	if op >= l.delivered {
 		return 0
 	}
-	if l.delivered == l.base {
-		return int(l.delivered-op) * l.dropped
-	}
 	return int(float64(l.kept) * float64(l.delivered-op) / float64(l.delivered-l.base))
-}
-
-// size returns the length of an entry, or an estimate if it is no longer in memory.
-func (l *oplog) size(op Op) int {
-	if op <= l.base {
-		return l.bytesAfter(l.delivered - 1)
-	}
-	return len(l.at(op))
 }
 
 // tooLong reports whether the applied part of the log exceeds factor times its limits.
@@ -124,7 +112,7 @@ func (l *oplog) overBudget(limits *Limits, budget int) bool {
 func (l *oplog) trim(limits *Limits, pinned Op, budget int) {
 	for l.base < l.delivered && l.tooLong(limits, 1) && (l.base < pinned || l.overBudget(limits, budget)) {
 		l.kept -= len(l.bodies[0]) + entryOverhead
-		l.dropped, l.bodies[0] = len(l.bodies[0]), nil
+		l.bodies[0] = nil
 		l.base, l.bodies = l.base+1, l.bodies[1:]
 	}
 	l.pages.drop(l.base)

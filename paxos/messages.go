@@ -153,6 +153,14 @@ type Entries struct {
 	Left int
 }
 
+func (e *Entries) fields(c coder.Coder) []byte {
+	c.Struct(3)
+	coder.Uint(&c, &e.Purpose)
+	c.BytesList(&e.Bodies)
+	coder.Int(&c, &e.Left)
+	return c.End()
+}
+
 // SnapshotChunk carries a part of the snapshot at Header.Op: the bytes from Offset on.
 type SnapshotChunk struct {
 	Purpose Purpose
@@ -213,7 +221,7 @@ var (
 	viewChangeBody   = wire.Define[ViewChange](wire.KindViewChange)
 	newViewBody      = wire.Define[NewView](wire.KindNewView)
 	fetchBody        = wire.Define[Fetch](wire.KindFetch)
-	entriesBody      = wire.Define[Entries](wire.KindEntries)
+	entriesBody      = coder.Define(wire.KindEntries, (*Entries).fields)
 	snapshotBody     = coder.Define(wire.KindSnapshot, (*SnapshotChunk).fields)
 	recoverBody      = wire.Define[Recover](wire.KindRecover)
 	recoverReplyBody = wire.Define[RecoverReply](wire.KindRecoverReply)

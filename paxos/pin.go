@@ -135,7 +135,7 @@ func (p *pin) awaitSave(now Time, t *Timing) {
 func (p *pin) advance(now Time, op Op, log *oplog, t *tracker) (bytes int) {
 	counted := 0
 	for ; p.op < op; p.op++ {
-		n := log.size(p.op + 1)
+		n := t.size(p.op+1, log)
 		bytes, counted = bytes+n, counted+max(n, t.limits.BatchBytes)
 	}
 	p.earn(now, counted, t.timing)
@@ -163,7 +163,7 @@ func (t *tracker) learned(now Time, r ReplicaID, op Op, log *oplog) {
 	if op = min(op, log.chosen); p.stage == receiving || !p.holds(now, log) || op < p.op {
 		return
 	}
-	if p.advance(now, op, log, t); log.bytesAfter(op) <= t.limits.KeepBytes/2 {
+	if p.advance(now, op, log, t); t.bytesAfter(op, log) <= t.limits.KeepBytes/2 {
 		p.stage = caughtUp
 	}
 }
@@ -179,7 +179,7 @@ func (t *tracker) followPin(now Time, f *progress, log *oplog) {
 		return
 	}
 	p.advance(now, f.acked, log, t)
-	lacks := log.bytesAfter(f.acked)
+	lacks := t.bytesAfter(f.acked, log)
 	switch {
 	case p.stage == caughtUp:
 		t.watchPin(now, p, lacks, log)
@@ -248,7 +248,7 @@ func (t *tracker) pace(now Time, log *oplog) (pace float64) {
 			continue
 		}
 		// What is kept only for another receiver does not count, because it would be trimmed first.
-		budget, used := max(t.budget(now, log), t.archiveRoom()), log.bytesAfter(p.op)
+		budget, used := max(t.budget(now, log), t.archiveRoom()), t.bytesAfter(p.op, log)
 		if p.stage != receiving || used > budget/unpacedShare {
 			pace = max(pace, p.horizon(now)/float64(max(budget-used, budget/leastShare)))
 		}

@@ -242,6 +242,11 @@ func (c *Core) tryTakeOver() {
 		return
 	}
 	best := c.change.votes[from]
+	if best.chosen > c.log.last()+reorderEntries {
+		// Nobody would serve during so long a copy. The view of the best voter comes soon.
+		c.change.deadline = min(c.change.deadline, c.now)
+		return
+	}
 	c.change.merged = c.change.merge(&c.members, best.lastNormal)
 	if from == c.cfg.Self {
 		c.takeOver()

@@ -67,6 +67,14 @@ func (a *archive) Oldest(room int) wire.Op {
 	return math.MaxUint64
 }
 
+// Bytes implements [paxos.Archive].
+func (a *archive) Bytes(after wire.Op) int {
+	if n := a.index.upTo(after); n > 0 {
+		return int(a.journal.end - a.index.starts[n-1].position)
+	}
+	return 0
+}
+
 // Entries implements [paxos.Archive].
 func (a *archive) Entries(of wire.ReplicaID, after, upTo wire.Op) [][]byte {
 	n := a.index.upTo(after)

@@ -135,6 +135,9 @@ func TestWhereTheArchiveBegins(t *testing.T) {
 	if got := h.Archive().Oldest(21_000); int(got) != len(h.log)-4 {
 		t.Errorf("with room for four entries it begins after op %d of %d", got, len(h.log))
 	}
+	if got := h.Archive().Bytes(wire.Op(len(h.log) - 4)); got != 4*(entryHead+5000) {
+		t.Errorf("four entries have %d bytes", got)
+	}
 	older := h.chosen
 	succeed(t, h.checkpoint(10))
 	h.extend(10, 5000)

@@ -3,8 +3,10 @@ package multipaxos_test
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math/rand"
 	"testing"
+	"testing/iotest"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -261,6 +263,10 @@ func TestASavedStateHasALevel(t *testing.T) {
 			t.Fatal(err)
 		}
 		checkpoint := multipaxos.NewSaved(cfg, c.known)
+		damaged := io.MultiReader(bytes.NewReader(data), iotest.ErrReader(io.ErrUnexpectedEOF))
+		if err := checkpoint.Load(1, damaged); err == nil || checkpoint.Newer() || checkpoint.State().Applied() != 0 {
+			t.Errorf("a checkpoint whose sum is wrong has an effect: %v", err)
+		}
 		if err := checkpoint.Load(1, bytes.NewReader(data)); err != nil {
 			t.Fatal(err)
 		}

@@ -28,6 +28,11 @@ func (a *archive) Oldest(int) wire.Op {
 	return max(a.disk.base, a.lost)
 }
 
+// Bytes implements [paxos.Archive].
+func (a *archive) Bytes(after wire.Op) int {
+	return int(max(a.disk.last(), after)-after) * a.s.c.plan.Batch
+}
+
 // Entries implements [paxos.Archive].
 func (a *archive) Entries(_ wire.ReplicaID, after, upTo wire.Op) [][]byte {
 	c, log := a.s.c, &a.disk

@@ -62,7 +62,7 @@ func (r *run) measure(ctx context.Context, name string) (err error) {
 // await polls until a condition holds. It fails if a server ends.
 func (r *run) await(ctx context.Context, server int, what string, holds func() bool) error {
 	for !holds() {
-		if !wait.Sleep(ctx, 20*time.Millisecond) {
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("wait until server %d %s: %w", server, what, ctx.Err())
 		}
 		if err := r.group.Check(); err != nil {

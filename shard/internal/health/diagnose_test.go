@@ -43,6 +43,7 @@ func TestProblemsOfANode(t *testing.T) {
 		"there is no core for another":  {loaded(2, 0.8, 20<<30), nil},
 		"other processes use the cores": {append(loaded(4, 0.8, 0), func(n *Node) { n.IdleCores = 1 }), nil},
 		"one shard is enough":           {loaded(64, 0.6, 10<<30), nil},
+		"a copy is too slow":            {[]func(*Node){func(n *Node) { n.Replicas[0].Presence.Outrun = true }}, []string{"slow_copy warning "}},
 		"all is well":                   {nil, nil},
 		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},
 		"it did so long ago":            {[]func(*Node){rejected(RejectionTime)}, nil},

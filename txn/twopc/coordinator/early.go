@@ -32,7 +32,7 @@ func (c *Coordinator) wantsEarly(now wire.Time, t *transaction) bool {
 			return false
 		}
 	}
-	return c.pace(t).Propose(c.underway())
+	return c.paceAt(len(t.participants)).Propose(c.underway())
 }
 
 // failedKeys has the cells of the keys on which transactions have failed lately. The failure of a
@@ -67,9 +67,7 @@ func (c *Coordinator) proposalKeys() tapir.Keys {
 	return c.cfg.ProposalKeys()
 }
 
-// pace returns what is known about transactions at one group, or at several.
-func (c *Coordinator) pace(t *transaction) *tapir.Pace { return c.paceAt(len(t.participants)) }
-
+// paceAt returns what is known about transactions at one group, or at several.
 func (c *Coordinator) paceAt(groups int) *tapir.Pace {
 	if groups > 1 {
 		return &c.paceOfMany
@@ -136,7 +134,7 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 // countTime records how long the caller of a transaction has waited for the outcome.
 func (c *Coordinator) countTime(now wire.Time, t *transaction) {
 	took := now.Sub(t.begun)
-	c.pace(t).TookQueued(t.participants[0].tally != nil, took, c.unqueued.add(now, t, took))
+	c.paceAt(len(t.participants)).TookQueued(t.participants[0].tally != nil, took, c.unqueued.add(now, t, took))
 }
 
 // decideEarly reports a transaction as committed if each participant has decided early or has voted

@@ -94,7 +94,7 @@ func (c *Coordinator) countMerged(t *transaction, parts int) {
 	if slices.ContainsFunc(t.participants, func(p participant) bool { return !p.group.repliesEarly }) {
 		return
 	}
-	for pace, left := c.pace(t), parts; left > 0 && !pace.Proposes(); left-- {
+	for pace, left := c.paceAt(len(t.participants)), parts; left > 0 && !pace.Proposes(); left-- {
 		pace.Propose(c.underway())
 	}
 }
