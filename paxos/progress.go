@@ -90,8 +90,10 @@ func (t *tracker) addReader(r ReplicaID) {
 	t.all[r] = progress{}
 }
 
-// keepCounts takes over what a tracker of other members has counted.
-func (t *tracker) keepCounts(old *tracker) { t.throttle.entries = old.throttle.entries }
+// keepCounts takes over what a tracker of other members has counted, and its room.
+func (t *tracker) keepCounts(old *tracker) {
+	t.throttle.entries, t.absenceRoom = old.throttle.entries, old.absenceRoom
+}
 
 // hear records that a follower is alive.
 func (t *tracker) hear(now Time, r ReplicaID) { t.all[r].heard = now }

@@ -50,7 +50,7 @@ func (t *tracker) trim(now Time, log *oplog, known *claims, leads bool) {
 		if leads && t.keepsLogFor(now, p, log) {
 			pinned = min(pinned, p.acked)
 		}
-		if p.pin.holds(now, log) {
+		if p.pin.holds(now, log) && p.pin.op >= log.base { // otherwise the archive serves it
 			pinned = min(pinned, p.pin.op)
 		}
 	}

@@ -13,6 +13,7 @@ type change struct {
 	deadline Time
 	repeatAt Time
 	voted    bool
+	next     View // the least one after the deadline
 	// suspects holds the highest view that each replica has announced.
 	suspects [wire.MaxReplicas]View
 	votes    [wire.MaxReplicas]*vote
@@ -131,7 +132,7 @@ func (c *Core) tickChanging() {
 	}
 	switch {
 	case c.now > c.change.deadline && c.change.voted:
-		c.leaveView(c.promised + 1)
+		c.leaveView(max(c.promised+1, c.change.next))
 	case c.installing():
 		c.resendFetch()
 	case c.now >= c.change.repeatAt:
@@ -243,8 +244,9 @@ func (c *Core) tryTakeOver() {
 	}
 	best := c.change.votes[from]
 	if best.chosen > c.log.last()+reorderEntries {
-		// Nobody would serve during so long a copy. The view of the best voter comes soon.
+		// Nobody would serve during so long a copy. The best voter needs none.
 		c.change.deadline = min(c.change.deadline, c.now)
+		c.change.next = c.members.nextLedBy(c.promised+1, func(r ReplicaID) bool { return r == from })
 		return
 	}
 	c.change.merged = c.change.merge(&c.members, best.lastNormal)

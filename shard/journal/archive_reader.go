@@ -13,6 +13,8 @@ import (
 const (
 	// readAhead is how many bytes of entries a reader holds for the next requests.
 	readAhead = 4 << 20
+	// maxStaged bounds the staged entries, which a reader must hold until their view is entered.
+	maxStaged = 64 << 20
 	// lateFor is for how long a request for earlier entries is taken for one that was overtaken.
 	lateFor = time.Second
 )
@@ -92,6 +94,7 @@ func (r *reader) run(from start) uint64 {
 		before, synced, enough := t.next, j.writer.synced.Load(), false
 		done := func() bool { // it stays true, also if the next request arrives meanwhile
 			_, satisfied, _ := r.state()
+			t.detached = t.detached || t.next-t.whole > maxStaged
 			enough = enough || satisfied || t.detached
 			return enough
 		}

@@ -84,6 +84,10 @@ type Checkpoint struct {
 	since  int64 // Stats.SinceCheckpoint when it began
 }
 
+// restateTries is for how many milliseconds the beginning of a checkpoint waits for the disk if its
+// records fill much of the ring. Under a steady load, no later try might find room for them.
+const restateTries = 50
+
 // BeginCheckpoint begins a checkpoint of the present state, the one after op. The records restate
 // the view and the log after op: an Enter with From = op, and the entries. So the state can be
 // built from the checkpoint and the stream that follows. It fails like [Journal.Append].
@@ -98,6 +102,10 @@ func (j *Journal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords) (*Chec
 		return nil, errors.New("journal: another checkpoint is being written")
 	}
 	position, err := j.append(rest)
+	for try := 0; errors.Is(err, ErrFull) && size(rest) > len(j.ring.data)/2 && try < restateTries; try++ {
+		time.Sleep(time.Millisecond)
+		position, err = j.append(rest)
+	}
 	if err != nil {
 		j.writing.Store(false)
 		return nil, err

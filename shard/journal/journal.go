@@ -129,12 +129,12 @@ func (j *Journal) append(r *paxos.JournalRecords) (begin uint64, err error) {
 		return 0, ErrClosed
 	}
 	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
-	switch n := size(r); {
+	switch {
 	case !j.ring.usable():
 		err = errRingBroken
-	case n > len(j.ring.data):
+	case j.partial.begins(r), size(r) > len(j.ring.data):
 		begin, err = j.appendLarge(r)
-	case n > j.ring.free():
+	case size(r) > j.ring.free():
 		err = ErrFull
 	default:
 		begin, j.partial = j.ring.end.Load(), partial{}

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"slices"
 	"unsafe"
 
 	"github.com/anodekv/anode/paxos"
@@ -22,7 +21,7 @@ type partial struct {
 // again with the same records, and has staged the last one.
 func (j *Journal) appendLarge(r *paxos.JournalRecords) (begin uint64, err error) {
 	p := &j.partial
-	if len(p.entries) > len(r.Entries) || !slices.EqualFunc(p.entries, r.Entries[:len(p.entries)], sameEntry) {
+	if !p.begins(r) {
 		*p = partial{}
 	}
 	if len(p.entries) == 0 {
@@ -43,6 +42,13 @@ func (j *Journal) appendLarge(r *paxos.JournalRecords) (begin uint64, err error)
 	j.ring.end.Store(j.ring.putProposals(j.ring.putEnter(j.ring.end.Load(), enter, len(r.Entries), r.Chosen), r))
 	begin, *p = p.begin, partial{}
 	return begin, nil
+}
+
+// begins reports whether the staged entries are the first ones of the records. There can be
+// millions. Logs that have the same entry also have the same ones before it.
+func (p *partial) begins(r *paxos.JournalRecords) bool {
+	n := len(p.entries)
+	return n > 0 && n <= len(r.Entries) && sameEntry(p.entries[0], r.Entries[0]) && sameEntry(p.entries[n-1], r.Entries[n-1])
 }
 
 // stageNext stages the next entry of the records, or its next part. It reports whether there was
