@@ -81,3 +81,17 @@ func TestJournalsOfANodeWriteTogether(t *testing.T) {
 		}
 	}
 }
+
+// The clock stands still while the disk writes, so the checkpoint's patience is always enough.
+func TestACheckpointBeginsWithMoreInFlightThanTheRingHolds(t *testing.T) {
+	beating(t, func(h, _ *host) string {
+		h.enter(0, 0, 0, paxos.Empty)
+		rest := &paxos.JournalRecords{Enter: &paxos.Enter{View: h.view}, Entries: h.entries(0, 6, h.cfg.RingBytes/3)}
+		if c, err := h.BeginCheckpoint(0, rest); err != nil {
+			t.Error(err)
+		} else {
+			c.Abort()
+		}
+		return ""
+	})
+}
