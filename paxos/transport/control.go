@@ -48,13 +48,22 @@ func (s *streams) request(to wire.Addr, f *wire.Frame, patience time.Duration) (
 // repeat sends a frame by UDP, with growing pauses, until there is a value on a channel.
 func repeat[T any](s *streams, to wire.Addr, f *wire.Frame, until <-chan T, patience time.Duration) (v T, ok bool) {
 	raw, limit := s.seal(f), time.Now().Add(patience)
-	for wait := s.timeouts.resend; time.Now().Before(limit); wait = min(2*wait, 8*s.timeouts.resend) {
+	for wait := s.timeouts.resend; time.Now().Before(limit); wait = s.timeouts.nextResend(wait, f.Kind) {
 		s.socket.sendConcurrent(to, raw)
 		if v, ok = await(s.ctx, until, wait); ok || s.ctx.Err() != nil {
 			break
 		}
 	}
 	return v, ok
+}
+
+// nextResend returns the pause that follows another one. Those for clients grow faster and further,
+// because thousands of them can connect at once.
+func (t *tcpTimeouts) nextResend(last time.Duration, kind wire.Kind) time.Duration {
+	if kind == wire.KindFragment {
+		return min(2*last, 8*t.resend)
+	}
+	return min(3*last, t.dial/2)
 }
 
 // await waits for a value, until the time has passed or the context ends.

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"time"
@@ -63,7 +64,7 @@ func (s *streams) startDial(p *peer) (wait time.Duration, ok bool) {
 	}
 	switch {
 	case s.isClient():
-		return 2 * s.timeouts.dial, true // a client cannot use fragments
+		return 2 * s.dialPatience(), true // a client cannot use fragments
 	case p.failed:
 		return 0, true
 	}
@@ -86,8 +87,9 @@ func (s *streams) handleInvitation(node wire.Addr) {
 // keepDialing opens a connection to a node. If the node answers by UDP but accepts no TCP
 // connection, it reports that and tries again until it succeeds.
 func (s *streams) keepDialing(p *peer) {
-	for {
+	for failures := 0; ; failures++ {
 		c, err := s.dial(p.addr)
+		s.dialFailed.Store(err != nil)
 		answers := err != nil && !errors.Is(err, errNoAnswer) && (s.isClient() || s.answers(p.addr))
 		report, again := s.opened(p, c, err, answers)
 		if report && s.blocked != nil {
@@ -96,8 +98,28 @@ func (s *streams) keepDialing(p *peer) {
 		if !again {
 			return
 		}
-		await[struct{}](s.ctx, nil, 4*s.timeouts.redial)
+		await[struct{}](s.ctx, nil, s.redialPause(failures))
 	}
+}
+
+// dialPatience returns the time for each step towards a connection. After a failure, a client waits
+// longer. If it or the node is overloaded, each short attempt would only add to the load.
+func (s *streams) dialPatience() time.Duration {
+	if s.isClient() && s.dialFailed.Load() {
+		return 5 * s.timeouts.dial
+	}
+	return s.timeouts.dial
+}
+
+// redialPause returns the pause after a failure that has followed some others. Those of clients
+// grow and differ: their handshakes may have failed because there were too many of them.
+func (s *streams) redialPause(failures int) time.Duration {
+	pause := 4 * s.timeouts.redial
+	if s.isClient() {
+		pause <<= min(failures, 3)
+		pause -= rand.N(pause/2 + 1)
+	}
+	return pause
 }
 
 // opened records a new connection, or the reason why there is none. It returns whether the state of
@@ -126,12 +148,12 @@ func (s *streams) dial(to wire.Addr) (*tcpConn, error) {
 	putAddr(who[addrBytes:], to)
 	if s.isClient() {
 		var err error
-		if who, err = s.ask(to, s.timeouts.dial); err != nil {
+		if who, err = s.ask(to, s.dialPatience()); err != nil {
 			return nil, err
 		}
 		kind = wire.KindClientHello
 	}
-	var d net.Dialer
+	d := net.Dialer{Timeout: s.dialPatience()}
 	if path := s.paths.PathTo(to, MaxDatagram); path.Narrow {
 		limitSegments(&d, path.Bytes)
 	}
@@ -177,7 +199,7 @@ func (s *streams) usable(p *peer, c *tcpConn) bool {
 	if s.checked(c) {
 		return true
 	}
-	seen, err := s.ask(c.addr, s.timeouts.dial)
+	seen, err := s.ask(c.addr, s.dialPatience())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil && getAddr(seen[:]) == c.self {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -30,6 +31,9 @@ type streams struct {
 	paths   PathFinder
 	blocked func(node wire.Addr, why error)
 	inbox   *inbox
+
+	// dialFailed says that the last attempt to connect to any node has failed.
+	dialFailed atomic.Bool
 
 	// secret and began are used to make invitations.
 	secret [2]uint64

@@ -56,7 +56,7 @@ type tcpTimeouts struct {
 }
 
 var defaultTimeouts = tcpTimeouts{
-	dial: 2 * time.Second, hello: 2 * time.Second, step: 2 * time.Second, frame: 10 * time.Second, idle: 30 * time.Second,
+	dial: 2 * time.Second, hello: 10 * time.Second, step: 2 * time.Second, frame: 10 * time.Second, idle: 30 * time.Second,
 	direct: 200 * time.Millisecond, redial: 500 * time.Millisecond, resend: 20 * time.Millisecond, stuck: time.Second, check: 10 * time.Second,
 	keepalive: time.Second, dead: 3 * time.Second, reopen: 50 * time.Millisecond,
 	room: 500 * time.Millisecond, silent: 190 * time.Millisecond, probe: time.Second,
@@ -162,7 +162,7 @@ func (m *manager) admit(conn net.Conn, serve func(*tcpConn)) {
 
 // connect opens a connection and does the handshake.
 func (m *manager) connect(d *net.Dialer, to wire.Addr, kind wire.Kind, who *identity) (*tcpConn, error) {
-	d.Timeout = m.timeouts.dial
+	d.Timeout = max(d.Timeout, m.timeouts.dial)
 	conn, err := d.DialContext(m.ctx, "tcp", to.String())
 	if err != nil {
 		return nil, err
