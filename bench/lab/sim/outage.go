@@ -147,7 +147,7 @@ func (p *powerLoss) cutPower(h *host) {
 	p.c.kill(h)
 	for _, s := range h.hosted {
 		lost := func(members []string) bool {
-			return p.c.majority(s.group, members, func(s *hosted) bool { return s.lost })
+			return p.c.majority(s.group, members, (*hosted).lacksState)
 		}
 		if g := s.group; slices.ContainsFunc(p.c.configurations(g), lost) {
 			p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
@@ -155,6 +155,12 @@ func (p *powerLoss) cutPower(h *host) {
 			p.c.moves.countPowerCut(g)
 		}
 	}
+}
+
+// lacksState reports whether a replica cannot help another one to recover. One that has never lost
+// power recovers, too, after it has followed a cold start from the copy of another.
+func (s *hosted) lacksState() bool {
+	return s.lost || s.engine != nil && s.engine.State().Status == paxos.Recovering
 }
 
 func (p *powerLoss) majority(g wire.GroupID, is func(*hosted) bool) bool {
