@@ -44,7 +44,7 @@ func (a *archive) Entries(_ wire.ReplicaID, after, upTo wire.Op) [][]byte {
 	case c.w.chance(0.04):
 		a.lost = after + 1
 		c.situations[archiveDamaged]++
-	case c.w.chance(0.04):
+	case c.w.chance(0.03):
 		a.lost = log.last()
 		c.situations[archiveRemoved]++
 	default:
