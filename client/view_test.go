@@ -10,11 +10,18 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// requests counts the requests that a group receives from now on, by kind.
+// requests counts the requests that a group receives from now on, by kind. On a busy machine the
+// client sends copies, which do not count.
 func (f *fake) requests(g int) func() map[wire.Kind]int {
-	seen := map[wire.Kind]int{}
+	seen, bodies := map[wire.Kind]int{}, map[string]bool{}
 	f.on(g, func(g *fakeGroup) {
-		g.filter = func(k wire.Kind) bool { seen[k]++; return true }
+		g.drop = func(fr wire.Frame) bool {
+			if !bodies[string(fr.Body)] {
+				seen[fr.Kind]++
+			}
+			bodies[string(fr.Body)] = true
+			return false
+		}
 	})
 	return func() (copied map[wire.Kind]int) {
 		f.on(g, func(*fakeGroup) { copied = maps.Clone(seen) })

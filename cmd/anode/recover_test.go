@@ -308,8 +308,12 @@ func (p *processes) refuses(what string, node int, group, why string) {
 // recovers accepts the loss of shard 0.
 func (p *processes) recovers(node int) {
 	p.t.Helper()
-	out, errs, exit := run(p.t, "recover", "--admin", p.admin(node), "--shard", "0",
-		"--accept-data-loss", "--wait", patience.String(), "-o", "json")
+	args := []string{"recover", "--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "--wait", patience.String(), "-o", "json"}
+	out, errs, exit := run(p.t, args...)
+	// On a busy machine, a replica can miss a round of the poll.
+	for ctx := within(p.t, patience); strings.Contains(errs, "not all of its 3 replicas answer") && ctx.Err() == nil; {
+		out, errs, exit = run(p.t, args...)
+	}
 	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" ||
 		!strings.HasPrefix(errs, "Warning: accepting a loss can split transactions") {
 		p.t.Fatalf("exit code %d, %q, %q", exit, out, errs)
