@@ -140,7 +140,7 @@ func overtakenCopy(t *testing.T) string {
 	d.hosts[2].core.startTransfer(Extend, 0, 0, 50)
 	d.run(100, func(int) { d.put(missedEntryBytes) })
 	d.drop = func(packet) bool { return false }
-	if d.run(300, nil); d.auditor.images > 0 {
+	if d.run(3000, nil); d.auditor.images > 0 {
 		return "a follower that is in step gets a snapshot"
 	}
 	return ""
