@@ -20,7 +20,7 @@ func TestSlowSizing(t *testing.T) {
 	c.Env, c.Stderr = append(c.Env, "TMPDIR="+dir), &said
 	out, err := c.Output()
 	var result sizing.Result
-	if err != nil || json.Unmarshal(out, &result) != nil || len(result.Rows) != 13+6 {
+	if err != nil || json.Unmarshal(out, &result) != nil || len(result.Rows) != 14+6 {
 		t.Fatalf("%v\n%s\n%s", err, out, &said)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
