@@ -18,6 +18,8 @@ const (
 	recvBatch = 128
 	// questions limits the waiting calls of [Loop.Do].
 	questions = 64
+	// longTurn is the length from which a replica's idea of the time is too old to answer them.
+	longTurn = time.Second
 )
 
 // ErrStopped is returned by [Loop.Do] if the replica no longer runs.
@@ -32,6 +34,8 @@ type Loop struct {
 	done    chan struct{}
 	backlog backlog
 	busy    busyMeter
+	// outdated: questions wait for the next turn. They never wait for two.
+	outdated bool
 }
 
 // NewLoop prepares a loop. The loop owns the connection from now on.
@@ -65,7 +69,10 @@ func (l *Loop) Run(ctx context.Context) error {
 		if err := l.replica.Step(now, turn, l.conn); err != nil {
 			return err
 		}
-		asked = l.answer()
+		// The process may have been paused in this turn. Its replica would then claim to be in
+		// step, until the next turn tells it the time.
+		l.outdated = !l.outdated && time.Since(start)-began > longTurn
+		asked = l.outdated || l.answer()
 		l.worked(began, time.Since(start))
 	}
 	return nil
