@@ -122,6 +122,9 @@ func (e *explorer) loseAll() error {
 	// By then the last messages of the others have arrived, and a leader that still has its state
 	// has noticed that they are gone.
 	silent := e.now.Add(2*e.timing.Election + 45*e.weather.delay)
+	for _, stray := range e.queue {
+		silent = max(silent, stray.due.Add(2*e.timing.Election))
+	}
 	for end := e.now.Add(patienceFor / 2); e.now < end; e.advance() {
 		if h := e.serving(); h != nil && e.now > silent.Add(h.core.Strain()) {
 			return fmt.Errorf("at %d µs: replica %d serves a group that has lost its memory", e.micros(), h.id)
