@@ -101,4 +101,48 @@
 //	directory.go, waits.go          what the owner tells, and is told, about changes of members
 //	tail.go                         ownership of the end of the log, shared with the offload
 //	level.go                        versions of what log entries mean
+//
+// # Timers
+//
+// A message is repeated after the measured round trip and a margin, which is at least four mean
+// deviations. For entries the margin doubles from 10 to 160 ms, and for parts of a log or snapshot
+// from 10 to 80 ms. A read-index probe goes to f followers, and after a margin of 4 ms to all. The
+// report of a gap is answered at once, but the same gap only once in a round trip. The small
+// messages of leader changes and recoveries are repeated every 10 or 20 ms. An idle leader sends a
+// heartbeat only every third of the election timeout.
+//
+// # Limits of catching up
+//
+// A member gets a snapshot in place of entries from the journal if the state is below 32 MiB, or if
+// a segment is damaged or missing among the missed entries. A leader that has restarted goes back
+// only to the checkpoint that it has loaded. It also sends nothing from before more than 64 MiB
+// that it has copied itself for a new view. Without a journal, what is kept for an absent member
+// takes at most half of the free memory. A member that is more than 1,024 entries behind lets its
+// turn to lead pass, because nobody would serve while it copies them.
+//
+// The budget for the log after a snapshot is 64 MiB, plus the size of the state as far as the
+// members and the receiver have free memory. A receiver that saves its snapshot is silent, so the
+// leader keeps the log for 2 s for each MB. Several receivers get the same snapshot, and the one
+// that needs it most sets the pace. The leader gives up the log after one snapshot only when the
+// receiver asks for the second part of another.
+//
+// # Faults during a change of members
+//
+//   - If the leader fails, the next one finds the change and completes it, or begins again.
+//   - A named member that was down copies what it lacks from any member that has entered, even one
+//     that has no leader or recovers.
+//   - A replica that restarts with entries from beyond the change asks for their view (learner.go).
+//     If all members answer and too few have their state, it joins as a new disk, and keeps the
+//     entries as a copy.
+//   - If the plan is cancelled, a learner stays until a leader that serves has heard of that,
+//     because the log may name its disk.
+//   - If the group is lost, an operator's decision also waits for the nodes that the plan adds,
+//     because they may have entered. A replica that has followed an operator's decision never
+//     enters. If the next configuration is published all the same, it joins as a new disk.
+//   - If a member is killed between its promise and its enter record, the journal of the old
+//     configuration counts up to the change. Otherwise it would lose its log.
+//   - A node can restart at the former address of another. So a notice is ignored if the receiver
+//     expects another name at its address, or a leader could write the wrong disk into the change.
+//     And a request for chosen entries names the node that is to answer, or a learner could answer
+//     for the source with too low a view.
 package paxos

@@ -1,6 +1,7 @@
 package redis
 
-// Notes for readers of this package. docs/design/redis.md has the design and the stored format.
+// Notes for readers of this package. docs/design/redis.md has the design, and package
+// internal/encoding the stored format.
 //
 // Connections. Each connection has one goroutine, and a second one that writes while the client
 // does not read. The parser is that of tidwall/redcon. It trusts the lengths in a command, so the
@@ -51,3 +52,20 @@ package redis
 //
 // A counter of keys in the cluster would be a conflict of all writers. So INFO lets the shards
 // count, and keeps the result for longer the more it has cost (keycount.go).
+//
+// Rights. Arguments are also checked on arrival, so that EXEC aborts as in Redis. A denial fails
+// one command, and leaves its batch alone. Each pub/sub message is checked by its channel, and a
+// keyspace event by its key, or patterns and old subscriptions would leak. Rights end if no shard
+// confirms them (users.go), because a server that is cut off would never see a revocation.
+//
+// Batches. The SDK merges transactions, too, but that replaces no batching here (batch.go). The
+// figures are for 64 connections on two cores:
+//
+//   - The SDK merges only calls that wait at the same time, and pipelines of 16 SETs reach more
+//     than four times the throughput of single ones.
+//   - The SDK never merges calls with a common key, so each INCR of one key would need a read and a
+//     commit, where batches need 0.08 requests.
+//   - Without batches by shard, the SDK would send almost as few requests, but with a transaction
+//     for each command, GET and SET lose a fifth of their throughput at one shard.
+//   - Calls that are not merged still share datagrams (client/batch.go). Without that, MULTI with
+//     two INCRs over four shards needs 3.3 in place of 1.4, and loses a quarter of its throughput.

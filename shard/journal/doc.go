@@ -70,4 +70,16 @@
 //
 // If files or the ring are removed while the replica runs, the stream continues in a new segment
 // or ring, and a checkpoint replaces what is missing. See repair.go.
+//
+// What was acknowledged in the second before a check is only in memory until that checkpoint. The
+// check can miss a truncated segment that later writes have made long again. The next start finds
+// that damage. To refuse all writes in place of a repair would be safe, too. But if most nodes lost
+// their files, nobody could take a dump, because that writes an entry to each shard.
+//
+// # System calls
+//
+// A shared ring is no mapped file on disk, because a copy into that can wait while the page is
+// written back. The writer uses Linux's asynchronous I/O, because containers usually forbid
+// io_uring. With a shared ring it writes four times in a loss window (beat.go), and up to four
+// batches at once. An older version would take larger batches for damage.
 package journal

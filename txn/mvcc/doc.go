@@ -10,4 +10,8 @@
 //
 // [Store.Snapshot] is copy-on-write. It shares the tree and the chains with the store, and the
 // store copies a chain before it changes it for the first time.
+//
+// The B+ tree and the index are written for this purpose, because slices, Go's maps and a general
+// B-tree take more memory than a small key and its value. The price is that chain.go and version.go
+// use package unsafe.
 package mvcc

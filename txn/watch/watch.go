@@ -5,6 +5,21 @@
 // and passes the replies to [Watch.Add]. While the watch has nothing, it asks all shards, and the
 // first one with a change ends the round. Then it asks the others to settle the time of that
 // change, and waits for all of them.
+//
+// To settle a time costs an idle shard a log entry. Followers cannot do that, so they serve no
+// watches.
+//
+//   - Snapshots and checkpoints contain the latest changes (package history), or each rolling
+//     restart would end the watches that are behind.
+//   - After a power cut a shard may lack commits that a watch has shown, and times cannot tell
+//     that. So a saved stamp names the generations of its shards, and a part of the bootstrap
+//     number.
+//   - Each transaction carries the latest commit time that its client knows, and the shard's clock
+//     passes it. Otherwise a program could write x and then y, and a watch would show y first.
+//   - A shard does not follow a time that is far ahead. It refuses such a watch or StampTo. Other
+//     transactions commit without this order, so that wrong clocks at one shard do not stop all
+//     others. A refused watch commits an empty transaction at its shards, which moves their clocks
+//     only as far as one of them really is.
 package watch
 
 import (

@@ -1,6 +1,22 @@
 // Package login turns a credential into a ticket and its keys. The exchange is
 // Noise_KNpsk0_25519_AESGCM_SHA256 in two frames at the base port of any node: the pre-shared key
 // proves the cluster, and the X25519 key the client.
+//
+// An attacker can drop, forge and replay frames. These rules answer that:
+//
+//   - A node that joins checks its mode against an answer to its nonce, under the replica key.
+//     Otherwise a recorded Challenge could make it serve in clear.
+//   - The user "default" gets its ticket under the master of the client key that it has shown.
+//     Otherwise the old key would buy a ticket that outlives a change of keys.
+//   - Unreadable, a bare header by which a node says that it has no key for a request, only starts
+//     a login, at most once a second. Sessions go on. So a change of keys stops no program, and
+//     forged headers start no storm of logins.
+//   - A request is bound to the proof of its address, so nobody can replay it from elsewhere.
+//   - Only an authentic reply says that a credential is revoked, or a forgery could end a program.
+//
+// The node cannot tell whether the client could read its reply. So a login in the audit log shows
+// only the pre-shared key: it can also be a replay from the same address, or a thief of user
+// records.
 package login
 
 import (

@@ -27,4 +27,9 @@
 // frame: an Accept under the replica key, and a Propose under the note key. The last form has only
 // such a MAC, under the note key. Other frames of more than 8 KiB have a keyed digest in the MAC
 // field, for [wire.SameContent]. Frames without a body between nodes are never encrypted.
+//
+// A sending key that has left the cache is never made again, or a nonce would return. A key is
+// cached only after a valid tag, or garbage could displace others. Only keys that are set give a
+// master, because anybody would know that of unset ones. While keys change, up to 3 tickets in
+// 65,536 select the wrong master at a node.
 package seal

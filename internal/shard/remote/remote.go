@@ -1,6 +1,10 @@
 // Package remote reads the directory from the base ports of nodes, and adds facts to it. Commands
 // and joining nodes use it. If the cluster has keys, it needs both keys of the key file, or, unless
 // encryption is off, the credential of an admin.
+//
+// A command that is killed while it replaces the plan (plan.go) blocks nobody. Ballots are only in
+// memory. Two commands can miss each other if all of their common nodes restart between the rounds,
+// or run a version without ballots. A command therefore also looks at the plan again afterwards.
 package remote
 
 import (

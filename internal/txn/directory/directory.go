@@ -3,6 +3,10 @@
 // no I/O.
 //
 // The types are encoded as arrays, on disk and in frames. New fields go at the end.
+//
+// Of two data directories that have taken a name without hearing of each other, the one with the
+// lower ID counts as replaced, even if the other is gone: its replicas have to start again, with
+// new incarnations.
 package directory
 
 import (

@@ -3,6 +3,27 @@
 // explains the protocol. The package does no I/O.
 //
 // The types are encoded as arrays, in logs, snapshots and frames. New fields go at the end.
+//
+// # Copies
+//
+// A move takes an eighth of the shard and at least 256 MiB, or less if memory is short. A slot is
+// never divided, so a move can be larger. A batch has 1 MiB.
+//
+// The list of written keys is in the memory of the source's leader. So it has no limit that a large
+// transaction could exceed, as the history for watches has. The price is that a new leader of the
+// source begins the copy again, as a new attempt. A new leader of the target goes on.
+//
+// A batch counts only if it is the next one of the present attempt, and the first one only if the
+// target has no key in the slots. The target remembers the last move that it has taken from each
+// shard, so no late batch overwrites what clients wrote. It drops a copy after 10 s of silence.
+//
+// Before its Release a move is cancelled if the plan changes, if the Release or a batch waits for
+// 10 s, or if the target refuses a batch for 40 s. The next move has half of the slots if the
+// target had too little free memory.
+//
+// After a move, the source deletes the keys before their 30 s are over if it has given up that time
+// anyway, or if no snapshot read is open and the memory or the slots are needed. So a dump spans a
+// move, or holds back a later one.
 package move
 
 import (

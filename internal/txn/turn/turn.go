@@ -2,7 +2,23 @@
 // the leaders for a turn at its keys. While it has the turn, they keep younger writers away.
 //
 // Turns only decide who goes first. They are not replicated, and validation ignores them, so a
-// wrong or lost one costs only time. docs/design/transactions.md has the rules.
+// wrong or lost one costs only time. docs/design/transactions.md has an example.
+//
+// [Policy] says when a transaction asks for a turn. Its [Keys] have at most 128 ranges of each
+// kind. An older turn that comes late costs a running one its run. A leader refuses a younger
+// transaction that would spoil the turn: a Prepare at once, and a Submit after 10 ms
+// (txn/twopc/leader/yield.go). Below feature level 13 a refused transaction does not raise the
+// low-water mark, so 16,384 in a row close the session.
+//
+// A turn ends with its commit, or when the client says so, as it does when a function takes too
+// long. It also ends after 250 ms of silence. An outage must not spread through turns. So a client
+// does not renew a turn while one of its shards does not serve, and a leader grants none at a key
+// that has been locked for 250 ms.
+//
+// For 100 ms after a conflict on a key, a transaction's first read of it gets a short turn without
+// asking (txn/twopc/leader/reservation.go). If no commit comes for 10 ms, or four round trips
+// between distant hosts, all such reads are answered. To pass the key on would cost that time for
+// each caller that has given up.
 package turn
 
 import (

@@ -20,4 +20,17 @@
 // Package participant describes how to add a command. A request that is answered from the applied
 // state, without an entry in the log, needs a case in [Leader.RequestFrom], one in answerOrWait,
 // and one in read.denial. scan.go is an example.
+//
+// # Disks
+//
+// While answers wait for disks (hold.go), the leader asks f followers for a write every 10 ms, and
+// at once if somebody waits for the locks. Members with sync or memory, or of an older version,
+// count what they acknowledge, so the rule needs no feature level.
+//
+// # Clients that misbehave
+//
+// Commit and Abort each show a secret. An Abort that overtakes its Prepare logs a refusal that
+// holds only for that secret, so a forged one stops nothing. Replicas check secrets when they apply
+// the entry, because the Prepare may be applied after the request has arrived. debts.go deals with
+// hosts that abandon locks, and refuseCommitTime with commit times that are far ahead.
 package leader

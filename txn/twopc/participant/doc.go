@@ -26,4 +26,15 @@
 // version of the program may change what a command does, or add a command, only at a new feature
 // level: it raises [NewestLevel], and does as before while [Reader.Level] is lower. The leader
 // writes a [Level] when all members know the new level.
+//
+// # Expiry
+//
+// A [Sweep] takes many keys, because only one is in flight, and small ones could fall behind the
+// writes. For a merged proposal a time to live counts from the merge, and after a cold start from
+// the last op that has survived. A write that repeats the expiry of its key keeps it.
+//
+// The leader keeps new Prepares from overdue keys by logging a refusal. The vote itself must not
+// depend on the time, because a merged proposal gets a later time than its early reply assumed. A
+// transaction behind an unapplied Sweep gets no early reply if one of its keys is due. A later
+// Sweep cannot overtake a fast-path commit, because a new leader applies the merge first.
 package participant

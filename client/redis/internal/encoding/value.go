@@ -2,6 +2,45 @@
 //
 // A string is stored as it is, so that programs with the SDK see the same data. A collection is a
 // root at its key, and a reserved key for each element.
+//
+// # Stored format
+//
+// The root of a hash, set, list or sorted set has 00 FF 41, a letter for the type, a random
+// generation, the number of elements, a list's first index or a lower bound of a sorted set's
+// scores, and a hash tag. The three numbers have 8 bytes each, big-endian. A string that begins
+// with 00 FF 41 is escaped. long.go and index.go say when a root has the letter of another type.
+//
+// The root of a stream has the letter x, twelve numbers, the hash tag, and the XXH64 of all that.
+// The numbers are the generation, the length, an epoch, three IDs of two numbers each (the oldest,
+// the last, the highest deleted), the entries ever added, the groups, and the step of a trim with
+// ~.
+//
+// Below, P stands for 00 'e' len tag generation, and hash for 32 bits of the name's XXH64.
+//
+//	key                              what                         value
+//	P 'n' hash name                  field or member              its value or score, if any
+//	P 's' score member               member, by score
+//	P 'w' sha256                     long name (level 13)         the name
+//	P 't' id                         node of an index of ranks    bounds, counts, nodes of its parts
+//	P 'u' number                     entry of the index's log     added and removed members
+//	P 'x'                            hidden ranges                their bounds and epochs
+//	P 'i' index                      element of a list            its value
+//	P 'e' epoch ID                   entry of a stream            see EncodeEntry
+//	P 'g' name                       consumer group               a random number, position, counts
+//	P 'p' number 'c' name            consumer                     when last seen, pending entries
+//	P 'p' number 'i' ID              pending entry                see Delivery
+//	P 'p' number 'o' len name ID     the same, by consumer        the same
+//	00 'c' len tag generation        owner key                    the key of the root
+//	00 'd' len tag generation        the same (level 10)          the same
+//	owner key, len start end         dead range, see ID.Dead
+//	00 FF len key                    escaped key of database 0    a string or a root
+//	00 E0+db len tag key             key of database 1 to 15      a string or a root
+//	00 'l' len "scripts" sha1        loaded script                its source
+//	00 'l' len server serial         cursor of SCAN               the next key
+//
+// The tag must come first, so databases 1 to 15 are not ordered by name. Ordinary keys with a
+// prefix would be, but they would belong to database 0, too. Servers from before feature level 10
+// see only database 0.
 package encoding
 
 import (

@@ -3,6 +3,10 @@
 //
 // Servers talk only through the store. Each writes a lease and its subscriptions, and keeps a copy
 // of what all have written. All these keys are on one shard.
+//
+// A lease has a version of its server's subscriptions. PUBSUB, and each transaction with PUBLISH,
+// reads the leases once and waits until the copy has their versions. So a confirmed subscription
+// counts, and a counted one gets the message.
 package fleet
 
 import (
