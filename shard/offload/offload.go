@@ -5,6 +5,19 @@
 // [Use] attaches the programs in a way that cannot reset the link, and keeps them attached when
 // routes, interfaces or IPsec policies change. The replicas test the offloads with each other and
 // report here, and a [Device] repairs what it can. All nodes of a process share the programs.
+//
+// A node repairs these faults:
+//
+//   - Another tc program comes first and ends the chain: it attaches its programs before it again.
+//   - The hardware address, the interface or the route changes: it follows.
+//   - Packets of members arrive at another NIC: it tries the other NICs that have a route to a
+//     member or the node's address.
+//   - No packet has proved the programs: it tries again, at first every second and later every
+//     minute.
+//   - Copies of a broadcast do not arrive: it sends to each follower itself until a test passes.
+//   - Replies of native XDP do not arrive: it changes to tcx or clsact.
+//   - Other replies do not arrive: it acknowledges in its process, and tests again, at first after
+//     a second and later every 30 s.
 package offload
 
 import (

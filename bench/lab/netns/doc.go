@@ -29,4 +29,6 @@
 // [Lab.Delay] adds a fixed delay to all packets, as if the hosts were far from each other.
 //
 // [Measure] compares a cluster with offloads to the same cluster without them.
+//
+// ARP and TCP are never corrupted, and at most 8,192 packets wait because of a fault.
 package netns

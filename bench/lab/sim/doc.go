@@ -13,4 +13,22 @@
 // [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have
 // left of each transaction. [Mode.Access] adds encryption, and users whose rights change.
 // [Mode.Moves] adds and removes shards, and moves slots between them.
+//
+// The seed decides whether a run has journals, the model of the kernel programs, large values, a
+// client with many callers, or a rise of the feature level.
+//
+// With changes or moves, each host runs the gossip of the servers, and faults also hit the
+// bootstrap. No second cluster may form, and in the end each name must have one process, with the
+// same facts as all others. These messages are not encoded, and no node runs an earlier version. An
+// emptied node joins if none of the first nodes remembers the cluster, because it could bootstrap a
+// second one.
+//
+// With access, tap.go checks nonces and bodies, and rights.go each answer to a user. No power cut
+// may undo a confirmed change of users. The handshake of a login, streams and the keys of the base
+// ports are left out.
+//
+// With moves, no shard may be deleted before others have its slots, and a target must apply all
+// changes of users that its source had confirmed. An accepted loss may cost only the slots that the
+// shard owned, or that were changing hands with it. Only one shard is lost in a run. A time to live
+// is not compared across a move if the wall clocks of one of its shards have stepped.
 package sim

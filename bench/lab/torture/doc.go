@@ -20,4 +20,9 @@
 // faults. Nothing may be read or written without the right, and nothing else may be denied.
 //
 // Clients are processes in a namespace of their own. Some of them are killed too.
+//
+// Most rounds have a client whose callers work in bursts, so that they share requests. Other
+// clients crash at each step of a commit. At most a minority of a group loses its state at a time.
+// A run also fails if a node ends unexpectedly or leaves kernel objects, or if a client gets an
+// unexpected error.
 package torture

@@ -21,4 +21,14 @@
 // compiles them one at a time.
 //
 // An edit that no longer fits its source fails TestEditsApply.
+//
+// Most mutants leave out one rule of a protocol. Those with the number of a "known bug" come from:
+//
+//   - 1 to 8: Electrode's code
+//   - 11 to 14, 17: Viewstamped Replication
+//   - 15, 16, 25: Multi-Paxos, leases, quorums
+//   - 18, 22, 23: optimistic concurrency control, two-phase commit, clients
+//   - 21: TAPIR's code
+//   - 26 to 28, 30: anode. In 30, data for an address went to its client with the newest
+//     connection.
 package mutant
