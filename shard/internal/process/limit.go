@@ -18,7 +18,7 @@ func Limit(processes int) int64 { return limitIn(os.DirFS("/"), processes) }
 
 func limitIn(root fs.FS, processes int) int64 {
 	machine := machineMemory(root)
-	if group := groupMemory(root); group > 0 && (machine == 0 || group < machine) {
+	if group, _ := tightestGroup(root); group > 0 && (machine == 0 || group < machine) {
 		return group
 	}
 	return machine / int64(processes)
@@ -34,17 +34,17 @@ func machineMemory(root fs.FS) int64 {
 	return kilobytes << 10
 }
 
-// groupMemory returns the lowest memory limit of the control groups of this process, or 0. A system
-// may have groups of both versions. memory.high counts, because the kernel throttles a process
-// beyond it. Libraries such as automemlimit do not read it.
-func groupMemory(root fs.FS) int64 {
-	lowest := int64(math.MaxInt64)
+// tightestGroup returns the lowest memory limit of the control groups of this process, or 0, and
+// that group's directory. A system may have groups of both versions. memory.high counts, because
+// the kernel throttles a process beyond it. Libraries such as automemlimit do not read it.
+func tightestGroup(root fs.FS) (lowest int64, group string) {
+	lowest = math.MaxInt64
 	for _, h := range memoryHierarchies(root) {
 		for dir := h.own; ; dir = path.Dir(dir) {
 			for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 				if b, err := fs.ReadFile(root, path.Join(dir, name)); err == nil {
-					if limit, err := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && limit > 0 { // else it is "max"
-						lowest = min(lowest, limit)
+					if limit, err := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && limit > 0 && limit <= lowest { // else it is "max"
+						lowest, group = limit, dir
 					}
 				}
 			}
@@ -54,9 +54,9 @@ func groupMemory(root fs.FS) int64 {
 		}
 	}
 	if lowest >= 1<<60 { // version 1 has a huge number for "none"
-		return 0
+		return 0, ""
 	}
-	return lowest
+	return lowest, group
 }
 
 // hierarchy is a tree of control groups that limits memory: its mount point, and the group of this

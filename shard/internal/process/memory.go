@@ -84,6 +84,8 @@ type Memory struct {
 	plan  atomic.Pointer[Plan]
 	taken atomic.Int64 // by the data of all replicas
 	spare atomic.Int64 // what the process could take beyond what it has, as it was last measured
+	// leftInGroup is the limit of the control group, less what [neighbors] take.
+	leftInGroup atomic.Int64
 }
 
 // NewMemory returns the memory of a node with some replicas. A limit of 0 is none.
@@ -91,6 +93,7 @@ func NewMemory(limit int64, replicas int) *Memory {
 	m := &Memory{}
 	m.Divide(limit, replicas)
 	m.spare.Store(math.MaxInt64)
+	m.leftInGroup.Store(math.MaxInt64)
 	return m
 }
 
@@ -138,7 +141,7 @@ func (p Plan) Least() int64 { return p.Replicas * minRingBytes * ringShare }
 // and exceeds its limit.
 func (m *Memory) shared() int64 {
 	if p := m.Plan(); p.Limit >= p.Least() {
-		return m.Outside.Load()
+		return m.Outside.Load() + max(p.Limit-m.leftInGroup.Load(), 0)
 	}
 	return 0
 }
@@ -157,5 +160,5 @@ func (m *Memory) within(limit int64) int64 {
 	if own == 0 {
 		return limit
 	}
-	return min(limit, own-own/(2*garbageRoom)-m.shared())
+	return min(limit, max(own-own/(2*garbageRoom)-m.shared(), processBytes))
 }

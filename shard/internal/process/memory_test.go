@@ -40,7 +40,7 @@ func TestTheLimitOfControlGroups(t *testing.T) {
 		for path, content := range c.files {
 			root["sys/fs/cgroup/"+path] = &fstest.MapFile{Data: []byte(content)}
 		}
-		if got := groupMemory(root); got != c.want {
+		if got, _ := tightestGroup(root); got != c.want {
 			t.Errorf("%s: %d, not %d", name, got, c.want)
 		}
 	}

@@ -71,6 +71,7 @@ func Adapt(ctx context.Context, n Node) {
 	}
 	go useHugePages(ctx, n.Rings, n.Memory.Loading.Load)
 	go n.holdMemory(ctx)
+	go n.Memory.watchNeighbors(ctx, os.DirFS("/"))
 }
 
 // processors are those of a machine, and the number of nodes that divide them.

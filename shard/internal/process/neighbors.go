@@ -1,0 +1,48 @@
+package process
+
+import (
+	"context"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anodekv/anode/internal/base/wait"
+)
+
+// watchNeighbors records what the process's control group leaves to it, until the context ends.
+func (m *Memory) watchNeighbors(ctx context.Context, root fs.FS) {
+	limit, dir := tightestGroup(root)
+	for tick := time.Tick(memoryCheck / 4); limit > 0; {
+		// A configured limit above that of the group is the operator's decision, as with swap.
+		m.leftInGroup.Store(max(limit, m.Plan().Limit) - neighbors(root, dir))
+		if !wait.For(ctx, tick) {
+			return
+		}
+	}
+}
+
+// neighbors returns the memory in a control group that a node cannot plan: that of other processes,
+// such as its Redis server or a dump, and the buffers of connections. The page cache does not
+// count, because the kernel takes it back. Groups of version 1 do not count sockets.
+func neighbors(root fs.FS, dir string) int64 {
+	own := sumOfFields(root, "proc/self/status", "RssAnon:") << 10
+	if own == 0 {
+		return 0
+	}
+	return max(sumOfFields(root, path.Join(dir, "memory.stat"), "anon", "sock", "total_rss")-own, 0)
+}
+
+// sumOfFields adds the numbers that follow some names in a file. Missing ones count as 0.
+func sumOfFields(root fs.FS, file string, names ...string) (sum int64) {
+	b, _ := fs.ReadFile(root, file)
+	for line := range strings.Lines(string(b)) {
+		if f := strings.Fields(line); len(f) > 1 && slices.Contains(names, f[0]) {
+			n, _ := strconv.ParseInt(f[1], 10, 64)
+			sum += n
+		}
+	}
+	return sum
+}
