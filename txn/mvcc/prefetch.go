@@ -65,11 +65,22 @@ func (t *table) firstWith(hash uint32) *chain {
 	return t.chains[i]
 }
 
-// prefetchChains loads chains, and then their newest values. Adjacent keys lie anywhere in memory.
-func prefetchChains(chains []*chain) {
+// shortWalk is the number of leaves after which a walk is likely to read whole leaves.
+const shortWalk = 2
+
+// prefetchKeys loads chains, and then their keys. Adjacent keys lie anywhere in memory.
+func prefetchKeys(chains []*chain) {
 	for _, c := range chains {
 		prefetch.Object(c)
 	}
+	for _, c := range chains {
+		prefetch.Bytes(c.key())
+	}
+}
+
+// prefetchChains loads the newest values, too.
+func prefetchChains(chains []*chain) {
+	prefetchKeys(chains)
 	for _, c := range chains {
 		prefetch.Bytes(c.newest.value())
 	}

@@ -142,7 +142,11 @@ func (r *Reader) Horizon() txn.Timestamp { return r.horizon }
 func (r *Reader) Stats() Stats { return r.stats }
 
 func (r *Reader) ascend(start, end []byte, visit func(*chain) bool) {
+	leaves := 0
 	r.keys.ascend(start, func(chains []*chain) bool {
+		if leaves++; leaves > shortWalk {
+			prefetchKeys(chains)
+		}
 		for _, c := range chains {
 			if len(end) > 0 && bytes.Compare(c.key(), end) >= 0 || !visit(c) {
 				return false

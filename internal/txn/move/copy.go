@@ -97,3 +97,14 @@ func (c *Copy) Batch(store *mvcc.Reader, set slots.Set, bytes int64) (keys []Key
 	c.walked = true
 	return keys
 }
+
+// BufferFor returns room to encode a batch. A buffer that grows would leave several times as much
+// garbage, whose collection takes the longer the larger the shard is.
+func BufferFor(keys []Key) []byte {
+	const headBytes, fieldBytes = 1024, 32
+	size := headBytes
+	for i := range keys {
+		size += fieldBytes + len(keys[i].Key) + len(keys[i].Value)
+	}
+	return make([]byte, 0, size)
+}

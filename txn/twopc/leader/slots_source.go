@@ -230,7 +230,7 @@ func (s *source) send(out *move.Outgoing) {
 		a.behind = 0
 	}
 	a.backlog, a.sentAt, a.reply.Verdict = a.copy.Backlog(), l.state.Applied(), 0
-	a.request = l.mover.ask(out.Target, wire.KindLoad, move.LoadBody.Append(nil, &m))
+	a.request = l.mover.ask(out.Target, wire.KindLoad, move.LoadBody.Append(move.BufferFor(m.Keys), &m))
 }
 
 // receive takes the answer to a batch, and reports whether it could read it.

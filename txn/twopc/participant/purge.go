@@ -2,6 +2,7 @@ package participant
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/txn"
@@ -11,6 +12,9 @@ import (
 // One purge looks at maxPurgeVisits keys and deletes maxPurged at most, so that it takes about a
 // millisecond. All replicas must use the same limits.
 const maxPurgeVisits, maxPurged = 4096, 1024
+
+// purgedTogether is the number of keys whose cache misses overlap.
+const purgedTogether = 32
 
 // purge deletes keys that have left the shard, or whose copy was given up. A row of purges walks
 // the store once.
@@ -37,8 +41,11 @@ func (c *purge) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 			keys = append(keys, key)
 		}
 	}
-	for _, key := range keys {
-		s.store.Remove(key)
+	for part := range slices.Chunk(keys, purgedTogether) {
+		s.store.Prefetch(part)
+		for _, key := range part {
+			s.store.Remove(key)
+		}
 	}
 	if o.PurgeFrom == nil || len(o.Purging) == 0 {
 		o.Foreign, o.Purging, o.PurgeFrom = o.Foreign.Minus(o.Purging), nil, nil
