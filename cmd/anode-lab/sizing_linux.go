@@ -26,6 +26,7 @@ an append-only file. They run in turns on loopback, with random values and with 
   load_s               bulk load in batches of 256 kB, until all three servers have it
   memory_mb, disk_mb   resident memory and files of a server after the load, on average
   start_s              start of a follower until it has loaded its data, beside a steady writer
+  start_checkpoint_s   start of a follower from a checkpoint, until it is ready
   missed_mb            keys and values that were written from its stop until then
   received_per_missed  bytes that it gets until it is in step, less later writes, per missed byte
   copy_s               start of an emptied follower until it is ready and in step, without load

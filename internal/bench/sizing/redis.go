@@ -35,8 +35,8 @@ func (r *redisSystem) measure(ctx context.Context) error {
 		func() error { return r.until(ctx, last, noRewrite) },
 		func() error { return r.load(ctx) },
 		func() error { return r.restart(ctx, last) },
-		func() error { return r.empty(last) },
 		func() error { return r.until(ctx, 0, noRewrite) }, // a rewrite would delay the copy
+		func() error { return r.empty(last) },
 		func() error { return r.timed("copy_s", func() error { return r.rejoin(ctx, last) }) },
 		func() error { return r.checkCount(r.dbs[last].DBSize(ctx).Result()) })
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -180,9 +181,11 @@ func (r *run) underPuts(ctx context.Context, rate float64, all ...func() error) 
 
 func (r *run) stop(server int) { r.group.Processes[server].Stop(time.Minute) }
 
-// empty stops a server and deletes its data.
+// empty stops a server and deletes its data. It waits until the disk has freed the blocks, which
+// would stall the other servers on it during the next measurement.
 func (r *run) empty(server int) error {
 	r.stop(server)
+	defer syscall.Sync()
 	return cmp.Or(os.RemoveAll(r.group.DataDir(server)), os.Mkdir(r.group.DataDir(server), 0o700))
 }
 
