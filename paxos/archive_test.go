@@ -59,6 +59,7 @@ var archiveStories = map[string]func(*testing.T) string{
 	"extension-unbounded":   returning{entries: 2500}.play,
 	"archive-never-shrinks": returning{entries: 300, damaged: true}.play,
 	"far-behind-leads":      farBehindCandidate,
+	"passes-to-anyone":      passToBest,
 	"overtaken-copy-stays":  overtakenCopy,
 	"unrecorded-archive":    unrecordedArchive,
 	"archive-adds-no-room":  func(t *testing.T) string { return withArchive(t, usualCase, stateBytes).catchesUp(99) },
@@ -128,6 +129,17 @@ func farBehindCandidate(t *testing.T) string {
 	d.hosts[0].core.leaveView(2)
 	if d.run(30, nil); d.serving() != d.hosts[0] {
 		return "nobody serves, or the member that is behind"
+	}
+	return ""
+}
+
+// passToBest begins the view of a member that has missed much, while the one after it is down.
+func passToBest(t *testing.T) string {
+	d := returning{entries: 1500}.leave(t)
+	d.drop = func(p packet) bool { return p.to == 0 || p.from == 0 }
+	d.hosts[1].core.leaveView(2)
+	if d.run(30, nil); d.hosts[1].core.promised != 4 {
+		return fmt.Sprint("the best voter waits in view ", d.hosts[1].core.promised)
 	}
 	return ""
 }

@@ -150,3 +150,27 @@ func TestWhereTheArchiveBegins(t *testing.T) {
 		t.Errorf("it begins after op %d, with a snapshot at %d", got, len(h.log))
 	}
 }
+
+// readLongView asks for entries that a reader would have to hold all at once.
+func readLongView(t *testing.T) string {
+	h := newHost(t, false)
+	h.cfg.SegmentBytes, h.cfg.RingBytes = 0, 0
+	h.enter(0, 0, 0, paxos.Empty)
+	h.extend(10, 5000)
+	h.awaitDurable()
+	h.Abandon()
+	h.restart(len(h.log))
+	h.enter(h.chosen, 90, maxStaged/64, paxos.Continued)
+	h.extend(10, 5000)
+	h.awaitDisk()
+	if reached, wrong := h.catchUp(0); wrong != "" || reached > 10 {
+		return fmt.Sprintf("it reaches op %d; %s", reached, wrong)
+	}
+	return h.reaches(h.chosen - 1)
+}
+
+func TestSlowTheArchiveBeginsAfterALongView(t *testing.T) {
+	if wrong := readLongView(t); wrong != "" {
+		t.Error(wrong)
+	}
+}

@@ -84,4 +84,5 @@ func TestMutantsOfLargeWrites(t *testing.T) {
 func TestMutantsOfTheArchive(t *testing.T) {
 	mutant.Catch(t, "index-keeps-replaced", "a reader from each op", func() string { return readFromEachOp(t) })
 	mutant.Catch(t, "archive-ahead-of-disk", "a disk that hangs", func() string { return readBeforeTheDisk(t) })
+	mutant.Catch(t, "staged-unbounded", "a view that brings 90 MiB", func() string { return readLongView(t) })
 }
