@@ -205,7 +205,8 @@ func (t *Txn) sendLarge(ctx context.Context, writes bool, tooLarge error) error 
 
 // sendCompared commits the transaction with one conditional write in place of the read and the
 // write of a key, for as many old values as fit. If the key has that value at the commit, a read at
-// the commit would have returned the same.
+// the commit would have returned the same. That compares only values, so it leaves out the keys of
+// Redis's WATCH, and those whose expiry was read.
 func (t *Txn) sendCompared(ctx context.Context, tooLarge error) error {
 	compared := Txn{c: t.c, stamp: t.stamp, turn: t.turn, entries: slices.Clone(t.entries), cursors: t.cursors}
 	room := txn.BasicTransactionBytes

@@ -120,10 +120,11 @@
 // takes at most half of the free memory. A member that is more than 1,024 entries behind lets its
 // turn to lead pass, because nobody would serve while it copies them.
 //
-// The budget for the log after a snapshot is 64 MiB, plus the size of the state as far as the
-// members and the receiver have free memory. A receiver that saves its snapshot is silent, so the
-// leader keeps the log for 2 s for each MB. Several receivers get the same snapshot, and the one
-// that needs it most sets the pace. The leader gives up the log after one snapshot only when the
+// The budget for the log after a snapshot is up to 64 MiB, plus the size of the state as far as the
+// members and the receiver have free memory. If the journal serves absent members, the budget is at
+// least their room, half of the state. A receiver that saves its snapshot is silent, so the leader
+// keeps the log for 2 s for each MB. Several receivers get the same snapshot, and the one that
+// needs it most sets the pace. The leader gives up the log after one snapshot only when the
 // receiver asks for the second part of another.
 //
 // # Faults during a change of members

@@ -63,7 +63,7 @@ func discarded(path string) bool {
 }
 
 // hold opens a segment, and so tells [Sweep] that a backup follows its journal. It returns nil if
-// the segment is gone.
+// the segment is gone. While it is open, its end can be read even after the node has deleted it.
 func hold(path string) *os.File {
 	f, err := os.Open(path)
 	if err == nil {

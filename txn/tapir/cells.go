@@ -10,7 +10,7 @@ import (
 
 // Keys hide a transaction in the head of its proposal, which kernel programs and listeners can
 // read. Cell is the same for all logins under one master, and Hash belongs to one login. The zero
-// Keys are for proposals in clear.
+// Keys are for proposals in clear, against which a listener can test guesses of keys and values.
 type Keys struct{ Cell, Hash wire.Key }
 
 // KeysOf returns the keys of proposals under a ticket. secrets may be nil.

@@ -4,7 +4,7 @@
 //
 // A peer gets datagrams of [Safe] bytes at first. It gets larger ones after it has answered a probe
 // of that size. While large datagrams are sent, the size is probed again and again. It is given up
-// if the peer answers small probes and no large one.
+// if the peer answers small probes and no large one, so a dead peer costs no size.
 //
 // Earlier versions answer no probes and know no pieces. So a peer that answers no probe at all gets
 // its datagrams whole.

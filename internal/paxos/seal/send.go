@@ -24,6 +24,7 @@ const (
 //
 // Invariant: no nonce is used twice under a key. The salt is random and lives only in memory, each
 // salt gives another key, and the counter rises for every frame, also for a repeated one.
+// If a nonce returned after a restart or with an old disk, GCM would reveal data and allow forgery.
 type Sender struct {
 	keyName
 	note, digest wire.Key

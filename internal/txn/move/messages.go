@@ -21,9 +21,9 @@
 // 10 s, or if the target refuses a batch for 40 s. The next move has half of the slots if the
 // target had too little free memory.
 //
-// After a move, the source deletes the keys before their 30 s are over if it has given up that time
-// anyway, or if no snapshot read is open and the memory or the slots are needed. So a dump spans a
-// move, or holds back a later one.
+// After a move, the source keeps the keys for 30 s, like old versions. It deletes them earlier if
+// it has given up that time anyway, or if no snapshot read is open and the memory or the slots are
+// needed. So a dump spans a move, or holds back a later one.
 package move
 
 import (

@@ -133,6 +133,7 @@ func (z sortedSet) deleteRange(members []element, lowest bool) {
 }
 
 // removeMany removes any number of neighbouring members, but at least one, and saves the set.
+// A range that ends inside a tie is deleted and not hidden, because stubs have another order there.
 func (z sortedSet) removeMany(r ranks) {
 	switch rs := z.removals(); {
 	case r.first < 0 || r.n <= 0 || r.first+r.n > z.Count:

@@ -36,7 +36,12 @@
 //	00 FF len key                    escaped key of database 0    a string or a root
 //	00 E0+db len tag key             key of database 1 to 15      a string or a root
 //	00 'l' len "scripts" sha1        loaded script                its source
-//	00 'l' len server serial         cursor of SCAN               the next key
+//	00 'l' len tag serial            cursor of SCAN               the next key
+//
+// len is the length of the hash tag, in two bytes, so any key can be the tag of another. A cursor's
+// tag is "cursors " and the server's number; that and the serial are in hexadecimal digits. In
+// databases 1 to 15 the key is left out if it is the tag. The len of a consumer's name has four
+// bytes, and that of a dead range's start one.
 //
 // The tag must come first, so databases 1 to 15 are not ordered by name. Ordinary keys with a
 // prefix would be, but they would belong to database 0, too. Servers from before feature level 10

@@ -6,7 +6,8 @@
 //
 // A lease has a version of its server's subscriptions. PUBSUB, and each transaction with PUBLISH,
 // reads the leases once and waits until the copy has their versions. So a confirmed subscription
-// counts, and a counted one gets the message.
+// counts, and a counted one gets the message, because a subscription first gets messages, then is
+// written, and then is confirmed. A server renews its lease three times in its duration.
 package fleet
 
 import (
