@@ -118,6 +118,7 @@ func (j *Journal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords) (*Chec
 		panic(err) // the buffer is larger
 	}
 	c.filled = checkpointHeaderSize
+	c.setBrake()
 	return c, nil
 }
 
@@ -136,9 +137,9 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// leadSegments is by how much the journal may outgrow a checkpoint: 1 GiB by default. With less, a
+// leadSegments is by how much the journal may outgrow a checkpoint: 768 MiB by default. With less, a
 // small state under heavy writes would spend much of its disk's time on checkpoints.
-const leadSegments = 16
+const leadSegments = 12
 
 // Behind reports whether the journal has grown by much more than a quarter of the checkpoint. The
 // caller must not pause between writes then, or the journal would reach many times the size of the
@@ -148,10 +149,22 @@ func (c *Checkpoint) Behind() bool {
 		c.journal.writer.synced.Load() > c.end+c.length/4+leadSegments*uint64(c.journal.cfg.SegmentBytes)
 }
 
+// setBrake lets the journal grow by a segment more than that, and by half of the checkpoint.
+func (c *Checkpoint) setBrake() {
+	c.journal.writer.brake.from.Store(c.end + c.length/2 + (leadSegments+1)*uint64(c.journal.cfg.SegmentBytes))
+}
+
+// finish makes way for the next checkpoint.
+func (c *Checkpoint) finish() {
+	c.journal.writer.brake.from.Store(0)
+	c.journal.writing.Store(false)
+}
+
 // flush writes what is in the buffer. All but the last time that is the whole buffer.
 func (c *Checkpoint) flush() error {
 	_, _ = c.sum.Write(c.buffer[:c.filled])
 	c.length += uint64(c.filled)
+	c.setBrake()
 	return c.writeBlocks(c.filled)
 }
 
@@ -177,7 +190,7 @@ func (c *Checkpoint) Commit() error {
 		return fmt.Errorf("write a checkpoint: %w", err)
 	}
 	c.file.close()
-	c.journal.writing.Store(false)
+	c.finish()
 	return nil
 }
 
@@ -246,5 +259,5 @@ func (c *Checkpoint) Abort() {
 		c.file.close()
 		_ = c.journal.files.remove(c.path + unfinished)
 	}
-	c.journal.writing.Store(false)
+	c.finish()
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/paxos"
 )
@@ -27,5 +28,38 @@ func TestACheckpointFallsBehindAndCatchesUp(t *testing.T) {
 	}
 	if _, err := c.Write(make([]byte, maxBatch)); err != nil || c.Behind() {
 		t.Errorf("after a write: behind %v, %v", c.Behind(), err)
+	}
+}
+
+func TestTheJournalYieldsToACheckpointThatIsFarBehind(t *testing.T) {
+	const segment = 64 << 10
+	h, disk := withFaults(t, false, func(c *Config) { c.SegmentBytes, c.RingBytes = segment, maxBatch })
+	defer h.Abandon()
+	c, err := h.BeginCheckpoint(0, &paxos.JournalRecords{Enter: &paxos.Enter{View: h.view}})
+	succeed(t, err)
+	holdsAfter := func(entries, size int) bool {
+		for range entries {
+			h.extend(1, size)
+			h.awaitDisk()
+		}
+		return h.writer.brake.holds(h.writer.synced.Load())
+	}
+	if early, late := holdsAfter(leadSegments, segment), holdsAfter(1, segment); early || !late {
+		t.Errorf("it yields when the checkpoint begins to hurry: %v; a segment later: %v", early, late)
+	}
+	disk.set(func(f *faultyFile, p []byte, offset int64) error {
+		time.Sleep(maxBrake / brakeFactor)
+		return f.file.write(offset, p)
+	})
+	began := time.Now()
+	if holdsAfter(5, 10); time.Since(began) < 4*maxBrake {
+		t.Errorf("five writes take only %v", time.Since(began))
+	}
+	disk.set(nil)
+	if _, err := c.Write(make([]byte, maxBatch)); err != nil || holdsAfter(1, segment) {
+		t.Errorf("it yields to a checkpoint that has caught up: %v", err)
+	}
+	if c.Abort(); holdsAfter(2*leadSegments, segment) {
+		t.Error("it yields to a checkpoint that has ended")
 	}
 }

@@ -32,6 +32,7 @@ type writer struct {
 	segments *segments
 	shared   bool // the ring
 	beat     beat
+	brake    brake
 	wrote    func()
 
 	// synced is the position up to which the stream is on disk.
@@ -122,6 +123,7 @@ func (w *writer) copyStream() (err error) {
 			w.wrote()
 		}
 		w.busy.Unlock()
+		w.brake.pause(w.synced.Load(), time.Since(now))
 		w.busy.Lock() // a repair gets its turn
 	}
 	if !w.ring.usable() {

@@ -21,6 +21,9 @@ const (
 	checkpointEvery = 250 * time.Millisecond
 	// checkpointPiece is how much of a checkpoint is written at a time.
 	checkpointPiece = 256 << 10
+	// hurriedPieces is after how many pieces a checkpoint that is behind lets its replica reuse
+	// their memory.
+	hurriedPieces = 64
 	// checkpointShare is the divisor of all processors for one checkpoint.
 	checkpointShare = 32
 	// idleLoop is how busy a replica is at most that has time for an early checkpoint.
@@ -138,15 +141,22 @@ func (j *journals) checkpoint(run context.Context, s *hosted) error {
 // keeps pace with the journal, and hurries while the replica waits for a checkpoint.
 func (j *journals) writeSnapshot(run context.Context, s *hosted, file *journal.Checkpoint, state *participant.Snapshot, rest time.Duration) error {
 	var cursor []byte
-	for last := false; !last; {
-		j.turns <- struct{}{}
+	for pieces, last := 1, false; !last; pieces++ {
+		// A checkpoint that is behind waits neither for others nor for each turn of its replica, in
+		// which the journal can grow by many pieces.
+		behind := file.Behind()
+		if !behind {
+			j.turns <- struct{}{}
+		}
 		began := time.Now()
 		data, next, end, err := state.Piece(cursor, checkpointPiece)
 		if err == nil {
 			_, err = file.Write(data)
 		}
-		<-j.turns
-		if err == nil {
+		if !behind {
+			<-j.turns
+		}
+		if err == nil && (!behind || pieces%hurriedPieces == 0) {
 			err = s.do(run, func(*replica.Replica) { state.Passed(next) })
 		}
 		if s.files.closed.Load() {
