@@ -163,7 +163,10 @@ func readLongView(t *testing.T) string {
 	h.enter(h.chosen, 90, maxStaged/64, paxos.Continued)
 	h.extend(10, 5000)
 	h.awaitDisk()
-	if reached, wrong := h.catchUp(0); wrong != "" || reached > 10 {
+	if oldest := h.Archive().Oldest(1 << 30); oldest > 1 {
+		t.Fatalf("the archive begins after op %d before it is read", oldest)
+	}
+	if reached, wrong := h.catchUp(1); wrong != "" || reached > 10 {
 		return fmt.Sprintf("it reaches op %d; %s", reached, wrong)
 	}
 	return h.reaches(h.chosen - 1)
