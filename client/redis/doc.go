@@ -58,14 +58,12 @@ package redis
 // keyspace event by its key, or patterns and old subscriptions would leak. Rights end if no shard
 // confirms them (users.go), because a server that is cut off would never see a revocation.
 //
-// Batches. The SDK merges transactions, too, but that replaces no batching here (batch.go). The
-// figures are for 64 connections on two cores:
+// Batches. The SDK merges transactions, too, but that replaces no batching here (batch.go):
 //
-//   - The SDK merges only calls that wait at the same time, and pipelines of 16 SETs reach more
-//     than four times the throughput of single ones.
+//   - The SDK merges only calls that wait at the same time, which those of a pipeline do not.
 //   - The SDK never merges calls with a common key, so each INCR of one key would need a read and a
-//     commit, where batches need 0.08 requests.
-//   - Without batches by shard, the SDK would send almost as few requests, but with a transaction
-//     for each command, GET and SET lose a fifth of their throughput at one shard.
-//   - Calls that are not merged still share datagrams (client/batch.go). Without that, MULTI with
-//     two INCRs over four shards needs 3.3 in place of 1.4, and loses a quarter of its throughput.
+//     commit.
+//   - Without batches by shard, the SDK would send almost as few requests, but a transaction for
+//     each GET and SET costs processor time.
+//   - Calls that are not merged still share datagrams (client/batch.go), which matters for MULTI
+//     over several shards.
