@@ -19,6 +19,8 @@ const (
 	// decisions shorten only the way, and their messages lengthen the queues of all clients. A gain
 	// that one client measures then is noise, or is taken from the others.
 	queuedFactor = 4
+	// A burst is over after calmAfter successive commits with at most one other under way.
+	calmAfter = 256
 )
 
 // Pace finds out for one client whether commits with early decisions are faster than those without.
@@ -35,6 +37,24 @@ type Pace struct {
 	factor int   // the faster path is used for so many times the length of a trial
 	usual  mean  // of the faster path, before the trial
 	now    mean  // since the trial began or ended
+	burst  burst
+}
+
+// burst notices that a client is no longer busy. What it has measured meanwhile would otherwise
+// hold for up to some 100,000 commits, for example after a program has loaded its data.
+type burst struct {
+	left int // calm commits until it is over; 0 if there is none
+}
+
+// ends counts a commit, and reports whether a burst is over with it.
+func (b *burst) ends(underway int) bool {
+	if underway >= busy/2 || underway > 1 && b.left > 0 {
+		b.left = calmAfter
+	} else if b.left > 0 {
+		b.left--
+		return b.left == 0
+	}
+	return false
 }
 
 // slower reports whether early decisions have lost half of the trials.
@@ -46,6 +66,9 @@ func (p *Pace) Proposes() bool { return p.trial == p.slower() }
 // Propose reports whether the next commit should ask for an early decision. underway is the number
 // of commits that are not complete.
 func (p *Pace) Propose(underway int) bool {
+	if p.burst.ends(underway) && p.slower() {
+		*p = Pace{}
+	}
 	if p.left == 0 {
 		p.left = shortest * (1 + underway)
 		switch {

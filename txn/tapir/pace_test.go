@@ -104,3 +104,24 @@ func TestPaceProposesNothingIntoQueues(t *testing.T) {
 		t.Errorf("%d of 10,000 commits were proposed", proposed)
 	}
 }
+
+func TestPaceForgetsABurst(t *testing.T) {
+	var p Pace
+	proposed := func(commits, underway int, early wire.Duration) (n int) {
+		for range commits {
+			took, propose := wire.Duration(20), p.Propose(underway)
+			if propose {
+				took, n = early, n+1
+			}
+			p.Took(propose, took)
+		}
+		return n
+	}
+	proposed(10_000, 63, 30)
+	if n := proposed(calmAfter-1, 0, 10) + proposed(1, 2, 10) + proposed(calmAfter-1, 0, 10); n > 0 {
+		t.Errorf("%d commits were proposed in short pauses", n)
+	}
+	if n := proposed(1000, 0, 10); n < 900 {
+		t.Errorf("%d of 1000 commits were proposed after the burst", n)
+	}
+}
