@@ -137,8 +137,8 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// leadSegments is by how much the journal may outgrow a checkpoint: 768 MiB by default. With less, a
-// small state under heavy writes would spend much of its disk's time on checkpoints.
+// leadSegments is by how much the journal may outgrow a checkpoint: 768 MiB by default. With less,
+// a small state under heavy writes would spend much of its disk's time on checkpoints.
 const leadSegments = 12
 
 // Behind reports whether the journal has grown by much more than a quarter of the checkpoint. The
