@@ -127,21 +127,28 @@ func (e *elastic) awaitSaved(name, other string) {
 	})
 }
 
+// publishRemoval tells n0 that a node is removed. It waits for the fact about that node, which the
+// others save before they answer with it.
+func (e *elastic) publishRemoval(name string) {
+	e.tb.Helper()
+	var d directory.Directory
+	var fact directory.Node
+	e.eventually(name+" has its name", func() (found bool) {
+		d = e.facts()
+		fact, found = d.Node(name)
+		return found
+	})
+	d.AddNode(fact.Removal())
+	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(e.tb, patience), &d)
+	e.must(err)
+}
+
 // A removed node ends, and does not start again. Its name is free for an empty data directory.
 func TestSlowARemovedNodeEnds(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
-	var d directory.Directory
-	var fact directory.Node
-	e.eventually("n1 has its name", func() (found bool) {
-		d = e.facts()
-		fact, found = d.Node("n1")
-		return found
-	})
-	d.AddNode(fact.Removal())
-	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
-	e.must(err)
+	e.publishRemoval("n1")
 	ended := make(chan error, 1)
 	go func(n *server.Node) { ended <- n.Wait() }(e.nodes["n1"])
 	e.eventually("n1 ends", func() bool { return len(ended) > 0 })
@@ -161,11 +168,7 @@ func TestSlowARemovedNodeEndsAfterTheOthersHaveMoved(t *testing.T) {
 	e.run("n1")
 	e.awaitSaved("n0", "n1")
 	e.stop("n1")
-	d := e.facts()
-	fact, _ := d.Node("n1")
-	d.AddNode(fact.Removal())
-	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(t, patience), &d)
-	e.must(err)
+	e.publishRemoval("n1")
 	e.stop("n0")
 	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = topology.Topology{}, e.address("n7") }
 	e.run("n0")
