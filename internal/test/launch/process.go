@@ -1,9 +1,10 @@
-// Package launch builds and starts the servers of benchmarks and experiments.
+// Package launch builds and starts the servers of tests, benchmarks and experiments.
 package launch
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,45 +62,72 @@ func (g *Group) Remove() {
 	_ = os.RemoveAll(g.Dir) // does nothing without a directory
 }
 
-// Process is a server. Its standard input stays open until it is stopped. On Linux the kernel kills
-// it when this program ends.
+// Process is a running program. [Process.Hear] and [Process.Stop] need one from [Group.Spawn].
 type Process struct {
+	*os.Process
+	Cmd    *exec.Cmd
+	Ended  chan struct{} // closed when the process has ended and its log is complete
+	err    error         // set before Ended is closed
 	name   string
-	cmd    *exec.Cmd
 	stdin  io.WriteCloser
 	lines  chan string // closed when the process has ended
 	stderr tail
 }
 
-// Spawn starts a server. Errors call it by the name.
+// Start starts a command as the caller has prepared it. If logBytes is positive, [Process.Log]
+// keeps that much of the end of its standard error.
+func Start(cmd *exec.Cmd, logBytes int) (*Process, error) {
+	p := &Process{name: cmd.Path, Cmd: cmd}
+	return p, p.start(logBytes, p.reap)
+}
+
+// start starts the process, and then a goroutine that must call reap.
+func (p *Process) start(logBytes int, watch func()) error {
+	if logBytes > 0 {
+		p.Cmd.Stderr, p.stderr.limit = &p.stderr, logBytes
+	}
+	if err := p.Cmd.Start(); err != nil {
+		return fmt.Errorf("start %s: %w", p.name, err)
+	}
+	p.Process, p.Ended = p.Cmd.Process, make(chan struct{})
+	go watch()
+	return nil
+}
+
+func (p *Process) reap() {
+	p.err = p.Cmd.Wait()
+	close(p.Ended)
+}
+
+// Spawn starts a server. Errors call it by the name. Its standard input stays open until it is
+// stopped. On Linux the kernel kills it when this program ends.
 func (g *Group) Spawn(name, program string, args ...string) (err error) {
-	p := &Process{name: name, cmd: exec.Command(program, args...), lines: make(chan string, 16)}
-	p.cmd.Stderr, p.cmd.Env, p.cmd.SysProcAttr = &p.stderr, append(os.Environ(), g.env...), endWithParent()
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
+	p := &Process{name: name, Cmd: exec.Command(program, args...), lines: make(chan string, 16)}
+	p.Cmd.Env, p.Cmd.SysProcAttr = append(os.Environ(), g.env...), endWithParent()
+	if p.stdin, err = p.Cmd.StdinPipe(); err != nil {
 		return err
 	}
-	stdout, err := p.cmd.StdoutPipe()
+	stdout, err := p.Cmd.StdoutPipe()
 	if err != nil {
 		return err
 	}
-	if err := p.cmd.Start(); err != nil {
-		return fmt.Errorf("start %s: %w", name, err)
-	}
-	go func() {
+	err = p.start(stderrBytes, func() {
 		defer close(p.lines)
 		for s := bufio.NewScanner(stdout); s.Scan(); {
 			p.lines <- s.Text()
 		}
-		_ = p.cmd.Wait() // stderr shows the reason
-	}()
-	g.Processes = append(g.Processes, p)
-	return nil
+		p.reap()
+	})
+	if err == nil {
+		g.Processes = append(g.Processes, p)
+	}
+	return err
 }
 
 // Respawn starts a stopped server again, with the same arguments.
 func (g *Group) Respawn(server int) error {
 	old, last := g.Processes[server], len(g.Processes)
-	if err := g.Spawn(old.name, old.cmd.Path, old.cmd.Args[1:]...); err != nil {
+	if err := g.Spawn(old.name, old.Cmd.Path, old.Cmd.Args[1:]...); err != nil {
 		return err
 	}
 	g.Processes[server] = g.Processes[last]
@@ -110,7 +138,7 @@ func (g *Group) Respawn(server int) error {
 // Check returns an error if a server has ended.
 func (g *Group) Check() error {
 	for _, p := range g.Processes {
-		if errors.Is(p.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) {
+		if errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
 			return p.Explain(fmt.Errorf("%s has ended", p.name))
 		}
 	}
@@ -118,11 +146,11 @@ func (g *Group) Check() error {
 }
 
 // PID is the ID of the process.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
+func (p *Process) PID() int { return p.Pid }
 
 // Explain adds the end of the server's standard error to an error.
 func (p *Process) Explain(err error) error {
-	return fmt.Errorf("%w; the end of its output: %s", err, &p.stderr)
+	return fmt.Errorf("%w; the end of its output: %s", err, cmp.Or(strings.TrimSpace(p.Log()), "none"))
 }
 
 // Hear waits for a line that begins with the word, and returns the rest of the line.
@@ -142,11 +170,23 @@ func (p *Process) Hear(ctx context.Context, word string) (string, error) {
 	}
 }
 
+// Wait waits until the process has ended, and returns the result of [exec.Cmd.Wait].
+func (p *Process) Wait() error {
+	<-p.Ended
+	return p.err
+}
+
+// End sends a signal, and waits like [Process.Wait].
+func (p *Process) End(signal os.Signal) error {
+	_ = p.Signal(signal) // it may have ended
+	return p.Wait()
+}
+
 // Stop terminates the process, and kills it after a timeout.
 func (p *Process) Stop(timeout time.Duration) {
 	_ = p.stdin.Close()
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	kill := time.AfterFunc(timeout, func() { _ = p.cmd.Process.Kill() })
+	_ = p.Signal(syscall.SIGTERM)
+	kill := time.AfterFunc(timeout, func() { _ = p.Kill() })
 	defer kill.Stop()
 	for range p.lines {
 		continue
@@ -155,27 +195,26 @@ func (p *Process) Stop(timeout time.Duration) {
 
 // tail is a writer that keeps the end of the output.
 type tail struct {
-	mu  sync.Mutex
-	end []byte
+	mu    sync.Mutex
+	end   []byte
+	limit int
 }
 
 func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.end = append(t.end, b...)
-	if len(t.end) > stderrBytes {
-		t.end = bytes.Clone(t.end[len(t.end)-stderrBytes:])
+	if len(t.end) > t.limit {
+		t.end = bytes.Clone(t.end[len(t.end)-t.limit:])
 	}
 	return len(b), nil
 }
 
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.end) == 0 {
-		return "none"
-	}
-	return strings.TrimSpace(string(t.end))
+// Log returns the end of the standard error so far.
+func (p *Process) Log() string {
+	p.stderr.mu.Lock()
+	defer p.stderr.mu.Unlock()
+	return string(p.stderr.end)
 }
 
 // Stat returns the fields of /proc/PID/stat from the third on, which is the state. The name of the
