@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 const (
@@ -71,7 +72,7 @@ func basic(r release) bool { return r.basic }
 type cluster struct {
 	t     *testing.T
 	dir   string
-	nodes [3]*exec.Cmd
+	nodes [3]*launch.Process
 }
 
 // newCluster writes the files of a cluster with offloads. It starts no node.
@@ -148,15 +149,16 @@ func (c *cluster) run(b build, args ...string) string {
 }
 
 // spawn starts a command, and appends its output to a file. The end of the test kills it.
-func (c *cluster) spawn(b build, log string, args ...string) *exec.Cmd {
+func (c *cluster) spawn(b build, log string, args ...string) *launch.Process {
 	c.t.Helper()
 	f, err := os.OpenFile(c.path(log), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	c.must(err)
 	defer f.Close()
 	cmd := c.command(c.t.Context(), b, args...)
 	cmd.Stdout, cmd.Stderr = f, f
-	c.must(cmd.Start())
-	return cmd
+	p, err := launch.Start(cmd, 0)
+	c.must(err)
+	return p
 }
 
 func (c *cluster) start(i int, b build, env ...string) {
@@ -176,8 +178,7 @@ func (c *cluster) startAll(b build) {
 
 func (c *cluster) stop(i int, signal syscall.Signal) {
 	if n := c.nodes[i]; n != nil {
-		_ = n.Process.Signal(signal) // it may have ended
-		if err := n.Wait(); err != nil && signal == syscall.SIGTERM {
+		if err := n.End(signal); err != nil && signal == syscall.SIGTERM {
 			c.t.Errorf("n%d has not stopped in order: %v", i, err)
 		}
 		c.nodes[i] = nil

@@ -117,8 +117,7 @@ func (c *cluster) redis(b build, env ...string) (db *redis.Client, stop func()) 
 	c.await("the Redis server answers", func() error { return db.Ping(context.Background()).Err() })
 	return db, func() {
 		db.Close()
-		_ = server.Process.Signal(syscall.SIGTERM) // it may have ended
-		_ = server.Wait()
+		_ = server.End(syscall.SIGTERM)
 	}
 }
 

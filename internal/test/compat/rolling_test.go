@@ -77,7 +77,7 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			return nil
 		})
-		c.must(watch.Process.Kill())
+		c.must(watch.Kill())
 		if c.checkStamps(old, now); !r.basic {
 			return
 		}
