@@ -51,11 +51,7 @@ func (c *Cluster) change(s *Shard, newest *status.Replica) *Change {
 
 // learner returns what a node reports about its learner of a shard, or nil.
 func (n *Node) learner(g uint32) *status.Learner {
-	i := slices.IndexFunc(n.report.Learners, func(l status.Learner) bool { return l.Shard == g })
-	if i < 0 {
-		return nil
-	}
-	return &n.report.Learners[i]
+	return find(n.report.Learners, func(l status.Learner) bool { return l.Shard == g })
 }
 
 // Words says what the change waits for.

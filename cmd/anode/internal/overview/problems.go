@@ -73,9 +73,8 @@ func (c *Cluster) problems() []Problem {
 }
 
 func (c *Cluster) silent(name string) bool {
-	return slices.ContainsFunc(c.Nodes, func(n Node) bool {
-		return n.Node == name && errors.Is(n.report.Err, client.ErrSilent)
-	})
+	n := c.Node(name)
+	return n != nil && errors.Is(n.report.Err, client.ErrSilent)
 }
 
 // differs reports whether a node says that its replica of a shard has other data than the others.

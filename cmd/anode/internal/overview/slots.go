@@ -2,7 +2,6 @@ package overview
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/anodekv/anode/shard/status"
 )
@@ -57,8 +56,8 @@ func SlotChange(owned, wanted int) string {
 // Shard returns the shard with a number. One that is removed, or not known yet, has the state
 // [Unknown].
 func (c *Cluster) Shard(g uint32) *Shard {
-	if i := slices.IndexFunc(c.Shards, func(s Shard) bool { return s.Shard == g }); i >= 0 {
-		return &c.Shards[i]
+	if s := find(c.Shards, func(s Shard) bool { return s.Shard == g }); s != nil {
+		return s
 	}
 	return &Shard{Shard: g, State: Unknown}
 }

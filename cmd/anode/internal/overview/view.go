@@ -197,22 +197,20 @@ func newNode(at topology.Node, r client.NodeStatus) Node {
 
 // Node returns the node with that name, or nil.
 func (c *Cluster) Node(name string) *Node {
-	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Node == name })
-	if i < 0 {
-		return nil
+	return find(c.Nodes, func(n Node) bool { return n.Node == name })
+}
+
+// find returns the first element that meets a condition, or nil.
+func find[T any](all []T, meets func(T) bool) *T {
+	if i := slices.IndexFunc(all, meets); i >= 0 {
+		return &all[i]
 	}
-	return &c.Nodes[i]
+	return nil
 }
 
 // replica returns what a node reports about its replica of a shard, or nil.
 func (n *Node) replica(g topology.ID) *status.Replica {
-	i := slices.IndexFunc(n.report.Replicas, func(r status.Replica) bool {
-		return r.Shard == uint32(g)
-	})
-	if i < 0 {
-		return nil
-	}
-	return &n.report.Replicas[i]
+	return find(n.report.Replicas, func(r status.Replica) bool { return r.Shard == uint32(g) })
 }
 
 // newest returns the report about a shard with the latest view, or nil.
