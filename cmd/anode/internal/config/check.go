@@ -150,7 +150,7 @@ func (f *File) check() (m mistakes) {
 }
 
 func (f *File) checkNode(m *mistakes) {
-	known := slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Name == f.Node })
+	known := slices.Contains(f.names(), f.Node)
 	switch {
 	case f.Node == "":
 		m.add("node is not set: name this node, here or in ANODE_NODE")

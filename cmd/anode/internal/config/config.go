@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -271,8 +272,5 @@ func (f *File) layout(m *mistakes) topology.Topology {
 
 // shards returns the number of shards.
 func (f *File) shards() int {
-	if f.Shards == 0 {
-		return max(1, len(f.Groups))
-	}
-	return f.Shards
+	return cmp.Or(f.Shards, len(f.Groups), 1)
 }

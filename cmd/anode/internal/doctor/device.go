@@ -57,14 +57,8 @@ const (
 
 // batches checks the size of log entries. The programs pass large ones on to the node.
 func (n *Node) batches(d Device) Finding {
-	batch := n.BatchBytes
-	if batch == 0 {
-		datagram := n.DatagramBytes
-		if datagram == 0 {
-			datagram = min(d.MTU-headroomBytes, packedBytes)
-		}
-		batch = datagram - headerBytes
-	}
+	datagram := cmp.Or(n.DatagramBytes, min(d.MTU-headroomBytes, packedBytes))
+	batch := cmp.Or(n.BatchBytes, datagram-headerBytes)
 	f := ok("batches", "up to %d bytes", batch)
 	if batch > bpf.MaxEntry {
 		return f.warn(fmt.Sprintf("batches above %d bytes are not offloaded, and occur under load", bpf.MaxEntry),

@@ -3,6 +3,7 @@ package useradmin
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -147,10 +148,7 @@ func Words(r *rights.Rights) string {
 			parts = append(parts, part)
 		}
 	}
-	if len(parts) == 0 {
-		return "none"
-	}
-	return strings.Join(parts, "; ")
+	return cmp.Or(strings.Join(parts, "; "), "none")
 }
 
 // Rows returns a table of credentials, whose columns tabs separate.
