@@ -47,8 +47,7 @@ seed. Run it on an idle machine. It needs root, ip and nft.`,
 				if err != nil {
 					return err
 				}
-				sums := torture.SumUp(runs)
-				survived = &sums
+				survived = new(torture.SumUp(runs))
 			}
 			inside, code, err := netns.Isolate()
 			if err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,10 +130,7 @@ func up(ctx context.Context, cfg netns.Config, delay time.Duration, out io.Write
 		if err != nil {
 			return err
 		}
-		way := s.Offload.AttachMode
-		if way == "" {
-			way = "no offloads: " + s.Offload.Why
-		}
+		way := cmp.Or(s.Offload.AttachMode, "no offloads: "+s.Offload.Why)
 		fmt.Fprintf(out, "%s at %s: %s\n", n.Name, l.Servers()[i], way)
 	}
 	fmt.Fprintf(out, "files are in %s\n", l.Dir())

@@ -12,10 +12,9 @@ import (
 
 func main() {
 	root := &cobra.Command{
-		Use:           "anode-lab",
-		Short:         "Simulations and experiments on anode",
-		SilenceUsage:  true,
-		SilenceErrors: false,
+		Use:          "anode-lab",
+		Short:        "Simulations and experiments on anode",
+		SilenceUsage: true,
 	}
 	root.AddCommand(simCommand(), soakCommand())
 	root.AddCommand(labCommands()...)

@@ -54,10 +54,7 @@ the source tree.`,
 		Example: "  anode-lab paper\n  anode-lab paper --runs 1 --for 200ms /tmp/paper     # a quick look: half a minute",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p.dir = "paper"
-			if len(args) > 0 {
-				p.dir = args[0]
-			}
+			p.dir = append(args, "paper")[0]
 			if err := p.check(); err != nil {
 				return err
 			}

@@ -11,7 +11,6 @@ import (
 	"github.com/anodekv/anode/bench/lab/sim"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/base/deprecated"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // shrinkRuns limits the runs of --shrink to a minute or two.
@@ -21,35 +20,30 @@ const shrinkRuns = 100
 var cutFlagNames = []string{"without", "max-faults", "clients", "no-crowd", "faults-for"}
 
 // cutFlags limits the runs by hand.
-type cutFlags struct {
-	without            []string
-	maxFaults, clients int
-	noCrowd            bool
-	faults             time.Duration
-}
+type cutFlags sim.Cut
 
 func (c *cutFlags) register(flags *pflag.FlagSet) {
-	flags.StringSliceVar(&c.without, "without", nil, "kinds of faults to leave out: "+strings.Join(sim.FaultKinds(), ", "))
+	flags.StringSliceVar(&c.Without, "without", nil, "kinds of faults to leave out: "+strings.Join(sim.FaultKinds(), ", "))
 	flagvalue.Phrases(flags, "without")
-	flags.IntVar(&c.maxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
-	flags.IntVar(&c.clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
-	flags.BoolVar(&c.noCrowd, "no-crowd", false, "leave out the callers that share the first client")
-	flags.DurationVar(&c.faults, "faults-for", 0, "maximum time with faults; 0 lets the seed choose")
+	flags.IntVar(&c.MaxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
+	flags.IntVar(&c.Clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
+	flags.BoolVar(&c.NoCrowd, "no-crowd", false, "leave out the callers that share the first client")
+	flags.DurationVar((*time.Duration)(&c.Faults), "faults-for", 0, "maximum time with faults; 0 lets the seed choose")
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(deprecated.FlagName("anode-lab sim", name))
 	})
 }
 
 func (c *cutFlags) cut() (sim.Cut, error) {
-	for _, name := range c.without {
+	for _, name := range c.Without {
 		if !slices.Contains(sim.FaultKinds(), name) {
 			return sim.Cut{}, fmt.Errorf("--without: unknown fault %q; must be one of: %s", name, strings.Join(sim.FaultKinds(), ", "))
 		}
 	}
-	if c.maxFaults < 0 || c.clients < 0 || c.faults < 0 {
+	if c.MaxFaults < 0 || c.Clients < 0 || c.Faults < 0 {
 		return sim.Cut{}, fmt.Errorf("--max-faults, --clients and --faults-for must not be negative")
 	}
-	return sim.Cut{Without: c.without, MaxFaults: c.maxFaults, Clients: c.clients, NoCrowd: c.noCrowd, Faults: wire.Duration(c.faults)}, nil
+	return sim.Cut(*c), nil
 }
 
 // flags returns the flags for a cut.

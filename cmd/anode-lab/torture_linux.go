@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -247,9 +248,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 		p = torture.DrawPower(seed)
 	}
 	p.Changes, p.Moves, p.Access, p.Ballast = t.changes, t.moves, t.access, t.ballast
-	if t.replicas > 0 {
-		p.Replicas = t.replicas
-	}
+	p.Replicas = cmp.Or(t.replicas, p.Replicas)
 	if !t.power && t.replicas+t.shards > 0 {
 		p.Nodes = 0 // the seed has drawn them for another cluster
 	}
@@ -258,21 +257,13 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 			p.Replicas = 3
 		}
 	}
-	if t.shards > 0 {
-		p.Shards = t.shards
-	}
-	if t.offload != "" {
-		p.Way = torture.Way(t.offload)
-	}
+	p.Shards = cmp.Or(t.shards, p.Shards)
+	p.Way = cmp.Or(torture.Way(t.offload), p.Way)
 	if t.durability != "" {
 		p.Durability, _ = server.ParseDurability(t.durability) // it was checked
 	}
-	if t.commit != "" {
-		p.Commit = t.commit
-	}
-	if t.network != "" {
-		p.Network = t.network
-	}
+	p.Commit = cmp.Or(t.commit, p.Commit)
+	p.Network = cmp.Or(t.network, p.Network)
 	for _, k := range t.kinds {
 		p.Only = append(p.Only, torture.Kind(k))
 	}
