@@ -108,11 +108,9 @@ func unreadyLines(all []admin.Problem) []string {
 	return problemLines(slices.DeleteFunc(slices.Clone(all), func(p admin.Problem) bool { return p.Severity == admin.Warning }))
 }
 
-// printAccess prints for each node that encrypts what its clients do.
-func printAccess(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		if a := &nodes[i].Access; a.Encryption != "" && a.Encryption != wire.EncryptionOff.String() {
-			fmt.Fprintf(out, "\nnode %s: encryption %s%s\n", nodes[i].Node, a.Encryption, overview.AccessWords(a))
-		}
+// printAccess prints for a node that encrypts what its clients do.
+func printAccess(out io.Writer, n *admin.NodeStatus) {
+	if a := &n.Access; a.Encryption != "" && a.Encryption != wire.EncryptionOff.String() {
+		fmt.Fprintf(out, "\nnode %s: encryption %s%s\n", n.Node, a.Encryption, overview.AccessWords(a))
 	}
 }

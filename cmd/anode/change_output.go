@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/term"
-
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 )
 
@@ -46,9 +44,8 @@ func (o *changeOutput) progress(now time.Time, p *membership.Progress) error {
 	case p.Shards == 0:
 		return nil
 	case !o.json && isTerminal(os.Stderr) && os.Getenv("TERM") != "dumb":
-		width, _, _ := term.GetSize(int(os.Stderr.Fd())) // 0 if it has none
 		o.bar = true
-		fmt.Fprint(os.Stderr, "\r", p.Bar(cmp.Or(width, 80)), clearToEnd)
+		fmt.Fprint(os.Stderr, "\r", p.Bar(cmp.Or(terminalWidth(os.Stderr), 80)), clearToEnd)
 		return nil
 	case p.Changed == o.changed && now.Sub(o.printed) < progressEvery:
 		return nil

@@ -154,7 +154,7 @@ func lookAtCluster(ctx context.Context, m *client.Monitor) (*overview.Cluster, e
 
 // printCluster prints the state of a cluster. It returns what is wrong, if the cluster is not OK.
 func printCluster(cmd *cobra.Command, c *overview.Cluster) error {
-	lines := slices.Concat(c.Table(colour()), []string{""}, c.Lines(colour(), terminalWidth()))
+	lines := slices.Concat(c.Table(colour()), []string{""}, c.Lines(colour(), terminalWidth(os.Stdout)))
 	if c.OK {
 		lines = append(lines, c.Verdict())
 	}
@@ -194,16 +194,23 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 		}
 	} else if len(nodes) > 0 {
 		printTable(out, nodes)
-		printProblems(out, nodes)
-		printChanges(out, nodes)
+		printEach(out, nodes, printProblems)
+		printEach(out, nodes, printChanges)
 		printLost(out, nodes)
 		printDisagreements(out, nodes)
-		printDurability(out, nodes)
-		printAccess(out, nodes)
-		printOffloadUse(out, nodes)
-		printEarly(out, nodes)
+		printEach(out, nodes, printDurability)
+		printEach(out, nodes, printAccess)
+		printEach(out, nodes, printOffloadUse)
+		printEach(out, nodes, printEarly)
 	}
 	return out.Flush()
+}
+
+// printEach prints one part of the status for all nodes.
+func printEach(out io.Writer, nodes []admin.NodeStatus, part func(io.Writer, *admin.NodeStatus)) {
+	for i := range nodes {
+		part(out, &nodes[i])
+	}
 }
 
 // row is a replica and the name of its node.
@@ -253,110 +260,100 @@ func (r *row) role() string {
 	return "follower"
 }
 
-// printDurability prints for each node what its disk has. The age is that of the oldest write which
+// printDurability prints for a node what its disk has. The age is that of the oldest write which
 // is not on disk.
-func printDurability(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		n := &nodes[i]
-		fmt.Fprintf(out, "\nnode %s: durability %s", n.Node, n.Durability)
-		if n.Durability == server.Memory.String() {
-			fmt.Fprintln(out, "; no data is on disk")
-			continue
+func printDurability(out io.Writer, n *admin.NodeStatus) {
+	fmt.Fprintf(out, "\nnode %s: durability %s", n.Node, n.Durability)
+	if n.Durability == server.Memory.String() {
+		fmt.Fprintln(out, "; no data is on disk")
+		return
+	}
+	var age wire.Duration
+	var checkpoint time.Time // the oldest of the last ones
+	var incomplete []string
+	for i, r := range n.Replicas {
+		age = max(age, r.Journal.Unsynced)
+		if i == 0 || r.Journal.Checkpoint.Before(checkpoint) {
+			checkpoint = r.Journal.Checkpoint
 		}
-		var age wire.Duration
-		var checkpoint time.Time // the oldest of the last ones
-		var incomplete []string
-		for i, r := range n.Replicas {
-			age = max(age, r.Journal.Unsynced)
-			if i == 0 || r.Journal.Checkpoint.Before(checkpoint) {
-				checkpoint = r.Journal.Checkpoint
-			}
-			if !r.Journal.Complete {
-				incomplete = append(incomplete, fmt.Sprint(uint32(r.Shard)))
-			}
+		if !r.Journal.Complete {
+			incomplete = append(incomplete, fmt.Sprint(uint32(r.Shard)))
 		}
-		if age > 0 {
-			fmt.Fprintf(out, "; the newest %v are not on disk yet", time.Duration(age).Round(time.Millisecond))
-		}
-		if !checkpoint.IsZero() {
-			fmt.Fprintf(out, "; each shard has a checkpoint since %s", checkpoint.Format(time.RFC3339))
-		}
-		if len(incomplete) > 0 {
-			fmt.Fprintf(out, "; no complete copy yet of shard %s", strings.Join(incomplete, ","))
-		}
-		fmt.Fprintln(out)
+	}
+	if age > 0 {
+		fmt.Fprintf(out, "; the newest %v are not on disk yet", time.Duration(age).Round(time.Millisecond))
+	}
+	if !checkpoint.IsZero() {
+		fmt.Fprintf(out, "; each shard has a checkpoint since %s", checkpoint.Format(time.RFC3339))
+	}
+	if len(incomplete) > 0 {
+		fmt.Fprintf(out, "; no complete copy yet of shard %s", strings.Join(incomplete, ","))
+	}
+	fmt.Fprintln(out)
+}
+
+// printOffloadUse prints for a node whether it has offloads and how much they do.
+func printOffloadUse(out io.Writer, n *admin.NodeStatus) {
+	o := &n.Offload
+	if o.Mode == offload.Off {
+		return
+	}
+	fmt.Fprintf(out, "\nnode %s: %s\n", n.Node, offloadLine(o))
+	var offloaded, all uint64
+	for _, r := range n.Replicas {
+		offloaded += r.Offload.KernelCommands
+		all += r.Offload.KernelCommands + r.Offload.ProcessCommands
+	}
+	if o.AttachMode != "" && n.Durability != server.Sync.String() && o.NoAck == "" {
+		fmt.Fprintf(out, "  acknowledged %d of %d commands in the kernel\n", offloaded, all)
 	}
 }
 
-// printOffloadUse prints for each node whether it has offloads and how much they do.
-func printOffloadUse(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		o := &nodes[i].Offload
-		if o.Mode == offload.Off {
-			continue
-		}
-		fmt.Fprintf(out, "\nnode %s: %s\n", nodes[i].Node, offloadLine(o))
-		var offloaded, all uint64
-		for _, r := range nodes[i].Replicas {
-			offloaded += r.Offload.KernelCommands
-			all += r.Offload.KernelCommands + r.Offload.ProcessCommands
-		}
-		if o.AttachMode != "" && nodes[i].Durability != server.Sync.String() && o.NoAck == "" {
-			fmt.Fprintf(out, "  acknowledged %d of %d commands in the kernel\n", offloaded, all)
-		}
-	}
-}
-
-// printEarly prints for nodes with commit: tapir to how many commits they replied early, and why
+// printEarly prints for a node with commit: tapir to how many commits it replied early, and why
 // not to the others.
-func printEarly(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		n := &nodes[i]
-		if n.Commit != admin.CommitTapir {
-			continue
+func printEarly(out io.Writer, n *admin.NodeStatus) {
+	if n.Commit != admin.CommitTapir {
+		return
+	}
+	var t leader.Traffic // the sums of all replicas
+	var old []string
+	for _, r := range n.Replicas {
+		t.Early += r.Requests.Early
+		t.EarlyConflicts += r.Requests.EarlyConflicts
+		t.EarlyBusy += r.Requests.EarlyBusy
+		t.EarlyOff += r.Requests.EarlyOff
+		t.Recorded += r.Requests.Recorded
+		t.NotRecorded += r.Requests.NotRecorded
+		if r.Error == "" && r.FeatureLevel < uint32(participant.MergeLevel) {
+			old = append(old, fmt.Sprint(uint32(r.Shard)))
 		}
-		var t leader.Traffic // the sums of all replicas
-		var old []string
-		for _, r := range n.Replicas {
-			t.Early += r.Requests.Early
-			t.EarlyConflicts += r.Requests.EarlyConflicts
-			t.EarlyBusy += r.Requests.EarlyBusy
-			t.EarlyOff += r.Requests.EarlyOff
-			t.Recorded += r.Requests.Recorded
-			t.NotRecorded += r.Requests.NotRecorded
-			if r.Error == "" && r.FeatureLevel < uint32(participant.MergeLevel) {
-				old = append(old, fmt.Sprint(uint32(r.Shard)))
-			}
-		}
-		fmt.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
-		switch {
-		case n.Durability == server.Sync.String():
-			fmt.Fprint(out, "; no effect with durability: sync")
-		case len(old) > 0:
-			fmt.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), participant.MergeLevel)
-		}
-		fmt.Fprintln(out)
-		if asked := t.Early + t.EarlyConflicts + t.EarlyBusy + t.EarlyOff; asked > 0 {
-			fmt.Fprintf(out, "  as leader, replied early to %d of %d commits; conflict %d, busy %d, off %d\n",
-				t.Early, asked, t.EarlyConflicts, t.EarlyBusy, t.EarlyOff)
-		}
-		if asked := t.Recorded + t.NotRecorded; asked > 0 {
-			fmt.Fprintf(out, "  as follower, recorded %d of %d commits\n", t.Recorded, asked)
-		}
+	}
+	fmt.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
+	switch {
+	case n.Durability == server.Sync.String():
+		fmt.Fprint(out, "; no effect with durability: sync")
+	case len(old) > 0:
+		fmt.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), participant.MergeLevel)
+	}
+	fmt.Fprintln(out)
+	if asked := t.Early + t.EarlyConflicts + t.EarlyBusy + t.EarlyOff; asked > 0 {
+		fmt.Fprintf(out, "  as leader, replied early to %d of %d commits; conflict %d, busy %d, off %d\n",
+			t.Early, asked, t.EarlyConflicts, t.EarlyBusy, t.EarlyOff)
+	}
+	if asked := t.Recorded + t.NotRecorded; asked > 0 {
+		fmt.Fprintf(out, "  as follower, recorded %d of %d commits\n", t.Recorded, asked)
 	}
 }
 
-// printProblems prints the problems of each node, except for those that printLost and
+// printProblems prints the problems of a node, except for those that printLost and
 // printDisagreements print.
-func printProblems(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		for _, severity := range []admin.Severity{admin.Failure, admin.Passing, admin.Warning} {
-			problems := slices.DeleteFunc(slices.Clone(nodes[i].Problems), func(p admin.Problem) bool {
-				return p.Severity != severity || p.Cause == admin.CauseDataLoss || p.Cause == admin.CauseOtherLayout
-			})
-			for _, line := range problemLines(problems) {
-				fmt.Fprintf(out, "\nnode %s: %s: %s\n", nodes[i].Node, severity, line)
-			}
+func printProblems(out io.Writer, n *admin.NodeStatus) {
+	for _, severity := range []admin.Severity{admin.Failure, admin.Passing, admin.Warning} {
+		problems := slices.DeleteFunc(slices.Clone(n.Problems), func(p admin.Problem) bool {
+			return p.Severity != severity || p.Cause == admin.CauseDataLoss || p.Cause == admin.CauseOtherLayout
+		})
+		for _, line := range problemLines(problems) {
+			fmt.Fprintf(out, "\nnode %s: %s: %s\n", n.Node, severity, line)
 		}
 	}
 }
@@ -400,12 +397,10 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 // formatBytes formats a size with two or three digits.
 func formatBytes(n int64) string { return overview.Bytes(n) }
 
-// printChanges prints the changes of members and moves of slots in which each node takes part.
-func printChanges(out io.Writer, nodes []admin.NodeStatus) {
-	for i := range nodes {
-		for _, line := range changeLines(&nodes[i]) {
-			fmt.Fprintf(out, "\nnode %s: change: %s\n", nodes[i].Node, line)
-		}
+// printChanges prints the changes of members and moves of slots in which a node takes part.
+func printChanges(out io.Writer, n *admin.NodeStatus) {
+	for _, line := range changeLines(n) {
+		fmt.Fprintf(out, "\nnode %s: change: %s\n", n.Node, line)
 	}
 }
 

@@ -151,8 +151,8 @@ func awaitQuit(in io.Reader) {
 }
 
 // terminalWidth returns the columns of the terminal, or 0 if the output is none.
-func terminalWidth() int {
-	width, _, _ := term.GetSize(int(os.Stdout.Fd()))
+func terminalWidth(output *os.File) int {
+	width, _, _ := term.GetSize(int(output.Fd()))
 	return width
 }
 
