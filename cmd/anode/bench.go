@@ -114,10 +114,8 @@ Exit codes:
 			err = b.run(ctx, w, &c)
 			if errors.Is(err, client.ErrDenied) {
 				return explainDenial(err, `the keys of a benchmark begin with "user", so it needs a user with --write user`)
-			} else if err != nil {
-				return explain(err, c.Timeout)
 			}
-			return nil
+			return explain(err, c.Timeout)
 		},
 	}
 	b.flags(cmd)

@@ -13,14 +13,7 @@ import (
 )
 
 func configCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "config",
-		Short: "Create and check configuration files and keys",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-		// It takes no flags of its own.
-		DisableFlagsInUseLine: true,
-	}
+	cmd := parentCommand("config", "Create and check configuration files and keys", "")
 	cmd.AddCommand(configCheckCommand(), configExampleCommand(), configKeysCommand())
 	return cmd
 }

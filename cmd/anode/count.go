@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -25,10 +26,7 @@ Exit codes:
   anode count`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix := ""
-			if len(args) > 0 {
-				prefix = args[0]
-			}
+			prefix := cmp.Or(args...)
 			return withClient(cmd, func(ctx context.Context, db *client.Client) error {
 				n, err := db.Count(ctx, prefix)
 				if err != nil {

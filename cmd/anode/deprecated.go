@@ -19,9 +19,6 @@ import (
 func addDeprecatedFlags(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		path := cmd.CommandPath()
-		if !slices.ContainsFunc(deprecated.Of(deprecated.Flag), func(n deprecated.Name) bool { return n.In == path }) {
-			continue
-		}
 		cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 			return pflag.NormalizedName(deprecated.FlagName(path, name))
 		})

@@ -177,8 +177,7 @@ func incompleteShards(h *dump.Head) (all []incompleteShard) {
 	for _, i := range h.Incomplete {
 		s := incompleteShard{Shard: i.Shard, Node: i.Node, Slots: i.Slots}
 		if i.Node != "" {
-			until := time.Unix(0, i.Until).UTC()
-			s.Until = &until
+			s.Until = new(time.Unix(0, i.Until).UTC())
 		}
 		all = append(all, s)
 	}

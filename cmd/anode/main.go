@@ -114,6 +114,19 @@ func keyCommands() []*cobra.Command {
 	}
 }
 
+// parentCommand returns a command that only has others below it, and shows its help.
+func parentCommand(name, short, long string) *cobra.Command {
+	return &cobra.Command{
+		Use:   name,
+		Short: short,
+		Long:  long,
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		// It takes no flags of its own.
+		DisableFlagsInUseLine: true,
+	}
+}
+
 // addGroup adds commands that the help lists under one title.
 func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: id, Title: title})

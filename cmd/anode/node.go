@@ -12,17 +12,9 @@ import (
 )
 
 func nodeCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "node",
-		Short: "List, drain and remove nodes",
-		Long: `List, drain and remove the nodes of a cluster.
+	cmd := parentCommand("node", "List, drain and remove nodes", `List, drain and remove the nodes of a cluster.
 
-To add one, start it with 'anode serve --join', and run 'anode rebalance'.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-		// It takes no flags of its own.
-		DisableFlagsInUseLine: true,
-	}
+To add one, start it with 'anode serve --join', and run 'anode rebalance'.`)
 	cmd.AddCommand(nodeListCommand(),
 		nodeChangeCommand(membership.Drain, "Move all replicas of nodes to others", `Move all replicas of some nodes to other nodes, while the cluster serves. The
 nodes may be down. They stay in the cluster, and get no replicas until

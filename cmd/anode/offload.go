@@ -56,8 +56,7 @@ Exit codes:
 			}
 			request := admin.OffloadRequest{Offloads: offloads.String(), Off: args[0] == "off"}
 			if cmd.Flags().Changed("shard") {
-				id := topology.ID(shardID)
-				request.Shard = &id
+				request.Shard = new(topology.ID(shardID))
 			}
 			return askNodes(addrs, func(node *adminclient.Client) error {
 				reply, err := node.SwitchOffloads(cmd.Context(), request)

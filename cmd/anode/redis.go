@@ -73,10 +73,8 @@ Exit codes:
 		},
 	}
 	cmd.Flags().StringVar(&listen, "listen", config.DefaultRedis, "`address` for Redis clients, as host:port")
-	cmd.Flags().String("tls-cert", "", "`file` with the server's certificate chain, in PEM [$ANODE_TLS_CERT]")
-	cmd.Flags().String("tls-key", "", "`file` with its private key, in PEM [$ANODE_TLS_KEY]")
-	complete(cmd, "tls-cert", cobra.ShellCompDirectiveDefault)
-	complete(cmd, "tls-key", cobra.ShellCompDirectiveDefault)
+	fileFlag(cmd, "tls-cert", "", "`file` with the server's certificate chain, in PEM [$ANODE_TLS_CERT]")
+	fileFlag(cmd, "tls-key", "", "`file` with its private key, in PEM [$ANODE_TLS_KEY]")
 	cmd.Flags().StringVar(&parent, "child-of", "", "`name` of the node that has started this process")
 	_ = cmd.Flags().MarkHidden("child-of")
 	clientFlags(cmd, "time limit of each Redis command")

@@ -48,9 +48,7 @@ Exit codes:
   anode scan --stale 2s --keys-only | wc -l`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				s.opts.Prefix = args[0]
-			}
+			s.opts.Prefix = cmp.Or(args...)
 			switch {
 			case s.opts.Limit < 0:
 				return fmt.Errorf("--limit is %d: it must not be negative", s.opts.Limit)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,6 @@ Exit codes:
   1  the node could not start, or failed`
 
 func serveCommand() *cobra.Command {
-	var offload string
 	var reclaim bool
 	cmd := &cobra.Command{
 		Use:   "serve [--config FILE | --join HOST:PORT --node NAME]",
@@ -107,7 +107,7 @@ func serveCommand() *cobra.Command {
 	choiceFlag(cmd, new(string), "encryption", "", "", "`mode` of encryption: off, on or required [$ANODE_ENCRYPTION]", "off", "on", "required")
 	cmd.Flags().BoolVar(&reclaim, "reclaim", false, "take the name back from a replacement that has not begun to copy")
 	cmd.Flags().String("admin", "", "`address` of the admin endpoint, as host:port, or off [$ANODE_ADMIN]")
-	offloadFlag(cmd, &offload, "", " [$ANODE_OFFLOAD]")
+	offloadFlag(cmd, new(string), "", " [$ANODE_OFFLOAD]")
 	cmd.Flags().Bool("native-xdp", false, "try native XDP, even if that resets the link [$ANODE_NATIVE_XDP]")
 	return cmd
 }
@@ -156,10 +156,7 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 		node.Stop()
 	})
 	go systemd.NotifyReady(signaled, c.Log, func() string {
-		for _, problem := range unreadyLines(node.Problems(signaled)) {
-			return problem
-		}
-		return ""
+		return cmp.Or(unreadyLines(node.Problems(signaled))...)
 	})
 	go keepSettings(running, settings)
 	c.Log.Info("node started; stop it with SIGINT or SIGTERM")

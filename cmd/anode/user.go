@@ -17,17 +17,10 @@ import (
 )
 
 func userCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "user",
-		Short: "Give programs credentials and rights",
-		Long: `Give each program a credential of its own, with rights to key prefixes.
+	cmd := parentCommand("user", "Give programs credentials and rights", `Give each program a credential of its own, with rights to key prefixes.
 
 The commands need the client key, which is that of the user "default", or the
-credential of an admin. All nodes must have "encryption: on" or "required".`,
-		Args:                  cobra.NoArgs,
-		RunE:                  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-		DisableFlagsInUseLine: true,
-	}
+credential of an admin. All nodes must have "encryption: on" or "required".`)
 	cmd.AddCommand(userAddCommand(), userSetCommand(), userRotateCommand(), userRevokeCommand(), userListCommand(), userSyncCommand())
 	for _, c := range cmd.Commands() {
 		clientFlags(c, "time limit of each step")

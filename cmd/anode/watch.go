@@ -55,9 +55,7 @@ Exit codes:
   anode watch job/done --limit 1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) > 0 {
-				w.opts.Prefix = args[0]
-			}
+			w.opts.Prefix = cmp.Or(args...)
 			if w.limit < 0 {
 				return fmt.Errorf("--limit is %d: it must not be negative", w.limit)
 			}
