@@ -29,7 +29,7 @@ func TestSlowUsersAreRestored(t *testing.T) {
 		f.server = f.address(0)
 		f.write("a.yaml", fmt.Sprintf("{node: a, admin: 'off', data-dir: %s/a, key-file: %[1]s/keys, offload: 'off', encryption: required, "+
 			"cluster: 1, shards: 2, replicas: 1, nodes: [{name: a, host: %s, port: 7000}]}", f.dir, f.host))
-		f.running["a"], f.logs["a"] = serve(t, filepath.Join(f.dir, "a.yaml"))
+		f.running["a"] = serve(t, filepath.Join(f.dir, "a.yaml"))
 		f.healthy(1, 1)
 	}
 	start()
@@ -68,11 +68,7 @@ func TestSlowUsersAreRestored(t *testing.T) {
 func TestSlowTheLifeOfABackupService(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
-	defer func() {
-		for name := range f.running {
-			_ = f.end(name, syscall.SIGTERM)
-		}
-	}()
+	defer f.endAll()
 	f.start("n1", "a", 1)
 	f.healthy(1, 1)
 	into := filepath.Join(f.dir, "backup")
@@ -107,7 +103,7 @@ func TestSlowTheLifeOfABackupService(t *testing.T) {
 
 // restartBackedUp starts n1 again, and waits until its backup goes on.
 func restartBackedUp(t *testing.T, f *fleet) {
-	f.running["n1"], f.logs["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"), "--address", f.server)
+	f.running["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"), "--address", f.server)
 	f.healthy(1, 1)
 	changed := time.Now()
 	await(t, "the metric shows a time after the restart", func() bool {

@@ -218,7 +218,7 @@ func TestBackupRefuses(t *testing.T) {
 		}
 	}
 	refuse("there is no journal in", "backup", "--config", path, into)
-	node, said := serve(t, path)
+	node := serve(t, path)
 	refuse("is in the data directory", "backup", "--config", path, filepath.Join(data, "backup"))
 	refuse("--keep is 0s", "backup", "--config", path, "--keep", "0s", into)
 	t.Setenv("ANODE_DURABILITY", "memory")
@@ -239,10 +239,7 @@ func TestBackupRefuses(t *testing.T) {
 	}
 	refuse("the cluster is not empty", "restore", into, "--servers", addr)
 
-	if err := node.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	<-said
+	_ = node.End(syscall.SIGTERM)
 	refuse("the cluster does not answer", "backup", "--config", path, "--timeout", "500ms", into)
 	if err := os.RemoveAll(data); err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ func startWithClocks(t *testing.T) (p *processes, db *client.Client, set func(ah
 	return p, db, func(ahead time.Duration) {
 		for _, n := range p.nodes[:2] {
 			p.write("new", fmt.Sprintf(`{"Wall":%d}`, ahead))
-			succeeds(t, os.Rename(filepath.Join(p.dir, "new"), filepath.Join(p.dir, strconv.Itoa(n.Process.Pid))))
+			succeeds(t, os.Rename(filepath.Join(p.dir, "new"), filepath.Join(p.dir, strconv.Itoa(n.Pid))))
 		}
 		for i := range 10 { // keys of both shards
 			await(t, "the shards have the time", func() bool {
@@ -53,16 +53,16 @@ func (p *processes) startWithClock(i int, ahead time.Duration) {
 	cmd.Env = append(os.Environ(), "ANODE_CLOCKS="+p.dir)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = patience
-	succeeds(p.t, cmd.Start())
-	p.t.Cleanup(func() { _ = cmd.Wait() }) // the context has ended, that is its error
-	p.nodes[i] = cmd
+	node := spawn(p.t, cmd, 0)
+	p.t.Cleanup(func() { _ = node.Wait() }) // the context has ended, that is its error
+	p.nodes[i] = node
 }
 
 // stopWithClocks stops all nodes of [startWithClocks] in order.
 func (p *processes) stopWithClocks() {
 	p.level()
 	for _, n := range p.nodes {
-		succeeds(p.t, n.Process.Signal(os.Interrupt))
+		succeeds(p.t, n.Signal(os.Interrupt))
 	}
 	for _, n := range p.nodes {
 		succeeds(p.t, n.Wait())

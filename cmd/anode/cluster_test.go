@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"encoding/json"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -58,11 +59,7 @@ func TestStatusOfTheCluster(t *testing.T) {
 		return json.Unmarshal([]byte(out), &c) == nil && c.OK && len(c.Shards) == 2 &&
 			c.Shards[1].State == "ok" && c.Shards[1].Survives == 1
 	}, "-o", "json")
-	end := func(i int) {
-		_ = p.nodes[i].Process.Kill()
-		<-p.said[i]
-		_ = p.nodes[i].Wait() // it was killed, that is its error
-	}
+	end := func(i int) { _ = p.nodes[i].End(os.Kill) } // it was killed, that is its error
 	end(2)
 	p.clusterStatus("one more failure stops both shards", 1, func(out, errs string) bool {
 		return rows("c(silent)")(out, errs) && rows("degraded: 1 more failure stops it")(out, errs) &&

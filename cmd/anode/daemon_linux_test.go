@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // fullPipe returns a pipe to which every write blocks.
@@ -28,23 +30,22 @@ func fullPipe(t *testing.T) (from, to *os.File) {
 }
 
 // daemon starts a command that writes to a file.
-func daemon(t *testing.T, output *os.File, args ...string) *exec.Cmd {
+func daemon(t *testing.T, output *os.File, args ...string) *launch.Process {
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Stdout, cmd.Stderr = output, output
-	succeeds(t, cmd.Start())
-	return cmd
+	return spawn(t, cmd, 0)
 }
 
 // stopTogether sends SIGHUP and SIGTERM. Each command must end in order.
-func stopTogether(t *testing.T, all ...*exec.Cmd) {
+func stopTogether(t *testing.T, all ...*launch.Process) {
 	t.Helper()
-	for _, cmd := range all {
-		succeeds(t, cmd.Process.Signal(syscall.SIGHUP), cmd.Process.Signal(syscall.SIGTERM))
+	for _, p := range all {
+		succeeds(t, p.Signal(syscall.SIGHUP), p.Signal(syscall.SIGTERM))
 	}
-	for _, cmd := range all {
-		limit := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("%s: %v", cmd.Args[1], err)
+	for _, p := range all {
+		limit := time.AfterFunc(patience, func() { _ = p.Kill() })
+		if err := p.Wait(); err != nil {
+			t.Errorf("%s: %v", p.Cmd.Args[1], err)
 		}
 		limit.Stop()
 	}
@@ -69,7 +70,7 @@ func awaitPong(t *testing.T, addr string) {
 func TestSlowABackupSaysThatItWasRemoved(t *testing.T) {
 	t.Parallel()
 	path, _ := oneNode(t)
-	node, _ := serve(t, path, "--offload", "off")
+	node := serve(t, path, "--offload", "off")
 	backup := filepath.Join(t.TempDir(), "backup")
 	out, err := os.Create(backup + ".log")
 	succeeds(t, err)
@@ -131,14 +132,14 @@ func TestSlowDaemonsDoNotDependOnTheirOutput(t *testing.T) {
 func TestSlowANodeSaysThatItIgnoresAHangup(t *testing.T) {
 	t.Parallel()
 	path, addr := oneNode(t)
-	node, said := serve(t, path)
-	succeeds(t, node.Process.Signal(syscall.SIGHUP))
+	node := serve(t, path)
+	succeeds(t, node.Signal(syscall.SIGHUP))
 	if _, errs, exit := run(t, "put", "--config", path, "k", "v"); exit != 0 {
 		t.Fatalf("%s does not serve: %s", addr, errs)
 	}
-	succeeds(t, node.Process.Signal(syscall.SIGTERM))
-	if log := <-said; node.Wait() != nil || !strings.Contains(log, "SIGHUP is ignored") ||
+	err := node.End(syscall.SIGTERM)
+	if log := node.Log(); err != nil || !strings.Contains(log, "SIGHUP is ignored") ||
 		!strings.Contains(log, "the node has stopped") {
-		t.Errorf("%v:\n%s", node.ProcessState, log)
+		t.Errorf("%v:\n%s", err, log)
 	}
 }

@@ -38,8 +38,8 @@ func TestWithoutSpaceOrDescriptorsNothingIsLost(t *testing.T) {
 			p.must("txn", "add changes 1", "get k")
 			p.resume(0)
 			for i := range p.nodes { // each of them is one of the two that are left, once
-				if err := p.nodes[i].Process.Signal(syscall.Signal(0)); err != nil {
-					t.Fatalf("node %d has ended: %s", i, <-p.said[i])
+				if err := p.nodes[i].Signal(syscall.Signal(0)); err != nil {
+					t.Fatalf("node %d has ended: %s", i, p.nodes[i].Log())
 				}
 			}
 			p.must("txn", "add changes 1")
@@ -155,16 +155,12 @@ func (p *processes) must(args ...string) string {
 
 // pause stops a process for long enough that the others elect another leader.
 func (p *processes) pause(i int) {
-	if err := p.nodes[i].Process.Signal(syscall.SIGSTOP); err != nil {
-		p.t.Fatal(err)
-	}
+	succeeds(p.t, p.nodes[i].Signal(syscall.SIGSTOP))
 	time.Sleep(300 * time.Millisecond)
 }
 
 func (p *processes) resume(i int) {
-	if err := p.nodes[i].Process.Signal(syscall.SIGCONT); err != nil {
-		p.t.Fatal(err)
-	}
+	succeeds(p.t, p.nodes[i].Signal(syscall.SIGCONT))
 }
 
 // limit sets how much the running nodes may have of something, or only some of them.
@@ -174,9 +170,9 @@ func (p *processes) limit(what int, n uint64, only ...int) {
 			continue
 		}
 		var was unix.Rlimit
-		err := unix.Prlimit(node.Process.Pid, what, nil, &was)
+		err := unix.Prlimit(node.Pid, what, nil, &was)
 		if err == nil {
-			err = unix.Prlimit(node.Process.Pid, what, &unix.Rlimit{Cur: min(n, was.Max), Max: was.Max}, nil)
+			err = unix.Prlimit(node.Pid, what, &unix.Rlimit{Cur: min(n, was.Max), Max: was.Max}, nil)
 		}
 		if err != nil {
 			p.t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -184,11 +183,7 @@ func TestRestoreOneShard(t *testing.T) {
 	if _, errs, exit := run(t, append([]string{"restore", "--shard", "0", foreign}, args...)...); exit != 1 || !strings.Contains(errs, "and this is cluster 1 with 2") {
 		t.Errorf("exit code %d, %s", exit, errs)
 	}
-	p.signal(syscall.SIGKILL)
-	for i, n := range p.nodes {
-		<-p.said[i]
-		_ = n.Wait() // it was killed, that is its error
-	}
+	p.kill()
 	p.start()
 	p.eventually("all are lost", func(r *admin.ReplicaStatus) bool { return r.Lost })
 	p.recovers(0)

@@ -24,13 +24,6 @@ func withSettings(t *testing.T, settings string) *processes {
 	return p
 }
 
-func succeeds(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // reports waits until the health of a node has a text.
 func (p *processes) reports(i int, text string) {
 	p.t.Helper()
@@ -49,10 +42,10 @@ func (p *processes) stopAll() (said [3]string) {
 	p.t.Helper()
 	p.signal(syscall.SIGTERM)
 	for i, n := range p.nodes {
-		said[i] = <-p.said[i]
 		if err := n.Wait(); err != nil {
-			p.t.Errorf("node %d: %v\n%s", i, err, said[i])
+			p.t.Errorf("node %d: %v\n%s", i, err, n.Log())
 		}
+		said[i] = n.Log()
 	}
 	return said
 }

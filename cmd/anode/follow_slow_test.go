@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,12 +18,8 @@ import (
 // The only node that anybody was told of retires. Idle clients, a watch and the backups go on.
 func TestSlowClientsAndBackupsOutliveTheirNode(t *testing.T) {
 	t.Parallel()
-	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
-	defer func() {
-		for name := range f.running {
-			_ = f.end(name, syscall.SIGTERM)
-		}
-	}()
+	f := newFleet(t)
+	defer f.endAll()
 	must := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // binary is the path of the command under test.
@@ -224,43 +226,37 @@ func oneNode(t *testing.T) (path, addr string) {
 	return path, net.JoinHostPort(host, "7000")
 }
 
-// serve starts a node and waits until it has started. Its log is sent to the channel when it ends.
-func serve(t *testing.T, path string, flags ...string) (cmd *exec.Cmd, said chan string) {
+func succeeds(t *testing.T, errs ...error) {
 	t.Helper()
-	cmd = exec.CommandContext(t.Context(), binary, append([]string{"serve", "--config", path}, flags...)...)
-	pipe, err := cmd.StderrPipe()
-	if err != nil {
+	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Process.Kill() })
-	serves, said := make(chan struct{}), make(chan string, 1)
-	go func() {
-		var all []byte
-		b, started := make([]byte, 4096), false
-		for {
-			n, err := pipe.Read(b)
-			all = append(all, b[:n]...)
-			if !started && bytes.Contains(all, []byte("node started")) {
-				started = true
-				close(serves)
-			}
-			if errors.Is(err, io.EOF) || err != nil {
-				said <- string(all)
-				return
-			}
+}
+
+// spawn is [launch.Start] for a test.
+func spawn(t *testing.T, cmd *exec.Cmd, logBytes int) *launch.Process {
+	t.Helper()
+	p, err := launch.Start(cmd, logBytes)
+	succeeds(t, err)
+	return p
+}
+
+// serve starts a node and waits until it has started. It keeps the whole log.
+func serve(t *testing.T, path string, flags ...string) *launch.Process {
+	t.Helper()
+	args := append([]string{"serve", "--config", path}, flags...)
+	node := spawn(t, exec.CommandContext(t.Context(), binary, args...), math.MaxInt)
+	t.Cleanup(func() { _ = node.Kill() })
+	for limit := time.After(patience); !strings.Contains(node.Log(), "node started"); {
+		select {
+		case <-time.After(time.Millisecond):
+		case <-node.Ended:
+			t.Fatalf("it does not serve:\n%s", node.Log())
+		case <-limit:
+			t.Fatalf("it does not serve within %v", patience)
 		}
-	}()
-	select {
-	case <-serves:
-	case all := <-said:
-		t.Fatalf("it does not serve:\n%s", all)
-	case <-time.After(patience):
-		t.Fatalf("it does not serve within %v", patience)
 	}
-	return cmd, said
+	return node
 }
 
 // A signal stops a node with exit code 0. A second node cannot use the same directory or address.
@@ -268,7 +264,7 @@ func TestServe(t *testing.T) {
 	t.Parallel()
 	path, addr := oneNode(t)
 	for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		cmd, said := serve(t, path)
+		node := serve(t, path)
 		out, errs, exit := run(t, "serve", "--config", path)
 		lines := strings.Split(strings.TrimSpace(errs), "\n")
 		if last := lines[len(lines)-1]; exit != 1 || out != "" || !strings.Contains(last, "data directory is in use: this node seems to run already") {
@@ -278,11 +274,9 @@ func TestServe(t *testing.T) {
 		if exit != 1 || !strings.Contains(errs, addr) || !strings.Contains(errs, "address already in use\nHint: a node may run there already; each") {
 			t.Errorf("another node at its address: exit code %d, %q", exit, errs)
 		}
-		if err := cmd.Process.Signal(sig); err != nil {
-			t.Fatal(err)
-		}
-		all := <-said
-		if err := cmd.Wait(); err != nil {
+		err := node.End(sig)
+		all := node.Log()
+		if err != nil {
 			t.Errorf("%v: %v\n%s", sig, err, all)
 		}
 		if !strings.Contains(all, "level=WARN") || !strings.Contains(all, "no keys are configured") {
@@ -296,24 +290,22 @@ func TestServe(t *testing.T) {
 func TestServeInJSON(t *testing.T) {
 	t.Parallel()
 	path, _ := oneNode(t)
-	cmd, said := serve(t, path, "-o", "json")
+	node := serve(t, path, "-o", "json")
 	for _, command := range []string{"status", "health"} {
 		await(t, command+" succeeds", func() bool {
 			out, _, exit := run(t, command, "--config", path)
 			return exit == 0 && out != ""
 		})
 	}
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(strings.TrimSpace(<-said), "\n")
+	err := node.End(syscall.SIGTERM)
+	lines := strings.Split(strings.TrimSpace(node.Log()), "\n")
 	for _, line := range lines {
 		var event struct{ Level, Msg, Node string }
 		if err := json.Unmarshal([]byte(line), &event); err != nil || event.Level == "" || event.Msg == "" || event.Node != "a" {
 			t.Errorf("%v: %s", err, line)
 		}
 	}
-	if err := cmd.Wait(); err != nil || len(lines) < 3 {
+	if err != nil || len(lines) < 3 {
 		t.Errorf("%v, %q", err, lines)
 	}
 }

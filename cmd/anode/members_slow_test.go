@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,13 +21,13 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // fleet is a cluster whose nodes come and go. Machine i has the base port 7000 + 100 i.
 type fleet struct {
 	*processes
-	running map[string]*exec.Cmd
-	logs    map[string]chan string
+	running map[string]*launch.Process
 	server  string // that commands and new nodes ask
 	starts  int
 }
@@ -48,24 +47,31 @@ func (f *fleet) start(name, zone string, machine int) {
 		file += fmt.Sprintf("join: %s\naddress: %s\n", f.server, f.address(machine))
 	}
 	f.write(name+".yaml", file)
-	f.running[name], f.logs[name] = serve(f.t, filepath.Join(f.dir, name+".yaml"))
+	f.running[name] = serve(f.t, filepath.Join(f.dir, name+".yaml"))
 }
 
 // end sends a signal to a node, unless it is 0, and waits until the node has ended.
 func (f *fleet) end(name string, sig syscall.Signal) error {
 	f.t.Helper()
-	cmd := f.running[name]
+	node := f.running[name]
 	delete(f.running, name)
-	_ = cmd.Process.Signal(sig) // it may have ended
+	_ = node.Signal(sig) // it may have ended
 	select {
-	case log := <-f.logs[name]:
+	case <-node.Ended:
 		if f.t.Failed() {
-			f.t.Logf("the log of %s:\n%s", name, log)
+			f.t.Logf("the log of %s:\n%s", name, node.Log())
 		}
 	case <-time.After(patience):
 		f.t.Fatalf("%s does not end", name)
 	}
-	return cmd.Wait()
+	return node.Wait()
+}
+
+// endAll stops the running nodes.
+func (f *fleet) endAll() {
+	for name := range f.running {
+		_ = f.end(name, syscall.SIGTERM)
+	}
 }
 
 func (f *fleet) try(line string) (out, errs string, exit int) {
@@ -197,12 +203,8 @@ func (b *bank) audit(t *testing.T) {
 // three retire. The bank knows only the address of the first node, and notices nothing.
 func TestSlowMachinesComeAndGo(t *testing.T) {
 	t.Parallel()
-	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
-	defer func() {
-		for name := range f.running {
-			_ = f.end(name, syscall.SIGTERM)
-		}
-	}()
+	f := newFleet(t)
+	defer f.endAll()
 	f.start("n1", "a", 1)
 	b := f.openBank()
 	for i, zone := range []string{"b", "c", "a", "b"} {

@@ -37,10 +37,8 @@ func fillNode(t *testing.T, more string, command ...string) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), command[0], append(command[1:], "serve", "--config", path)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
+	node := spawn(t, cmd, 0)
+	defer func() { _ = node.End(os.Kill) }()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	db, err := client.Open(ctx, client.Config{Servers: []string{host + ":7000"}})

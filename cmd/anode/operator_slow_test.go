@@ -26,6 +26,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -245,7 +246,7 @@ func (o *operator) cutPower(node string, meanwhile func()) {
 		succeeds(o.t, err, os.Remove(ring))
 	}
 	meanwhile()
-	o.running[node], o.logs[node] = serve(o.t, filepath.Join(o.dir, node+".yaml"))
+	o.running[node] = serve(o.t, filepath.Join(o.dir, node+".yaml"))
 }
 
 func (o *operator) join() {
@@ -281,7 +282,7 @@ func newOperator(t *testing.T) *operator {
 }
 
 func newFleet(t *testing.T) *fleet {
-	return &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
+	return &fleet{processes: newProcesses(t), running: map[string]*launch.Process{}}
 }
 
 func (o *operator) stop() {
@@ -290,9 +291,7 @@ func (o *operator) stop() {
 			s.kill(node)
 		}
 	}
-	for node := range o.running {
-		_ = o.end(node, syscall.SIGTERM)
-	}
+	o.endAll()
 }
 
 // After each step of an operator, times that a command has reported are restored.

@@ -140,9 +140,7 @@ func TestSlowPrometheusWatchesACluster(t *testing.T) {
 	}
 	p.await(`absent(ALERTS{alertname="AnodeNoLeader"})`)
 	for _, n := range nodes.nodes[:2] {
-		if err := n.Process.Signal(syscall.SIGKILL); err != nil {
-			t.Fatal(err)
-		}
+		succeeds(t, n.Signal(syscall.SIGKILL))
 	}
 	p.await(`ALERTS{alertname="AnodeNoLeader", shard="0"}`)
 	p.await(`ALERTS{alertname="AnodeFailure", cause="no_quorum"}`)

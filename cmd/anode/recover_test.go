@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -35,8 +35,7 @@ type processes struct {
 	t     *testing.T
 	host  string
 	dir   string
-	nodes [3]*exec.Cmd
-	said  [3]chan string
+	nodes [3]*launch.Process
 }
 
 func startProcesses(t *testing.T) *processes {
@@ -75,15 +74,13 @@ func (p *processes) reach() []string {
 func (p *processes) start() {
 	p.t.Helper()
 	for i := range p.nodes {
-		p.nodes[i], p.said[i] = serve(p.t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
+		p.nodes[i] = serve(p.t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
 	}
 }
 
 func (p *processes) signal(sig syscall.Signal) {
 	for _, n := range p.nodes {
-		if err := n.Process.Signal(sig); err != nil {
-			p.t.Fatal(err)
-		}
+		succeeds(p.t, n.Signal(sig))
 	}
 }
 
@@ -91,8 +88,8 @@ func (p *processes) signal(sig syscall.Signal) {
 func (p *processes) kill() (said [3]string) {
 	p.signal(syscall.SIGKILL)
 	for i, n := range p.nodes {
-		said[i] = <-p.said[i]
 		_ = n.Wait() // it was killed, that is its error
+		said[i] = n.Log()
 	}
 	return said
 }
@@ -252,7 +249,7 @@ func (p *processes) stopped() {
 	p.t.Helper()
 	for _, n := range p.nodes {
 		for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
-			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.Process.Pid))
+			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.Pid))
 			if err != nil {
 				p.t.Fatal(err)
 			}

@@ -83,7 +83,7 @@ func TestRedisServerOfANode(t *testing.T) {
 	t.Setenv("ANODE_REDIS", addr)
 	passCapability()
 	for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		node, said := serve(t, path, "--offload", "off")
+		node := serve(t, path, "--offload", "off")
 		pid := redisPID(t, addr, "AUTH "+password+"\nSET k v")
 		if status := statusOfProcess(pid); !strings.Contains(status, "CapAmb:\t0000000000000000") {
 			t.Errorf("the child has capabilities:\n%s", status)
@@ -95,11 +95,10 @@ func TestRedisServerOfANode(t *testing.T) {
 		if got := tellRedis(t, addr, "GET k\nAUTH "+password+"\nGET k"); !strings.HasPrefix(got, "-NOAUTH") || !strings.Contains(got, "$1\r\nv") {
 			t.Errorf("after the restart: %q", got)
 		}
-		if err := node.Process.Signal(sig); err != nil {
-			t.Fatal(err)
-		}
+		succeeds(t, node.Signal(sig))
 		select {
-		case log := <-said: // both processes have closed it
+		case <-node.Ended: // both processes have closed the log
+			log := node.Log()
 			if err := node.Wait(); sig == syscall.SIGTERM && err != nil || strings.Count(log, "the Redis server has ended") != 1 {
 				t.Errorf("%v\n%s", err, log)
 			}

@@ -70,9 +70,9 @@ func (p *processes) serveRedis() (db *client.Client, do func(command, reply stri
 func (p *processes) restartAfter(command string) {
 	p.t.Helper()
 	p.signal(syscall.SIGTERM)
-	for i, n := range p.nodes {
-		if said := <-p.said[i]; n.Wait() != nil {
-			p.t.Fatal(said)
+	for _, n := range p.nodes {
+		if n.Wait() != nil {
+			p.t.Fatal(n.Log())
 		}
 	}
 	sh := exec.Command("sh", "-c", command)

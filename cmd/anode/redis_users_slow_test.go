@@ -48,7 +48,7 @@ func TestSlowRedisWithUsersAndTLS(t *testing.T) {
 	for name, value := range map[string]string{"KEY_FILE": keyFile, "SERVERS": servers, "ENCRYPTION": "required", "REDIS": addr, "TLS_CERT": cert, "TLS_KEY": key} {
 		t.Setenv("ANODE_"+name, value)
 	}
-	node, said := serve(t, path, "--offload", "off")
+	node := serve(t, path, "--offload", "off")
 	await(t, "the user", func() bool {
 		_, _, exit := run(t, "user", "add", "ann", "--write", "w/", "--out", annFile)
 		return exit == 0
@@ -109,9 +109,8 @@ func TestSlowRedisWithUsersAndTLS(t *testing.T) {
 	if rest, err := io.ReadAll(replies); len(rest) > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("after the revocation: %q, %v", rest, err)
 	}
-	_ = node.Process.Signal(syscall.SIGTERM)
-	if log := <-said; !strings.Contains(log, "audit=denied user=ann") || strings.Contains(log, password(keys)) || strings.Contains(log, password(string(text))) {
+	_ = node.End(syscall.SIGTERM)
+	if log := node.Log(); !strings.Contains(log, "audit=denied user=ann") || strings.Contains(log, password(keys)) || strings.Contains(log, password(string(text))) {
 		t.Error(log)
 	}
-	_ = node.Wait()
 }

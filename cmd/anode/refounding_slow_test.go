@@ -20,16 +20,14 @@ func TestSlowABackupEndsWithItsFounding(t *testing.T) {
 	into := filepath.Join(t.TempDir(), "backup")
 	// begin starts the node and writes keys. The result stops it, and empties its data directory.
 	begin := func(keys ...string) (end func()) {
-		node, said := serve(t, config)
+		node := serve(t, config)
 		for _, key := range keys {
 			if _, errs, exit := run(t, "put", "--servers", addr, key, "v"); exit != 0 {
 				t.Fatal(errs)
 			}
 		}
 		return func() {
-			_ = node.Process.Signal(syscall.SIGTERM) // Wait fails if this has
-			<-said
-			if err := node.Wait(); err != nil {
+			if err := node.End(syscall.SIGTERM); err != nil {
 				t.Error(err)
 			}
 			if err := os.RemoveAll(filepath.Join(filepath.Dir(config), "data")); err != nil {

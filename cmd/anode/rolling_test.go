@@ -108,14 +108,10 @@ func TestHastyRestartsLoseNothing(t *testing.T) {
 	}
 	before := p.must("scan")
 	restart := func(i int) {
-		if err := p.nodes[i].Process.Signal(syscall.SIGTERM); err != nil {
-			t.Error(err)
+		if err := p.nodes[i].End(syscall.SIGTERM); err != nil {
+			t.Errorf("node %d ended with %v: %s", i, err, p.nodes[i].Log())
 		}
-		said := <-p.said[i]
-		if err := p.nodes[i].Wait(); err != nil {
-			t.Errorf("node %d ended with %v: %s", i, err, said)
-		}
-		p.nodes[i], p.said[i] = serve(t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
+		p.nodes[i] = serve(t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
 	}
 	for i := range p.nodes {
 		restart(i)
@@ -163,21 +159,18 @@ func stopAlone(t *testing.T, signals int) string {
 	p.start()
 	p.must("put", "k", "v")
 	for i := range 2 {
-		_ = p.nodes[i].Process.Kill()
-		_ = p.nodes[i].Wait()
+		_ = p.nodes[i].End(syscall.SIGKILL)
 	}
 	began := time.Now()
 	for range signals {
 		for range 2 { // like timeout(1)
-			if err := p.nodes[2].Process.Signal(syscall.SIGTERM); err != nil {
-				return err.Error()
-			}
+			_ = p.nodes[2].Signal(syscall.SIGTERM) // the previous signal may have ended it
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(300 * time.Millisecond)
 	}
-	said := <-p.said[2]
 	err := p.nodes[2].Wait()
+	said := p.nodes[2].Log()
 	switch {
 	case (err != nil) != (signals == 2) || time.Since(began) < 600*time.Millisecond:
 		return fmt.Sprintf("it ends after %v: %v", time.Since(began), err)
@@ -248,11 +241,7 @@ func TestSlowKeysAreChanged(t *testing.T) {
 func (p *processes) stop(i int) {
 	p.t.Helper()
 	p.healthy(i)
-	if err := p.nodes[i].Process.Signal(syscall.SIGTERM); err != nil {
-		p.t.Fatal(err)
-	}
-	<-p.said[i]
-	if err := p.nodes[i].Wait(); err != nil {
+	if err := p.nodes[i].End(syscall.SIGTERM); err != nil {
 		p.t.Errorf("node %d ended with %v", i, err)
 	}
 }
@@ -260,7 +249,7 @@ func (p *processes) stop(i int) {
 // again starts a node again, and waits until it is ready.
 func (p *processes) again(i int) {
 	p.t.Helper()
-	p.nodes[i], p.said[i] = serve(p.t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
+	p.nodes[i] = serve(p.t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
 	p.healthy(i)
 }
 

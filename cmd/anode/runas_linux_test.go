@@ -30,12 +30,7 @@ func TestRootIsGivenUp(t *testing.T) {
 			_ = os.Chmod(dir, 0o755) // the directories of a test are root's
 		}
 	}
-	cmd, said := serve(t, path)
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	<-said
-	_ = cmd.Wait()
+	_ = serve(t, path).End(syscall.SIGTERM)
 
 	defer func(was string) { binary = was }(binary)
 	binary = static
@@ -43,12 +38,12 @@ func TestRootIsGivenUp(t *testing.T) {
 	t.Setenv("ANODE_BPF_DIR", filepath.Join(mountBPF(t), "anode"))
 	redis := loopback() + ":7379"
 	t.Setenv("ANODE_REDIS", redis)
-	cmd, _ = serve(t, path)
+	node := serve(t, path)
 	if status := statusOfProcess(redisPID(t, redis, "PING")); !strings.Contains(status, "Uid:\t7000\t7000\t7000\t7000\n") ||
 		!strings.Contains(status, "CapPrm:\t0000000000000000\n") {
 		t.Errorf("the Redis server has privileges:\n%s", status)
 	}
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", cmd.Process.Pid))
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", node.Pid))
 	if err != nil || len(threads) < 2 {
 		t.Fatalf("%v, %v", threads, err)
 	}

@@ -20,7 +20,7 @@ func TestSlowSettingsThatAreLeftOutAreKept(t *testing.T) {
 	start := func(i int, lines string) {
 		file := fmt.Sprintf("node: n%d\nadmin: %s\ndata-dir: %s/%[1]d\noffload: off\n", i, p.admin(i), p.dir)
 		p.write("node.yaml", file+lines)
-		p.nodes[i], p.said[i] = serve(t, filepath.Join(p.dir, "node.yaml"))
+		p.nodes[i] = serve(t, filepath.Join(p.dir, "node.yaml"))
 	}
 	promises := func(i int) {
 		t.Helper()
@@ -42,11 +42,7 @@ func TestSlowSettingsThatAreLeftOutAreKept(t *testing.T) {
 	}
 	await(t, "the node writes the file again", func() bool { _, err := os.Stat(kept); return err == nil })
 	for i, lines := range []string{founder, joiner} {
-		if err := p.nodes[i].Process.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
-		<-p.said[i]
-		if err := p.nodes[i].Wait(); err != nil {
+		if err := p.nodes[i].End(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
 		start(i, lines)

@@ -5,8 +5,6 @@ package main_test
 import (
 	"fmt"
 	"net"
-	"os/exec"
-	"syscall"
 	"testing"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
@@ -16,12 +14,8 @@ import (
 // three shards. The bank notices nothing.
 func TestSlowShardsComeAndGo(t *testing.T) {
 	t.Parallel()
-	f := &fleet{processes: newProcesses(t), running: map[string]*exec.Cmd{}, logs: map[string]chan string{}}
-	defer func() {
-		for name := range f.running {
-			_ = f.end(name, syscall.SIGTERM)
-		}
-	}()
+	f := newFleet(t)
+	defer f.endAll()
 	f.start("n1", "a", 1)
 	b := f.openBank()
 	f.healthy(1, 1)

@@ -43,11 +43,7 @@ func TestASurvivorsCopyIsDumpedAndRecovered(t *testing.T) {
 	before := p.must("scan")
 	p.level()
 	for i := range 2 {
-		if err := p.nodes[i].Process.Signal(syscall.SIGKILL); err != nil {
-			t.Fatal(err)
-		}
-		<-p.said[i]
-		_ = p.nodes[i].Wait() // it was killed, that is its error
+		_ = p.nodes[i].End(syscall.SIGKILL) // it was killed, that is its error
 	}
 	file := filepath.Join(p.dir, "dump")
 	_, errs, exit := run(t, append([]string{"dump", file, "--timeout", "1s"}, p.reach()...)...)
@@ -65,7 +61,7 @@ func TestASurvivorsCopyIsDumpedAndRecovered(t *testing.T) {
 	}
 
 	for i := range 2 {
-		p.nodes[i], p.said[i] = serve(t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
+		p.nodes[i] = serve(t, filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)))
 	}
 	p.eventually("all are lost", func(r *admin.ReplicaStatus) bool { return r.Lost })
 

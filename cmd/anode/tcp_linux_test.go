@@ -148,11 +148,9 @@ func startPods(t *testing.T, host, keys, encryption string) {
 	}
 	for i := range 4 {
 		name := fmt.Sprint("db-", i)
-		node := exec.CommandContext(t.Context(), binary, "serve", "--config", path, "--node", name, "--data-dir", filepath.Join(dir, name), "--offload", "off")
-		node.Cancel, node.WaitDelay = func() error { return node.Process.Signal(os.Interrupt) }, patience
-		if err := node.Start(); err != nil {
-			t.Fatal(err)
-		}
+		cmd := exec.CommandContext(t.Context(), binary, "serve", "--config", path, "--node", name, "--data-dir", filepath.Join(dir, name), "--offload", "off")
+		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, patience
+		node := spawn(t, cmd, 0)
 		t.Cleanup(func() { _ = node.Wait() })
 	}
 }
