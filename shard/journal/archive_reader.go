@@ -35,6 +35,8 @@ type reader struct {
 	mu      sync.Mutex
 	want    request
 	askedAt time.Time
+	// movedAt is when it last read or held an entry.
+	movedAt time.Time
 	// bodies are the entries after want.after, up to last.
 	bodies [][]byte
 	bytes  int
@@ -45,7 +47,7 @@ type reader struct {
 }
 
 func startReader(j *Journal, from start, want request) *reader {
-	r := &reader{journal: j, asked: make(chan struct{}, 1), want: want, askedAt: time.Now(), last: from.op}
+	r := &reader{journal: j, asked: make(chan struct{}, 1), want: want, askedAt: time.Now(), movedAt: time.Now(), last: from.op}
 	go func() {
 		failedAt := r.run(from)
 		r.mu.Lock()
@@ -63,6 +65,11 @@ func (r *reader) take(want request, near wire.Op) (bodies [][]byte, failedAt uin
 	select {
 	case r.asked <- struct{}{}:
 	default:
+	}
+	if len(r.bodies) > 0 {
+		r.movedAt = time.Now()
+	} else if !r.ended && time.Since(r.movedAt) > patience { // the disk hangs, and a snapshot needs none
+		r.ended, r.failedAt = true, want.end+1
 	}
 	back := want.after < r.want.after
 	if r.ended = r.ended || near > r.last || back && time.Since(r.askedAt) > lateFor; r.ended || back {
@@ -86,7 +93,7 @@ func (r *reader) run(from start) uint64 {
 	j, t := r.journal, &tail{replay: &replay{state: r}}
 	t.begin(from.op, from.position)
 	files := &History{dir: j.cfg.Dir}
-	for movedAt := time.Now(); ; {
+	for {
 		want, _, ended := r.state()
 		if ended {
 			return 0
@@ -102,9 +109,7 @@ func (r *reader) run(from start) uint64 {
 		if t.next >= want.end && !t.detached {
 			_ = t.extend(nil, want.upTo) // no record may say yet that they are chosen
 		}
-		if done() || t.next > before {
-			movedAt = time.Now()
-		} else if t.next < synced || time.Since(movedAt) > patience {
+		if !done() && t.next <= before && t.next < synced {
 			err = errDamaged
 		}
 		if err != nil || t.detached {
@@ -139,7 +144,7 @@ func (h *History) readOn(t *tail, journal uint64, done func() bool) error {
 func (r *reader) Apply(op wire.Op, body []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.last = op; op > r.want.after && !r.ended {
+	if r.last, r.movedAt = op, time.Now(); op > r.want.after && !r.ended {
 		r.bodies, r.bytes = append(r.bodies, body), r.bytes+len(body)
 	}
 }

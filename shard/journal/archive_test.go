@@ -107,6 +107,19 @@ func TestTheArchiveWaitsForTheDisk(t *testing.T) {
 	}
 }
 
+func TestAnArchiveWhoseReadHangsGivesUp(t *testing.T) {
+	h := withViews(t, true)
+	stuck := &reader{movedAt: time.Now().Add(time.Hour)} // it has no goroutine
+	h.archive.readers[1] = stuck
+	if h.Archive().Entries(1, 0, h.chosen); h.Archive().Oldest(1<<30) != 0 {
+		t.Fatal("it gives up at once")
+	}
+	stuck.movedAt = time.Now().Add(-2 * patience)
+	if h.Archive().Entries(1, 0, h.chosen); h.Archive().Oldest(1<<30) < h.chosen {
+		t.Error("it still offers entries, so that the member gets no snapshot")
+	}
+}
+
 func TestTheArchiveBeginsAfterADamage(t *testing.T) {
 	for name, damage := range map[string]func(path string) error{
 		"removed": os.Remove,
