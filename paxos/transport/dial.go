@@ -98,6 +98,9 @@ func (s *streams) keepDialing(p *peer) {
 		if !again {
 			return
 		}
+		if !answers { // the node is down, and must be found soon after its return
+			failures = 0
+		}
 		await[struct{}](s.ctx, nil, s.redialPause(failures))
 	}
 }
