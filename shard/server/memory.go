@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
@@ -59,14 +62,16 @@ type machineShare struct {
 	limit int64
 }
 
-// divideMemory divides the memory of the node among its present replicas. Without a configured
-// limit, the nodes of a machine divide its memory first. One goroutine at a time calls it.
+// divideMemory divides the memory of the node among its replicas. Those that are still to come
+// count, because each keeps the ring with which it starts. Without a configured limit, the nodes of
+// a machine divide its memory first. One goroutine at a time calls it.
 func (n *Node) divideMemory() {
 	if nodes := n.nodesHere(); n.cfg.MemoryLimit == 0 && nodes != n.machine.nodes {
 		n.machine = machineShare{nodes, process.Limit(nodes)}
 	}
 	limit := cmp.Or(n.cfg.MemoryLimit, n.machine.limit)
-	if n.memory.Divide(limit, len(n.hosted.all())) && limit > 0 {
+	replicas := max(len(n.hosted.all()), plannedReplicas(&n.view().Directory, n.cfg.Name))
+	if n.memory.Divide(limit, replicas) && limit > 0 {
 		plan := n.memory.Plan()
 		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", plan.Data/1e6)
 		if limit < plan.Least() && n.cfg.Durability != Memory {
@@ -79,6 +84,16 @@ func (n *Node) divideMemory() {
 		offload.SetLogBytes(n.memory.Plan().Ring / ringPerBuffer)
 	}
 	n.memory.Outside.Store(n.outsideHeap())
+}
+
+// plannedReplicas returns how many replicas a node has when the plan is carried out.
+func plannedReplicas(d *directory.Directory, node string) (replicas int) {
+	for id := range wire.GroupID(max(len(d.Shards), len(d.Plan.Members))) {
+		if !d.Slots.Removed(id) && slices.Contains(d.Wanted(id), node) {
+			replicas++
+		}
+	}
+	return replicas
 }
 
 // outsideHeap returns how much memory the kernel may hold for the replicas. Each keeps the sizes

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -81,6 +82,22 @@ func TestAddedShardsOutliveRestartsAndDisks(t *testing.T) {
 	})
 	if strings.Contains(e.log.text(), "configuration:") {
 		t.Error("a node warns of the configuration with which it was founded")
+	}
+}
+
+func TestAddedShardsGetRingsThatFitTogether(t *testing.T) {
+	t.Parallel()
+	const limit, shards = 256 << 20, 8
+	e := newElastic(t, 1, 1, server.Async)
+	e.adapt = func(cfg *server.Config) { cfg.MemoryLimit = limit }
+	e.run("n0")
+	e.planShards(shards)
+	e.takesPart("n0", shards)
+	for id := 1; id < shards; id++ {
+		ring, err := os.Stat(filepath.Join(server.RingDir, fmt.Sprintf("anode-%x-n0-%d", uint64(e.nodes["n0"].Founding()), id)))
+		if e.must(err); ring.Size() > limit/4/shards {
+			t.Errorf("the ring of shard %d has %d bytes", id, ring.Size())
+		}
 	}
 }
 
