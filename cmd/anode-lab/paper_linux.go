@@ -42,7 +42,7 @@ replicas with offloads and without, the gain of each offload alone, the CPU time
 the machine and of the leader alone, and transactions on 4 shards. Each log entry has one command,
 and nothing is written to a disk, as in the paper.
 
-With --defaults, measure only the load and latency of a cluster with the default settings: 4 shards
+With --defaults, measure only the load and latency of a cluster with default settings, but 4 shards
 of 3 replicas, with batches and encryption, and with its data in DIR, which should be on a disk.
 
 The command creates DIR (the default is "paper") with index.html, which needs no other file, with an
@@ -54,7 +54,10 @@ the source tree.`,
 		Example: "  anode-lab paper\n  anode-lab paper --runs 1 --for 200ms /tmp/paper     # a quick look: half a minute",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p.dir = append(args, "paper")[0]
+			p.dir = "paper"
+			if len(args) > 0 {
+				p.dir = args[0]
+			}
 			if err := p.check(); err != nil {
 				return err
 			}
