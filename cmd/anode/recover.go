@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"time"
@@ -94,7 +93,7 @@ func recoverCommand() *cobra.Command {
 				return printLosses(lost, outputOf(cmd))
 			}
 			refused := node.AcceptLoss(ctx, lost)
-			printAccepted(progressWriter(), lost)
+			printAccepted(lost)
 			if wait > 0 {
 				ctx, cancel := context.WithTimeout(ctx, wait)
 				defer cancel()
@@ -142,10 +141,10 @@ func printLosses(lost []adminclient.LostShard, output string) error {
 }
 
 // printAccepted prints the accepted losses while the command waits for the shards.
-func printAccepted(w io.Writer, lost []adminclient.LostShard) {
+func printAccepted(lost []adminclient.LostShard) {
 	for i := range lost {
 		if lost[i].Accepted {
-			fmt.Fprintln(w, lossLine(&lost[i]))
+			fmt.Fprintln(os.Stderr, lossLine(&lost[i]))
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -339,5 +341,24 @@ func (p *processes) isEmpty(db *client.Client) {
 	}
 	if err := db.Delete(within(p.t, patience), key); err != nil {
 		p.t.Error(err)
+	}
+}
+
+// Without a terminal, too, the command says once what it has accepted.
+func TestRecoverTellsScripts(t *testing.T) {
+	t.Parallel()
+	for want, loss := range map[string]admin.Loss{
+		"no longer waits for the disks of n1":        {Unentered: "n1"},
+		"writes after 2026-01-02T00:00:00Z are lost": {From: "n2", Until: new(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC))},
+	} {
+		answers := map[string]any{"/losses": admin.Losses{Losses: []admin.Loss{loss}}, "/recover": loss}
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_ = json.NewEncoder(w).Encode(answers[r.URL.Path])
+		}))
+		t.Cleanup(node.Close)
+		out, errs, exit := run(t, "recover", "--accept-data-loss", "--wait", "0s", "--admin", node.URL)
+		if exit != 0 || strings.Count(out+errs, want) != 1 {
+			t.Errorf("exit code %d, %q, %q\nwant %s", exit, out, errs, want)
+		}
 	}
 }
