@@ -79,7 +79,10 @@ func (m *Machine) capabilities() Finding {
 // service warns if root runs the checks on a machine that has the systemd unit, because the service
 // has fewer rights than root.
 func (m *Machine) service(t Target) []Finding {
-	const unit = "etc/systemd/system/anode.service"
+	unit := "etc/systemd/system/anode.service"
+	if _, err := fs.Stat(m.Root, unit); err != nil {
+		unit = "usr/lib/systemd/system/anode.service" // the package installs it there
+	}
 	if _, err := fs.Stat(m.Root, unit); err != nil || t.Service || m.field("proc/thread-self/status", "Uid:") != "0" {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // The doctor runs with the rights and the configuration of the service.
@@ -34,6 +35,19 @@ func TestExamineUnitKeepsTheRightsOfTheService(t *testing.T) {
 	} {
 		if got := strings.Join(doctorCommand(command), " "); got != want {
 			t.Errorf("%s: %q, and not %q", command, got, want)
+		}
+	}
+}
+
+func TestRootIsWarnedWhereverTheUnitIs(t *testing.T) {
+	for _, dir := range []string{"etc", "usr/lib"} {
+		unit := dir + "/systemd/system/anode.service"
+		m := Machine{Root: fstest.MapFS{unit: {}, "proc/thread-self/status": {Data: []byte("Uid:\t0\t0\t0\t0\n")}}}
+		if got := m.service(Target{}); len(got) != 1 || got[0].Found != "/"+unit {
+			t.Errorf("%s: %+v", unit, got)
+		}
+		if got := m.service(Target{Service: true}); got != nil {
+			t.Errorf("%s, with the rights of the service: %+v", unit, got)
 		}
 	}
 }
