@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -246,4 +247,39 @@ func TestBackupRefuses(t *testing.T) {
 	}
 	serve(t, path)
 	refuse("has the backup of another cluster", "backup", "--config", path, into)
+}
+
+// Ctrl-C before the first write leaves nothing in $TMPDIR.
+func TestInterruptedReplayLeavesNoFiles(t *testing.T) {
+	t.Parallel()
+	path, addr := oneNode(t)
+	serve(t, path)
+	into, tmp := t.TempDir(), t.TempDir()
+	if _, errs, exit := run(t, "backup", "--config", path, into); exit != 0 {
+		t.Fatal(errs)
+	}
+	// A full pipe stops the restore at its first message.
+	r, w, err := os.Pipe()
+	succeeds(t, err)
+	defer r.Close()
+	fd := int(w.Fd())
+	for err = syscall.SetNonblock(fd, true); err == nil; {
+		_, err = syscall.Write(fd, []byte{' '})
+	}
+	cmd := exec.CommandContext(t.Context(), binary, "restore", into, "--servers", addr, "--resume")
+	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+tmp), w
+	succeeds(t, syscall.SetNonblock(fd, false), cmd.Start(), w.Close())
+	files := func() int {
+		all, err := os.ReadDir(tmp)
+		succeeds(t, err)
+		return len(all)
+	}
+	await(t, "a temporary file", func() bool { return files() > 0 })
+	succeeds(t, cmd.Process.Signal(os.Interrupt))
+	await(t, "no temporary file", func() bool { return files() == 0 })
+	errs, err := io.ReadAll(r)
+	succeeds(t, err)
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(errs), "nothing was written") {
+		t.Errorf("%v: %s", err, strings.TrimSpace(string(errs)))
+	}
 }

@@ -177,15 +177,28 @@ func (r *restoreRun) backup(dir string) error {
 			return err
 		}
 	}
+	ctx, stop := untilSignal(r.cmd)
+	defer stop()
+	r.cmd.SetContext(ctx) // so that no signal is lost between the steps
 	f, err := os.CreateTemp("", "anode-restore-*.dump")
 	if err != nil {
 		return err
 	}
+	// A replay cannot be canceled, so a signal ends the process.
+	keep := context.AfterFunc(ctx, func() {
+		err := errors.New("the restore was interrupted; nothing was written")
+		fmt.Fprintln(os.Stderr, message(errors.Join(err, os.Remove(f.Name()))))
+		os.Exit(exitFailure)
+	})
+	defer keep()
 	s, err := r.replay(from, at, f)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
 	fmt.Fprintf(os.Stderr, "restoring %d keys as of %s\n", s.Pairs, time.Unix(0, s.Time).UTC().Format(time.RFC3339Nano))
+	if !keep() {
+		select {} // the process is about to exit
+	}
 	file, err := dump.Open(f.Name())
 	if err != nil {
 		return err

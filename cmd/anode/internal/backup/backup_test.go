@@ -180,3 +180,32 @@ func TestBackupsOfANewerVersion(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// emptyTempDir is a writer that fails if $TMPDIR has files.
+type emptyTempDir struct{}
+
+func (emptyTempDir) Write(p []byte) (int, error) {
+	left, err := os.ReadDir(os.TempDir())
+	if len(left) > 0 {
+		return 0, fmt.Errorf("a kill would leave %v", left)
+	}
+	return len(p), err
+}
+
+func TestPartsHaveNoNames(t *testing.T) {
+	w, into := newWorld(t, 1, 3), t.TempDir()
+	for range 100 {
+		w.step()
+	}
+	w.settle()
+	w.sync()
+	w.backUp(into)
+	a, err := Open(into)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TMPDIR", t.TempDir())
+	if _, err := a.Dump(time.Time{}, emptyTempDir{}, io.Discard); err != nil {
+		t.Error(err)
+	}
+}

@@ -24,12 +24,18 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 	if err != nil {
 		return s, err
 	}
-	dir, err := os.MkdirTemp("", "anode-restore-*.parts")
-	if err != nil {
-		return s, err
+	var parts partFiles
+	for range a.replicas {
+		f, err := os.CreateTemp("", "anode-restore-*.part")
+		if err != nil {
+			return s, err
+		}
+		defer f.Close()
+		if err := os.Remove(f.Name()); err != nil {
+			return s, err
+		}
+		parts.byShard = append(parts.byShard, f)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	parts := partFiles{dir: dir}
 	if out == nil {
 		parts.blank = make([]byte, txn.MaxValueBytes)
 	}

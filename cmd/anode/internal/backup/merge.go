@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"container/heap"
-	"os"
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/topology"
 )
 
 // merge adds the parts to a dump. The late writes replace what the parts have.
@@ -30,12 +28,7 @@ func (c *cut) merge(files partFiles, w *dump.Writer) error {
 		if len(share) == 0 {
 			continue
 		}
-		f, err := os.Open(files.path(topology.ID(i)))
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		all = append(all, &source{rank: len(all), next: files.read(f, share)})
+		all = append(all, &source{rank: len(all), next: files.read(files.byShard[i], share)})
 	}
 	return all.merge(w)
 }

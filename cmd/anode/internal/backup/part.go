@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
@@ -28,22 +28,19 @@ const (
 
 var le = binary.LittleEndian
 
-// partFiles is the directory of these files.
+// partFiles holds these files open. They have no names, so that no kill leaves them behind.
 type partFiles struct {
-	dir string
+	byShard []*os.File
 	// blank is nil unless the pairs are only counted. Then the files have the length of each value
 	// in its place, and it is read as so many bytes of blank.
 	blank []byte
 }
 
-func (p partFiles) path(id topology.ID) string { return filepath.Join(p.dir, fmt.Sprint(uint32(id))) }
-
 func (p partFiles) write(id topology.ID, state *participant.Reader, at, shift txn.Timestamp) (err error) {
-	f, err := os.OpenFile(p.path(id), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := p.byShard[id].Truncate(0); err != nil { // a shard can be replayed again
 		return err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
+	f := io.NewOffsetWriter(p.byShard[id], 0)
 	var b []byte
 	for key, v := range state.Store().Walk(nil, nil, at, false) {
 		if v.Deleted || dump.Omits(key) {
@@ -76,7 +73,7 @@ func appendPair(b, key, value []byte, expires txn.Timestamp) []byte {
 
 // read returns the next function of a [source] with the keys of some slots.
 func (p partFiles) read(f *os.File, share slots.Set) func() (txn.Write, error) {
-	in := bufio.NewReaderSize(f, partBuffer)
+	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, math.MaxInt64), partBuffer)
 	var b []byte
 	return func() (w txn.Write, err error) {
 		for {
