@@ -38,11 +38,16 @@ func (s *shell) interact() error {
 	}
 	for {
 		line, err := s.readLine(t)
-		if err == nil {
+		switch {
+		case err == nil, errors.Is(err, term.ErrPasteIndicator):
 			err = s.run(line)
+		case errors.Is(err, io.EOF):
+			err = errExit
+		default:
+			return errors.Join(err, s.unfinished())
 		}
 		switch {
-		case errors.Is(err, io.EOF), errors.Is(err, errExit):
+		case errors.Is(err, errExit):
 			if s.tx != nil {
 				fmt.Println("The open transaction is rolled back.")
 			}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -25,6 +27,11 @@ type terminal struct {
 
 func (s *session) onTerminal(args ...string) *terminal {
 	s.t.Helper()
+	return s.onTerminalWith(os.O_RDWR, args...)
+}
+
+func (s *session) onTerminalWith(access int, args ...string) *terminal {
+	s.t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		s.t.Skip("this system has no terminals:", err)
@@ -44,14 +51,14 @@ func (s *session) onTerminal(args ...string) *terminal {
 	if err := unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}); err != nil {
 		s.t.Fatal(err)
 	}
-	tty, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	tty, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), access|syscall.O_NOCTTY, 0)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer tty.Close()
 	cmd := exec.CommandContext(s.t.Context(), binary, args...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(s.env, "TERM=xterm", "NO_COLOR="), tty, tty, tty
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: access == os.O_RDWR}
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
@@ -200,4 +207,32 @@ func TestStatusOnATerminal(t *testing.T) {
 	status := s.onTerminal("status")
 	status.shows("ok: ")
 	status.ends()
+}
+
+func TestShellEndsIfItCannotRead(t *testing.T) {
+	t.Parallel()
+	shell := newSession(t).onTerminalWith(os.O_WRONLY, "shell")
+	shell.shows(syscall.EBADF.Error())
+	for more := range shell.output {
+		if shell.seen += more; strings.Contains(shell.seen, "anode") {
+			t.Fatalf("it goes on: %.200q", shell.seen)
+		}
+	}
+	if err := shell.cmd.Wait(); shell.cmd.ProcessState.ExitCode() != 1 {
+		t.Errorf("%v, want exit code 1", err)
+	}
+}
+
+// Only the end of its own input ends the shell. A marked paste is no error.
+func TestShellOutlivesTheEOFOfACommand(t *testing.T) {
+	t.Parallel()
+	hangsUp := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer hangsUp.Close()
+	shell := newSession(t).onTerminal("shell")
+	shell.shows("anode> ")
+	shell.types("status --admin " + hangsUp.URL + "\r")
+	shell.shows("EOF")
+	shell.shows("anode> ")
+	shell.types("\x1b[200~exit\r\x1b[201~")
+	shell.ends()
 }
