@@ -15,6 +15,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/internal/access/rights"
 )
@@ -192,7 +193,7 @@ func printSummary(w io.Writer, output, result string, s *dump.Summary, has backu
 		return json.NewEncoder(w).Encode(&d)
 	}
 	_, err := fmt.Fprintf(w, "%s: %d keys (%s) of cluster %d with %d shards, at %s\n", result,
-		d.Pairs, formatBytes(int64(d.KeyBytes+d.ValueBytes)), d.Cluster, d.Shards, d.Time.Format(time.RFC3339Nano))
+		d.Pairs, overview.Bytes(int64(d.KeyBytes+d.ValueBytes)), d.Cluster, d.Shards, d.Time.Format(time.RFC3339Nano))
 	if has.Times != nil {
 		fmt.Fprintln(w, "the backup has", has.Times)
 	}

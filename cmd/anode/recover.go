@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -161,7 +162,7 @@ func lossLine(l *adminclient.LostShard) string {
 		return fmt.Sprintf("shard %d has lost all data: no node holds a copy; it goes on empty", uint32(l.Shard))
 	}
 	return fmt.Sprintf("shard %d has lost data: it goes on from the copy of node %s, with %d keys (%s); writes after %s are lost",
-		uint32(l.Shard), l.From, l.Keys, formatBytes(l.Bytes), l.Until.Format(time.RFC3339Nano))
+		uint32(l.Shard), l.From, l.Keys, overview.Bytes(l.Bytes), l.Until.Format(time.RFC3339Nano))
 }
 
 // printRecovered prints what became of the accepted losses.

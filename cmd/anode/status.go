@@ -235,7 +235,7 @@ func printTable(out io.Writer, nodes []admin.NodeStatus) {
 			continue
 		}
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%s\t%d\t%s\t%d\t%d\n", uint32(r.Shard), r.node, r.state(), r.role(), r.Generation, r.FeatureLevel, r.View,
-			r.Log.Applied, r.Log.Last-r.Log.Applied, formatBytes(int64(r.Log.Bytes)), r.Store.Keys, formatBytes(r.Store.Live),
+			r.Log.Applied, r.Log.Last-r.Log.Applied, overview.Bytes(int64(r.Log.Bytes)), r.Store.Keys, overview.Bytes(r.Store.Live),
 			r.Transactions.Sessions, r.Transactions.Recovering)
 	}
 	_ = table.Flush() // out is a buffer
@@ -394,9 +394,6 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 	}
 }
 
-// formatBytes formats a size with two or three digits.
-func formatBytes(n int64) string { return overview.Bytes(n) }
-
 // printChanges prints the changes of members and moves of slots in which a node takes part.
 func printChanges(out io.Writer, n *admin.NodeStatus) {
 	for _, line := range changeLines(n) {
@@ -423,7 +420,7 @@ func changeLines(n *admin.NodeStatus) []string {
 	for _, l := range n.Learners {
 		what := "this node has copied it"
 		if !l.Ready {
-			what = "this node copies it, and has " + formatBytes(l.Copied)
+			what = "this node copies it, and has " + overview.Bytes(l.Copied)
 		}
 		lines = append(lines, fmt.Sprintf("shard %d: %s", uint32(l.Shard), what))
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -16,7 +17,7 @@ func TestFormatBytes(t *testing.T) {
 		0: "0 B", 999: "999 B", 1000: "1.0 kB", 1049: "1.0 kB", 9949: "9.9 kB", 9951: "10 kB", 999_499: "999 kB",
 		999_500: "1.0 MB", 24 << 20: "25 MB", 3_700_000_000: "3.7 GB", 1<<63 - 1: "9.2 EB",
 	} {
-		if got := formatBytes(n); got != want {
+		if got := overview.Bytes(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}
