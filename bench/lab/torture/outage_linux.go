@@ -174,6 +174,10 @@ func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask
 		o.awaitWrites(ctx)
 		o.nemesis.aim.awaitPlan(ctx, longOutage)
 	}
+	if o.failed() { // a cut would destroy the state that shows why
+		p.kill()
+		return nil
+	}
 	wait.Sleep(ctx, outage.After)
 	o.nemesis.outage.Lock()
 	defer o.nemesis.outage.Unlock()

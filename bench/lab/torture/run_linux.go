@@ -356,6 +356,10 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 	} else if err == nil && !r.failed() {
 		r.fail(e.Error())
 	}
+	if r.failed() { // the first symptom is often that of a shard which waits for another
+		r.say("the cluster at the end:\n%s", r.overview(patient))
+		err = errors.Join(err, os.WriteFile(filepath.Join(r.dir, "status.json"), encode(look(patient, r.lab)), 0o600))
+	}
 	r.report.Faults, r.report.Skipped = r.nemesis.counts(), r.nemesis.skipped
 	if r.operator != nil {
 		r.report.Repeated, r.report.Aimed = r.operator.repeated, int(r.nemesis.aim.hits.Load())
