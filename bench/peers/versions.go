@@ -159,15 +159,8 @@ func (v *versions) bench(ctx context.Context, c *launch.Cluster, workload string
 	cmd := exec.CommandContext(ctx, c.Program, "bench", "--servers", strings.Join(c.Servers(), ","), "--timeout", opTimeout.String(),
 		"--workload", workload, "--clients", strconv.Itoa(clients), "--keys", strconv.Itoa(v.keys), "--distribution", v.distribution,
 		"--for", length.String(), "--warmup", v.warm.String(), "--no-load="+strconv.FormatBool(loaded), "-o", "json")
-	out, err := cmd.Output()
-	if exit := new(exec.ExitError); errors.As(err, &exit) {
-		return r, fmt.Errorf("anode bench: %w: %s", err, exit.Stderr)
-	}
-	if err != nil {
+	if r, err = rounds.Bench(cmd); err != nil {
 		return r, err
-	}
-	if err := json.Unmarshal(out, &r); err != nil {
-		return r, fmt.Errorf("read the report of anode bench: %w", err)
 	}
 	if r.Errors+r.Aborted > 0 {
 		return r, fmt.Errorf("%s with %d clients: %d operations failed", workload, clients, r.Errors+r.Aborted)

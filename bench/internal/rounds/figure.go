@@ -1,10 +1,28 @@
 package rounds
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os/exec"
 	"slices"
 
 	"github.com/anodekv/anode/bench/runner"
 )
+
+// Bench runs a command "anode bench -o json", and returns its report.
+func Bench(cmd *exec.Cmd) (r runner.Report, err error) {
+	var said bytes.Buffer
+	cmd.Stderr = &said
+	out, err := cmd.Output()
+	if err != nil {
+		return r, fmt.Errorf("anode bench: %w: %s", err, bytes.TrimSpace(said.Bytes()))
+	}
+	if err := json.Unmarshal(out, &r); err != nil {
+		return r, fmt.Errorf("read the report of anode bench: %w", err)
+	}
+	return r, nil
+}
 
 // Figure is one number of a report.
 type Figure func(*runner.Report) float64

@@ -1,9 +1,7 @@
 package netns
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -131,13 +129,6 @@ func (l *Lab) bench(ctx context.Context, c EncryptionCase, length time.Duration,
 	if l.state.Config.Encryption != wire.EncryptionOff {
 		args = append(args, "--key-file", l.CredentialFile(benchUser))
 	}
-	var said bytes.Buffer
-	cmd := l.Command(ctx, l.Program(), args...)
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("anode bench: %w: %s", err, bytes.TrimSpace(said.Bytes()))
-	}
-	report := &runner.Report{}
-	return report, json.Unmarshal(out, report)
+	report, err := rounds.Bench(l.Command(ctx, l.Program(), args...))
+	return &report, err
 }

@@ -1,10 +1,8 @@
 package scale
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -174,14 +172,11 @@ func (p *Plan) run(ctx context.Context, l *netns.Lab, row *Row) error {
 func (p *Plan) bench(ctx context.Context, l *netns.Lab, flags string) (c client, err error) {
 	args := fmt.Sprintf("bench -o json --warmup=0s --timeout=30s --keys=%d %s", p.Keys*len(l.Nodes())/replicas, flags)
 	cmd := l.Command(ctx, l.Program(), strings.Fields(args)...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		return c, fmt.Errorf("anode %s: %w: %s", args, err, bytes.TrimSpace(said.Bytes()))
+	if c.Report, err = rounds.Bench(cmd); err != nil {
+		return c, err
 	}
 	c.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	return c, json.Unmarshal(out, &c.Report)
+	return c, nil
 }
 
 // remove removes a cluster. Its nodes would take long to stop with their quotas.
