@@ -7,7 +7,6 @@ import (
 	"math"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cilium/ebpf"
@@ -58,9 +57,6 @@ type Faults struct {
 	objects faultObjects
 	room    *room
 	closers []io.Closer
-
-	mu    sync.Mutex
-	waits []span // by their numbers in the rules
 }
 
 // span is a range of time.
@@ -228,23 +224,7 @@ func (f *Faults) rule(fault Fault) (*faultRule, error) {
 	if fault.Min < 0 || fault.Max < fault.Min || fault.Max > maxWait {
 		return nil, fmt.Errorf("%w: a delay from %v to %v: choose up to %v", ErrConfig, fault.Min, fault.Max, maxWait)
 	}
-	n, err := f.wait(span{fault.Min, fault.Max})
+	n, err := f.room.wait(span{fault.Min, fault.Max})
 	r.Wait = n
 	return r, err
-}
-
-// wait returns the number of a range of time.
-func (f *Faults) wait(s span) (uint32, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	i := slices.Index(f.waits, s)
-	if i < 0 {
-		if len(f.waits) == int(faultLimitLIMIT_WAITS) {
-			return 0, fmt.Errorf("%w: more than %d different ranges of delay", ErrConfig, faultLimitLIMIT_WAITS)
-		}
-		i = len(f.waits)
-		f.waits = append(f.waits, s)
-		f.room.setWaits(slices.Clone(f.waits))
-	}
-	return uint32(i), nil
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,7 +40,7 @@ type room struct {
 
 	mu    sync.Mutex
 	rand  *rand.Rand
-	waits []span
+	waits []span // by their numbers in the rules
 }
 
 // openRoom creates the interface in the namespace of this thread. It disappears when its file is
@@ -93,10 +94,19 @@ func (r *room) close() error {
 	return err
 }
 
-func (r *room) setWaits(waits []span) {
+// wait returns the number of a range of time.
+func (r *room) wait(s span) (uint32, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.waits = waits
+	i := slices.Index(r.waits, s)
+	if i < 0 {
+		if len(r.waits) == int(faultLimitLIMIT_WAITS) {
+			return 0, fmt.Errorf("%w: more than %d different ranges of delay", ErrConfig, faultLimitLIMIT_WAITS)
+		}
+		i = len(r.waits)
+		r.waits = append(r.waits, s)
+	}
+	return uint32(i), nil
 }
 
 // read receives packets until the file is closed.
