@@ -14,6 +14,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // CoreUse is what the leader's core has done for one operation. A count that the machine does not
@@ -101,10 +103,7 @@ func pin(pid int, cores *unix.CPUSet) error {
 // steer lets one core handle all packets that a device receives.
 func steer(ctx context.Context, space, device string, core int) error {
 	script := fmt.Sprintf("echo %x | tee /sys/class/net/%s/queues/rx-*/rps_cpus", 1<<core, device)
-	if out, err := exec.CommandContext(ctx, "ip", "netns", "exec", space, "sh", "-c", script).CombinedOutput(); err != nil {
-		return fmt.Errorf("steer the packets of %s: %w: %s", device, err, out)
-	}
-	return nil
+	return launch.Run("steer the packets of "+device, exec.CommandContext(ctx, "ip", "netns", "exec", space, "sh", "-c", script))
 }
 
 // openCounter begins to count an event on core 0. It returns nil if the machine cannot.

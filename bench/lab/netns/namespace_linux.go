@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 const (
@@ -49,10 +50,7 @@ func batch(ctx context.Context, program, in, commands string) error {
 	cmd.Stdin = strings.NewReader(commands)
 	// Only the context ends it. An interrupt of the caller's process group must not end a clean-up.
 	cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s in %q: %w: %s", program, in, err, bytes.TrimSpace(out))
-	}
-	return nil
+	return launch.Run(fmt.Sprintf("%s in %q", program, in), cmd)
 }
 
 // wire creates the namespaces, the hub and the links. Both ends of each link are created in
@@ -100,10 +98,7 @@ func noFirewall(ctx context.Context, hub string) error {
 		return nil // the module is not loaded
 	}
 	const off = `for f in /proc/sys/net/bridge/bridge-nf-call-*; do echo 0 > $f; done`
-	if out, err := exec.CommandContext(ctx, "ip", "netns", "exec", hub, "sh", "-c", off).CombinedOutput(); err != nil {
-		return fmt.Errorf("keep the bridge's packets from the firewall: %w: %s", err, out)
-	}
-	return nil
+	return launch.Run("keep the bridge's packets from the firewall", exec.CommandContext(ctx, "ip", "netns", "exec", hub, "sh", "-c", off))
 }
 
 // namespaces lists the existing namespaces of a lab.

@@ -1,6 +1,7 @@
 package netns
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,12 +45,7 @@ func Networks() []Network {
 }
 
 // String returns the name of the network.
-func (n Network) String() string {
-	if n == "" {
-		return string(Plain)
-	}
-	return string(n)
-}
+func (n Network) String() string { return string(cmp.Or(n, Plain)) }
 
 // Set parses a name. With String and Type it makes a Network the value of a flag.
 func (n *Network) Set(name string) error {

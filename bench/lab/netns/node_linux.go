@@ -1,6 +1,7 @@
 package netns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,10 +30,7 @@ func (l *Lab) LogFile(i int) string { return l.logFile(l.state.Nodes[i].Name) }
 func (l *Lab) DataDir(i int) string { return l.dataDir(l.state.Nodes[i].Name) }
 
 func (l *Lab) dataDir(node string) string {
-	if l.state.Config.DataDir != "" {
-		return filepath.Join(l.state.Config.DataDir, node)
-	}
-	return filepath.Join(l.Dir(), node)
+	return filepath.Join(cmp.Or(l.state.Config.DataDir, l.Dir()), node)
 }
 
 // copyProgram copies the binary for restarts.

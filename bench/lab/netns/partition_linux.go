@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -140,10 +140,7 @@ func nft(ctx context.Context, space, rules string) error {
 	}
 	cmd := exec.CommandContext(ctx, "ip", "netns", "exec", space, "nft", "-f", "-")
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(rules, "TABLE", "anode_lab"))
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("nft in %s: %w: %s", space, err, bytes.TrimSpace(out))
-	}
-	return nil
+	return launch.Run("nft in "+space, cmd)
 }
 
 func (l *Lab) hub() string { return l.state.Config.space(hubNamespace) }

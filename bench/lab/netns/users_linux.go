@@ -1,12 +1,12 @@
 package netns
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"path/filepath"
 
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // CredentialFile is the path of the credential that [Lab.AddUser] has made for a user.
@@ -22,12 +22,9 @@ func (l *Lab) AddUser(ctx context.Context, user string, prefixes ...string) erro
 		args = append(args, "--write", p)
 	}
 	for {
-		out, err := l.Command(ctx, l.Program(), args...).CombinedOutput()
-		if err == nil {
-			return nil
-		}
-		if !wait.Sleep(ctx, settleTime/50) {
-			return fmt.Errorf("anode %v: %w: %s", args, err, bytes.TrimSpace(out))
+		err := launch.Run(fmt.Sprint("anode ", args), l.Command(ctx, l.Program(), args...))
+		if err == nil || !wait.Sleep(ctx, settleTime/50) {
+			return err
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -185,10 +184,6 @@ func (a *anodeSystem) copyUnderLoad(ctx context.Context) error {
 
 // reshard goes to two shards. The command returns when the slots have moved.
 func (a *anodeSystem) reshard(ctx context.Context) error {
-	out, err := exec.CommandContext(ctx, a.plan.Anode, "rebalance", "--shards", "2", "--yes",
-		"--servers", a.cluster.Servers()[0], "--key-file", a.cluster.KeyFile()).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("anode rebalance: %w: %s", err, out)
-	}
-	return nil
+	return launch.Run("anode rebalance", exec.CommandContext(ctx, a.plan.Anode, "rebalance", "--shards", "2", "--yes",
+		"--servers", a.cluster.Servers()[0], "--key-file", a.cluster.KeyFile()))
 }

@@ -81,6 +81,14 @@ func Start(cmd *exec.Cmd, logBytes int) (*Process, error) {
 	return p, p.start(logBytes, p.reap)
 }
 
+// Run runs a command to its end. An error begins with what, and has the command's output.
+func Run(what string, cmd *exec.Cmd) error {
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", what, err, bytes.TrimSpace(out))
+	}
+	return nil
+}
+
 // start starts the process, and then a goroutine that must call reap.
 func (p *Process) start(logBytes int, watch func()) error {
 	if logBytes > 0 {
