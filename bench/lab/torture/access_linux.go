@@ -2,6 +2,7 @@ package torture
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ func (r *run) prepareAccess(ctx context.Context) (err error) {
 // admitGuests starts the process that grants and revokes rights during a round, and returns the
 // function that stops it.
 func (r *run) admitGuests(ctx context.Context) (stop func() error, err error) {
-	p, err := launch(ctx, r.lab, r.Self, task{Access: &accessTask{Cluster: r.admin, Program: r.lab.Program(), Dir: r.dir, Round: len(r.rounds),
+	p, err := r.launch(ctx, task{Access: &accessTask{Cluster: r.admin, Program: r.lab.Program(), Dir: r.dir, Round: len(r.rounds),
 		Patience: r.Plan.patience(restTime)}})
 	return func() error {
 		var done Accessed
@@ -188,19 +189,13 @@ func putAll(ctx context.Context, db *client.Client, value string, keys ...string
 
 // findForbidden fails if a write has taken effect that must be denied.
 func (t *accessTask) findForbidden(ctx context.Context) error {
-	snapshot, err := t.admin.Snapshot(ctx)
-	if err != nil {
-		return err
-	}
-	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{Prefix: guestPrefix}) {
-		if err != nil {
-			return err
+	var found error
+	_, err := scanAll(ctx, t.admin, guestPrefix, func(pair client.Pair) {
+		if found == nil && string(pair.Value) == forbidden {
+			found = fmt.Errorf("key %q has a write that had to be denied", pair.Key)
 		}
-		if string(pair.Value) == forbidden {
-			return fmt.Errorf("key %q has a write that had to be denied", pair.Key)
-		}
-	}
-	return nil
+	})
+	return cmp.Or(found, err)
 }
 
 // persist calls do until it succeeds, or fails in a way that faults do not explain.

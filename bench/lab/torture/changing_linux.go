@@ -46,7 +46,7 @@ func (r *run) disturb(ctx context.Context, faults func() error) error {
 	}
 	if r.operator == nil {
 		if r.Plan.Ballast > 0 { // beside an operator, rewrites would displace the history of the watch
-			p, err := launch(ctx, r.lab, r.Self, r.ballastTask(false))
+			p, err := r.launch(ctx, r.ballastTask(false))
 			if err != nil {
 				return err
 			}

@@ -95,12 +95,8 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 // clients are the client processes of one round: one that runs for the whole round, and some that
 // are killed and replaced.
 type clients struct {
-	lab   *netns.Lab
-	self  string
-	round *Round
-	plan  *Plan
-	dir   string
-	spec  history.LoadSpec
+	run  *run
+	spec history.LoadSpec
 
 	mu      sync.Mutex
 	began   time.Time
@@ -117,9 +113,9 @@ type process struct {
 	out, err bytes.Buffer
 }
 
-func newClients(l *netns.Lab, cluster history.Cluster, self string, p *Plan, r *Round, dir string) *clients {
-	return &clients{lab: l, self: self, plan: p, round: r, dir: dir, began: time.Now(), spec: history.LoadSpec{
-		Cluster: cluster, Round: r.Number, Workers: r.Workers, Mix: r.Mix, Pause: r.Pause,
+func newClients(of *run, r *Round) *clients {
+	return &clients{run: of, began: time.Now(), spec: history.LoadSpec{
+		Cluster: of.cluster, Round: r.Number, Workers: r.Workers, Mix: r.Mix, Pause: r.Pause,
 		Connections: 3, Crowd: r.Crowd, Crashing: r.Crashing, YCSB: r.YCSB,
 	}}
 }
@@ -151,8 +147,8 @@ func (c *clients) addKillable(ctx context.Context) error {
 
 func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe bool) error {
 	c.started++
-	spec.Process, spec.Seed = c.started, c.plan.LoadSeed(c.round.Number, c.started)
-	p, err := launch(ctx, c.lab, c.self, task{Load: &loadTask{spec, c.dir, crashSafe}})
+	spec.Process, spec.Seed = c.started, c.run.Plan.LoadSeed(spec.Round, c.started)
+	p, err := c.run.launch(ctx, task{Load: &loadTask{spec, c.run.roundDir(spec.Round), crashSafe}})
 	if p != nil {
 		c.running = append(c.running, p)
 	}
@@ -161,8 +157,8 @@ func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe b
 
 // launch starts a client process in the clients' namespace. The process ends with its input. A
 // parent-death signal would end it too early, with the thread that has started it.
-func launch(ctx context.Context, l *netns.Lab, self string, t task) (*process, error) {
-	p := &process{cmd: l.Command(ctx, self, ClientsCommand)}
+func (r *run) launch(ctx context.Context, t task) (*process, error) {
+	p := &process{cmd: r.lab.Command(ctx, r.Self, ClientsCommand)}
 	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.err
 	var err error
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
@@ -176,7 +172,7 @@ func launch(ctx context.Context, l *netns.Lab, self string, t task) (*process, e
 
 // perform runs a task that ends by itself in a client process, and returns its result.
 func perform[R any](ctx context.Context, r *run, t task) (result R, err error) {
-	p, err := launch(ctx, r.lab, r.Self, t)
+	p, err := r.launch(ctx, t)
 	if err == nil {
 		err = p.finish(&result)
 	}

@@ -341,7 +341,6 @@ func mostDrift(lease time.Duration) int {
 // fill fills the disk of one node or of all, and cuts off a leader, so that the others must save a
 // new view. The nodes must not end.
 func (n *nemesis) fill(ctx context.Context, s Fault, node int) (done bool, err error) {
-	forever := context.WithoutCancel(ctx)
 	for i := range n.lab.Nodes() {
 		// A node cannot start with a full disk, so no other fault may restart it meanwhile.
 		if i != node && s.Part%2 != 0 || !n.claim(i, Full) {
@@ -365,10 +364,7 @@ func (n *nemesis) fill(ctx context.Context, s Fault, node int) (done bool, err e
 	if leader < 0 {
 		leader = node
 	}
-	self, others := []string{n.lab.Nodes()[leader].Name}, n.others(leader)
-	err = errors.Join(err, n.lab.Split(ctx, self, others))
-	wait.Sleep(ctx, 500*time.Millisecond)
-	err = errors.Join(err, n.lab.Join(forever, self, others))
+	err = n.disconnect(ctx, leader, Fault{Kind: CutOff, For: 500 * time.Millisecond})
 	wait.Sleep(ctx, s.For)
 	return true, err
 }

@@ -64,18 +64,9 @@ func (t *ledgerTask) read(ctx context.Context) (map[string]string, error) {
 	defer db.Close()
 	ctx, cancel := context.WithTimeout(ctx, restTime)
 	defer cancel()
-	snapshot, err := db.Snapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
 	stored := map[string]string{}
-	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{Prefix: t.Prefix}) {
-		if err != nil {
-			return nil, err
-		}
-		stored[pair.Key] = string(pair.Value)
-	}
-	return stored, nil
+	_, err = scanAll(ctx, db, t.Prefix, func(pair client.Pair) { stored[pair.Key] = string(pair.Value) })
+	return stored, err
 }
 
 // ledgerLoad is the load of one process.

@@ -41,13 +41,18 @@ func replicasOf(all []*admin.NodeStatus) iter.Seq2[int, *admin.ReplicaStatus] {
 	}
 }
 
+// highest returns for each shard the highest number that one of its replicas reports.
+func highest[N int | uint64](all []*admin.NodeStatus, number func(*admin.ReplicaStatus) N) map[int]N {
+	of := map[int]N{}
+	for _, r := range replicasOf(all) {
+		of[int(r.Shard)] = max(of[int(r.Shard)], number(r))
+	}
+	return of
+}
+
 // viewsOf returns the sum of the views of all groups. It rises with each election.
 func viewsOf(all []*admin.NodeStatus) (sum uint64) {
-	views := map[int]uint64{}
-	for _, r := range replicasOf(all) {
-		views[int(r.Shard)] = max(views[int(r.Shard)], r.View)
-	}
-	for _, v := range views {
+	for _, v := range highest(all, func(r *admin.ReplicaStatus) uint64 { return r.View }) {
 		sum += v
 	}
 	return sum
@@ -75,11 +80,7 @@ func entriesOf(all []*admin.NodeStatus) (fast, entries uint64) {
 // slotsOf returns the shards of which some node has a replica, each with the number of its slots.
 // If replicas differ, the highest number counts.
 func slotsOf(all []*admin.NodeStatus) map[int]int {
-	owned := map[int]int{}
-	for _, r := range replicasOf(all) {
-		owned[int(r.Shard)] = max(owned[int(r.Shard)], r.Slots.Owned)
-	}
-	return owned
+	return highest(all, func(r *admin.ReplicaStatus) int { return r.Slots.Owned })
 }
 
 // whyUnowned says that no node reports the shard of some slots, or returns "".

@@ -342,15 +342,12 @@ func (n *nemesis) noteAll() {
 }
 
 // leftovers reports kernel objects of ended processes that still exist.
-func (n *nemesis) leftovers() []string {
+func (n *nemesis) leftovers() error {
 	left, err := netns.Leftovers(n.objects)
-	switch {
-	case err != nil:
-		return []string{err.Error()}
-	case len(left) > 0:
-		return []string{fmt.Sprintf("kernel objects of ended processes still exist: %v", left)}
+	if err == nil && len(left) > 0 {
+		return fmt.Errorf("kernel objects of ended processes still exist: %v", left)
 	}
-	return nil
+	return err
 }
 
 // watch reports nodes that end unexpectedly, until the context ends.

@@ -47,7 +47,7 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	}
 	load := ledgerTask{Cluster: o.cluster, Prefix: fmt.Sprint(roundsPrefix, round.Number), Seed: o.Plan.LoadSeed(round.Number, 0),
 		Workers: round.Workers, Pause: round.Pause, Puts: true, Crowd: round.Crowd}
-	steady, err := launch(ctx, o.lab, o.Self, task{Ledger: &load})
+	steady, err := o.launch(ctx, task{Ledger: &load})
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (o *outages) awaitWrites(ctx context.Context) {
 
 // outage cuts the power of some nodes and restores it. One client process dies with the first node.
 func (o *outages) outage(ctx context.Context, outage *Outage, doomed *ledgerTask) error {
-	p, err := launch(ctx, o.lab, o.Self, task{Ledger: doomed})
+	p, err := o.launch(ctx, task{Ledger: doomed})
 	if err != nil {
 		return err
 	}
@@ -263,11 +263,7 @@ func (o *outages) judge(ctx context.Context, round *Round, l *ledger, prefix str
 
 // generations returns the generation of each shard.
 func generations(all []*admin.NodeStatus) map[int]int {
-	of := map[int]int{}
-	for _, r := range replicasOf(all) {
-		of[int(r.Shard)] = max(of[int(r.Shard)], int(r.Generation))
-	}
-	return of
+	return highest(all, func(r *admin.ReplicaStatus) int { return int(r.Generation) })
 }
 
 // windows returns how many loss windows each shard may have lost: one in each cold start. If it

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // A node's disk is an ext4 file system in an image, because that can lose power. The image is a
@@ -44,17 +46,14 @@ func makeImage(disk string, size int64) error {
 	if err := os.Truncate(image, size); err != nil {
 		return err
 	}
-	if out, err := exec.Command("mkfs.ext4", "-q", "-F", "-m", "0", image).CombinedOutput(); err != nil {
-		return fmt.Errorf("mkfs.ext4: %w: %s", err, out)
+	if err := launch.Run("mkfs.ext4", exec.Command("mkfs.ext4", "-q", "-F", "-m", "0", image)); err != nil {
+		return err
 	}
 	return mountImage(disk)
 }
 
 func mountImage(disk string) error {
-	if out, err := exec.Command("mount", "-o", "loop", imageOf(disk), disk).CombinedOutput(); err != nil {
-		return fmt.Errorf("mount an image: %w: %s", err, out)
-	}
-	return nil
+	return launch.Run("mount an image", exec.Command("mount", "-o", "loop", imageOf(disk), disk))
 }
 
 // cutPower makes a disk lose everything that is not synced. From then on, all access fails.
@@ -81,8 +80,8 @@ func restorePower(disk string) error {
 		return fmt.Errorf("losetup: %w", err)
 	}
 	if len(loops) > 0 {
-		if out, err := exec.Command("cp", "--sparse=always", image, image+".new").CombinedOutput(); err != nil {
-			return fmt.Errorf("copy an image: %w: %s", err, out)
+		if err := launch.Run("copy an image", exec.Command("cp", "--sparse=always", image, image+".new")); err != nil {
+			return err
 		}
 		if err := os.Rename(image+".new", image); err != nil {
 			return err

@@ -15,12 +15,8 @@ const calmProcess = 999
 func (r *run) judgeProgress(ctx context.Context, round int) error {
 	spec := history.LoadSpec{Cluster: r.cluster, Round: round, Process: calmProcess, Seed: r.Plan.LoadSeed(round, calmProcess),
 		Calm: true, Workers: 8, Connections: 3, Pause: 2 * time.Millisecond}
-	p, err := launch(ctx, r.lab, r.Self, task{Load: &loadTask{Spec: spec, Dir: r.roundDir(round)}})
+	tally, err := perform[history.Tally](ctx, r, task{Load: &loadTask{Spec: spec, Dir: r.roundDir(round)}})
 	if err != nil {
-		return err
-	}
-	var tally history.Tally
-	if err := p.finish(&tally); err != nil {
 		return err
 	}
 	r.report.Tally.Add(tally)

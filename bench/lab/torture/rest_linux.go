@@ -49,13 +49,10 @@ func hashes(ctx context.Context, l *netns.Lab) ([]*admin.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, hashTime)
 	defer cancel()
 	all := make([]*admin.NodeStatus, len(l.Nodes()))
-	for i, n := range l.Nodes() {
-		if n.Spare {
-			continue
-		}
+	for _, i := range l.Members() {
 		s, err := l.Status(ctx, i)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", n.Name, err)
+			return nil, fmt.Errorf("%s: %w", nameOf(i), err)
 		}
 		all[i] = s
 	}

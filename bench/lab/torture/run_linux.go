@@ -70,7 +70,6 @@ type run struct {
 // says whether all checks passed.
 func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	r := &run{Config: &cfg, began: time.Now(), final: map[string]check.Value{}, report: &Report{Plan: cfg.Plan}}
-	r.report.Faults = map[Kind]int{}
 	if err := os.MkdirAll(cfg.Folder, 0o700); err != nil {
 		return nil, err
 	}
@@ -255,11 +254,10 @@ func (r *run) play(ctx context.Context) error {
 func (r *run) round(ctx context.Context, round Round) error {
 	r.rounds = append(r.rounds, round)
 	r.say("round %d: %v, faults %v, load %v", round.Number, round.Length.Round(time.Millisecond), round.Kinds, round.Mix)
-	dir := r.roundDir(round.Number)
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	if err := os.Mkdir(r.roundDir(round.Number), 0o700); err != nil {
 		return err
 	}
-	c := newClients(r.lab, r.cluster, r.Self, &r.Plan, &round, dir)
+	c := newClients(r, &round)
 	defer c.abandon()
 	if err := c.start(ctx); err != nil {
 		return err
@@ -369,7 +367,7 @@ func (r *run) conclude(ctx context.Context, err error) (*Report, error) {
 	packets, e := r.nemesis.faults.Count(nil, nil, nil)
 	r.report.Packets = Packets{packets.Dropped, packets.Corrupted, packets.Duplicated + packets.Replayed, packets.Delayed}
 	err = errors.Join(err, e, r.keepLogs(), r.down(ctx))
-	r.fail(r.nemesis.leftovers()...)
+	r.failOn(r.nemesis.leftovers())
 	if err != nil {
 		return nil, fmt.Errorf("%w; logs and histories are in %s", err, r.dir)
 	}

@@ -220,12 +220,7 @@ func (s *Sums) rows() [][]string {
 
 func (a *Summary) faults(s *Sums) (rows [][]string) {
 	for _, k := range Kinds() {
-		in := 0
-		for _, r := range a.Runs {
-			if r.Faults[k] > 0 {
-				in++
-			}
-		}
+		in := a.total(func(r *Report) int { return min(r.Faults[k], 1) })
 		rows = append(rows, []string{string(k), count(s.Faults[k]), fmt.Sprint(in)})
 	}
 	return rows

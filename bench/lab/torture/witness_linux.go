@@ -34,7 +34,7 @@ func (w *witness) start(ctx context.Context, backup string) (err error) {
 		return err
 	}
 	w.redis = redis
-	w.watch, err = launch(ctx, w.lab, w.Self, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power, Bulk: w.bulk,
+	w.watch, err = w.launch(ctx, task{Watch: &watchTask{Cluster: w.admin, Lossy: w.Plan.Power, Bulk: w.bulk,
 		Backup: backup, Program: w.lab.Program(), Seed: w.Plan.Seed, Clocks: w.nemesis.clocks.dir, Patience: w.Plan.patience(5 * restTime)}})
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (w *witness) write(ctx context.Context) (stop func() error, err error) {
 	if len(w.rounds)%countEvery == 0 {
 		count.Bulk = w.bulk
 	}
-	p, err := launch(ctx, w.lab, w.Self, task{Count: count})
+	p, err := w.launch(ctx, task{Count: count})
 	return func() error {
 		var done countResult
 		if err := p.finish(&done); err != nil {

@@ -236,21 +236,29 @@ func (w *watcher) restore(ctx context.Context, at time.Time) (map[string]string,
 
 // readAll returns all keys that do not expire, with quoted values, and the time of that state.
 func readAll(ctx context.Context, db *client.Client) (map[string]string, time.Time, error) {
-	snapshot, err := db.Snapshot(ctx)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
 	all := map[string]string{}
-	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{}) {
-		if err != nil {
-			return nil, time.Time{}, err
-		}
+	at, err := scanAll(ctx, db, "", func(pair client.Pair) {
 		if strings.HasPrefix(pair.Key, ballastPrefix) { // a digest saves memory
 			pair.Value = fmt.Appendf(nil, "%x", sha256.Sum256(pair.Value))
 		}
 		if pair.Expires.IsZero() {
 			all[pair.Key] = strconv.Quote(string(pair.Value))
 		}
+	})
+	return all, at, err
+}
+
+// scanAll visits the keys with a prefix in one snapshot, and returns its time.
+func scanAll(ctx context.Context, db *client.Client, prefix string, visit func(client.Pair)) (time.Time, error) {
+	snapshot, err := db.Snapshot(ctx)
+	if err != nil {
+		return time.Time{}, err
 	}
-	return all, snapshot.Time(), nil
+	for pair, err := range snapshot.Scan(ctx, client.ScanOptions{Prefix: prefix}) {
+		if err != nil {
+			return time.Time{}, err
+		}
+		visit(pair)
+	}
+	return snapshot.Time(), nil
 }
