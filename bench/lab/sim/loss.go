@@ -108,19 +108,7 @@ func (l *loss) play() error {
 	if !l.repair() {
 		return l.failed("no rest: " + l.unrest())
 	}
-	if err := l.kernelGoesOn(); err != nil {
-		return err
-	}
-	if err := l.judgeProgress(); err != nil {
-		return err
-	}
-	if err := l.c.contradictions(); err != nil {
-		return err
-	}
-	if err := l.judge(); err != nil {
-		return err
-	}
-	return l.judgeAfter()
+	return inOrder(l.kernelGoesOn, l.judgeProgress, l.c.contradictions, l.judge, l.judgeAfter)
 }
 
 // kernelGoesOn checks that the offloads work again, also those of the lost group.

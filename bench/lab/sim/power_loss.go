@@ -210,19 +210,7 @@ func (p *powerLoss) end() error {
 	if !p.await(healing, p.quiet) {
 		return p.failed("no rest: " + p.unrest())
 	}
-	if err := p.judgeProgress(); err != nil {
-		return err
-	}
-	if err := p.ledger.settle(); err != nil {
-		return err
-	}
-	if err := p.c.contradictions(); err != nil {
-		return err
-	}
-	if err := p.judge(); err != nil {
-		return err
-	}
-	return p.judgeGroups()
+	return inOrder(p.judgeProgress, p.ledger.settle, p.c.contradictions, p.judge, p.judgeGroups)
 }
 
 // judgeGroups checks that no group has had to repair a transaction, and counts the cold starts.

@@ -215,16 +215,17 @@ func (s *simulation) play() error {
 	if s.w.failed != nil {
 		return s.w.failed
 	}
-	if err := s.goOn(); err != nil {
-		return err
+	return inOrder(s.goOn, s.judgeProgress, s.c.contradictions, s.judge)
+}
+
+// inOrder runs checks until one fails.
+func inOrder(checks ...func() error) error {
+	for _, next := range checks {
+		if err := next(); err != nil {
+			return err
+		}
 	}
-	if err := s.judgeProgress(); err != nil {
-		return err
-	}
-	if err := s.c.contradictions(); err != nil {
-		return err
-	}
-	return s.judge()
+	return nil
 }
 
 func (s *simulation) plan() Plan { return s.c.plan }

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/replica"
 )
@@ -34,7 +36,7 @@ func (c *cluster) countViews(s *hosted, now *replica.State) {
 		c.situations[viewDeposed]++
 	case was.Role.Serving && !now.Role.Leads && now.Status == paxos.Normal && now.Promised == was.LastNormal:
 		c.situations[viewSilent]++
-	case now.Status == paxos.Recovering && was.Status != paxos.Recovering && c.recovering(s) > 0:
+	case now.Status == paxos.Recovering && was.Status != paxos.Recovering && c.recovering(s):
 		c.situations[recoveryTogether]++
 	}
 	if s.offload != nil {
@@ -45,12 +47,9 @@ func (c *cluster) countViews(s *hosted, now *replica.State) {
 	}
 }
 
-// recovering counts the other replicas of the group that are recovering.
-func (c *cluster) recovering(s *hosted) (n int) {
-	for _, other := range c.groups[s.group] {
-		if other != s && other.engine != nil && other.seen.Status == paxos.Recovering {
-			n++
-		}
-	}
-	return n
+// recovering reports whether another replica of the group is recovering.
+func (c *cluster) recovering(s *hosted) bool {
+	return slices.ContainsFunc(running(c.groups[s.group]), func(other *hosted) bool {
+		return other != s && other.seen.Status == paxos.Recovering
+	})
 }
