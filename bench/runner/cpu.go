@@ -3,8 +3,6 @@ package runner
 import (
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -28,37 +26,16 @@ func readCPU() (cpuTimes, error) {
 	return parseCPU(string(stat))
 }
 
-// Fields of the line "cpu" in /proc/stat. The guest time, which follows, is included in the user
-// time.
-const (
-	fieldIdle   = 3
-	fieldIOWait = 4
-	fieldSteal  = 7
-	cpuFields   = 8
-)
-
-func parseCPU(stat string) (t cpuTimes, err error) {
-	line, _, _ := strings.Cut(stat, "\n")
-	fields := strings.Fields(line)
-	if len(fields) < 1+cpuFields || fields[0] != "cpu" {
-		return t, fmt.Errorf("parse /proc/stat: %q is not the line of all CPUs", line)
+// parseCPU reads the fields of the line "cpu" in /proc/stat. The guest time, which follows, is
+// included in the user time.
+func parseCPU(stat string) (cpuTimes, error) {
+	var user, nice, system, idle, ioWait, irq, softIRQ, steal time.Duration // in ticks
+	_, err := fmt.Sscanf(stat, "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ, &steal)
+	if err != nil {
+		return cpuTimes{}, fmt.Errorf("parse /proc/stat: %w", err)
 	}
-	for i, field := range fields[1 : 1+cpuFields] {
-		n, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			return t, fmt.Errorf("parse /proc/stat: %w", err)
-		}
-		spent := time.Duration(n) * tick
-		t.all += spent
-		switch i {
-		case fieldIdle, fieldIOWait:
-		case fieldSteal:
-			t.steal += spent
-		default:
-			t.busy += spent
-		}
-	}
-	return t, nil
+	busy := user + nice + system + irq + softIRQ
+	return cpuTimes{busy: busy * tick, steal: steal * tick, all: (busy + idle + ioWait + steal) * tick}, nil
 }
 
 // StealDuring calls f, and returns the steal time meanwhile, as [Report.StealPercent] does.
