@@ -16,11 +16,7 @@ const (
 )
 
 // step is an edge between two transactions of a cycle. Edges through auxiliary nodes are joined.
-type step struct {
-	from, to int32
-	kind     edgeKind
-	label
-}
+type step edge
 
 // search searches the cheapest cycle of one component.
 type search struct {

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -173,7 +174,7 @@ const minPieceOps = 256
 //
 // Invariant: ops are sorted by start.
 func cutPiece(ops []registerOp, value int32) (int, int32) {
-	p := piece{value: value, known: true}
+	p := piece{value: value, known: true, lastEnd: math.MinInt64}
 	for i := range ops {
 		op := &ops[i]
 		if i >= minPieceOps && p.known && op.start > p.lastEnd {
@@ -187,7 +188,7 @@ func cutPiece(ops []registerOp, value int32) (int, int32) {
 // piece tracks the value of a register at times when no operation is under way.
 type piece struct {
 	lastEnd, lastWriteEnd int64
-	any, wrote            bool
+	wrote                 bool
 
 	value int32
 	known bool
@@ -209,10 +210,7 @@ func (p *piece) add(op *registerOp) {
 		p.wrote = true
 		p.lastWriteEnd = max(p.lastWriteEnd, op.end)
 	}
-	if !p.any || op.end > p.lastEnd {
-		p.lastEnd = op.end
-	}
-	p.any = true
+	p.lastEnd = max(p.lastEnd, op.end)
 }
 
 // checkPiece reports whether an order was found.

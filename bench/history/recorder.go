@@ -99,8 +99,6 @@ func (r *Recorder) write(t *Record) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%d ", t.number)
 	err := check.History{t.txn}.Dump(&b)
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.append(b.Bytes(), err)
 }
 
@@ -108,12 +106,12 @@ func (r *Recorder) write(t *Record) {
 // run fail.
 func (r *Recorder) Violation(format string, args ...any) {
 	line := fmt.Sprintf(violationMark+"%d %s", Now(), strconv.Quote(fmt.Sprintf(format, args...)))
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.append([]byte(line+"\n"), nil)
 }
 
 func (r *Recorder) append(line []byte, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if err == nil {
 		_, err = r.out.Write(line)
 	}

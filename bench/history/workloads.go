@@ -73,11 +73,8 @@ func (k keys) many(kind string, n int) (all []string) {
 }
 
 // below returns the first n keys below key i of a kind.
-func (k keys) below(kind string, i, n int) (all []string) {
-	for j := range n {
-		all = append(all, k.key(kind, i, j))
-	}
-	return all
+func (k keys) below(kind string, i, n int) []string {
+	return k.many(fmt.Sprintf("%s/%02d", kind, i), n)
 }
 
 // some returns between least and most different numbers below n.

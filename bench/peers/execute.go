@@ -9,6 +9,7 @@ import (
 
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -35,14 +36,12 @@ func execute(ctx context.Context, op *workload.Op, try attempt) (out runner.Outc
 		if done, out.Missing, out.Err = try(ctx, op); done || out.Err != nil {
 			return out
 		}
-		wait := backoff.Next(wire.Duration(time.Since(began)), rand.Float64())
-		select {
-		case <-time.After(time.Duration(wait)):
-			out.Retries++
-		case <-ctx.Done():
+		pause := backoff.Next(wire.Duration(time.Since(began)), rand.Float64())
+		if !wait.Sleep(ctx, time.Duration(pause)) {
 			out.Err = fmt.Errorf("%w: %w", runner.ErrAborted, ctx.Err())
 			return out
 		}
+		out.Retries++
 	}
 }
 

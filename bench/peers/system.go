@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/test/launch"
 )
 
@@ -108,10 +109,8 @@ func freeAddrs(n int) (addrs []string, err error) {
 // await calls try until it succeeds or the context ends.
 func await(ctx context.Context, what string, server *launch.Process, try func(context.Context) error) error {
 	for err := try(ctx); err != nil; err = try(ctx) {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return server.Explain(fmt.Errorf("wait for %s: %w", what, err))
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -51,9 +52,7 @@ func (r *recorder) take(took time.Duration, out *Outcome) {
 	default:
 		r.errors++
 	}
-	if r.first == nil {
-		r.first = out.Err
-	}
+	r.first = cmp.Or(r.first, out.Err)
 }
 
 func (r *recorder) latency(took time.Duration, times int64) {
@@ -69,9 +68,7 @@ func (r *recorder) add(other *recorder) {
 	r.aborted += other.aborted
 	r.errors += other.errors
 	r.waiting += other.waiting
-	if r.first == nil {
-		r.first = other.first
-	}
+	r.first = cmp.Or(r.first, other.first)
 }
 
 // unstarted records operations that were due and that no client has started. Their latency is the

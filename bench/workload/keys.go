@@ -29,11 +29,11 @@ type keyspace struct {
 	done atomic.Uint64 // all keys below have been inserted
 
 	mu      sync.Mutex
-	settled map[uint64]struct{} // inserted, not below done
+	settled map[uint64]bool // inserted, not below done
 }
 
 func newKeyspace(keys uint64) *keyspace {
-	k := &keyspace{settled: map[uint64]struct{}{}}
+	k := &keyspace{settled: map[uint64]bool{}}
 	k.next.Store(keys)
 	k.done.Store(keys)
 	return k
@@ -56,12 +56,9 @@ func (k *keyspace) claim() (uint64, bool) {
 func (k *keyspace) settle(n uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.settled[n] = struct{}{}
+	k.settled[n] = true
 	done := k.done.Load()
-	for {
-		if _, ok := k.settled[done]; !ok {
-			break
-		}
+	for k.settled[done] {
 		delete(k.settled, done)
 		done++
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -152,12 +153,8 @@ func New(cfg Config) (*Workload, error) {
 		return nil, fmt.Errorf("no distribution is called %q: choose one of %v", cfg.Distribution, Distributions)
 	}
 	w := &Workload{cfg: cfg, shape: shapes[i], space: newKeyspace(uint64(cfg.Keys))}
-	if cfg.Distribution == "" {
-		w.cfg.Distribution = w.shape.distribution
-	}
-	if cfg.ValueBytes == 0 {
-		w.cfg.ValueBytes = w.shape.valueBytes
-	}
+	w.cfg.Distribution = cmp.Or(cfg.Distribution, w.shape.distribution)
+	w.cfg.ValueBytes = cmp.Or(cfg.ValueBytes, w.shape.valueBytes)
 	if w.cfg.Distribution == Latest {
 		w.ranks = *NewZipf(uint64(cfg.Keys))
 	}

@@ -53,20 +53,10 @@ func summarize(runs []paper.Run) (all points) {
 	}
 	slices.SortFunc(all, func(a, b point) int {
 		return cmp.Or(cmp.Compare(a.Workload, b.Workload), a.Replicas-b.Replicas,
-			compareBool(a.Fixed, b.Fixed), a.Clients-b.Clients,
+			cmp.Compare(a.Rate, b.Rate), a.Clients-b.Clients,
 			slices.Index(offloads, a.Offloads)-slices.Index(offloads, b.Offloads))
 	})
 	return all
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
 }
 
 // offloads lists the values of [paper.Run.Offloads] in the order of the figures.
