@@ -79,9 +79,17 @@ func (c *cluster) expectNonePrepared() {
 // contradictions reports outcomes that contradict the log.
 func (c *cluster) contradictions() error {
 	for _, s := range running(c.groups...) {
-		if st := s.engine.Transactions(); st.Alarms+st.Unreadable > 0 {
-			return fmt.Errorf("%v: %d outcomes contradict the log, %d commands are unreadable", s, st.Alarms, st.Unreadable)
+		if err := s.contradictions(); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// contradictions reads counters that end with the process.
+func (s *hosted) contradictions() error {
+	if st := s.engine.Transactions(); st.Alarms+st.Unreadable > 0 {
+		return fmt.Errorf("%v: %d outcomes contradict the log, %d commands are unreadable", s, st.Alarms, st.Unreadable)
 	}
 	return nil
 }

@@ -227,6 +227,9 @@ func (s *hosted) kill() {
 	s.closeOffload()
 	if s.engine != nil {
 		s.killed = s.engine
+		if err := s.contradictions(); err != nil {
+			s.c.w.fail("%v", err)
+		}
 	}
 	s.replica, s.engine = nil, nil
 	s.starts++
