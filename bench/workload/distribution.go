@@ -63,11 +63,9 @@ func (z *Zipf) Next(rng *rand.Rand) uint64 {
 }
 
 // YCSB draws from a very large number of items and hashes them to the keys. Both constants are
-// those of YCSB: the number of items, and a precomputed sum of 1/i^0.99. The sum does not belong to
-// that number of items, so the distribution is flatter than intended. The same constants make
-// results comparable with others.
+// those of YCSB: the number of items, and a precomputed sum of 1/i^0.99.
 const (
-	scrambledItems = 10_000_000_000_000_000
+	scrambledItems = 10_000_000_000
 	scrambledZetan = 26.46902820178302
 )
 

@@ -104,6 +104,11 @@ func TestScrambledHasYCSBsShares(t *testing.T) {
 			t.Errorf("rank %d has a share of %.4f, want %.4f and a little of others", rank, got, share)
 		}
 	}
+	// The first two ranks do not depend on the number of items.
+	hot := count(2, func(rng *rand.Rand) uint64 { return min(s.zipf.Next(rng)/1000, 1) })[0] / draws
+	if want := NewZipf(1000).zetan / scrambledZetan; math.Abs(hot-want) > 0.015 {
+		t.Errorf("the first 1,000 ranks have a share of %.3f, want %.3f", hot, want)
+	}
 	never := 0
 	for _, x := range n {
 		if x == 0 {
