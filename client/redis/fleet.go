@@ -3,7 +3,6 @@ package redis
 import (
 	"context"
 	"fmt"
-	"net"
 
 	"github.com/anodekv/anode/client/redis/internal/fleet"
 )
@@ -47,18 +46,4 @@ func (s *server) askOthers(topic string, args ...string) ([][]byte, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
 	defer cancel()
 	return s.fleet.Ask(ctx, append([]string{topic}, args...)...)
-}
-
-// joining is a listener whose server joins the fleet before it serves its first client.
-type joining struct {
-	net.Listener
-	fleet *fleet.Fleet
-}
-
-func (l joining) Accept() (net.Conn, error) {
-	sock, err := l.Listener.Accept()
-	if err == nil {
-		l.fleet.Join()
-	}
-	return sock, err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/internal/base/wait"
 )
 
@@ -85,15 +86,20 @@ func (r *relay) run(ctx context.Context) {
 	}
 }
 
-// turn is a relay for one server. It counts as closed after end.
+// turn is a relay for one server. It counts as closed after end. The server joins the fleet before
+// it serves its first client.
 type turn struct {
 	*relay
-	end <-chan struct{}
+	end   <-chan struct{}
+	fleet *fleet.Fleet
 }
 
 func (t turn) Accept() (net.Conn, error) {
 	select {
 	case a := <-t.accepted:
+		if a.err == nil {
+			t.fleet.Join()
+		}
 		return a.sock, a.err
 	case <-t.end:
 		return nil, net.ErrClosed

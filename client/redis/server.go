@@ -161,7 +161,7 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	s.tasks.Go(func() { end(s.watchCluster(ctx)) })
 	s.tasks.Go(func() { end(s.followUsers(ctx)) })
 	var conns sync.WaitGroup
-	err := s.accept(ctx, joining{turn{l, ctx.Done()}, s.fleet}, &conns)
+	err := s.accept(ctx, turn{l, ctx.Done(), s.fleet}, &conns)
 	for _, c := range s.connections() {
 		c.end()
 	}
