@@ -137,7 +137,7 @@ func (s *server) tryRead(requests []request) bool {
 	defer cancel()
 	var b batch
 	b.add(requests)
-	err := s.transact(ctx, b.requests, heldAttempts)
+	err := s.transact(ctx, b.requests, true)
 	if !answersRead(ctx, err) {
 		return false
 	}

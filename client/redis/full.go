@@ -38,16 +38,16 @@ func (r *request) drains() bool {
 
 // repeatDraining is [server.repeat]. If a shard is full and the requests drain it, they run again
 // and ask for its reserve.
-func (s *server) repeatDraining(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, opts attempts) error {
+func (s *server) repeatDraining(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, mayQueue bool) error {
 	var asked []uint32
-	err := s.repeat(ctx, requests, writes, attempt, opts)
+	err := s.repeat(ctx, requests, writes, attempt, mayQueue)
 	for err != nil {
 		shard, full := fullShard(err)
 		if !full || slices.Contains(asked, shard) || slices.ContainsFunc(requests, func(r *request) bool { return !r.drains() }) {
 			break
 		}
 		asked = append(asked, shard)
-		err = s.repeat(ctx, requests, writes, s.withReserves(asked, attempt), opts)
+		err = s.repeat(ctx, requests, writes, s.withReserves(asked, attempt), mayQueue)
 	}
 	return err
 }

@@ -18,10 +18,10 @@ const guessShare = 50
 
 // update runs requests that write. Their scripts may guess what they read. After a wrong guess the
 // requests run again without guesses.
-func (s *server) update(ctx context.Context, requests []*request, attempt func(context.Context, *client.Txn) error, opts attempts) error {
+func (s *server) update(ctx context.Context, requests []*request, attempt func(context.Context, *client.Txn) error) error {
 	scripts := runnableScripts(requests)
 	if len(scripts) == 0 {
-		return s.db.Update(ctx, attempt, opts.options()...)
+		return s.db.Update(ctx, attempt, attemptsOf(requests)...)
 	}
 	var guesses *command.Guesses
 	cautious := false
@@ -43,13 +43,13 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 		}
 		return cmp.Or(err, verdict)
 	}
-	err := s.db.Update(ctx, guessing, opts.options()...)
+	err := s.db.Update(ctx, guessing, attemptsOf(requests)...)
 	if cautious = errors.Is(err, command.ErrWrongGuess); cautious {
 		s.wrongGuesses.Add(1)
 		for _, e := range scripts {
 			e.stopped = nil
 		}
-		err = s.db.Update(ctx, guessing, opts.options()...)
+		err = s.db.Update(ctx, guessing, attemptsOf(requests)...)
 	}
 	if err == nil {
 		guesses.Committed()

@@ -112,27 +112,20 @@ func (r *request) appendKeys(keys []string) []string {
 	return keys
 }
 
-// attempts says how often a transaction may run.
-type attempts uint8
+var sharedOptions = []client.Option{client.Attempts(sharedAttempts)}
 
-const (
-	anyAttempts  attempts = iota
-	heldAttempts          // see [server.viewOrQueue]
-	someAttempts
-)
-
-var attemptOptions = [...][]client.Option{someAttempts: {client.Attempts(sharedAttempts)}}
-
-func (a attempts) options() []client.Option { return attemptOptions[a] }
+// attemptsOf says how often a transaction may run.
+func attemptsOf(requests []*request) []client.Option {
+	if len(requests) > 1 {
+		return sharedOptions
+	}
+	return nil
+}
 
 // execute runs requests in order and writes their replies. They form one transaction. If that fails
 // for a reason that may concern only some of them, each half runs by itself.
 func (s *server) execute(ctx context.Context, requests []*request) {
-	opts := anyAttempts
-	if len(requests) > 1 {
-		opts = someAttempts
-	}
-	err := s.transact(ctx, requests, opts)
+	err := s.transact(ctx, requests, false)
 	if err == nil {
 		return
 	}
@@ -179,8 +172,9 @@ func fail(requests []*request, err error) {
 	}
 }
 
-// transact runs requests as one transaction. It writes no replies if it fails.
-func (s *server) transact(ctx context.Context, requests []*request, opts attempts) (err error) {
+// transact runs requests as one transaction. It writes no replies if it fails. For mayQueue see
+// [server.viewOrQueue].
+func (s *server) transact(ctx context.Context, requests []*request, mayQueue bool) (err error) {
 	s.transactions.Add(1)
 	for _, r := range requests {
 		r.mark, r.stopped = len(r.w.Buf), false
@@ -205,7 +199,7 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 	}
 	journal := s.newJournal(requests, writes)
 	attempt = journal.record(attempt)
-	err = s.repeatDraining(ctx, requests, writes, attempt, opts)
+	err = s.repeatDraining(ctx, requests, writes, attempt, mayQueue)
 	if journal.finish(requests, err); err != nil {
 		takeBack(requests)
 		for _, r := range requests {
@@ -216,16 +210,16 @@ func (s *server) transact(ctx context.Context, requests []*request, opts attempt
 }
 
 // repeat runs the attempts of a transaction.
-func (s *server) repeat(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, opts attempts) error {
+func (s *server) repeat(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, mayQueue bool) error {
 	switch {
 	case requests[0].isConditional():
 		return s.commitIfUnchanged(ctx, requests[0].multi, attempt)
 	case writes:
-		return s.update(ctx, requests, attempt, opts)
-	case opts == heldAttempts:
+		return s.update(ctx, requests, attempt)
+	case mayQueue:
 		return s.viewOrQueue(ctx, attempt)
 	default:
-		return s.db.View(ctx, attempt, opts.options()...)
+		return s.db.View(ctx, attempt, attemptsOf(requests)...)
 	}
 }
 
