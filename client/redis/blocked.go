@@ -224,9 +224,7 @@ func (s *server) serveRounds(requests []*request) {
 // attempt runs and releases claimed waiters. It returns the keys that need another attempt.
 func (s *server) attempt(requests []*request) (again []string) {
 	for part := range slices.Chunk(requests, maxBatch) {
-		ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
-		s.execute(ctx, part)
-		cancel()
+		s.runRequests(part)
 		again = append(again, s.blocked.release(part)...)
 	}
 	slices.Sort(again)

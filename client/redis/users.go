@@ -199,9 +199,7 @@ func (t *userTable) refresh(ctx context.Context, limit time.Duration) (err error
 	wait.Wake(t.wanted)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	select {
-	case <-done:
-	case <-ctx.Done():
+	if !wait.For(ctx, done) {
 		err = ctx.Err()
 	}
 	t.mu.Lock()

@@ -135,17 +135,10 @@ func (b *blocked) signal(key string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if q := b.queues[key]; q != nil {
-		q.signal()
+		wait.Wake(q.changed)
 	} else if key == "" {
 		for _, q := range b.queues {
-			q.signal()
+			wait.Wake(q.changed)
 		}
-	}
-}
-
-func (q *queue) signal() {
-	select {
-	case q.changed <- struct{}{}:
-	default: // it has a signal already
 	}
 }

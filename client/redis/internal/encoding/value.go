@@ -159,9 +159,7 @@ func (r *Root) Encode() []byte {
 		t, count = lettersWithStubs[i], count|uint64(i)<<stubsShift
 	}
 	b = append(b, byte(t))
-	b = binary.BigEndian.AppendUint64(b, r.Generation)
-	b = binary.BigEndian.AppendUint64(b, count)
-	b = binary.BigEndian.AppendUint64(b, uint64(r.First))
+	b = appendWords(b, r.Generation, count, uint64(r.First))
 	return append(b, r.Tag...)
 }
 

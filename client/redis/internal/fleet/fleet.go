@@ -20,6 +20,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // Tag is the hash tag of the fleet's keys. Messages have it, too, so they need no second shard.
@@ -136,9 +137,7 @@ func (f *Fleet) await(ctx context.Context, done func() bool) error {
 		if ok {
 			return nil
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !wait.For(ctx, changed) {
 			return ctx.Err()
 		}
 	}
