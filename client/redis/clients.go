@@ -196,10 +196,10 @@ func (c *conn) listClients(args [][]byte) {
 	}
 	if len(filter) > 0 && filter[0] == "id" && !slices.ContainsFunc(filter[1:], func(id string) bool { return !c.s.hasIssued(id) }) {
 		c.w.Verbatim(string(c.s.answerClients(filter)))
-	} else if lists, err := c.s.askAll("clients", filter...); err != nil {
+	} else if others, err := c.s.askOthers("clients", filter...); err != nil {
 		c.w.Error(errorReply(err))
 	} else {
-		c.w.Verbatim(string(bytes.Join(lists, nil)))
+		c.w.Verbatim(string(c.s.answerClients(filter)) + string(bytes.Join(others, nil)))
 	}
 }
 

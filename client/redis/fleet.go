@@ -33,15 +33,7 @@ func (s *server) answer(question []string) (text []byte, err error) {
 	return text, err
 }
 
-// askAll returns the answers of all servers to one of the questions, that of this server first.
-func (s *server) askAll(topic string, args ...string) ([][]byte, error) {
-	others, err := s.askOthers(topic, args...)
-	if err != nil {
-		return nil, err
-	}
-	return append([][]byte{questions[topic](s, args)}, others...), nil
-}
-
+// askOthers returns the answers of the other servers to one of the questions.
 func (s *server) askOthers(topic string, args ...string) ([][]byte, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
 	defer cancel()

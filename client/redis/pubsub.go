@@ -108,22 +108,15 @@ func (s *server) listeners(channel string) int {
 	return n
 }
 
-// match calls fn for the subscriptions that cover a channel, with the first parts of their message.
-func (p *pubsub) match(channel string, fn func(subs subscribers, head ...string)) {
-	if subs := p.byName[channels][channel]; subs != nil {
-		fn(subs, "message", channel)
-	}
-	for pattern, subs := range p.byName[patterns] {
-		if command.Match(pattern, channel) {
-			fn(subs, "pmessage", pattern, channel)
-		}
-	}
-}
-
 // deliver sends a message to the subscribers who may read subject: its channel, or the key of an
 // event.
 func (p *pubsub) deliver(stamp client.Stamp, subject, channel string, message []byte) {
-	p.match(channel, func(subs subscribers, head ...string) { subs.send(stamp, subject, message, head...) })
+	p.byName[channels][channel].send(stamp, subject, message, "message", channel)
+	for pattern, subs := range p.byName[patterns] {
+		if command.Match(pattern, channel) {
+			subs.send(stamp, subject, message, "pmessage", pattern, channel)
+		}
+	}
 }
 
 func (subs subscribers) send(stamp client.Stamp, subject string, message []byte, head ...string) {
