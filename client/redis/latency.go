@@ -3,7 +3,6 @@ package redis
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -19,11 +18,6 @@ const (
 	maxSpikes  = 160
 	graphWidth = 50
 )
-
-func init() {
-	sharedSettings["latency-monitor-threshold"] = integerSetting(0, 0, math.MaxInt64,
-		func(s *server, n int64) { s.stats.spikes.threshold.Store(n) })
-}
 
 // spikes has the time of the slowest command in each of the latest seconds that had a slow one.
 type spikes struct {

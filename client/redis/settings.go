@@ -27,6 +27,12 @@ type sharedSetting struct {
 var sharedSettings = map[string]sharedSetting{
 	eventsSetting:      {parse: parseEvents, apply: (*server).setEvents},
 	trackedKeysSetting: integerSetting(defaultTrackedKeys, 0, math.MaxInt64, (*server).setTrackedKeys),
+	"latency-monitor-threshold": integerSetting(0, 0, math.MaxInt64,
+		func(s *server, n int64) { s.stats.spikes.threshold.Store(n) }),
+	"slowlog-log-slower-than": integerSetting(defaultSlowerThan, -1, math.MaxInt64,
+		func(s *server, n int64) { s.stats.slowlog.slowerThan.Store(n) }),
+	"slowlog-max-len": integerSetting(defaultSlowEntries, 0, maxSlowEntries,
+		func(s *server, n int64) { s.stats.slowlog.resize(int(n)) }),
 }
 
 // settings has the values of CONFIG GET.

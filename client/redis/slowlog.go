@@ -2,7 +2,6 @@ package redis
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -22,13 +21,6 @@ const (
 	slowArgBytes   = 128
 	maxSlowEntries = 10_000
 )
-
-func init() {
-	sharedSettings["slowlog-log-slower-than"] = integerSetting(defaultSlowerThan, -1, math.MaxInt64,
-		func(s *server, n int64) { s.stats.slowlog.slowerThan.Store(n) })
-	sharedSettings["slowlog-max-len"] = integerSetting(defaultSlowEntries, 0, maxSlowEntries,
-		func(s *server, n int64) { s.stats.slowlog.resize(int(n)) })
-}
 
 func integerSetting(initial, lowest, highest int64, apply func(*server, int64)) sharedSetting {
 	return sharedSetting{
