@@ -254,9 +254,7 @@ func (c *conn) trackingInfo() {
 	c.w.Map(3)
 	c.w.BulkString("flags")
 	c.w.Set(len(flags))
-	for _, flag := range flags {
-		c.w.BulkString(flag)
-	}
+	c.w.BulkStrings(flags...)
 	c.w.BulkString("redirect")
 	c.w.Int(s.redirectID)
 	c.w.BulkString("prefixes")

@@ -44,15 +44,11 @@ func (c *conn) hello(args [][]byte) {
 	}
 	c.setRESP3(protocol == 3)
 	c.w.Map(7)
-	for _, s := range []string{"server", "redis", "version", version, "proto"} {
-		c.w.BulkString(s)
-	}
+	c.w.BulkStrings("server", "redis", "version", version, "proto")
 	c.w.Int(protocol)
 	c.w.BulkString("id")
 	c.w.Int(c.id)
-	for _, s := range []string{"mode", "standalone", "role", "master", "modules"} {
-		c.w.BulkString(s)
-	}
+	c.w.BulkStrings("mode", "standalone", "role", "master", "modules")
 	c.w.Array(0)
 }
 

@@ -127,9 +127,7 @@ func (subs subscribers) send(stamp client.Stamp, subject string, message []byte,
 		}
 		w.Buf, w.RESP3 = w.Buf[:0], c.subscribed.resp3.Load()
 		w.Push(len(head) + 1)
-		for _, part := range head {
-			w.BulkString(part)
-		}
+		w.BulkStrings(head...)
 		w.Bulk(message)
 		c.pushMessage(w.Buf)
 	}

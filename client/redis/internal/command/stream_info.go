@@ -33,11 +33,6 @@ func (c *call) labelInt(label string, n int64) {
 	c.w.Int(n)
 }
 
-func (c *call) labelString(label, value string) {
-	c.w.BulkString(label)
-	c.w.BulkString(value)
-}
-
 // describeRoot begins a map with the fields of the root, to which the caller adds some more.
 func (s *stream) describeRoot(more int) {
 	c := s.c
@@ -45,10 +40,10 @@ func (s *stream) describeRoot(more int) {
 	c.labelInt("length", s.Count)
 	c.labelInt("radix-tree-keys", s.Count) // each entry has a key, and there is no tree
 	c.labelInt("radix-tree-nodes", 0)
-	c.labelString("last-generated-id", s.Last.String())
-	c.labelString("max-deleted-entry-id", s.MaxDeleted.String())
+	c.w.BulkStrings("last-generated-id", s.Last.String())
+	c.w.BulkStrings("max-deleted-entry-id", s.MaxDeleted.String())
 	c.labelInt("entries-added", s.Added)
-	c.labelString("recorded-first-entry-id", s.Oldest.String())
+	c.w.BulkStrings("recorded-first-entry-id", s.Oldest.String())
 }
 
 func (s *stream) describe() {
@@ -78,7 +73,7 @@ func (s *stream) describeFully(limit int64) {
 	c.w.Array(len(groups))
 	for _, g := range groups {
 		c.w.Map(7)
-		c.labelString("name", g.name)
+		c.w.BulkStrings("name", g.name)
 		g.describeProgress()
 		c.labelInt("pel-count", g.Pending)
 		g.describeDeliveries(g.Deliveries(), limit)
@@ -87,7 +82,7 @@ func (s *stream) describeFully(limit int64) {
 		c.w.Array(len(members))
 		for _, m := range members {
 			c.w.Map(4)
-			c.labelString("name", m.name)
+			c.w.BulkStrings("name", m.name)
 			c.labelInt("seen-time", m.Seen)
 			c.labelInt("pel-count", m.Pending)
 			g.describeDeliveries(g.DeliveriesTo(m.name), limit)
@@ -119,7 +114,7 @@ func (s *stream) describeGroups() {
 	c.w.Array(len(groups))
 	for _, g := range groups {
 		c.w.Map(6)
-		c.labelString("name", g.name)
+		c.w.BulkStrings("name", g.name)
 		c.labelInt("consumers", g.Consumers)
 		c.labelInt("pending", g.Pending)
 		g.describeProgress()
@@ -136,7 +131,7 @@ func (g *group) describeProgress() {
 			c.w.Int(n)
 		}
 	}
-	c.labelString("last-delivered-id", g.Delivered.String())
+	c.w.BulkStrings("last-delivered-id", g.Delivered.String())
 	ifKnown("entries-read", read)
 	if s.Added == 0 || read == unknown || s.hasGapFrom(g.Delivered) {
 		read = s.addedUpTo(g.Delivered)
@@ -149,7 +144,7 @@ func (g *group) describeConsumers() {
 	c.w.Array(len(members))
 	for _, m := range members {
 		c.w.Map(3)
-		c.labelString("name", m.name)
+		c.w.BulkStrings("name", m.name)
 		c.labelInt("pending", m.Pending)
 		c.labelInt("idle", idleSince(m.Seen, now))
 	}

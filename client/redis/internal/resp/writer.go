@@ -54,6 +54,11 @@ func (w *Writer) BulkOrNull(b []byte) {
 // Strings writes an array of bulk strings.
 func (w *Writer) Strings(list []string) {
 	w.Array(len(list))
+	w.BulkStrings(list...)
+}
+
+// BulkStrings writes bulk strings as parts of an aggregate that has begun.
+func (w *Writer) BulkStrings(list ...string) {
 	for _, s := range list {
 		w.BulkString(s)
 	}
