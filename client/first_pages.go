@@ -84,7 +84,6 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 				bytes += aheadKeyBytes + len(pair.Key) + len(pair.Value)
 			}
 			cur.shards[j].add(&replies[j])
-			cur.dropForeign(&cur.shards[j])
 		}
 		cur.rounds, replies = 1, replies[len(cur.shards):]
 		t.firstPages[unlimited(scans[i])] = cur

@@ -89,8 +89,7 @@ type loop struct {
 	sleepsUntil   wire.Time     // if nothing arrives
 	closeWait     time.Duration
 	closeDeadline time.Time // 0 until the loop sees that Close was called
-	sessionsEnded bool
-	over          bool // there is no further turn
+	over          bool      // there is no further turn
 }
 
 // run makes turns until the client is closed.
@@ -402,11 +401,8 @@ func (l *loop) finished() bool {
 		return false
 	}
 	l.endSessions() // in each turn, because one may have been opened for a cancelled call
-	if !l.sessionsEnded {
-		l.sessionsEnded = true
-		if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
-			l.closeDeadline = limit
-		}
+	if limit := time.Now().Add(min(endWait, l.closeWait)); limit.Before(l.closeDeadline) {
+		l.closeDeadline = limit
 	}
 	return l.coord.Ending() == 0
 }
