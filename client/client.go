@@ -160,21 +160,19 @@ func (c *Client) readKeys(ctx context.Context, op Op, how readOptions, keys []st
 // does not retry. It returns the sums of [coordinator.Completion].
 func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64, err error) {
 	const op = "commit"
-	layout := k.layout
 	if err := c.checkSize(ctx, op, key, &k.work, k.scanned); err != nil {
 		c.pool.putCall(k)
 		return nil, err
 	}
-	if err := c.do(ctx, k, op, key); err != nil {
-		return nil, err
-	}
-	for k.result.Result == coordinator.ResultNoExpiry {
-		if err := c.awaitExpiry(ctx, op, key, k.result.Group); err != nil {
-			c.pool.putCall(k)
+	for layout := k.layout; ; k.layout = layout {
+		if err := c.do(ctx, k, op, key); err != nil {
 			return nil, err
 		}
-		k.layout = layout
-		if err := c.do(ctx, k, op, key); err != nil {
+		if k.result.Result != coordinator.ResultNoExpiry {
+			break
+		}
+		if err := c.awaitExpiry(ctx, op, key, k.result.Group); err != nil {
+			c.pool.putCall(k)
 			return nil, err
 		}
 	}

@@ -29,11 +29,9 @@ func (c linkedClient) Level(ctx context.Context) (wire.Level, error) {
 			return 0, err
 		}
 		lowest := wire.Level(math.MaxUint8)
-		c.loop.mu.Lock()
 		for _, g := range groups {
-			lowest = min(lowest, c.loop.coord.Level(g))
+			lowest = min(lowest, c.levelOf(g))
 		}
-		c.loop.mu.Unlock()
 		if lowest > coordinator.FirstLevel || n >= levelAttempts || sleep(ctx, levelPause) != nil {
 			return lowest, nil
 		}
