@@ -201,3 +201,19 @@ func FuzzConnection(f *testing.F) {
 		}
 	})
 }
+
+// Commands that are unknown or malformed meet each state of a connection.
+func TestWrongCommandsInEachState(t *testing.T) {
+	states := []string{"MULTI", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES", "CLIENT REPLY SKIP", "HELLO 3", "SELECT 1", "MONITOR", "RESET"}
+	wrong := []string{"FOO", "FOO a", "CLIENT", "CLIENT FOO", "SELECT", "SCRIPT", "EVAL", "GET", "EXEC a", "EXEC"}
+	s := start(t, Config{})
+	for _, first := range states {
+		for _, second := range states {
+			sock, _ := net.Pipe()
+			key := strings.ReplaceAll(first+second, " ", "")
+			all := slices.Concat([]string{first, second}, wrong, []string{"RESET", "SET " + key + " served"})
+			s.admit(&recording{Conn: sock, in: bytes.NewReader(encode(all...))}).serve()
+			s.dial().do("GET "+key, "served")
+		}
+	}
+}

@@ -25,7 +25,7 @@ const (
 	sharedAttempts = 8
 )
 
-// call is a command with its arguments. Either data or own is set.
+// call is a command with its arguments. Either data or own is set, unless the command is unknown.
 type call struct {
 	data *command.Command
 	own  *serverCommand
@@ -52,7 +52,7 @@ func newCall(args [][]byte) (cl call, entry command.Command) {
 	return cl, entry
 }
 
-func (cl *call) usesData() bool { return cl.data != nil || cl.own.run == nil }
+func (cl *call) usesData() bool { return cl.data != nil || cl.own != nil && cl.own.run == nil }
 
 func (cl *call) has(flag serverFlags) bool { return cl.own != nil && cl.own.flags&flag != 0 }
 
