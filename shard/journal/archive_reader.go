@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -62,10 +63,7 @@ func startReader(j *Journal, from start, want request) *reader {
 func (r *reader) take(want request, near wire.Op) (bodies [][]byte, failedAt uint64, serves bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	select {
-	case r.asked <- struct{}{}:
-	default:
-	}
+	wait.Wake(r.asked)
 	if len(r.bodies) > 0 {
 		r.movedAt = time.Now()
 	} else if !r.ended && time.Since(r.movedAt) > patience { // the disk hangs, and a snapshot needs none

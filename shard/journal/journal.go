@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -255,10 +256,8 @@ func (j *Journal) finish() (err error) {
 	defer j.release()
 	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
 	w := j.writer
-	select {
-	case <-w.killed: // Close has given up, and another process may use the journal
+	if wait.Closed(w.killed) { // Close has given up, and another process may use the journal
 		return ErrClosed
-	default:
 	}
 	if !j.ring.usable() {
 		return errRingBroken

@@ -93,7 +93,7 @@ func (d *disk) addSegments(owner Owner, first func(*disk, uint64) (header, error
 		d.last = max(d.last, n)
 		h, err := first(d, n)
 		switch {
-		case errors.Is(err, ErrNewer) || err != nil && !errors.Is(err, errDamaged):
+		case err != nil && !errors.Is(err, errDamaged):
 			return d, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)
 		case err == nil && !owner.owns(h.Owner):
 			return nil, fmt.Errorf("%s: %w: it is of replica %d of shard %d in cluster %d, founded as %d, and this is replica %d of shard %d in cluster %d, founded as %d: give every node its own data directory",
@@ -166,14 +166,14 @@ func (d *disk) readSegment(s segment, r *replay) (offset int64) {
 		if err != nil || h.segmentID != s.segmentID || h.Previous != previous || h.Position != position {
 			break
 		}
-		offset += int64(wholeBlocks(headerSize + len(data)))
+		offset += sizeOnDisk(len(data))
 		previous, position = h.Sum, position+uint64(len(data))
 		if position > s.end {
 			data, position = data[:s.end-h.Position], s.end
 		}
 		d.ring, d.end, d.tail = h.Flags&needsRing != 0, position, append(d.tail[:0], data...)
 		if position > r.next {
-			d.read += int64(wholeBlocks(headerSize + len(data)))
+			d.read += sizeOnDisk(len(data))
 			r.feed(data[r.next-h.Position:])
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // Stats describes a journal.
@@ -74,10 +76,7 @@ func (w *writer) appended(end uint64) {
 
 func (w *writer) rouse() {
 	w.wakeAt.Store(awake)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(w.wake)
 }
 
 func (w *writer) run() {
