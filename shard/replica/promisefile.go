@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -186,26 +187,20 @@ type writer struct {
 }
 
 func (w *writer) do(limit time.Duration, write func() error) error {
-	if w.hanging != nil {
-		select {
-		case <-w.hanging: // the block is written again
-			w.hanging = nil
-		default:
-			return ErrDiskHangs
-		}
+	if w.hanging != nil && !wait.Closed(w.hanging) {
+		return ErrDiskHangs
 	}
-	var err error // may be read when done is closed
+	w.hanging = nil // the block is written again
+	var err error   // may be read when done is closed
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		err = write()
 	}()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(limit):
 		w.hanging = done
 		return ErrDiskHangs
 	}

@@ -72,10 +72,7 @@ func (s *loginService) run(run context.Context, wake func()) {
 	for run.Err() == nil {
 		w := s.queue.Pop()
 		if w == nil {
-			select {
-			case <-s.pushed:
-			case <-run.Done():
-			}
+			wait.For(run, s.pushed)
 		} else if data, ok := s.answer(w); ok {
 			select {
 			case s.replies <- transport.Datagram{Addr: w.From, Data: data}:

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -26,12 +25,7 @@ func limitIn(root fs.FS, processes int) int64 {
 
 // machineMemory is the memory of the machine in bytes, or 0.
 func machineMemory(root fs.FS) int64 {
-	b, _ := fs.ReadFile(root, "proc/meminfo")
-	var kilobytes int64
-	if _, err := fmt.Sscanf(string(b), "MemTotal: %d kB", &kilobytes); err != nil {
-		return 0
-	}
-	return kilobytes << 10
+	return sumOfFields(root, "proc/meminfo", "MemTotal:") << 10
 }
 
 // tightestGroup returns the lowest memory limit of the control groups of this process, or 0, and
