@@ -159,10 +159,8 @@ func (k *Kernel) seen() (n uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		for r, c := range counts {
-			if r < int(kernelReasonREASON_BROADCAST) { // the reasons from there on count outgoing packets
-				n += c
-			}
+		for _, c := range counts[:ReasonBroadcast] { // the reasons from there on count outgoing packets
+			n += c
 		}
 	}
 	return n, nil

@@ -3,11 +3,9 @@
 package bpf
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/cilium/ebpf"
@@ -72,17 +70,9 @@ func lackingCapabilities() string {
 
 // capabilities returns the effective capabilities of this thread.
 func capabilities() (uint64, error) {
-	f, err := os.Open("/proc/thread-self/status")
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	for s := bufio.NewScanner(f); s.Scan(); {
-		if mask, ok := strings.CutPrefix(s.Text(), "CapEff:"); ok {
-			return strconv.ParseUint(strings.TrimSpace(mask), 16, 64)
-		}
-	}
-	return 0, errors.New("no capabilities in /proc/thread-self/status")
+	var halves [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &halves[0])
+	return uint64(halves[1].Effective)<<32 | uint64(halves[0].Effective), err
 }
 
 func release() string {

@@ -80,8 +80,8 @@ func (k *Kernel) openAt(key Key, ifi *net.Interface) (*Slot, error) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s := &Slot{kernel: k, key: key, entry: entry, ifindex: ifi.Index}
-	copy(s.hardware[:], ifi.HardwareAddr)
+	s := &Slot{kernel: k, key: key, entry: entry}
+	s.SetInterface(ifi)
 	if err := s.take(); err != nil {
 		return nil, err
 	}
