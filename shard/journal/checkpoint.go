@@ -160,12 +160,14 @@ func (c *Checkpoint) finish() {
 	c.journal.writing.Store(false)
 }
 
-// flush writes what is in the buffer. All but the last time that is the whole buffer.
+// flush writes the whole buffer, because direct writes need whole blocks. It is full, or the data
+// has ended and left no room for the footer.
 func (c *Checkpoint) flush() error {
 	_, _ = c.sum.Write(c.buffer[:c.filled])
 	c.length += uint64(c.filled)
 	c.setBrake()
-	return c.writeBlocks(c.filled)
+	clear(c.buffer[c.filled:])
+	return c.writeBlocks(len(c.buffer))
 }
 
 func (c *Checkpoint) writeBlocks(n int) (err error) {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/binary"
 	"testing"
 	"time"
 
@@ -61,5 +62,21 @@ func TestTheJournalYieldsToACheckpointThatIsFarBehind(t *testing.T) {
 	}
 	if c.Abort(); holdsAfter(2*leadSegments, segment) {
 		t.Error("it yields to a checkpoint that has ended")
+	}
+}
+
+func TestCheckpointsThatEndNearABoundary(t *testing.T) {
+	h := newHost(t, true)
+	h.enter(0, 0, 0, paxos.Empty)
+	for _, boundary := range []int{wholeBlocks(1), maxBatch} {
+		for _, free := range []int{-1, 0, 1, footerSize - 1, footerSize} {
+			h.extend(5, 100)
+			op := h.chosen
+			succeed(t, h.checkpoint(boundary-free-checkpointHeaderSize-binary.Size(machine{})))
+			succeed(t, h.Close())
+			if h.restart(len(h.log)); h.loaded.Op != op || int(h.loaded.Bytes) != wholeBlocks(int(h.loaded.Bytes)) {
+				t.Errorf("%d bytes before %d: the checkpoint at op %d loads as %+v", free, boundary, op, h.loaded)
+			}
+		}
 	}
 }
