@@ -3,6 +3,7 @@
 package bpf
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -46,7 +47,7 @@ func CheckPins(dir string) error {
 		return explain(err)
 	}
 	defer m.Close()
-	if err := m.Pin(filepath.Join(dir, fmt.Sprintf("check-%d", os.Getpid()))); err != nil {
+	if err := m.Pin(filepath.Join(dir, "check-"+rand.Text())); err != nil { // containers have equal PIDs
 		return explain(err)
 	}
 	return m.Unpin()
