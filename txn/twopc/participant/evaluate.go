@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/anodekv/anode/txn"
@@ -14,6 +15,23 @@ type evaluated struct {
 	sums   []int64
 	key    []byte
 	why    txn.Failure
+}
+
+// validate checks the work of a transaction, and evaluates its operations. If the transaction
+// fails, validate writes the reason into its record.
+func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *record) (e evaluated, valid bool) {
+	if key, why := s.denial(t); why != "" { // first, because a conflict tells something about a key
+		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
+	} else if s.Misdirected(t) {
+		r.key = nil // a conflict with a move
+	} else if ok, key := s.locks.Check(s.store, r.id, work); !ok {
+		r.key = bytes.Clone(key) // the command's memory is reused
+	} else if e = s.evaluate(work, parts); e.why != 0 {
+		r.key, r.failure = bytes.Clone(e.key), e.why
+	} else {
+		return e, true
+	}
+	return e, false
 }
 
 // evaluate evaluates the operations of a transaction in the present state. No other transaction may

@@ -1,8 +1,6 @@
 package participant
 
 import (
-	"bytes"
-
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -55,15 +53,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	}
 	r := s.pool.getRecord()
 	r.id, r.hash, r.status = m.ID, c.hash.forRecord(&s.Reader), txn.StatusNo
-	if key, why := s.denial(c); why != "" { // first, because a conflict tells something about a key
-		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
-	} else if s.Misdirected(c) {
-		r.key = nil // a conflict with a move
-	} else if ok, key := s.locks.Check(s.store, m.ID, &m.Work); !ok {
-		r.key = bytes.Clone(key) // the command's memory is reused
-	} else if e := s.evaluate(&m.Work, m.Parts); e.why != 0 {
-		r.key, r.failure = bytes.Clone(e.key), e.why
-	} else {
+	if e, ok := s.validate(c, &m.Work, m.Parts, r); ok {
 		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
 		s.write(e.writes, s.partsOf(m.Parts, e.writes), at, time, txn.StampOf(m.ID, time), false)
