@@ -41,7 +41,6 @@ const near = 256
 type queue struct {
 	list  []candidate
 	first int
-	gone  int // number of gone candidates in list[first:]
 	late  *btree.BTreeG[candidate]
 }
 
@@ -72,10 +71,7 @@ func (q *queue) add(c candidate) {
 func (q *queue) addLate(c candidate) {
 	i, ok := q.search(c)
 	if ok {
-		if q.list[i].gone {
-			q.list[i].gone = false
-			q.gone--
-		}
+		q.list[i].gone = false
 		return
 	}
 	if _, known := q.late.Get(c); !known && len(q.list)-i <= near {
@@ -122,10 +118,7 @@ func (q *queue) remove(c candidate) {
 		q.late.Delete(c)
 		return
 	}
-	if !q.list[i].gone {
-		q.list[i].gone = true
-		q.gone++
-	}
+	q.list[i].gone = true
 	q.trim()
 }
 
@@ -134,12 +127,10 @@ func (q *queue) trim() {
 	for q.first < len(q.list) && q.list[q.first].gone {
 		q.list[q.first] = candidate{}
 		q.first++
-		q.gone--
 	}
 	for n := len(q.list); n > q.first && q.list[n-1].gone; n = len(q.list) {
 		q.list[n-1] = candidate{}
 		q.list = q.list[:n-1]
-		q.gone--
 	}
 	if q.first == len(q.list) {
 		q.list, q.first = q.list[:0], 0

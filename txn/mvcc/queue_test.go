@@ -88,7 +88,7 @@ func TestQueueKeepsItsRoom(t *testing.T) {
 	for now := range 100_000 {
 		q.add(candidate{time: txn.Timestamp(1_000_000 + now), chain: c})
 	}
-	for q.len() > 10 {
+	for range q.len() - 10 {
 		oldest, _ := q.oldest()
 		q.remove(oldest)
 	}
@@ -130,7 +130,15 @@ func TestQueueKnowsWhatCameLate(t *testing.T) {
 }
 
 // len returns the number of candidates.
-func (q *queue) len() int { return len(q.list) - q.first - q.gone + q.late.Len() }
+func (q *queue) len() int {
+	n := q.late.Len()
+	for _, c := range q.list[q.first:] {
+		if !c.gone {
+			n++
+		}
+	}
+	return n
+}
 
 // has reports whether the queue contains a candidate.
 func (q *queue) has(c candidate) bool {
