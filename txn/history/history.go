@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -41,10 +42,7 @@ type commit struct {
 
 // New returns an empty history that keeps so many bytes. 0 means [DefaultBytes].
 func New(limit int64) *History {
-	if limit == 0 {
-		limit = DefaultBytes
-	}
-	return &History{limit: limit}
+	return &History{limit: cmp.Or(limit, DefaultBytes)}
 }
 
 // Limit returns how many bytes the history keeps when it is watched.

@@ -2,7 +2,7 @@ package occ
 
 import (
 	"bytes"
-	"slices"
+	"sort"
 
 	"github.com/anodekv/anode/txn"
 )
@@ -89,12 +89,7 @@ func (s *Set) ranged(key []byte, id txn.ID) bool {
 }
 
 func (sc *scan) covers(key []byte) bool {
-	behind, _ := slices.BinarySearchFunc(sc.ranges, key, func(r txn.Range, key []byte) int {
-		if bytes.Compare(r.Start, key) <= 0 {
-			return -1
-		}
-		return 1
-	})
+	behind := sort.Search(len(sc.ranges), func(i int) bool { return bytes.Compare(sc.ranges[i].Start, key) > 0 })
 	return behind > 0 && sc.ranges[behind-1].Covers(key)
 }
 

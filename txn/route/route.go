@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"math/rand/v2"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -79,12 +80,8 @@ type Sender struct {
 
 // New returns a sender without requests.
 func New(cfg Config) *Sender {
-	if cfg.Retry == 0 {
-		cfg.Retry = DefaultRetry
-	}
-	if cfg.RetryMax == 0 {
-		cfg.RetryMax = max(DefaultRetryMax, cfg.Retry)
-	}
+	cfg.Retry = cmp.Or(cfg.Retry, DefaultRetry)
+	cfg.RetryMax = cmp.Or(cfg.RetryMax, max(DefaultRetryMax, cfg.Retry))
 	return &Sender{cfg: cfg, groups: map[wire.GroupID]*Group{}, proof: cfg.Proof}
 }
 

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 
@@ -63,18 +64,11 @@ type Config struct {
 
 func (cfg *Config) setDefaults() {
 	cfg.First = max(cfg.First, 1)
-	orElse(&cfg.SessionIdle, defaultSessionIdle)
-	orElse(&cfg.MaxOpen, defaultMaxOpen)
-	orElse(&cfg.MaxSpan, defaultMaxSpan)
-	orElse(&cfg.MaxRecords, defaultMaxRecords)
-	orElse(&cfg.MaxBody, txn.MaxCommandBytes-1) // a command is its kind and its body
-}
-
-func orElse[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
+	cfg.SessionIdle = cmp.Or(cfg.SessionIdle, defaultSessionIdle)
+	cfg.MaxOpen = cmp.Or(cfg.MaxOpen, defaultMaxOpen)
+	cfg.MaxSpan = cmp.Or(cfg.MaxSpan, defaultMaxSpan)
+	cfg.MaxRecords = cmp.Or(cfg.MaxRecords, defaultMaxRecords)
+	cfg.MaxBody = cmp.Or(cfg.MaxBody, txn.MaxCommandBytes-1) // a command is its kind and its body
 }
 
 // Coordinator carries out a client's reads and transactions. It is not safe for concurrent use.

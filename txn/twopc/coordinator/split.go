@@ -25,11 +25,11 @@ func (c *Coordinator) split(work *txn.Work) []Part {
 	}
 	var parts []Part
 	for _, r := range work.Reads {
-		w := c.workFor(&parts, r.Key)
+		w := workFor(&parts, c.owner(r.Key))
 		w.Reads = append(w.Reads, r)
 	}
 	for _, x := range work.Writes {
-		w := c.workFor(&parts, x.Key)
+		w := workFor(&parts, c.owner(x.Key))
 		w.Writes = append(w.Writes, x)
 	}
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
@@ -63,9 +63,8 @@ func (c *Coordinator) owner(key []byte) wire.GroupID {
 	return nobody
 }
 
-// workFor returns the work of the group that owns key. It adds the part if it is missing.
-func (c *Coordinator) workFor(parts *[]Part, key []byte) *txn.Work {
-	g := c.owner(key)
+// workFor returns the work of a group. It adds the part if it is missing.
+func workFor(parts *[]Part, g wire.GroupID) *txn.Work {
 	for i := range *parts {
 		if (*parts)[i].Group == g {
 			return &(*parts)[i].Work
@@ -99,12 +98,8 @@ func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
 	parts := c.split(work)
 	for _, s := range scanned {
-		i := slices.IndexFunc(parts, func(p Part) bool { return p.Group == s.Group })
-		if i < 0 {
-			i = len(parts)
-			parts = append(parts, Part{Group: s.Group})
-		}
-		parts[i].Work.Ranges = append(parts[i].Work.Ranges, s.Work.Ranges...)
+		w := workFor(&parts, s.Group)
+		w.Ranges = append(w.Ranges, s.Work.Ranges...)
 	}
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
 	return parts

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -132,11 +133,7 @@ func (d *debts) judge(client txn.ClientID, exempt bool) {
 // another one.
 func (d *debts) makeRoom(now wire.Time) bool {
 	if len(d.byHost) >= maxDebtors {
-		for host, of := range d.byHost {
-			if of.left(now) == 0 {
-				delete(d.byHost, host)
-			}
-		}
+		maps.DeleteFunc(d.byHost, func(_ wire.Host, of *debt) bool { return of.left(now) == 0 })
 	}
 	return len(d.byHost) < maxDebtors
 }

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"math/rand/v2"
 
 	"github.com/anodekv/anode/internal/access/rights"
@@ -56,25 +57,18 @@ type Config struct {
 }
 
 func (cfg *Config) setDefaults(group wire.GroupID) {
-	orElse(&cfg.LockTimeout, defaultLockTimeout)
-	orElse(&cfg.ReadTimeout, defaultReadTimeout)
-	orElse(&cfg.RecoverAfter, defaultRecoverAfter)
-	orElse(&cfg.SessionTimeout, defaultSessionTimeout)
-	orElse(&cfg.Retention, defaultRetention)
-	orElse(&cfg.GarbageBytes, defaultGarbageBytes)
-	orElse(&cfg.BatchBytes, defaultBatchBytes)
+	cfg.LockTimeout = cmp.Or(cfg.LockTimeout, defaultLockTimeout)
+	cfg.ReadTimeout = cmp.Or(cfg.ReadTimeout, defaultReadTimeout)
+	cfg.RecoverAfter = cmp.Or(cfg.RecoverAfter, defaultRecoverAfter)
+	cfg.SessionTimeout = cmp.Or(cfg.SessionTimeout, defaultSessionTimeout)
+	cfg.Retention = cmp.Or(cfg.Retention, defaultRetention)
+	cfg.GarbageBytes = cmp.Or(cfg.GarbageBytes, defaultGarbageBytes)
+	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, defaultBatchBytes)
 	if cfg.Replicas == nil {
 		cfg.Replicas = func(wire.GroupID) int { return 1 }
 	}
 	if cfg.Rand == nil {
 		cfg.Rand = rand.New(rand.NewPCG(uint64(group), 0))
-	}
-}
-
-func orElse[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
 	}
 }
 

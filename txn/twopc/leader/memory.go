@@ -2,6 +2,7 @@ package leader
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/internal/txn/drain"
 	"github.com/anodekv/anode/txn"
@@ -86,13 +87,5 @@ func (l *Leader) noRoomFor(size int) *txn.Refusal {
 }
 
 func writesValues(work *txn.Work) bool {
-	if work == nil {
-		return false
-	}
-	for i := range work.Writes {
-		if !work.Writes[i].Delete {
-			return true
-		}
-	}
-	return false
+	return work != nil && slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return !w.Delete })
 }

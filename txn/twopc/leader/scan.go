@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -93,13 +94,7 @@ func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
 // fill adds the pairs of a range, or counts them. It reports whether the page was full before the
 // end of the range. Every page has room for one pair, however large it is.
 func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte) (full bool) {
-	time, limit := s.Time, int(s.Limit)
-	if time == 0 {
-		time = mvcc.Now
-	}
-	if limit == 0 {
-		limit = txn.MaxScanVisits
-	}
+	time, limit := cmp.Or(s.Time, mvcc.Now), cmp.Or(int(s.Limit), txn.MaxScanVisits)
 	visits, room := 0, txn.MaxPageBytes-pageBytes
 	hidden := l.hiddenFrom(s)
 	if !s.CountOnly {

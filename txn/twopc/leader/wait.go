@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/tidwall/btree"
@@ -112,10 +113,10 @@ func (q *waitQueue) waitersFor(released []*txn.Work) []*waiter {
 	var found []*waiter
 	for _, work := range released {
 		for i := range work.Writes {
-			found = q.waitersIn(found, singleKey(work.Writes[i].Key))
+			found = q.waitersIn(found, turn.Key(work.Writes[i].Key))
 		}
 		for i := range work.Reads {
-			found = q.waitersIn(found, singleKey(work.Reads[i].Key))
+			found = q.waitersIn(found, turn.Key(work.Reads[i].Key))
 		}
 		for _, r := range work.Ranges {
 			found = q.waitersIn(found, r)
@@ -123,11 +124,6 @@ func (q *waitQueue) waitersFor(released []*txn.Work) []*waiter {
 	}
 	slices.SortFunc(found, func(a, b *waiter) int { return cmp.Compare(a.number, b.number) })
 	return slices.Compact(found)
-}
-
-// singleKey returns the range that contains one key.
-func singleKey(key []byte) txn.Range {
-	return txn.Range{Start: key, End: append(slices.Clip(key), 0)}
 }
 
 // tooManyWait reports whether no more requests may wait. Postponed reads do not count, because they

@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -59,15 +60,7 @@ func (s *session) search(seq uint64) (int, bool) {
 	if n := len(s.records); n == 0 || s.records[n-1].id.Seq < seq {
 		return n, false
 	}
-	return slices.BinarySearchFunc(s.records, seq, func(r *record, seq uint64) int {
-		switch {
-		case r.id.Seq < seq:
-			return -1
-		case r.id.Seq > seq:
-			return 1
-		}
-		return 0
-	})
+	return slices.BinarySearchFunc(s.records, seq, func(r *record, seq uint64) int { return cmp.Compare(r.id.Seq, seq) })
 }
 
 // isTooLate reports whether a transaction without a record will never have one.
