@@ -11,7 +11,9 @@ import (
 func (l *Leader) decide(now wire.Time, q *inquiry) {
 	r, ok := l.state.Find(q.id)
 	switch {
-	case q.decided || !ok:
+	case q.decided:
+	case !ok: // its client has returned, and has let the shard forget it
+		l.end(q)
 	case q.prepared:
 		l.decidePrepared(q, &r)
 	default:

@@ -642,6 +642,23 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 	}
 }
 
+func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
+	o := newPeer(t)
+	o.status(wire.KindPrepare, among(2, writes("k"), 5))
+	o.status(wire.KindCommit, commit(2))
+	s, _ := o.session(me)
+	o.log(participant.Encode(wire.KindExpire, enc(&twopc.Expire{Client: me, Session: opened, Used: s.Used})))
+	if len(o.inquiries(o.pass(orphansInterval))) != 1 {
+		t.Fatal("no inquiry")
+	}
+	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 3}))
+	o.status(wire.KindSubmit, enc(&txn.Submit{ID: tid(3), Session: o.s.Applied(), LowWater: 3, Work: writes("k")}))
+	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusCommitted})
+	if o.flush(); len(o.recovery.inquiries) > 0 {
+		t.Error("the inquiry keeps one of the few places")
+	}
+}
+
 // A session that was used between two checks does not expire, even if the shard's clock has jumped.
 func TestASessionInUseDoesNotExpire(t *testing.T) {
 	o := newPeer(t)
