@@ -188,9 +188,8 @@ func (c *Core) startNewEpoch(e Epoch, source Source) {
 		c.leaveView(c.promised + 1) // the decision will arrive again
 		return
 	}
-	c.formation, c.promised = Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: e, LossEpoch: e, Source: source}, e.First()
-	c.formation.Epoch = e.Generation().Epoch() | Epoch(configuration)
-	c.formation.LossEpoch, c.promised = min(e, c.formation.Epoch), c.formation.Epoch.First()
+	epoch := e.Generation().Epoch() | Epoch(configuration)
+	c.formation, c.promised = Formation{DiskID: c.cfg.Rand.Uint64() | 1, Epoch: epoch, LossEpoch: min(e, epoch), Source: source}, epoch.First()
 	if keeps {
 		c.carryCopy(held)
 	} else {
