@@ -175,7 +175,9 @@ func (c *dualConn) addLarge(d *Datagram) error {
 	return nil
 }
 
-// sendable returns an error for a datagram that no network could deliver.
+// sendable returns an error for a datagram that no network could deliver. Addresses with a zone are
+// rejected: a zone is an interface of one machine, and the addresses of a cluster must be valid on
+// all.
 func sendable(d *Datagram, v4 bool, limit int) error {
 	if len(d.Data) > limit {
 		return fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, len(d.Data), d.Addr, limit)

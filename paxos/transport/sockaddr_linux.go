@@ -17,26 +17,22 @@ import (
 //	IPv6:  family, port (big-endian), flow (4), address (16), scope (4)
 type sockaddr [unix.SizeofSockaddrInet6]byte
 
-// set stores addr and returns the length. v6 is the address family of the socket. Addresses with a
-// zone are rejected: a zone is an interface of one machine, and the addresses of a cluster must be
-// valid on all.
-func (s *sockaddr) set(addr wire.Addr, v6 bool) (uint32, error) {
-	ip := addr.Addr().Unmap()
-	if !ip.IsValid() || ip.Is6() != v6 || ip.Zone() != "" || addr.Port() == 0 {
-		return 0, fmt.Errorf("%w: %v", ErrAddress, addr)
-	}
+// set stores addr and returns the length. v6 is the address family of the socket. [sendable] has
+// checked the address.
+func (s *sockaddr) set(addr wire.Addr, v6 bool) uint32 {
+	ip := addr.Addr()
 	binary.BigEndian.PutUint16(s[2:], addr.Port())
 	if v6 {
 		binary.NativeEndian.PutUint16(s[0:], unix.AF_INET6)
 		clear(s[4:8])
 		*(*[16]byte)(s[8:]) = ip.As16()
 		clear(s[24:28])
-		return unix.SizeofSockaddrInet6, nil
+		return unix.SizeofSockaddrInet6
 	}
 	binary.NativeEndian.PutUint16(s[0:], unix.AF_INET)
 	*(*[4]byte)(s[4:]) = ip.As4()
 	clear(s[8:16])
-	return unix.SizeofSockaddrInet4, nil
+	return unix.SizeofSockaddrInet4
 }
 
 // get returns the address that the system stored.

@@ -17,9 +17,6 @@ type sendState struct {
 	v6    bool
 }
 
-// nothing is the data of an empty datagram.
-var nothing [1]byte
-
 func (s *sendState) init() {
 	for i := range s.msgs {
 		s.msgs[i].hdr.Name = &s.names[i][0]
@@ -86,18 +83,11 @@ func (c *udpConn) prepare(batch []Datagram) (int, error) {
 	s := &c.send
 	for i := range batch {
 		d := &batch[i]
-		if len(d.Data) > MaxDatagram {
-			return i, fmt.Errorf("%w: %d bytes to %v, limit %d", ErrTooLarge, len(d.Data), d.Addr, MaxDatagram)
-		}
-		length, err := s.names[i].set(d.Addr, s.v6)
-		if err != nil {
+		if err := sendable(d, !s.v6, MaxDatagram); err != nil {
 			return i, err
 		}
-		s.msgs[i].hdr.Namelen = length
-		s.iovs[i].Base = &nothing[0]
-		if len(d.Data) > 0 {
-			s.iovs[i].Base = &d.Data[0]
-		}
+		s.msgs[i].hdr.Namelen = s.names[i].set(d.Addr, s.v6)
+		s.iovs[i].Base = unsafe.SliceData(d.Data)
 		s.iovs[i].SetLen(len(d.Data))
 		var control []byte
 		if d.segment > 0 {
