@@ -89,23 +89,15 @@ func (b *inbox) budget(r *reception) *budget {
 // in time.
 func (b *inbox) grow(ctx context.Context, r *reception, wait time.Duration) bool {
 	freed, ok := b.tryGrow(r)
-	if ok {
-		return true
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	for {
-		select {
-		case <-freed:
-		case <-timer.C:
-			return false
-		case <-ctx.Done():
+	for !ok {
+		began := time.Now()
+		if _, inTime := await(ctx, freed, wait); !inTime {
 			return false
 		}
-		if freed, ok = b.tryGrow(r); ok {
-			return true
-		}
+		freed, ok = b.tryGrow(r)
+		wait -= time.Since(began)
 	}
+	return true
 }
 
 // tryGrow gives a frame more memory if there is some now.

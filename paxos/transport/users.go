@@ -40,9 +40,7 @@ func (g *Gateway) SetUsers(psk func(wire.CredentialID) (psk [32]byte, ok bool)) 
 // userMAC returns the MAC for the body of a tunnel's hello.
 func userMAC(hello *wire.Frame, key wire.Key) uint64 {
 	f := wire.Frame{Header: hello.Header, Body: hello.Body[:8]}
-	raw := append(f.AppendHeader(nil), f.Body...)
-	key.Seal(raw)
-	f, _, _, _ = wire.Parse(raw)
+	f, _, _, _ = wire.Parse(sealWith(&f, key))
 	return f.MAC
 }
 
