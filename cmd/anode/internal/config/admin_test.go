@@ -1,6 +1,7 @@
 package config
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -61,6 +62,20 @@ func TestAdminLayers(t *testing.T) {
 	} {
 		if got, err := LoadAdmin(write(t, "anode.yaml", content), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %q, %v", content, got, err)
+		}
+	}
+}
+
+func TestAdminAsAPath(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	socket := filepath.Join(dir, "admin.sock")
+	for path, want := range map[string]string{
+		socket: socket, dir: socket, "./": socket, "admin.sock": socket,
+		"./other": filepath.Join(dir, "other"),
+	} {
+		if got, err := LoadAdmin("", []string{path}); err != nil || len(got) != 1 || got[0] != want {
+			t.Errorf("%s: %q, %v", path, got, err)
 		}
 	}
 }
