@@ -1,0 +1,47 @@
+package dump
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/txn"
+)
+
+// restorePair restores a dump of one key, with a value of some size.
+func (c *resharded) restorePair(key string, size int) (Counts, error) {
+	out, err := os.Create(filepath.Join(c.t.TempDir(), "dump"))
+	c.must(err)
+	defer out.Close()
+	w, err := NewWriter(out, head)
+	c.must(err)
+	c.must(w.Add([]byte(key), make([]byte, size), 0))
+	r := Restore{DB: c.db, Timeout: time.Minute, Progress: io.Discard}
+	r.Whole, err = w.Close()
+	c.must(err)
+	r.File, err = Open(out.Name())
+	c.must(err)
+	defer r.File.Close()
+	return r.Run(c.t.Context())
+}
+
+func TestARestoreChecksTheFeatureLevel(t *testing.T) {
+	t.Parallel()
+	c := startWith(t, local.Config{Nodes: 1, Shards: 1, FeatureLevel: redisLevel - 1})
+	refuses := func(key string, size int, want string) {
+		t.Helper()
+		if _, err := c.restorePair(key, size); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	refuses("large", txn.BasicValueBytes+1, "a large value that needs feature level 11")
+	refuses("\x00\xe1\x00\x01a", 1, "Redis data that needs feature level 10") // in database 1
+	// This restore needs an empty cluster, so it also shows that the others wrote nothing.
+	if counts, err := c.restorePair("basic", txn.BasicValueBytes); err != nil || counts.Written != 1 {
+		t.Errorf("%+v, %v", counts, err)
+	}
+}
