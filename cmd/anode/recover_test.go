@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -344,7 +345,7 @@ func (p *processes) isEmpty(db *client.Client) {
 	}
 }
 
-// Without a terminal, too, the command says once what it has accepted.
+// Without a terminal, too, the command prints its plan, and says once what it has accepted.
 func TestRecoverTellsScripts(t *testing.T) {
 	t.Parallel()
 	for want, loss := range map[string]admin.Loss{
@@ -356,7 +357,12 @@ func TestRecoverTellsScripts(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(answers[r.URL.Path])
 		}))
 		t.Cleanup(node.Close)
-		out, errs, exit := run(t, "recover", "--accept-data-loss", "--wait", "0s", "--admin", node.URL)
+		out, errs, exit := run(t, "recover", "-o", "json", "--admin", node.URL)
+		var plan admin.Loss
+		if exit != 2 || json.Unmarshal([]byte(out), &plan) != nil || !reflect.DeepEqual(plan, loss) || !strings.Contains(out, `"accepted":false`) {
+			t.Errorf("the plan: exit code %d, %q, %q", exit, out, errs)
+		}
+		out, errs, exit = run(t, "recover", "--accept-data-loss", "--wait", "0s", "--admin", node.URL)
 		if exit != 0 || strings.Count(out+errs, want) != 1 {
 			t.Errorf("exit code %d, %q, %q\nwant %s", exit, out, errs, want)
 		}
