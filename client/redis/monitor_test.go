@@ -168,3 +168,15 @@ func init() {
 		ann.do("INFO keyspace", "# Keyspace\r\ndb0:keys=1,...")
 	}
 }
+
+func TestHelpNamesAllSubcommands(t *testing.T) {
+	c := start(t, Config{}).dial()
+	for _, name := range []string{"latency", "object", "slowlog", "xgroup", "xinfo"} {
+		help := c.ask(name + " help")
+		for word := range strings.FieldsSeq(strings.ToUpper(name + " " + subcommands[name])) {
+			if !regexp.MustCompile(`\b` + word + `\b`).MatchString(help) {
+				t.Errorf("no %s in %s", word, help)
+			}
+		}
+	}
+}

@@ -27,3 +27,25 @@ func TestTrimLeavesManyElementsToTheCleanUp(t *testing.T) {
 	h.run("rpush l"+numbered("#", cut+1), "ltrim l 0 0")
 	h.wantStored(1, 1)
 }
+
+func TestTrimReplacesAHugeList(t *testing.T) {
+	h := start(t)
+	cleaner := newCleaner(h.Store)
+	h.run("rpush l" + numbered("#", maxDropped+1))
+	h.want("ltrim l 1 0", "OK")
+	h.want("exists l", "0")
+	h.wantStored(1, maxDropped+1)
+	h.must(cleaner.pass(t.Context()))
+	h.wantStored(0, 0)
+
+	// Before the upgrade a list cannot be cut, so the rest is copied.
+	h.holdLevel()
+	const count = basicWrites/4 + 3
+	h.run("rpush l"+numbered("#", count), "expireat l 4000000000")
+	h.want("ltrim l 7 8", "OK")
+	h.wantStored(2, count+2)
+	h.must(cleaner.pass(t.Context()))
+	h.wantStored(1, 2)
+	h.want("lrange l 0 -1", "7 8")
+	h.want("expiretime l", "4000000000")
+}

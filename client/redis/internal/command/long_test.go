@@ -54,6 +54,17 @@ func TestLongMembersKeepTheirOrder(t *testing.T) {
 	}
 }
 
+// The names rise with the scores, and differ only behind the part that their stubs keep.
+func TestLexicalRangesOfLongMembers(t *testing.T) {
+	h, long := start(t), as(5000)
+	h.want("zadd z"+numbered("# "+long+"#", 5), "5")
+	h.want("zrangebylex z ["+long+"1 ("+long+"3", long+"1 "+long+"2")
+	h.want("zrevrangebylex z ["+long+"3 ("+long+"1", long+"3 "+long+"2")
+	h.want("zlexcount z ("+long+"4 +", "0")
+	h.want("zremrangebylex z - ["+long+"3", "4")
+	h.want("zrangebylex z - +", long+"4")
+}
+
 func TestNamesAsLongAsValues(t *testing.T) {
 	h, name := start(t), as(encoding.MaxValueBytes)
 	h.want("zadd z 1 "+name, "1")
