@@ -1,11 +1,13 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // A fork validates the reads and scans of its origin, and no later ones.
@@ -33,4 +35,34 @@ func TestFork(t *testing.T) {
 	check(early.Fork().Commit(ctx), nil)
 	check(db.Put(ctx, "read", nil), nil)
 	check(early.Commit(ctx), client.ErrConflict)
+}
+
+// After a conflict, a view reads at a held moment. Its fork reads and validates in the present.
+func TestForkLeavesAHeldMoment(t *testing.T) {
+	db := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Open(t)
+	var fork *client.Txn
+	var runs byte
+	var past []byte
+	err := db.View(t.Context(), func(ctx context.Context, tx *client.Txn) (err error) {
+		if _, err := tx.GetAll(ctx, "a"); err != nil {
+			return err
+		}
+		if runs++; link.Txn(tx).Held() {
+			fork = tx.Fork()
+		}
+		if err := errors.Join(db.Put(ctx, "a", []byte{runs}), db.Put(ctx, "b", []byte{runs})); err != nil {
+			return err
+		}
+		past, err = tx.Get(ctx, "b")
+		return err
+	})
+	if err != nil || fork == nil || past[0] != runs-1 {
+		t.Fatalf("run %d of the view read %v, %v", runs, past, err)
+	}
+	if present, err := fork.Get(t.Context(), "b"); err != nil || present[0] != runs {
+		t.Errorf("the fork of run %d read %v, %v", runs, present, err)
+	}
+	if err := fork.Commit(t.Context()); !errors.Is(err, client.ErrConflict) {
+		t.Errorf("the fork has read an outdated key, and its commit returned %v", err)
+	}
 }
