@@ -24,7 +24,8 @@ import (
 // Update does not repeat a transaction with an unknown outcome.
 //
 // Use tx for everything that belongs to the transaction. Writes that fn makes with the Client take
-// effect at once, in each run. If they change what tx has read, every run ends with a conflict.
+// effect at once, in each run. If they change what tx has read, fn runs again. If tx writes, too,
+// every run ends with a conflict.
 //
 // A run that will be repeated can see a mix of older and newer values. Nothing that follows from it
 // gets out: if fn returns an error or panics, Update validates what fn has read, and runs fn again

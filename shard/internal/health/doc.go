@@ -10,4 +10,7 @@
 //     shard/server/status.go fills, and a method that diagnosis.problems calls, like ofJournal.
 //   - If it follows from the state of the node: a field in [Node], and a step in [Diagnose].
 //   - If a part of the node meets it at work: calls of [Reported.Add] and [Reported.Remove] there.
+//
+// For a cause about a whole shard, see also closingCauses in shard/server, and ofShards, causes and
+// closes in cmd/anode/internal/overview.
 package health

@@ -12,13 +12,13 @@
 // An entry of the log is a batch of commands. Each kind of command is one type that implements
 // [Command], in a file of its own. To add a command:
 //
-//   - define its kind in package wire, and its message in package txn (one shard) or twopc (several
-//     shards);
+//   - define and name its kind in package wire, where the number decides who may send it, and its
+//     message in package txn (one shard) or twopc (several shards);
 //   - write its type here: submit.go is an example of what clients send, and collect.go of what
 //     only a leader proposes;
 //   - add the type to the table decoders in command.go.
 //
-// A command that clients send needs more, see "Changing the code" in ARCHITECTURE.md.
+// For rights, feature levels, snapshots and backups, see "Changing the code" in ARCHITECTURE.md.
 //
 // # Feature levels
 //
