@@ -61,6 +61,7 @@ func TestAClientKeepsAskingANodeThatIsDown(t *testing.T) {
 		s.wg.Go(func() { s.keepDialing(p) })
 		time.Sleep(5 * time.Minute)
 		s.shut()
+		s.wg.Wait()
 		if udp.silence == 0 || udp.silence > 5*time.Second {
 			t.Errorf("it does not ask for %v", udp.silence)
 		}
