@@ -17,7 +17,7 @@ import (
 // Long members wait for the upgrade, and then sort among the stored ones. An old Redis server
 // refuses their collections, renames them, and its clean-up spares them. A dump has them.
 func TestLongNamesAfterAnUpgrade(t *testing.T) {
-	eachRelease(t, rolling, func(t *testing.T, _ release, old, now build) {
+	eachRelease(t, func(r release) bool { return r.shortNames }, func(t *testing.T, _ release, old, now build) {
 		c, ctx := newCluster(t, 2), t.Context()
 		head := strings.Repeat("m", 4000)
 		members := []string{head + "a" + head, head + "b", head + "c" + head}

@@ -18,8 +18,9 @@ import (
 // releases are the commits whose programs and data must keep working.
 var releases = []release{
 	{commit: "204c931", dumpsOnly: true, metricsQuery: "?labels=deprecated"},
-	{commit: "7e64ab8", basic: true},
-	{commit: "1cb7ce4e"},
+	{commit: "7e64ab8", basic: true, shortNames: true},
+	{commit: "1cb7ce4e", shortNames: true},
+	{commit: "9eaea2f9"},
 }
 
 type release struct {
@@ -31,6 +32,8 @@ type release struct {
 	// basic: the release has no encryption, merges no transactions, and knows no changes of members
 	// or shards.
 	basic bool
+	// shortNames: the release has no long Redis members.
+	shortNames bool
 	// metricsQuery makes /metrics show the labels of the release.
 	metricsQuery string
 }
