@@ -181,6 +181,8 @@ type RollbackReply struct {
 	Generation wire.Generation
 	// Losses are what the group has lost. The last one can change until its cut is final.
 	Losses []Loss
+	// Level is the feature level on the group's disks, if the question was for that.
+	Level wire.Level
 }
 
 // Loss is what a group knows about a loss of the end of its log.
@@ -228,6 +230,6 @@ var (
 	LevelBody        = wire.Define[Level](wire.KindLevel)
 
 	RollbackInquiryBody = wire.Define[RollbackInquiry](wire.KindRollbackInquiry)
-	RollbackReplyBody   = wire.Define[RollbackReply](wire.KindRollbackReply)
+	RollbackReplyBody   = wire.DefineWithTail[RollbackReply](wire.KindRollbackReply, 1)
 	RollbackBody        = wire.Define[Rollback](wire.KindRollback)
 )

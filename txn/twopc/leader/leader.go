@@ -103,6 +103,7 @@ type Leader struct {
 	expiry   expiry
 	recovery recovery
 	rollback rollback
+	levels   levelPoll
 	disk     diskOp
 	held     heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
@@ -153,7 +154,7 @@ func (l *Leader) reset() {
 	l.watches = watches{byID: map[watchID]*watch{}}
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
 	l.resetRecovery()
-	l.rollback = rollback{}
+	l.rollback, l.levels = rollback{}, levelPoll{}
 	l.held = heldAnswers{}
 	l.mover.reset(l)
 	l.ready.Propose, l.ready.Ask = nil, nil

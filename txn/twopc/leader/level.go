@@ -1,8 +1,12 @@
 package leader
 
 import (
+	"math"
+
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // SetLevel sets the newest feature level that all members of the group know and allow, or 0 if that
@@ -10,7 +14,66 @@ import (
 func (l *Leader) SetLevel(common wire.Level) { l.level = common }
 
 func (l *Leader) raiseLevel() {
-	if l.level > l.state.Level() {
-		l.proposeOwn(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: l.level}))
+	to := l.level
+	if to >= participant.WholeLevel && l.state.Level() < participant.WholeLevel && !l.pollLevels() {
+		to = participant.WholeLevel - 1
+	}
+	if to > l.state.Level() {
+		l.proposeOwn(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: to}))
+	}
+}
+
+// levelRound is the round of a [twopc.RollbackInquiry] that asks for the feature level. Versions
+// that do not know this answer without a level.
+const levelRound = math.MaxInt32
+
+// levelPoll asks one shard after the other whether it has [participant.DiskLevel] on disk, in one
+// term. Shards that were added after the founding have never run a version without that level.
+type levelPoll struct {
+	next    wire.GroupID   // the shards before it have the level
+	request *route.Request // to next, or nil
+}
+
+func (p *levelPoll) advance(sender *route.Sender) {
+	if p.request != nil {
+		sender.Stop(p.request)
+	}
+	*p = levelPoll{next: p.next + 1}
+}
+
+// pollLevels continues the poll, and reports whether it is complete.
+func (l *Leader) pollLevels() bool {
+	p, sender := &l.levels, l.recovery.sender
+	for ; p.next < wire.GroupID(l.state.Shards()); p.advance(sender) {
+		if p.next == l.state.Group() || l.cfg.Replicas(p.next) == 0 {
+			continue
+		}
+		if p.request == nil {
+			question := twopc.RollbackInquiry{Of: p.next, Generation: l.state.Generation(), Round: levelRound}
+			p.request = l.mover.ask(p.next, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
+		}
+		return false
+	}
+	return true
+}
+
+// tellLevel answers the poll of another shard. When the answer leaves, the disks have all votes
+// that this shard has given below its level, and its last rollback.
+func (l *Leader) tellLevel(to wire.Caller, answer twopc.RollbackReply) {
+	answer.Level = l.state.Level()
+	l.replyFromDisk(to, wire.KindRollbackReply, func(b []byte) []byte { return twopc.RollbackReplyBody.Append(b, &answer) })
+}
+
+// learnLevel takes an answer to the poll.
+func (l *Leader) learnLevel(from route.Target, m *twopc.RollbackReply) {
+	switch p := &l.levels; {
+	case p.request == nil || from.Group != p.next: // a late answer
+	case m.Reason != 0:
+		l.recovery.refused(l.now, p.request, from, m.Reason, m.View)
+	case m.Level < participant.DiskLevel:
+		l.recovery.sender.BackOff(l.now, p.request)
+	default:
+		p.advance(l.recovery.sender)
+		l.raiseLevel()
 	}
 }

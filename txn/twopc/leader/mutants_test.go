@@ -83,6 +83,14 @@ func TestStoryMutants(t *testing.T) {
 // finds the first one, and the simulator the others.
 var modelMistakes = []string{"yes-times-out", "past-ignores-prepared", "scan-ignores-prepared"}
 
+func TestColdMutants(t *testing.T) {
+	for _, s := range coldScenarios {
+		for _, name := range s.mutants {
+			mutant.Catch(t, name, "a scenario of txn/twopc/leader", s.play)
+		}
+	}
+}
+
 func TestPowerCutMutants(t *testing.T) {
 	for _, name := range []string{"forgotten-commit-aborts", "rolls-back-alone", "prepared-is-lost", "earlier-loss-forgotten"} {
 		mutant.Catch(t, name, "power cuts of txn/twopc/leader", mutant.Seeds(2000, func(seed int64) string {

@@ -27,6 +27,9 @@ import (
 // The answers depend only on what the logs held when the generations began. So a new leader, and a
 // shard that comes later, finds the same cuts. Nobody removes anything that is older than the
 // oldest entry that was lost.
+//
+// All this is needed only while some shard votes before its disks have the vote, and after an
+// accepted loss. Otherwise a shard asks nobody, see commitsInDoubt.
 
 const (
 	// rollbackPatience is how long a shard with little data waits for others. It then serves
@@ -70,11 +73,22 @@ type loss struct {
 	prepared map[txn.ID]txn.Timestamp
 }
 
-// beginRollback asks all other shards. A shard without recent commits over several shards has
-// nothing to roll back, whatever they have lost.
+// commitsInDoubt returns the commits of which another shard may have lost its part. After a cold
+// start at [participant.WholeLevel] there are none: all their votes are on disk. Only a cold start
+// carries the ownership of the slots into the new generation.
+func (l *Leader) commitsInDoubt() []participant.RecentCommit {
+	cold := l.state.Ownership().Generation == l.state.Generation()
+	if cold && l.state.Level() >= participant.WholeLevel {
+		return nil
+	}
+	return l.state.EndingCommits()
+}
+
+// beginRollback asks all other shards. A shard without commits in doubt has nothing to roll back,
+// whatever they have lost.
 func (l *Leader) beginRollback(now wire.Time) {
 	patience := patienceFor(l.state.Memory(), int64(l.state.Shards()))
-	b := rollback{until: now.Add(patience), patience: patience, commits: l.state.EndingCommits(), cuts: []txn.Timestamp{twopc.Never}}
+	b := rollback{until: now.Add(patience), patience: patience, commits: l.commitsInDoubt(), cuts: []txn.Timestamp{twopc.Never}}
 	for g := range wire.GroupID(l.state.Shards()) {
 		if g != l.state.Group() && len(b.commits) > 0 && l.cfg.Replicas(g) > 0 {
 			b.others = append(b.others, rollbackPeer{group: g, cut: twopc.Never})
@@ -252,6 +266,9 @@ func (l *Leader) RollbackInquiry(now wire.Time, from wire.Addr, body []byte) {
 	switch {
 	case l.role < rollingBack:
 		answer.Reason, answer.View = l.notLeading().Reason, l.view
+	case m.Round == levelRound && l.role == leading:
+		l.tellLevel(wire.Caller{Addr: from}, answer)
+		return
 	case ending == nil:
 	case int(m.Round) >= len(cuts) && l.role == rollingBack && l.rollback.found == nil:
 		answer.Reason, answer.View = txn.ReasonWaited, l.view
@@ -283,6 +300,10 @@ func (l *Leader) RollbackReply(now wire.Time, from route.Target, body []byte) {
 	b, m := &l.rollback, twopc.RollbackReply{}
 	if twopc.RollbackReplyBody.Decode(body, &m) != nil {
 		l.ignored++
+		return
+	}
+	if m.Round == levelRound {
+		l.learnLevel(from, &m)
 		return
 	}
 	i := slices.IndexFunc(b.others, func(p rollbackPeer) bool { return p.group == from.Group })

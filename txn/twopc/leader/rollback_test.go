@@ -59,7 +59,9 @@ type transfer struct {
 	applied int
 }
 
-func newPowerCut(seed int64) *powerCut {
+func newPowerCut(seed int64) *powerCut { return newPowerCutAt(seed, participant.NewestLevel) }
+
+func newPowerCutAt(seed int64, level wire.Level) *powerCut {
 	p := &powerCut{r: rand.New(rand.NewSource(seed)), now: 1 << 40, oldest: twopc.Never}
 	n := 2 + p.r.Intn(4)
 	for g := range n {
@@ -70,7 +72,7 @@ func newPowerCut(seed int64) *powerCut {
 			}
 		}
 		p.shards = append(p.shards, s)
-		s.apply(txn.Timestamp(p.now), participant.Encode(wire.KindLevel, enc(&twopc.Level{To: participant.NewestLevel})))
+		s.apply(txn.Timestamp(p.now), participant.Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
 		s.apply(txn.Timestamp(p.now), participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1})))
 		s.safe = len(s.log)
 	}

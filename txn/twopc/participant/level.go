@@ -34,8 +34,11 @@ const (
 	yieldLevel wire.Level = 13
 	// sweepLevel is the level from which on a Sweep passes over any number of locked keys.
 	sweepLevel wire.Level = 13
+	// WholeLevel is the level that a shard takes only when all shards have DiskLevel on disk. From
+	// then on no power cut takes a part of a transaction that it has committed.
+	WholeLevel wire.Level = 14
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 13
+	NewestLevel wire.Level = 14
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new
