@@ -130,7 +130,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false
 	}
-	if bad := l.outOfMemory(r.work(), max(len(r.bytes), r.room)); bad != nil {
+	if bad := l.checkMemory(r); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}

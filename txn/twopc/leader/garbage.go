@@ -35,14 +35,22 @@ const (
 	unlimitedRoom = 1 << 30
 	// wantedTime is for how long old versions make room for a write that was refused.
 	wantedTime = wire.Second
+	// reserveDivisor is the divisor of a shard's limit that readers can keep beyond it. So a full
+	// shard can be counted and listed while it is in use.
+	reserveDivisor = 64
+	// maxCollected is how many versions one Collect removes, see package participant. maxCollects
+	// bounds the Collects that are in flight together.
+	maxCollected, maxCollects = 512, 128
 )
 
 // garbageCollection is the state of the removal of old versions.
 type garbageCollection struct {
-	// collecting means that a Collect is proposed. It counts as lost at the time next. Otherwise
-	// next is when to look for old versions again.
-	collecting bool
+	// collecting counts the Collects that are proposed. They count as lost at the time next.
+	// Without any, next is when to look for old versions again.
+	collecting int
 	next       wire.Time
+	// left is the number of old versions that the last Collects were to leave.
+	left int
 	// past has readings of the shard's clock, the oldest first, while it is ahead.
 	past []clockReading
 	// wanted is the memory for lack of which a write was refused. It counts until wantedUntil.
@@ -56,8 +64,12 @@ type clockReading struct {
 	clock txn.Timestamp
 }
 
-// collected is called when a Collect was applied. The next one may follow at once.
-func (g *garbageCollection) collected() { g.collecting, g.next = false, 0 }
+// collected is called when a Collect was applied. After the last one, more may follow at once.
+func (g *garbageCollection) collected() {
+	if g.collecting = max(g.collecting-1, 0); g.collecting == 0 {
+		g.next = 0
+	}
+}
 
 // readClock records the shard's clock while it is ahead of the wall clocks. It then nearly stands
 // still, and does not tell the age of a version.
@@ -89,45 +101,65 @@ func (g *garbageCollection) readingBefore(now wire.Time, age wire.Duration) txn.
 }
 
 // collectGarbage proposes to remove old versions: those that are older than the retention and, if
-// old versions take too much memory, the oldest of them whatever their age. One Collect follows
-// another until that is done.
+// old versions take too much memory, the oldest of them whatever their age. Each round can remove
+// twice as many as have arisen during the last one. So it keeps up with any load, and a backlog
+// does not delay a light one.
 func (l *Leader) collectGarbage(now wire.Time) {
 	g := &l.garbage
 	due := now >= g.next
-	if g.collecting && !due {
+	if g.collecting > 0 && !due {
 		return
 	}
 	if due {
 		l.readClock(now)
 	}
-	below, some := l.excessGarbage()
-	if !some && due {
+	store := l.state.Store()
+	old := store.Stats().Versions - store.Stats().Keys
+	most := maxCollected * min(1+2*max(old-g.left, 0)/maxCollected, maxCollects)
+	bound, n := l.excessGarbage()
+	below := bound
+	if n > 0 {
+		n, below = l.state.Garbage(bound, min(n, most))
+	}
+	if n == 0 && due {
 		g.next = now.Add(collectInterval)
-		below = min(l.clockBefore(max(l.cfg.Retention, l.cfg.History)), l.readers.needed(now))
-		n, _ := l.state.Garbage(below, 1)
-		some = n > 0
+		bound = min(l.clockBefore(max(l.cfg.Retention, l.cfg.History)), l.readers.needed(now))
+		n, _ = l.state.Garbage(bound, maxCollected)
+		below = bound
 	}
-	if !some {
-		g.collecting = false
-		return
+	g.collecting, g.left = (n+maxCollected-1)/maxCollected, old-n
+	// Equal commands would count as one, so their times are a nanosecond apart.
+	more := txn.Timestamp(g.collecting - 1)
+	for i := range more + 1 {
+		g.next = now.Add(collectTimeout)
+		l.proposeOwn(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: min(below, bound-more) + i}))
 	}
-	g.collecting, g.next = true, now.Add(collectTimeout)
-	l.proposeOwn(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: below}))
 }
 
-// excessGarbage returns the time below which to collect if old versions take too much memory.
-func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
+// garbageBytes returns about what old versions and tombstones take.
+func (l *Leader) garbageBytes() int64 {
 	s := l.state.Store().Stats()
-	live := s.Live + int64(s.Keys)*bytesPerVersion
-	garbage := s.Bytes - s.Live + int64(s.Versions-s.Keys)*bytesPerVersion
+	return s.Bytes - s.Live + int64(s.Versions-s.Keys)*bytesPerVersion
+}
+
+// garbageReserve returns what old versions may take although the shard is full.
+func (l *Leader) garbageReserve() int64 { return l.memory.bytes / reserveDivisor }
+
+// excessGarbage returns how many old versions take too much memory, and up to which time they may
+// be removed.
+func (l *Leader) excessGarbage() (upTo txn.Timestamp, n int) {
+	s := l.state.Store().Stats()
+	live, garbage := s.Live+int64(s.Keys)*bytesPerVersion, l.garbageBytes()
 	limit := max(live/garbageDivisor, l.cfg.GarbageBytes)
-	each := garbage / int64(max(s.Versions-s.Keys, 1))
+	each := max(garbage/int64(max(s.Versions-s.Keys, 1)), 1)
 	if room := l.garbageRoom(garbage, live); garbage > room {
-		n, below := l.state.Garbage(l.state.Clock(), int((garbage-room+collectAhead)/max(each, 1))+1)
-		return below, n > 0
+		if reserve := l.garbageReserve(); garbage > reserve {
+			return l.state.Clock() + maxCollects, int((garbage-max(room, reserve)+min(collectAhead, max(room, reserve/4)))/each) + 1
+		}
+		return min(l.state.Clock(), l.readers.needed(l.now)), int((garbage-room+collectAhead)/each) + 1
 	}
 	if garbage <= limit {
-		return 0, false
+		return 0, 0
 	}
 	upTo, history := l.state.Clock(), l.cfg.History
 	if l.memory.bytes != 0 { // there is known to be room
@@ -140,8 +172,7 @@ func (l *Leader) excessGarbage() (below txn.Timestamp, some bool) {
 	if excess > historyBytes && history > 0 {
 		excess -= historyBytes
 	}
-	n, below := l.state.Garbage(min(upTo, l.readers.needed(l.now)), int((excess+collectAhead)/each)+1)
-	return below, n > 0
+	return min(upTo, l.readers.needed(l.now)), int((excess+collectAhead)/each) + 1
 }
 
 // garbageRoom returns what the memory limit leaves for old versions, which take so many bytes. They

@@ -79,9 +79,6 @@ func (o *one) overwrite(seq uint64, key string, size int) []byte {
 	return participant.Encode(wire.KindSubmit, enc(&txn.Submit{ID: tid(seq), Session: 1, LowWater: seq, Work: w}))
 }
 
-// maxCollected is how many versions one Collect removes, see package participant.
-const maxCollected = 512
-
 // One Collect removes a bounded number of versions. The next one follows as soon as it is applied.
 func TestCollectingGoesInSteps(t *testing.T) {
 	o := keeper(t, wire.Second, 1<<30)

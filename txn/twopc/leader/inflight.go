@@ -34,6 +34,8 @@ type request struct {
 	// silence and room are the time and the memory that a large transaction needs, or 0.
 	silence wire.Duration
 	room    int
+	// adds is what its versions will take, and appends the size of the suffixes that it appends.
+	adds, appends int
 
 	// Most requests have one sender and wait at most once.
 	firstSender [1]sender
@@ -84,10 +86,11 @@ func (r *request) addSender(from sender) {
 
 // inFlight is the set of the requests in flight.
 type inFlight struct {
-	byHash  map[uint64]*request
-	bytes   int           // of their commands
-	silence wire.Duration // the sum of theirs
-	room    int           // the same
+	byHash        map[uint64]*request
+	bytes         int           // of their commands
+	silence       wire.Duration // the sum of theirs
+	room          int           // the same
+	adds, appends int           // the same
 	// replaced means that a request of this term left the set for another one with the same hash.
 	// See pool.putRequest.
 	replaced bool
@@ -122,6 +125,7 @@ func (f *inFlight) add(r *request) {
 	f.bytes += len(r.bytes)
 	f.silence += r.silence
 	f.room += r.room
+	f.adds, f.appends = f.adds+r.adds, f.appends+r.appends
 }
 
 // remove removes a request if it is in the set.
@@ -131,5 +135,6 @@ func (f *inFlight) remove(r *request) {
 		f.bytes -= len(r.bytes)
 		f.silence -= r.silence
 		f.room -= r.room
+		f.adds, f.appends = f.adds-r.adds, f.appends-r.appends
 	}
 }

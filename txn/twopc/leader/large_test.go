@@ -83,6 +83,9 @@ func TestLargeDeletesNeedSpareMemory(t *testing.T) {
 	o.want(o.status(wire.KindSubmit, submit(1, full)), txn.StatusCommitted, "put")
 	o.SetMemory(txn.MaxValueBytes, "n2")
 	o.want(o.status(wire.KindSubmit, submit(2, manyDeletes(20_000))), txn.StatusCommitted, "deletes on a full shard")
+	o.Tick(o.now) // the tombstones go
+	o.takeReady()
+	o.flush()
 	o.replies = nil
 	o.send(wire.KindSubmit, submit(3, manyDeletes(40_000)))
 	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonOutOfMemory || !strings.Contains(f.Detail, "fewer keys") {

@@ -237,7 +237,7 @@ func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
 	state.Alarms += l.contradictions
 	fullAt := ""
-	if l.role == leading && l.memory.full(l.state.Memory()) {
+	if l.role == leading && l.memory.full(l.taken()) {
 		fullAt = l.memory.node
 	}
 	return Stats{

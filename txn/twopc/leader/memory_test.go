@@ -1,9 +1,11 @@
 package leader
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -12,19 +14,19 @@ import (
 
 // Old versions give way long before their retention ends.
 func TestADeleteMakesRoom(t *testing.T) {
-	for _, free := range []int64{0, 3 << 20} {
+	for _, free := range []int64{0, 5 << 19} {
 		o := newOne(t)
 		o.raiseTo(twopc.LargeLevel)
 		o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
 		o.SetMemory(o.s.Memory()+free, "n2")
 		o.want(o.status(wire.KindSubmit, submit(2, deletes("k"))), txn.StatusCommitted, "delete")
 		if free > 0 {
-			if _, some := o.excessGarbage(); some {
+			if _, n := o.excessGarbage(); n > 0 {
 				t.Error("old versions go although there is room")
 			}
 			o.send(wire.KindSubmit, submit(3, join(join(large("a"), large("b")), large("c"))))
 		}
-		if _, some := o.excessGarbage(); !some {
+		if _, n := o.excessGarbage(); n == 0 {
 			t.Errorf("with %d bytes free, the deleted value stays", free)
 		}
 	}
@@ -99,4 +101,92 @@ func TestAFullShardTakesFewWritesAtOnce(t *testing.T) {
 	o.send(wire.KindSubmit, submit(3, large("k")))
 	o.send(wire.KindSubmit, submit(4, large("k")))
 	o.wantOverload("the memory is full")
+}
+
+// batch overwrites many keys with short values.
+func batch(keys int) (w txn.Work) {
+	for i := range keys {
+		w.Writes = append(w.Writes, txn.Write{Key: fmt.Appendf(nil, "k%05d", i), Value: []byte("v")})
+	}
+	return w
+}
+
+// write applies work that no leader has admitted.
+func (o *one) write(work txn.Work) {
+	o.puts++
+	o.logAt(txn.Timestamp(o.now), participant.Encode(wire.KindSubmit, submit(o.puts, work)))
+}
+
+// admits counts how often the leader takes work before any of it is applied, up to a bound.
+func (o *one) admits(work txn.Work, most int) (n int) {
+	for o.replies = nil; n < most; n++ {
+		o.puts++
+		if o.send(wire.KindSubmit, submit(o.puts, work)); len(o.replies) > 0 {
+			break
+		}
+	}
+	return n
+}
+
+func appends(key string, bytes int) txn.Work {
+	return txn.Work{Writes: []txn.Write{{Key: []byte(key), Value: make([]byte, bytes), Op: txn.OpAppend}}}
+}
+
+// nearlyFull returns a shard with the data of some work, and so many free bytes.
+func nearlyFull(t *testing.T, work txn.Work, free int64) *one {
+	o := keeper(t, defaultRetention, defaultGarbageBytes)
+	o.raiseTo(twopc.LargeLevel)
+	o.write(work)
+	o.SetMemory(o.s.Memory()+free, "n")
+	return o
+}
+
+var memoryStories = []story{
+	{"collection keeps up with batches", "one-collect-at-a-time", func(t *testing.T) {
+		o := nearlyFull(t, batch(2000), 0)
+		for range 8 {
+			o.write(batch(2000))
+			o.turn(wire.Millisecond)
+		}
+		see(o.Stats().Store.Versions <= 3*2000, "at most two batches are left")
+	}},
+	{"writers wait for the collection", "writers-outrun-collection", func(t *testing.T) {
+		o := nearlyFull(t, large("k"), 0)
+		for range 3 {
+			o.write(large("k"))
+		}
+		see(o.admits(large("k"), 1)+o.admits(deletes("absent"), 1) == 0, "nothing makes more old versions")
+		o.wantOverload("old versions")
+		o.turn(wire.Millisecond)
+		see(o.admits(large("k"), 1) == 1, "writes go on")
+	}},
+	{"short values in flight count as versions", "flight-counts-bytes", func(t *testing.T) {
+		o := nearlyFull(t, batch(5000), 0)
+		see(o.admits(batch(5000), 5) == 3, "three batches fill the reserve")
+		see(o.admits(deletes("k"), 1) == 1, "a delete passes")
+	}},
+	{"an append counts as the whole value", "append-counts-suffix", func(t *testing.T) {
+		see(nearlyFull(t, large("k"), 4<<20).admits(appends("k", 1), 20) < 8, "few copies are in flight")
+	}},
+	{"appends in flight make each other longer", "appends-count-alone", func(t *testing.T) {
+		see(nearlyFull(t, writes("k"), 4<<20).admits(appends("k", 10_000), 50) < 40, "few copies are in flight")
+	}},
+	{"new expiries end somewhere", "expiries-fill-node", func(t *testing.T) {
+		o, work := nearlyFull(t, join(writes("k"), large("a"), large("b"), large("c"), large("d"), large("e")), 0), writes("k")
+		work.Writes[0].Expiry = 1 << 60
+		see(o.admits(work, 1) == 1, "a full shard takes one")
+		o.SetMemory(1<<20, "n")
+		see(o.admits(work, 1) == 0 && o.admits(writes("k"), 1) == 1, "far beyond its limit it takes only overwrites")
+	}},
+	{"a full shard keeps a little for readers", "no-reserve-for-readers", func(t *testing.T) {
+		o := nearlyFull(t, join(large("a"), large("b"), large("c")), 0)
+		o.churn(1, func() {})
+		at := o.s.Clock()
+		remind := func() { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: turn.KeepVersions, Time: at})) }
+		remind()
+		o.churn(3, remind)
+		see(o.keeps(at), "the versions stay")
+		o.churn(5, remind)
+		see(!o.keeps(at), "the reserve is small")
+	}},
 }

@@ -72,7 +72,7 @@ func TestReservationMutants(t *testing.T) {
 }
 
 func TestStoryMutants(t *testing.T) {
-	for _, s := range slices.Concat(turnStories, readerStories, overloadStories) {
+	for _, s := range slices.Concat(turnStories, readerStories, overloadStories, memoryStories) {
 		for name := range strings.FieldsSeq(s.mutants) {
 			mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return mutant.Complaint(func() { s.play(t) }) })
 		}

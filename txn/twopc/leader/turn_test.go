@@ -27,7 +27,7 @@ func see(holds bool, what string) {
 }
 
 func TestStories(t *testing.T) {
-	for _, s := range slices.Concat(turnStories, readerStories, overloadStories) {
+	for _, s := range slices.Concat(turnStories, readerStories, overloadStories, memoryStories) {
 		if wrong := mutant.Complaint(func() { s.play(t) }); wrong != "" {
 			t.Errorf("%s (%s): %s", s.name, s.mutants, wrong)
 		}

@@ -16,8 +16,8 @@ func (c *Collect) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	return Result{Status: txn.StatusNone}
 }
 
-// Garbage returns how many versions the next Collect would remove if it were to remove all that
-// were replaced before a time, and the time of the last one of them. It counts up to limit.
+// Garbage returns how many versions were replaced before a time, and the time of the last one of
+// them. It counts up to limit.
 func (r *Reader) Garbage(below txn.Timestamp, limit int) (n int, last txn.Timestamp) {
-	return r.store.Garbage(below, min(limit, maxCollected))
+	return r.store.Garbage(below, limit)
 }
