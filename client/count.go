@@ -13,12 +13,13 @@ import (
 // keys. If the prefix contains a whole hash tag, only one shard counts.
 //
 // Count is strictly serializable: the number is that of one moment during the call, the same for
-// all shards. It includes every write that was acknowledged before the call. Writers never make it
-// fail. Those of the prefix wait for about one commit, while the shards agree on the moment.
+// all shards. It includes every write that was acknowledged before the call. It conflicts with no
+// writer. Those of the prefix wait for about one commit, while the shards agree on the moment.
 //
 // The shards count in small steps, so that other requests need not wait. The time for a count grows
 // with the number of keys. Like a [Client.Snapshot], it fails with [ErrTooOld] if the shards
-// have no memory for the values that are overwritten meanwhile.
+// have no memory for the values that are overwritten meanwhile. A full shard has a 64th of its
+// memory for them.
 func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
 	return observe(ctx, c, Op{Name: "count"}, func(ctx context.Context, _ *Result) (int64, error) {
 		n, err := c.countPages(ctx, prefix)

@@ -54,6 +54,8 @@ type cursor struct {
 	consistent bool
 	count      int64    // of the keys in pages that are CountOnly
 	counted    []string // the single keys that it counts in place of a range
+	// unvalidated makes each page linearizable, because no commit will find out that it was stale.
+	unvalidated bool
 }
 
 // shardCursor is one shard's part of a cursor.
@@ -158,6 +160,7 @@ func (c *cursor) fetch(ctx context.Context) error {
 		var of []*shardCursor
 		for i := range c.shards {
 			if s := &c.shards[i]; s.needsPage() {
+				s.next.Linearizable = s.next.Linearizable || c.unvalidated
 				pages, of = append(pages, s.next), append(of, s)
 			}
 		}

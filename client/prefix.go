@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -60,26 +59,24 @@ func (c linkedClient) DeleteBatch(ctx context.Context, prefix, start string) (n 
 	return int64(len(keys)), next, nil
 }
 
-// findBatch finds the keys at a past time, so that writers in the range cause no conflicts.
+// findBatch finds the present keys, and validates nothing. So writers in the range cause no
+// conflicts, and it needs no old versions, for which a full shard has little room.
 func (c *Client) findBatch(ctx context.Context, opts ScanOptions) (keys []string, next string, _ error) {
-	now, err := c.moment(ctx, "snapshot", slots.All())
+	cur, err := c.newCursor(&opts, readTime{})
 	if err != nil {
 		return nil, "", err
 	}
-	t := &Txn{c: c, readOnly: true, readTime: readTime{at: now.at.Time}}
-	defer t.Rollback()
-	keyBytes, valueBytes := 0, 0
-	for pair, err := range t.Scan(ctx, opts) {
-		if c.lostByMove(err, t.at) {
-			return c.findBatch(ctx, opts)
+	cur.unvalidated = true
+	for keyBytes, valueBytes := 0, 0; ; {
+		pair, err := cur.peek(ctx)
+		if pair == nil {
+			return keys, "", err
 		}
-		if err != nil {
-			return nil, "", err
-		}
-		keys, keyBytes, valueBytes = append(keys, pair.Key), keyBytes+len(pair.Key), valueBytes+len(pair.Value)
+		key := string(pair.Key)
+		cur.pass(key)
+		keys, keyBytes, valueBytes = append(keys, key), keyBytes+len(key), valueBytes+len(pair.Value)
 		if len(keys) == deleteBatchKeys || keyBytes > deleteBatchKeyBytes || valueBytes > deleteBatchValueBytes {
-			return keys, pair.Key + "\x00", nil
+			return keys, key + "\x00", nil
 		}
 	}
-	return keys, "", nil
 }

@@ -9,6 +9,7 @@ import (
 )
 
 func TestScanMutants(t *testing.T) {
+	mutant.Catch(t, "delete-reads-stale-pages", "a scenario of client", func() string { return deletesWithoutThePast(t) })
 	for _, name := range []string{"second-page-is-consistent", "scan-forgets-reads", "update-ends-with-scan", "page-outlasts-read"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return misplacedValidation(t) })
 	}
