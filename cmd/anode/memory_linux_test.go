@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -71,7 +72,7 @@ func fillNode(t *testing.T, more string, command ...string) {
 func limitedGroup(t *testing.T, limit int) string {
 	limits := map[string]string{"/sys/fs/cgroup/memory": "memory.limit_in_bytes", "/sys/fs/cgroup": "memory.max"}
 	for parent, name := range limits {
-		group := filepath.Join(parent, fmt.Sprint("anode-test-", os.Getpid()))
+		group := filepath.Join(parent, fmt.Sprint("anode-test-", os.Getpid(), "-", rand.Uint32()))
 		if os.Mkdir(group, 0o755) != nil {
 			continue
 		}

@@ -58,18 +58,27 @@ func (n *Node) nodesHere() int {
 
 // machineShare is the memory that each of some nodes on one machine gets.
 type machineShare struct {
-	nodes int
-	limit int64
+	nodes  int
+	limit  int64
+	readAt time.Time
+}
+
+// of returns the share. The limit of a control group can change at any time.
+func (s *machineShare) of(nodes int) int64 {
+	if nodes != s.nodes || time.Since(s.readAt) >= memoryWatch/2 {
+		*s = machineShare{nodes, cmp.Or(process.Limit(nodes), s.limit), time.Now()}
+	}
+	return s.limit
 }
 
 // divideMemory divides the memory of the node among its replicas. Those that are still to come
 // count, because each keeps the ring with which it starts. Without a configured limit, the nodes of
 // a machine divide its memory first. One goroutine at a time calls it.
 func (n *Node) divideMemory() {
-	if nodes := n.nodesHere(); n.cfg.MemoryLimit == 0 && nodes != n.machine.nodes {
-		n.machine = machineShare{nodes, process.Limit(nodes)}
+	limit := n.cfg.MemoryLimit
+	if limit == 0 {
+		limit = n.machine.of(n.nodesHere())
 	}
-	limit := cmp.Or(n.cfg.MemoryLimit, n.machine.limit)
 	replicas := max(len(n.hosted.all()), plannedReplicas(&n.view().Directory, n.cfg.Name))
 	if n.memory.Divide(limit, replicas) && limit > 0 {
 		plan := n.memory.Plan()

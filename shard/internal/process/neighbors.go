@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -14,10 +15,19 @@ import (
 
 // watchNeighbors records what the process's control group leaves to it, until the context ends.
 func (m *Memory) watchNeighbors(ctx context.Context, root fs.FS) {
-	limit, dir := tightestGroup(root)
-	for tick := time.Tick(memoryCheck / 4); limit > 0; {
-		// A configured limit above that of the group is the operator's decision, as with swap.
-		m.leftInGroup.Store(max(limit, m.Plan().Limit) - neighbors(root, dir))
+	const looks = 4 // for each one at the limit, which can change, too
+	var limit int64
+	var dir string
+	for i, tick := 0, time.Tick(memoryCheck/looks); ; i++ {
+		if i%looks == 0 {
+			limit, dir = tightestGroup(root)
+		}
+		left := int64(math.MaxInt64)
+		if limit > 0 {
+			// A configured limit above that of the group is the operator's decision, as with swap.
+			left = max(limit, m.Plan().Limit) - neighbors(root, dir)
+		}
+		m.leftInGroup.Store(left)
 		if !wait.For(ctx, tick) {
 			return
 		}
