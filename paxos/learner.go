@@ -177,7 +177,7 @@ const snapshotElections = 10
 
 // pickSource returns the member from which to copy the log up to an op at least, or nil. A leader
 // is best, because it keeps its log for the copy. A part of a snapshot is of use only with its
-// source.
+// source. The source of a rejected snapshot comes last.
 func (c *Core) pickSource(need Op) (best *contact) {
 	for _, k := range c.guests.contacts {
 		switch {
@@ -186,7 +186,8 @@ func (c *Core) pickSource(need Op) (best *contact) {
 			c.level.unknown = k.Level
 		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.conf.learner() && !c.missed(k.heard, snapshotElections*c.cfg.Timing.Election):
 			return k
-		case c.guests.recent(c.now, k.name) != nil && (best == nil || c.learning.prefers(k, best, c.log.chosen, c.xfer.hasSnapshot())):
+		case c.guests.recent(c.now, k.name) == nil, best != nil && c.xfer.distrusts(k.name):
+		case best == nil, c.xfer.distrusts(best.name), c.learning.prefers(k, best, c.log.chosen, c.xfer.hasSnapshot()):
 			best = k
 		}
 	}

@@ -19,6 +19,7 @@ type receiver struct {
 	room    int64 // see Core.SetRoom
 	// arrivedAt is when the last part of any copy has arrived, or 0.
 	arrivedAt Time
+	rejected  rejections
 }
 
 // transfer is one attempt to copy the log of a source.
@@ -137,10 +138,10 @@ func (r *receiver) reset() {
 func (r *receiver) setRoom(room int64) { r.room = room }
 
 // request returns the next Fetch message and its receiver. There is none while the owner is still
-// verifying the snapshot. node is the source of a copy of chosen entries.
+// verifying the snapshot, or has just rejected one. node is the source of a copy of chosen entries.
 func (r *receiver) request(now Time, chosen Op, node string, t *Timing) (e Envelope, ok bool) {
 	s := &r.snapshot
-	if r.timer.restart(now, t); s.done && !s.staged {
+	if r.timer.restart(now, t); s.done && !s.staged || r.rejected.pauses(now) {
 		return e, false
 	}
 	r.timer.asked(now)
@@ -208,6 +209,8 @@ func (r *receiver) addEntries(now Time, m *Message, e *Entries, t *Timing) arriv
 func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, memory *chunkBuffer, t *Timing) arrival {
 	s := &r.snapshot
 	switch {
+	case r.rejected.pauses(now): // a leader offers snapshots without a request
+		return outOfOrder
 	case r.purpose == Extend && s.op != 0 && m.Op > s.op && log.last() >= s.op:
 		// The missing entries were only late. The leader keeps no log for a snapshot that the
 		// follower has passed, so under load one snapshot would replace another for ever.
@@ -262,12 +265,14 @@ func (b *SnapshotChunk) continues(offset uint64) bool {
 
 // staged takes the owner's verdict on the snapshot at op, and reports whether a transfer goes on
 // with the entries after it.
-func (r *receiver) staged(op Op, ok bool) bool {
+func (r *receiver) staged(now Time, op Op, ok bool, source string, t *Timing) bool {
 	switch s := &r.snapshot; {
 	case s.op != op:
 	case !ok:
+		r.rejected.add(now, source, t)
 		r.dropSnapshot()
 	case s.done:
+		r.rejected = rejections{}
 		if s.staged = true; r.active() {
 			r.copyAboveSnapshot()
 			return true

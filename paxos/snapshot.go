@@ -149,10 +149,10 @@ func (c *Core) needsSnapshot(m *Message, offset uint64) bool {
 }
 
 // Staged reports whether the snapshot at op, whose last part was in Ready.Stage, is complete and
-// valid. If not, the transfer begins again.
+// valid. If not, the transfer begins again after a pause.
 func (c *Core) Staged(now Time, op Op, ok bool) {
 	c.now = now
-	if c.xfer.staged(op, ok) {
+	if c.xfer.staged(now, op, ok, c.CopySource(), &c.cfg.Timing) {
 		c.proceed()
 	}
 	c.check()

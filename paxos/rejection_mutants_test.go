@@ -1,0 +1,14 @@
+//go:build mutants
+
+package paxos
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfDamage(t *testing.T) {
+	mutant.Catch(t, "rejection-no-pause", "rejected snapshots", func() string { return afterRejections(t) })
+	mutant.Catch(t, "rejection-same-source", "rejected snapshots", func() string { return afterRejections(t) })
+}

@@ -1,0 +1,48 @@
+package paxos
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+func TestARejectedSnapshotIsNotFetchedAtOnce(t *testing.T) {
+	if wrong := afterRejections(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func afterRejections(t *testing.T) string {
+	c, asked := copying(t)
+	op := c.log.last() + 100
+	takes := func() bool {
+		body := snapshotBody.Append(nil, &SnapshotChunk{Purpose: Extend, Data: []byte{1}, Last: true})
+		handlers[wire.KindSnapshot](c, &Message{Frame: frame(wire.KindSnapshot, c.promised, op, c.log.chosen, body)})
+		return len(c.Ready().Stage) > 0
+	}
+	for n := range 3 {
+		if !takes() {
+			return "no snapshot is taken after the pause"
+		}
+		c.Staged(c.now, op, false)
+		if at := asked(int(c.cfg.Timing.Election/wire.Millisecond)<<n - 1); len(at) > 0 || takes() {
+			return fmt.Sprintf("the copy goes on in pause %d, with requests at %v ms", n, at)
+		}
+		if len(asked(100)) == 0 {
+			return "no request after the pause"
+		}
+	}
+	for _, name := range []string{"a", "b"} {
+		c.guests.contacts = append(c.guests.contacts, &contact{name: name, heard: c.now, notice: notice{Source: true, Established: name == "a", Formation: c.formation}})
+	}
+	for _, want := range []string{"a", "b", "a"} {
+		c.copyChosen(c.pickSource(0))
+		if got := c.CopySource(); got != want {
+			return fmt.Sprintf("a learner copies from %s, not from %s", got, want)
+		}
+		c.xfer.snapshot = snapshotCopy{op: op, done: true}
+		c.Staged(c.now, op, false)
+	}
+	return ""
+}
