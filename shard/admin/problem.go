@@ -79,6 +79,10 @@ const (
 	CauseFewShards Cause = "few_shards"
 	// CauseSlowCopy: a node that copies the shard is too slow for the shard's writes.
 	CauseSlowCopy Cause = "slow_copy"
+	// CauseDamaged: the data of a replica is damaged in memory, or was lately.
+	CauseDamaged Cause = "damaged"
+	// CauseBadCopy: a replica has rejected a snapshot from another one.
+	CauseBadCopy Cause = "bad_copy"
 
 	// The following are about another member, or about this node if no member is named.
 

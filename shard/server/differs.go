@@ -16,8 +16,9 @@ import (
 // is a file beside that data. Otherwise the replica could lead after a restart, before anybody has
 // compared it again.
 type oddMark struct {
-	path string // empty if the replica has no data on disk
-	set  atomic.Bool
+	path      string // empty if the replica has no data on disk
+	set       atomic.Bool
+	inherited bool // from an earlier start
 }
 
 // load finds out whether an earlier process has left the mark.
@@ -27,7 +28,8 @@ func (m *oddMark) load(cfg *Config, id topology.ID) error {
 	}
 	m.path = filepath.Join(cfg.DataDir, fmt.Sprintf("differs-%d", id))
 	_, err := os.Stat(m.path)
-	if m.set.Store(err == nil); errors.Is(err, fs.ErrNotExist) {
+	m.inherited = err == nil
+	if m.set.Store(m.inherited); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
@@ -42,6 +44,14 @@ func (m *oddMark) save(cfg *Config) {
 	if err := (fsync.File{Path: m.path}).Replace([]byte(text)); err != nil {
 		cfg.Log.Error("the node cannot note that its data differs: empty its data directory before you restart it", "error", err)
 	}
+}
+
+// retract is for a replica whose memory was damaged, which explains a difference since its start.
+func (m *oddMark) retract() error {
+	if m.inherited {
+		return nil
+	}
+	return m.remove()
 }
 
 // remove is for a replica whose data is deleted.

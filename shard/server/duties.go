@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,7 +39,8 @@ type keeper struct {
 	// discardedAt is when a journal was last discarded. It is zero when all of them are deleted.
 	discardedAt time.Time
 	// shards is how many shards the directory had when the keeper last looked for promises.
-	shards int
+	shards  int
+	repairs repairs
 }
 
 // failure is a duty that is tried again.
@@ -50,7 +52,7 @@ type failure struct {
 
 // keepReplicas does the duties of the node until it stops.
 func (n *Node) keepReplicas(run context.Context) {
-	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[topology.ID]failure{}, discardedAt: time.Now()}
+	k := keeper{n: n, host: directory.Host{Name: n.cfg.Name}, failed: map[topology.ID]failure{}, discardedAt: time.Now(), repairs: repairs{}}
 	for run.Err() == nil {
 		v := n.view()
 		n.divideMemory()
@@ -59,6 +61,10 @@ func (n *Node) keepReplicas(run context.Context) {
 			d.SetPeers(n.facts.ownAddr(), otherHosts(v, n.cfg.Name))
 		}
 		k.findStopped(v)
+		ended, repairing := k.repairs.step(run, n)
+		for _, id := range ended {
+			k.failed[id] = failure{action: directory.Run}
+		}
 		now := n.cfg.Clock.Now().Now
 		held := k.addFailed(k.tellAll(run, now, v))
 		duties := k.host.Duties(now, &v.Directory, held)
@@ -71,7 +77,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		pause := dutiesEvery
 		if done {
 			continue
-		} else if k.host.Busy(now) {
+		} else if k.host.Busy(now) || repairing {
 			pause = busyEvery
 		}
 		select {
@@ -119,7 +125,7 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 	var wg sync.WaitGroup
 	for i, s := range all {
 		news := n.facts.news(v, s.Group)
-		news.Leader = k.host.Leader(now, &v.Directory, news.Shard)
+		news.Leader = cmp.Or(k.repairs[s.Group].successor, k.host.Leader(now, &v.Directory, news.Shard))
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)

@@ -45,6 +45,9 @@ type hosted struct {
 	move   moveClock
 	losses lossRecord
 	odd    oddMark
+	// damage says how the data in memory is damaged, or is nil. See damage.go.
+	damage     atomic.Pointer[error]
+	wakeKeeper chan struct{}
 	// end ends the replica, and done is closed when it has ended.
 	end  context.CancelFunc
 	done chan struct{}
@@ -113,7 +116,7 @@ func (h *hostedSet) remove(s *hosted) {
 
 // newHosted returns a replica that has not started.
 func (n *Node) newHosted(id topology.ID) *hosted {
-	return &hosted{Group: id, disk: n.disk(id), done: make(chan struct{})}
+	return &hosted{Group: id, disk: n.disk(id), done: make(chan struct{}), wakeKeeper: n.facts.renewed}
 }
 
 // hostFirst lists the replicas with which the node starts: those of which it has a promise, and

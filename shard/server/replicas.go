@@ -148,7 +148,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
 		Forgot:      func() { n.journals.forgot(id) },
-		Differs:     func() { s.odd.save(&n.cfg) },
+		Differs:     func() { s.odd.save(&n.cfg); n.wg.Go(s.verify) },
 		Differed:    s.odd.set.Load(),
 		OtherLayout: func(other wire.ReplicaID) { n.disagrees(n.place(id), other) },
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
@@ -260,12 +260,29 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 	})
 	engine.SetMemory(share, v.Directory.Shard(news.Shard).Members)
+	n.copyRejected(id, "", nil)
+	engine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
 	return engine, nil
 }
 
 // shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(id topology.ID) participant.Config {
 	return participant.Config{Group: wire.GroupID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
+}
+
+// endReplica ends a replica of a node that runs on, and the problems that it has reported.
+func (n *Node) endReplica(s *hosted) {
+	n.hosted.remove(s)
+	s.files.close()
+	if s.end != nil { // that of a removed shard may not have started
+		s.end()
+		<-s.done
+	}
+	for _, p := range n.problems.Open() {
+		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck && p.Cause != admin.CauseDamaged {
+			n.Solved(p)
+		}
+	}
 }
 
 // deleteReplica ends a replica that its shard no longer needs, and deletes what it has stored. It
@@ -275,17 +292,8 @@ func (n *Node) shardConfig(id topology.ID) participant.Config {
 // log, and so finds out again that it has left. A journal without its promise would stay for ever,
 // and a later replica of the shard could take it for its own.
 func (n *Node) deleteReplica(s *hosted) error {
-	n.hosted.remove(s)
-	s.files.close()
-	if s.end != nil { // that of a removed shard may not have started
-		s.end()
-		<-s.done
-	}
-	for _, p := range n.problems.Open() {
-		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck {
-			n.Solved(p)
-		}
-	}
+	n.endReplica(s)
+	n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Group)})
 	if err := n.journals.discard(n.founding.Load(), s); err != nil {
 		return err
 	}

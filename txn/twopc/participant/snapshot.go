@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
 	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // ErrSnapshot means that bytes are not a complete snapshot of a shard's state.
@@ -36,6 +37,10 @@ type Snapshot struct {
 	cut      cutItems
 	// piece is the memory of the last piece.
 	piece []byte
+	// group and keys are for the verifier.
+	group    wire.GroupID
+	keys     topology.Map
+	verifier verifier
 }
 
 // Snapshot returns a snapshot of the present state. It costs one pointer per session and user, a
@@ -47,6 +52,7 @@ func (s *State) Snapshot() *Snapshot {
 		n.sessions = append(n.sessions, of)
 	}
 	slices.SortFunc(n.sessions, compareSessions)
+	n.group, n.keys = s.group, s.decoder.keys
 	n.head, n.users = s.snapshotHead(), slices.Collect(s.users.All())
 	if s.level >= watchLevel {
 		n.head.History, n.changes = s.history.Snapshot()

@@ -29,6 +29,8 @@ type Staging struct {
 	history            history.Loader
 	users              []rights.Record // until all have arrived
 	decoder            wire.Decoder    // for versions; a local one would be allocated each time
+	// discard is set if the snapshot is only verified. Versions, sessions and locks are not kept.
+	discard *lastVersion
 }
 
 // Stage begins a snapshot that can replace this state. It does not change the state before
@@ -93,7 +95,9 @@ func (g *Staging) addHead(body []byte) error {
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
 	s.steps = h.Steps
 	s.store.SetShift(h.Steps.Shift)
-	s.store.Reserve(h.Versions)
+	if g.discard == nil {
+		s.store.Reserve(h.Versions)
+	}
 	if h.Level >= xxh3Level {
 		s.store.UseXXH3From(h.XXH3From)
 	}
@@ -122,7 +126,11 @@ func (g *Staging) addVersion(body []byte) error {
 		return fmt.Errorf("%w: too many versions", ErrSnapshot)
 	}
 	at := txn.Position{Op: v.Op, Index: v.Index}
-	if err := g.state.store.Load(v.Key, mvcc.Version{At: at, Time: v.Time, Value: v.Value, Deleted: v.Deleted, Expires: v.Expires}); err != nil {
+	version := mvcc.Version{At: at, Time: v.Time, Value: v.Value, Deleted: v.Deleted, Expires: v.Expires}
+	if g.discard != nil {
+		return g.discard.load(g.state.store, v.Key, &version)
+	}
+	if err := g.state.store.Load(v.Key, version); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	return nil
@@ -138,7 +146,9 @@ func (g *Staging) addSession(body []byte) error {
 		return fmt.Errorf("%w: too many sessions", ErrSnapshot)
 	}
 	g.session = s.session()
-	g.state.sessions[s.Client] = g.session
+	if g.discard == nil {
+		g.state.sessions[s.Client] = g.session
+	}
 	g.state.count(g.session, quotaKey{s.Host, s.DeletesOnly})
 	g.state.digest += g.session.digest()
 	return nil
@@ -161,7 +171,7 @@ func (g *Staging) addRecord(body []byte) error {
 	if r.id.Seq < s.tooLate() && r.needed() && r.prepare == nil {
 		g.state.orphans.Set(r.id)
 	}
-	if r.prepare != nil {
+	if r.prepare != nil && g.discard == nil {
 		g.state.locks.Lock(r.id, &r.prepare.Work)
 	}
 	return nil
