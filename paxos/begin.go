@@ -40,6 +40,9 @@ func (c *Core) begin(group Formation, why origin) {
 		c.formation, c.promised = group, group.first(&c.members)
 	}
 	if why == founded {
+		if group.Source == (Source{}) && group.Origin.Op == 0 {
+			c.blankIn = c.incarnation
+		}
 		c.save()
 	}
 	c.emptyLog()

@@ -78,10 +78,11 @@ func (s *Source) absent(r ReplicaID) bool { return s.Absent>>r&1 > 0 }
 
 // better reports whether s is the better copy: that of the later view, and then the longer log, as
 // in a view change. Between equal copies the replica number decides, so that all replicas prefer
-// the same one.
+// the same one. The order is total, because replicas with unequal sources never form a group.
 func (s *Source) better(than *Source) bool {
-	return cmp.Or(cmp.Compare(s.View, than.View), cmp.Compare(s.Op, than.Op),
-		cmp.Compare(s.Replica, than.Replica), cmp.Compare(than.Absent, s.Absent)) > 0
+	order := cmp.Or(cmp.Compare(s.View, than.View), cmp.Compare(s.Op, than.Op),
+		cmp.Compare(s.Replica, than.Replica), cmp.Compare(than.Absent, s.Absent))
+	return order > 0 || order == 0 && s.Overtaken && !than.Overtaken
 }
 
 // first returns the first view of the epoch. The replica whose copy is used leads it, or the one

@@ -39,14 +39,6 @@ func (c *Core) ownCopy() Copy {
 	return held
 }
 
-// blank reports whether this replica knows that its disk has never held an entry. An empty journal
-// proves that only at the first restart. Later it may be one that has replaced lost files.
-func (c *Core) blank() bool {
-	const firstRestart = 2
-	whole := c.status.hasState() || c.recovery.hasLog() && !c.recovery.logDamaged()
-	return whole && c.formation.Epoch == 0 && c.log.last() == 0 && c.incarnation <= firstRestart
-}
-
 // copies returns the copies of all replicas, by their last answers.
 func (c *Core) copies() *copies { return c.loss.copies(&c.members, c.ownAnswer(0)) }
 

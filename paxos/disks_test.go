@@ -21,6 +21,9 @@ var diskScenarios = []struct {
 	{"a write that takes long is asked of all followers", repeatWrite, nil},
 	{"damaged copies do not start cold", startColdDamaged, []string{"damaged-copies-count"}},
 	{"a group that has just formed starts cold", startColdBlank, []string{"blank-never-counts"}},
+	{"an empty group starts cold again and again", startColdBlankAgain, []string{"blank-only-once"}},
+	{"journals that damage has emptied do not start cold", startColdEmptied, []string{"damaged-journal-is-blank"}},
+	{"one of two decisions prevails", orderSources, []string{"sources-without-order"}},
 	{"journals that replace lost ones do not start cold", startColdWithNewJournals, []string{"replaced-journal-is-blank"}},
 	{"a copy keeps its end until the new generation is on disk", startColdWithoutSource, []string{"carried-end-dropped"}},
 	{"a source that has lost its copy does not begin with an older one", restartSourceWithLess, []string{"source-has-less"}},
@@ -231,6 +234,35 @@ func startColdBlank() string {
 				return fmt.Sprintf("with the entry on %d of %d disks the group does not begin again (%v)", written, len(all), g.auditor.err)
 			}
 		}
+	}
+	return ""
+}
+
+// No disk ever gets an entry. The power fails after each cold start, and also before it.
+func startColdBlankAgain() string {
+	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
+	g.durability, g.carry = journaled, func(packet) {}
+	g.startFormed()
+	for cut := range 3 {
+		before := g.auditor.epoch
+		g.restart(g.emptyJournals, 0, 1)
+		if g.restart(g.emptyJournals, 0, 1, 2); g.auditor.err != nil || g.auditor.epoch == before || g.serving() == nil {
+			return fmt.Sprintf("the group does not begin again in round %d (%v)", cut, g.auditor.err)
+		}
+	}
+	return ""
+}
+
+func startColdEmptied() string {
+	g := onDisks(3)
+	g.restart(func() {
+		for _, h := range g.hosts {
+			g.leave(h, journal{}, false)
+			h.saved = &SavedState{Damaged: true}
+		}
+	}, 0, 1, 2)
+	if g.auditor.epoch > 0 || !g.hosts[0].core.State().Lost {
+		return "the group is not closed"
 	}
 	return ""
 }

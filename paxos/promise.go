@@ -169,7 +169,7 @@ func (c *Core) save() {
 	c.formation.Layout = c.cfg.Layout
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
 		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding,
-		Names: c.conf.names, Entered: c.conf.entered}
+		Names: c.conf.names, Entered: c.conf.entered, BlankIn: c.blankIn}
 	if c.conf.learner() {
 		c.out.Persist.Replica = Guest
 	}
@@ -204,7 +204,7 @@ type FormReply struct {
 	// Stayers is set if the copy ends with a change of members. It has the named disk of each
 	// member that stays, and 0 for the others.
 	Stayers []uint64
-	// Blank: the sender has no copy because its disk has never held an entry.
+	// Blank: the sender has no copy because its disk has held no entry of this generation.
 	Blank bool
 }
 

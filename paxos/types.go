@@ -226,6 +226,8 @@ type Promise struct {
 	// Entered is the first view of the last configuration that this disk has entered, and the op
 	// with which that began. The journal had the log up to this op before.
 	Entered Claim
+	// BlankIn is the incarnation, if the disk had held no entry of this generation when it began.
+	BlankIn Incarnation
 }
 
 // Entry is one op of the log. Its body is an encoded [Batch] and must not be modified.

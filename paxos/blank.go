@@ -1,0 +1,23 @@
+package paxos
+
+// A replica is blank while its disk has held no entry of a generation that began empty. An empty
+// journal does not prove that, because it may have replaced lost files. So the promise names the
+// last incarnation that began blank. The next one is blank if it finds a journal without entries
+// and without damage. An incarnation that finds no journal breaks the chain.
+
+// blank reports whether this replica knows that its disk has held no entry of this generation.
+func (c *Core) blank() bool {
+	return c.blankIn == c.incarnation && c.formation.Stage == Served && c.log.last() == c.generation().Base()
+}
+
+// stayBlank continues the chain at a start.
+func (c *Core) stayBlank(before Incarnation) {
+	if c.formation.Epoch == 0 {
+		before = max(before, 1) // earlier versions name none
+	}
+	s := c.cfg.Saved
+	if c.formation.Stage == Served && before+1 == c.incarnation && s != nil && !s.Damaged && s.last() == s.last().Generation().Base() {
+		c.blankIn = c.incarnation
+		c.save()
+	}
+}
