@@ -88,6 +88,8 @@ var noticing = map[string]string{
 	"c-proposals-raced":    proposedInBurst,
 	"c-any-client":         twinned,
 
+	"take-loses-proposals": "TestAProcessEndsWhileItTakesCells",
+
 	"c-both-forms":         "TestEncryptedProposals",
 	"c-any-credential":     "TestEncryptedProposals",
 	"c-zero-master":        "TestNoEncryptedProposalsWithoutANoteMaster",

@@ -42,12 +42,30 @@ func (s *Slot) Free(cells []wire.Cell) {
 // programs. It returns false if a cell is taken, if there are proposals that were not drained, or
 // if the programs record none.
 func (s *Slot) Take(cells []wire.Cell) bool {
-	w := loadWord(&s.control.Proposals)
-	next := pack(w.generation(), w.op()+1)
-	full := next.op()-loadWord(&s.control.ProposalsReleased).op() > offset(len(s.proposals)) || w.op() == opMax
-	if w.fenced() || s.recorded != w.op() || full || slices.ContainsFunc(cells, s.isTaken) || !swapWord(&s.control.Proposals, w, next) {
-		return false
+	next, ok := s.beginTake(cells)
+	if ok {
+		s.recordTake(next, cells)
+		s.endTake()
 	}
+	return ok
+}
+
+// taking is added to the number of the last proposal while user space claims the next one. The
+// programs never get so far ahead of the released ones, and record nothing then. So if the process
+// ends in between, the next one can tell that no program has claimed the number.
+func (s *Slot) taking() offset { return offset(len(s.proposals)) + 2 }
+
+func (s *Slot) beginTake(cells []wire.Cell) (next stateWord, ok bool) {
+	w := loadWord(&s.control.Proposals)
+	next = pack(w.generation(), w.op()+1)
+	full := next.op()-loadWord(&s.control.ProposalsReleased).op() > offset(len(s.proposals)) || w.op() > opMax-s.taking()
+	if w.fenced() || s.recorded != w.op() || full || slices.ContainsFunc(cells, s.isTaken) {
+		return 0, false
+	}
+	return next, swapWord(&s.control.Proposals, w, w+stateWord(s.taking()))
+}
+
+func (s *Slot) recordTake(next stateWord, cells []wire.Cell) {
 	for _, c := range cells {
 		atomic.OrUint64(&s.cells.Bits[c/64], 1<<(c%64))
 	}
@@ -55,8 +73,10 @@ func (s *Slot) Take(cells []wire.Cell) bool {
 	r.Words.W[0] = 0 // no frame
 	storeWord(&r.Tag, next)
 	s.recorded = next.op()
-	return true
 }
+
+// endTake leaves the claimed number in the word, and keeps a fence of another process.
+func (s *Slot) endTake() { atomic.AddUint64(&s.control.Proposals, 1-uint64(s.taking())) }
 
 func (s *Slot) isTaken(c wire.Cell) bool {
 	return atomic.LoadUint64(&s.cells.Bits[c/64])>>(c%64)&1 != 0
@@ -89,7 +109,11 @@ func (s *Slot) restProposals(g armGeneration, take func(wire.Frame)) error {
 	if w.generation() != g || released.generation() != g {
 		return nil
 	}
-	for n := released.op() + 1; n <= w.op(); n++ {
+	last := w.op()
+	if last > released.op()+offset(len(s.proposals)) {
+		last -= s.taking()
+	}
+	for n := released.op() + 1; n <= last; n++ {
 		r := s.proposal(n)
 		if !awaitRecord(r, pack(g, n)) {
 			return fmt.Errorf("%w: a proposal is missing", ErrNotPinned)

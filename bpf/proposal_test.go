@@ -243,3 +243,43 @@ func TestPinnedProposalsOutliveTheirSlot(t *testing.T) {
 		t.Errorf("the programs record while user space reads: verdict %d", v)
 	}
 }
+
+// A process that ends after any step of Take leaves all proposals that the programs have recorded.
+func TestAProcessEndsWhileItTakesCells(t *testing.T) {
+	k := loadKernelFor(t, Options{LogSlots: 16})
+	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	c.Proposals, c.ClientKey = true, testClientKey
+	dir := bpfDir(t)
+	number, err := s.Pin(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cells, next := []wire.Cell{99}, stateWord(0)
+	steps := []func(){func() { next, _ = s.beginTake(cells) }, func() { s.recordTake(next, cells) }, s.endTake}
+	for recorded := range uint64(len(s.proposals)) {
+		for done := 1; done <= len(steps); done++ {
+			if err := s.Arm(c, 0); err != nil {
+				t.Fatal(err)
+			}
+			for seq := range recorded {
+				hooks[0].run(t, k, proposal(c, seq, wire.Cell(seq)))
+			}
+			proposals(s)
+			for _, step := range steps[:done] {
+				step()
+			}
+			if v, _ := hooks[0].run(t, k, proposal(c, 9, cells[0])); v != model.Pass {
+				t.Fatalf("after step %d the programs record the same cell", done)
+			}
+			if got, err := readPinned(dir, number, testView, 0); err != nil || uint64(len(got)) != recorded {
+				t.Fatalf("after step %d there are %d of %d proposals: %v", done, len(got), recorded, err)
+			}
+			for _, step := range steps[done:] {
+				step()
+			}
+			if w := loadWord(&s.control.Proposals); w != next|fencedFlag {
+				t.Fatalf("after a fence behind step %d the word is %x", done, w)
+			}
+		}
+	}
+}
