@@ -252,7 +252,7 @@ func (c *Cluster) shard(g topology.ID, members []string) Shard {
 		s.State = Down
 	}
 	switch worst := c.worst(g, members); {
-	case worst != nil && closes(worst):
+	case worst != nil && (closes(worst) || c.leaderIsClosed(&s)):
 		s.State = Down
 		s.explain(worst)
 	case s.leading != nil:
@@ -358,7 +358,14 @@ func (n *Node) has(g uint32, causes ...admin.Cause) bool {
 
 // closes reports whether a problem keeps a shard from serving although it has a leader.
 func closes(p *status.Problem) bool {
-	return p.Cause == string(admin.CauseNoCommit) || p.Cause == string(admin.CauseReclaiming)
+	return slices.Contains([]admin.Cause{admin.CauseNoCommit, admin.CauseReclaiming, admin.CauseRollingBack}, admin.Cause(p.Cause))
+}
+
+// leaderIsClosed reports whether the leader itself has a failure for which shards do not serve.
+func (c *Cluster) leaderIsClosed(s *Shard) bool {
+	return s.leading != nil && slices.ContainsFunc(c.Node(s.Leader).report.Problems, func(p status.Problem) bool {
+		return p.Shard == int64(s.Shard) && p.Member == "" && p.Severity == string(admin.Failure) && causes[admin.Cause(p.Cause)] != ""
+	})
 }
 
 // worst returns the worst problem of a shard that its members report.

@@ -1,0 +1,13 @@
+//go:build mutants
+
+package overview
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestClosedMutants(t *testing.T) {
+	mutant.Catch(t, "closed-shard-is-ok", "a test of the status", hidesClosedShard)
+}
