@@ -165,6 +165,7 @@ sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with 
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4
 	$(GO) run ./cmd/anode-lab torture --for 24s --seed $$(( $(SEED) + 1 )) --offload on -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 2 )) --offload on --access --moves --durability async -o json
+	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 3 )) --changes -o json
 	$(GO) run ./cmd/anode-lab torture --for 35s --seed $(SEED) --power -o json
 
 .PHONY: lint

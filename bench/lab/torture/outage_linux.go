@@ -122,7 +122,7 @@ func (o *outages) logOf(node int) ([]byte, error) {
 // they do not, the run fails. The time limit begins again when the operator restarts all nodes.
 func (o *outages) awaitWrites(ctx context.Context) {
 	const writes = 20
-	first, why := map[[2]int]uint64{}, ""
+	first, why := map[[3]int]uint64{}, ""
 	began := time.Now().UnixNano()
 	overdue := func() bool {
 		return time.Since(time.Unix(0, max(began, o.nemesis.allRestarted.Load()))) > o.Plan.patience(restTime)
@@ -144,7 +144,7 @@ func (o *outages) awaitWrites(ctx context.Context) {
 				if o.Plan.operated() && (!r.Serving || r.Slots.Owned == 0) {
 					continue
 				}
-				id := [2]int{i, int(r.Shard)}
+				id := [3]int{i, int(r.Shard), int(r.Generation)} // each generation counts its ops anew
 				if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
 					delete(first, id)
 				} else if _, ok := first[id]; !ok {
