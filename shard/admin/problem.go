@@ -14,7 +14,7 @@ const (
 	// Warning: the node is ready, and somebody should act before it no longer is.
 	Warning Severity = "warning"
 	// Passing: the node is not ready, but mostly becomes ready by itself, for instance after a
-	// recovery.
+	// recovery. Without progress it becomes a failure.
 	Passing Severity = "passing"
 	// Failure: the node is not ready, and somebody has to act unless it ends soon.
 	Failure Severity = "failure"
@@ -83,6 +83,10 @@ const (
 	CauseDamaged Cause = "damaged"
 	// CauseBadCopy: a replica has rejected a snapshot from another one.
 	CauseBadCopy Cause = "bad_copy"
+	// CauseInDoubt: transactions hold locks, and another shard does not tell its votes.
+	CauseInDoubt Cause = "in_doubt"
+	// CauseDiskRetry: work with files fails or hangs, and the replicas can go on without it.
+	CauseDiskRetry Cause = "disk_retry"
 
 	// The following are about another member, or about this node if no member is named.
 

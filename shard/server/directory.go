@@ -50,6 +50,7 @@ type facts struct {
 	saving sync.Mutex
 	saved  fileVersion // zero after a write has failed
 	failed bool
+	task   diskTask // needs no lock
 }
 
 // fileVersion tells the contents of the file apart. A node can take its name without a new fact.
@@ -145,7 +146,9 @@ func (f *facts) save() {
 	file, digest := f.file()
 	version := fileVersion{digest, file.Name}
 	if f.data != nil && (version != f.saved || f.data.dir.CheckFile(directory.FileName) != nil) {
+		f.task.step()
 		err := fsync.File{In: f.data.dir, Path: directory.FileName}.Replace(file.Encode())
+		f.task.end(err)
 		if err != nil && !f.failed {
 			f.cfg.Log.Warn("the node cannot write its file "+directory.FileName+", and tries again; until then it follows no change of addresses or members", "error", err)
 		}

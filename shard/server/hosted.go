@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/txn/directory"
@@ -27,8 +28,11 @@ type hosted struct {
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
 	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
-	// noCheckpoint says why the last checkpoint has failed. It is nil if it has not.
-	noCheckpoint atomic.Pointer[error]
+	// checkpoint is how its checkpoints go, and saved how many pieces they have, without failed ones.
+	checkpoint diskTask
+	saved      atomic.Uint64
+	// checkpointPause is the pause after the last failure. checkpointing protects it.
+	checkpointPause time.Duration
 	// checkpointing is set while a goroutine looks for a checkpoint that is due, or writes one.
 	checkpointing atomic.Bool
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
@@ -43,6 +47,7 @@ type hosted struct {
 	copies atomic.Bool
 	change changeClock
 	move   moveClock
+	stall  health.Stall
 	losses lossRecord
 	odd    oddMark
 	// damage says how the data in memory is damaged, or is nil. See damage.go.

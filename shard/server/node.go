@@ -60,6 +60,7 @@ type Node struct {
 
 	clockLogged atomic.Pointer[time.Time] // when a change of the wall clock was last logged
 	problems    health.Reported
+	stall       health.Stall  // of the problems that concern no shard
 	users       hosting.Users // the newest user records that the node knows
 	blocked     blockedPorts
 	paths       sync.Map // the last logged transport.Path, by the name of a node

@@ -96,11 +96,20 @@ func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0), IdleCores: process.IdleCores(os.DirFS("/proc")),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
-	state.Offload, state.Reported = n.Offload(), append(state.Reported, n.problems.Open()...) // the replicas may have taken long
+	state.Offload, state.Reported = n.Offload(), slices.Concat(state.Reported, n.problems.Open(), n.taskProblems()) // the replicas may have taken long
 	if d := n.discovery.Load(); d != nil {
 		state.Peers, state.Stranger = d.describePeers(), d.describeStranger()
 	}
-	return state, health.Diagnose(time.Now(), state)
+	now := time.Now()
+	problems := health.Diagnose(now, state)
+	n.stall.Escalate(now, problems, nil, health.Progress{})
+	for i := range state.Replicas {
+		r := &state.Replicas[i]
+		if s := n.hosted.find(r.Group); s != nil && r.Err == nil {
+			s.stall.Escalate(now, problems, &r.Group, r.Progress(s.saved.Load()))
+		}
+	}
+	return state, problems
 }
 
 // ReplicaState is the state of one replica of a node.
@@ -150,7 +159,8 @@ func (n *Node) LiveBytes(ctx context.Context) (replicas int, sum int64) {
 // report is the answer of a replica.
 type report struct {
 	health.Replica
-	change paxos.Change
+	change  paxos.Change
+	stalled bool // it is a learner whose copy makes no progress
 }
 
 // askAll asks all replicas for their state, at the same time.
@@ -197,12 +207,13 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	}
 	out.ReplicaRef, out.Members = topology.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
-	out.Slots = e.Slots()
+	out.Slots, out.Unanswered = e.Slots(), e.Unanswered(wire.Duration(health.StallTime))
 	if p := e.Participant(); slotsPlanned && !p.Ownership().Removed && p.Ownership().Generation < p.Generation() {
 		out.Slots.Reclaiming = true // a follower knows it only from its state
 	}
 	out.SlotsWaited = s.move.since(time.Now(), &out.Slots)
-	return report{out, change}
+	copies := change.Waits == paxos.WaitsForCopy
+	return report{out, change, change.Learner && s.stall.Observe(time.Now(), copies, out.Progress(s.saved.Load()))}
 }
 
 // waits translates what a change of members waits for.
@@ -228,7 +239,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 			if err := n.hosted.learnerFailure(r, n.cfg.DataDir); err != nil {
 				problems = append(problems, admin.Problem{Cause: admin.CauseStuck, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on",
 					Text: fmt.Sprintf("the node's copy of the shard stands still, and the change of members waits for it: %v", err)})
-			} else if p, stalls := health.OfLearner(r, c, n.replicaAddr(n.cfg.Name, r.Group).Port()); stalls {
+			} else if p, stalls := health.OfLearner(r, c, all[i].stalled, n.replicaAddr(n.cfg.Name, r.Group).Port()); stalls {
 				problems = append(problems, p)
 			}
 		default:
@@ -293,15 +304,16 @@ func (c *changeClock) since(now time.Time, change *paxos.Change) time.Duration {
 // moveClock measures for how long a shard has waited without moving any slots. Only the replica's
 // goroutine uses it.
 type moveClock struct {
-	finished uint64
-	bytes    int64
-	began    time.Time
+	finished, cancelled uint64
+	bytes               int64
+	began               time.Time
 }
 
-// since takes the present progress.
+// since takes the present progress. The wait goes on while attempts are cancelled and repeated.
 func (c *moveClock) since(now time.Time, p *slots.Progress) time.Duration {
-	if c.began.IsZero() || p.Waits == "" && !p.Reclaiming || c.finished != p.Finished || p.Bytes > c.bytes {
-		*c = moveClock{p.Finished, p.Bytes, now}
+	idle := p.Waits == "" && !p.Reclaiming && p.Step == "" && p.Cancelled == c.cancelled
+	if c.cancelled = p.Cancelled; c.began.IsZero() || idle || c.finished != p.Finished || p.Bytes > c.bytes {
+		*c = moveClock{p.Finished, p.Cancelled, p.Bytes, now}
 	}
 	return now.Sub(c.began)
 }

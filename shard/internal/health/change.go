@@ -18,20 +18,17 @@ const changeStalls = 10 * time.Second
 // serving for a moment, and that is no problem unless it lasts.
 func (s *diagnosis) changing() bool { return len(s.Change.Wanted) > 0 }
 
-// copyStalls is how long a copy may get no data before that is a problem.
-const copyStalls = 3 * changeStalls
-
-// OfLearner returns the problem that a new member hears none of the present ones, or gets no data
-// from them, although its node has the plan. port is that of its replica.
-func OfLearner(r *Replica, c *paxos.Change, port uint16) (p admin.Problem, found bool) {
+// OfLearner returns the problem that a new member hears none of the present ones, or that its copy
+// has stalled, although its node has the plan. port is that of its replica.
+func OfLearner(r *Replica, c *paxos.Change, stalled bool, port uint16) (p admin.Problem, found bool) {
 	p = admin.Problem{Cause: admin.CauseChangeWaits, Severity: admin.Warning, Shard: new(r.Group), Resolved: "the copy goes on"}
-	switch waited, arrived := time.Duration(r.Change.For), c.Total > 0 && c.Copied == c.Total; {
+	switch waited := time.Duration(r.Change.For); {
 	case c.Ready:
 	case c.Waits == paxos.WaitsForLeader && waited >= changeStalls:
 		p.Text = fmt.Sprintf("this node is to copy the shard, and no member answers: if they run, open port %d of this node for UDP and TCP, "+
 			"and the shard's ports at the members", port)
-	case c.Waits == paxos.WaitsForCopy && waited >= copyStalls && !arrived:
-		p.Text = fmt.Sprintf("this node's copy of the shard stands still at %d MB: probe the network from the members to port %d with `anode doctor`", c.Copied/1e6, port)
+	case stalled:
+		p.Text = fmt.Sprintf("this node's copy of the shard stands still at %d MB: look at its disk, and probe the network from the members to port %d with `anode doctor`", c.Copied/1e6, port)
 	}
 	return p, p.Text != ""
 }
@@ -50,6 +47,8 @@ func (s *diagnosis) ofChange() admin.Problem {
 			"down, or plan without it with `anode node drain`, or end the change with `anode rebalance --cancel`", strings.Join(c.Nodes, ", "))
 	case status.WaitLevel:
 		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members waits for a higher feature level: `anode rebalance --dry-run` says which node holds it back")
+	case status.WaitSwitch:
+		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members does not take its next step: look at the disks of the members, or plan again with `anode rebalance`")
 	default:
 		return admin.Problem{}
 	}

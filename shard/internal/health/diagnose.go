@@ -19,7 +19,10 @@ func Diagnose(now time.Time, n *Node) []admin.Problem {
 			"time; `anode doctor` shows what is missing: " + o.Why})
 	}
 	for i := range n.Replicas {
-		all = append(all, (&diagnosis{&n.Replicas[i], n, now}).problems()...)
+		s := &diagnosis{&n.Replicas[i], n, now}
+		if all = append(all, s.problems()...); s.Role.Serving && len(s.Unanswered) > 0 {
+			all = append(all, s.inDoubt())
+		}
 	}
 	if s := &n.Stranger; s.Lasts(now) {
 		text := fmt.Sprintf("a node with another replica key calls from %v: compare the key files of both", s.Addr)

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/shard/status"
 )
 
 // The problems of a whole node follow from its state and the time that is given.
@@ -44,6 +45,10 @@ func TestProblemsOfANode(t *testing.T) {
 		"other processes use the cores": {append(loaded(4, 0.8, 0), func(n *Node) { n.IdleCores = 1 }), nil},
 		"one shard is enough":           {loaded(64, 0.6, 10<<30), nil},
 		"a copy is too slow":            {[]func(*Node){func(n *Node) { n.Replicas[0].Presence.Outrun = true }}, []string{"slow_copy warning "}},
+		"another shard tells no vote":   {[]func(*Node){func(n *Node) { n.Replicas[0].Unanswered = []wire.GroupID{1} }}, []string{"in_doubt warning "}},
+		"a change takes no step": {[]func(*Node){func(n *Node) {
+			n.Replicas[0].Change = status.Change{Wanted: []string{"d"}, Waits: status.WaitSwitch, For: 60 * wire.Second}
+		}}, []string{"change_waits warning "}},
 		"all is well":                   {nil, nil},
 		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},
 		"it did so long ago":            {[]func(*Node){rejected(RejectionTime)}, nil},
@@ -108,13 +113,13 @@ func TestANewMemberThatHearsNobodyNamesItsPort(t *testing.T) {
 		{paxos.Change{Waits: paxos.WaitsForLeader}, changeStalls / 2, false},
 		{paxos.Change{Waits: paxos.WaitsForLeader, Ready: true}, time.Hour, false},
 		{paxos.Change{Waits: paxos.WaitsForCopy}, changeStalls, false},
-		{paxos.Change{Waits: paxos.WaitsForCopy}, copyStalls, true},
-		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 5, Total: 9}, copyStalls, true},
-		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 9, Total: 9}, time.Hour, false}, // it writes to its disk
+		{paxos.Change{Waits: paxos.WaitsForCopy}, StallTime, true},
+		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 5, Total: 9}, StallTime, true},
+		{paxos.Change{Waits: paxos.WaitsForCopy, Copied: 9, Total: 9}, StallTime, true}, // its checkpoint stands still
 	} {
 		var r Replica
 		r.Change.For = wire.Duration(c.waited)
-		if p, warns := OfLearner(&r, &c.change, 7003); warns != c.warns || warns && !strings.Contains(p.Text, "port 7003") {
+		if p, warns := OfLearner(&r, &c.change, c.waited == StallTime, 7003); warns != c.warns || warns && !strings.Contains(p.Text, "port 7003") {
 			t.Errorf("%+v: %+v", c, p)
 		}
 	}

@@ -11,6 +11,8 @@
 //   - If it follows from the state of the node: a field in [Node], and a step in [Diagnose].
 //   - If a part of the node meets it at work: calls of [Reported.Add] and [Reported.Remove] there.
 //
+// A passing problem becomes a failure unless a figure of [Progress] rises, see [Stall].
+//
 // For a cause about a whole shard, see also closingCauses in shard/server, and ofShards, causes and
 // closes in cmd/anode/internal/overview.
 package health

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/anodekv/anode/shard/admin"
@@ -20,7 +21,8 @@ func (s *diagnosis) ofSlots() (p admin.Problem) {
 			p.Severity = admin.Passing
 		}
 	case s.Role.Serving && !s.changing() && s.SlotsWaited >= moveStalls:
-		p = s.problem(admin.CauseMoveWaits, admin.Warning, "the move of hash slots stands still: %s; `anode rebalance --cancel` ends the plan", s.Slots.Waits)
+		p = s.problem(admin.CauseMoveWaits, admin.Warning, "the move of hash slots stands still: %s; `anode rebalance --cancel` ends the plan",
+			cmp.Or(s.Slots.Waits, "no attempt gets further than the ones before"))
 		p.Resolved = "the move of hash slots no longer stands still"
 	default:
 		return admin.Problem{}

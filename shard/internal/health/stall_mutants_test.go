@@ -1,0 +1,15 @@
+//go:build mutants
+
+package health
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfStalls(t *testing.T) {
+	mutant.Catch(t, "passing-for-ever", "waits without end", func() string { return wrongStall() })
+	mutant.Catch(t, "repetition-is-progress", "waits without end", func() string { return wrongStall() })
+	mutant.Catch(t, "unsaved-is-progress", "waits without end", func() string { return wrongStall() })
+}

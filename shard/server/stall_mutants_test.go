@@ -1,0 +1,14 @@
+//go:build mutants
+
+package server
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfStalls(t *testing.T) {
+	mutant.Catch(t, "hanging-task-silent", "waits without end", func() string { return unreportedStall(t) })
+	mutant.Catch(t, "new-attempt-is-progress", "waits without end", func() string { return unreportedStall(t) })
+}

@@ -1,0 +1,46 @@
+package server
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/internal/health"
+)
+
+func TestWhatLeadsNowhereIsReported(t *testing.T) {
+	if wrong := unreportedStall(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func unreportedStall(t *testing.T) string {
+	var move moveClock
+	var waited time.Duration
+	for i := range 10 { // attempts that are cancelled, and looks between them
+		waited = move.since(time.Unix(int64(i), 0), &slots.Progress{Step: []slots.Step{"", slots.Copying}[i%2], Cancelled: uint64(i / 2)})
+	}
+	if waited != 9*time.Second {
+		return fmt.Sprintf("a move has waited for %v", waited)
+	}
+	n, long := startLonely(t), time.Now().Add(-health.StallTime)
+	n.Stop() // nobody else looks at the problems
+	n.Report(unfounded)
+	n.stall = health.Stall{}
+	n.stall.Observe(long, true, health.Progress{})
+	n.facts.task.end(syscall.ENOSPC)
+	n.hosted.find(1).checkpoint.steppedAt.Store(&long)
+	got := ""
+	for _, p := range n.Problems(t.Context()) {
+		if p.Cause == admin.CauseFounding || p.Cause == admin.CauseDiskRetry {
+			got += fmt.Sprintln(p.Cause, p.Severity, p.Shard)
+		}
+	}
+	if got != "founding failure <nil>\ndisk_retry warning <nil>\ndisk_retry warning shard 1\n" {
+		return "the problems are: " + got
+	}
+	return ""
+}

@@ -1,0 +1,33 @@
+package leader
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+func TestALeaderNamesTheShardsThatDoNotAnswer(t *testing.T) {
+	if wrong := wrongUnanswered(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func wrongUnanswered(t *testing.T) string {
+	const age = 5 * wire.Second
+	o := newPeer(t)
+	o.log(participant.Encode(wire.KindPrepare, among(1, writes("a"), 5, 6)))
+	o.pass(age - wire.Second)
+	early := o.Unanswered(age)
+	o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes})
+	o.pass(age)
+	late := o.Unanswered(age)
+	o.Follow(4)
+	if got := fmt.Sprintf("%d %d %d", early, late, o.Unanswered(age)); got != "[] [6] []" {
+		return "early, late and as a follower: " + got
+	}
+	return ""
+}
