@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // DefaultAddr is the default address of the admin endpoint, for a node that has its machine for
@@ -39,7 +38,7 @@ const (
 	// headerBytes and bodyBytes are far more than any request takes.
 	headerBytes = 16 << 10
 	bodyBytes   = 4 << 10
-	// maxRequests are answered at a time.
+	// maxRequests are answered at a time, and as many again for each of the two probes.
 	maxRequests = 16
 )
 
@@ -70,13 +69,13 @@ type Endpoint struct {
 	listener    net.Listener
 	server      *http.Server
 	opened      chan struct{}
-	room        chan struct{} // holds one for each request that is being answered
+	room        chan struct{}            // holds one for each request that is being answered
+	probes      map[string]chan struct{} // the same for each probe, by its path
 	connections connections
 }
 
 // Listen opens the endpoint's port, before any replica has started: another node may have the port.
-// Nobody is answered before [Endpoint.Run] runs and [Endpoint.Open] was called. names are the names
-// of the node and of its host.
+// Nobody is answered before [Endpoint.Run] runs. names are the names of the node and of its host.
 func Listen(ctx context.Context, cfg Config, node Node, log *slog.Logger, names ...string) (*Endpoint, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Addr)
 	if err != nil {
@@ -97,6 +96,7 @@ func newEndpoint(cfg Config, node Node, log *slog.Logger, listener net.Listener,
 	e := &Endpoint{
 		node: node, pprof: cfg.Pprof, readOnly: cfg.ReadOnly, socket: cfg.Socket, instance: instance, log: log, audit: audit.New(log),
 		listener: listener, opened: make(chan struct{}), room: make(chan struct{}, maxRequests),
+		probes: map[string]chan struct{}{"/livez": make(chan struct{}, maxRequests), "/readyz": make(chan struct{}, maxRequests)},
 	}
 	e.server = &http.Server{
 		Handler: e.connections.mark(e.handler()), ConnContext: e.connections.add, ConnState: e.connections.change,
@@ -115,16 +115,12 @@ func (e *Endpoint) local() bool {
 	return err == nil && addr.Addr().Unmap().IsLoopback()
 }
 
-// Open lets the endpoint answer.
+// Open lets the endpoint ask its node. Until then it answers that the node starts.
 func (e *Endpoint) Open() { close(e.opened) }
 
 // Run serves until the context ends. When it returns, the port is free and no request is being
 // answered.
 func (e *Endpoint) Run(ctx context.Context) {
-	if !wait.For(ctx, e.opened) {
-		_ = e.listener.Close()
-		return
-	}
 	e.server.BaseContext = func(net.Listener) context.Context { return ctx }
 	var closing sync.WaitGroup
 	closing.Go(func() { <-ctx.Done(); e.close() })
@@ -134,6 +130,9 @@ func (e *Endpoint) Run(ctx context.Context) {
 	closing.Wait()
 	for range cap(e.room) {
 		e.room <- struct{}{} // requests that are still being answered find the connection closed, and end
+		for _, room := range e.probes {
+			room <- struct{}{}
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/wait"
 )
 
 // route is one path of the endpoint.
@@ -79,14 +80,41 @@ func (e *Endpoint) handler() http.Handler {
 			misled(w, r)
 			return
 		}
+		room := e.room
+		if own, probe := e.probes[r.URL.Path]; probe {
+			room = own
+		}
 		select {
-		case e.room <- struct{}{}:
-			defer func() { <-e.room }()
-			mux.ServeHTTP(w, r)
+		case room <- struct{}{}:
+			defer func() { <-room }()
+			if e.awaitOpen(r.Context()) {
+				mux.ServeHTTP(w, r)
+			} else {
+				inJSON(starting)(w, r)
+			}
 		default:
 			busy(w, r)
 		}
 	})
+}
+
+// awaitOpen waits for a node that starts, but not for one that has much to read or a disk that hangs.
+func (e *Endpoint) awaitOpen(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, LookTime)
+	defer cancel()
+	return wait.Closed(e.opened) || wait.For(ctx, e.opened)
+}
+
+// starting answers for such a node. It lives, because a restart would begin the same work again.
+func starting(r *http.Request) (int, any) {
+	const text = "the node starts, and reads its data: if that lasts, look at its log and its disk"
+	switch r.URL.Path {
+	case "/livez":
+		return http.StatusOK, Health{OK: true}
+	case "/readyz":
+		return http.StatusServiceUnavailable, Health{Problems: []Problem{{Cause: CauseRecovering, Severity: Failure, Text: text}}}
+	}
+	return http.StatusServiceUnavailable, Error{text}
 }
 
 // available returns the handler of a route. A node that has not started answers only the probes,

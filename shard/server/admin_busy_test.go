@@ -16,15 +16,19 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// startLonely starts a node of two groups of one replica each, in memory.
-func startLonely(t *testing.T) *Node {
-	t.Helper()
+// lonely configures a node of two groups of one replica each, in memory.
+func lonely() Config {
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(2),
 		Nodes: []topology.Node{{Name: "a", Host: fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)), Port: 12800}}}
 	top.Groups = topology.Place(top.Nodes, 2, 1)
-	n, err := Start(context.Background(), Config{
+	return Config{
 		Topology: top, Name: "a", Disks: func(topology.ReplicaRef) replica.Disk { return &replica.MemoryDisk{} }, Admin: admin.Config{Addr: "127.0.0.1:0"},
-	})
+	}
+}
+
+func startLonely(t *testing.T) *Node {
+	t.Helper()
+	n, err := Start(context.Background(), lonely())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,9 +35,18 @@ func (m *oddMark) load(cfg *Config, id topology.ID) error {
 	return err
 }
 
-// save sets the mark.
+// differs is called in the goroutine of a replica that differs, which must not wait for the disk.
+func (n *Node) differs(s *hosted) {
+	s.odd.set.Store(true)
+	n.wg.Go(func() {
+		s.files.use(func() { s.odd.save(&n.cfg) })
+		s.verify()
+	})
+}
+
+// save writes the mark.
 func (m *oddMark) save(cfg *Config) {
-	if m.set.Store(true); m.path == "" {
+	if m.path == "" {
 		return
 	}
 	const text = "The data of this shard differs from that of the other members. See `anode health`.\n"

@@ -47,6 +47,9 @@ func (n *Node) taskProblems() (all []admin.Problem) {
 		}
 	}
 	add(nil, "the node cannot write its cluster metadata, and follows no change of addresses or members", n.facts.task.failure())
+	if all == nil { // a node has one problem of a cause
+		add(nil, "the node cannot read its free room and the age of its backup", n.status.disk.task.failure())
+	}
 	for _, s := range n.hosted.all() {
 		add(new(s.Group), "the journal grows", s.checkpointFailure(n.cfg.DataDir))
 	}

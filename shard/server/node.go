@@ -112,6 +112,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		n.ended()
 		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
 	}
+	n.goWithDisk(run, func(run context.Context) { n.status.disk.watch(run, cfg.DataDir) })
 	n.hostFirst()
 	if cfg.OwnProcess {
 		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix, LiveBytes: n.LiveBytes})

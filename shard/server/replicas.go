@@ -148,7 +148,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
 		Forgot:      func() { n.journals.forgot(id) },
-		Differs:     func() { s.odd.save(&n.cfg); n.wg.Go(s.verify) },
+		Differs:     func() { n.differs(s) },
 		Differed:    s.odd.set.Load(),
 		OtherLayout: func(other wire.ReplicaID) { n.disagrees(n.place(id), other) },
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/anodekv/anode/internal/access/audit"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/gossip"
@@ -46,7 +44,7 @@ type reporter struct {
 	audit  *audit.Log
 
 	summary      atomic.Pointer[summary] // the latest status for clients
-	room         diskRoom
+	disk         diskFacts
 	clearClients recentClients // they would fail with encryption: required
 	oldClients   recentClients // they would fail when slots move
 }
@@ -316,38 +314,4 @@ func (c *moveClock) since(now time.Time, p *slots.Progress) time.Duration {
 		*c = moveClock{p.Finished, p.Cancelled, p.Bytes, now}
 	}
 	return now.Sub(c.began)
-}
-
-// diskRoom is the last answer about the room in the data directory.
-type diskRoom struct {
-	asking atomic.Bool
-	last   atomic.Pointer[int64]
-}
-
-// free returns the room that is left in a directory, or -1. A file system that hangs
-// must not hold up the status, which reports it. So at most one call is under way, and nobody waits
-// long for it.
-func (r *diskRoom) free(dir string) int64 {
-	const patience = 50 * time.Millisecond
-	if r.asking.CompareAndSwap(false, true) {
-		answered := make(chan struct{})
-		go func() {
-			defer close(answered)
-			defer r.asking.Store(false)
-			var s unix.Statfs_t
-			if unix.Statfs(dir, &s) != nil {
-				r.last.Store(nil)
-				return
-			}
-			r.last.Store(new(int64(s.Bavail * uint64(s.Bsize))))
-		}()
-		select {
-		case <-answered:
-		case <-time.After(patience):
-		}
-	}
-	if free := r.last.Load(); free != nil {
-		return *free
-	}
-	return -1
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/shard/backupage"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -40,7 +39,7 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 	out := admin.NodeStatus{
 		Node: name, Cluster: v.Topology.Cluster, Zone: self.Zone, Durability: state.Durability, Offload: state.Offload,
 		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{}, OldClients: s.OldClients,
-		DiskFree: r.room.free(r.cfg.DataDir), BackupAge: backupage.Seconds(r.cfg.DataDir),
+		DiskFree: r.disk.free(), BackupAge: r.disk.backupSeconds(),
 		Memory: admin.MemoryStatus{Limit: r.memory.Plan().Limit, Data: r.memory.Taken(), DataLimit: r.memory.Plan().Data},
 		Access: admin.AccessStatus{Encryption: s.Encryption, ClearClients: s.ClearClients, ClearHosts: s.ClearHosts,
 			Logins: s.Logins, FailedLogins: s.FailedLogins, Denials: s.Denials},

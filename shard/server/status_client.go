@@ -72,7 +72,7 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 // summarizeChange adds what a command needs to plan a change of members, and to follow it.
 func (r *reporter) summarizeChange(out *status.Node, d *directory.Directory, state *health.Node) {
 	out.Level, out.AllowedLevel = uint32(participant.NewestLevel), uint32(r.cfg.FeatureLevel)
-	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.room.free(r.cfg.DataDir), state.Learners
+	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.disk.free(), state.Learners
 	out.Plan, out.Drained = d.Plan.Counter, d.Plan.Drained
 	for _, other := range d.Nodes {
 		if other.Zone == "" || other.Removed {

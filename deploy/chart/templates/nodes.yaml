@@ -67,7 +67,7 @@ spec:
           ports:
             - {name: anode, containerPort: 7000}
             - {name: admin, containerPort: 6999}
-          # The port is silent while the node loads its data, and a restart would begin that again.
+          # The port opens only after the first reads from the disk, and a restart would not help them.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1

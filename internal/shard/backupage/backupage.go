@@ -35,15 +35,18 @@ func Write(dataDir string, m Mode, last time.Time) error {
 	return file.Replace([]byte(last.UTC().Format(time.RFC3339) + "\n"))
 }
 
-// Seconds returns the age for each mode in which a backup has run.
-func Seconds(dataDir string) map[string]uint64 {
-	ages := map[string]uint64{}
+// Times has the last time that can be restored, for each mode in which a backup has run.
+type Times map[Mode]time.Time
+
+// Read returns what backups have told a node.
+func Read(dataDir string) Times {
+	times := Times{}
 	for _, m := range []Mode{Once, Follow} {
 		if last, known := read(dataDir, m); known && dataDir != "" {
-			ages[string(m)] = uint64(time.Since(last).Abs().Seconds())
+			times[m] = last
 		}
 	}
-	return ages
+	return times
 }
 
 // read returns the zero time for a damaged file, which therefore raises the alert.

@@ -1,0 +1,14 @@
+//go:build mutants
+
+package admin
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfDisk(t *testing.T) {
+	mutant.Catch(t, "probes-share-places", "probes", func() string { return unansweredProbe(t) })
+	mutant.Catch(t, "starting-is-ready", "probes", func() string { return unansweredProbe(t) })
+}
