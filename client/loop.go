@@ -355,7 +355,7 @@ func (l *loop) carryOut() int {
 			continue // the group has shrunk, or is removed
 		}
 		f := wire.Frame{
-			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
+			Header: wire.Header{Kind: m.Kind, Cluster: l.cluster, Group: m.To.Group, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
 			Body:   m.Body,
 		}
 		// The coordinator repeats what is lost here, as it does for what the network loses.

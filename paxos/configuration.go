@@ -206,3 +206,8 @@ func (f *configuration) preferredLeader(ledFor Duration) []string {
 	}
 	return []string{d.Leader}
 }
+
+// numberOf returns the number of the member on a node.
+func (f *configuration) numberOf(name string) ReplicaID {
+	return ReplicaID(slices.Index(f.names, name))
+}

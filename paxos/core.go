@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Core is one replica. One goroutine owns it.
 type Core struct {
@@ -51,6 +54,7 @@ type Core struct {
 	clocks   clocks          // of the whole group; for a leader
 	lead     leaderState     // for the leader of the view lastNormal
 	detector failureDetector // detects the failure of the leader
+	fitness  fitness.Member  // detects members that serve badly
 	change   change          // the view change in progress
 	xfer     receiver        // of log entries and snapshots
 	chunks   chunkBuffer
@@ -158,6 +162,7 @@ func (c *Core) enterView() {
 	c.change = change{}
 	c.poll, c.loss = formPoll{}, lossDetector{}
 	c.detector.reset(c.now, &c.cfg)
+	c.fitness.Enter(c.now, c.members.inView(c.promised, &c.cfg.Timing))
 	if c.members.leads(c.promised) {
 		c.startLeading()
 	}
@@ -284,6 +289,8 @@ func (c *Core) Tick(now Time) {
 	c.tickColdStart()
 	if c.led() {
 		c.presence.ledAt = now
+		held, _ := c.durable()
+		c.fitness.Tick(now, fitness.Log{Last: c.log.last(), Durable: held, Lags: c.journal.lags})
 	}
 	c.check()
 }
@@ -335,6 +342,7 @@ func (c *Core) Ready() Ready {
 
 // collectReady adds what has become due since the last Ready.
 func (c *Core) collectReady() {
+	c.leadChange()
 	if c.cfg.Name != "" {
 		complete := c.changeMembers()
 		if !c.ended {
@@ -344,6 +352,9 @@ func (c *Core) collectReady() {
 		if complete {
 			return
 		}
+	}
+	if c.pause.active() {
+		c.pause.tryEnd(c.now, c.lastNormal, c.led(), c.serving())
 	}
 	c.appendReordered(true)
 	c.proposeQueued()

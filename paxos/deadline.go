@@ -13,6 +13,9 @@ func (c *Core) NextDeadline() Time {
 	case c.leads():
 		return c.leaderDeadline()
 	}
+	if _, at, ok := c.fitness.NextProbe(); ok {
+		return min(at, c.detector.heard.Add(c.cfg.Timing.Election+1))
+	}
 	return c.detector.heard.Add(c.cfg.Timing.Election + 1)
 }
 

@@ -117,11 +117,17 @@ func (c *Core) overdueWrite() Op {
 	return c.unwritten()
 }
 
-// askWriters asks the f followers for a write whose disks are furthest.
-func (c *Core) askWriters() {
+// askWriters asks the f followers for a write whose disks are furthest. It asks all if the own disk
+// has not finished the last write, which ended at the op before.
+func (c *Core) askWriters(before Op) {
 	l := &c.lead
-	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked})
-	for _, r := range c.members.bestFollowers(func(a, b ReplicaID) bool { return c.followers.onDisk(a) > c.followers.onDisk(b) }) {
+	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked,
+		Patience: c.presence.strain.patience.extra, Findings: c.fitness.Findings()})
+	writers := c.members.bestFollowers(func(a, b ReplicaID) bool { return c.followers.onDisk(a) > c.followers.onDisk(b) })
+	if c.heldOnDisk() < before {
+		writers = c.members.others()
+	}
+	for _, r := range writers {
 		c.send(r, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, body))
 	}
 }
@@ -139,9 +145,10 @@ func (c *Core) noteWrite(hb *Heartbeat) bool {
 // asked for.
 func (c *Core) requestWrite() {
 	if at, ok := c.writeDue(); ok && at <= c.now {
+		before := c.lead.disks.asked
 		c.lead.disks.asked, c.lead.disks.askedAt = c.log.last(), c.now
 		c.disk.asked = c.log.last()
-		c.askWriters()
+		c.askWriters(before)
 	}
 	if d := &c.disk; d.asked > d.begun && c.log.last() > d.begun && c.cfg.async() {
 		d.begun, c.out.Write = c.log.last(), true

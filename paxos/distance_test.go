@@ -138,7 +138,7 @@ func TestJitterCausesNoResends(t *testing.T) {
 	d := newDistant(t, 10, 10)
 	n := 0
 	d.slow = func(p packet) int {
-		if p.from == 0 {
+		if p.from == 0 || p.frame.Kind == wire.KindAsk || p.frame.Kind == wire.KindAnswer {
 			return 0
 		}
 		n++
@@ -270,10 +270,10 @@ func TestLeasesAndLeadersLastAtADistance(t *testing.T) {
 		if ms := d.readTime(); ms != 0 {
 			t.Fatal("the lease has ended")
 		}
+		if d.hosts[1].core.detector.asking || d.hosts[2].core.detector.asking {
+			t.Fatal("a follower misses its leader")
+		}
 	})
-	if n := d.sent[wire.KindAsk]; n != 0 {
-		t.Errorf("followers miss their leader %d times", n)
-	}
 }
 
 func TestOneViewChangeReplacesADistantLeader(t *testing.T) {

@@ -16,7 +16,6 @@ import "slices"
 // changeMembers does what is due in a change of members. It reports whether the Ready is complete,
 // because this replica has entered a configuration or has ended.
 func (c *Core) changeMembers() bool {
-	c.leadChange()
 	c.forgetLater()
 	switch d := c.cfg.Directory; {
 	case c.conf.outdated():
@@ -35,9 +34,6 @@ func (c *Core) changeMembers() bool {
 	}
 	if c.loss.lost() && !c.conf.outdated() {
 		c.rescue()
-	}
-	if c.pause.active() {
-		c.pause.tryEnd(c.now, c.lastNormal, c.led(), c.serving())
 	}
 	return c.ended
 }

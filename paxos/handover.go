@@ -1,6 +1,6 @@
 package paxos
 
-import "slices"
+import "github.com/anodekv/anode/internal/paxos/fitness"
 
 // A leader that ends its term on purpose leaves no request without an answer. Its owner holds back
 // new requests, and the leader waits until the others are chosen and applied. The requests go on
@@ -37,9 +37,12 @@ func (p *pause) tryEnd(now Time, v View, led, serving bool) {
 	}
 }
 
+// Fitness returns the part that finds out whether the leader should hand over. The owner tells it
+// about its loop and its clients.
+func (c *Core) Fitness() *fitness.Member { return &c.fitness }
+
 // handOver changes to the next view that a member leads.
-func (c *Core) handOver(name string) {
-	to := ReplicaID(slices.Index(c.conf.names, name))
+func (c *Core) handOver(to ReplicaID) {
 	c.change.resigned, c.absent[to] = true, false
 	c.leaveView(c.members.nextLedBy(c.promised+1, func(r ReplicaID) bool { return r == to }))
 }

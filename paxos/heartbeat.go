@@ -89,7 +89,7 @@ func (c *Core) heartbeatDue() Time {
 	if l.nonce == 0 {
 		return c.now
 	}
-	if c.idle() {
+	if c.idle() && !c.fitness.Findings().Survey {
 		interval = c.cfg.Timing.idleHeartbeat()
 	}
 	return l.heartbeatSent - l.heartbeatSent%Time(interval) + Time(interval)
@@ -131,6 +131,11 @@ func (c *Core) sendHeartbeat() {
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
 	hb.Patience = c.presence.strain.patience.extra
 	hb.Odd = c.followers.odd()
+	hb.Findings = c.fitness.Findings()
+	c.fitness.Sent(c.now, l.nonce)
+	if hb.Patience > 0 {
+		c.fitness.Busy(c.now)
+	}
 	c.claims.learn(&c.members, claimsIn(c.lastNormal, hb.Claims))
 	c.send(Everyone, frame(wire.KindHeartbeat, c.lastNormal, c.log.last(), c.log.chosen, heartbeatBody.Append(nil, &hb)))
 }
@@ -149,6 +154,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 		c.out.Differs = true
 	}
 	c.presence.strain.patience.learn(hb.Patience)
+	c.fitness.Learn(c.now, hb.Findings)
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
 	c.learnChosen(m.Chosen)
 	held, counts := c.durable()
@@ -172,7 +178,7 @@ func (c *Core) echo(nonce uint64) {
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
 		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
 		Async: c.cfg.async(), OnDisk: c.heldOnDisk(), Behind: !c.presence.lag.inStep,
-		Applied: c.digests.last.op, Digest: c.digests.last.sum,
+		Applied: c.digests.last.op, Digest: c.digests.last.sum, Report: c.fitness.Report(c.now),
 	}))
 }
 
@@ -188,6 +194,8 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 	c.followers.echo(c.now, m.Sender, e, sent, c.log.last())
 	c.leases.echoed(m.Sender, sent, e.Lease)
 	c.clocks.learn(m.Sender, e.Wall, c.now)
+	c.fitness.Answered(c.now, m.Sender, e.Nonce)
+	c.fitness.Reported(m.Sender, e.Report)
 	c.presence.followed[m.Sender] = c.now
 	c.presence.noteBehind(c.now, m.Sender, e.Behind)
 	c.followers.compare(m.Sender, &c.digests, stateDigest{e.Applied, e.Digest}, c.formation.Epoch)
@@ -203,7 +211,7 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 // second for each shard. A field that is added to one of these types must be added here, too.
 
 func (h *Heartbeat) fields(c coder.Coder) []byte {
-	c.Struct(8)
+	c.Struct(9)
 	coder.Uint(&c, &h.Nonce)
 	coder.Uint(&c, &h.Start)
 	coder.UintList(&c, &h.Vector)
@@ -212,11 +220,12 @@ func (h *Heartbeat) fields(c coder.Coder) []byte {
 	coder.Uint(&c, &h.Write)
 	coder.Int(&c, &h.Patience)
 	coder.Uint(&c, &h.Odd)
+	c.Nested(h.Findings.Fields)
 	return c.End()
 }
 
 func (e *Echo) fields(c coder.Coder) []byte {
-	c.Struct(10)
+	c.Struct(11)
 	coder.Uint(&c, &e.Nonce)
 	coder.Int(&c, &e.Lease)
 	coder.Int(&c, &e.Wall)
@@ -227,5 +236,6 @@ func (e *Echo) fields(c coder.Coder) []byte {
 	c.Bool(&e.Behind)
 	coder.Uint(&c, &e.Applied)
 	coder.Uint(&c, &e.Digest)
+	c.Nested(e.Report.Fields)
 	return c.End()
 }

@@ -232,6 +232,7 @@ func (c *Core) resume(s *SavedState) {
 	default:
 		c.status = Normal
 		c.detector.reset(c.now, &c.cfg)
+		c.fitness.Enter(c.now, c.members.inView(c.promised, &c.cfg.Timing))
 		c.offload.arm(c.log.last())
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/fitness"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -69,6 +70,11 @@ func (m *members) leader(v View) ReplicaID { return ReplicaID(v % View(m.n)) }
 // leads reports whether this replica is the leader of a view.
 func (m *members) leads(v View) bool { return m.leader(v) == m.self }
 
+// inView describes this replica in a view, for package fitness.
+func (m *members) inView(v View, t *Timing) fitness.Config {
+	return fitness.Config{Self: m.self, Members: m.n, Leads: m.leads(v), Heartbeat: t.Heartbeat, Election: t.Election}
+}
+
 // nextLedBy returns the first view from v on whose leader is eligible. If none is, it returns the
 // next view of the leader of v.
 func (m *members) nextLedBy(v View, eligible func(ReplicaID) bool) View {
@@ -77,6 +83,15 @@ func (m *members) nextLedBy(v View, eligible func(ReplicaID) bool) View {
 			break
 		}
 		v++
+	}
+	return v
+}
+
+// preferring returns the first view from v on whose leader is preferred, and is not that of the
+// view before v. If there is none, it returns v.
+func (m *members) preferring(v View, preferred func(ReplicaID) bool) View {
+	if next := m.nextLedBy(v, preferred); next < v+View(m.n-1) {
+		return next
 	}
 	return v
 }

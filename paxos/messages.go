@@ -2,6 +2,7 @@ package paxos
 
 import (
 	"github.com/anodekv/anode/internal/paxos/coder"
+	"github.com/anodekv/anode/internal/paxos/fitness"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -44,6 +45,8 @@ type Heartbeat struct {
 	// Odd has a bit for each follower whose state differs from that of a majority. It refers to the
 	// incarnations in Vector.
 	Odd uint16
+	// Findings name the members that would serve badly.
+	Findings fitness.Findings
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is
@@ -67,10 +70,12 @@ type Echo struct {
 	// Digest is that of the sender's state after the op Applied, which is 0 from older versions.
 	Applied Op
 	Digest  uint64
+	// Report says how well the sender would serve.
+	Report fitness.Report
 }
 
 // Ask asks whether the receiver has a leader. It binds nobody, and has the purpose of Raft's
-// PreVote.
+// PreVote. With an even nonce it is a probe, which only measures the link.
 type Ask struct {
 	Nonce uint64
 	// Stops is the turn in which the sender is to stop, or 0; see [Core.Stop].

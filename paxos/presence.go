@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // What a replica knows about the state of its group. It is for operators; the protocol does not
 // depend on it.
@@ -49,6 +52,11 @@ type Presence struct {
 	Copy CopyProgress
 	// Outrun: this replica leads, and one that copies its state is too slow for the writes.
 	Outrun bool
+	// Sick has a leader's verdict about each member, itself included.
+	Sick [wire.MaxReplicas]fitness.Verdict
+	// CutOff: this follower hears nothing from Leader, and others do. Unheard: it hears Leader,
+	// which gets none of its answers.
+	CutOff, Unheard bool
 }
 
 // Member is what a replica knows about another one.
@@ -77,6 +85,8 @@ const (
 	MemberDiffers
 	// MemberOdd: its state differs from that of a majority, and it has been told to stop.
 	MemberOdd
+	// MemberCutOff: it asks for a leader, because nothing that this one sends reaches it.
+	MemberCutOff
 )
 
 // presence records what [Presence] is made from.
@@ -87,6 +97,10 @@ type presence struct {
 	heard [wire.MaxReplicas]Time
 	// followed is when each member last answered a heartbeat of this replica.
 	followed [wire.MaxReplicas]Time
+	// askedAt is when each member last asked for a leader, and othersLedAt when one last answered
+	// this replica that it has one.
+	askedAt     [wire.MaxReplicas]Time
+	othersLedAt Time
 	// behindSince is since when each follower says that it is behind, or 0. lag is the own one.
 	behindSince [wire.MaxReplicas]Time
 	lag         lag
@@ -169,6 +183,15 @@ func (c *Core) Presence() Presence {
 	held, ok := c.durable()
 	out.Unsaved = c.journal.lags || !ok || held < c.log.base
 	out.Copy = c.xfer.progress(c.now, p.bound(&c.cfg.Timing))
+	out.Unheard = out.Led && ok && c.fitness.Unheard()
+	if out.CutOff = c.follows() && !out.Led && c.now.Sub(p.othersLedAt) <= c.cfg.Timing.Election; out.CutOff {
+		out.Leader = c.members.leader(c.lastNormal)
+	}
+	for _, r := range c.members.all() {
+		if c.serving() {
+			out.Sick[r] = c.fitness.Verdict(c.now, r)
+		}
+	}
 	out.Outrun = c.serving() && c.followers.outrun()
 	for _, r := range c.members.others() {
 		out.Members[r] = c.member(r, out.Led)
@@ -194,6 +217,8 @@ func (c *Core) member(r ReplicaID, led bool) Member {
 		return Member{State: MemberOdd, Since: last}
 	case c.leads() && c.followers.differs(r) && present(last):
 		return Member{State: MemberDiffers, Since: last}
+	case c.serving() && !present(last) && present(p.askedAt[r]) && !c.absent[r]:
+		return Member{State: MemberCutOff, Since: last}
 	case present(p.heard[r]) && (c.absent[r] || !present(last)):
 		return Member{State: MemberRecovering, Since: last}
 	case present(last) && c.leads() && p.behindSince[r] != 0 && p.followed[r] >= p.since:

@@ -60,22 +60,37 @@ func (c *Core) unready(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), c.isReady)
 }
 
-// leadChange lets a leader change the members, or hand over, as the directory wants it.
+// leadChange lets a leader change the members, or hand over, as the directory wants it. A sick
+// leader hands over first.
 func (c *Core) leadChange() {
 	d := c.cfg.Directory
+	drained := func() bool {
+		idle := c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
+		return c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing)
+	}
+	fitter, sick := c.fitness.Successor(c.now, func(r ReplicaID) bool { return c.present(r) && c.presence.behindSince[r] == 0 })
 	switch {
 	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
 		c.leadSealed(c.lead.sealed)
 		return
 	case !c.serving():
 		return
-	case c.level.applied < membersLevel || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
+	case sick:
+		if drained() {
+			c.fitness.Resign(c.now)
+			c.handOver(fitter)
+		}
+		return
+	case c.cfg.Name == "" || c.level.applied < membersLevel || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
 		c.pause = pause{}
 		return
 	case !c.guests.takeNews(c.now) && !c.pause.active():
 		return
 	}
 	next, preferred := c.conf.planned(), c.conf.preferredLeader(c.now.Sub(c.presence.since))
+	if preferred != nil && c.fitness.Avoids(c.conf.numberOf(preferred[0])) {
+		preferred = nil
+	}
 	if !c.conf.isStep(next) {
 		next = nil
 	}
@@ -87,16 +102,19 @@ func (c *Core) leadChange() {
 	if changes {
 		successors = slices.Concat(preferred, next)
 	}
-	to := slices.IndexFunc(successors, func(name string) bool { return slices.Contains(c.conf.names, name) && c.isReady(name) })
-	idle := c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
+	ready := func(name string) bool { return slices.Contains(c.conf.names, name) && c.isReady(name) }
+	to := slices.IndexFunc(successors, func(name string) bool { return ready(name) && !c.fitness.Avoids(c.conf.numberOf(name)) })
+	if to < 0 {
+		to = slices.IndexFunc(successors, ready)
+	}
 	switch {
 	case to < 0:
 		c.pause = pause{}
-	case !c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing):
+	case !drained():
 	case changes && slices.Contains(next, c.cfg.Name):
 		c.seal(next)
 	default:
-		c.handOver(successors[to])
+		c.handOver(c.conf.numberOf(successors[to]))
 	}
 }
 
@@ -136,7 +154,7 @@ func (c *Core) leadSealed(r *reconfigure) {
 	c.pollGuests(r.Names, c.cfg.Directory.Next)
 	for _, name := range c.conf.names {
 		if k := c.guests.recent(c.now, name); k != nil && k.Formation.DiskID == r.diskOf(name) && c.isReady(name) {
-			c.handOver(name)
+			c.handOver(c.conf.numberOf(name))
 			return
 		}
 	}

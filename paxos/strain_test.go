@@ -63,6 +63,7 @@ var strainScenarios = map[string]func(*group) string{
 	"stalls-excuse-for-ever": func(g *group) string { return g.replaced(1100, func() { g.freeze(30) }) },
 	"timeout-stays-short": func(g *group) string {
 		for _, ms := range []Duration{65, 65, 65, 120, 250, 600, 600} {
+			g.hosts[0].core.Fitness().Busy(g.now.Add(ms * wire.Millisecond))
 			g.lull(ms)
 		}
 		return g.kept()

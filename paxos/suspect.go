@@ -41,9 +41,14 @@ func (c *Core) hasLeader() bool {
 	return c.installing() || c.follows() && !c.missed(c.detector.heard, c.cfg.Timing.Election)
 }
 
-// tickDetector asks the others after the timeout. A silent leader asks, too.
+// tickDetector asks the others after the timeout. A silent leader asks, too. During a survey, a
+// follower that has its leader sends probes.
 func (c *Core) tickDetector() {
 	h := &c.detector
+	if probe, at, ok := c.fitness.NextProbe(); ok && c.now >= at && !h.asking {
+		c.fitness.Sent(c.now, probe)
+		c.tell(Everyone, wire.KindAsk, askBody.Append(nil, &Ask{2 * probe, c.stopping.turn}))
+	}
 	waits := c.leads() && !c.lead.silent || c.follows() && !c.missed(h.heard, h.timeout)
 	if waits || c.now < h.askAt {
 		return
@@ -63,6 +68,9 @@ func (c *Core) stepAsk(m *Message, a *Ask) {
 		return
 	}
 	c.stopping.turns[m.Sender] = a.Stops
+	if a.Nonce%2 == 1 && a.Stops == 0 {
+		c.presence.askedAt[m.Sender] = c.now
+	}
 	c.noticeView(m.View)
 	c.sendAnswer(m.Sender, a.Nonce)
 }
@@ -81,17 +89,20 @@ func (c *Core) stepAnswer(m *Message, a *Answer) {
 	case m.View > c.promised:
 		c.noticeView(m.View)
 	case toStop:
+	case a.Nonce != 0 && a.Nonce%2 == 0 && c.follows() && m.View == c.lastNormal:
+		c.fitness.Answered(c.now, m.Sender, a.Nonce/2)
 	case !h.asking || a.Nonce != h.nonce || c.status != Normal || c.fencing:
 		c.ignore(IgnoredStaleNonce)
 	case a.HasLeader:
 		c.ignore(IgnoredHasLeader)
 		h.noLeader[m.Sender] = false
+		c.presence.othersLedAt = c.now
 	case h.noLeader[m.Sender]:
 		c.ignore(IgnoredDuplicate)
 	default:
 		h.noLeader[m.Sender] = true
 		if c.members.majorityWithSelf(func(r ReplicaID) bool { return h.noLeader[r] }) {
-			c.leaveView(c.promised + 1)
+			c.leaveView(c.members.preferring(c.promised+1, func(r ReplicaID) bool { return !c.absent[r] && !c.fitness.Avoids(r) }))
 		}
 	}
 }

@@ -45,6 +45,9 @@ const (
 	// FollowsSlots is the Header.Incarnation of a client that follows hash slots to other shards.
 	// Older clients send 0, and nodes count them for the operator.
 	FollowsSlots Incarnation = 1
+	// LeaderSilent is the Header.View of a request whose client has long had answers only from
+	// followers. Other requests to replicas have 0.
+	LeaderSilent View = 1
 )
 
 const (

@@ -1,6 +1,7 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/internal/paxos/fitness"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/leader"
@@ -14,3 +15,6 @@ func (e *Engine) Late(t replica.Instant, by wire.Duration) { e.core.Late(t.Now, 
 func (e *Engine) Expect(t replica.Instant, bytes int) bool {
 	return e.core.Expect(t.Now, leader.SilenceOfRequest(bytes))
 }
+
+// Fitness is that of [paxos.Core].
+func (e *Engine) Fitness() *fitness.Member { return e.core.Fitness() }

@@ -9,6 +9,8 @@ const (
 	lastingTime = time.Minute
 	// idleBelow is the share below which a replica has time for background work.
 	idleBelow = 1.0 / 3
+	// fullAbove is the share above which datagrams queue up for it.
+	fullAbove = 2.0 / 3
 )
 
 // Busy says how busy a replica's loop is. It uses at most one core.

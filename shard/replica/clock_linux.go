@@ -4,15 +4,22 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // bootTime reads the boot-time clock in nanoseconds. The call never waits. So it
 // bypasses the scheduler of Go, which would cost more than the call itself.
-func bootTime() int64 {
+func bootTime() int64 { return readClock(unix.CLOCK_BOOTTIME) }
+
+// processorTime returns the processor time that the process has used.
+func processorTime() wire.Duration { return wire.Duration(readClock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
+
+func readClock(id uintptr) int64 {
 	var ts unix.Timespec
-	_, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&ts)), 0)
+	_, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, id, uintptr(unsafe.Pointer(&ts)), 0)
 	if errno != 0 {
-		panic("replica: no boot-time clock: " + errno.Error()) // every Linux has it
+		panic("replica: cannot read a clock: " + errno.Error()) // every Linux has both
 	}
 	return ts.Nano()
 }

@@ -56,6 +56,7 @@ func (r *Replica) record(t Instant, d *duties) bool {
 	}
 	if err := r.append(d.Journal); err != nil {
 		r.counters.JournalFailures++
+		r.fitness.Paused(t.Now)
 		r.withhold(t, d, fmt.Errorf("the log is not saved: %w", err), journalEvery)
 		return false
 	}

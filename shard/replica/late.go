@@ -1,6 +1,9 @@
 package replica
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // lenient is implemented by an engine that does not blame others for the time in which it has not
 // run itself.
@@ -9,13 +12,39 @@ type lenient interface {
 	Late(t Instant, by wire.Duration)
 }
 
+// judged is implemented by an engine that compares how well the members of its group would serve.
+type judged interface {
+	Fitness() *fitness.Member
+}
+
+// processorClock measures the processor time of the process. It tells a replica that is late for
+// its work from one that could not run.
+type processorClock struct {
+	read func() wire.Duration // nil in virtual time, where work takes none
+	at   wire.Time
+	used wire.Duration
+}
+
+// since returns the time that was used since the last reading, or 0 if that was less than a tick
+// ago.
+func (c *processorClock) since(now wire.Time) wire.Duration {
+	if c.read == nil || now.Sub(c.at) < tickEvery {
+		return 0
+	}
+	before := c.used
+	c.at, c.used = now, c.read()
+	return c.used - before
+}
+
 // reportLate tells the engine if it has missed its deadline, because the machine is busy, the last
 // turn took long, or the replica has paused.
 func (r *Replica) reportLate(t Instant) {
+	used := r.processor.since(t.Now)
 	if by := t.Now.Sub(r.dueAt); r.dueAt != 0 && by > tickEvery {
 		if e, ok := r.engine.(lenient); ok {
 			e.Late(t, by)
 		}
+		r.fitness.Late(by, used)
 	}
 	r.dueAt = 0
 }

@@ -40,6 +40,7 @@ type Loop struct {
 
 // NewLoop prepares a loop. The loop owns the connection from now on.
 func NewLoop(r *Replica, conn transport.Conn, clock Clock) *Loop {
+	r.processor.read = processorTime
 	return &Loop{replica: r, conn: conn, clock: clock, asked: make(chan func(*Replica), questions), done: make(chan struct{})}
 }
 
@@ -74,6 +75,9 @@ func (l *Loop) Run(ctx context.Context) error {
 		l.outdated = !l.outdated && time.Since(start)-began > longTurn
 		asked = l.outdated || l.answer()
 		l.worked(began, time.Since(start))
+		if l.busy.Share > fullAbove {
+			l.replica.fitness.Busy(now.Now)
+		}
 	}
 	return nil
 }

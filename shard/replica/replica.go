@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/fitness"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -108,6 +109,8 @@ type Replica struct {
 
 	tickAt, pathsAt wire.Time
 	dueAt           wire.Time // when the next turn should begin, or 0
+	processor       processorClock
+	fitness         *fitness.Member // of the engine
 	// withheld is set while the disk fails to save the promise. The engine is not called then.
 	withheld *withheld
 	lags     bool // the disk is behind by more than the loss window
@@ -207,6 +210,9 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 		}
 		if f.Incarnation < wire.FollowsSlots && r.cfg.OldClient != nil && f.Kind.FromClient() && r.oldClients.due(t.Now, d.Addr) {
 			r.cfg.OldClient(d.Addr)
+		}
+		if f.Kind.FromClient() {
+			r.fitness.Called(d.Addr, f.View == wire.LeaderSilent)
 		}
 		r.step(t, d.Addr, &f)
 	})
@@ -308,6 +314,11 @@ func (r *Replica) dropOffload() {
 func (r *Replica) use(engine Engine) {
 	r.engine = engine
 	engine.SetRoom(r.hasRoom)
+	if e, ok := engine.(judged); ok {
+		r.fitness = e.Fitness()
+	} else {
+		r.fitness = new(fitness.Member)
+	}
 	if r.cfg.Name != "" {
 		r.members.engine = engine.(Named)
 		r.setMembers(r.members.engine.Membership())

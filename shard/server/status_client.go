@@ -153,7 +153,7 @@ func summarizeMove(p *slots.Progress) status.Move {
 const differs = "differs"
 
 var memberStatus = map[paxos.MemberState]string{
-	paxos.MemberSilent: "silent", paxos.MemberRecovering: "recovering",
+	paxos.MemberSilent: "silent", paxos.MemberCutOff: "silent", paxos.MemberRecovering: "recovering",
 	paxos.MemberOutdated: "outdated", paxos.MemberBehind: "recovering", paxos.MemberDiffers: differs, paxos.MemberOdd: differs,
 }
 

@@ -25,6 +25,8 @@ type Group struct {
 	refuses bool      // the last answer was that a replica does not lead, or not yet
 	lost    bool      // the last answer was that the group has lost its data
 	heardAt wire.Time // when leader last sent anything
+	// While suspect is set, followers have named the leader from namedSince to namedAt.
+	namedSince, namedAt wire.Time
 	// stuckSince is when the group last answered a request, or got one while it had none.
 	stuckSince wire.Time
 	// denied is the last view whose leader has named an older one, until a request is answered. Up
@@ -97,11 +99,30 @@ func (g *Group) timedOut(r *Request) {
 // avoid turns away from a replica. Hints that name it are ignored until the view changes.
 func (g *Group) avoid(replica wire.ReplicaID) {
 	if replica == g.leaderOf(g.view) {
+		if !g.suspect {
+			g.namedSince, g.namedAt = 0, 0
+		}
 		g.suspect = true
 	}
 	if replica == g.leader {
 		g.tryNext()
 	}
+}
+
+// redirected records that a follower has named the known leader.
+func (g *Group) redirected(now wire.Time) {
+	if g.namedAt = now; g.namedSince == 0 {
+		g.namedSince = now
+	}
+}
+
+// complaint returns [Outgoing.View]. A client that hears nobody has no complaint about the leader,
+// and neither has one whose request may wait for a lock.
+func (g *Group) complaint() wire.View {
+	if g.suspect && g.namedAt.Sub(g.namedSince) > DefaultRetryMax {
+		return wire.LeaderSilent
+	}
+	return 0
 }
 
 // doubtful reports whether the known view is no newer than one that its leader has denied.
@@ -111,5 +132,8 @@ func (g *Group) doubtful() bool { return g.denied != 0 && g.view <= g.denied }
 func (g *Group) heard(now wire.Time, from wire.ReplicaID) {
 	if from == g.leader {
 		g.heardAt = now
+	}
+	if g.suspects(from) {
+		g.namedSince, g.namedAt = 0, 0
 	}
 }

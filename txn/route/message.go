@@ -22,6 +22,8 @@ type Outgoing struct {
 	// Proof proves the sender's address to the replica. It belongs into the header's field Chosen.
 	Proof wire.Op
 	Body  []byte
+	// View belongs into the header's field of that name: 0 or [wire.LeaderSilent].
+	View wire.View
 }
 
 // Cause says why a request has no answer yet, or why it failed. The zero Cause means that nothing

@@ -114,7 +114,7 @@ func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 	s.add(now, r)
 	g := r.Group
 	for to := range wire.ReplicaID(g.replicas) {
-		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: wire.KindPropose, Proof: s.proofFor(g, to), Body: proposal})
+		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: wire.KindPropose, Proof: s.proofFor(g, to), Body: proposal, View: g.complaint()})
 	}
 	r.sentTo, r.sentAt, r.toAll = g.leader, now, true
 	r.outstanding += g.replicas
@@ -150,7 +150,7 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 	r.sentTo, r.sentAt, r.postponed, r.toAll = to, now, false, false
 	r.sentAfter = r.progress().sent
 	r.outstanding++
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.Body})
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.Body, View: r.Group.complaint()})
 	tries, wait := r.tries, r.Wait
 	if r.Group.suspects(to) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader
@@ -341,6 +341,7 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 		}
 		return
 	}
+	g.redirected(now)
 	if r.sentTo != from {
 		return // another copy is on its way to another replica
 	}

@@ -6,7 +6,7 @@ import (
 
 // Tell sends a message once, to the replica that has received the last copy of a request.
 func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body})
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body, View: r.Group.complaint()})
 }
 
 // TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
@@ -16,12 +16,12 @@ func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {
 	if g.suspect {
 		to = g.leaderOf(g.view)
 	}
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body, View: g.complaint()})
 }
 
 // TellAll sends a message once, to all replicas of a group.
 func (s *Sender) TellAll(g *Group, kind wire.Kind, body []byte) {
 	for to := range wire.ReplicaID(g.replicas) {
-		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body})
+		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body, View: g.complaint()})
 	}
 }

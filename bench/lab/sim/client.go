@@ -161,7 +161,7 @@ func (c *client) flush() {
 			}
 			c.s.stranger.overhear(&m)
 			c.noteMerged(&m)
-			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
+			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
 			if err := c.login.put(c.out, c.layout.addrs[m.To.Group][m.To.Replica], &f); err != nil {
 				c.s.w.fail("client %d: %v", c.id, err)
 			}

@@ -1,0 +1,102 @@
+package paxos
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// limp lets replica 0 lose all its messages for 30 ms of each 100.
+func (g *group) limp() {
+	g.lose = func(p packet) bool { return (p.from == 0 || p.to == 0) && g.now/Time(wire.Millisecond)%100 < 30 }
+	g.passAll(3 * wire.Second)
+}
+
+func (g *group) prefer(leader string) {
+	news := facts{plan: g.newestFacts().plan + 1, leader: leader}
+	for _, h := range g.hosts {
+		g.inform(h, &news)
+	}
+}
+
+func (g *group) ledBy(r int, v View) string {
+	if h := g.hosts[r]; g.serving() != h || h.core.promised != v {
+		return fmt.Sprintf("replica %d does not serve in view %d: %+v", r, v, h.core.Role())
+	}
+	return ""
+}
+
+// sickScenarios have the names of the mutants that they find.
+var sickScenarios = map[string]func(*group) string{
+	"sick-leader-stays": func(g *group) string {
+		g.limp()
+		return g.ledBy(1, 1)
+	},
+	"sick-member-preferred": func(g *group) string {
+		g.prefer("0")
+		g.limp()
+		g.limp()
+		if wrong := g.ledBy(1, 1); wrong != "" {
+			return wrong
+		}
+		g.lose = nil
+		g.passAll(5 * wire.Second)
+		return g.ledBy(0, 3)
+	},
+	"sick-member-elected": func(g *group) string {
+		g.limp()
+		g.prefer("2")
+		g.limp()
+		g.crash(g.hosts[2])
+		g.passAll(wire.Second / 2)
+		return g.ledBy(1, 4)
+	},
+	"cut-link-unnamed": func(g *group) string {
+		g.lose = func(p packet) bool { return p.from == 0 && p.to == 1 }
+		g.passAll(3 * wire.Second)
+		if leader, follower := g.hosts[0].core.Presence(), g.hosts[1].core.Presence(); leader.Members[1].State != MemberCutOff || !follower.CutOff {
+			return fmt.Sprintf("the leader sees %+v, and the follower %+v", leader, follower)
+		}
+		g.lose = func(p packet) bool { return p.from == 1 && p.to == 0 }
+		g.passAll(3 * wire.Second)
+		if follower := g.hosts[1].core.Presence(); follower.CutOff || !follower.Unheard {
+			return fmt.Sprintf("an unheard follower sees %+v", follower)
+		}
+		return g.ledBy(0, 0)
+	},
+	"slow-disk-awaited": func(*group) string {
+		g := onDisks(3)
+		g.await(g.hosts[0], "vote", true)
+		g.passAll(g.timing.Heartbeat)
+		g.write(g.hosts[1])
+		g.write(g.hosts[2])
+		if g.await(g.hosts[0], "next vote", true); g.hosts[1].writes != 2 || g.hosts[2].writes != 2 {
+			return fmt.Sprintf("the leader's disk hangs, and writes were asked for: %v", g.writesAsked())
+		}
+		return ""
+	},
+	"write-ends-patience": func(*group) string {
+		g := onDisks(3)
+		g.announce(2000)
+		if g.await(g.hosts[0], "vote", true); g.hosts[1].core.Strain() == 0 {
+			return "a request for a write has ended the patience of a follower"
+		}
+		return ""
+	},
+}
+
+func threeNamed() *group {
+	g := newNamedGroup(3, 3, 1, DefaultTiming(), DefaultLimits())
+	g.startFormed()
+	g.passAll(wire.Second)
+	return g
+}
+
+func TestSickMembers(t *testing.T) {
+	for name, play := range sickScenarios {
+		if wrong := play(threeNamed()); wrong != "" {
+			t.Errorf("%s: %s", name, wrong)
+		}
+	}
+}

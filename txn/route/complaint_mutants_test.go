@@ -1,0 +1,15 @@
+//go:build mutants
+
+package route
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantComplaints(t *testing.T) {
+	for _, name := range []string{"deaf-client-complains", "waiter-complains"} {
+		mutant.Catch(t, name, "a silent leader", complaints)
+	}
+}
