@@ -33,6 +33,22 @@ groups:
           summary: "{{ $labels.instance }} is ready, and warns: {{ $labels.cause }}"
           description: "`anode health` on the node says what to do before it becomes a failure."
 
+      - alert: AnodeNodeSick
+        # A node that was sick only as a leader is reported for a minute.
+        expr: max by (job, member) (max_over_time(anode_member_problems{cause="sick"}[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.member }} serves much worse than the other nodes"
+          description: "Others lead its shards if they can. `anode status` and their logs say what was measured."
+
+      - alert: AnodeLinkBad
+        expr: max by (job, instance, member) (anode_member_problems{cause="bad_link"}) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The link between {{ $labels.instance }} and {{ $labels.member }} is cut, slow, or loses packets"
+          description: "`anode status` says which. Look at cables, firewalls and routes."
+
       - alert: AnodeNodeDown
         # A drained node is expected to go. After a day the alert reminds you to remove its target.
         expr: up{job="anode"} == 0 unless on (job, instance) last_over_time(anode_node_drained[1d]) == 1

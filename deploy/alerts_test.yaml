@@ -41,6 +41,28 @@ tests:
               summary: "n2 does not answer"
               description: "Its shards go on as long as more than half of their replicas run. Start the node."
 
+  - name: a sick node and a bad link are named
+    interval: 15s
+    input_series:
+      - {series: 'anode_member_problems{job="anode", instance="n1", cause="sick", member="n2"}', values: '1x3 stale'}
+      - {series: 'anode_member_problems{job="anode", instance="n1", cause="bad_link", member="n3"}', values: '1x20'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: AnodeNodeSick
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, member: n2}
+            exp_annotations:
+              summary: "n2 serves much worse than the other nodes"
+              description: "Others lead its shards if they can. `anode status` and their logs say what was measured."
+      - eval_time: 3m
+        alertname: AnodeLinkBad
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, instance: n1, member: n3}
+            exp_annotations:
+              summary: "The link between n1 and n3 is cut, slow, or loses packets"
+              description: "`anode status` says which. Look at cables, firewalls and routes."
+      - {eval_time: 15m, alertname: AnodeNodeSick}
+
   # Nobody reports that a shard has no leader.
   - name: all nodes of a shard are dead
     interval: 15s

@@ -41,6 +41,7 @@ var (
 	statusDesc     = describe("replica_status", "1 for the status that the replica is in; it takes part in its shard when that is normal.", "shard", "status")
 	attachModeDesc = describe("offload_attach_mode", "1 for the way in which the kernel programs are attached; none if they are not.", "mode", "device")
 	problemsDesc   = describe("problems", "Problems of the node, as in /readyz: with severity failure or passing the node is not ready, with warning it is.", "cause", "severity")
+	memberDesc     = describe("member_problems", "Those problems of the node that name a member, for example one that is sick, or to which the link is bad.", "cause", "member")
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
 	encryptionDesc = describe("encryption", "1 for the node's mode of encryption: off, on or required.", "mode")
 	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
@@ -55,7 +56,7 @@ type collector struct{ node Node }
 
 // Describe lists the metrics.
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, durabilityDesc, encryptionDesc, changeDesc, latencyDesc} {
+	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, latencyDesc} {
 		out <- d
 	}
 	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields) {
@@ -84,9 +85,15 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		Cause
 		Severity
 	}
-	problems := map[kind]int{}
+	problems, members := map[kind]int{}, map[[2]string]int{}
 	for i := range s.Problems {
 		problems[kind{s.Problems[i].Cause, s.Problems[i].Severity}]++
+		if p := &s.Problems[i]; p.Member != "" {
+			members[[2]string{string(p.Cause), p.Member}]++
+		}
+	}
+	for labels, n := range members {
+		out <- prometheus.MustNewConstMetric(memberDesc, prometheus.GaugeValue, float64(n), labels[:]...)
 	}
 	for k, n := range problems {
 		out <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, float64(n), string(k.Cause), string(k.Severity))

@@ -26,7 +26,7 @@ func (busy) Describe(context.Context) NodeStatus {
 		l.Buckets[0], l.Buckets[leader.LatencyBuckets-1], l.Sum = 1, 2, 3
 	}
 	return NodeStatus{
-		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}},
+		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}, {Cause: CauseSick, Severity: Warning, Member: "n2"}},
 		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
 		BackupAge: some,
 	}

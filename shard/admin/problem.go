@@ -92,6 +92,10 @@ const (
 
 	// CauseSilent: it does not answer.
 	CauseSilent Cause = "silent"
+	// CauseSick: it answers, but would serve much worse than the other members.
+	CauseSick Cause = "sick"
+	// CauseBadLink: it is well, but the link to it is cut, slow, or loses packets.
+	CauseBadLink Cause = "bad_link"
 	// CauseOldData: its data directory is an old copy, and the others ignore it.
 	CauseOldData Cause = "old_data"
 	// CauseDiffers: its data differs from that of other members, after the same log entries.

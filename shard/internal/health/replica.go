@@ -58,6 +58,7 @@ func (s *diagnosis) problems() []admin.Problem {
 			"it again: it copies its data from them", newer, s.Incarnation))
 	}
 	for r, name := range s.Members {
+		out = append(out, s.ofFitness(wire.ReplicaID(r)))
 		if r != int(s.ReplicaRef.Replica) {
 			p := s.ofMember(wire.ReplicaID(r))
 			p.Member = name
@@ -81,6 +82,8 @@ func (s *diagnosis) ofShard() admin.Problem {
 	switch status := s.Status; {
 	case s.CatchesUp() && s.Presence.Stalled == 0 && len(s.Rollback.Awaited) == 0:
 		return s.recovering()
+	case s.cutOff():
+		return p // see ofFitness
 	case s.Lost:
 		p = s.problem(admin.CauseDataLoss, admin.Failure, "%s. If it stays closed, see what is left with: %s", LossText(s.node.Durability, status), s.node.Decide)
 		p.Logged = true
