@@ -24,17 +24,7 @@ import (
 // garbage.
 const garbagePercent = 400
 
-func simCommand() *cobra.Command {
-	var seeds, parallel int
-	var first int64
-	var verbose, shrink bool
-	var mode sim.Mode
-	var limit time.Duration
-	var less cutFlags
-	cmd := &cobra.Command{
-		Use:   "sim",
-		Short: "Simulate a cluster with faults in virtual time",
-		Long: `Run a cluster and its clients in virtual time, one run per seed. Each run has at least 5 simulated
+var simHelp = `Run a cluster and its clients in virtual time, one run per seed. Each run has at least 5 simulated
 seconds, 500 operations and 3 faults. Then all faults are repaired, the replicas must converge, and
 the history of the clients is checked. The same seed gives the same run.
 
@@ -58,8 +48,23 @@ their keys or their encryption mode by rolling restarts.
 faults are aimed at each step of a move. No slot may ever have two owners. In the end the plan must
 be carried out, and no shard may have keys of another.
 
+With --lasting, which excludes the others, the host of a leader gets one fault and keeps it. From 4 s
+on, each shard must serve 0.8 of what it serves when that host leads nothing.
+
 With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
-run that fails is printed with the command that repeats it.`,
+run that fails is printed with the command that repeats it.`
+
+func simCommand() *cobra.Command {
+	var seeds, parallel int
+	var first int64
+	var verbose, shrink bool
+	var mode sim.Mode
+	var limit time.Duration
+	var less cutFlags
+	cmd := &cobra.Command{
+		Use:     "sim",
+		Short:   "Simulate a cluster with faults in virtual time",
+		Long:    simHelp,
 		Example: "  anode-lab sim --seeds 2000 --seed 1\n  anode-lab sim --seeds 1 --seed 4711 --verbose\n  anode-lab sim --seeds 1 --seed 4711 --shrink",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -95,6 +100,7 @@ run that fails is printed with the command that repeats it.`,
 	cmd.Flags().BoolVar(&mode.Changes, "changes", false, "let nodes join, leave and move, and the members of shards change")
 	cmd.Flags().BoolVar(&mode.Access, "access", false, "encrypt frames, and change keys and the rights of users")
 	cmd.Flags().BoolVar(&mode.Moves, "moves", false, "add and remove shards, and move hash slots between them")
+	cmd.Flags().BoolVar(&mode.Lasting, "lasting", false, "give one host a lasting fault, and judge the service meanwhile")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")
 	less.register(cmd.Flags())
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "swarm")
@@ -104,6 +110,9 @@ run that fails is printed with the command that repeats it.`,
 		cmd.MarkFlagsMutuallyExclusive("shrink", name)
 	}
 	cmd.MarkFlagsMutuallyExclusive("loss", "power", "shrink")
+	for _, name := range slices.Concat(cutFlagNames, []string{"swarm", "loss", "power", "changes", "access", "moves", "shrink"}) {
+		cmd.MarkFlagsMutuallyExclusive("lasting", name)
+	}
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print a line for every seed")
 	return cmd
 }
@@ -111,6 +120,8 @@ run that fails is printed with the command that repeats it.`,
 // modeFlags returns the flags that select a mode.
 func modeFlags(m sim.Mode) (flags string) {
 	switch {
+	case m.Lasting:
+		flags = " --lasting"
 	case m.Swarm:
 		flags = " --swarm"
 	case m.Loss:

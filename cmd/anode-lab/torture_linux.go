@@ -30,6 +30,7 @@ type tortureFlags struct {
 	nodes, ballast   int
 	power, changes   bool
 	access, moves    bool
+	lasting          bool
 	offload, commit  string
 	durability       string
 	network          netns.Network
@@ -61,6 +62,10 @@ must be carried out, and the offloads in use.
 With --moves, the number of shards goes up and down during the faults, and such plans are cancelled.
 The watch, the Redis server and the backups run as with --changes. A run of more than four minutes
 also waits until empty shards are removed. --moves combines with --changes, --power and --access.
+
+With --lasting, the node of a leader keeps one fault for a whole round. It must lose its shards, or
+the cluster must serve 0.8 of what it serves when that node leads nothing. The faults are:
+` + kindNames(torture.LastingKinds()) + `.
 
 With --access, encryption is required, and the load has limited rights. Users are added, changed and
 revoked during the faults. Each change must hold as soon as its command has returned.
@@ -95,6 +100,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.replicas, "replicas", 0, "number of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
 	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
 	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, with durability: async")
+	f.BoolVar(&t.lasting, "lasting", false, "give a leader one lasting fault in each round, and judge the service meanwhile")
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
 	f.BoolVar(&t.moves, "moves", false, "change the number of shards during the faults")
 	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke rights during the faults")
@@ -104,7 +110,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
 	f.Var(&t.network, "network", "network between the hosts; by default the seed chooses")
-	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames())
+	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames(torture.Kinds()))
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")
 	f.StringVar(&t.cfg.Folder, "folder", "torture-failed", "directory for the folders of failed runs")
 	f.StringVar(&t.cfg.Program, "program", "", "path of an anode binary built with the tag torture; the default is to build it from this tree")
@@ -114,12 +120,15 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	flagvalue.Phrases(f, "only", "env")
 	cmd.MarkFlagsMutuallyExclusive("power", "only")
 	cmd.MarkFlagsMutuallyExclusive("power", "durability")
+	for _, name := range []string{"power", "changes", "moves", "access"} {
+		cmd.MarkFlagsMutuallyExclusive("lasting", name)
+	}
 	return cmd
 }
 
-func kindNames() string {
+func kindNames(kinds []torture.Kind) string {
 	var names []string
-	for _, k := range torture.Kinds() {
+	for _, k := range kinds {
 		names = append(names, string(k))
 	}
 	return strings.Join(names, ", ")
@@ -133,7 +142,7 @@ func given(cmd *cobra.Command) string {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
 	}
-	for _, name := range []string{"power", "changes", "moves", "access"} {
+	for _, name := range []string{"power", "changes", "moves", "access", "lasting"} {
 		if set, _ := cmd.Flags().GetBool(name); set {
 			b.WriteString(" --" + name)
 		}
@@ -164,9 +173,13 @@ func (t *tortureFlags) check() error {
 	case t.nodes > 0 && t.nodes < max(t.replicas, 3):
 		return fmt.Errorf("--nodes is %d: must be at least the number of replicas, %d", t.nodes, max(t.replicas, 3))
 	}
+	known := torture.Kinds()
+	if t.lasting {
+		known = torture.LastingKinds()
+	}
 	for _, k := range t.kinds {
-		if !slices.Contains(torture.Kinds(), torture.Kind(k)) {
-			return fmt.Errorf("--only: unknown fault %q; must be one of: %s", k, kindNames())
+		if !slices.Contains(known, torture.Kind(k)) {
+			return fmt.Errorf("--only: unknown fault %q; must be one of: %s", k, kindNames(known))
 		}
 	}
 	return nil
@@ -248,6 +261,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 		p = torture.DrawPower(seed)
 	}
 	p.Changes, p.Moves, p.Access, p.Ballast = t.changes, t.moves, t.access, t.ballast
+	p.Lasting = t.lasting
 	p.Replicas = cmp.Or(t.replicas, p.Replicas)
 	if !t.power && t.replicas+t.shards > 0 {
 		p.Nodes = 0 // the seed has drawn them for another cluster

@@ -14,6 +14,8 @@
 // left of each transaction. [Mode.Access] adds encryption, and users whose rights change.
 // [Mode.Moves] adds and removes shards, and moves slots between them.
 //
+// [Mode.Lasting] has one fault that stays, and judges the service before the repair (lasting.go).
+//
 // The seed decides whether a run has journals, the model of the kernel programs, large values, a
 // client with many callers, or a rise of the feature level.
 //

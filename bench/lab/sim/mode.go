@@ -11,14 +11,20 @@ type Mode struct {
 	Access bool
 	// Moves lets an operator add and remove shards, so that slots move between them.
 	Moves bool
+	// Lasting gives one host one fault, and judges the service meanwhile. It excludes all others.
+	Lasting bool
 }
 
-// Run runs one seed. Runs with a loss or with power cuts ignore the cut.
+// Run runs one seed. Runs with a loss, power cuts or a lasting fault ignore the cut.
 func (m Mode) Run(seed int64, cut Cut) (Report, error) {
 	if m.Power {
 		return runPowerLoss(seed, func(p *Plan) { m.plan(seed, p) }, (*powerLoss).outages)
 	}
 	return guarded(seed, func() (Report, error) {
+		if m.Lasting {
+			l := newLasting(seed)
+			return l.finish(l.play())
+		}
 		if m.Loss {
 			return m.newLoss(seed).run()
 		}
@@ -49,6 +55,8 @@ func (m Mode) plan(seed int64, p *Plan) {
 // Situations lists the situations that the runs must reach.
 func (m Mode) Situations() []Situation {
 	switch {
+	case m.Lasting:
+		return []Situation{{handedOver, always}}
 	case m.Moves:
 		return moveSituations(m)
 	case m.Access:

@@ -14,12 +14,19 @@ type network struct {
 	loss, duplicate float64
 	late            float64 // share of datagrams with a long delay
 	cut             map[[2]int]bool
+	bad             map[[2]int]badLink
 	// parted has pairs of hosts whose base ports do not reach each other until some time.
 	parted          map[[2]int]wire.Time
 	sent, lost, dup uint64
 	narrow          *narrowLinks // or nil
 	// tap, if set, sees what processes send.
 	tap func(from *port, to wire.Addr, data []byte)
+}
+
+// badLink is the lasting fault of the way from one host to another.
+type badLink struct {
+	loss  float64
+	delay wire.Duration
 }
 
 // port is a socket of a host.
@@ -36,7 +43,7 @@ type port struct {
 
 func newNetwork(w *world) *network {
 	return &network{
-		w: w, ports: map[wire.Addr]*port{}, cut: map[[2]int]bool{}, parted: map[[2]int]wire.Time{},
+		w: w, ports: map[wire.Addr]*port{}, cut: map[[2]int]bool{}, bad: map[[2]int]badLink{}, parted: map[[2]int]wire.Time{},
 		base: w.between(20*wire.Microsecond, 300*wire.Microsecond), jitter: w.between(10*wire.Microsecond, 2*wire.Millisecond),
 		loss: 0.03 * w.rand.Float64(), duplicate: 0.03 * w.rand.Float64(), late: 0.002 * w.rand.Float64(),
 	}
@@ -84,7 +91,12 @@ func (n *network) send(from *port, to wire.Addr, data []byte) {
 }
 
 func (n *network) deliver(from, to *port, data []byte) {
-	n.w.after(n.delay(), func() {
+	bad := n.bad[[2]int{from.host, to.host}]
+	if bad.loss > 0 && n.w.chance(bad.loss) {
+		n.lost++
+		return
+	}
+	n.w.after(n.delay()+bad.delay, func() {
 		if n.cut[[2]int{from.host, to.host}] {
 			n.lost++
 			return
@@ -145,4 +157,7 @@ func (n *network) isolate(inside map[int]bool, hosts int, in, out bool) {
 	}
 }
 
-func (n *network) heal() { clear(n.cut) }
+func (n *network) heal() {
+	clear(n.cut)
+	clear(n.bad)
+}

@@ -90,6 +90,9 @@ func DropDisks(name string) error { return dropDisks(filepath.Join(disksDir, nam
 // dropDisks unmounts and removes disks, and the shared memory of killed nodes. An error of one
 // disk, whose power may be off, does not keep the others.
 func dropDisks(dir string) (err error) {
+	for _, disk := range opendir.Glob(dir, "*") {
+		_ = controlDisk(disk, fsThaw, 0) // fails unless a killed run has left it frozen
+	}
 	for _, path := range opendir.Glob(dir, "*/journal-*") {
 		err = errors.Join(err, journal.Remove(path))
 	}

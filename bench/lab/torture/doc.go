@@ -16,6 +16,8 @@
 // With [Plan.Changes] or [Plan.Moves], an operator changes the cluster during the faults, see
 // [Change]. A watch, a Redis server and backups run throughout, and must follow.
 //
+// With [Plan.Lasting], a round has one fault, and measures what is served while that lasts.
+//
 // With [Plan.Access], all frames are encrypted, and rights are granted and revoked during the
 // faults. Nothing may be read or written without the right, and nothing else may be denied.
 //

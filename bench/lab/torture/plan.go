@@ -150,6 +150,8 @@ type Plan struct {
 	Nodes int `json:"nodes,omitempty"`
 	// Power says that any nodes lose power in each round, see [DrawPower].
 	Power bool `json:"power,omitempty"`
+	// Lasting says that each round has one fault at a leader, and judges the service meanwhile.
+	Lasting bool `json:"lasting,omitempty"`
 	// Changes says that nodes and members change in each round, see [Change].
 	Changes bool `json:"changes,omitempty"`
 	// Moves says that the number of shards changes in each round. It begins at Shards.
@@ -226,6 +228,9 @@ func (p *Plan) Round(number int) Round {
 	r := rand.New(rand.NewPCG(p.Seed, uint64(sourceRound+number)))
 	if p.Power {
 		return p.powerRound(r, number)
+	}
+	if p.Lasting {
+		return p.lastingRound(r, number)
 	}
 	round := Round{Number: number, Length: roundLength/2 + time.Duration(r.Int64N(int64(roundLength))),
 		Workers: 6 + r.IntN(10), Pause: time.Duration(2+r.IntN(12)) * time.Millisecond,

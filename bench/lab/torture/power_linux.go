@@ -19,6 +19,8 @@ const (
 	smallImages, largeImages = "/dev/shm", "/var/tmp"
 	// ext4Shutdown ends a file system without writing anything, not even its log.
 	ext4Shutdown, withoutLog = 0x8004587d, 2
+	// fsFreeze makes all writes hang until fsThaw.
+	fsFreeze, fsThaw = 0xc0045877, 0xc0045878
 )
 
 // imageOf returns the path of the image behind a disk.
@@ -57,13 +59,15 @@ func mountImage(disk string) error {
 }
 
 // cutPower makes a disk lose everything that is not synced. From then on, all access fails.
-func cutPower(disk string) error {
+func cutPower(disk string) error { return controlDisk(disk, ext4Shutdown, withoutLog) }
+
+func controlDisk(disk string, request uint, argument int) error {
 	f, err := os.Open(disk)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	return os.NewSyscallError("shut a file system down", unix.IoctlSetPointerInt(int(f.Fd()), ext4Shutdown, withoutLog))
+	return os.NewSyscallError("ioctl of "+disk, unix.IoctlSetPointerInt(int(f.Fd()), request, argument))
 }
 
 // restorePower mounts a disk again whose power was cut. No process may use it.

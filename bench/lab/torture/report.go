@@ -56,6 +56,8 @@ type Report struct {
 	Repeated       int            `json:"repeated_commands,omitempty"`
 	Witnessed      Witnessed      `json:"witnessed,omitzero"`
 	Accessed       Accessed       `json:"accessed,omitzero"`
+	// Services has the rounds of a plan with [Plan.Lasting].
+	Services []Service `json:"services,omitempty"`
 	// Aimed counts the victims of faults that were chosen because their shard had slots to move.
 	Aimed int `json:"aimed,omitempty"`
 	// RemovedShards counts the empty shards for whose removal the run has waited.

@@ -263,7 +263,11 @@ func (r *run) round(ctx context.Context, round Round) error {
 		return err
 	}
 	r.nemesis.killClients = c.killOne
-	if err := r.disturb(ctx, func() error { r.nemesis.play(ctx, &round); return nil }); err != nil {
+	faults := func() error { r.nemesis.play(ctx, &round); return nil }
+	if r.Plan.Lasting {
+		faults = func() error { return r.limp(ctx, round.Faults[0]) }
+	}
+	if err := r.disturb(ctx, faults); err != nil {
 		return err
 	}
 	wait.Sleep(ctx, time.Second) // let the repaired cluster serve for a while

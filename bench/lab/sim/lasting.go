@@ -1,0 +1,167 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Lasting faults. The host of a leader gets one fault, and keeps it. After settleTime each group
+// must serve nearly as much as when that host leads nothing. No other host may hand over, and none
+// at all if the fault is at all hosts or at one client.
+
+const (
+	settleTime  = 4 * wire.Second
+	measureTime = 400 * wire.Millisecond
+	// servedShare is the least ratio of a sick leader to a sick follower. followerShare is the
+	// least part of the load that is served with a sick follower.
+	servedShare, followerShare = 0.8, 0.5
+	// idlePace is that of the steady writers while nothing is measured.
+	idlePace = 60 * wire.Millisecond
+	// firstOfSteady is the number of their first caller.
+	firstOfSteady = 50_000
+
+	handedOver = "sick leader that has handed over"
+)
+
+// lasting is a run with a lasting fault.
+type lasting struct {
+	*simulation
+	fault lastingFault
+	// degree is its strength, from 0 to 1. victim has it, and peer is a follower of the victim.
+	degree       float64
+	victim, peer *host
+	// pace is the least time between two puts of a steady writer, and puts counts them by group.
+	pace wire.Duration
+	puts []float64
+}
+
+func newLasting(seed int64) *lasting {
+	l := &lasting{fault: lastingFaults[uint64(seed)%uint64(len(lastingFaults))]}
+	l.simulation = newPlanned(seed, false, Cut{}, func(p *Plan) {
+		p.Journal, p.Large, p.Crowd, p.Keep = p.Journal || l.fault.ofDisk, false, 0, 0
+	})
+	net := l.c.net
+	net.loss, net.late, net.jitter = 0, 0, net.jitter/20
+	l.mortality, l.lull, l.degree = 0, 60*wire.Millisecond, l.w.rand.Float64()
+	l.nemesis.over, l.puts = true, make([]float64, l.plan().Groups)
+	return l
+}
+
+func (l *lasting) play() error {
+	l.startLoad()
+	l.pace = idlePace
+	for g := range wire.GroupID(len(l.puts)) {
+		l.writeSteadily(g)
+	}
+	l.wait(wire.Second)
+	leader := l.leaderOf(0)
+	if leader == nil {
+		return l.failed("no leader before the fault")
+	}
+	l.victim, l.peer = leader.host, l.c.groups[0][(int(leader.self)+1)%l.plan().Replicas].host
+	third := wire.Duration(3 * float64(measureTime) / l.measure(0))
+	l.nemesis.count[l.fault.name]++
+	l.fault.inject(l)
+	l.wait(settleTime)
+	if err := inOrder(l.judgeHandOvers, func() error { return l.judgeService(third) }); err != nil {
+		return fmt.Errorf("%s, of degree %.2f at host %d: %w", l.fault.name, l.degree, l.victim.id, err)
+	}
+	if !l.repair() {
+		return l.failed("the cluster has not converged after the repair: " + l.unrest())
+	}
+	return inOrder(l.c.contradictions, l.judge)
+}
+
+func (l *lasting) wait(d wire.Duration) { l.w.run(l.w.now.Add(d), func() bool { return false }) }
+
+// leaderOf returns the replica that serves in the latest view of a group, or nil.
+func (l *lasting) leaderOf(g wire.GroupID) *hosted {
+	for _, s := range l.c.groups[g] {
+		if s.seen.Role.Serving && s.seen.LastNormal == l.c.views[g] {
+			return s
+		}
+	}
+	return nil
+}
+
+// writeSteadily lets a caller of the first client put new keys into one group.
+func (l *lasting) writeSteadily(g wire.GroupID) {
+	c := &client{process: l.clients[0].process, id: firstOfSteady + int(g)}
+	c.callers = append(c.callers, c)
+	var next func()
+	next = func() {
+		key, began := c.unique(), l.w.now
+		for l.c.groupOf([]byte(key)) != g {
+			key = c.unique()
+		}
+		if l.stopping {
+			return
+		}
+		c.startUpdate(func() {
+			a := c.begin()
+			a.put(key, c.unique())
+			a.commit()
+		}, 0, func(outcome check.Outcome) {
+			if outcome == check.Committed {
+				l.puts[g]++
+			}
+			l.w.after(began.Add(l.pace).Sub(l.w.now), next)
+		})
+	}
+	next()
+}
+
+// measure returns the puts of the group with the fewest, in measureTime at a pace.
+func (l *lasting) measure(pace wire.Duration) float64 {
+	l.pace = pace
+	l.wait(idlePace)
+	clear(l.puts)
+	l.wait(measureTime)
+	l.pace = idlePace
+	return slices.Min(l.puts)
+}
+
+// judgeService compares what is served with what would be if the victim only followed.
+func (l *lasting) judgeService(pace wire.Duration) error {
+	if l.fault.blameless {
+		return nil
+	}
+	offered, served := float64(measureTime/pace), l.measure(pace)
+	if served >= servedShare*offered {
+		return nil
+	}
+	l.c.kill(l.victim)
+	l.wait(2 * wire.Second)
+	l.c.start(l.victim)
+	l.wait(wire.Second)
+	if following := l.measure(pace); served < servedShare*following || following < followerShare*offered {
+		return l.failed(fmt.Sprintf("a group serves %.0f of %.0f puts, and %.0f after the host has lost its leaders", served, offered, following))
+	}
+	return nil
+}
+
+// judgeHandOvers checks that only the victim has handed over or is called sick.
+func (l *lasting) judgeHandOvers() error {
+	for _, s := range running(l.c.groups...) {
+		leader := l.leaderOf(s.group)
+		resigned := s.engine.Fitness().Report(s.host.clock.read(l.w.now).Now).Resigned
+		var named fitness.Cause
+		if leader != nil {
+			named = leader.engine.Presence().Sick[s.self].Cause
+		}
+		switch {
+		case resigned == fitness.None && named == fitness.None:
+		case s.host != l.victim || l.fault.blameless:
+			return fmt.Errorf("%v is as well as the others; it has resigned for %v, and is called sick for %v", s, resigned, named)
+		case named == fitness.None && !l.fault.ofDisk: // that silences it
+			return fmt.Errorf("%v has resigned for %v, and nobody reports it", s, resigned)
+		case resigned != fitness.None:
+			l.c.situations[handedOver]++
+		}
+	}
+	return nil
+}

@@ -1,0 +1,20 @@
+//go:build mutants
+
+package sim
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantLasting(t *testing.T) {
+	for name, fault := range map[string]int64{"sick-leader-stays": 0, "latency-unmeasured": 1, "stalls-unmeasured": 2, "complaints-unheard": 3} {
+		mutant.Catch(t, name, "a lasting fault in the simulator", mutant.Seeds(3, func(seed int64) string {
+			if _, err := (Mode{Lasting: true}).Run(seed*int64(len(lastingFaults))+fault, Cut{}); err != nil {
+				return err.Error()
+			}
+			return ""
+		}))
+	}
+}
