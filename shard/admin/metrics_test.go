@@ -47,7 +47,7 @@ func TestMetricsFollowTheConventions(t *testing.T) {
 			names[fields[i].desc.String()] = true
 		}
 	}
-	if want := len(names) + 8; len(families) != want {
+	if want := len(names) + 9; len(families) != want {
 		t.Errorf("%d metrics, want %d", len(families), want)
 	}
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()

@@ -182,7 +182,12 @@ var scenarios = map[string]func(*group){
 			g.link = func(id, id) (wire.Duration, float64) { return ms, loss }
 			g.expect(150, 0)
 		}
-		g.each = stall
+		g.heal()
+		g.each = func(m *Member, _ *Log) {
+			if m.Late(5*ms, 0); m.Leads { // it wakes up more often
+				m.Late(5*ms, 0)
+			}
+		}
 		g.expect(10, 0)
 	},
 	"short-fault-deposes": func(g *group) {
