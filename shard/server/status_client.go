@@ -73,6 +73,9 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 func (r *reporter) summarizeChange(out *status.Node, d *directory.Directory, state *health.Node) {
 	out.Level, out.AllowedLevel = uint32(participant.NewestLevel), uint32(r.cfg.FeatureLevel)
 	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.disk.free(), state.Learners
+	if times := r.disk.backups.Load(); times != nil {
+		out.Backup = times.State()
+	}
 	out.Plan, out.Drained = d.Plan.Counter, d.Plan.Drained
 	for _, other := range d.Nodes {
 		if other.Zone == "" || other.Removed {

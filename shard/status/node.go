@@ -54,6 +54,9 @@ type Node struct {
 	Shares []Share
 	// LossWindow is that of durability async. It is 0 with another one, and from older versions.
 	LossWindow wire.Duration
+	// Backup is the state of the node's backup: none, recent or stopped. It is empty if that is not
+	// known, as from older versions.
+	Backup string
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has

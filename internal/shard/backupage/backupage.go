@@ -38,6 +38,24 @@ func Write(dataDir string, m Mode, last time.Time) error {
 // Times has the last time that can be restored, for each mode in which a backup has run.
 type Times map[Mode]time.Time
 
+// The states of a node's backup.
+const (
+	None    = "none"
+	Recent  = "recent"
+	Stopped = "stopped"
+)
+
+// State returns the state. The limits are those of the alert AnodeBackupStopped.
+func (t Times) State() string {
+	switch {
+	case len(t) == 0:
+		return None
+	case time.Since(t[Follow]).Abs() < 15*time.Minute, time.Since(t[Once]).Abs() < 26*time.Hour:
+		return Recent
+	}
+	return Stopped
+}
+
 // Read returns what backups have told a node.
 func Read(dataDir string) Times {
 	times := Times{}

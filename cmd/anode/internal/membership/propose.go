@@ -135,6 +135,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 	if p.describe(s); q.Action == Rebalance {
 		p.noteSlots(s, q, p.applied(d))
 	}
+	p.noteBackups(s)
 	if q.Action == Cancel || q.Action == Undrain || !p.New {
 		return p, nil // the progress of a plan that is under way shows what it waits for
 	}

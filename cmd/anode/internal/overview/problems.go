@@ -65,6 +65,7 @@ func (c *Cluster) problems() []Problem {
 			}
 		}
 	}
+	all = append(all, c.backupProblems()...)
 	order := []admin.Severity{admin.Failure, admin.Passing, admin.Warning}
 	slices.SortStableFunc(all, func(a, b Problem) int {
 		return slices.Index(order, a.Severity) - slices.Index(order, b.Severity)

@@ -1,0 +1,14 @@
+//go:build mutants
+
+package membership
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfBackups(t *testing.T) {
+	mutant.Catch(t, "backup-of-old-members", "plans with backups", func() string { return unknownBackups() })
+	mutant.Catch(t, "stopped-backup-counts", "plans with backups", func() string { return unknownBackups() })
+}
