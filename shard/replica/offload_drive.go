@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"slices"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -372,8 +373,20 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	}
 	o := &r.offload
 	if o.leads {
-		r.setWakeMode(WakeOnChosen)
+		// The kernel counts on the leader's own copy. If the disk lacks that, another follower must
+		// stand in.
+		mode, own := WakeOnChosen, o.extended
+		if r.cfg.AwaitSync && r.cfg.Journal != nil {
+			_, own = r.cfg.Journal.Durable()
+		}
+		if r.lags || own < r.chosenBy(o.entered) {
+			mode = WakeAlways
+		}
+		r.setWakeMode(mode)
 		o.scratch = o.kernel.Acks(o.scratch[:0])
+		if mode == WakeAlways && raised(o.scratch, o.entered) {
+			return 0
+		}
 		if len(o.scratch) == len(o.entered) && r.chosenBy(o.scratch) > r.chosenBy(o.entered) {
 			return 0
 		}
@@ -384,6 +397,11 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	}
 	r.dueAt = until
 	return until.Sub(now)
+}
+
+// raised reports whether the kernel has counted an acknowledgement that the engine lacks.
+func raised(counted, entered []wire.Op) bool {
+	return len(counted) == len(entered) && !slices.EqualFunc(counted, entered, func(c, e wire.Op) bool { return c <= e })
 }
 
 // drainDeadline returns when to read the kernel's log at the latest. The kernel wakes a follower

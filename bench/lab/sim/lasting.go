@@ -66,6 +66,9 @@ func (l *lasting) play() error {
 	third := wire.Duration(3 * float64(measureTime) / l.measure(0))
 	l.nemesis.count[l.fault.name]++
 	l.fault.inject(l)
+	if l.fault.ofDisk { // it shows only when the ring fills up
+		l.pace = third
+	}
 	l.wait(settleTime)
 	if err := inOrder(l.judgeHandOvers, func() error { return l.judgeService(third) }); err != nil {
 		return fmt.Errorf("%s, of degree %.2f at host %d: %w", l.fault.name, l.degree, l.victim.id, err)
