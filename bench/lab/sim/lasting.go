@@ -45,8 +45,8 @@ func newLasting(seed int64) *lasting {
 		p.Journal, p.Large, p.Crowd, p.Keep = p.Journal || l.fault.ofDisk, false, 0, 0
 	})
 	net := l.c.net
-	net.loss, net.late, net.jitter = 0, 0, net.jitter/20
-	l.mortality, l.lull, l.degree = 0, 60*wire.Millisecond, l.w.rand.Float64()
+	net.loss, net.late, net.base, net.jitter = 0, 0, net.base+200*wire.Microsecond, net.jitter/20
+	l.mortality, l.lull, l.degree = 0, 150*wire.Millisecond, l.w.rand.Float64()
 	l.nemesis.over, l.puts = true, make([]float64, l.plan().Groups)
 	return l
 }
@@ -57,13 +57,13 @@ func (l *lasting) play() error {
 	for g := range wire.GroupID(len(l.puts)) {
 		l.writeSteadily(g)
 	}
-	l.wait(wire.Second)
+	l.wait(wire.Second / 2)
 	leader := l.leaderOf(0)
 	if leader == nil {
 		return l.failed("no leader before the fault")
 	}
 	l.victim, l.peer = leader.host, l.c.groups[0][(int(leader.self)+1)%l.plan().Replicas].host
-	third := wire.Duration(3 * float64(measureTime) / l.measure(0))
+	third := wire.Duration(3 * float64(measureTime/4) / l.measure(0, measureTime/4))
 	l.nemesis.count[l.fault.name]++
 	l.fault.inject(l)
 	if l.fault.ofDisk { // it shows only when the ring fills up
@@ -118,12 +118,12 @@ func (l *lasting) writeSteadily(g wire.GroupID) {
 	next()
 }
 
-// measure returns the puts of the group with the fewest, in measureTime at a pace.
-func (l *lasting) measure(pace wire.Duration) float64 {
+// measure returns the puts of the group with the fewest, at a pace for some time.
+func (l *lasting) measure(pace, length wire.Duration) float64 {
 	l.pace = pace
 	l.wait(idlePace)
 	clear(l.puts)
-	l.wait(measureTime)
+	l.wait(length)
 	l.pace = idlePace
 	return slices.Min(l.puts)
 }
@@ -133,7 +133,7 @@ func (l *lasting) judgeService(pace wire.Duration) error {
 	if l.fault.blameless {
 		return nil
 	}
-	offered, served := float64(measureTime/pace), l.measure(pace)
+	offered, served := float64(measureTime/pace), l.measure(pace, measureTime)
 	if served >= servedShare*offered {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (l *lasting) judgeService(pace wire.Duration) error {
 	l.wait(2 * wire.Second)
 	l.c.start(l.victim)
 	l.wait(wire.Second)
-	if following := l.measure(pace); served < servedShare*following || following < followerShare*offered {
+	if following := l.measure(pace, measureTime); served < servedShare*following || following < followerShare*offered {
 		return l.failed(fmt.Sprintf("a group serves %.0f of %.0f puts, and %.0f after the host has lost its leaders", served, offered, following))
 	}
 	return nil
