@@ -29,6 +29,7 @@ func request(e *Endpoint, method, path, body, instance string) *httptest.Respons
 
 func readOnlyPort() string {
 	e := newEndpoint(Config{Pprof: true, ReadOnly: true, Socket: "/data/admin.sock"}, idle{}, slog.New(slog.DiscardHandler), nil, "this")
+	e.Open()
 	for _, r := range e.routes() {
 		served, decided := atThePort[r.path]
 		if !decided || r.use == 0 || served && r.method != http.MethodGet {
@@ -46,6 +47,7 @@ func readOnlyPort() string {
 func loggedCommands() string {
 	var log bytes.Buffer
 	e := newEndpoint(Config{}, idle{}, slog.New(slog.NewTextHandler(&log, nil)), nil, "this")
+	e.Open()
 	request(e, http.MethodGet, "/status", "", "")
 	request(e, http.MethodPost, "/commit", strings.Repeat(" ", 100)+`{"commit": "log"}`, "this")
 	request(e, http.MethodPost, "/recover", "\x1b", "")

@@ -63,7 +63,8 @@ func ask(node Node, path, body string) (code int, answer string) {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	w := httptest.NewRecorder()
-	e := &Endpoint{node: node, log: slog.New(slog.DiscardHandler), room: make(chan struct{}, 1)}
+	e := &Endpoint{node: node, log: slog.New(slog.DiscardHandler), room: make(chan struct{}, 1), opened: make(chan struct{})}
+	e.Open()
 	e.handler().ServeHTTP(w, r)
 	return w.Code, w.Body.String()
 }
