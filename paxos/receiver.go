@@ -43,6 +43,7 @@ func (x *transfer) have() Op { return x.from + Op(len(x.bodies)) }
 type snapshotCopy struct {
 	op     Op // the snapshot's last op; 0 means none
 	source ReplicaID
+	node   string // of the source
 	// incarnation is that of the source. After a restart, its snapshot of the same op can have
 	// other bytes, because not all of them are replicated state.
 	incarnation Incarnation
@@ -220,7 +221,7 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 	case b.Offset == 0 && m.Op > s.op && m.Op > r.have():
 		// It replaces what was staged before, and the entries copied after that.
 		r.dropSnapshot()
-		*s = snapshotCopy{op: m.Op, source: m.Sender, incarnation: m.Incarnation, size: int64(b.Size), began: now}
+		*s = snapshotCopy{op: m.Op, source: m.Sender, node: m.From, incarnation: m.Incarnation, size: int64(b.Size), began: now}
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
 	case m.Op < s.op && !s.done && m.Incarnation > s.incarnation:
 		r.dropSnapshot() // the source has restarted with less, and would repeat this one for ever
@@ -241,7 +242,7 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		return outOfOrder
 	}
 	data := append(memory.get(now, len(b.Data)), b.Data...)
-	r.stage = append(r.stage, Staging{Op: s.op, First: s.offset == 0, Data: data, Last: b.Last})
+	r.stage = append(r.stage, Staging{Op: s.op, First: s.offset == 0, Data: data, Last: b.Last, From: s.node})
 	s.offset += uint64(len(data))
 	s.skip += len(data)
 	s.done = b.Last
@@ -265,11 +266,11 @@ func (b *SnapshotChunk) continues(offset uint64) bool {
 
 // staged takes the owner's verdict on the snapshot at op, and reports whether a transfer goes on
 // with the entries after it.
-func (r *receiver) staged(now Time, op Op, ok bool, source string, t *Timing) bool {
+func (r *receiver) staged(now Time, op Op, ok bool, t *Timing) bool {
 	switch s := &r.snapshot; {
 	case s.op != op:
 	case !ok:
-		r.rejected.add(now, source, t)
+		r.rejected.add(now, s.node, t)
 		r.dropSnapshot()
 	case s.done:
 		r.rejected = rejections{}

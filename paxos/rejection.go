@@ -20,16 +20,5 @@ func (r *rejections) add(now Time, from string, t *Timing) {
 
 func (r *rejections) pauses(now Time) bool { return now < r.until }
 
-// CopySource returns the node from which this replica copies, if the members have names.
-func (c *Core) CopySource() string { return c.xfer.sourceName(c.conf.names, c.learning.source) }
-
-// sourceName returns the name of a member, or the source of a copy of chosen entries.
-func (r *receiver) sourceName(members []string, ofChosen string) string {
-	if int(r.snapshot.source) < len(members) && !r.runs(Learn) {
-		return members[r.snapshot.source]
-	}
-	return ofChosen
-}
-
 // distrusts reports whether the last snapshot came from a node, and was rejected.
 func (r *receiver) distrusts(node string) bool { return r.rejected.from == node }

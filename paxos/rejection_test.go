@@ -37,11 +37,12 @@ func afterRejections(t *testing.T) string {
 		c.guests.contacts = append(c.guests.contacts, &contact{name: name, heard: c.now, notice: notice{Source: true, Established: name == "a", Formation: c.formation}})
 	}
 	for _, want := range []string{"a", "b", "a"} {
+		c.xfer.rejected.until = 0
 		c.copyChosen(c.pickSource(0))
-		if got := c.CopySource(); got != want {
+		if got := c.learning.source; got != want {
 			return fmt.Sprintf("a learner copies from %s, not from %s", got, want)
 		}
-		c.xfer.snapshot = snapshotCopy{op: op, done: true}
+		c.stepChosenSnapshot(&Message{From: want, Frame: frame(wire.KindSnapshot, c.promised, op, 0, nil)}, &SnapshotChunk{Purpose: Learn, Data: []byte{1}, Last: true})
 		c.Staged(c.now, op, false)
 	}
 	return ""

@@ -52,6 +52,8 @@ type Staging struct {
 	Data  []byte
 	// Last: the snapshot is complete. The owner verifies it and calls [Core.Staged].
 	Last bool
+	// From is the node of the source, if the members have names.
+	From string
 }
 
 // maxSnapshotSkip bounds SnapshotRequest.Skip. It is larger than any burst of several frames.
@@ -152,7 +154,7 @@ func (c *Core) needsSnapshot(m *Message, offset uint64) bool {
 // valid. If not, the transfer begins again after a pause.
 func (c *Core) Staged(now Time, op Op, ok bool) {
 	c.now = now
-	if c.xfer.staged(now, op, ok, c.CopySource(), &c.cfg.Timing) {
+	if c.xfer.staged(now, op, ok, &c.cfg.Timing) {
 		c.proceed()
 	}
 	c.check()

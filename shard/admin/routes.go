@@ -98,7 +98,8 @@ func (e *Endpoint) handler() http.Handler {
 	})
 }
 
-// awaitOpen waits for a node that starts, but not for one that has much to read or a disk that hangs.
+// awaitOpen waits for a node that starts, but not for one that has much to read or a disk that
+// hangs.
 func (e *Endpoint) awaitOpen(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()

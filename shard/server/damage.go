@@ -17,8 +17,8 @@ import (
 )
 
 // Bits can flip in memory. A replica verifies its bytes when it writes a checkpoint, sends a
-// snapshot, or differs from the majority. If they are damaged, the keeper ends the replica and starts
-// it again. To the protocol that is a restart: the replica loads its journal, or recovers.
+// snapshot, or differs from the majority. If they are damaged, the keeper ends the replica and
+// starts it again. To the protocol that is a restart: the replica loads its journal, or recovers.
 
 // damagePause is the least time between two restarts of a damaged replica, and between two of its
 // hand-overs.
@@ -88,7 +88,7 @@ func (all repairs) step(run context.Context, n *Node) (ended []topology.ID, wait
 				waits = true
 				break
 			}
-			n.endReplica(s)
+			n.hosted.end(s, &n.problems)
 			if err := s.odd.retract(); err != nil {
 				n.cfg.Log.Error("the node cannot note that its data no longer differs", "shard", uint32(s.Group), "error", err)
 			}
@@ -122,8 +122,8 @@ func (r *repair) report(n *Node, s *hosted, severity admin.Severity, text string
 }
 
 // stepAside reports whether a damaged replica may end now. One without a copy on its disk waits
-// until the shard can do without its log, as before an orderly stop. Meanwhile it hands over, so that
-// clients and recovering members get good data.
+// until the shard can do without its log, as before an orderly stop. Meanwhile it hands over, so
+// that clients and recovering members get good data.
 func (r *repair) stepAside(run context.Context, s *hosted, turn uint32) bool {
 	rested := time.Since(r.endedAt) >= damagePause
 	if rested && (s.journal != nil && !s.needsRepair() || s.odd.set.Load()) {

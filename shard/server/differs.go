@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"github.com/anodekv/anode/internal/base/fsync"
@@ -36,10 +37,10 @@ func (m *oddMark) load(cfg *Config, id topology.ID) error {
 }
 
 // differs is called in the goroutine of a replica that differs, which must not wait for the disk.
-func (n *Node) differs(s *hosted) {
+func (s *hosted) differs(cfg *Config, wg *sync.WaitGroup) {
 	s.odd.set.Store(true)
-	n.wg.Go(func() {
-		s.files.use(func() { s.odd.save(&n.cfg) })
+	wg.Go(func() {
+		s.files.use(func() { s.odd.save(cfg) })
 		s.verify()
 	})
 }

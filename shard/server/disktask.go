@@ -11,8 +11,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// diskTask is how some work with files goes that a node repeats in the background. One goroutine at a
-// time does the work, and any may ask about it.
+// diskTask is how some work with files goes that a node repeats in the background. One goroutine at
+// a time does the work, and any may ask about it.
 type diskTask struct {
 	steppedAt atomic.Pointer[time.Time] // nil between two tries
 	err       atomic.Pointer[error]     // of the last try
@@ -39,19 +39,19 @@ func (t *diskTask) failure() error {
 }
 
 // taskProblems returns the tasks of the node that fail or hang.
-func (n *Node) taskProblems() (all []admin.Problem) {
+func (r *reporter) taskProblems(metadata *diskTask) (all []admin.Problem) {
 	add := func(of *topology.ID, effect string, err error) {
 		if err != nil {
 			all = append(all, admin.Problem{Cause: admin.CauseDiskRetry, Severity: admin.Warning, Shard: of,
 				Text: fmt.Sprintf("%s: %v; the node goes on trying", effect, err), Resolved: "the disk works again"})
 		}
 	}
-	add(nil, "the node cannot write its cluster metadata, and follows no change of addresses or members", n.facts.task.failure())
+	add(nil, "the node cannot write its cluster metadata, and follows no change of addresses or members", metadata.failure())
 	if all == nil { // a node has one problem of a cause
-		add(nil, "the node cannot read its free room and the age of its backup", n.status.disk.task.failure())
+		add(nil, "the node cannot read its free room and the age of its backup", r.disk.task.failure())
 	}
-	for _, s := range n.hosted.all() {
-		add(new(s.Group), "the journal grows", s.checkpointFailure(n.cfg.DataDir))
+	for _, s := range r.hosted.all() {
+		add(new(s.Group), "the journal grows", s.checkpointFailure(r.cfg.DataDir))
 	}
 	return all
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/multipaxos"
@@ -28,7 +29,8 @@ type hosted struct {
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
 	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
-	// checkpoint is how its checkpoints go, and saved how many pieces they have, without failed ones.
+	// checkpoint is how its checkpoints go, and saved how many pieces they have, without failed
+	// ones.
 	checkpoint diskTask
 	saved      atomic.Uint64
 	// checkpointPause is the pause after the last failure. checkpointing protects it.
@@ -117,6 +119,21 @@ func (h *hostedSet) add(s *hosted) {
 func (h *hostedSet) remove(s *hosted) {
 	list := slices.DeleteFunc(slices.Clone(h.all()), func(other *hosted) bool { return other == s })
 	h.list.Store(&list)
+}
+
+// end ends a replica of a node that runs on, and the problems that it has reported.
+func (h *hostedSet) end(s *hosted, problems *health.Reported) {
+	h.remove(s)
+	s.files.close()
+	if s.end != nil { // that of a removed shard may not have started
+		s.end()
+		<-s.done
+	}
+	for _, p := range problems.Open() {
+		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck && p.Cause != admin.CauseDamaged {
+			problems.Remove(p)
+		}
+	}
 }
 
 // newHosted returns a replica that has not started.

@@ -148,7 +148,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
 		Forgot:      func() { n.journals.forgot(id) },
-		Differs:     func() { n.differs(s) },
+		Differs:     func() { s.differs(&n.cfg, &n.wg) },
 		Differed:    s.odd.set.Load(),
 		OtherLayout: func(other wire.ReplicaID) { n.disagrees(n.place(id), other) },
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
@@ -270,21 +270,6 @@ func (n *Node) shardConfig(id topology.ID) participant.Config {
 	return participant.Config{Group: wire.GroupID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
 }
 
-// endReplica ends a replica of a node that runs on, and the problems that it has reported.
-func (n *Node) endReplica(s *hosted) {
-	n.hosted.remove(s)
-	s.files.close()
-	if s.end != nil { // that of a removed shard may not have started
-		s.end()
-		<-s.done
-	}
-	for _, p := range n.problems.Open() {
-		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck && p.Cause != admin.CauseDamaged {
-			n.Solved(p)
-		}
-	}
-}
-
 // deleteReplica ends a replica that its shard no longer needs, and deletes what it has stored. It
 // may be called again after a failure.
 //
@@ -292,7 +277,7 @@ func (n *Node) endReplica(s *hosted) {
 // log, and so finds out again that it has left. A journal without its promise would stay for ever,
 // and a later replica of the shard could take it for its own.
 func (n *Node) deleteReplica(s *hosted) error {
-	n.endReplica(s)
+	n.hosted.end(s, &n.problems)
 	n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Group)})
 	if err := n.journals.discard(n.founding.Load(), s); err != nil {
 		return err

@@ -94,7 +94,7 @@ func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0), IdleCores: process.IdleCores(os.DirFS("/proc")),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
-	state.Offload, state.Reported = n.Offload(), slices.Concat(state.Reported, n.problems.Open(), n.taskProblems()) // the replicas may have taken long
+	state.Offload, state.Reported = n.Offload(), slices.Concat(state.Reported, n.problems.Open(), n.status.taskProblems(&n.facts.task)) // the replicas may have taken long
 	if d := n.discovery.Load(); d != nil {
 		state.Peers, state.Stranger = d.describePeers(), d.describeStranger()
 	}
@@ -205,7 +205,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	}
 	out.ReplicaRef, out.Members = topology.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
-	out.Slots, out.Unanswered = e.Slots(), e.Unanswered(wire.Duration(health.StallTime))
+	out.Slots = e.Slots()
 	if p := e.Participant(); slotsPlanned && !p.Ownership().Removed && p.Ownership().Generation < p.Generation() {
 		out.Slots.Reclaiming = true // a follower knows it only from its state
 	}

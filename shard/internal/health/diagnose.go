@@ -20,7 +20,7 @@ func Diagnose(now time.Time, n *Node) []admin.Problem {
 	}
 	for i := range n.Replicas {
 		s := &diagnosis{&n.Replicas[i], n, now}
-		if all = append(all, s.problems()...); s.Role.Serving && len(s.Unanswered) > 0 {
+		if all = append(all, s.problems()...); s.Role.Serving && s.Transactions.Unanswered != "" {
 			all = append(all, s.inDoubt())
 		}
 	}

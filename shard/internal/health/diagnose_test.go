@@ -45,7 +45,7 @@ func TestProblemsOfANode(t *testing.T) {
 		"other processes use the cores": {append(loaded(4, 0.8, 0), func(n *Node) { n.IdleCores = 1 }), nil},
 		"one shard is enough":           {loaded(64, 0.6, 10<<30), nil},
 		"a copy is too slow":            {[]func(*Node){func(n *Node) { n.Replicas[0].Presence.Outrun = true }}, []string{"slow_copy warning "}},
-		"another shard tells no vote":   {[]func(*Node){func(n *Node) { n.Replicas[0].Unanswered = []wire.GroupID{1} }}, []string{"in_doubt warning "}},
+		"another shard tells no vote":   {[]func(*Node){func(n *Node) { n.Replicas[0].Transactions.Unanswered = "shard 1" }}, []string{"in_doubt warning "}},
 		"a change takes no step": {[]func(*Node){func(n *Node) {
 			n.Replicas[0].Change = status.Change{Wanted: []string{"d"}, Waits: status.WaitSwitch, For: 60 * wire.Second}
 		}}, []string{"change_waits warning "}},

@@ -116,8 +116,6 @@ type Replica struct {
 	// Slots is what the shard does about its slots, and SlotsWaited for how long that stands still.
 	Slots       slots.Progress
 	SlotsWaited time.Duration
-	// Unanswered are the shards for which transaction recovery has waited for [StallTime].
-	Unanswered []wire.GroupID
 }
 
 // Clock is the clock of a shard, and by how much it is ahead of the wall clocks.

@@ -55,8 +55,8 @@ func (s *Stall) Observe(now time.Time, waits bool, p Progress) bool {
 	return now.Sub(s.since) >= StallTime
 }
 
-// Escalate turns the passing problems of a shard into failures if they have stalled. With nil it does
-// that for those of the whole node. The worst problems stay first.
+// Escalate turns the passing problems of a shard into failures if they have stalled. With nil it
+// does that for those of the whole node. The worst problems stay first.
 func (s *Stall) Escalate(now time.Time, all []admin.Problem, of *topology.ID, progress Progress) {
 	var passing []*admin.Problem
 	shard := subjectOf(&admin.Problem{Shard: of}).shard
@@ -77,8 +77,8 @@ func (s *Stall) Escalate(now time.Time, all []admin.Problem, of *topology.ID, pr
 
 // inDoubt returns the problem that transaction recovery gets no answers.
 func (s *diagnosis) inDoubt() admin.Problem {
-	p := s.problem(admin.CauseInDoubt, admin.Warning, "transactions keep their keys locked, because the shards %d do not tell their votes: "+
-		"start their nodes, or look at the network to their leaders", s.Unanswered)
+	p := s.problem(admin.CauseInDoubt, admin.Warning, "transactions keep their keys locked, because the votes of %s are not known: "+
+		"start their nodes, or look at the network to their leaders", s.Transactions.Unanswered)
 	p.Resolved = "no transaction waits for another shard any more"
 	return p
 }

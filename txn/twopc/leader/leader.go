@@ -221,6 +221,8 @@ type Stats struct {
 	// settled when all others have answered.
 	Recovering  int `json:"recovering" metric:"transactions_recovering" help:"Prepared transactions whose coordinator is silent, and which the participants settle."`
 	Undecidable int `json:"undecidable" metric:"transactions_undecidable" help:"Those among them in which a shard took part that has lost its data. They wait for the other participants."`
+	// Unanswered names the shards whose votes they have lacked for 30 s or more.
+	Unanswered string `json:"-"`
 	// LongestPrepared is the longest time for which a transaction stayed prepared before
 	// transaction recovery settled it, while this replica led.
 	LongestPrepared wire.Duration `json:"longest_recovery_ns" metric:"transaction_recovery_longest_seconds" help:"Longest time that a transaction stayed prepared before the participants settled it."`
@@ -242,7 +244,7 @@ func (l *Leader) Stats() Stats {
 	}
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
-		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable),
+		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable), Unanswered: l.recovery.unanswered(l.now),
 		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored, FullAt: fullAt,
 	}

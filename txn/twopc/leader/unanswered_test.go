@@ -17,16 +17,15 @@ func TestALeaderNamesTheShardsThatDoNotAnswer(t *testing.T) {
 }
 
 func wrongUnanswered(t *testing.T) string {
-	const age = 5 * wire.Second
 	o := newPeer(t)
 	o.log(participant.Encode(wire.KindPrepare, among(1, writes("a"), 5, 6)))
-	o.pass(age - wire.Second)
-	early := o.Unanswered(age)
+	o.pass(doubtTime - wire.Second)
+	early := o.Stats().Unanswered
 	o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes})
-	o.pass(age)
-	late := o.Unanswered(age)
+	o.pass(doubtTime)
+	late := o.Stats().Unanswered
 	o.Follow(4)
-	if got := fmt.Sprintf("%d %d %d", early, late, o.Unanswered(age)); got != "[] [6] []" {
+	if got := fmt.Sprintf("[%s] [%s] [%s]", early, late, o.Stats().Unanswered); got != "[] [shard 6] []" {
 		return "early, late and as a follower: " + got
 	}
 	return ""

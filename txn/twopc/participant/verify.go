@@ -15,13 +15,13 @@ var ErrDamaged = errors.New("the data in memory is damaged")
 type verifier struct {
 	staging *Staging // nil before the beginning and after the end
 	read    int      // bytes of the stream
-	// offsets has the places of the cursors in the stream, because pieces can be repeated with other
-	// sizes. Invariant: none is beyond read.
+	// offsets has the places of the cursors in the stream, because pieces can be repeated with
+	// other sizes. Invariant: none is beyond read.
 	offsets map[string]int
 }
 
-// VerifiedPiece is like [Snapshot.Piece], but fails with [ErrDamaged] in place of the piece at which
-// a receiver would reject a stream that was read from its beginning.
+// VerifiedPiece is like [Snapshot.Piece], but fails with [ErrDamaged] in place of the piece at
+// which a receiver would reject a stream that was read from its beginning.
 func (n *Snapshot) VerifiedPiece(cursor []byte, budget int) (data, next []byte, last bool, err error) {
 	v := &n.verifier
 	if v.staging == nil && len(cursor) == 0 {
