@@ -84,7 +84,7 @@ $(APIDIFF_DIR)/apidiff:
 # slower. It still sees their code in the tests of nodes and clients.
 SEQUENTIAL := paxos|txn/twopc/.*|shard/multipaxos|bpf/model|bench/check|bench/lab/sim
 SEQUENTIAL := $(SEQUENTIAL)|paxos/ir|txn|txn/(history|occ|route|tapir|twopc)|txn/topology|shard/status
-SEQUENTIAL := $(SEQUENTIAL)|internal/(txn/.*|paxos/(pathmtu|rtt)|access/rights|shard/gossip|test/layers)
+SEQUENTIAL := $(SEQUENTIAL)|internal/(txn/.*|paxos/(fitness|pathmtu|rtt)|access/rights|shard/gossip|test/layers)
 RACE        = CGO_ENABLED=1 $(GO) test -race -count=1 -vet=off -timeout 20m
 
 .PHONY: race
@@ -143,10 +143,11 @@ fuzz: ## run every fuzz target for FUZZTIME
 SIM = $(GO) run ./cmd/anode-lab sim --seed $(SEED)
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), data loss, changes of members, access control and moves of slots
+sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), lasting faults, data loss, changes of members, access control and moves of slots
 	$(SIM) --seeds $(SEEDS)
 	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
 	$(SIM) --seeds $(SEEDS) --power
+	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --lasting
 	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --loss
 	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes
 	$(SIM) --seeds $$(( ($(SEEDS) + 4) / 5 )) --changes --power
@@ -166,6 +167,7 @@ torture: ## inject faults into clusters of real processes and check what clients
 	$(GO) run ./cmd/anode-lab torture --for 24s --seed $$(( $(SEED) + 1 )) --offload on -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 2 )) --offload on --access --moves --durability async -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 3 )) --changes -o json
+	$(GO) run ./cmd/anode-lab torture --for 1s --seed $(SEED) --lasting -o json
 	$(GO) run ./cmd/anode-lab torture --for 35s --seed $(SEED) --power -o json
 
 .PHONY: lint

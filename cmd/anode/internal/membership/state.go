@@ -6,6 +6,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/admin"
 )
 
 // State is a cluster at one moment.
@@ -57,6 +58,11 @@ func (s State) down(g wire.GroupID) []string {
 		}
 	}
 	return down
+}
+
+// sick reports whether leaders pass over a node.
+func (s State) sick(name string) bool {
+	return slices.ContainsFunc(s.Cluster.Problems, func(p overview.Problem) bool { return p.Cause == admin.CauseSick && p.Member == name })
 }
 
 // leadersSpread reports whether no node leads more shards than it has to, or whether that cannot be
