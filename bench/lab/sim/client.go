@@ -25,7 +25,8 @@ type process struct {
 	login   login
 	merged  []txn.ID // see noteMerged
 	coord   *share.Coordinator
-	shared  share.Stats // that the situations have
+	name    txn.ClientID // of coord
+	shared  share.Stats  // that the situations have
 	token   uint64
 	wait    map[uint64]func(coordinator.Completion)
 	planned bool
@@ -212,6 +213,8 @@ type attempt struct {
 	reads []txn.Read
 	write []txn.Write
 	sent  bool // the commit was requested
+	// id is that of the commit. It has no sequence number until the caller gets an answer.
+	id txn.ID
 	// scanned has the scanned ranges by group.
 	scanned []coordinator.Part
 	value   map[string]check.Value
@@ -314,6 +317,7 @@ func (a *attempt) send() {
 		return
 	}
 	token := a.c.awaitChecked(a.committing(), func(done coordinator.Completion) {
+		a.id = done.ID
 		a.c.update.note(&done)
 		if a.checkConflict(&done); a.c.update.resend(a, &done) {
 			return
@@ -340,7 +344,7 @@ func (a *attempt) send() {
 			a.end(check.Aborted)
 		}
 	})
-	a.sent = true
+	a.sent, a.id = true, txn.ID{Client: a.c.name}
 	if a.c.id%2 == 1 && !a.c.inCrowd && len(a.write) > 1 {
 		a.readBeside(besideReads)
 	}
@@ -369,7 +373,7 @@ func (a *attempt) end(outcome check.Outcome) {
 	if e := a.entry; e != nil {
 		e.end, e.outcome, e.index = a.c.s.w.now, outcome, len(a.c.s.history)
 	}
-	a.c.s.layouts[len(a.c.s.history)] = a.layout
+	a.c.s.layouts[len(a.c.s.history)], a.c.s.ids[len(a.c.s.history)] = a.layout, a.id
 	a.c.s.history = append(a.c.s.history, a.txn)
 	a.c.s.report.count(outcome)
 	if u := a.c.update; u != nil {

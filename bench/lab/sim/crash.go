@@ -30,7 +30,9 @@ func (c *client) newCoordinator() {
 	if c.layout.follows {
 		cfg.Epoch = c.layout.known.Epoch
 	}
-	c.coord = c.newShared(cfg)
+	if c.coord, c.name = c.newShared(cfg), cfg.Client; cfg.Credential != 0 {
+		c.name = txn.ClientOf(cfg.Credential, id)
+	}
 	if c.s.plan().Moves && (c.layout.follows || len(c.layout.known.Slots) > 0) { // the others know nothing of moves
 		c.coord.SetLayout(c.now(), c.layout.known.Layout())
 	}

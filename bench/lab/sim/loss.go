@@ -193,24 +193,24 @@ func joined(s *hosted) int {
 	return 1
 }
 
-// findUnsettled returns the last commit of each key that is locked in another group. A group
+// findUnsettled returns the transactions that hold the lock of a key in another group. A group
 // without a leader can keep a transaction prepared for seconds after its client has the outcome.
 //
-// It also returns the later writers of that key whose outcome is unknown. One of them may hold the
-// lock, and have all votes. Then the lost group may have applied its part, and an accepted loss
-// splits it just like a commit that its client has heard of. For these, only the keys that they
-// wrote in the lost group leave the checks, as they would if they had not moved away.
+// One whose outcome is unknown may have all votes, too. Then the lost group may have applied its
+// part, and an accepted loss splits it just like a commit that its client has heard of. For these,
+// only the keys that they wrote in the lost group leave the checks, as they would if they had not
+// moved away.
 func (l *loss) findUnsettled() map[int]bool {
-	unsettled, seen := map[int]bool{}, map[string]bool{}
-	for i, t := range slices.Backward(l.history) {
+	unsettled := map[int]bool{}
+	for i, t := range l.history {
 		for _, op := range onlyWrites(t).Ops {
 			g := l.c.groupOf([]byte(op.Key))
-			if t.Outcome == check.Aborted || g == l.group || seen[op.Key] {
+			if t.Outcome == check.Aborted || g == l.group {
 				continue
 			}
-			seen[op.Key] = t.Outcome == check.Committed
 			for _, e := range newestEngines(l.c.groups[g]) {
-				if _, locked := e.Participant().Writer([]byte(op.Key)); locked {
+				holder, locked := e.Participant().Writer([]byte(op.Key))
+				if id := l.ids[i]; locked && (id == holder || id == txn.ID{Client: holder.Client}) {
 					unsettled[i] = true
 				}
 			}

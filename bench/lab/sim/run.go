@@ -62,6 +62,8 @@ type simulation struct {
 	nemesis  *nemesis
 	ledger   *ledger // nil unless hosts lose power
 	history  check.History
+	// ids has the IDs of the transactions, by their index in the history, see attempt.id.
+	ids map[int]txn.ID
 	// layouts has the layout that each transaction has used, by its index in the history.
 	layouts  map[int]*slots.Layout
 	memory   memory
@@ -149,7 +151,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 		s.narrow(seed)
 	}
 	s.memory.seen = map[txn.Timestamp]string{}
-	s.layouts = map[int]*slots.Layout{}
+	s.layouts, s.ids = map[int]*slots.Layout{}, map[int]txn.ID{}
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)
 	for i := range plan.Clients {
