@@ -166,11 +166,14 @@ func (s *hosted) shardConfig() participant.Config {
 	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: s.c.plan.historyBytes() * int64(1+s.host.id%3)}
 }
 
+// staysOld reports whether the replica behaves like the release of [Plan.OnlyLevel].
+func (s *hosted) staysOld() bool { return s.c.plan.OnlyLevel != 0 && s.host.id >= s.c.plan.upgraded }
+
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a
 // newer version of the program, so that the group is upgraded while other things happen to it.
 func (s *hosted) levels() paxos.Levels {
 	known := s.c.plan.firstLevel()
-	if s.starts > 0 && s.c.plan.OnlyLevel == 0 {
+	if (s.starts > 0 || s.c.plan.upgraded > 0) && !s.staysOld() {
 		known = participant.NewestLevel + 1
 	}
 	return paxos.Levels{Known: known, Allowed: known}
@@ -204,6 +207,9 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		node.news(s.group).Configure(&cfg)
 		leading.Replicas = func(g wire.GroupID) int { return node.view.Topology.Replicas(topology.ID(g)) }
 		leading.Directory, leading.Publish = func() *directory.Directory { return node.stored }, node.update
+	} else if s.c.plan.async() { // a cold start counts on the ownership, which only such a leader confirms
+		fixed := directory.New(&s.c.topology)
+		leading.Directory, leading.Publish = func() *directory.Directory { return &fixed }, func(func(*directory.Directory) bool) {}
 	}
 	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
 	if err != nil {

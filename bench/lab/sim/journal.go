@@ -378,7 +378,7 @@ func (j *journal) load(complete bool) (*paxos.SavedState, *multipaxos.Saved) {
 
 // OnDisk implements [replica.AsyncJournal].
 func (j *journal) OnDisk() (wire.View, wire.Op) {
-	if j.s.c.plan.OnlyLevel != 0 {
+	if j.s.staysOld() {
 		return j.last()
 	}
 	return j.Durable()
@@ -386,7 +386,7 @@ func (j *journal) OnDisk() (wire.View, wire.Op) {
 
 // WriteNow implements [replica.AsyncJournal]. The write overtakes the one that waits for its time.
 func (j *journal) WriteNow() {
-	if len(j.waiting) == 0 || j.s.c.plan.OnlyLevel != 0 {
+	if len(j.waiting) == 0 || j.s.staysOld() {
 		return
 	}
 	last := j.waiting[len(j.waiting)-1].JournalRecords

@@ -68,6 +68,7 @@ func TestMutants(t *testing.T) {
 	for name, script := range map[string]string{
 		"yes-not-held": "vote", "provisional-yes-is-final": "vote", "awaited-vote-is-final": "vote", "ring-is-disk": "vote",
 		"commit-not-held": "commit", "inquiry-not-held": "inquiry", "no-not-held": "answers", "window-ignored": "window",
+		"cold-start-asks-all": "alone",
 	} {
 		mutant.Catch(t, name, "a power cut in the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
 			if err := runScript(script, seed); err != nil {

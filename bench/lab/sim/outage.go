@@ -189,12 +189,8 @@ func (p *powerLoss) countCut(s *hosted) {
 // stayDown sometimes leaves the power off for longer than the other groups remember a commit, and
 // rarely for longer than they wait for anything.
 func (p *powerLoss) stayDown() {
-	down := false
-	for _, g := range p.c.groupIDs() {
-		down = down || p.majority(g, func(s *hosted) bool { return s.host.down })
-	}
 	switch share := p.w.rand.Float64(); {
-	case !down:
+	case !p.someGroupDown():
 	case p.report.Seed%50 == 0 && (!p.plan().Moves || p.report.Seed%250 == 0) && p.c.situations[outageMinutes] == 0: // too slow for more seeds
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
@@ -214,15 +210,18 @@ func (p *powerLoss) idle(d wire.Duration) {
 	p.work(busyFor)
 }
 
-// restore starts the hosts. Sometimes the last one comes when groups have gone on without it, and
-// rarely some come minutes after the others.
+// restore starts the hosts. Sometimes the last ones come when groups have gone on without them,
+// and rarely minutes after the others.
 func (p *powerLoss) restore(hosts []*host) {
-	early := len(hosts)
-	switch share := p.w.rand.Float64(); {
-	case share < 0.003:
+	early, share := len(hosts), p.w.rand.Float64()
+	minutes := share < 0.003
+	switch {
+	case minutes:
 		early = p.w.rand.Intn(early)
 	case share < 0.15:
 		early--
+	case share < 0.35 && early > 3:
+		early -= 2
 	}
 	for _, h := range hosts[:early] {
 		if p.plan().Changes && h.down && p.w.chance(0.2) {
@@ -236,11 +235,11 @@ func (p *powerLoss) restore(hosts []*host) {
 	}
 	before := make([]wire.Epoch, p.plan().mostGroups())
 	copy(before, p.c.epochs)
-	if early < len(hosts)-1 {
+	p.await(2*coldStartAfter+wire.Second, p.serves)
+	if p.expectService(before); minutes && early < len(hosts)-1 {
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
 	}
-	p.await(2*coldStartAfter+wire.Second, p.serves)
 	for _, h := range hosts[early:] {
 		if h.down && slices.ContainsFunc(h.hosted, func(s *hosted) bool { return p.c.epochs[s.group] > before[s.group] }) {
 			p.c.situations[coldWithout]++

@@ -37,6 +37,8 @@ type Plan struct {
 	// OnlyLevel, if not 0, is the feature level at which the groups stay. Like the release of that
 	// level, their leaders do not wait for disks.
 	OnlyLevel wire.Level
+	// upgraded is the number of hosts, from the first one on, to which OnlyLevel does not apply.
+	upgraded int
 	// Crowd is the number of further callers of the first client. With Stubborn they share requests
 	// whatever their conflicts.
 	Crowd    int

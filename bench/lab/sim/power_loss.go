@@ -184,13 +184,11 @@ func (p *powerLoss) some(status paxos.Status) bool {
 
 // serves reports whether each group has a leader that serves, and a majority with its state.
 func (p *powerLoss) serves() bool {
-	for g, group := range p.c.groups {
+	for g := range p.c.groups {
 		if p.c.removed(wire.GroupID(g)) {
 			continue
 		}
-		if p.majority(wire.GroupID(g), func(s *hosted) bool { return s.lost || s.engine == nil }) || !slices.ContainsFunc(group, func(s *hosted) bool {
-			return s.engine != nil && s.seen.Role.Serving && !s.engine.Participant().RollbackDue()
-		}) {
+		if p.majority(wire.GroupID(g), func(s *hosted) bool { return s.lost || s.engine == nil }) || !p.groupServes(wire.GroupID(g)) {
 			return false
 		}
 	}

@@ -74,6 +74,35 @@ func runRollback(seed int64) (Report, error) {
 	})
 }
 
+// The power fails when three of five hosts are upgraded. Group 0 has only these, and must still
+// roll back what the others have lost.
+func TestSlowPowerCutDuringAnUpgrade(t *testing.T) {
+	for seed := int64(1); seed <= rollbackSeeds; seed++ {
+		if rolledBack, err := runUpgrade(seed); err != nil {
+			t.Fatal(err)
+		} else if rolledBack {
+			return
+		}
+	}
+	t.Error("the upgraded group has never rolled back")
+}
+
+func runUpgrade(seed int64) (rolledBack bool, err error) {
+	_, err = guarded(seed, func() (Report, error) {
+		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
+			p.Hosts, p.Groups, p.Replicas, p.upgraded = 5, 3, 3, 3
+			p.Journal, p.AwaitSync, p.OnlyLevel = true, false, rollbackLevel
+		})}
+		err := p.play()
+		if err == nil {
+			state := p.c.groups[0][0].engine.Participant()
+			rolledBack = state.Level() > rollbackLevel && state.Stats().RolledBack > 0
+		}
+		return p.finish(err)
+	})
+	return rolledBack, err
+}
+
 func (p *blackout) play() error {
 	p.startWatcher()
 	for _, c := range p.clients {

@@ -62,7 +62,7 @@ func Situations(loss bool) (all []Situation) {
 // PowerSituations lists the situations of [RunPowerLoss].
 func PowerSituations() []Situation {
 	return append(within(always, sawLoss, coldStart, powerPartial, powerApart, writeLost, wholeKept),
-		within(soon, coldWithout, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
+		within(soon, coldWithout, servedAlone, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
 			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored,
 			sharedRead, mergedCommit, mergedAcross, mergedResent)...)
 }

@@ -14,6 +14,21 @@ import (
 // scripts aim a power cut at the moments in which a group could lose what it has told others. The
 // disks of group 0 hang, then its three hosts lose power. The other two hosts keep running.
 var scripts = map[string]func(*powerLoss){
+	// Here all hosts lose power, and only those of the group return. All that have a majority serve.
+	"alone": func(p *powerLoss) {
+		p.loseLastMoment(40*wire.Millisecond, 0)
+		for _, h := range p.c.hosts {
+			p.cutPower(h)
+		}
+		for _, s := range p.c.groups[0] {
+			p.c.start(s.host)
+		}
+		p.wait(2*coldStartAfter + wire.Second)
+		if p.expectService(p.first); p.c.situations[servedAlone] < 3 {
+			p.w.fail("%d groups serve", p.c.situations[servedAlone])
+		}
+		p.work(busyFor)
+	},
 	// The group loses its votes, and the others must not have committed.
 	"vote": func(p *powerLoss) { p.loseLastMoment(80*wire.Millisecond, 0) },
 	// The group loses its commits. It asks the others when they could have forgotten them.
