@@ -72,8 +72,8 @@ func TestThatSlowCallsLeaveTheWindow(t *testing.T) {
 	})
 }
 
-// A shard that stays down holds the low-water mark back. Writes do not wait for it without end, and
-// shards that are below their limit take them.
+// A shard that stays down holds the low-water mark back only for a while. Then the other shards
+// take any number of writes, and further ones to that shard fail at once.
 func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 3)
@@ -83,8 +83,9 @@ func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
 		defer f.found(1)
 		putMany(t, db, f.keyAt(0, "full"), twopc.MaxRecords).Wait()
 		must(t, db.Put(within(t, 4*time.Second), f.keyAt(2, "free"), nil))
-		if err := db.Put(t.Context(), f.keyAt(0, "full"), nil); !errors.Is(err, client.ErrOverloaded) {
-			t.Errorf("a write at the limit: %v", err)
+		putMany(t, db, f.keyAt(0, "full"), twopc.MaxRecords+1).Wait()
+		if err := db.Put(t.Context(), f.keyAt(1, "down"), nil); !errors.Is(err, client.ErrOverloaded) {
+			t.Errorf("a write to the shard that is down: %v", err)
 		}
 	})
 }

@@ -71,7 +71,7 @@ func (w *Work) fields(c coder.Coder) []byte {
 }
 
 func (s *Submit) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0, s.Turn != 0)
+	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0, s.Turn != 0, s.Unfinished != 0)
 	c.Nested(s.ID.fields)
 	coder.Uint(&c, &s.Session)
 	coder.Uint(&c, &s.LowWater)
@@ -90,6 +90,9 @@ func (s *Submit) fields(c coder.Coder) []byte {
 	}
 	if optional > 3 {
 		coder.Uint(&c, &s.Turn)
+	}
+	if optional > 4 {
+		coder.Uint(&c, &s.Unfinished)
 	}
 	return c.End()
 }

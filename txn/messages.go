@@ -155,6 +155,9 @@ type Submit struct {
 	// Ownership and Turn are those of [ReadRequest]. The log ignores Turn.
 	Ownership wire.Op
 	Turn      uint64
+	// Unfinished is the number of the last transaction at this shard that LowWater has passed
+	// although it is not finished, or 0. The shard keeps the commits up to it for other participants.
+	Unfinished uint64
 }
 
 // Status is the state of a transaction at a shard.

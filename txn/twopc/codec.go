@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0, p.Unfinished != 0)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -44,6 +44,9 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	}
 	if optional > 3 {
 		coder.Uint(&c, &p.Turn)
+	}
+	if optional > 4 {
+		coder.Uint(&c, &p.Unfinished)
 	}
 	return c.End()
 }

@@ -35,6 +35,9 @@ const SlotsLevel wire.Level = 12
 // key. Each then adds to the sum of the one before.
 const SumsLevel wire.Level = 13
 
+// UnfinishedLevel is the feature level from which on shards respect [txn.Submit.Unfinished].
+const UnfinishedLevel wire.Level = 14
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

@@ -35,9 +35,10 @@ type Prepare struct {
 	// Parts and Credential are those of [txn.Submit].
 	Parts      txn.Parts
 	Credential wire.CredentialID
-	// Ownership and Turn are those of [txn.Submit].
-	Ownership wire.Op
-	Turn      uint64
+	// Ownership, Turn and Unfinished are those of [txn.Submit].
+	Ownership  wire.Op
+	Turn       uint64
+	Unfinished uint64
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.

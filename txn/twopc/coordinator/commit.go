@@ -179,6 +179,13 @@ func (t *transaction) withoutExpiry() *group {
 
 // launch gives a transaction its sequence number and sends it.
 func (c *Coordinator) launch(now wire.Time, t *transaction) {
+	if cause, blocked := t.blockedBy(); blocked {
+		c.abandon(t, ResultOverloaded, cause)
+		return
+	}
+	if c.tooFarAhead(t) {
+		c.setAside(now, t)
+	}
 	if c.tooFarAhead(t) {
 		c.abandon(t, ResultOverloaded, c.oldestCause())
 		return
@@ -255,6 +262,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version, Turn: t.rank}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, stamped && !p.work.Empty()
 		c.pool.submit.FullQuorum, c.pool.submit.Credential = early, c.cfg.Credential
+		c.pool.submit.Unfinished = p.group.aside.last()
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -274,6 +282,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: t.rank}
 		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
 		body.Credential, body.Ownership = c.cfg.Credential, p.version
+		body.Unfinished = p.group.aside.last()
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}

@@ -101,6 +101,7 @@ type Coordinator struct {
 	// together with the finished ones above the low-water mark.
 	unfinished map[uint64]*transaction
 	launched   txnQueue
+	aside      int // the unfinished ones that have left launched, see aside.go
 	// awaitingSession counts the transactions that were not sent yet.
 	awaitingSession int
 	// watching counts the operations that are rounds of watches.
@@ -305,7 +306,7 @@ func (c *Coordinator) check() {
 		panic("coordinator: a Commit is delayed although no caller is left")
 	case c.across.reported < 0 || c.across.reported > len(c.unfinished):
 		panic("coordinator: the count of transactions that wait for final votes is wrong")
-	case len(c.unfinished) > c.launched.len():
+	case len(c.unfinished) > c.launched.len()+c.aside:
 		panic("coordinator: an unfinished transaction is not in the launch order")
 	case len(c.unfinished)+c.awaitingSession > c.cfg.MaxOpen+reserve:
 		panic("coordinator: more unfinished transactions than the limit")

@@ -224,7 +224,11 @@ func (c *Coordinator) forget(g *group) {
 // records by then. Otherwise the low-water mark would never rise again.
 func (c *Coordinator) answerForRemoved(now wire.Time) {
 	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(g *group) bool {
-		for _, t := range slices.Clone(c.launched.all()) {
+		all := slices.Clone(c.launched.all())
+		for _, p := range g.aside.all {
+			all = append(all, p.transaction)
+		}
+		for _, t := range all {
 			if p := t.participant(g.id); p != nil && p.request != nil {
 				c.onMissing(now, p, txn.StatusNone)
 			}

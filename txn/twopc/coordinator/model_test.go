@@ -55,6 +55,8 @@ type bank struct {
 	ended int
 	// attacker says that somebody reads packets and forges outcomes.
 	attacker bool
+	// loses, if set, chooses further packets that never arrive.
+	loses func(*packet) bool
 }
 
 type abandonedTxn struct {
@@ -100,7 +102,13 @@ func newBank(t checker, seed, trouble uint64, clients int) *bank {
 		t: t, rand: rand.New(rand.NewPCG(seed, 0)),
 		keys: topology.NewMap(bankShards), trouble: trouble, attacker: seed%4 == 1,
 	}
-	b.sessions = []wire.Duration{300 * wire.Millisecond, 3 * wire.Second}[b.rand.IntN(2)]
+	b.open([]wire.Duration{300 * wire.Millisecond, 3 * wire.Second}[b.rand.IntN(2)], clients)
+	return b
+}
+
+// open gives the bank new shards with a session timeout, and further clients.
+func (b *bank) open(sessions wire.Duration, clients int) {
+	b.sessions = sessions
 	for g := range b.shards {
 		p := newTestShard(wire.GroupID(g), b.keys, leader.Config{
 			SessionTimeout: b.sessions, Replicas: func(wire.GroupID) int { return bankReplicas },
@@ -111,7 +119,6 @@ func newBank(t checker, seed, trouble uint64, clients int) *bank {
 	for i := range clients {
 		b.clients = append(b.clients, b.newClient(i))
 	}
-	return b
 }
 
 func (b *bank) fault() bool { return !b.healed && b.rand.Uint64N(100) < b.trouble }
@@ -164,6 +171,7 @@ func (b *bank) deliver() {
 	})
 	for _, p := range due {
 		switch {
+		case b.loses != nil && b.loses(&p):
 		case !p.back:
 			b.arrive(p)
 		case p.asker.Addr().As4()[2] == 1:

@@ -116,8 +116,19 @@ func (c *Coordinator) retire(t *transaction) {
 	t.enter(stageFinished)
 	delete(c.unfinished, t.seq)
 	for i := range t.participants {
-		t.participants[i].group.unfinished--
+		p := &t.participants[i]
+		if p.group.unfinished--; t.aside {
+			p.group.aside.remove(p)
+		}
 	}
+	if t.aside {
+		c.aside--
+	}
+	c.raiseMark()
+}
+
+// raiseMark lets the low-water mark pass the transactions that are finished.
+func (c *Coordinator) raiseMark() {
 	for c.launched.len() > 0 && c.launched.first().stage == stageFinished {
 		below := c.launched.pop()
 		for i := range below.participants {
@@ -184,7 +195,9 @@ func (c *Coordinator) cancelTransaction(now wire.Time, t *transaction, cause Cau
 	for i := range t.participants {
 		c.dropRequest(&t.participants[i])
 	}
-	c.resolveNext(now, t)
+	if c.resolveNext(now, t); t.aside {
+		c.resolveAll(now, t)
+	}
 }
 
 // resolveNext asks the participants that have not voted to refuse, one after the other. The first

@@ -99,6 +99,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.onProvisional(now, p, r)
 		return
 	}
+	p.noteLevel(r)
 	c.onStatus(now, p, r)
 }
 

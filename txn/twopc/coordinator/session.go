@@ -44,8 +44,9 @@ type group struct {
 
 	unfinished int // transactions that the group may still hold open
 	// records counts the transactions above the low-water mark, because the group keeps a record of
-	// each. It is never less than unfinished.
+	// each.
 	records int
+	aside   asideAt
 }
 
 func (c *Coordinator) group(id wire.GroupID) *group {

@@ -80,6 +80,8 @@ type participant struct {
 	// written has the keys that it writes, and awaited means that a request waits for them.
 	written keyFilter
 	awaited bool
+	// keeps means that the low-water mark may pass the transaction here, see aside.go.
+	keeps bool
 	// scansFromStart means that the work has a range without a start.
 	scansFromStart bool
 	// tally counts the early replies about the request with this hash. It is nil if the request was
@@ -119,6 +121,8 @@ type transaction struct {
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.
 	cancelled bool
+	// aside means that the low-water mark has passed it, see aside.go.
+	aside bool
 	// merged means that it has the parts of several callers, and left that one of them is gone.
 	merged, left bool
 	// rejected is the final refusal of a request, after which a participant was asked to abort.

@@ -19,7 +19,7 @@ func (c *EndSession) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 		return Result{Status: txn.StatusExpired}
 	}
 	if open := s.sessions[c.Message.Client]; open != nil && open.open() && open.op == c.Message.Session {
-		s.raiseLowWater(open, c.Message.LowWater)
+		s.raiseLowWater(open, c.Message.LowWater, 0)
 		s.close(open)
 	}
 	return Result{Status: txn.StatusExpired}

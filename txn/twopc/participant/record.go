@@ -115,7 +115,8 @@ func (s *State) recordOutcome(r *record, outcome txn.Status, time txn.Timestamp)
 		r.members = nil
 	}
 	s.digest += r.digest()
-	s.prune(s.sessions[r.id.Client])
+	index, _ := s.sessions[r.id.Client].search(r.id.Seq)
+	s.pruneFrom(s.sessions[r.id.Client], index)
 }
 
 // dropMembers records that nobody will ask for a commit any more.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/cespare/xxhash/v2"
 )
 
@@ -82,7 +83,7 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 		return nil, txn.StatusFull
 	}
 	s.updateLastUsed(open)
-	s.raiseLowWater(open, t.LowWater())
+	s.raiseLowWater(open, t.LowWater(), s.unfinishedOf(t))
 	if id.Seq < open.lowWater {
 		return nil, txn.StatusNone
 	}
@@ -106,23 +107,34 @@ func (s *State) updateLastUsed(open *session) {
 	s.digest += open.digest()
 }
 
+// unfinishedOf returns [txn.Submit.Unfinished], if the level allows it.
+func (r *Reader) unfinishedOf(t Transaction) uint64 {
+	if r.level < twopc.UnfinishedLevel {
+		return 0
+	}
+	if p, ok := t.(*Prepare); ok {
+		return p.Message.Unfinished
+	}
+	return t.(*Submit).Message.Unfinished
+}
+
 // raiseLowWater processes the client's statement that all participants have applied what is below a
-// low-water mark.
-func (s *State) raiseLowWater(of *session, mark uint64) {
+// low-water mark, and above unfinished if that is not 0.
+func (s *State) raiseLowWater(of *session, mark, unfinished uint64) {
 	if mark <= of.stated {
 		return
 	}
 	from, _ := of.search(of.stated)
 	to, _ := of.search(mark)
 	for _, r := range of.records[from:to] {
-		if r.status == txn.StatusCommitted {
+		if r.status == txn.StatusCommitted && (unfinished == 0 || r.id.Seq > unfinished) {
 			s.dropMembers(r)
 		}
 	}
 	s.digest -= of.digest()
 	of.stated, of.lowWater = mark, max(of.lowWater, mark)
 	s.digest += of.digest()
-	s.prune(of)
+	s.pruneFrom(of, from)
 }
 
 // close closes an open session.
@@ -135,10 +147,14 @@ func (s *State) close(open *session) {
 
 // prune removes the records that are below the mark and not needed, and the session itself if it is
 // closed and has no records left.
-func (s *State) prune(of *session) {
+func (s *State) prune(of *session) { s.pruneFrom(of, 0) }
+
+// pruneFrom is prune if the records before an index have not changed. Thousands of them may be
+// needed while another shard is down.
+func (s *State) pruneFrom(of *session, index int) {
 	n, _ := of.search(of.tooLate())
-	kept := 0
-	for _, r := range of.records[:n] {
+	kept := min(index, n)
+	for _, r := range of.records[kept:n] {
 		if r.needed() {
 			of.records[kept] = r
 			kept++

@@ -1,0 +1,100 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// A transaction that waits for a shard that is down holds the low-water mark back, and the client
+// soon reaches its limits at all other shards. So it is set aside: it goes on, but the mark passes
+// it. No participant may forget it because of that:
+//
+//   - One that has answered from its disks, at [twopc.UnfinishedLevel], learns from each later
+//     request that the mark says nothing about it. It keeps a commit until the other participants
+//     have it, as for a client that has died.
+//   - Any other one is blocked: it gets no new transaction, and so does not learn of the mark.
+
+// asideAt has the unfinished transactions of one group that are set aside.
+type asideAt struct {
+	all     []*participant // in the order of sequence numbers
+	blocked int            // those of them without keeps
+}
+
+// last returns the highest sequence number, or 0.
+func (a *asideAt) last() uint64 {
+	if len(a.all) == 0 {
+		return 0
+	}
+	return a.all[len(a.all)-1].transaction.seq
+}
+
+// setAside lets the mark pass the transactions that are stuck, unless that would block t.
+func (c *Coordinator) setAside(now wire.Time, t *transaction) {
+	blocks := func(p participant) bool { return !p.keeps && t.participant(p.group.id) != nil }
+	for c.stuck(now) {
+		first := c.launched.first()
+		if i := slices.IndexFunc(first.participants, blocks); i >= 0 {
+			if first.participants[i].unasked() {
+				for _, stuck := range c.launched.all() {
+					c.resolveAll(now, stuck)
+				}
+			}
+			return
+		}
+		c.resolveAll(now, c.launched.pop())
+		first.aside = true
+		c.aside++
+		for i := range first.participants {
+			p := &first.participants[i]
+			p.group.records--
+			if p.group.aside.all = append(p.group.aside.all, p); !p.keeps {
+				p.group.aside.blocked++
+			}
+		}
+		c.raiseMark()
+	}
+}
+
+// unasked reports whether the participant waits for its turn in resolveNext.
+func (p *participant) unasked() bool {
+	return p.transaction.cancelled && p.transaction.stage == stageVoting && p.vote == voteNone && p.request == nil
+}
+
+// resolveAll asks those participants at once, because the one before them may be down.
+func (c *Coordinator) resolveAll(now wire.Time, t *transaction) {
+	for i := range t.participants {
+		if p := &t.participants[i]; p.unasked() {
+			c.askOutcome(now, p, wire.KindResolve)
+		}
+	}
+}
+
+// blockedBy returns why a participant of t takes no new transaction, and false if all do.
+func (t *transaction) blockedBy() (Cause, bool) {
+	for i := range t.participants {
+		if g := t.participants[i].group; g.aside.blocked > 0 {
+			return Cause{Group: g.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
+		}
+	}
+	return Cause{}, false
+}
+
+// noteLevel takes a final answer. If it is about several shards, no power cut takes its level.
+func (p *participant) noteLevel(r *txn.TxnReply) {
+	if p.keeps || r.Awaited || r.Level < twopc.UnfinishedLevel || len(p.transaction.participants) == 1 {
+		return
+	}
+	if p.keeps = true; p.transaction.aside {
+		p.group.aside.blocked--
+	}
+}
+
+// remove forgets a transaction that is finished.
+func (a *asideAt) remove(p *participant) {
+	if a.all = slices.DeleteFunc(a.all, func(o *participant) bool { return o == p }); !p.keeps {
+		a.blocked--
+	}
+}

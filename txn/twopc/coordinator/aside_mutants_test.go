@@ -1,0 +1,15 @@
+//go:build mutants
+
+package coordinator
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestAsideMutants(t *testing.T) {
+	for _, name := range []string{"missing-shard-stops-client", "mark-passes-at-silent-shard", "mark-passes-at-old-shard", "returned-shard-unasked", "unfinished-commit-forgotten"} {
+		mutant.Catch(t, name, "outages of txn/twopc/coordinator", func() string { return playOutages(t) })
+	}
+}
