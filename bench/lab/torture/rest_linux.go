@@ -2,6 +2,7 @@ package torture
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -41,7 +42,10 @@ func rest(ctx context.Context, l *netns.Lab, limit time.Duration) error {
 	return fmt.Errorf("the cluster has not converged %v after all faults were repaired: %s", limit, why)
 }
 
-func (r *run) rest(ctx context.Context) error { return rest(ctx, r.lab, r.Plan.patience(restTime)) }
+// rest waits until the cluster has converged, and then searches its logs for alarms.
+func (r *run) rest(ctx context.Context) error {
+	return errors.Join(rest(ctx, r.lab, r.Plan.patience(restTime)), r.loggedAlarm())
+}
 
 // hashes returns the status of all nodes with the hashes of their states. It is nil for spare
 // hosts.
