@@ -41,7 +41,7 @@ func (c *Core) begin(group Formation, why origin) {
 	}
 	if why == founded {
 		if group.Source == (Source{}) && group.Origin.Op == 0 {
-			c.blankIn = c.incarnation
+			c.blankStart.in = c.incarnation
 		}
 		c.save()
 	}

@@ -5,19 +5,22 @@ package paxos
 // last incarnation that began blank. The next one is blank if it finds a journal without entries
 // and without damage. An incarnation that finds no journal breaks the chain.
 
+// blankStart is the incarnation if it has begun blank, or else 0.
+type blankStart struct{ in Incarnation }
+
 // blank reports whether this replica knows that its disk has held no entry of this generation.
 func (c *Core) blank() bool {
-	return c.blankIn == c.incarnation && c.formation.Stage == Served && c.log.last() == c.generation().Base()
+	return c.blankStart.in == c.incarnation && c.formation.Stage == Served && c.log.last() == c.generation().Base()
 }
 
-// stayBlank continues the chain at a start.
-func (c *Core) stayBlank(before Incarnation) {
+// resume continues the chain at a start.
+func (b *blankStart) resume(c *Core, before Incarnation) {
 	if c.formation.Epoch == 0 {
 		before = max(before, 1) // earlier versions name none
 	}
 	s := c.cfg.Saved
 	if c.formation.Stage == Served && before+1 == c.incarnation && s != nil && !s.Damaged && s.last() == s.last().Generation().Base() {
-		c.blankIn = c.incarnation
+		b.in = c.incarnation
 		c.save()
 	}
 }

@@ -23,9 +23,9 @@ type Core struct {
 	// promised.Epoch().
 	formation Formation
 
-	status   Status
-	founding uint64      // see [Promise]
-	blankIn  Incarnation // see blank.go
+	status     Status
+	founding   uint64 // see [Promise]
+	blankStart blankStart
 	// promised is the highest promised view (view-number in VR). lastNormal is the latest view in
 	// which the status was Normal; it determines the content of the log. Invariant: lastNormal <=
 	// promised, and they are equal while the status is Normal.
@@ -119,7 +119,7 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	case c.conf.learner():
 		c.bootLearner()
 	case !c.adaptSaved():
-		c.stayBlank(promise.BlankIn)
+		c.blankStart.resume(c, promise.BlankIn)
 		c.boot()
 		c.keepCopy()
 	}

@@ -169,7 +169,7 @@ func (c *Core) save() {
 	c.formation.Layout = c.cfg.Layout
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
 		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding,
-		Names: c.conf.names, Entered: c.conf.entered, BlankIn: c.blankIn}
+		Names: c.conf.names, Entered: c.conf.entered, BlankIn: c.blankStart.in}
 	if c.conf.learner() {
 		c.out.Persist.Replica = Guest
 	}

@@ -156,7 +156,7 @@ type Submit struct {
 	Ownership wire.Op
 	Turn      uint64
 	// Unfinished is the number of the last transaction at this shard that LowWater has passed
-	// although it is not finished, or 0. The shard keeps the commits up to it for other participants.
+	// although it is not finished, or 0. The shard keeps the commits up to it for the others.
 	Unfinished uint64
 }
 

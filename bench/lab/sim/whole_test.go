@@ -14,7 +14,7 @@ import (
 // scripts aim a power cut at the moments in which a group could lose what it has told others. The
 // disks of group 0 hang, then its three hosts lose power. The other two hosts keep running.
 var scripts = map[string]func(*powerLoss){
-	// Here all hosts lose power, and only those of the group return. All that have a majority serve.
+	// Here all hosts lose power, and only those of the group return. All with a majority serve.
 	"alone": func(p *powerLoss) {
 		p.loseLastMoment(40*wire.Millisecond, 0)
 		for _, h := range p.c.hosts {

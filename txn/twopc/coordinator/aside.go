@@ -39,12 +39,12 @@ func (c *Coordinator) setAside(now wire.Time, t *transaction) {
 		if i := slices.IndexFunc(first.participants, blocks); i >= 0 {
 			if first.participants[i].unasked() {
 				for _, stuck := range c.launched.all() {
-					c.resolveAll(now, stuck)
+					stuck.resolveAll(now, c)
 				}
 			}
 			return
 		}
-		c.resolveAll(now, c.launched.pop())
+		c.launched.pop().resolveAll(now, c)
 		first.aside = true
 		c.aside++
 		for i := range first.participants {
@@ -54,7 +54,7 @@ func (c *Coordinator) setAside(now wire.Time, t *transaction) {
 				p.group.aside.blocked++
 			}
 		}
-		c.raiseMark()
+		c.launched.raiseMark(&c.pool)
 	}
 }
 
@@ -64,7 +64,7 @@ func (p *participant) unasked() bool {
 }
 
 // resolveAll asks those participants at once, because the one before them may be down.
-func (c *Coordinator) resolveAll(now wire.Time, t *transaction) {
+func (t *transaction) resolveAll(now wire.Time, c *Coordinator) {
 	for i := range t.participants {
 		if p := &t.participants[i]; p.unasked() {
 			c.askOutcome(now, p, wire.KindResolve)

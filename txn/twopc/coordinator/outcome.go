@@ -124,20 +124,20 @@ func (c *Coordinator) retire(t *transaction) {
 	if t.aside {
 		c.aside--
 	}
-	c.raiseMark()
+	c.launched.raiseMark(&c.pool)
 }
 
 // raiseMark lets the low-water mark pass the transactions that are finished.
-func (c *Coordinator) raiseMark() {
-	for c.launched.len() > 0 && c.launched.first().stage == stageFinished {
-		below := c.launched.pop()
+func (q *txnQueue) raiseMark(free *pool) {
+	for q.len() > 0 && q.first().stage == stageFinished {
+		below := q.pop()
 		for i := range below.participants {
 			below.participants[i].group.records--
 			if below.participants[i].request != nil {
 				panic("coordinator: a finished transaction has an unanswered request")
 			}
 		}
-		c.pool.putTransaction(below)
+		free.putTransaction(below)
 	}
 }
 
@@ -196,7 +196,7 @@ func (c *Coordinator) cancelTransaction(now wire.Time, t *transaction, cause Cau
 		c.dropRequest(&t.participants[i])
 	}
 	if c.resolveNext(now, t); t.aside {
-		c.resolveAll(now, t)
+		t.resolveAll(now, c)
 	}
 }
 

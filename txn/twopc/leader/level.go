@@ -15,7 +15,7 @@ func (l *Leader) SetLevel(common wire.Level) { l.level = common }
 
 func (l *Leader) raiseLevel() {
 	to := l.level
-	if to >= participant.WholeLevel && l.state.Level() < participant.WholeLevel && !l.pollLevels() {
+	if to >= participant.WholeLevel && l.state.Level() < participant.WholeLevel && !l.levels.proceed(l) {
 		to = participant.WholeLevel - 1
 	}
 	if to > l.state.Level() {
@@ -41,9 +41,9 @@ func (p *levelPoll) advance(sender *route.Sender) {
 	*p = levelPoll{next: p.next + 1}
 }
 
-// pollLevels continues the poll, and reports whether it is complete.
-func (l *Leader) pollLevels() bool {
-	p, sender := &l.levels, l.recovery.sender
+// proceed continues the poll, and reports whether it is complete.
+func (p *levelPoll) proceed(l *Leader) bool {
+	sender := l.recovery.sender
 	for ; p.next < wire.GroupID(l.state.Shards()); p.advance(sender) {
 		if p.next == l.state.Group() || l.cfg.Replicas(p.next) == 0 {
 			continue
@@ -57,16 +57,16 @@ func (l *Leader) pollLevels() bool {
 	return true
 }
 
-// tellLevel answers the poll of another shard. When the answer leaves, the disks have all votes
+// tell answers the poll of another shard. When the answer leaves, the disks have all votes
 // that this shard has given below its level, and its last rollback.
-func (l *Leader) tellLevel(to wire.Caller, answer twopc.RollbackReply) {
+func (*levelPoll) tell(l *Leader, to wire.Caller, answer twopc.RollbackReply) {
 	answer.Level = l.state.Level()
 	l.replyFromDisk(to, wire.KindRollbackReply, func(b []byte) []byte { return twopc.RollbackReplyBody.Append(b, &answer) })
 }
 
-// learnLevel takes an answer to the poll.
-func (l *Leader) learnLevel(from route.Target, m *twopc.RollbackReply) {
-	switch p := &l.levels; {
+// learn takes an answer to the poll.
+func (p *levelPoll) learn(l *Leader, from route.Target, m *twopc.RollbackReply) {
+	switch {
 	case p.request == nil || from.Group != p.next: // a late answer
 	case m.Reason != 0:
 		l.recovery.refused(l.now, p.request, from, m.Reason, m.View)

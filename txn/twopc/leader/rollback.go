@@ -76,19 +76,19 @@ type loss struct {
 // commitsInDoubt returns the commits of which another shard may have lost its part. After a cold
 // start at [participant.WholeLevel] there are none: all their votes are on disk. Only a cold start
 // carries the ownership of the slots into the new generation.
-func (l *Leader) commitsInDoubt() []participant.RecentCommit {
-	cold := l.state.Ownership().Generation == l.state.Generation()
-	if cold && l.state.Level() >= participant.WholeLevel {
+func commitsInDoubt(state *participant.Reader) []participant.RecentCommit {
+	cold := state.Ownership().Generation == state.Generation()
+	if cold && state.Level() >= participant.WholeLevel {
 		return nil
 	}
-	return l.state.EndingCommits()
+	return state.EndingCommits()
 }
 
 // beginRollback asks all other shards. A shard without commits in doubt has nothing to roll back,
 // whatever they have lost.
 func (l *Leader) beginRollback(now wire.Time) {
 	patience := patienceFor(l.state.Memory(), int64(l.state.Shards()))
-	b := rollback{until: now.Add(patience), patience: patience, commits: l.commitsInDoubt(), cuts: []txn.Timestamp{twopc.Never}}
+	b := rollback{until: now.Add(patience), patience: patience, commits: commitsInDoubt(l.state), cuts: []txn.Timestamp{twopc.Never}}
 	for g := range wire.GroupID(l.state.Shards()) {
 		if g != l.state.Group() && len(b.commits) > 0 && l.cfg.Replicas(g) > 0 {
 			b.others = append(b.others, rollbackPeer{group: g, cut: twopc.Never})
@@ -267,7 +267,7 @@ func (l *Leader) RollbackInquiry(now wire.Time, from wire.Addr, body []byte) {
 	case l.role < rollingBack:
 		answer.Reason, answer.View = l.notLeading().Reason, l.view
 	case m.Round == levelRound && l.role == leading:
-		l.tellLevel(wire.Caller{Addr: from}, answer)
+		l.levels.tell(l, wire.Caller{Addr: from}, answer)
 		return
 	case ending == nil:
 	case int(m.Round) >= len(cuts) && l.role == rollingBack && l.rollback.found == nil:
@@ -303,7 +303,7 @@ func (l *Leader) RollbackReply(now wire.Time, from route.Target, body []byte) {
 		return
 	}
 	if m.Round == levelRound {
-		l.learnLevel(from, &m)
+		l.levels.learn(l, from, &m)
 		return
 	}
 	i := slices.IndexFunc(b.others, func(p rollbackPeer) bool { return p.group == from.Group })
