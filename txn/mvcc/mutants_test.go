@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/test/mutant"
 )
 
-// The store changes a chain that it shares with a snapshot.
+// The store changes a page that it shares with a snapshot.
 func TestMutantSnapshotWritten(t *testing.T) {
 	mutant.Catch(t, "snapshot-written", "the model of txn/mvcc", func() string {
 		b := busy{store: New()}
@@ -30,7 +30,7 @@ func TestMutantSharedValueUsedAgain(t *testing.T) {
 	})
 }
 
-// One of two snapshots is released, and the store changes a chain that the other one still has.
+// One of two snapshots is released, and the store changes a leaf that the other one still has.
 func TestMutantReleaseFreesAll(t *testing.T) {
 	mutant.Catch(t, "release-frees-all", "the model of txn/mvcc", func() string {
 		b := busy{store: New()}
@@ -41,7 +41,7 @@ func TestMutantReleaseFreesAll(t *testing.T) {
 	})
 }
 
-// The store changes the chain that the reader of a snapshot reads next.
+// The store changes the leaf that the reader of a snapshot reads next.
 func TestMutantPassedTooFar(t *testing.T) {
 	mutant.Catch(t, "passed-too-far", "the model of txn/mvcc", func() string {
 		b := busy{store: New()}
@@ -52,19 +52,17 @@ func TestMutantPassedTooFar(t *testing.T) {
 	})
 }
 
-// The last of two snapshots was read past a key, and the store changes the key's chain, which the
-// first one still has.
-func TestMutantPassedByOne(t *testing.T) {
-	mutant.Catch(t, "passed-by-one", "the model of txn/mvcc", func() string {
-		b := busy{store: New()}
-		b.step("j", 4)
-		b.step("k", 0)
-		b.step("k", 0) // the 3rd operation, so the next one to choose is the last one
-		b.op++
-		b.step("k", 8)
-		b.step("j", 4)
-		return b.snapshots[0].moved()
-	})
+func TestMutantsOfALongRun(t *testing.T) {
+	for _, name := range []string{"passed-by-one", "page-used-again", "shared-segment-used-again", "collects-by-arrival"} {
+		mutant.Catch(t, name, "the model of txn/mvcc", func() string { return mutant.Complaint(longRuns) })
+	}
+}
+
+func TestMutantsOfMemory(t *testing.T) {
+	for _, name := range []string{"passed-frees-nothing", "kept-not-counted", "pages-stay-frozen"} {
+		mutant.Catch(t, name, "the heap of txn/mvcc", miscounted)
+	}
+	mutant.Catch(t, "gaps-stay", "the heap of txn/mvcc", gapsLeft)
 }
 
 // The store was loaded from a snapshot, and takes the position of its last key for the highest one.
