@@ -115,7 +115,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.goWithDisk(run, func(run context.Context) { n.status.disk.watch(run, cfg.DataDir) })
 	n.hostFirst()
 	if cfg.OwnProcess {
-		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix, LiveBytes: n.LiveBytes})
+		process.Adapt(run, process.Node{Memory: n.memory, Nodes: n.nodesHere, Rings: ringPrefix})
 	}
 	n.offloads.checkPins()
 	n.journals.removeAbandoned()

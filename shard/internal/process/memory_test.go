@@ -1,7 +1,6 @@
 package process
 
 import (
-	"runtime"
 	"testing"
 	"testing/fstest"
 )
@@ -104,7 +103,7 @@ func TestReplicasShareTheMemory(t *testing.T) {
 	if limit := b(taken[1]); limit < taken[1]+taken[0]/2 {
 		t.Errorf("%d, when %d are free", limit, taken[0])
 	}
-	m.measured(900) // by whatever
+	m.measured(900, 0) // by whatever
 	if limit := b(taken[1]); limit >= taken[1] {
 		t.Errorf("%d, when the process takes more than it should", limit)
 	}
@@ -124,7 +123,7 @@ func TestRingsCountAsMemory(t *testing.T) {
 	if heap := m.within(limit); heap >= rest {
 		t.Errorf("the heap may take %d MiB", heap/mib)
 	}
-	if m.measured(rest * 9 / 10); m.Share()(mib) > mib {
+	if m.measured(rest*9/10, 0); m.Share()(mib) > mib {
 		t.Error("a process near its limit takes more data")
 	}
 }
@@ -132,18 +131,5 @@ func TestRingsCountAsMemory(t *testing.T) {
 func TestTheLimitRisesAtOnceAndFallsInSteps(t *testing.T) {
 	if up, down, last := approach(gib, 4*gib), approach(4*gib, gib), approach(gib+mib, gib); up != 4*gib || down != 4*gib-32*mib || last != gib {
 		t.Errorf("%d, %d and %d MiB", up/mib, down/mib, last/mib)
-	}
-}
-
-// The first collection after a large load happens while the heap still has no goal.
-func TestLoadingEndsWithACollection(t *testing.T) {
-	m := NewMemory(gib, 1)
-	m.Loading.Store(true)
-	m.Share()(100 * mib)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	m.Loaded()
-	if runtime.ReadMemStats(&after); after.NumForcedGC == before.NumForcedGC || m.Loading.Load() {
-		t.Errorf("%d collections, loading %v", after.NumForcedGC-before.NumForcedGC, m.Loading.Load())
 	}
 }

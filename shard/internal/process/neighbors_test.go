@@ -31,7 +31,7 @@ func TestNeighborsInAControlGroupCount(t *testing.T) {
 			"sys/fs/cgroup/pod/memory.max":  {Data: []byte("1073741824\n")},
 			"sys/fs/cgroup/pod/memory.stat": {Data: []byte(c.stat)},
 		})
-		m.measured(300 * mib)
+		m.measured(300*mib, 0)
 		less, full := alone-m.within(gib), m.Share()(mib) <= mib
 		if less != c.less || full != (c.less > 0) {
 			t.Errorf("%s: the heap may take %d MiB less; full: %v", name, less/mib, full)

@@ -1,45 +1,49 @@
 package process
 
 import (
-	"runtime"
+	"context"
+	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
-// The memory limit is close to the size of the data, but leaves room for garbage. Otherwise a node
-// with little data would collect garbage all the time.
-func TestMemoryLimitLeavesRoom(t *testing.T) {
-	for name, c := range map[string]struct {
-		replicas         int
-		live, heap, want int64
-	}{
-		"no replica":           {0, 0, 10 * mib, 48 * mib},
-		"one replica":          {1, 96 * mib, 160 * mib, 240 * mib},
-		"four replicas":        {4, 3 * mib, 60 * mib, 126 * mib},
-		"much that is no data": {1, 3 * mib, 80 * mib, 100 * mib},
-	} {
-		if got := memoryLimit(c.replicas, c.live, c.heap, c.heap/fragmentedSlack); got != c.want {
-			t.Errorf("%s: %d MiB, not %d", name, got/mib, c.want/mib)
+// A node with little data must not collect all the time, and one with much must not double.
+func TestGarbageGrowsMoreSlowlyThanTheHeap(t *testing.T) {
+	for heap, want := range map[int64]int{0: 400, 48 * mib: 100, 96 * mib: 50, gib: 20} {
+		if got := garbagePercent(1, heap); got != want {
+			t.Errorf("%d MiB: %d %%, not %d", heap/mib, got, want)
 		}
 	}
 }
 
-// When a checkpoint ends, old versions are freed all over the heap. The runtime counts the spans
-// whole, so the limit must lie above them.
-func TestMemoryLimitIsAboveAFragmentedHeap(t *testing.T) {
-	const size, count = 1 << 10, 128 << 10
-	values := make([][]byte, count)
-	for i := range values {
-		values[i] = make([]byte, size)
+func TestOnlyLastingGapsCount(t *testing.T) {
+	var g gapMeter
+	for i, c := range []struct{ cycle, unused, want int64 }{{1, 90, 0}, {1, 5, 0}, {2, 90, 5}, {2, 80, 5}, {3, 90, 80}, {4, 7, 7}} {
+		if got := g.note(c.unused, uint64(c.cycle)); got != c.want {
+			t.Errorf("step %d: %d, not %d", i, got, c.want)
+		}
 	}
-	for i := 0; i < count; i += 2 {
-		values[i] = nil
+}
+
+func TestGapsStopDataAndAreCompacted(t *testing.T) {
+	if wrong := gapsIgnored(t); wrong != "" {
+		t.Error(wrong)
 	}
-	runtime.GC()
-	heap, unused := heapInUse()
-	if limit := memoryLimit(1, 0, heap, unused); limit <= size*count {
-		t.Errorf("the limit is %d MiB, and the spans take %d", limit>>20, size*count>>20)
-	}
-	runtime.KeepAlive(values)
+}
+
+func gapsIgnored(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewMemory(gib, 1)
+		m.measured(500*mib, 400*mib)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		m.relieve(ctx)
+		if limit, n := m.Share()(mib), m.Compactions(); limit > mib || n == 0 || n > 10 {
+			wrong = fmt.Sprintf("a limit of %d bytes, and %d compactions in a minute", limit, n)
+		}
+	})
+	return wrong
 }
 
 // A small change of the limit is ignored, because setting it stops the world.

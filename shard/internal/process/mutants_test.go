@@ -1,0 +1,13 @@
+//go:build mutants
+
+package process
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	mutant.Catch(t, "gaps-count-as-free", "a scenario of process", func() string { return gapsIgnored(t) })
+}
