@@ -25,7 +25,7 @@ const (
 	procsFile  = "cgroup.procs"
 )
 
-// hierarchy is a mounted control group hierarchy with the cpu controller.
+// hierarchy is a mounted control group hierarchy.
 type hierarchy struct {
 	version int
 	// at is the mount point, and root the group that is mounted there.
@@ -33,14 +33,16 @@ type hierarchy struct {
 }
 
 // hierarchies parses a mountinfo file.
-func hierarchies(mountinfo string) (all []hierarchy, err error) {
+func hierarchies(mountinfo string) ([]hierarchy, error) { return hierarchiesOf(mountinfo, "cpu") }
+
+func hierarchiesOf(mountinfo string, controllers ...string) (all []hierarchy, err error) {
 	b, err := os.ReadFile(mountinfo)
 	for line := range strings.Lines(string(b)) {
 		mount, system, _ := strings.Cut(line, " - ")
 		m, s := strings.Fields(mount), strings.Fields(system)
 		switch {
 		case len(m) < 5 || len(s) < 3:
-		case s[0] == "cgroup" && slices.Contains(strings.Split(s[2], ","), "cpu"):
+		case s[0] == "cgroup" && slices.ContainsFunc(strings.Split(s[2], ","), func(c string) bool { return slices.Contains(controllers, c) }):
 			all = append(all, hierarchy{1, m[4], m[3]})
 		case s[0] == "cgroup2":
 			all = append(all, hierarchy{2, m[4], m[3]})
@@ -118,6 +120,9 @@ func (l *Lab) Unthrottle(i int) error {
 	if _, err := os.Stat(group); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
+	if h.version == 2 && l.state.Config.memoryLimit() > 0 { // the same group limits its memory
+		return os.WriteFile(filepath.Join(group, "cpu.max"), []byte("max"), 0)
+	}
 	if n.Process.runs() {
 		mine, err := h.own()
 		if err != nil {
@@ -190,7 +195,7 @@ func removeGroup(group string) error {
 
 // dropGroups removes all groups of a lab whose processes have ended.
 func dropGroups(name string) error {
-	all, err := hierarchies("/proc/self/mountinfo")
+	all, err := hierarchiesOf("/proc/self/mountinfo", "cpu", "memory")
 	for _, h := range all {
 		groups, _ := filepath.Glob(filepath.Join(h.at, prefix+name+"-*")) // the pattern is valid
 		for _, group := range groups {

@@ -132,7 +132,7 @@ func (l *Lab) Start(i int) error {
 	if err != nil {
 		return fmt.Errorf("node %s has ended at once: %w", n.Name, err)
 	}
-	return l.state.save()
+	return errors.Join(cfg.confine(n.Name, cmd.Process.Pid), l.state.save())
 }
 
 // Signal sends a signal to a node's process. It returns [ErrStopped] if there is none.

@@ -66,9 +66,15 @@ func (r *run) loadBallast(ctx context.Context) error {
 	applied := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, r.Plan.patience(restTime))
 	defer cancel()
+	var full int64
 	err := until(ctx, "the ballast is on all disks", func() bool {
 		age := time.Since(applied)
 		all, err := hashes(ctx, r.lab)
+		for _, n := range all {
+			if n != nil {
+				full = max(full, 100*n.Memory.Data/max(n.Memory.DataLimit, 1))
+			}
+		}
 		for _, replica := range replicasOf(all) {
 			if j := replica.Journal; r.Plan.Durability != server.Memory && (!j.Complete || time.Duration(j.Unsynced) > age) {
 				return false
@@ -77,7 +83,7 @@ func (r *run) loadBallast(ctx context.Context) error {
 		return err == nil
 	})
 	r.For += time.Since(began)
-	r.say("%d MB of ballast are loaded", r.Plan.Ballast)
+	r.say("%d MB of ballast are loaded, and fill the nodes to %d %%", r.Plan.Ballast, full)
 	return err
 }
 
