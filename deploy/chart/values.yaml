@@ -28,7 +28,7 @@ config: {}
 # that only render templates need one, because they would draw new keys each time.
 existingSecret: ""
 
-# A node reads its memory limit, and keeps less than half of it for data. Set no CPU limit: a leader
+# A node reads its memory limit, and keeps up to 3/4 of it for data. Set no CPU limit: a leader
 # that is throttled looks dead.
 resources:
   requests: {cpu: 500m}

@@ -35,6 +35,9 @@ func (j *Journal) needsCheckpoint() bool {
 	return max(j.replaced, j.gap.position.Load()) > j.covered.Load()
 }
 
+// HasState reports whether a start would find the replica's state.
+func (j *Journal) HasState() bool { return !j.needsCheckpoint() }
+
 // Repaired reports whether the disk has again all that was lost. Any goroutine may call it.
 func (j *Journal) Repaired() bool { return j.gap.position.Load() <= j.covered.Load() }
 

@@ -51,6 +51,10 @@ type cluster struct {
 	client     client
 	// beforeChange is how many keys the client had written when the log ended with a change.
 	beforeChange uint64
+	// free, if set, is the memory that each node has beside its data. reloads counts the replicas
+	// that have needed their dropped keys.
+	free    int64
+	reloads int
 }
 
 // node runs a replica if the directory wants one there, or if its disk has one.
@@ -216,6 +220,10 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 		c.tb.Fatal(err)
 	}
 	n.engine = multipaxos.Resume(core, state, leader.Config{})
+	if c.free > 0 {
+		n.engine.SetJournal(func() bool { return !n.journal.replaced })
+		n.engine.SetMemory(func(taken int64) int64 { return taken + c.free }, c.directory.Members)
+	}
 }
 
 // kill ends the process. The node stays down.
@@ -282,6 +290,9 @@ func (n *node) carryOut(r replica.Ready) bool {
 		n.promise = r.Persist
 	}
 	switch {
+	case r.Reload:
+		n.engine, c.reloads = nil, c.reloads+1
+		return false
 	case r.Left:
 		n.engine, n.promise, n.journal = nil, nil, memoryJournal{}
 		return false

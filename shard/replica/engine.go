@@ -85,6 +85,8 @@ type Ready struct {
 	Left bool
 	// Differs: the replica's data differs from that of a majority. It takes no part any more.
 	Differs bool
+	// Reload: the engine has ended without other duties, see [ErrReload].
+	Reload bool
 	// Lost: the shard has lost its data and is closed until an operator decides.
 	Lost bool
 	// OtherLayout has the replicas that have just turned out to have another layout of the cluster.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -21,6 +22,10 @@ import (
 // The price is availability, but only if f+1 disks of a group fail at the same time and the group
 // then changes its leader. To go on in the old view, the engine would have to take back a promise,
 // and its protocol has no rule for that.
+
+// ErrReload ends a replica whose engine needs data that only the journal has. Its owner starts it
+// again, as after a crash.
+var ErrReload = errors.New("replica: the state must be loaded from the journal")
 
 // saveEvery is how often to try again to save a promise.
 const saveEvery = 250 * wire.Millisecond
@@ -91,6 +96,8 @@ func (r *Replica) standsStill(t Instant) (bool, error) {
 	switch {
 	case w == nil:
 		return false, nil
+	case w.Reload:
+		return true, ErrReload
 	case t.Now < w.retryAt:
 		return true, nil
 	}
@@ -119,6 +126,10 @@ func (r *Replica) DiskError() error {
 // keep saves the promise among the duties, if there is one, and reports whether the other duties
 // may follow.
 func (r *Replica) keep(t Instant, d *duties) bool {
+	if d.Reload { // the turn ends as in a pause
+		r.withhold(t, d, ErrReload, 0)
+		return false
+	}
 	if d.Persist != nil {
 		if err := r.disk.Save(*d.Persist); err != nil {
 			r.counters.PromiseFailures++

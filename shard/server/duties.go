@@ -62,7 +62,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		}
 		k.findStopped(v)
 		ended, repairing := k.repairs.step(run, n)
-		for _, id := range ended {
+		for _, id := range append(ended, n.endReloading()...) {
 			k.failed[id] = failure{action: directory.Run}
 		}
 		now := n.cfg.Clock.Now().Now
@@ -129,6 +129,7 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
+				engineOf(r).SetCompactions(n.memory.Compactions())
 				return hosting.Tell(r, &news)
 			})
 			held[i].Shard = news.Shard // also without an answer

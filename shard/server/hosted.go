@@ -55,6 +55,9 @@ type hosted struct {
 	// damage says how the data in memory is damaged, or is nil. See damage.go.
 	damage     atomic.Pointer[error]
 	wakeKeeper chan struct{}
+	// pressed is the journal as the replica uses it. reloads: it has ended, and is to start again.
+	pressed pressedJournal
+	reloads atomic.Bool
 	// end ends the replica, and done is closed when it has ended.
 	end  context.CancelFunc
 	done chan struct{}

@@ -38,7 +38,7 @@ const (
 func ProcessMemory() int64 { return process.Limit(1) }
 
 // DataLimit returns how much memory the data of a node may take, given its [Config.MemoryLimit] and
-// the number of its replicas. Both limits are 0 if there is none.
+// the number of its replicas. Both limits are 0 if there is none. With [Memory] it is about half.
 func DataLimit(memoryLimit int64, replicas int) int64 {
 	return process.NewMemory(memoryLimit, replicas).Plan().Data
 }
@@ -80,6 +80,7 @@ func (n *Node) divideMemory() {
 		limit = n.machine.of(n.nodesHere())
 	}
 	replicas := max(len(n.hosted.all()), plannedReplicas(&n.view().Directory, n.cfg.Name))
+	n.memory.Twice.Store(n.cfg.Durability == Memory)
 	if n.memory.Divide(limit, replicas) && limit > 0 {
 		plan := n.memory.Plan()
 		n.cfg.Log.Info("memory", "limit_mb", limit/1e6, "for_data_mb", plan.Data/1e6)
@@ -147,13 +148,13 @@ func (n *Node) watchMemory(ctx context.Context) {
 	for tick := time.Tick(memoryWatch); wait.For(ctx, tick); {
 		about := admin.Problem{Cause: admin.CauseMemory, Severity: admin.Warning}
 		plan := n.memory.Plan()
-		taken, room := n.memory.Taken(), plan.Data
+		taken, room := n.memory.Taken(), n.memory.DataLimit()
 		if taken < room/100*warnShare {
 			n.Solved(about)
 			continue
 		}
-		about.Text = fmt.Sprintf("the data takes %d MB of the %d MB for which this node has room; beyond that its shards refuse writes that "+
-			"add data. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, plan.Limit>>20)
+		about.Text = fmt.Sprintf("the data takes %d MB of the %d MB for which this node has room, so %d %% more data fits; beyond that its shards "+
+			"refuse writes that add data. Delete something, or raise memory-limit, which is %d MiB", taken/1e6, room/1e6, 100*max(room-taken, 0)/max(taken, 1), plan.Limit>>20)
 		about.Resolved = "there is room for more data again"
 		n.Report(about)
 	}

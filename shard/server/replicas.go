@@ -98,7 +98,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) error {
 	s.loop.Store(loop)
 	n.wg.Go(func() {
 		defer close(s.done)
-		s.err = loop.Run(run)
+		s.err = n.runLoop(run, s, loop)
 		share(0)
 		n.journals.close(s)
 		if s.err != nil {
@@ -161,7 +161,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 	}
 	news.Locate(&cfg)
 	if s.journal != nil {
-		cfg.Journal = s.journal
+		s.pressed.Journal, cfg.Journal = s.journal, &s.pressed
 	}
 	if n.cfg.Durability == Async && n.offloads.noAck == "" {
 		cfg.PinDir, cfg.LossWindow = s.pinDir, wire.Duration(n.cfg.LossWindow)
@@ -259,6 +259,9 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		Directory: func() *directory.Directory { return &n.view().Directory }, Publish: n.facts.publish,
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 	})
+	if s.journal != nil {
+		engine.SetJournal(s.journal.HasState)
+	}
 	engine.SetMemory(share, v.Directory.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)
 	engine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })

@@ -190,7 +190,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 		Offload: s.describeOffload(r), Hash: e.Hash(), Counters: r.Counters(), Transactions: e.Transactions(), Traffic: e.Traffic(),
 	}
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
-	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Memory()
+	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Footprint()
 	out.Contended, out.ContendedFor = e.Contended()
 	out.Users, out.Busy = e.Participant().Users().Digest(), s.loop.Load().Busy()
 	if s.journal != nil {

@@ -41,7 +41,7 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 	now := time.Now()
 	s := &summary{at: now, Node: status.Node{
 		Name: r.cfg.Name, Durability: state.Durability, Data: r.memory.Taken(),
-		DataLimit: r.memory.Plan().Data,
+		DataLimit: r.memory.DataLimit(),
 	}}
 	if r.cfg.Durability == Async {
 		s.LossWindow = wire.Duration(r.cfg.LossWindow)

@@ -68,19 +68,19 @@ func TestProcessesDivideOnlyTheMachine(t *testing.T) {
 	}
 }
 
-// The limit on data leaves room for two copies of it, and for logs and buffers, whatever replicas a
-// node has.
+// The limit on data leaves room for snapshots or a second copy, and for logs and buffers, whatever
+// replicas a node has.
 func TestTheMemoryPlanAddsUp(t *testing.T) {
 	for _, limit := range []int64{300 * mib, 512 * mib, gib, 8 * gib, 256 * gib} {
 		for _, replicas := range []int{0, 1, 4, 8} {
-			p, n := planMemory(limit, replicas), int64(max(replicas, 1))
-			sum := stateCopies*p.Data + n*int64(max(pinnedLogs*p.Keep, p.Pin)) + processBytes + n*replicaBytes
+			p, n := planMemory(limit, replicas, false), int64(max(replicas, 1))
+			sum := max(p.Data+limit/snapshotRoom, 2*planMemory(limit, replicas, true).Data) + n*int64(max(pinnedLogs*p.Keep, p.Pin)) + processBytes + n*replicaBytes
 			if sum > limit*9/10 || p.Data < limit/leastData {
 				t.Errorf("%d MiB, %d replicas: %+v makes %d MiB", limit/mib, replicas, p, sum/mib)
 			}
 		}
 	}
-	if p := planMemory(0, 1); p.Data != 0 || p.Keep != nodeLogBytes {
+	if p := planMemory(0, 1, false); p.Data != 0 || p.Keep != nodeLogBytes {
 		t.Errorf("without a limit: %+v", p)
 	}
 }
@@ -117,7 +117,7 @@ func TestRingsCountAsMemory(t *testing.T) {
 	m := NewMemory(limit, replicas)
 	m.Outside.Store(replicas * RingBytes)
 	p, rest := m.Plan(), int64(limit-replicas*RingBytes)
-	if sum := stateCopies*p.Data + replicas*int64(p.Pin+replicaBytes); sum > rest-limit/garbageRoom {
+	if sum := p.Data + limit/snapshotRoom + replicas*int64(p.Pin+replicaBytes); sum > rest-limit/garbageRoom {
 		t.Errorf("%+v leaves no room for the rings", p)
 	}
 	if heap := m.within(limit); heap >= rest {

@@ -39,7 +39,7 @@ func gapsIgnored(t *testing.T) (wrong string) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		m.relieve(ctx)
-		if limit, n := m.Share()(mib), m.Compactions(); limit > mib || n == 0 || n > 10 {
+		if limit, n := m.Share()(mib), m.Compactions(); limit > mib || m.DataLimit() > 2*mib || n == 0 || n > 10 {
 			wrong = fmt.Sprintf("a limit of %d bytes, and %d compactions in a minute", limit, n)
 		}
 	})

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -81,7 +82,7 @@ func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
 		return false
 	case l.role != leading:
 		why = l.notLeading()
-	case l.memory.bytes != 0 && int64(room) > l.memory.bytes && len(body) > txn.BasicCommandBytes && !l.knows(id):
+	case l.memory.bytes != 0 && int64(room) > cmp.Or(l.memory.spare, l.memory.bytes) && len(body) > txn.BasicCommandBytes && !l.knows(id):
 		why = l.noRoomFor(room)
 	default:
 		return false
@@ -93,7 +94,7 @@ func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
 // exceedsSpare refuses large work that needs more room than the node has beside the shard's data.
 // This bounds reads and deletes, which a full shard accepts. Other work has a room of 0.
 func (l *Leader) exceedsSpare(room int) *txn.Refusal {
-	spare := l.memory.bytes
+	spare := cmp.Or(l.memory.spare, l.memory.bytes)
 	switch {
 	case spare == 0, room == 0, int64(l.inFlight.room+room) <= spare:
 		return nil

@@ -35,6 +35,7 @@ type Snapshot struct {
 	changes  []history.Block
 	users    []*rights.Record
 	cut      cutItems
+	passed   snapshotCursor // see Passed
 	// piece is the memory of the last piece.
 	piece []byte
 	// group and keys are for the verifier.
@@ -86,23 +87,35 @@ func (s *session) clone(snapshots uint64) *session {
 	return &c
 }
 
-// Passed says that the stream is never read again before a cursor. So the state need not copy what
-// it changes there. It is called where the state is changed.
+// Passed says that the stream is never read again before a cursor. So the state frees what it has
+// kept there. It is called where the state is changed.
 func (n *Snapshot) Passed(cursor []byte) {
 	switch from, err := parseCursor(cursor); {
-	case err != nil:
+	case err != nil, n.hasPassed(&from):
 	case from.Section == sectionVersions && len(from.Key) > 0:
+		n.passed = snapshotCursor{Section: sectionVersions, Key: bytes.Clone(from.Key)}
 		n.of.Passed(n.store, from.Key)
 	case from.Section > sectionVersions:
+		n.passed = snapshotCursor{Section: sectionSessions}
 		n.of.Passed(n.store, nil)
 	}
 }
 
+// errPassed means that a part of a snapshot is no longer in memory.
+var errPassed = errors.New("participant: the snapshot has passed the cursor")
+
+func (n *Snapshot) hasPassed(c *snapshotCursor) bool {
+	return c.Section < n.passed.Section || c.Section == n.passed.Section && bytes.Compare(c.Key, n.passed.Key) < 0
+}
+
 // Piece returns about budget bytes of the stream from a cursor on, and the cursor of the next
-// piece. An empty cursor is the beginning of the stream. The only error is a cursor that does not
-// come from Piece. The next call overwrites the bytes.
+// piece. An empty cursor is the beginning of the stream. It fails for a cursor that does not come
+// from Piece, or that was passed. The next call overwrites the bytes.
 func (n *Snapshot) Piece(cursor []byte, budget int) (data, next []byte, last bool, err error) {
 	from, err := parseCursor(cursor)
+	if err == nil && n.hasPassed(&from) {
+		err = errPassed
+	}
 	if err != nil {
 		return nil, nil, false, err
 	}

@@ -157,6 +157,16 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 		nodeList(needed), does, overview.ShardList(held), hint)}
 }
 
+// dataLimit returns the memory for data that a node would have with some replicas. One without
+// journals, or of an earlier release, has only a part of the usual, which its report shows.
+func dataLimit(r *client.NodeStatus, replicas int) int64 {
+	limit, usual := server.DataLimit(r.MemoryLimit, replicas), server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners))
+	if r.DataLimit > 0 && r.DataLimit < usual {
+		return int64(float64(limit) * float64(r.DataLimit) / float64(usual))
+	}
+	return limit
+}
+
 // checkRoom refuses a plan for which a node has too little memory or disk. A node may get all of
 // its new replicas before it loses any, so those that leave do not count as room.
 func (s State) checkRoom(p *Proposal) (err error) {
@@ -175,7 +185,7 @@ func (s State) checkRoom(p *Proposal) (err error) {
 		if len(shards) == 0 {
 			continue
 		}
-		limit := server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners)+len(shards))
+		limit := dataLimit(&r, len(r.Replicas)+len(r.Learners)+len(shards))
 		if limit > 0 && r.Data+memory > limit {
 			err = errors.Join(err, fmt.Errorf("%s has too little memory for %s: its data would take %s, and there is room for %s; raise its memory-limit, "+
 				"or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(r.Data+memory), overview.Bytes(limit)))

@@ -74,7 +74,7 @@ func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error 
 	}
 	r := n.Report()
 	replicas, data := len(r.Replicas)+added, max(s.sizeOf(now).memory, s.sizeOf(final).memory)
-	limit := server.DataLimit(r.MemoryLimit, replicas)
+	limit := dataLimit(&r, replicas)
 	disk, rings := diskCopies*s.sizeOf(arriving).bytes+int64(added)*journalBytes, int64(added)*server.RingBytes
 	switch room := limit - limit/moveRoom; {
 	case len(arriving) == 0:

@@ -1,0 +1,99 @@
+package multipaxos_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+const fullKeys = 8000
+
+// fullGroup returns a group whose leader holds its data once, and has no room for more.
+func fullGroup(t *testing.T) (*group, *writer, *member) {
+	limits := paxos.DefaultLimits()
+	limits.KeepBytes = 64 << 10
+	g := newGroupWithin(strict{t}, bothKeys, limits)
+	w, leader := newWriter(g), g.leader()
+	w.write(fullKeys/100, 100, fullKeys)
+	g.settled()
+	leader.engine.SetJournal(func() bool { return true })
+	leader.engine.SetMemory(func(taken int64) int64 { return taken }, list("abc"))
+	g.run(turn)
+	return g, w, leader
+}
+
+// goesOn reports whether overwrites of 500 keys take effect.
+func (w *writer) goesOn() bool {
+	state := w.g.leader().engine.Participant()
+	before := state.Stats().Records
+	w.write(5, 100, fullKeys)
+	return state.Stats().Records > before
+}
+
+// copying lets a member begin a copy. It gets nothing beyond some bytes, and keeps asking.
+func (g *group) copying(bytes uint64) {
+	back := g.boot(2, g.members[2].disk, replica.UserSpace{})
+	g.members[2] = back
+	g.tap = func(to *member, _ transport.Datagram) {
+		if to == back && back.engine.State().Snapshots.BytesIn > bytes {
+			to.inbox = nil
+		}
+	}
+	for range 100 {
+		if g.run(turn); back.engine.State().Snapshots.BytesIn > bytes {
+			return
+		}
+	}
+	panic("no copy begins")
+}
+
+var budgetStories = map[string]func(*testing.T){
+	"limit-in-real-bytes": func(t *testing.T) {
+		_, _, leader := fullGroup(t)
+		limit, _ := leader.engine.Core().MemoryLimit()
+		state := leader.engine.Participant()
+		see(limit == state.Memory() && state.Footprint() < limit*9/10, "a limit travels in the unit of all releases")
+	},
+	"snapshot-without-budget": func(t *testing.T) {
+		g, w, leader := fullGroup(t)
+		checkpoint := leader.engine.Snapshot() // to a disk that hangs
+		for n := 0; w.goesOn(); n++ {
+			see(n < 8, "writers wait")
+		}
+		hurry, pause := leader.engine.Pressure()
+		see(hurry && !pause, "the checkpoint hurries, and the leader goes on")
+		checkpoint.Release()
+		g.run(turn)
+		see(w.goesOn(), "writes go on")
+	},
+	"slow-copy-stops-writes": func(t *testing.T) {
+		g, w, leader := fullGroup(t)
+		g.copying(0)
+		for n := 0; w.goesOn(); n++ {
+			see(n < 12, "writers wait")
+		}
+		g.run(2200 * wire.Millisecond)
+		see(leader.engine.State().Snapshots.Dropped == 1 && w.goesOn(), "the copy is given up")
+		g.tap = nil
+		g.settled()
+	},
+	"copy-frees-nothing": copyFreesItsPast,
+	"passed-part-read":   copyFreesItsPast,
+}
+
+// copyFreesItsPast overwrites what a receiver has got. Then the receiver begins again.
+func copyFreesItsPast(t *testing.T) {
+	g, w, leader := fullGroup(t)
+	g.copying(500 << 10)
+	for range 7 {
+		see(w.goesOn(), "no writer waits")
+		g.run(20 * turn)
+	}
+	g.tap, g.members[2] = nil, g.boot(2, g.members[2].disk, replica.UserSpace{})
+	g.run(wire.Second)
+	g.settled()
+	see(leader.engine.State().Snapshots.Wrong+g.members[2].engine.State().Snapshots.Wrong == 0, "nobody reads a part that is gone")
+}

@@ -1,0 +1,63 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// What a node does so that its replicas need room for their data only once. Package multipaxos has
+// the rules.
+
+var (
+	errPressure = fmt.Errorf("%w: the checkpoint that is being written keeps too much memory", journal.ErrFull)
+	errDropped  = errors.New("the replica needs the memory of the checkpoint for a copy")
+)
+
+// pressedJournal takes no entries while a checkpoint keeps too much memory. Only the replica's
+// goroutine uses it.
+type pressedJournal struct {
+	*journal.Journal
+	// checkpointOf is the engine whose checkpoint is being written, or nil.
+	checkpointOf *multipaxos.Engine
+}
+
+func (j *pressedJournal) Append(r *paxos.JournalRecords) error {
+	if e := j.checkpointOf; e != nil && len(r.Entries) > 0 {
+		if _, pause := e.Pressure(); pause {
+			return errPressure
+		}
+	}
+	return j.Journal.Append(r)
+}
+
+// runLoop runs the loop of a replica. If that ends because it needs its dropped keys, the keeper
+// starts it again.
+func (n *Node) runLoop(run context.Context, s *hosted, loop *replica.Loop) error {
+	err := loop.Run(run)
+	if !errors.Is(err, replica.ErrReload) {
+		return err
+	}
+	n.cfg.Log.Info("the replica loads its data from the disk again, because the copy for which it made room has not arrived", "shard", uint32(s.Group))
+	s.reloads.Store(true)
+	wait.Wake(s.wakeKeeper)
+	return nil
+}
+
+// endReloading removes the replicas that are to start again, and returns their shards.
+func (n *Node) endReloading() (ended []topology.ID) {
+	for _, s := range n.hosted.all() {
+		if s.reloads.Load() {
+			n.endReplica(s)
+			ended = append(ended, s.Group)
+		}
+	}
+	return ended
+}
