@@ -72,8 +72,7 @@ revoked during the faults. Each change must hold as soon as its command has retu
 
 With --ballast, rounds and time limits grow with the data, and its load does not count for --for.
 Each node may take 1 GiB of memory plus three times the ballast, and 4 GiB in /var/tmp plus six
-times the ballast. --env ANODE_MEMORY_LIMIT=400MiB sets another limit, and holds each node to it with
-a control group.
+times the ballast. --env ANODE_MEMORY_LIMIT=400MiB sets another limit, with a control group.
 
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is

@@ -7,9 +7,9 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// A replica that has no room for a snapshot beside its own keys drops them from memory. It keeps its
-// log and its journal, writes no checkpoint, and votes as before. If it needs the keys before the
-// snapshot has replaced them, it ends before it acts, and starts again from its journal.
+// A replica that has no room for a snapshot beside its own keys drops them from memory. It keeps
+// its log and its journal, writes no checkpoint, and votes as before. If it needs the keys before
+// the snapshot has replaced them, it ends before it acts, and starts again from its journal.
 //
 // To the protocol that is a crash at that moment. It loses nothing, because keys are dropped only
 // while the journal has them.
@@ -24,17 +24,19 @@ func (e *Engine) DropKeys() {
 }
 
 // crowded reports whether the arriving snapshot needs the memory of the keys.
-func (e *Engine) crowded() bool {
+func (m *memory) crowded() bool {
+	e := m.engine
 	if e.transfers.staging == nil || e.state.Dropped() {
 		return false
 	}
-	return e.memory.exceeds(e.state.Footprint(), brakeAt)
+	return m.exceeds(e.state.Footprint(), brakeAt)
 }
 
 // postpones reports whether a frame is ignored, so that it comes again later.
-func (e *Engine) postpones(t replica.Instant, f *wire.Frame) bool {
+func (m *memory) postpones(t replica.Instant, f *wire.Frame) bool {
+	e := m.engine
 	switch x := &e.transfers; {
-	case f.Kind == wire.KindSnapshot && e.crowded() && !e.memory.saved():
+	case f.Kind == wire.KindSnapshot && m.crowded() && !m.saved():
 		_, saves := e.core.Restate(e.state.Applied())
 		return saves // until its checkpoint is complete
 	case f.Kind == wire.KindScan && e.state.Dropped():
@@ -48,7 +50,8 @@ func (e *Engine) postpones(t replica.Instant, f *wire.Frame) bool {
 }
 
 // lacksKeys reports whether the duties of the core, or a client, need keys that were dropped.
-func (e *Engine) lacksKeys(r *paxos.Ready) bool {
+func (m *memory) lacksKeys(r *paxos.Ready) bool {
+	e := m.engine
 	asked := e.transfers.asked
 	if e.transfers.asked = false; !e.state.Dropped() || r.Restore != 0 || r.Ended || r.Left {
 		return false

@@ -24,7 +24,8 @@ func see(holds bool, what string) {
 
 func (n *node) dropped() bool { return n.engine != nil && n.engine.Participant().Dropped() }
 
-// fallBehind stops node c until it needs a snapshot. It returns how many keys its disk has at least.
+// fallBehind stops node c until it needs a snapshot. It returns how many keys its disk has at
+// least.
 func (c *cluster) fallBehind() (keys uint64) {
 	keys = c.client.written
 	c.run(2 * journalDelay)

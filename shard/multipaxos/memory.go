@@ -7,8 +7,8 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// A replica without a journal has room for its data twice. One with a journal holds it once, and has
-// a budget for what only snapshots keep. As they use it up,
+// A replica without a journal has room for its data twice. One with a journal holds it once, and
+// has a budget for what only snapshots keep. As they use it up,
 //
 //   - a copy frees what its foremost receiver has, and the others wait for the next snapshot;
 //   - a checkpoint stops resting;
@@ -20,11 +20,11 @@ const (
 	passAt, hurryAt, brakeAt, pauseAt = 10, 25, 100, 150
 	// budgetDivisor is the divisor of the memory for data that the budget of a full shard has.
 	budgetDivisor = 12
-	// leastBudget spares small shards the steps. overshoot is for the writes that are in flight when
-	// a leader begins to brake.
+	// leastBudget spares small shards the steps. overshoot is for the writes that are in flight
+	// when a leader begins to brake.
 	leastBudget, overshoot = 256 << 10, 2 << 20
-	// Writers wait for a copy for brakeGrace, and for as long as its bytes take at brakeSpeed, which
-	// is per millisecond.
+	// Writers wait for a copy for brakeGrace, and for as long as its bytes take at brakeSpeed,
+	// which is per millisecond.
 	brakeGrace, brakeSpeed = 2 * wire.Second, 4 << 10
 	// tidyEvery is the time between two steps of tidying the store.
 	tidyEvery = 4 * wire.Millisecond
@@ -32,6 +32,7 @@ const (
 
 // memory is what a replica knows of its memory, in real bytes.
 type memory struct {
+	engine *Engine
 	// limit is for its data, or 0 if there is none. free is negative beyond it.
 	limit, free int64
 	// saved is that of [Engine.SetJournal].
@@ -63,8 +64,8 @@ func (m *memory) exceeds(bytes, percent int64) bool {
 // replica again after [replica.ErrReload].
 func (e *Engine) SetJournal(saved func() bool) { e.memory.saved = saved }
 
-// Pressure reports whether snapshots keep so much that a checkpoint must hurry, and that the journal
-// must take no entries while one is written.
+// Pressure reports whether snapshots keep so much that a checkpoint must hurry, and that the
+// journal must take no entries while one is written.
 func (e *Engine) Pressure() (hurry, pause bool) {
 	kept := e.state.Kept()
 	return e.memory.exceeds(kept, hurryAt), e.memory.exceeds(kept-overshoot, pauseAt)
@@ -78,8 +79,9 @@ func (e *Engine) SetCompactions(n uint64) {
 	}
 }
 
-func (e *Engine) tidy(now wire.Time) {
-	if m := &e.memory; now >= m.tidyAt {
+func (m *memory) tidy(now wire.Time) {
+	e := m.engine
+	if now >= m.tidyAt {
 		if m.tidyAt = 0; e.state.Tidy(false) {
 			m.tidyAt = now.Add(tidyEvery)
 		}
@@ -87,12 +89,14 @@ func (e *Engine) tidy(now wire.Time) {
 }
 
 // measure updates the limits of the replicas. The lowest of them counts. They travel in the unit of
-// [participant.Reader.Memory], which all releases share: as that, plus the bytes that are really free.
-func (e *Engine) measure() {
+// [participant.Reader.Memory], which all releases share: as that, plus the bytes that are really
+// free.
+func (m *memory) measure() {
+	e := m.engine
 	if e.share == nil {
 		return
 	}
-	m, own := &e.memory, e.state.Footprint()
+	own := e.state.Footprint()
 	taken := own
 	if g := e.transfers.staging; g != nil {
 		taken = max(own, g.Footprint()) // one of the two stays
@@ -108,23 +112,25 @@ func (e *Engine) measure() {
 	}
 	e.core.SetMemoryLimit(limit)
 	e.core.SetRoom(room)
-	e.core.SetAbsenceRoom(e.absenceRoom())
+	e.core.SetAbsenceRoom(m.absenceRoom())
 	limit, of := e.core.MemoryLimit()
 	e.leader.SetMemory(limit, e.nodeOf(of))
 }
 
 // groupBudget returns the budget of the member with the least memory, or 0 if there is no need for
 // one.
-func (e *Engine) groupBudget() int64 {
-	if limit, _ := e.core.MemoryLimit(); limit > 0 && e.memory.saved != nil {
+func (m *memory) groupBudget() int64 {
+	e := m.engine
+	if limit, _ := e.core.MemoryLimit(); limit > 0 && m.saved != nil {
 		return budgetOf(e.state.Footprint(), limit-e.state.Memory())
 	}
 	return 0
 }
 
 // keepBudget lets writers wait while snapshots keep too much, or gives up the copy.
-func (e *Engine) keepBudget(t replica.Instant) {
-	m, x := &e.memory, &e.transfers
+func (m *memory) keepBudget(t replica.Instant) {
+	e := m.engine
+	x := &e.transfers
 	if m.brakedAt != 0 {
 		x.patience -= t.Now.Sub(m.brakedAt)
 	}
@@ -137,5 +143,5 @@ func (e *Engine) keepBudget(t replica.Instant) {
 		}
 	}
 	// A large transaction takes its memory only for a moment, so it can use that for garbage, too.
-	e.leader.SetSpare(2*e.groupBudget(), m.brakedAt != 0)
+	e.leader.SetSpare(2*m.groupBudget(), m.brakedAt != 0)
 }

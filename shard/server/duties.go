@@ -62,7 +62,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		}
 		k.findStopped(v)
 		ended, repairing := k.repairs.step(run, n)
-		for _, id := range append(ended, n.endReloading()...) {
+		for _, id := range append(ended, k.endReloading()...) {
 			k.failed[id] = failure{action: directory.Run}
 		}
 		now := n.cfg.Clock.Now().Now

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
@@ -40,22 +41,22 @@ func (j *pressedJournal) Append(r *paxos.JournalRecords) error {
 
 // runLoop runs the loop of a replica. If that ends because it needs its dropped keys, the keeper
 // starts it again.
-func (n *Node) runLoop(run context.Context, s *hosted, loop *replica.Loop) error {
-	err := loop.Run(run)
+func (s *hosted) runLoop(run context.Context, log *slog.Logger) error {
+	err := s.loop.Load().Run(run)
 	if !errors.Is(err, replica.ErrReload) {
 		return err
 	}
-	n.cfg.Log.Info("the replica loads its data from the disk again, because the copy for which it made room has not arrived", "shard", uint32(s.Group))
+	log.Info("the replica loads its data from the disk again, because the copy for which it made room has not arrived", "shard", uint32(s.Group))
 	s.reloads.Store(true)
 	wait.Wake(s.wakeKeeper)
 	return nil
 }
 
 // endReloading removes the replicas that are to start again, and returns their shards.
-func (n *Node) endReloading() (ended []topology.ID) {
-	for _, s := range n.hosted.all() {
+func (k *keeper) endReloading() (ended []topology.ID) {
+	for _, s := range k.n.hosted.all() {
 		if s.reloads.Load() {
-			n.endReplica(s)
+			k.n.hosted.end(s, &k.n.problems)
 			ended = append(ended, s.Group)
 		}
 	}

@@ -98,7 +98,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) error {
 	s.loop.Store(loop)
 	n.wg.Go(func() {
 		defer close(s.done)
-		s.err = n.runLoop(run, s, loop)
+		s.err = s.runLoop(run, n.cfg.Log)
 		share(0)
 		n.journals.close(s)
 		if s.err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// traces are those of the first seeds in all releases. A replica with others would differ from them.
+// traces are those of the first seeds in all releases. A replica with others would differ from
+// them.
 var traces = []uint64{0xfbb921869a81ba9a, 0x4de4459a401b46a8, 0x438895e8177d8c9c}
 
 func TestLongRunsAgreeWithAllReleases(*testing.T) { longRuns() }

@@ -18,8 +18,8 @@ type tidying struct {
 }
 
 // Compact makes the next steps of [Store.Tidy] move all pages and long values to new memory. Go's
-// allocator fills its gaps first, so that empties most sparse spans. Until then their gaps are of no
-// use to values of another size.
+// allocator fills its gaps first, so that empties most sparse spans. Until then their gaps are of
+// no use to values of another size.
 func (s *Store) Compact() { s.tidying.compact = len(s.index.leaves) }
 
 // Tidy frees a little of what released snapshots have left, or compacts a little. It changes no

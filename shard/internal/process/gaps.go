@@ -39,9 +39,9 @@ func (m *Memory) cramped() bool {
 	return p.Limit > 0 && m.spare.Load() < min(p.Limit/gapShare, p.Data-m.Taken())
 }
 
-// relieve frees memory while the heap is cramped, until the context ends. A node that refuses writes
-// allocates little, so no collection would show that memory has become free. While that does not
-// help, and no data is deleted, the attempts become rarer.
+// relieve frees memory while the heap is cramped, until the context ends. A node that refuses
+// writes allocates little, so no collection would show that memory has become free. While that does
+// not help, and no data is deleted, the attempts become rarer.
 func (m *Memory) relieve(ctx context.Context) {
 	var last time.Time
 	var pause time.Duration

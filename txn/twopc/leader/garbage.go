@@ -137,23 +137,23 @@ func (l *Leader) collectGarbage(now wire.Time) {
 }
 
 // garbageBytes returns about what old versions and tombstones take.
-func (l *Leader) garbageBytes() int64 {
-	s := l.state.Store().Stats()
+func (m *memoryLimit) garbageBytes() int64 {
+	s := m.state.Store().Stats()
 	return s.Bytes - s.Live + int64(s.Versions-s.Keys)*bytesPerVersion
 }
 
 // garbageReserve returns what old versions may take although the shard is full.
-func (l *Leader) garbageReserve() int64 { return l.memory.bytes / reserveDivisor }
+func (m *memoryLimit) garbageReserve() int64 { return m.bytes / reserveDivisor }
 
 // excessGarbage returns how many old versions take too much memory, and up to which time they may
 // be removed.
 func (l *Leader) excessGarbage() (upTo txn.Timestamp, n int) {
 	s := l.state.Store().Stats()
-	live, garbage := s.Live+int64(s.Keys)*bytesPerVersion, l.garbageBytes()
+	live, garbage := s.Live+int64(s.Keys)*bytesPerVersion, l.memory.garbageBytes()
 	limit := max(live/garbageDivisor, l.cfg.GarbageBytes)
 	each := max(garbage/int64(max(s.Versions-s.Keys, 1)), 1)
 	if room := l.garbageRoom(garbage, live); garbage > room {
-		if reserve := l.garbageReserve(); garbage > reserve {
+		if reserve := l.memory.garbageReserve(); garbage > reserve {
 			return l.state.Clock() + maxCollects, int((garbage-max(room, reserve)+min(collectAhead, max(room, reserve/4)))/each) + 1
 		}
 		return min(l.state.Clock(), l.readers.needed(l.now)), int((garbage-room+collectAhead)/each) + 1

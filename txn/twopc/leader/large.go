@@ -83,7 +83,7 @@ func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
 	case l.role != leading:
 		why = l.notLeading()
 	case l.memory.bytes != 0 && int64(room) > cmp.Or(l.memory.spare, l.memory.bytes) && len(body) > txn.BasicCommandBytes && !l.knows(id):
-		why = l.noRoomFor(room)
+		why = l.memory.noRoomFor(room)
 	default:
 		return false
 	}

@@ -137,6 +137,7 @@ type Leader struct {
 func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
 	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}, readers: newReaders(cfg.Retention)}
+	l.memory = memoryLimit{state: state, inFlight: &l.inFlight}
 	l.reset()
 	return l
 }
@@ -239,7 +240,7 @@ func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
 	state.Alarms += l.contradictions
 	fullAt := ""
-	if l.role == leading && l.memory.full(l.taken()) {
+	if l.role == leading && l.memory.full(l.memory.taken()) {
 		fullAt = l.memory.node
 	}
 	return Stats{

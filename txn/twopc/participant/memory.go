@@ -1,7 +1,7 @@
 package participant
 
-// Footprint returns the memory that the state takes at this replica, without [Reader.Kept]. Replicas
-// differ in it, so no command may depend on it.
+// Footprint returns the memory that the state takes at this replica, without [Reader.Kept].
+// Replicas differ in it, so no command may depend on it.
 func (r *Reader) Footprint() int64 {
 	return r.store.Memory() + int64(r.records)*memoryPerRecord + int64(r.locks.Size().Memory())
 }
@@ -27,6 +27,6 @@ func (s *State) DropKeys() { s.store.Drop() }
 // Dropped reports whether the state lacks its keys.
 func (r *Reader) Dropped() bool { return r.store.Dropped() }
 
-// Dropped reports whether the snapshot keeps keys in memory that its state has dropped. It is called
-// where the state is changed.
+// Dropped reports whether the snapshot keeps keys in memory that its state has dropped. It is
+// called where the state is changed.
 func (n *Snapshot) Dropped() bool { return n.of.Dropped() }
