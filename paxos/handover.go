@@ -48,9 +48,9 @@ func (c *Core) handOver(to ReplicaID) {
 }
 
 // resignation returns [Suspect.Resigned].
-func (c *Core) resignation() View {
-	if c.change.resigned && c.members.leads(c.lastNormal) {
-		return c.lastNormal + 1
+func (ch *change) resignation(m *members, lastNormal View) View {
+	if ch.resigned && m.leads(lastNormal) {
+		return lastNormal + 1
 	}
 	return 0
 }

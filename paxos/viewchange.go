@@ -119,7 +119,7 @@ func (c *Core) extendDeadline() {
 
 func (c *Core) sendSuspect() {
 	c.change.repeatAt = c.now.Add(c.cfg.Timing.Heartbeat)
-	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()], c.resignation()})
+	body := suspectBody.Append(nil, &Suspect{c.vector, c.claims[:c.members.size()], c.change.resignation(&c.members, c.lastNormal)})
 	c.tell(Everyone, wire.KindSuspect, body)
 }
 
