@@ -275,14 +275,23 @@ func (g *group) sealedWrongly(from wire.Addr, f wire.Frame) transport.Datagram {
 
 // No leader makes an entry that is no batch. A replica that has to apply one says so.
 func TestAnEntryThatCannotBeDecodedIsReported(t *testing.T) {
+	if wrong := applyGarbage(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func applyGarbage(t *testing.T) string {
 	g := newGroup(t, wire.Keys{})
 	g.put(1, "k", "v")
 	leader, follower := g.members[0], g.members[1]
 	s := leader.engine.State()
 	accept := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, View: s.Promised, Op: s.Last + 1, Chosen: s.Last + 1, Incarnation: s.Incarnation}, Body: []byte("garbage")}
+	var reported uint64
+	follower.engine.OnAlarm(func(total uint64) { reported += total })
 	follower.engine.Step(g.instant(), addrOf(0), accept)
 	follower.engine.Ready(g.instant())
-	if got := follower.engine.Transactions().Alarms; got != 1 || follower.engine.State().Applied != accept.Op {
-		t.Errorf("%d alarms after op %d", got, follower.engine.State().Applied)
+	if got := follower.engine.Transactions().Alarms; got != 1 || reported != 1 || follower.engine.State().Applied != accept.Op {
+		return fmt.Sprintf("%d alarms, %d reported, after op %d", got, reported, follower.engine.State().Applied)
 	}
+	return ""
 }

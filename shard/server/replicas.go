@@ -265,6 +265,10 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	engine.SetMemory(share, v.Directory.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)
 	engine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
+	engine.OnAlarm(func(total uint64) {
+		n.cfg.Log.Error("outcomes of transactions contradict the log, or entries cannot be decoded: this is a bug or a forgery; "+
+			"keep the logs of all nodes, and report it", "shard", uint32(id), "count", total)
+	})
 	return engine, nil
 }
 

@@ -89,3 +89,6 @@ func (l *Leader) decideCommitted(q *inquiry) {
 	}
 	l.conclude(q, wire.KindForget, twopc.ForgetBody.Append(nil, &twopc.Forget{ID: q.id}))
 }
+
+// Alarms returns the contradictions in [Leader.Stats] alone, which is cheaper.
+func (l *Leader) Alarms() uint64 { return l.state.Alarms() + l.contradictions }

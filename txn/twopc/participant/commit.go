@@ -99,3 +99,6 @@ func (s *State) alarm(r *record, why string) Result {
 	result.Objection = why
 	return result
 }
+
+// Alarms returns [Stats.Alarms] alone, which is cheaper.
+func (r *Reader) Alarms() uint64 { return r.alarms }
