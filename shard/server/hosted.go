@@ -55,6 +55,8 @@ type hosted struct {
 	// damage says how the data in memory is damaged, or is nil. See damage.go.
 	damage     atomic.Pointer[error]
 	wakeKeeper chan struct{}
+	// promises is disk as the replica uses it.
+	promises watchedDisk
 	// pressed is the journal as the replica uses it. reloads: it has ended, and is to start again.
 	pressed pressedJournal
 	reloads atomic.Bool

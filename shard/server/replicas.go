@@ -170,7 +170,8 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 	if err != nil {
 		return nil, err
 	}
-	return replica.New(cfg, engine, s.disk, kernel), nil
+	s.promises.Disk = s.disk
+	return replica.New(cfg, engine, &s.promises, kernel), nil
 }
 
 // membersChanged logs a replica's new configuration, and publishes one that has begun. last is the

@@ -168,7 +168,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 	var wg sync.WaitGroup
 	for i, s := range all {
 		wg.Go(func() {
-			seen, err := ask(ctx, s, func(r *replica.Replica) report { return s.state(r, n.view().Directory.SlotsPlanned) })
+			seen, err := s.report(ctx, n.view().Directory.SlotsPlanned)
 			if err != nil {
 				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Group), n.members(s.Group)
 			} else {

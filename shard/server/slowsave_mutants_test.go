@@ -1,0 +1,13 @@
+//go:build mutants
+
+package server_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantSlowSave(t *testing.T) {
+	mutant.Catch(t, "status-awaits-promise", "a disk that hangs in an election", func() string { return hangInElection(t) })
+}
