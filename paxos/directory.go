@@ -27,8 +27,9 @@ type Directory struct {
 	// Wanted are the members at the end of all steps. A learner stays while it is among them.
 	Wanted []string
 	// Leader is the member that is to lead, or "" for any. As long as it is set, any other leader
-	// hands over to that member when it is in step.
+	// hands over to that member when it is in step, and is not sick or Urgent is set.
 	Leader string
+	Urgent bool
 }
 
 // SetDirectory replaces [Config.Past] and [Config.Directory]. The node's disk must have both.

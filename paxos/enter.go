@@ -197,6 +197,7 @@ func (c *Core) rebuild(p *Promise) {
 	c.xfer.reset()
 	c.resetLeader(0)
 	c.followers.keepCounts(&old.followers)
+	c.fitness.Inherit(&old.fitness)
 	c.clocks.keep(cfg.Self, &old.clocks, old.cfg.Self)
 	for r, name := range old.conf.names {
 		if i := slices.Index(c.conf.names, name); i >= 0 {

@@ -88,7 +88,7 @@ func (c *Core) leadChange() {
 		return
 	}
 	next, preferred := c.conf.planned(), c.conf.preferredLeader(c.now.Sub(c.presence.since))
-	if preferred != nil && c.fitness.Avoids(c.conf.numberOf(preferred[0])) {
+	if preferred != nil && !d.Urgent && c.fitness.Avoids(c.conf.numberOf(preferred[0])) {
 		preferred = nil
 	}
 	if !c.conf.isStep(next) {

@@ -52,6 +52,22 @@ var sickScenarios = map[string]func(*group) string{
 		g.passAll(wire.Second / 2)
 		return g.ledBy(1, 4)
 	},
+	"urgency-ignored": func(g *group) string {
+		g.limp()
+		past, d := g.hosts[1].facts.told()
+		g.lose, d.Leader, d.Urgent = nil, "0", true
+		g.hosts[1].core.SetDirectory(past, d)
+		g.passAll(wire.Second / 2)
+		return g.ledBy(0, 3)
+	},
+	"change-ends-resignation": func(g *group) string {
+		g.limp()
+		h := g.hosts[0]
+		if h.core.rebuild(&h.disk); h.core.Fitness().Report(g.now).Resigned == 0 {
+			return "among other members it can lead at once"
+		}
+		return ""
+	},
 	"cut-link-unnamed": func(g *group) string {
 		g.lose = func(p packet) bool { return p.from == 0 && p.to == 1 }
 		g.passAll(3 * wire.Second)

@@ -125,6 +125,7 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 	var wg sync.WaitGroup
 	for i, s := range all {
 		news := n.facts.news(v, s.Group)
+		news.Urgent = k.repairs[s.Group].successor != ""
 		news.Leader = cmp.Or(k.repairs[s.Group].successor, k.host.Leader(now, &v.Directory, news.Shard))
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {

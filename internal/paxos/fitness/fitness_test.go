@@ -166,6 +166,10 @@ var scenarios = map[string]func(*group){
 		g.atLeader(1, func(_ *Member, log *Log) { log.Lags = true })
 		g.expect(10, 0, "0 disk")
 	},
+	"disk-hides-fault": func(g *group) {
+		g.atLeader(1, func(m *Member, log *Log) { stall(m, log); log.Lags = true })
+		g.expect(3, 1, "0 processor")
+	},
 	"work-is-a-stall": func(g *group) {
 		g.atLeader(1, func(m *Member, _ *Log) { m.Late(9*ms, 5*ms) })
 		g.expect(10, 0)

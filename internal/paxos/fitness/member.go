@@ -35,9 +35,7 @@ type Member struct {
 	// unsynced is an op that the disk has lacked since unsyncedAt.
 	unsynced             wire.Op
 	unsyncedAt, tickedAt wire.Time
-	// pausedUntil is until when a pause for the disk counts as recent.
-	pausedUntil wire.Time
-	resignation resignation
+	resignation          resignation
 }
 
 // resignation is the last hand-over of this member. A follower has less work and no clients, so it
@@ -52,6 +50,9 @@ type resignation struct {
 func (m *Member) Enter(now wire.Time, cfg Config) {
 	*m = Member{meter: meter{Config: cfg, began: now, nearest: m.nearest}, tickedAt: now, resignation: m.resignation}
 }
+
+// Inherit keeps the resignation of the same replica among other members.
+func (m *Member) Inherit(before *Member) { m.resignation = before.resignation }
 
 // Log is the state of a member's log.
 type Log struct {
@@ -150,7 +151,7 @@ func (m *Member) Avoids(r wire.ReplicaID) bool { return (m.findings.Sick | m.fin
 // Successor returns the member to which this leader should hand over. The other disks stand in for
 // a slow one, so that is a reason only if it stops the leader.
 func (m *Member) Successor(now wire.Time, inStep func(wire.ReplicaID) bool) (wire.ReplicaID, bool) {
-	if m.own.Cause == Disk && now >= m.pausedUntil {
+	if m.judge.verdicts[m.Self].Cause == Disk && now >= m.pausedUntil {
 		return 0, false
 	}
 	return m.judge.successor(&m.meter, inStep)

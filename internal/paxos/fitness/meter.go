@@ -87,6 +87,9 @@ type meter struct {
 	worked, diskLate wire.Duration
 	busyUntil        wire.Time
 
+	// pausedUntil is until when a pause for the disk counts as recent.
+	pausedUntil wire.Time
+
 	processor, disk, clients series
 }
 
@@ -150,7 +153,11 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	}
 	to := m.completing((*link).least)
 	parts := m.partsOf(to)
-	parts[Processor], parts[Disk], parts[Clients] = m.processor.lasting(), m.disk.lasting(), m.clients.lasting()
+	parts[Processor], parts[Clients] = m.processor.lasting(), m.clients.lasting()
+	// A disk that does not stop a leader must not hide a fault that does.
+	if rest, _ := parts.sum(); !m.Leads || now < m.pausedUntil || rest <= m.floor()+2*parts[Distance] {
+		parts[Disk] = m.disk.lasting()
+	}
 	r.Least, r.Cause = parts.sum()
 	if m.probed >= window {
 		whole := func(l *link) wire.Duration { return mean(l.whole[:]) }

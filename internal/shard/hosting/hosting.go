@@ -31,8 +31,9 @@ type News struct {
 	Nodes  map[string]wire.Addr
 	// Silent are nodes that are known not to answer. A leader adds the members that it misses.
 	Silent []string
-	// Leader is the result of [directory.Host.Leader].
+	// Leader is the result of [directory.Host.Leader]. With Urgent it replaces a damaged one.
 	Leader string
+	Urgent bool
 }
 
 // NewsOf returns what the replica of a shard has to know, except for [News.Leader].
@@ -80,7 +81,7 @@ func (n *News) Locate(cfg *replica.Config) {
 func (n *News) forCore(down []string) (paxos.Past, paxos.Directory) {
 	s, wanted := n.Directory.Shard(n.Shard), n.Directory.Wanted(n.Shard)
 	return paxos.Past{Served: n.MayHaveServed, Epoch: s.Epoch},
-		paxos.Directory{Members: s.Members, Next: directory.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader}
+		paxos.Directory{Members: s.Members, Next: directory.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader, Urgent: n.Urgent}
 }
 
 // Tell brings a replica up to date, and describes it. It is called in the replica's goroutine.
