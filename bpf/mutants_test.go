@@ -75,6 +75,10 @@ var noticing = map[string]string{
 	"c-first-piece-only": "TestTrains",
 	"c-unverified-train": "TestTrains",
 
+	"c-train-checksum":       "TestCopiesOfTrainsHaveTheirPseudoHeader",
+	"c-train-confirms-reads": "TestATrainOfOpZeroIsATest",
+	"c-train-unanswered":     "TestAnUnansweredTrainIsPassedUp",
+
 	"c-silent-duplicate": "TestSilentEntries",
 	"c-silent-cleared":   twinned,
 

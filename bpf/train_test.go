@@ -4,8 +4,11 @@ package bpf
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/bpf/model"
 	"github.com/anodekv/anode/internal/paxos/pathmtu"
@@ -113,5 +116,75 @@ func TestBroadcastOfTrains(t *testing.T) {
 	}
 	if counts, err := s.Counters(); err != nil || [model.Reasons]uint64(counts) != twin.Counts {
 		t.Errorf("counted %v, and %v in the model: %v", counts, twin.Counts, err)
+	}
+}
+
+// A test run has no checksum offload. The copies of a train must still have the sum of their pseudo
+// header, from which the system computes the checksums of the pieces.
+func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
+	namespace(t)
+	for _, f := range families {
+		c := testConfig(3, 0)
+		for i := range c.Members {
+			c.Members[i].Addr = f.addr(wiredAddr(i))
+		}
+		k, machine, self := loadKernelFor(t, Options{LogSlots: 1}), model.NewMachine(1), c.Members[0].Addr
+		s, twin := f.open(t, k, wiredAddr(0), testGroup), machine.Open(model.Key{Addr: self, Group: testGroup})
+		if err := s.Lead(c, make([]wire.Op, 3), 1); err != nil {
+			t.Fatal(err)
+		}
+		twin.Lead(toModel(c), make([]wire.Op, 3), 1)
+		for member := wire.ReplicaID(1); member < 3; member++ {
+			twin.Neighbours[member] = &model.Hardware{2, 0, 0, 0, 0, byte(member)}
+			s.SetNeighbour(member, twin.Neighbours[member][:])
+		}
+		udp := f.udpAt
+		pseudo := func(p []byte) uint16 {
+			return fold(sum(p[udp-self.Addr().BitLen()/4:udp]) + unix.IPPROTO_UDP + uint32(len(p)-udp))
+		}
+		frame := accept(c, testGroup, 1, make([]byte, 2000))
+		frame[6] |= byte(wire.FlagBroadcast)
+		in := packet(self, c.Members[1].Addr, slices.Concat(piecesOf(frame, 800)...))
+		binary.BigEndian.PutUint16(in[udp+6:], pseudo(in))
+		_, out := runProgram(t, k.objects.AnodeEgress, in)
+		all := machine.Egress(in)
+		if got := binary.BigEndian.Uint16(out[udp+6:]); got != pseudo(out) || len(all) != 2 || !bytes.Equal(out, all[1]) {
+			t.Errorf("%v: the sum is %#x, want %#x, or the model differs", self, got, pseudo(out))
+		}
+	}
+}
+
+// The test of the replies to trains stores nothing, and can confirm no read.
+func TestATrainOfOpZeroIsATest(t *testing.T) {
+	k, s, c := follower(t, 64, 0)
+	machine := model.NewMachine(64)
+	machine.Open(model.Key{Addr: replicaAddr(1), Group: testGroup}).Arm(toModel(c), 0)
+	for _, test := range []struct {
+		nonce  wire.Op
+		damage byte
+		want   model.Verdict
+	}{{1<<63 | 5, 0, model.Answer}, {1<<63 | 5, 1, model.Pass}, {5, 0, model.Pass}} {
+		f, _, _, _ := wire.Parse(accept(c, testGroup, 0, make([]byte, 1400)))
+		f.Chosen = test.nonce
+		frame := seal(c, f)
+		frame[1000] ^= test.damage
+		in := toFollower(slices.Concat(piecesOf(frame, 800)...))
+		got, out := hooks[1].run(t, k, in)
+		if want, answer := machine.Ingress(in); got != test.want || got != want || got == model.Answer && !bytes.Equal(out, answer) || ops(s) != nil {
+			t.Errorf("%+v: verdict %d, and %d in the model", test, got, want)
+		}
+	}
+}
+
+// If the kernel has no memory to shorten a train, the process gets it, and can answer.
+func TestAnUnansweredTrainIsPassedUp(t *testing.T) {
+	object := _KernelBytes
+	defer func() { _KernelBytes = object }()
+	changeTail, noMemory := []byte{0x85, 0, 0, 0, 38, 0, 0, 0}, []byte{0xb7, 0, 0, 0, 0xf4, 0xff, 0xff, 0xff} // call 38; r0 = -ENOMEM
+	_KernelBytes = bytes.ReplaceAll(object, changeTail, noMemory)
+	k, s, c := follower(t, 64, 0)
+	in := toFollower(slices.Concat(piecesOf(accept(c, testGroup, 1, make([]byte, 2000)), 800)...))
+	if got, out := hooks[1].run(t, k, in); got != model.Pass || !bytes.Equal(out, in) || len(ops(s)) != 1 {
+		t.Errorf("verdict %d, and %d of %d bytes", got, len(out), len(in))
 	}
 }

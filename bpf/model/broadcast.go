@@ -70,7 +70,8 @@ func (s *Slot) spread(packet []byte, offset int, c *Config) (out [][]byte) {
 }
 
 // headedFor returns the packet addressed to a member, with the broadcast flag clear. Checksums are
-// updated by the difference, so a wrong one stays wrong and a missing one stays missing.
+// updated by the difference, so a wrong one stays wrong and a missing one stays missing. A train
+// has only the sum of its pseudo header there.
 func headedFor(packet []byte, offset int, to wire.Addr, hardware Hardware) []byte {
 	p, l := slices.Clone(packet), layoutOf(packet)
 	var d differences
@@ -83,7 +84,9 @@ func headedFor(packet []byte, offset int, to wire.Addr, hardware Hardware) []byt
 	if l == ipv4 {
 		be.PutUint16(p[24:], ^fold(uint32(^be.Uint16(p[24:]))+d.n-ports.n))
 	}
-	if check := be.Uint16(p[l.udp+6:]); check != 0 {
+	if check := be.Uint16(p[l.udp+6:]); offset > 0 {
+		be.PutUint16(p[l.udp+6:], fold(uint32(check)+d.n-ports.n))
+	} else if check != 0 {
 		be.PutUint16(p[l.udp+6:], neverZero(^fold(uint32(^check)+d.n)))
 	}
 	return p

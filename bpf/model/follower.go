@@ -16,7 +16,9 @@ func (s *Slot) followed(d *datagram) (Reason, []byte) {
 		return ReasonFenced, nil
 	}
 	op := c.offset(d.Op)
-	if reason := s.checkAccept(d, w, c); reason != ReasonNone {
+	if reason := s.checkAccept(d, w, c); reason == ReasonOpRange && d.isTest() {
+		return s.confirm(d, w, c)
+	} else if reason != ReasonNone {
 		return reason, nil
 	}
 	if s.paused() {
@@ -62,6 +64,14 @@ func (s *Slot) probed(d *datagram) (Reason, []byte) {
 	case d.Op != 0:
 		return ReasonOpRange, nil
 	}
+	return s.confirm(d, w, c)
+}
+
+// isTest reports whether an Accept tests the replies to trains.
+func (d *datagram) isTest() bool { return d.offset > 0 && d.Op == 0 && d.Chosen>>63 != 0 }
+
+// confirm returns a read-index reply for a frame that has passed all checks.
+func (s *Slot) confirm(d *datagram, w StateWord, c *Config) (Reason, []byte) {
 	reply := c.answerFrame(s.key, c.Key, wire.Header{Kind: wire.KindReadIndexReply, View: d.View, Chosen: d.Chosen}, nil)
 	s.machine.between()
 	if !s.still(w) {

@@ -116,7 +116,7 @@ func (r Reason) verdict() Verdict {
 	switch r {
 	case ReasonAcked, ReasonReacked, ReasonReadIndex, ReasonRecorded:
 		return Answer
-	case ReasonUnanswered, ReasonCounted, ReasonRepeated, ReasonQuiet:
+	case ReasonCounted, ReasonRepeated, ReasonQuiet:
 		return Consume
 	}
 	return Pass

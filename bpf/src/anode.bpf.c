@@ -70,7 +70,6 @@ static __always_inline enum verdict verdict(enum reason reason, int silent)
 	case REASON_READ_INDEX:
 	case REASON_RECORDED:
 		return VERDICT_ANSWER;
-	case REASON_UNANSWERED:
 	case REASON_COUNTED:
 	case REASON_REPEATED:
 	case REASON_QUIET:

@@ -173,8 +173,9 @@ static __always_inline void make_answer(struct scratch *s, enum kind kind, __u32
 		s->out.frame.mac = siphash(frame_parts(&s->out), FRAME_BYTES + body, k0, k1);
 }
 
-/* Replaces the packet by the reply. If this fails, the frame is stored already, and its sender sees a
- * lost reply. */
+/* Replaces the packet by the reply. To shorten a train, the kernel first copies it into one block,
+ * for which it may lack the memory. The packet is then unchanged, and goes to the process as a
+ * duplicate of the stored frame. */
 static __always_inline long send_answer(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 body)
 {
 	if (hook == HOOK_XDP)

@@ -6,6 +6,7 @@
 
 #include <linux/pkt_cls.h>
 
+#include "answer.h"
 #include "identity.h"
 #include "packet.h"
 #include "state.h"
@@ -30,6 +31,10 @@ struct heading {
 	__be32 addr;
 	__be16 port;
 	__u16 more; /* as in struct packet */
+	/* The checksum field of a train has only the sum of the pseudo header, until the train is cut.
+	 * Without checksum offload, bpf_l4_csum_replace() takes it for a complete checksum and spoils
+	 * it. So the sum is kept here, and stored last. */
+	__u16 train, pseudo;
 };
 
 /* The frame begins at an offset in the payload. */
@@ -48,6 +53,7 @@ static __always_inline long set_addr(struct __sk_buff *skb, struct heading *h, _
 	if (bpf_l3_csum_replace(skb, IP_CHECK, h->addr, addr, sizeof(addr)) ||
 	    bpf_l4_csum_replace(skb, UDP_CHECK, h->addr, addr, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0 | sizeof(addr)))
 		return -1;
+	h->pseudo = fold((__u64)h->pseudo + (__u32)~h->addr + addr);
 	h->addr = addr;
 	return bpf_skb_store_bytes(skb, IP_DADDR, &addr, sizeof(addr), 0);
 }
@@ -58,6 +64,7 @@ static __always_inline long set_addr6(struct __sk_buff *skb, struct heading *h, 
 
 	if (bpf_l4_csum_replace(skb, UDP_CHECK + IPV6_MORE, 0, difference, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0))
 		return -1;
+	h->pseudo = fold((__u64)h->pseudo + difference);
 	h->addr6 = addr;
 	return bpf_skb_store_bytes(skb, IP6_DADDR, &addr, sizeof(addr), 0);
 }
@@ -81,6 +88,8 @@ static __always_inline long head_for(struct __sk_buff *skb, struct heading *h, c
 	if (bpf_l4_csum_replace(skb, UDP_CHECK + h->more, h->port, port, BPF_F_MARK_MANGLED_0 | sizeof(port)))
 		return -1;
 	h->port = port;
+	if (h->train && bpf_skb_store_bytes(skb, UDP_CHECK + h->more, &h->pseudo, sizeof(h->pseudo), 0))
+		return -1;
 	if (bpf_skb_store_bytes(skb, 0, &hardware, ETH_ALEN, 0))
 		return -1;
 	return bpf_skb_store_bytes(skb, UDP_DEST + h->more, &port, sizeof(port), 0);
@@ -137,7 +146,8 @@ static __always_inline enum reason spread(struct __sk_buff *skb, struct scratch 
 					  const struct config *c)
 {
 	struct packet *p = &s->in;
-	struct heading h = { .addr6 = p->ip6.daddr, .addr = p->ip.daddr, .port = p->udp.dest, .more = more(p) };
+	struct heading h = { .addr6 = p->ip6.daddr, .addr = p->ip.daddr, .port = p->udp.dest, .more = more(p),
+			     .train = READ_ONCE(s->joined), .pseudo = p->udp.check };
 	__u32 last = last_known(control, c);
 	__u64 hardware;
 

@@ -144,6 +144,23 @@ static __always_inline enum reason store(struct control *control, void *log, str
 	return REASON_ACKED;
 }
 
+/* Sends a read-index reply for a frame that has passed all checks. */
+static __always_inline enum reason confirm(void *ctx, enum hook hook, __u32 length, struct scratch *s,
+					   struct control *control, const struct config *config, __u64 state)
+{
+	make_answer(s, KIND_READ_INDEX_REPLY, 0, config, config->key);
+	if (!still_armed(control, state))
+		return REASON_RACED;
+	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : REASON_READ_INDEX;
+}
+
+/* Reports whether an Accept tests the replies to trains, see shard/replica/offload_trains.go. It
+ * stores nothing, and is answered like a read-index probe, with a nonce that no read has. */
+static __always_inline int is_test(enum hook hook, const struct scratch *s)
+{
+	return joined(hook, s) && s->in.frame.op == 0 && s->in.frame.chosen >> 63;
+}
+
 /* *silent is set if the entry is stored without a reply. An op that was stored before is always
  * answered. */
 static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 slot,
@@ -169,6 +186,8 @@ static __always_inline enum reason follow(void *ctx, enum hook hook, __u32 lengt
 		reason = REASON_WRONG_MAC;
 	if (reason == REASON_NONE)
 		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, config->key);
+	if (reason == REASON_NONE && is_test(hook, s))
+		return confirm(ctx, hook, length, s, control, config, state);
 	if (reason == REASON_NONE)
 		reason = check_op(op, s->in.frame.length, state, control);
 	if (reason != REASON_NONE)
@@ -219,8 +238,5 @@ static __always_inline enum reason sign(void *ctx, enum hook hook, __u32 length,
 		reason = REASON_OP_RANGE;
 	if (reason != REASON_NONE)
 		return reason;
-	make_answer(s, KIND_READ_INDEX_REPLY, 0, config, config->key);
-	if (!still_armed(control, state))
-		return REASON_RACED;
-	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : REASON_READ_INDEX;
+	return confirm(ctx, hook, length, s, control, config, state);
 }

@@ -42,7 +42,7 @@ enum reason {
 	REASON_REACKED,    /* the op was stored before */
 	REASON_READ_INDEX, /* a read-index probe */
 	REASON_RECORDED,   /* a proposal */
-	REASON_UNANSWERED, /* the reply could not be sent; the packet is dropped, as if the reply had been lost */
+	REASON_UNANSWERED, /* no memory for the reply; the packet is passed up, and the process answers it */
 
 	/* Passed up by a leader. */
 	REASON_ABOVE_LAST, /* acknowledges an op that was never sent */
