@@ -22,6 +22,51 @@ func (m *segmentMessage) set(size int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(m)), unsafe.Sizeof(*m))
 }
 
+// sendControl has the control messages of one datagram: its hop limit, and UDP_SEGMENT.
+type sendControl struct {
+	hops struct {
+		unix.Cmsghdr
+		limit int32
+	}
+	segment segmentMessage
+}
+
+// usualHops is the default hop limit (TTL) of Linux, and otherHops the number of limits above it
+// that separating uses in turn.
+const usualHops, otherHops = 64, 61
+
+// separating keeps the receiver's system from joining a datagram with those before and after it,
+// because the kernel programs pass such a buffer up. GRO joins only packets with the same hop limit.
+// Receivers ask for it only after trains, so a socket begins this with its first train.
+type separating struct {
+	on   bool
+	last int32
+}
+
+// control returns the control messages for a datagram, in the memory of m.
+func (s *separating) control(d *Datagram, v6 bool, m *sendControl) []byte {
+	size := unsafe.Sizeof(m.hops)
+	if d.segment > 0 {
+		m.segment.set(d.segment)
+		s.on, size = true, unsafe.Sizeof(*m)
+	} else if !s.on || !forPrograms(*d) {
+		return nil
+	}
+	s.last = s.last%otherHops + 1
+	m.hops.Level, m.hops.Type, m.hops.limit = unix.IPPROTO_IP, unix.IP_TTL, usualHops+s.last
+	if v6 {
+		m.hops.Level, m.hops.Type = unix.IPPROTO_IPV6, unix.IPV6_HOPLIMIT
+	}
+	m.hops.SetLen(unix.CmsgLen(int(unsafe.Sizeof(m.hops.limit))))
+	return unsafe.Slice((*byte)(unsafe.Pointer(m)), size)
+}
+
+// forPrograms reports whether the kernel programs of a follower answer such a datagram.
+func forPrograms(d Datagram) bool {
+	kind := wire.KindOf(d.Data)
+	return kind == wire.KindAccept || kind == wire.KindReadIndexProbe || kind == wire.KindPropose
+}
+
 func (c *udpConn) sendTrain(to wire.Addr, train []byte, each int) (sent bool) {
 	c.open.RLock()
 	defer c.open.RUnlock()
@@ -62,18 +107,19 @@ func appendPackets(to []Datagram, buffer Datagram, m *joinedMessage) []Datagram 
 const joinAfter = 64
 
 // joining decides whether the system may join the packets for a socket (UDP_GRO). That makes trains
-// cheap, and shows them whole to the kernel programs. But it also joins entries of one packet,
-// which the programs then pass up. So it is on while more pieces arrive than such entries.
+// cheap, and shows them whole to the kernel programs. But it also joins single packets for the
+// programs, unless their sender is separating them. The programs pass those up. So it is on while
+// more pieces arrive than such packets.
 type joining struct {
 	on     bool
-	pieces int // less the entries, from 0 to joinAfter
+	pieces int // less the other joined packets, from 0 to joinAfter
 }
 
 // count counts the packets of one buffer, and reports whether on has changed.
 func (j *joining) count(packets []Datagram) (changed bool) {
-	if kind := wire.KindOf(packets[0].Data); kind == wire.KindPiece {
+	if wire.KindOf(packets[0].Data) == wire.KindPiece {
 		j.pieces = min(j.pieces+len(packets), joinAfter)
-	} else if kind == wire.KindAccept && len(packets) > 1 {
+	} else if len(packets) > 1 && slices.ContainsFunc(packets, forPrograms) {
 		j.pieces = max(j.pieces-len(packets), 0)
 	}
 	was := j.on

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"fmt"
 	"net/netip"
 	"slices"
 	"testing"
@@ -42,20 +43,57 @@ func TestThePacketsOfATrainArriveAsDatagrams(t *testing.T) {
 }
 
 func TestEntriesOfOnePacketAreNotJoinedForLong(t *testing.T) {
+	if wrong := joinKinds(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func joinKinds() string {
 	var j joining
 	for _, step := range []struct {
 		kind    wire.Kind
 		packets int
 		on      bool
-	}{{wire.KindAccept, 1, false}, {wire.KindPiece, 1, true}, {wire.KindAccept, 1, true}, {wire.KindSubmit, 4, true}, {wire.KindAccept, 2, false}} {
+	}{{wire.KindAccept, 1, false}, {wire.KindPiece, 1, true}, {wire.KindAccept, 1, true}, {wire.KindSubmit, 4, true}, {wire.KindAccept, 2, false},
+		{wire.KindPiece, 1, true}, {wire.KindReadIndexProbe, 2, false}, {wire.KindPiece, 1, true}, {wire.KindPropose, 2, false}} {
 		f := wire.Frame{Header: wire.Header{Kind: step.kind}}
 		for range joinAfter {
 			j.count(slices.Repeat([]Datagram{{Data: f.AppendHeader(nil)}}, step.packets))
 		}
 		if j.on != step.on {
-			t.Errorf("after %+v: %+v", step, j)
+			return fmt.Sprintf("after %+v: %+v", step, j)
 		}
 	}
+	return ""
+}
+
+// The laboratory shows that GRO respects the hop limits.
+func TestDatagramsForProgramsAreSeparatedAfterATrain(t *testing.T) {
+	if wrong := separate(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func separate() string {
+	var s separating
+	hops := func(kind wire.Kind, segment int) int32 {
+		var m sendControl
+		f := wire.Frame{Header: wire.Header{Kind: kind}}
+		if s.control(&Datagram{Data: f.AppendHeader(nil), segment: segment}, false, &m) == nil {
+			return usualHops
+		}
+		return m.hops.limit
+	}
+	if hops(wire.KindAccept, 0) != usualHops {
+		return "a socket without trains pays for control messages"
+	}
+	for range 100 {
+		got := []int32{hops(wire.KindPiece, 9), hops(wire.KindPiece, 9), hops(wire.KindAccept, 0), hops(wire.KindReadIndexProbe, 0), hops(wire.KindReadIndexReply, 0)}
+		if slices.Min(got) < usualHops || slices.Max(got) > 255 || len(slices.Compact(slices.Clone(got))) < len(got) {
+			return fmt.Sprint("hop limits ", got)
+		}
+	}
+	return ""
 }
 
 // trainsTo is a Sender whose trains reach one port. It notes the sizes of datagrams.

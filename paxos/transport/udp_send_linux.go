@@ -10,11 +10,12 @@ import (
 
 // sendState has the arguments of sendmmsg, which are reused for every call.
 type sendState struct {
-	msgs  [sendBatch]mmsghdr
-	iovs  [sendBatch]unix.Iovec
-	names [sendBatch]sockaddr
-	sizes [sendBatch]segmentMessage
-	v6    bool
+	msgs       [sendBatch]mmsghdr
+	iovs       [sendBatch]unix.Iovec
+	names      [sendBatch]sockaddr
+	controls   [sendBatch]sendControl
+	separating separating
+	v6         bool
 }
 
 func (s *sendState) init() {
@@ -89,10 +90,7 @@ func (c *udpConn) prepare(batch []Datagram) (int, error) {
 		s.msgs[i].hdr.Namelen = s.names[i].set(d.Addr, s.v6)
 		s.iovs[i].Base = unsafe.SliceData(d.Data)
 		s.iovs[i].SetLen(len(d.Data))
-		var control []byte
-		if d.segment > 0 {
-			control = s.sizes[i].set(d.segment)
-		}
+		control := s.separating.control(d, s.v6, &s.controls[i])
 		s.msgs[i].hdr.Control = unsafe.SliceData(control)
 		s.msgs[i].hdr.SetControllen(len(control))
 	}
