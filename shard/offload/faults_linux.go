@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anodekv/anode/bpf"
@@ -129,13 +130,46 @@ func (l *Replica) Failed(offload replica.Offloads, member wire.ReplicaID, unseen
 	switch {
 	case unseen && n.elsewhere[peer]:
 	case unseen && offload == replica.OffloadBroadcast:
-		f.why = "broadcasts do not reach the programs: another tc program takes them first, or they leave by another interface"
+		f.why = "broadcasts do not reach the programs: the process has sent tests, and they have copied none"
+	case unseen && offload == replica.OffloadAck && len(l.refused) > 0:
+		f.why = fmt.Sprintf("the programs on %s pass the tests of %v to the process, and count packets as %s", n.in.Name, peer, strings.Join(l.refused, ", "))
 	case unseen:
-		f.why = fmt.Sprintf("packets of members do not reach the programs on %s: another program takes them first, or they arrive at another interface", n.in.Name)
+		f.why = fmt.Sprintf("packets of members do not reach the programs on %s, although they reach the process", n.in.Name)
 	case offload == replica.OffloadBroadcast:
 		f.why = fmt.Sprintf("the copies of broadcasts do not arrive at %v, although other packets do", peer)
 	default:
 		f.why = fmt.Sprintf("the replies of the programs do not arrive at %v, although other packets do", peer)
 	}
 	l.device.note(f, false)
+}
+
+// LosesTrains reports that an offload fails the tests with trains.
+func (l *Replica) LosesTrains(offload replica.Offloads, member wire.ReplicaID) {
+	what := "the replies of the programs to trains"
+	if offload == replica.OffloadBroadcast {
+		what = "the copies of broadcast trains"
+	}
+	why := fmt.Sprintf("%s do not arrive at %v, although other packets do", what, l.peers[member].Addr().Unmap())
+	l.device.note(fault{from: l, offload: offload, why: why}, false)
+}
+
+// PassedUp is called when a test for the programs has come to the process. It reports whether they
+// have seen joined packets since the last such test.
+func (l *Replica) PassedUp() (joined bool) {
+	if l.slot == nil {
+		return false
+	}
+	before := l.counted
+	l.counted, _ = l.slot.Counters() // Describe reports the error
+	l.refused = nil
+	for r, n := range l.counted {
+		switch name := bpf.Reason(r).String(); {
+		case n <= before[r]:
+		case name == "length":
+			joined = true
+		case strings.HasPrefix(name, "wrong_"), name == "unreadable", name == "unanswered":
+			l.refused = append(l.refused, name)
+		}
+	}
+	return joined
 }

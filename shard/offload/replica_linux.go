@@ -44,6 +44,10 @@ type Replica struct {
 	via       wire.Addr
 	headers   int
 	paused    bool // see PauseAcks
+	// counted are the counts at the last call of PassedUp, and refused the failed checks among them
+	// that had risen.
+	counted bpf.Counters
+	refused []string
 }
 
 var _ replica.Offload = (*Replica)(nil)

@@ -35,3 +35,9 @@ func TestMutantsOfEncryption(t *testing.T) {
 		mutant.Catch(t, name, "a replica that encrypts", func() string { return wrong(t) })
 	}
 }
+
+func TestMutantsOfTrains(t *testing.T) {
+	for rule := range trainRules {
+		mutant.Catch(t, rule, "a group with trains", func() string { return checkTrains(t, rule) })
+	}
+}

@@ -160,6 +160,7 @@ func (r *Replica) takeStored(t Instant, f wire.Frame) {
 		r.offload.stats.Proposals++
 	} else {
 		r.offload.stats.Offloaded++
+		r.offload.proof.replies.largest = max(r.offload.proof.replies.largest, len(f.Body))
 		r.offload.stats.KernelCommands += r.offload.countCommands(f.Body)
 	}
 	r.offload.engine.Acked(t, f)
@@ -351,6 +352,9 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 		if size, same := r.commonPackets(r.acceptSize(len(f.Body))); same {
 			via, ok = o.kernel.Broadcast(size)
 			via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
+			if size < r.acceptSize(len(f.Body)) {
+				ok = o.proof.leader.trains.use() && ok
+			}
 		}
 	}
 	if ok {

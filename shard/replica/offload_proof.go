@@ -25,6 +25,7 @@ const (
 	proofTest             = proofMark
 	proofQuestion         = proofMark | 1<<62
 	proofAnswer           = proofMark | 1<<61 // Header.Op is the last test that has arrived
+	proofTrains           = proofMark | 3<<61 // the same for broadcast trains
 	proofRound            = 1<<61 - 1
 )
 
@@ -57,6 +58,8 @@ type provable interface {
 	PauseAcks(paused bool)
 	Passed(offload Offloads, tested bool)
 	Failed(offload Offloads, member wire.ReplicaID, unseen bool)
+	LosesTrains(offload Offloads, member wire.ReplicaID)
+	PassedUp() (joined bool)
 }
 
 // proof is the state of the tests of a replica's offload.
@@ -66,14 +69,19 @@ type proof struct {
 	// due is when the next round begins.
 	due   wire.Time
 	round wire.Op
-	// got is, by member, the last test of that member that has arrived here.
-	got [wire.MaxReplicas]wire.Op
+	// got is, by member, the last test of that member that has arrived here. gotTrain is the
+	// last broadcast train.
+	got, gotTrain [wire.MaxReplicas]wire.Op
 
 	// testing are the offloads that checks are about.
 	testing Offloads
 	checks  [wire.MaxReplicas]check
 	leader  leaderProof
 	ack     ackProof
+	replies trainReplies
+	// void is the last test of the replies that has arrived in a form that the programs leave to the
+	// process: joined with other packets, or in single pieces. It shows nothing.
+	void wire.Op
 }
 
 // check is what the answers of one member have shown.
@@ -81,6 +89,15 @@ type check struct {
 	// passed is the last test that has arrived there, and answered the round of its last answer.
 	passed, answered wire.Op
 	misses           int
+}
+
+// answer records the answer of a round, and reports whether it shows that another test has arrived.
+func (c *check) answer(round, got wire.Op) (arrived bool) {
+	c.answered = round
+	if arrived = got > c.passed && got <= round && round-got <= silentRounds; arrived {
+		c.passed = got
+	}
+	return arrived
 }
 
 // leaderProof is about broadcast and quorum.
@@ -94,8 +111,9 @@ type leaderProof struct {
 	// unseen counts the rounds in which the programs saw no answer.
 	unseen int
 	// avoid: copies do not arrive. via is a member that has answered lately, or invalid.
-	avoid bool
-	via   wire.Addr
+	avoid  bool
+	via    wire.Addr
+	trains trainCopies
 }
 
 // ackProof is about a follower's replies.
@@ -152,7 +170,7 @@ func (r *Replica) prove(t Instant) {
 		r.askFollowers()
 	case o.armed:
 		p.round++
-		r.sendProof(o.term.Leader, wire.KindReadIndexReply, proofQuestion|p.round, 0)
+		r.sendProof(o.term.Leader, wire.KindReadIndexReply, proofQuestion|p.round, p.replies.ask(r, p.round))
 	}
 }
 
@@ -201,8 +219,9 @@ func (r *Replica) askFollowers() {
 		r.sendAlone(p.leader.through(via), &f)
 		p.leader.tested = true
 	}
+	about := p.leader.trains.send(r)
 	for m := range r.cfg.Peers {
-		r.sendProof(wire.ReplicaID(m), wire.KindReadIndexReply, proofQuestion|p.round, 0)
+		r.sendProof(wire.ReplicaID(m), wire.KindReadIndexReply, proofQuestion|p.round, about)
 	}
 }
 
@@ -252,11 +271,14 @@ func (r *Replica) judgeCopies() {
 		p.leader.via = r.cfg.Peers[latest]
 	}
 	p.leader.avoid = p.checks[worst].misses > 0
-	switch {
+	switch member, trainMisses := p.leader.trains.worst(); {
 	case !p.testing.Has(OffloadBroadcast):
 	case p.checks[worst].misses >= proofMisses:
 		p.kernel.Failed(OffloadBroadcast, wire.ReplicaID(worst), p.leader.unseenTest)
-	case !p.leader.avoid:
+	case p.leader.avoid:
+	case trainMisses >= proofMisses:
+		p.kernel.LosesTrains(OffloadBroadcast, member)
+	default:
 		p.kernel.Passed(OffloadBroadcast, p.leader.tested && p.checks[latest].passed == p.round)
 	}
 }
@@ -266,18 +288,29 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 	p := &r.offload.proof
 	round := f.Chosen & proofRound
 	switch mark := f.Chosen &^ proofRound; {
+	case f.Kind == wire.KindAccept && mark == proofTest:
+		p.void = round
+		p.replies.ended(round)
 	case f.Kind == wire.KindAccept:
 		if len(f.Body) == proofBodyBytes {
 			p.got[f.Sender] = wire.Op(binary.LittleEndian.Uint64(f.Body))
+		} else if len(f.Body) > proofBodyBytes {
+			p.gotTrain[f.Sender] = wire.Op(binary.LittleEndian.Uint64(f.Body))
 		}
 	case f.Kind == wire.KindReadIndexProbe:
-		p.ack.passedUp = round
+		if p.ack.passedUp = round; p.kernel != nil && p.kernel.PassedUp() {
+			p.void = round
+		}
 	case mark == proofTest:
 		p.got[f.Sender] = round
 	case mark == proofQuestion:
 		r.answerProof(f, round)
 	case mark == proofAnswer && round == p.round && p.checks[f.Sender].answered != round && f.View == r.offload.term.View:
 		r.stepAnswer(t, f)
+	case mark == proofTrains && round == p.round && r.offload.leads && f.View == r.offload.term.View:
+		if p.leader.trains.answered(f, round) {
+			p.due = min(p.due, t.Now.Add(proofAgain))
+		}
 	}
 }
 
@@ -290,9 +323,16 @@ func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 	}
 	if r.engine.State().Role.Leads {
 		test := r.proofFrame(wire.KindReadIndexProbe, proofTest|round, 0)
+		if question.Op == aboutTrains {
+			if train, ok := trainTest(r, test.Chosen, round, r.cfg.Peers[question.Sender]); ok {
+				test = train
+			}
+		}
 		r.sendAlone(r.cfg.Peers[question.Sender], &test)
 	} else if question.View%wire.View(len(r.cfg.Peers)) == wire.View(r.cfg.Self) {
 		return
+	} else if question.Op == aboutTrains {
+		r.sendProof(question.Sender, wire.KindReadIndexReply, proofTrains|round, r.offload.proof.gotTrain[question.Sender])
 	}
 	r.sendProof(question.Sender, wire.KindReadIndexReply, proofAnswer|round, r.offload.proof.got[question.Sender])
 }
@@ -302,11 +342,7 @@ func (r *Replica) stepAnswer(t Instant, f *wire.Frame) {
 	o, p := &r.offload, &r.offload.proof
 	c := &p.checks[f.Sender]
 	first := c.answered == 0 || c.answered+1 != p.round // after silence
-	c.answered = p.round
-	arrived := f.Op > c.passed && f.Op <= p.round && p.round-f.Op <= silentRounds
-	if arrived {
-		c.passed = f.Op
-	}
+	arrived := c.answer(p.round, f.Op)
 	switch {
 	case o.leads && p.testing != OffloadAck:
 		if arrived || !p.leader.tested {
@@ -332,7 +368,13 @@ func (r *Replica) stepAnswer(t Instant, f *wire.Frame) {
 // judgeReplies decides whether the kernel acknowledges for a follower.
 func (r *Replica) judgeReplies(t Instant, c *check, arrived bool) {
 	p := &r.offload.proof
+	if !arrived && p.void != 0 && p.void+1 >= p.round {
+		c.misses = 0
+		p.kernel.PauseAcks(p.ack.failed)
+		return
+	}
 	if p.kernel.PauseAcks(!arrived); arrived {
+		p.replies.ended(c.passed)
 		c.misses, p.ack = 0, ackProof{}
 		p.kernel.Passed(OffloadAck, true)
 		return
@@ -342,7 +384,11 @@ func (r *Replica) judgeReplies(t Instant, c *check, arrived bool) {
 	}
 	p.ack.failed, p.ack.off, p.ack.pause = true, true, min(max(2*p.ack.pause, trialEvery), trialMax)
 	p.ack.trialAt = t.Now.Add(p.ack.pause)
-	p.kernel.Failed(OffloadAck, r.offload.term.Leader, p.ack.passedUp+1 >= p.round)
+	if passedUp := p.ack.passedUp+1 >= p.round; passedUp || p.replies.from == 0 {
+		p.kernel.Failed(OffloadAck, r.offload.term.Leader, passedUp)
+	} else {
+		p.kernel.LosesTrains(OffloadAck, r.offload.term.Leader)
+	}
 }
 
 func (r *Replica) proofFrame(kind wire.Kind, chosen, op wire.Op) wire.Frame {

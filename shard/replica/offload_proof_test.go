@@ -46,6 +46,7 @@ type host struct {
 	dead, blind, mute, deaf bool
 	// late: the leader has its view, but does not lead yet.
 	late bool
+	hostTrains
 
 	armed, paused bool
 	in, out       uint64
@@ -94,6 +95,10 @@ func (h *host) Ready(t replica.Instant) (r replica.Ready) {
 	if h.self == 0 && h.sentAt != t.Now {
 		h.sentAt = t.Now
 		r.Send = []paxos.Envelope{{To: paxos.Everyone, Frame: wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: 7, View: 3, Op: 1}}}}
+		if h.large {
+			r.Send = append(r.Send, r.Send[0])
+			r.Send[1].Frame.Body = make([]byte, 2*packetBytes)
+		}
 	}
 	return r
 }
@@ -108,13 +113,14 @@ func (h *host) Send(batch []transport.Datagram) error {
 		if f.Flags&wire.FlagBroadcast != 0 && f.Op > 0 {
 			h.broadcastAt = h.group.now
 		}
+		train := h.noteTrain(&f)
 		switch {
 		case f.Flags&wire.FlagBroadcast == 0 || h.blind:
 			h.group.send(h.self, to, d.Data)
 		case !h.group.hosts[to].dead: // otherwise it waits for the hardware address
 			h.out++
 			for to, other := range h.group.hosts {
-				if to != h.self && !other.deaf {
+				if to != h.self && !other.deaf && !(train && other.deafToTrains) {
 					h.group.send(h.self, to, d.Data)
 				}
 			}
@@ -130,17 +136,18 @@ func (h *host) receive(p flying) bool {
 	}
 	h.in++
 	f, _, rest, _ := wire.Parse(p.data)
+	train := f.Size() > packetBytes
 	switch {
-	case !h.armed || len(rest) > 0:
+	case !h.armed || len(rest) > 0, h.joins && f.Kind == wire.KindReadIndexProbe, h.splitsTests && train && f.Op == 0:
 		return true
 	case f.Kind == wire.KindAccept && f.Op > 0 && !h.paused:
-		h.ackedAt = h.group.now
+		h.ackedAt, h.kept = h.group.now, append(h.kept, f)
 		return false
-	case f.Kind != wire.KindReadIndexProbe:
+	case f.Kind != wire.KindReadIndexProbe && (!train || f.Chosen == 0):
 		return true
 	}
-	f.Kind, f.Sender = wire.KindReadIndexReply, wire.ReplicaID(h.self)
-	if reply, _ := f.Append(nil); !h.mute {
+	f.Kind, f.Sender, f.Body = wire.KindReadIndexReply, wire.ReplicaID(h.self), nil
+	if reply, _ := f.Append(nil); !h.mute && !(train && h.muteToTrains) {
 		h.group.send(h.self, p.from, reply)
 	}
 	return false

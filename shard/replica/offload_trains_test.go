@@ -1,0 +1,115 @@
+package replica_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
+)
+
+// packetBytes is the size above which a datagram of a host stands for a train.
+const packetBytes = 1400
+
+// hostTrains is the part of a host that concerns trains.
+type hostTrains struct {
+	// large: the leader also sends a train in each turn.
+	large bool
+	// Faults as those of host, for trains only.
+	deafToTrains, muteToTrains bool
+	// The programs pass tests up, because they are joined with other packets, or arrive in pieces.
+	joins, splitsTests bool
+
+	kept []wire.Frame
+	// trainTests and trainEntries count the tests that were trains, and the broadcast entries.
+	trainTests, trainEntries int
+}
+
+func (*hostTrains) Trains(wire.Addr) bool { return true }
+
+func (*hostTrains) PathTo(wire.Addr, int) transport.Path { return transport.Path{Bytes: packetBytes} }
+
+func (h *hostTrains) noteTrain(f *wire.Frame) (train bool) {
+	if train = f.Size() > packetBytes; train && f.Op == 0 {
+		h.trainTests++
+	} else if train && f.Flags&wire.FlagBroadcast != 0 {
+		h.trainEntries++
+	}
+	return train
+}
+
+func (*host) Acked(replica.Instant, wire.Frame) {}
+
+func (k hostKernel) PassedUp() bool { return k.joins }
+
+func (k hostKernel) LosesTrains(o replica.Offloads, member wire.ReplicaID) {
+	k.faults[o], k.everFailed = fmt.Sprint("trains lost with ", int(member)), true
+}
+
+func (k hostKernel) Drain(take func(wire.Frame)) {
+	for _, f := range k.kept {
+		take(f)
+	}
+	k.kept = nil
+}
+
+// trainRules has a check for each mutant. It gets a group that has sent small entries for a second.
+var trainRules = map[string]func(g *tested) (holds bool){
+	"lost-trains-broadcast": func(g *tested) bool {
+		g.hosts[0].large, g.hosts[2].deafToTrains = true, true
+		g.run(wire.Second)
+		before := g.hosts[0].trainEntries
+		g.run(wire.Second)
+		if small, _ := g.inUse(); !small || g.hosts[0].trainEntries > before || g.faults() != "map[broadcast:trains lost with 2] map[] map[]" {
+			return false
+		}
+		g.hosts[2].deafToTrains = false
+		g.run(wire.Second)
+		return g.hosts[0].trainEntries > before && g.faults() == noFaults
+	},
+	"train-replies-untested": func(g *tested) bool {
+		g.hosts[0].large, g.hosts[2].muteToTrains = true, true
+		g.run(wire.Second)
+		before := g.hosts[2].ackedAt
+		g.run(2 * wire.Second) // with a trial
+		if g.hosts[2].ackedAt > before || g.faults() != "map[] map[] map[ack:trains lost with 0]" {
+			return false
+		}
+		g.hosts[2].muteToTrains = false
+		g.run(3 * wire.Second)
+		return g.hosts[2].ackedAt > before && g.faults() == noFaults
+	},
+	"void-test-missed": func(g *tested) bool {
+		g.hosts[1].joins, g.hosts[2].splitsTests = true, true
+		g.run(wire.Second)
+		g.hosts[0].large = true
+		g.run(wire.Second)
+		return !g.hosts[1].everPaused && !g.hosts[2].everPaused
+	},
+	"trains-tested-for-ever": func(g *tested) bool {
+		first := g.hosts[0].trainTests
+		for _, g.hosts[0].large = range []bool{true, false} {
+			g.run(wire.Second)
+		}
+		before := g.hosts[0].trainTests
+		g.run(wire.Second)
+		return first == 1 && before > first && g.hosts[0].trainTests == before
+	},
+}
+
+func checkTrains(t *testing.T, rule string) string {
+	g := newTested(t, 0, 0)
+	if g.run(wire.Second); trainRules[rule](g) {
+		return ""
+	}
+	return "the rule does not hold; faults: " + g.faults()
+}
+
+func TestOffloadsAreTestedWithTrains(t *testing.T) {
+	for rule := range trainRules {
+		if wrong := checkTrains(t, rule); wrong != "" {
+			t.Errorf("%s: %s", rule, wrong)
+		}
+	}
+}
