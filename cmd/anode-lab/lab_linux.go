@@ -37,17 +37,21 @@ func nameFlag(cmd *cobra.Command, name *string) {
 // networkHelp describes the values of --network.
 const networkHelp = `The networks of --network:
 
-  plain          one switch, IPv4, an MTU of 1,500
-  routed         a router between all hosts
-  address-on-lo  routed, and each node has its address on lo
-  small-mtu      the switch drops packets above 1,280 bytes, without ICMP
-  no-fragments   the switch drops IP fragments
-  mixed-mtu      the first node has an MTU of 9,000
-  small-switch   all hosts have an MTU of 9,000, and the switch has 1,500
-  jumbo          an MTU of 9,000 everywhere
-  reordering     datagrams overtake each other
-  other-tc       another tc program on each node's device ends the chain
-  ipv6           IPv6 only`
+  plain            one switch, IPv4, an MTU of 1,500; NICs that cut trains, verify checksums and have GRO
+  routed           a router between all hosts
+  address-on-lo    routed, and each node has its address on lo
+  small-mtu        the switch drops packets above 1,280 bytes, without ICMP
+  no-fragments     the switch drops IP fragments
+  mixed-mtu        the first node has an MTU of 9,000
+  small-switch     all hosts have an MTU of 9,000, and the switch has 1,500
+  jumbo            an MTU of 9,000 everywhere
+  reordering       datagrams overtake each other
+  other-tc         another tc program on each node's device ends the chain
+  ipv6             IPv6 only
+  interrupt-delay  NICs wait 50 µs for more packets
+  no-tx-checksum   NICs have no checksum offload
+  ipv6-cloud       the last three together
+  veth             no NICs, as between containers on one host`
 
 func upCommand() *cobra.Command {
 	var cfg netns.Config

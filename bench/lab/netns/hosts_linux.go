@@ -38,7 +38,7 @@ type host struct {
 func (n Network) host(member string, number int) host {
 	h := host{member: member, mtu: ethernetMTU, link: netip.MustParsePrefix(fmt.Sprintf("10.77.0.%d/24", number))}
 	switch {
-	case n == IPv6:
+	case n == IPv6, n == IPv6Cloud:
 		h.link = netip.MustParsePrefix(fmt.Sprintf("fd77::%d/64", number))
 	case n.routed():
 		h.link = netip.MustParsePrefix(fmt.Sprintf("10.77.%d.2/24", number))

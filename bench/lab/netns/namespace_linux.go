@@ -78,6 +78,9 @@ func (s *state) wire(ctx context.Context) error {
 		return err
 	}
 	for _, h := range hosts {
+		if err := cfg.Network.fitNIC(ctx, cfg, h.member); err != nil {
+			return err
+		}
 		if err := ip(ctx, cfg.space(h.member), cfg.Network.hostCommands(h)); err != nil {
 			return err
 		}

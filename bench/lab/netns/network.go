@@ -11,7 +11,9 @@ import (
 // network carries TCP and small datagrams, and supports all faults.
 type Network string
 
-// The networks. Unless they say otherwise, they have one switch, IPv4 and an MTU of 1,500.
+// The networks. Unless they say otherwise, they have one switch, IPv4 and an MTU of 1,500. Their
+// links behave like NICs: they cut trains, verify checksums, and receive with GRO. SmallMTU,
+// MixedMTU, SmallSwitch and Reordering have no GRO.
 const (
 	// Plain carries everything that hosts send.
 	Plain Network = "plain"
@@ -37,11 +39,20 @@ const (
 	OtherTC Network = "other-tc"
 	// IPv6 has no IPv4 addresses.
 	IPv6 Network = "ipv6"
+	// InterruptDelay has NICs that wait 50 µs for more packets, so GRO joins more of them.
+	InterruptDelay Network = "interrupt-delay"
+	// NoTxChecksum has NICs that neither compute checksums nor cut trains. The sender's kernel does.
+	NoTxChecksum Network = "no-tx-checksum"
+	// IPv6Cloud is IPv6, InterruptDelay and NoTxChecksum together.
+	IPv6Cloud Network = "ipv6-cloud"
+	// Veth has bare links, like containers on one host. Trains stay whole, and have no checksums.
+	Veth Network = "veth"
 )
 
 // Networks lists all networks.
 func Networks() []Network {
-	return []Network{Plain, Routed, AddressOnLo, SmallMTU, NoFragments, MixedMTU, SmallSwitch, Jumbo, Reordering, OtherTC, IPv6}
+	return []Network{Plain, Routed, AddressOnLo, SmallMTU, NoFragments, MixedMTU, SmallSwitch, Jumbo, Reordering, OtherTC, IPv6,
+		InterruptDelay, NoTxChecksum, IPv6Cloud, Veth}
 }
 
 // String returns the name of the network.

@@ -52,8 +52,7 @@ func (n Network) hostCommands(h host) string {
 		b.WriteString(" nodad")
 	}
 	fmt.Fprintln(&b, "\nlink set eth0 up")
-	if n.pathMTU() > 0 || n == MixedMTU || n == Reordering {
-		// A veth passes GSO packets whole. The hub must see the packets that a cable would carry.
+	if n.cutsAtHosts() {
 		fmt.Fprintln(&b, "link set eth0 gso_max_segs 1")
 	}
 	if h.addr != h.link.Addr() {

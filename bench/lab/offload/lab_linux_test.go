@@ -61,7 +61,7 @@ func in(t *testing.T, cfg netns.Config, c check) error {
 			t.Error(err)
 		}
 	}()
-	err = c(ctx, l)
+	err = errors.Join(c(ctx, l), checksumErrors(l))
 	if err != nil {
 		for i := range l.Nodes() {
 			b, _ := os.ReadFile(l.LogFile(i))

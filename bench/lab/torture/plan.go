@@ -204,10 +204,18 @@ func Draw(seed uint64) Plan {
 	return p
 }
 
-// drawNetwork draws one of the laboratory's networks.
+// drawNetwork draws one of the laboratory's networks, each with the same chance. Those after the
+// first eleven have a draw each, so that a new one changes only the seeds that get it.
 func drawNetwork(seed uint64) netns.Network {
-	all := netns.Networks()
-	return all[rand.New(rand.NewPCG(seed, sourceNetwork)).IntN(len(all))]
+	const first = 11
+	all, r := netns.Networks(), rand.New(rand.NewPCG(seed, sourceNetwork))
+	drawn := r.IntN(first)
+	for i := first; i < len(all); i++ {
+		if r.IntN(i+1) == first {
+			drawn = i
+		}
+	}
+	return all[drawn]
 }
 
 // nodes returns the number of nodes.

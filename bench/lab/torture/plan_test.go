@@ -94,3 +94,12 @@ func TestPlansWithFewKinds(t *testing.T) {
 		}
 	}
 }
+
+// `make torture` and the manual name these seeds.
+func TestSeedsKeepTheirNetworks(t *testing.T) {
+	for seed, want := range map[uint64]netns.Network{1: netns.AddressOnLo, 2: netns.IPv6, 3: netns.IPv6, 4: netns.NoFragments} {
+		if got := drawNetwork(seed); got != want {
+			t.Errorf("seed %d draws %v, want %v", seed, got, want)
+		}
+	}
+}
