@@ -12,6 +12,9 @@
 //	                      │    │
 //	                     n1    n2
 //
+// These cards are virtio. eth5, also on the bridge, is an emulated Intel 82574L, with the driver
+// e1000e. The guest with tcx has two CPUs, and two queues on eth1.
+//
 // The cluster has two shards. The guest follows in one and leads the other. No test waits for an
 // election, so the election timeout is long, and a slow guest changes no leader.
 package kernels

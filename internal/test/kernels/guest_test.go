@@ -17,7 +17,8 @@ import (
 // The addresses of the link over which the test controls the guest.
 const controlHost, controlGuest = "10.9.1.1", "10.9.1.2"
 
-// initScript is the guest's first process. It runs a shell for each connection to port 23.
+// initScript is the guest's first process. It runs a shell for each connection to port 23. It
+// never ends, because Linux would panic.
 const initScript = `#!/bin/busybox sh
 /bin/busybox --install -s /bin
 export PATH=/tools:/bin
@@ -26,7 +27,7 @@ mkdir /dev/shm; mount -t tmpfs shm /dev/shm; mount -t bpf bpf /sys/fs/bpf
 echo /bin/modprobe >/proc/sys/kernel/modprobe
 modprobe virtio_pci; modprobe virtio_net
 /tools/ip link set lo up; /tools/ip link set eth0 up; /tools/ip address add ` + controlGuest + `/24 dev eth0
-nc -ll -p 23 -e /bin/sh
+while :; do nc -ll -p 23 -e /bin/sh; echo "init: nc has ended with code $?"; sleep 1; done
 `
 
 // packScript writes the initramfs. Its arguments are the modules, an empty directory and anode.
@@ -37,7 +38,7 @@ for p in bin/* tools/*; do ldd "$p" 2>/dev/null || true; done | grep -o '/[^ ]*'
 find . | busybox cpio -o -H newc >../initrd; rm -r ./*
 `
 
-// guest is a virtual machine with five virtio cards, see the package's documentation.
+// guest is a virtual machine with five virtio cards and an Intel card, see the package's documentation.
 type guest struct {
 	kernel
 	trunk *trunk
@@ -54,18 +55,26 @@ func boot(t *testing.T, k kernel, program string) *guest {
 	g := &guest{kernel: k, trunk: newTrunk(t)}
 	ip(t, "", "tuntap add eth0 mode tap", "address add "+controlHost+"/24 dev eth0", "link set eth0 up")
 	// The checks of timers and lockups would fail when the host does not run the guest for a while.
-	cmd := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-accel", "tcg", "-m", "1536", "-nodefaults", "-display", "none", "-no-reboot",
+	// The CPUs take turns in one thread: with several, qemu can crash a kernel that patches its code.
+	cmd := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-accel", "tcg,thread=single", "-smp", fmt.Sprint(k.cpus()),
+		"-m", "1536", "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(k.dir, "vmlinuz"), "-initrd", filepath.Join(dir, "initrd"), "-serial", "file:"+console,
 		"-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check nowatchdog tsc=reliable")
-	for i := range 5 {
+	for i := range 6 {
 		name := fmt.Sprintf("eth%d", i)
 		backend := "tap,script=no,downscript=no,ifname=" + name
+		device, tap := "virtio-net-pci", "tap"
+		if name == intelCard {
+			device = "e1000e"
+		} else if i == 1 && k.cpus() > 1 {
+			device, tap, backend = device+",mq=on", "tap multi_queue", fmt.Sprint(backend, ",queues=", k.cpus())
+		}
 		if name == trunkCard {
 			backend, cmd.ExtraFiles = "socket,fd=3", []*os.File{g.trunk.card}
 		} else if i > 0 {
-			ip(t, "", "tuntap add "+name+" mode tap", "link set "+name+" master bridge0 up")
+			ip(t, "", "tuntap add "+name+" mode "+tap, "link set "+name+" master bridge0 up")
 		}
-		cmd.Args = append(cmd.Args, "-netdev", backend+",id="+name, "-device", "virtio-net-pci,romfile=,netdev="+name)
+		cmd.Args = append(cmd.Args, "-netdev", backend+",id="+name, "-device", device+",romfile=,netdev="+name)
 	}
 	cmd.Stderr = t.Output()
 	must(t, cmd.Start())

@@ -17,6 +17,7 @@ import (
 
 const (
 	nativeXDP  = "native XDP"
+	intelCard  = "eth5"
 	vlanDevice = trunkCard + ".100"
 	// attempt limits an operation that a test repeats if it fails.
 	attempt = 15 * time.Second
@@ -35,7 +36,7 @@ func TestKernels(t *testing.T) {
 		for _, test := range []struct {
 			name string
 			run  func(*testing.T)
-		}{{"card", s.card}, {"vlan", s.vlan}, {"bond", s.bond}, {"ipv6-tc", s.ipv6OnVLAN}, {"ipv6-xdp", s.ipv6OnBond}} {
+		}{{"card", s.card}, {"e1000e", s.intel}, {"vlan", s.vlan}, {"bond", s.bond}, {"ipv6-tc", s.ipv6OnVLAN}, {"ipv6-xdp", s.ipv6OnBond}} {
 			if !t.Run(test.name, test.run) {
 				return // the guest is in an unknown state
 			}
@@ -50,18 +51,32 @@ func TestKernels(t *testing.T) {
 func (s scene) card(t *testing.T) {
 	s.sh(t, "ip link set eth1 up", "ip address add "+ipv4(3)+"/24 dev eth1")
 	t.Cleanup(func() { s.sh(t, "ip address flush dev eth1", "ip link set eth1 down") })
+	s.sh(t, fmt.Sprintf("test -d /sys/class/net/eth1/queues/rx-%d", s.cpus()-1), fmt.Sprint("test $(nproc) = ", s.cpus()))
 	c := &cluster{t: t, guest: s.guest, device: "eth1", mode: nativeXDP}
 	c.start(s.program, ipv4, 3)
 	c.usesAllOffloads()
 	c.carriesCrowds()
 }
 
-// The node has its address on a VLAN. The switch drops frames without its tag.
+// The node has its address on a card whose driver delays interrupts, so GRO joins many packets.
+func (s scene) intel(t *testing.T) {
+	s.sh(t, "modprobe e1000e", "ip link set "+intelCard+" up", "ip address add "+ipv4(8)+"/24 dev "+intelCard)
+	t.Cleanup(func() { s.sh(t, "ip address flush dev "+intelCard, "ip link set "+intelCard+" down") })
+	s.awaitCarrier(t, intelCard)
+	c := &cluster{t: t, guest: s.guest, device: intelCard, mode: s.tcMode()}
+	c.start(s.program, ipv4, 8)
+	c.usesAllOffloads()
+	c.carriesCrowds()
+}
+
+// The node has its address on a VLAN. The switch drops frames without its tag, and the card has no
+// checksum offload.
 func (s scene) vlan(t *testing.T) {
 	create := s.addVLAN(t, ipv4(4)+"/24")
 	c := &cluster{t: t, guest: s.guest, device: vlanDevice, mode: s.tcMode()}
 	c.start(s.program, ipv4, 4)
 	c.usesAllOffloads()
+	c.carriesCrowds()
 
 	t.Log("the VLAN is deleted, and created again")
 	s.sh(t, "ip link delete "+vlanDevice)
@@ -92,6 +107,7 @@ func (s scene) ipv6OnVLAN(t *testing.T) {
 	c := &cluster{t: t, guest: s.guest, device: vlanDevice, mode: s.tcMode()}
 	c.start(s.program, ipv6, 6)
 	c.usesAllOffloads()
+	c.carriesCrowds()
 }
 
 // On a bond, native XDP must be asked for.
@@ -118,8 +134,12 @@ func (s scene) addBond(t *testing.T, address string) {
 	s.sh(t, "modprobe bonding max_bonds=0", "ip link add bond0 type bond mode active-backup miimon 100",
 		"ip link set eth3 master bond0", "ip link set eth4 master bond0", "ip link set bond0 up", "ip address add "+address+" dev bond0")
 	t.Cleanup(func() { s.sh(t, "ip link delete bond0") })
-	await(t, "the bond has a carrier", func() error {
-		_, err := s.try("grep -q up /sys/class/net/bond0/operstate")
+	s.awaitCarrier(t, "bond0")
+}
+
+func (s scene) awaitCarrier(t *testing.T, device string) {
+	await(t, device+" has a carrier", func() error {
+		_, err := s.try("grep -q up /sys/class/net/" + device + "/operstate")
 		return err
 	})
 }
@@ -131,27 +151,47 @@ func (c *cluster) usesAllOffloads() {
 }
 
 // carriesCrowds checks that the guest sends and receives trains, and that its kernel acknowledges
-// the small puts of many callers afterwards.
+// the small puts of many callers afterwards. No offload may fail meanwhile, and no checksum.
 func (c *cluster) carriesCrowds() {
+	faults := func() (all []string) {
+		for _, node := range []int{n1, n2, n3} {
+			s, err := status(node)
+			must(c.t, err)
+			all = append(all, s.Offload.LastFault)
+		}
+		return all
+	}
+	earlier := faults()
 	put := func(size int) error {
 		ctx, cancel := context.WithTimeout(c.t.Context(), attempt)
 		defer cancel()
 		var callers errgroup.Group
-		for i := range 128 {
+		for i := range min(128, 400_000/size) {
 			callers.Go(func() error { return c.db.Put(ctx, fmt.Sprint("crowd", i), make([]byte, size)) })
 		}
 		return callers.Wait()
 	}
-	await(c.t, "large values are committed", func() error { return put(3000) })
+	await(c.t, "large values are committed", func() error { return errors.Join(put(3000), put(12_000)) })
+	time.Sleep(time.Second) // the tests of the offloads go on
 	await(c.t, "the guest's kernel acknowledges nine in ten small commands", func() error {
 		before := c.replica(n3, followed).Offload
 		err := errors.Join(put(100), put(100), put(100))
 		after := c.replica(n3, followed).Offload
-		if kernel, process := after.KernelCommands-before.KernelCommands, after.ProcessCommands-before.ProcessCommands; kernel <= 9*process {
-			return fmt.Errorf("%d in the kernel, and %d in the process", kernel, process)
+		kernel, process := after.KernelCommands-before.KernelCommands, after.ProcessCommands-before.ProcessCommands
+		c.t.Logf("%d in the kernel, and %d in the process", kernel, process)
+		if kernel <= 9*process {
+			return fmt.Errorf("it has counted %v", counts(after.Reasons).since(before.Reasons))
 		}
 		return err
 	})
+	if now := faults(); !slices.Equal(now, earlier) {
+		c.t.Errorf("faults without a cause: %q", now)
+	}
+	const wrong = `awk '/^Udp: [0-9]/ { n += $8 } /^Udp6InCsumErrors/ { n += $2 } END { print n }' /proc/net/snmp /proc/net/snmp6`
+	sums := run(c.t, "sh", "-ec", "for n in n1 n2; do nsenter --net=/run/netns/$n "+wrong+"; done") + c.guest.sh(c.t, wrong)
+	if got := strings.Fields(sums); !slices.Equal(got, []string{"0", "0", "0"}) {
+		c.t.Errorf("datagrams with a wrong checksum, by node: %v", got)
+	}
 }
 
 // respectsIPsec gives the running leader a policy towards n2 alone, which is the state while IPsec

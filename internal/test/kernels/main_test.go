@@ -28,7 +28,7 @@ const (
 
 // oops finds the cause and the functions of a kernel's panic. They are repeated in one line,
 // because a log that is cut short would show only its registers.
-var oops = regexp.MustCompile(`(Oops|BUG)\b.*|RIP: \S+|\]  \w\S*\+0x\w+`)
+var oops = regexp.MustCompile(`(Oops|BUG|Kernel panic)\b.*|RIP: \S+|\]  \w\S*\+0x\w+`)
 
 // kernel is a directory with the files vmlinuz and release, and with modules below root.
 type kernel struct {
@@ -37,6 +37,14 @@ type kernel struct {
 }
 
 func (k kernel) String() string { return fmt.Sprintf("%d.%d", k.major, k.minor) }
+
+// cpus is the number of the guest's CPUs, and of the queues of its card eth1.
+func (k kernel) cpus() int {
+	if k.tcMode() == "tcx" {
+		return 2
+	}
+	return 1
+}
 
 // tcMode is the attach mode of the kernel's tc hooks.
 func (k kernel) tcMode() string {
