@@ -47,11 +47,14 @@ func newLasting(seed int64) *lasting {
 	net := l.c.net
 	net.loss, net.late, net.base, net.jitter = 0, 0, net.base+200*wire.Microsecond, net.jitter/20
 	l.mortality, l.lull, l.degree = 0, 150*wire.Millisecond, l.w.rand.Float64()
-	l.nemesis.over, l.puts = true, make([]float64, l.plan().Groups)
+	l.steady, l.nemesis.over, l.puts = true, true, make([]float64, l.plan().Groups)
 	return l
 }
 
 func (l *lasting) play() error {
+	for _, c := range l.clients[1:] { // they mostly pause
+		c.tickEvery *= 4
+	}
 	l.startLoad()
 	l.pace = idlePace
 	for g := range wire.GroupID(len(l.puts)) {

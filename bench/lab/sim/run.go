@@ -74,6 +74,7 @@ type simulation struct {
 	// mortality is the share of commits that end with a crash of the client.
 	mortality float64
 	healed    bool
+	steady    bool // most of the load is that of steady writers, see lasting.go
 	// lull is added to the longest pause of a client between two transactions.
 	lull wire.Duration
 	// torn says that a group continued from an old copy, and so lost a part of some transactions.
@@ -304,7 +305,8 @@ func (s *simulation) judge() error {
 		v := verdicts[name]
 		// An empty verdict only guards against a run that tests nothing. Among changes, moves and
 		// denials, few operations get through, and they may all miss one counter, or the lists.
-		idle := (s.c.changes != nil || s.plan().Access) && verdicts["transactions"].Checked > 0 &&
+		// So may the few beside steady writers.
+		idle := (s.c.changes != nil || s.plan().Access || s.steady) && verdicts["transactions"].Checked > 0 &&
 			(name == "lists" || slices.Contains(keysOf(counters, counter), name))
 		if none := (short || idle) && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none { // short runs have few operations
 			bad = append(bad, name+": "+v.String())
