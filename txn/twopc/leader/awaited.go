@@ -40,7 +40,7 @@ func (l *Leader) repeatVote(id txn.ID) {
 	if !h.coordinator.Addr.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {
 		return
 	}
-	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: l.state.Level(), Awaited: true}
+	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.level, Awaited: true}
 	m.Provisional = !final
 	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
 	h.coordinator = wire.Caller{}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // unreportedWait lets requests wait for prepared transactions. It returns what their coordinator
@@ -47,5 +49,21 @@ func waitsForFailedClaim(t *testing.T) bool {
 func TestAFailedPrepareIsNotReusedBeforeItsWaitersWake(t *testing.T) {
 	if waitsForFailedClaim(t) {
 		t.Error("the request still waits")
+	}
+}
+
+// repeatsLaterLevel reports whether a repeated vote has a level that a power cut may still take.
+func repeatsLaterLevel(t *testing.T) bool {
+	o := newOne(t)
+	o.status(wire.KindPrepare, prepare(1, writes("k")))
+	voted := o.s.Level()
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.UnfinishedLevel})))
+	o.send(wire.KindSubmit, submit(2, writes("k")))
+	return o.awaitedLevel != voted
+}
+
+func TestARepeatedVoteHasTheLevelOfTheVote(t *testing.T) {
+	if repeatsLaterLevel(t) {
+		t.Error("it has another level")
 	}
 }

@@ -62,6 +62,8 @@ type lockHolder struct {
 	provisional bool
 	// awaited means that a request has waited for one of its writes.
 	awaited bool
+	// level is the feature level at op. A later one may not be on disk when the vote is.
+	level wire.Level
 }
 
 // debt is what one host owes.
@@ -77,7 +79,7 @@ func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(
 // to be settled.
 func (l *Leader) updateDebts(r *request, result *participant.Result) {
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional(), false}
+		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional(), false, l.state.Level()}
 	}
 	if result.Released == nil {
 		return

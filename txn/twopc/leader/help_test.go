@@ -30,7 +30,8 @@ type failer interface {
 
 // one is a shard with a leader. A test decides when its proposals become entries of the log.
 type one struct {
-	awaited []uint64 // the transactions whose votes were repeated, because requests wait
+	awaited      []uint64   // the transactions whose votes were repeated, because requests wait
+	awaitedLevel wire.Level // in the last of those reports
 
 	t failer
 	*Leader
@@ -87,7 +88,7 @@ func (o *one) keep(r *Ready) {
 	}
 	for _, a := range r.Replies {
 		if m := new(txn.TxnReply); a.Kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(a.Body, m) == nil && m.Awaited {
-			o.awaited = append(o.awaited, m.ID.Seq)
+			o.awaited, o.awaitedLevel = append(o.awaited, m.ID.Seq), m.Level
 			continue
 		}
 		o.replies = append(o.replies, Reply{a.To, a.Kind, bytes.Clone(a.Body), a.Ticket})

@@ -35,6 +35,7 @@ var plainMistakes = []struct {
 	{"joins-late", joinsLate},
 	{"age-by-clock-ahead", func(t *testing.T) bool { return keptWhileAhead(t) != "" }},
 	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},
+	{"repeated-vote-later-level", repeatsLaterLevel},
 	{"claim-reused-early", waitsForFailedClaim},
 	{"delete-is-no-change", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"absent-never-changed", func(t *testing.T) bool { return missedChange(t) != "" }},
