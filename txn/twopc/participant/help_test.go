@@ -189,7 +189,7 @@ func (o *one) checkSums() {
 			if (r.prepare != nil) != (r.status == txn.StatusYes) || i > 0 && s.records[i-1].id.Seq >= r.id.Seq {
 				o.t.Fatalf("record %+v", r)
 			}
-			if r.id.Seq < s.tooLate() && !r.needed() {
+			if r.id.Seq < s.tooLate() && !r.needed() && !s.owes(r) {
 				o.t.Fatalf("%v is below the mark %d and is kept as %v", r.id, s.lowWater, r.status)
 			}
 			if r.id.Seq < s.tooLate() && r.status == txn.StatusCommitted {

@@ -107,7 +107,7 @@ func (s *State) removeRecord(id txn.ID) {
 }
 
 // recordOutcome gives a prepared transaction its outcome. If the record was kept below the mark
-// only for its locks, it is removed, unless others may ask for the commit.
+// only for its locks, it is removed, unless somebody may ask for the outcome.
 func (s *State) recordOutcome(r *record, outcome txn.Status, time txn.Timestamp) {
 	s.digest -= r.digest()
 	r.status, r.time, r.prepare = outcome, time, nil

@@ -31,6 +31,8 @@ type session struct {
 	// is below it. A client that opens a new session raises lowWater without such a statement.
 	// Invariant: stated <= lowWater.
 	stated uint64
+	// unfinished is the [txn.Submit.Unfinished] that came with stated.
+	unfinished uint64
 	// lastUsed is when the client's last transaction was admitted.
 	lastUsed txn.Timestamp
 	// quotaKey says whose session it is, and whether it admits only deletes.
@@ -55,6 +57,12 @@ func (s *session) tooLate() uint64 {
 		return math.MaxUint64
 	}
 	return s.lowWater
+}
+
+// owes reports whether the client may still ask for an abort below its mark. If another participant
+// has lost its state, nobody else can tell it.
+func (s *session) owes(r *record) bool {
+	return r.status == txn.StatusAborted && s.open() && s.unfinished != 0 && r.id.Seq <= s.unfinished
 }
 
 func (s *session) search(seq uint64) (int, bool) {
@@ -131,8 +139,11 @@ func (s *State) raiseLowWater(of *session, mark, unfinished uint64) {
 			s.dropMembers(r)
 		}
 	}
+	if unfinished < of.unfinished {
+		from = 0 // fewer aborts are owed
+	}
 	s.digest -= of.digest()
-	of.stated, of.lowWater = mark, max(of.lowWater, mark)
+	of.stated, of.lowWater, of.unfinished = mark, max(of.lowWater, mark), unfinished
 	s.digest += of.digest()
 	s.pruneFrom(of, from)
 }
@@ -155,7 +166,7 @@ func (s *State) pruneFrom(of *session, index int) {
 	n, _ := of.search(of.tooLate())
 	kept := min(index, n)
 	for _, r := range of.records[kept:n] {
-		if r.needed() {
+		if r.needed() || of.owes(r) {
 			of.records[kept] = r
 			kept++
 			if r.status == txn.StatusCommitted {
@@ -192,5 +203,5 @@ func (s *session) digest() uint64 {
 	binary.LittleEndian.PutUint64(b[33:], s.stated)
 	binary.LittleEndian.PutUint64(b[41:], uint64(s.lastUsed))
 	copy(b[49:], s.host)
-	return xxhash.Sum64(b[:]) + uint64(s.credential)*(2*uint64(s.client)+1) // as ever for "default"
+	return xxhash.Sum64(b[:]) + (uint64(s.credential)+s.unfinished<<32)*(2*uint64(s.client)+1) // as ever if both are 0
 }

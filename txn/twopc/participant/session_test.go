@@ -182,3 +182,18 @@ func TestSessionsForDeletesAreBounded(t *testing.T) {
 		t.Errorf("there is room again: %+v", s)
 	}
 }
+
+func TestASnapshotKeepsAnAbortThatIsOwed(t *testing.T) {
+	o := newOne(t)
+	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.UnfinishedLevel})))
+	o.status(wire.KindPrepare, prepare(2, writes("k")))
+	o.status(wire.KindSubmit, enc(&txn.Submit{ID: tid(3), Session: 1, LowWater: 3, Unfinished: 2, Work: writes("x")}))
+	to := &one{t: t, State: newState()}
+	to.Restore(copyOf(t, rand.New(rand.NewSource(1)), o.Snapshot(), to.State))
+	to.status(wire.KindAbort, abort(2))
+	to.want(to.status(wire.KindResolve, resolve(2)), txn.StatusAborted, "the outcome below the mark")
+	to.status(wire.KindEndSession, endSession(1, 3))
+	if to.checkSums(); to.records > 0 {
+		t.Errorf("%d records outlast the session", to.records)
+	}
+}

@@ -130,14 +130,15 @@ type snapshotSession struct {
 	DeletesOnly bool
 	Host        string
 	Credential  wire.CredentialID
+	Unfinished  uint64
 }
 
 func (s *session) item() *snapshotSession {
-	return &snapshotSession{s.client, s.first, s.op, s.lowWater, s.stated, s.lastUsed, s.deletesOnly, s.host, s.credential}
+	return &snapshotSession{s.client, s.first, s.op, s.lowWater, s.stated, s.lastUsed, s.deletesOnly, s.host, s.credential, s.unfinished}
 }
 
 func (i *snapshotSession) session() *session {
-	return &session{client: i.Client, credential: i.Credential, first: i.First, op: i.Op, lowWater: i.LowWater, stated: i.Stated, lastUsed: i.Used}
+	return &session{client: i.Client, credential: i.Credential, first: i.First, op: i.Op, lowWater: i.LowWater, stated: i.Stated, unfinished: i.Unfinished, lastUsed: i.Used}
 }
 
 // snapshotRecord is a record of the preceding session. Prepare is the body of a prepared
