@@ -14,7 +14,7 @@ import (
 //
 //   - One that has answered from its disks, at [twopc.UnfinishedLevel], learns from each later
 //     request that the mark says nothing about it. It keeps a commit until the other participants
-//     have it, as for a client that has died.
+//     have it, as for a client that has died. It keeps an abort until the client has finished.
 //   - Any other one is blocked: it gets no new transaction, and so does not learn of the mark.
 
 // asideAt has the unfinished transactions of one group that are set aside.
@@ -84,7 +84,7 @@ func (t *transaction) blockedBy() (Cause, bool) {
 
 // noteLevel takes a final answer. If it is about several shards, no power cut takes its level.
 func (p *participant) noteLevel(r *txn.TxnReply) {
-	if p.keeps || r.Awaited || r.Level < twopc.UnfinishedLevel || len(p.transaction.participants) == 1 {
+	if p.keeps || r.Level < twopc.UnfinishedLevel || len(p.transaction.participants) == 1 {
 		return
 	}
 	if p.keeps = true; p.transaction.aside {

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/leader"
 	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -49,6 +51,116 @@ func returnAlone(t *testing.T) string {
 		return fmt.Sprintf("%d writes fail at the shard that has returned", failed)
 	}
 	return ""
+}
+
+// outageStories has an outage for each of some mutants.
+var outageStories = map[string]func(*testing.T) string{
+	"aside-counts-as-open":        keepWriting,
+	"full-client-sets-none-aside": keepWriting,
+	"aside-without-bound":         exceedSpan,
+	"unfinished-abort-forgotten":  returnWithLoss,
+	"finished-abort-kept":         returnWithLoss,
+	"repeated-vote-blocks":        repeatVote,
+}
+
+func TestOutageStories(t *testing.T) {
+	for name, play := range outageStories {
+		if wrong := play(t); wrong != "" {
+			t.Errorf("%s: %s", name, wrong)
+		}
+	}
+}
+
+func lastShardDown(p *packet) bool { return p.target.Group == 2 }
+
+// goOn waits until all transactions are stuck. Then it writes to shard 0, far beyond the limits.
+func (o outage) goOn() string {
+	o.pass(stuckAfter)
+	for i := range 3 * outageLimit {
+		room := o.client.c.HasRoom(o.now, ClassWrite)
+		if done := o.write("later", 0); !room || done.Result != ResultCommitted {
+			return fmt.Sprintf("write %d: room %t, %v, %v", i, room, done.Result, done.Cause)
+		}
+	}
+	return ""
+}
+
+// keepWriting fills the client with cancelled transactions.
+func keepWriting(t *testing.T) string {
+	for _, shards := range [][]int{{2}, {0, 2}} {
+		o := newOutage(t, twopc.UnfinishedLevel)
+		o.loses, o.client.c.cfg.MaxOpen = lastShardDown, outageLimit
+		for i := range 2 * outageLimit {
+			o.write(fmt.Sprint("stuck", i), shards...)
+		}
+		if wrong := o.goOn(); wrong != "" {
+			return wrong
+		}
+		if done := o.write("refused", shards...); done.Result != ResultOverloaded {
+			return fmt.Sprintf("a further write to the shard that is down: %v", done.Result)
+		}
+	}
+	return ""
+}
+
+// exceedSpan sets a transaction aside at each shard in turn.
+func exceedSpan(t *testing.T) string {
+	o := newOutage(t, twopc.UnfinishedLevel)
+	c := o.client.c
+	o.loses, c.cfg.MaxOpen, c.cfg.MaxSpan = func(*packet) bool { return true }, 1, 1
+	for shard := range 3 {
+		o.write("stuck", shard)
+		o.pass(stuckAfter)
+	}
+	if c.Unfinished() != 2 {
+		return fmt.Sprintf("%d unfinished", c.Unfinished())
+	}
+	return ""
+}
+
+// returnWithLoss lets a shard return without its data, so that only the other one has the outcome.
+func returnWithLoss(t *testing.T) string {
+	o := newOutage(t, twopc.UnfinishedLevel)
+	o.loses = lastShardDown
+	id := o.write("stuck", 0, 2).ID
+	if wrong := o.goOn(); wrong != "" {
+		return wrong
+	}
+	s := newTestShard(2, o.keys, leader.Config{Replicas: func(wire.GroupID) int { return bankReplicas }})
+	s.state.RestoreEmpty(1)
+	s.Lead(o.now, 0)
+	o.shards[2].testShard, o.loses = s, nil
+	o.pass(5 * wire.Second)
+	if done := o.call(func(token uint64) { o.client.c.Outcome(o.now, token, id) }); done.Result != ResultConflict {
+		return fmt.Sprintf("the outcome is %v", done.Result)
+	}
+	o.write("last", 0)
+	if _, kept := o.shards[0].state.Find(id); kept {
+		return "the record outlasts the transaction"
+	}
+	return ""
+}
+
+// repeatVote lets a vote arrive only as the report that a read waits.
+func repeatVote(t *testing.T) string {
+	o := newOutage(t, twopc.UnfinishedLevel)
+	o.loses = lastShardDown
+	o.write("oldest", 0, 2) // it gets the reminders, whose answers are votes
+	o.loses = func(p *packet) bool {
+		var r txn.TxnReply
+		return lastShardDown(p) || p.kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(p.body, &r) == nil && !r.Awaited
+	}
+	o.write("stuck", 0, 2)
+	key := []byte(o.keysAt("stuck", []int{0})[0])
+	o.arrive(packet{asker: bankAddr(0, o.client.incarnation+1), kind: wire.KindRead, body: enc(&txn.ReadRequest{Nonce: 1, Keys: [][]byte{key}})})
+	o.pass(20 * wire.Millisecond)
+	o.loses = lastShardDown
+	o.pass(stuckAfter)
+	for range outageLimit + 1 { // both are set aside together
+		o.write("elsewhere", 1)
+	}
+	o.write("search", 0) // after the losses, the client has to find the leader again
+	return o.goOn()
 }
 
 // outageLimit is the client's limit of records at one shard.

@@ -84,7 +84,7 @@ func (c *Coordinator) MomentInTurn(now wire.Time, token uint64, parts []Part, ra
 
 // begin starts a transaction that was admitted.
 func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool, rank uint64) {
-	if t := c.newOperation(token, parts, deletesOnly); t != nil {
+	if t := c.newOperation(now, token, parts, deletesOnly); t != nil {
 		t.stamped, t.rank = stamped, rank
 		c.proceed(now, t)
 	}
@@ -92,15 +92,18 @@ func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOn
 
 // newOperation returns the transaction of a token. If too many are unfinished, it completes the
 // operation and returns nil.
-func (c *Coordinator) newOperation(token uint64, parts []Part, deletesOnly bool) *transaction {
-	if len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open {
-		c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.oldestCause()})
-		return nil
-	}
+func (c *Coordinator) newOperation(now wire.Time, token uint64, parts []Part, deletesOnly bool) *transaction {
 	t := c.pool.getTransaction(token, len(parts))
 	t.deletesOnly = deletesOnly
 	for i := range parts {
 		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work, version: c.layout.Version(parts[i].Group)}
+	}
+	full := func() bool { return len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open }
+	if full() {
+		if c.setAside(now, t); full() {
+			c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.oldestCause()})
+			return nil
+		}
 	}
 	c.operations[token] = operation{transaction: t}
 	return t

@@ -51,9 +51,9 @@ type Config struct {
 	Retry, RetryMax wire.Duration
 	// SessionIdle is how long a session may be idle before the coordinator opens a new one instead.
 	SessionIdle wire.Duration
-	// MaxOpen bounds the waiting callers and the unfinished transactions.
+	// MaxOpen bounds the waiting callers and the unfinished transactions above the low-water mark.
 	MaxOpen int
-	// MaxSpan bounds the sequence numbers above the low-water mark.
+	// MaxSpan bounds the sequence numbers above the mark, and the further transactions below it.
 	MaxSpan int
 	// MaxRecords bounds the transactions above the mark that one shard has to remember. It must not
 	// exceed the shard's own limit, [twopc.MaxRecords].
@@ -308,7 +308,7 @@ func (c *Coordinator) check() {
 		panic("coordinator: the count of transactions that wait for final votes is wrong")
 	case len(c.unfinished) > c.launched.len()+c.aside:
 		panic("coordinator: an unfinished transaction is not in the launch order")
-	case len(c.unfinished)+c.awaitingSession > c.cfg.MaxOpen+reserve:
+	case len(c.unfinished)+c.awaitingSession > c.cfg.MaxOpen+reserve+c.cfg.MaxSpan:
 		panic("coordinator: more unfinished transactions than the limit")
 	}
 }

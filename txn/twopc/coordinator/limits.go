@@ -55,8 +55,9 @@ func (c *Coordinator) limitFor(deletesOnly bool) limits {
 	if deletesOnly {
 		extra = reserve
 	}
+	aside := min(c.aside, c.cfg.MaxSpan) // they must not take the places of those at other shards
 	return limits{
-		callers: c.cfg.MaxOpen + extra, open: c.cfg.MaxOpen + extra,
+		callers: c.cfg.MaxOpen + extra, open: c.cfg.MaxOpen + extra + aside,
 		span: c.cfg.MaxSpan + extra, records: c.cfg.MaxRecords + extra,
 	}
 }

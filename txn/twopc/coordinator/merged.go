@@ -49,7 +49,7 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 		c.complete(Completion{Token: token, Result: ResultMoved})
 		return
 	}
-	t := c.newOperation(token, parts, false)
+	t := c.newOperation(now, token, parts, false)
 	if t == nil {
 		return
 	}
