@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -12,6 +13,12 @@ func (n *Node) WithState(fn func(*participant.Reader)) {
 	if s := n.hosted.find(0); s != nil {
 		_ = s.do(context.Background(), func(r *replica.Replica) { fn(engineOf(r).Participant()) })
 	}
+}
+
+// Pressed reports whether shard 0 waits for its checkpoint to free memory.
+func (n *Node) Pressed() bool {
+	err, _ := ask(context.Background(), n.hosted.find(0), (*replica.Replica).DiskError)
+	return errors.Is(err, errPressure)
 }
 
 // HoldCheckpoints keeps the turns of checkpoints from them, as a slow disk would.

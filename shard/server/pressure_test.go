@@ -99,13 +99,22 @@ func keptBySlowCheckpoint(t *testing.T) (wrong string) {
 	c.ready("n2")
 	n, ctx, kept := c.nodes["n2"], within(t, patience), int64(0)
 	release := n.HoldCheckpoints()
-	n.NeedCheckpoint()
-	c.eventually("a checkpoint has begun", func() bool {
-		n.WithState(func(s *participant.Reader) { kept = s.Kept() })
-		return c.db.Put(ctx, "k0", nil) == nil && kept > 0
-	})
-	c.overwrite()
-	if n.WithState(func(s *participant.Reader) { kept = s.Kept() }); kept > tightKeys*tightValue*3/4 {
+	for i, after := 0, 0; after < tightKeys; i++ { // the journal grows until a checkpoint is due
+		key, value := fmt.Sprint("k", i%tightKeys), fmt.Appendf(make([]byte, tightValue-10), "%010d", i)
+		if err := c.db.Put(ctx, key, value); err != nil {
+			t.Error(err)
+			break
+		}
+		for has := i%10 != 0; !has && !n.Pressed() && ctx.Err() == nil; {
+			n.WithState(func(s *participant.Reader) {
+				kept, has = max(kept, s.Kept()), !s.Dropped() && bytes.Equal(s.Value([]byte(key)).Value, value)
+			})
+		}
+		if kept > 0 {
+			after++
+		}
+	}
+	if kept > tightKeys*tightValue*3/4 {
 		wrong = fmt.Sprintf("the checkpoint keeps %d MB", kept/1e6)
 	}
 	release()

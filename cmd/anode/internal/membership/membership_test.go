@@ -156,7 +156,7 @@ func refusals() map[string]answerCase {
 		"a member recovers": {newWorld("abcd", "abc").reports("c", func(r *client.NodeStatus) { r.Replicas[0].Status = "recovering" }),
 			request(Drain, "b"), "Hint: wait until 'anode status' shows that all replicas take part"},
 		"no quorum": {newWorld("abcde", "abc").down("bc"), request(Remove, "b c"), "shard 0 does not serve, and only a majority"},
-		"no memory": {newWorld("abcd", "abc", "abc").reports("d", func(r *client.NodeStatus) { r.MemoryLimit = 600 << 20 }), request(Drain, "a"),
+		"no memory": {newWorld("abcd", "abc", "abc").reports("d", func(r *client.NodeStatus) { r.MemoryLimit = 450 << 20 }), request(Drain, "a"),
 			"d has too little memory for shards 0-1: its data would take 300 MB, and there is room for"},
 		"no disk": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.DiskFree = 200e6 }), request(Drain, "a"),
 			"d has too little disk for shard 0: checkpoints and journals would take 367 MB, and 200 MB are free"},
