@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"math/rand"
 	randv2 "math/rand/v2"
@@ -305,7 +306,10 @@ func (s *hosted) turn() {
 	}()
 	s.replica.AfterWait()
 	t := s.host.clock.read(s.c.w.now)
-	if err := s.replica.Step(t, in, sender{s.c.net, s.port}); err != nil {
+	if err := s.replica.Step(t, in, sender{s.c.net, s.port}); errors.Is(err, replica.ErrReload) {
+		s.reload()
+		return
+	} else if err != nil {
 		s.c.w.fail("%v: %v", s, err)
 		return
 	}
@@ -331,6 +335,7 @@ func (s *hosted) turn() {
 		s.journal.checkpoint()
 	}
 	s.c.inspect(s)
+	s.makeRoom()
 }
 
 func (s *hosted) String() string {

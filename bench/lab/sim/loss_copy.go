@@ -24,7 +24,7 @@ type copied map[string]txn.Position
 func (c *cluster) bestCopy(g wire.GroupID) copied {
 	var best *hosted
 	for _, s := range running(c.groups[g]) {
-		if !s.engine.State().Role.HasState {
+		if !s.engine.State().Role.HasState || s.dropped() {
 			continue
 		}
 		if best == nil || s.engine.Participant().Applied() > best.engine.Participant().Applied() {
