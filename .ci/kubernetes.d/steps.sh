@@ -62,7 +62,7 @@ say "install, in a namespace that allows no privileges"
 kubectl label namespace default pod-security.kubernetes.io/enforce=restricted >/dev/null
 refuses 'image.repository is not set' helm install anode deploy/chart
 helm template anode deploy/chart --set image.repository=anode,existingSecret=mine | kubectl create --dry-run=server -f - >/dev/null
-prints 'kind: PodMonitor' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
+prints 'kind: PodMonitor.*release, replacement: "anode"' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
 prints 'shards: "2"' render --set replicas=5
 install deploy/chart --set shards=4
 settled 4 4 4
@@ -198,7 +198,7 @@ else
 fi
 eventually prints '^hello$' redis get greeting
 
-say "delete the cluster with its volumes and keys"
+say "back up"
 restore() { kubectl exec anode-0 -c backup -- /anode restore --timeout 60s "$@"; }
 anode put last write
 keys=$(anode count)
@@ -207,6 +207,18 @@ backup=$(restore --check /backup 2>&1 | grep -oE '/backup/[0-9a-f]{16}' || true)
 eventually prints "ok: $keys keys" restore --check "$backup"
 eventually prints 'anode_backup_age_seconds.mode="follow"' curl -sSf "http://$(pods .status.podIP | cut -d ' ' -f 1):6999/metrics"
 anode scan >~/before
+
+say "start all pods while the backup's storage is down"
+mv /var/lib/backup /var/lib/backup.away
+kubectl delete pods -l "$nodes" >/dev/null
+eventually prints /var/lib/backup kubectl get events --field-selector reason=FailedMount
+eventually prints '^Pending Pending Pending$' pods .status.phase
+sed -n "/^### If the backup's storage/,/^## /s/^\\$ //p" docs/kubernetes.md | sed 's|\./anode-.*\.tgz|deploy/chart|' | bash -e >/dev/null
+settled 4 4 4
+anode scan | cmp - ~/before
+mv /var/lib/backup.away /var/lib/backup
+
+say "delete the cluster with its volumes and keys"
 helm uninstall anode --wait --cascade foreground >/dev/null
 kubectl delete pvc/data-anode-{0..2} secret/anode-keys >/dev/null
 

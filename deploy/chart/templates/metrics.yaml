@@ -7,9 +7,12 @@ metadata:
 spec:
   selector:
     matchLabels: {{- include "anode.selector" (list . "node") | nindent 6 }}
-  # The alerts expect the job "anode", and an instance that stays when its address changes.
+  # The alerts expect the job "anode", and an instance that stays when its address changes. They tell
+  # clusters apart by release, and by the label namespace, which the Operator sets.
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
     - port: admin
-      relabelings: [{sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}]
+      relabelings:
+        - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+        - {targetLabel: release, replacement: {{ quote .Release.Name }}}
 {{- end }}
