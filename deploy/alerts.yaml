@@ -1,6 +1,7 @@
 # Alerts for Prometheus. docs/monitor.md#metrics-and-alerts says how to use them.
 #
 # "page" needs somebody now: clients see errors, or will soon. "ticket" can wait until the morning.
+# The labels job, namespace and release together name a cluster. The last two may be absent.
 groups:
   - name: anode
     rules:
@@ -8,9 +9,10 @@ groups:
         # Dead nodes report nothing. So this looks for the shards that were there in the last day. A
         # change of leader takes less than a second, but nodes are not scraped at the same moment.
         expr: |
-          max by (job, shard) (max_over_time(anode_replica_serving[1d]))
-            unless max by (job, shard) (anode_replica_serving) == 1
-            and on (job) up
+          max by (job, namespace, release, shard) (max_over_time(anode_replica_serving[1d]))
+            unless max by (job, namespace, release, shard) (anode_replica_serving) == 1
+            unless on (job, namespace, release, shard) anode_shard_removed
+            and on (job, namespace, release) up
         for: 30s
         labels: {severity: page}
         annotations:
@@ -18,7 +20,7 @@ groups:
           description: "`anode status` says why. Start the nodes that do not answer. Do not restart the others."
 
       - alert: AnodeFailure
-        expr: max by (job, instance, cause) (anode_problems{severity="failure"}) > 0
+        expr: max by (job, namespace, release, instance, cause) (anode_problems{severity="failure"}) > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -26,7 +28,7 @@ groups:
           description: "`anode health` on the node says what to do."
 
       - alert: AnodeWarning
-        expr: max by (job, instance, cause) (anode_problems{severity="warning"}) > 0
+        expr: max by (job, namespace, release, instance, cause) (anode_problems{severity="warning"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -35,14 +37,14 @@ groups:
 
       - alert: AnodeNodeSick
         # A node that was sick only as a leader is reported for a minute.
-        expr: max by (job, member) (max_over_time(anode_member_problems{cause="sick"}[10m])) > 0
+        expr: max by (job, namespace, release, member) (max_over_time(anode_member_problems{cause="sick"}[10m])) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.member }} serves much worse than the other nodes"
           description: "Others lead its shards if they can. `anode status` and their logs say what was measured."
 
       - alert: AnodeLinkBad
-        expr: max by (job, instance, member) (anode_member_problems{cause="bad_link"}) > 0
+        expr: max by (job, namespace, release, instance, member) (anode_member_problems{cause="bad_link"}) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -51,7 +53,7 @@ groups:
 
       - alert: AnodeNodeDown
         # A drained node is expected to go. After a day the alert reminds you to remove its target.
-        expr: up{job="anode"} == 0 unless on (job, instance) last_over_time(anode_node_drained[1d]) == 1
+        expr: up{job="anode"} == 0 unless on (job, namespace, release, instance) last_over_time(anode_node_drained[1d]) == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -61,7 +63,11 @@ groups:
       - alert: AnodeNoTargets
         # A pod that waits for a host is no target, so AnodeNodeDown misses it. The other nodes
         # report it as "silent", if any are left. For a retired cluster the alert ends by itself.
-        expr: count by (job) (last_over_time(anode_replica_serving[1h])) unless on (job) up
+        # Targets that have only gained the label release are not gone.
+        expr: |
+          count by (job, namespace, release) (last_over_time(anode_replica_serving[1h]))
+            unless count by (job, namespace, release) (up)
+            unless count by (job, namespace) (up)
         for: 2m
         labels: {severity: page}
         annotations:
@@ -71,9 +77,9 @@ groups:
       - alert: AnodeChangeStuck
         # A node copies one shard after the other. So a shard may wait for long, if another one gets on.
         expr: |
-          max by (job) (anode_members_wanted) > 0
-            unless sum by (job) (changes(anode_configuration[5m])) > 0
-            unless sum by (job) (changes(anode_learner_copied_bytes[5m])) > 0
+          max by (job, namespace, release) (anode_members_wanted) > 0
+            unless sum by (job, namespace, release) (changes(anode_configuration[5m])) > 0
+            unless sum by (job, namespace, release) (changes(anode_learner_copied_bytes[5m])) > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -83,9 +89,9 @@ groups:
       - alert: AnodeMoveStuck
         # Slots wait while members change, which has an alert of its own.
         expr: |
-          max by (job) (anode_slots_awaited) > 0
-            unless sum by (job) (changes(anode_slots_owned[10m])) > 0
-            unless max by (job) (anode_members_wanted) > 0
+          max by (job, namespace, release) (anode_slots_awaited) > 0
+            unless sum by (job, namespace, release) (changes(anode_slots_owned[10m])) > 0
+            unless max by (job, namespace, release) (anode_members_wanted) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -93,7 +99,7 @@ groups:
           description: "`anode status` says what it waits for. `anode rebalance --cancel` ends it."
 
       - alert: AnodeRequestsRefused
-        expr: sum by (job, instance, reason) (rate(anode_requests_refused_total{reason=~"overloaded|out_of_memory"}[5m])) > 0.1
+        expr: sum by (job, namespace, release, instance, reason) (rate(anode_requests_refused_total{reason=~"overloaded|out_of_memory"}[5m])) > 0.1
         for: 5m
         labels: {severity: page}
         annotations:
@@ -109,7 +115,7 @@ groups:
           description: "Writes can wait for it. Look for other programs that use the disk."
 
       - alert: AnodeTransactionsStuck
-        expr: max by (job, shard) (anode_transactions_recovering) > 0
+        expr: max by (job, namespace, release, shard) (anode_transactions_recovering) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -125,7 +131,7 @@ groups:
 
       - alert: AnodeDataLoss
         # The nodes have just restarted, so no counter would show an increase.
-        expr: time() - max by (job, shard) (max_over_time(anode_data_loss_timestamp_seconds[1h]) > 0) < 3600
+        expr: time() - max by (job, namespace, release, shard) (max_over_time(anode_data_loss_timestamp_seconds[1h]) > 0) < 3600
         labels: {severity: page}
         annotations:
           summary: "Shard {{ $labels.shard }} has lost data, and serves again"
@@ -133,8 +139,8 @@ groups:
 
       - alert: AnodeTransactionsSplit
         expr: |
-          time() - max by (job, shard) (max_over_time(anode_accepted_loss_may_split_timestamp_seconds[1h]) > 0) < 3600
-            or max by (job, shard) (increase(anode_transactions_split_total[1h])) > 0
+          time() - max by (job, namespace, release, shard) (max_over_time(anode_accepted_loss_may_split_timestamp_seconds[1h]) > 0) < 3600
+            or max by (job, namespace, release, shard) (increase(anode_transactions_split_total[1h])) > 0
         labels: {severity: page}
         annotations:
           summary: "Shard {{ $labels.shard }} can lack its part of transactions that other shards have"
@@ -143,8 +149,8 @@ groups:
       - alert: AnodeBackupStopped
         # The second limit suits a daily backup by cron. Lower it if yours runs more often.
         expr: |
-          min by (job, instance) (anode_backup_age_seconds{mode="follow"}) > 600
-            or min by (job, instance) (anode_backup_age_seconds) > 26 * 3600
+          min by (job, namespace, release, instance) (anode_backup_age_seconds{mode="follow"}) > 600
+            or min by (job, namespace, release, instance) (anode_backup_age_seconds) > 26 * 3600
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -152,7 +158,7 @@ groups:
           description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
 
       - alert: AnodeEncryptionDiffers
-        expr: count by (job) (count by (job, mode) (anode_encryption)) > 1
+        expr: count by (job, namespace, release) (count by (job, namespace, release, mode) (anode_encryption)) > 1
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -160,7 +166,7 @@ groups:
           description: "`anode status` names them. Give all nodes the same."
 
       - alert: AnodeClearClients
-        expr: max by (job) (anode_clear_clients) > 0
+        expr: max by (job, namespace, release) (anode_clear_clients) > 0
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -169,7 +175,7 @@ groups:
 
       - alert: AnodeAccessRefused
         expr: |
-          sum by (job) (increase(anode_logins_total{result="failed"}[5m]) + ignoring (result) increase(anode_denials_total[5m])) > 0
+          sum by (job, namespace, release) (increase(anode_logins_total{result="failed"}[5m]) + ignoring (result) increase(anode_denials_total[5m])) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

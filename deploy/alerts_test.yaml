@@ -273,3 +273,46 @@ tests:
             exp_annotations:
               summary: "The backup of n2 can restore no recent time"
               description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
+
+  - name: a healthy cluster hides nothing of another
+    interval: 1m
+    input_series:
+      - {series: 'up{job="anode", namespace="prod", release="a", instance="anode-0"}', values: '1x10 stale'}
+      - {series: 'anode_replica_serving{job="anode", namespace="prod", release="a", instance="anode-0", shard="0"}', values: '0x10 stale'}
+      - {series: 'anode_backup_age_seconds{job="anode", namespace="prod", release="a", instance="anode-0", mode="follow"}', values: '900x10 stale'}
+      - {series: 'up{job="anode", namespace="prod", release="b", instance="anode-0"}', values: '1x20'}
+      - {series: 'anode_replica_serving{job="anode", namespace="prod", release="b", instance="anode-0", shard="0"}', values: '1x20'}
+      - {series: 'anode_backup_age_seconds{job="anode", namespace="prod", release="b", instance="anode-0", mode="follow"}', values: '1x20'}
+      - {series: 'up{job="anode", namespace="staging", release="a", instance="anode-0"}', values: '1x20'}
+      - {series: 'anode_replica_serving{job="anode", namespace="staging", release="a", instance="anode-0", shard="0"}', values: '1x20'}
+      - {series: 'anode_backup_age_seconds{job="anode", namespace="staging", release="a", instance="anode-0", mode="follow"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname, namespace, release) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="AnodeNoLeader", namespace="prod", release="a"}', value: 1}
+          - {labels: '{alertname="AnodeBackupStopped", namespace="prod", release="a"}', value: 1}
+      - expr: count by (alertname, namespace, release) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="AnodeNoTargets", namespace="prod", release="a"}', value: 1}
+
+  - name: targets gain the label release
+    interval: 1m
+    input_series:
+      - {series: 'up{job="anode", namespace="prod"}', values: '1x2 stale'}
+      - {series: 'anode_replica_serving{job="anode", namespace="prod", shard="0"}', values: '1x2 stale'}
+      - {series: 'up{job="anode", namespace="prod", release="a"}', values: '_x3 1x10'}
+      - {series: 'anode_replica_serving{job="anode", namespace="prod", release="a", shard="0"}', values: '_x3 1x10'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: AnodeNoLeader}
+      - {eval_time: 10m, alertname: AnodeNoTargets}
+
+  - name: a removed shard needs no leader
+    interval: 1m
+    input_series:
+      - {series: 'up{job="anode", instance="n1"}', values: '1x10'}
+      - {series: 'anode_replica_serving{job="anode", instance="n1", shard="1"}', values: '1x2 stale'}
+      - {series: 'anode_shard_removed{job="anode", instance="n1", shard="1"}', values: '_x3 1x7'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: AnodeNoLeader}

@@ -103,7 +103,7 @@ func expressions(t *testing.T) (all []string) {
 	if err := json.Unmarshal(b, &dashboard); err != nil {
 		t.Fatal(err)
 	}
-	variables := strings.NewReplacer("$__rate_interval", "1m", "$__interval", "5s", "$job", "anode")
+	variables := strings.NewReplacer("$__rate_interval", "1m", "$__interval", "5s", "$job", "anode", "$namespace", "", "$release", "")
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			all = append(all, variables.Replace(target.Expr))

@@ -45,6 +45,7 @@ var (
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
 	encryptionDesc = describe("encryption", "1 for the node's mode of encryption: off, on or required.", "mode")
 	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
+	removedDesc    = describe("shard_removed", "1 for each shard that was removed from the cluster.", "shard")
 	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
 
@@ -56,7 +57,7 @@ type collector struct{ node Node }
 
 // Describe lists the metrics.
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, latencyDesc} {
+	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, removedDesc, latencyDesc} {
 		out <- d
 	}
 	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields) {
@@ -76,6 +77,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, l := range s.Learners {
 		collect(out, learnerFields, l, strconv.FormatUint(uint64(l.Shard), 10))
+	}
+	for _, id := range s.RemovedShards {
+		out <- prometheus.MustNewConstMetric(removedDesc, prometheus.GaugeValue, 1, strconv.FormatUint(uint64(id), 10))
 	}
 	mode := cmp.Or(Label(s.Offload.AttachMode), "none")
 	out <- prometheus.MustNewConstMetric(attachModeDesc, prometheus.GaugeValue, 1, mode, s.Offload.Device)

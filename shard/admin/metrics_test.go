@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
@@ -28,7 +29,7 @@ func (busy) Describe(context.Context) NodeStatus {
 	return NodeStatus{
 		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}, {Cause: CauseSick, Severity: Warning, Member: "n2"}},
 		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
-		BackupAge: some,
+		BackupAge: some, RemovedShards: []topology.ID{3},
 	}
 }
 
@@ -47,7 +48,7 @@ func TestMetricsFollowTheConventions(t *testing.T) {
 			names[fields[i].desc.String()] = true
 		}
 	}
-	if want := len(names) + 9; len(families) != want {
+	if want := len(names) + 10; len(families) != want {
 		t.Errorf("%d metrics, want %d", len(families), want)
 	}
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()

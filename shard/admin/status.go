@@ -46,6 +46,8 @@ type NodeStatus struct {
 	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
 	// BackupAge has the age of the last time that the node's backup can restore, by its mode.
 	BackupAge map[string]uint64 `json:"backup_age_seconds,omitempty" metric:"backup_age_seconds" label:"mode" help:"Age of the last time that the directory of the node's backup can restore; mode is follow or once. Absent if no backup has run."`
+	// RemovedShards are the shards that the cluster no longer has.
+	RemovedShards []topology.ID `json:"removed_shards,omitempty"`
 }
 
 // MemoryStatus describes how the node's memory is used, in bytes.

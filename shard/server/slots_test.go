@@ -123,6 +123,9 @@ func TestRemovedShardLeavesNothing(t *testing.T) {
 			return len(e.stored(name)) == 3 && len(n.Problems(within(t, patience))) == 0
 		})
 	}
+	if got := e.nodes["n0"].Describe(within(t, patience)).RemovedShards; len(got) != 1 || got[0] != 1 {
+		t.Errorf("the status has the removed shards %v", got)
+	}
 	if _, err := e.nodes["n0"].AcceptLoss(within(t, patience), 1, nil); err == nil || !strings.Contains(err.Error(), "it was removed") {
 		t.Errorf("a loss of the removed shard: %v", err)
 	}

@@ -45,6 +45,11 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 			Logins: s.Logins, FailedLogins: s.FailedLogins, Denials: s.Denials},
 	}
 	out.Drained = self.Removed || slices.Contains(v.Directory.Plan.Drained, name) && len(v.Topology.ReplicasOn(name)) == 0
+	for _, shard := range v.Directory.Shards {
+		if v.Directory.Slots.Removed(shard.ID) {
+			out.RemovedShards = append(out.RemovedShards, topology.ID(shard.ID))
+		}
+	}
 	for _, l := range state.Learners {
 		out.Learners = append(out.Learners, admin.LearnerStatus{Shard: topology.ID(l.Shard), Copied: l.Copied, Total: l.Total, Ready: l.Ready})
 	}
