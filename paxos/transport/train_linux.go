@@ -36,7 +36,7 @@ type sendControl struct {
 const usualHops, otherHops = 64, 61
 
 // separating keeps the receiver's system from joining a datagram with those before and after it,
-// because the kernel programs pass such a buffer up. GRO joins only packets with the same hop limit.
+// because the kernel programs pass such a buffer up. GRO joins only packets of one hop limit.
 // Receivers ask for it only after trains, so a socket begins this with its first train.
 type separating struct {
 	on   bool

@@ -79,8 +79,8 @@ type proof struct {
 	leader  leaderProof
 	ack     ackProof
 	replies trainReplies
-	// void is the last test of the replies that has arrived in a form that the programs leave to the
-	// process: joined with other packets, or in single pieces. It shows nothing.
+	// void is the last test of the replies that has arrived in a form that the programs leave to
+	// the process: joined with other packets, or in single pieces. It shows nothing.
 	void wire.Op
 }
 

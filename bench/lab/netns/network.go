@@ -41,7 +41,7 @@ const (
 	IPv6 Network = "ipv6"
 	// InterruptDelay has NICs that wait 50 µs for more packets, so GRO joins more of them.
 	InterruptDelay Network = "interrupt-delay"
-	// NoTxChecksum has NICs that neither compute checksums nor cut trains. The sender's kernel does.
+	// NoTxChecksum has NICs that neither compute checksums nor cut trains. The kernel does.
 	NoTxChecksum Network = "no-tx-checksum"
 	// IPv6Cloud is IPv6, InterruptDelay and NoTxChecksum together.
 	IPv6Cloud Network = "ipv6-cloud"

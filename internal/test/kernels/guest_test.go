@@ -38,7 +38,7 @@ for p in bin/* tools/*; do ldd "$p" 2>/dev/null || true; done | grep -o '/[^ ]*'
 find . | busybox cpio -o -H newc >../initrd; rm -r ./*
 `
 
-// guest is a virtual machine with five virtio cards and an Intel card, see the package's documentation.
+// guest is a virtual machine with six cards, see the package's documentation.
 type guest struct {
 	kernel
 	trunk *trunk
@@ -55,7 +55,7 @@ func boot(t *testing.T, k kernel, program string) *guest {
 	g := &guest{kernel: k, trunk: newTrunk(t)}
 	ip(t, "", "tuntap add eth0 mode tap", "address add "+controlHost+"/24 dev eth0", "link set eth0 up")
 	// The checks of timers and lockups would fail when the host does not run the guest for a while.
-	// The CPUs take turns in one thread: with several, qemu can crash a kernel that patches its code.
+	// The CPUs take turns in one thread: with several, qemu can crash a self-patching kernel.
 	cmd := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-accel", "tcg,thread=single", "-smp", fmt.Sprint(k.cpus()),
 		"-m", "1536", "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(k.dir, "vmlinuz"), "-initrd", filepath.Join(dir, "initrd"), "-serial", "file:"+console,
