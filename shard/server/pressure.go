@@ -8,8 +8,8 @@ import (
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -27,16 +27,28 @@ var (
 type pressedJournal struct {
 	*journal.Journal
 	// checkpointOf is the engine whose checkpoint is being written, or nil.
-	checkpointOf *multipaxos.Engine
+	checkpointOf interface{ Pressure() (hurry, pause bool) }
+	// refused: the replica has records that it will append again.
+	refused bool
 }
 
 func (j *pressedJournal) Append(r *paxos.JournalRecords) error {
 	if e := j.checkpointOf; e != nil && len(r.Entries) > 0 {
 		if _, pause := e.Pressure(); pause {
+			j.refused = true
 			return errPressure
 		}
 	}
+	j.refused = false
 	return j.Journal.Append(r)
+}
+
+// BeginCheckpoint waits for refused entries. rest has them, too, so they would follow it twice.
+func (j *pressedJournal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords) (*journal.Checkpoint, error) {
+	if j.refused {
+		return nil, errPressure
+	}
+	return j.Journal.BeginCheckpoint(op, rest)
 }
 
 // runLoop runs the loop of a replica. If that ends because it needs its dropped keys, the keeper

@@ -1,0 +1,13 @@
+//go:build mutants
+
+package server
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantRefusal(t *testing.T) {
+	mutant.Catch(t, "checkpoint-overtakes", "a test of shard/server", checkpointAfterRefusal)
+}
