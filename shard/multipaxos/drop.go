@@ -20,6 +20,7 @@ func (e *Engine) DropKeys() {
 	if x := &e.transfers; x.staging != nil && !e.state.Dropped() && e.memory.saved != nil && e.memory.saved() {
 		x.releaseHeld()
 		e.state.DropKeys()
+		e.leader.Restored() // scans of this copy may wait for the network
 	}
 }
 

@@ -130,6 +130,21 @@ var dropStories = map[string]func(*testing.T){
 			return false
 		})
 	},
+	"scan-outlives-keys": func(t *testing.T) {
+		c := newCluster(strict{t}, synced, "abc", func(c *cluster) { c.free = 200 << 10 })
+		c.writes(300)
+		c.fallBehind()
+		n, scan := c.node("c"), txn.ScanRequestBody.Append(nil, &txn.ScanRequest{Copy: true, Limit: 300})
+		c.await("c drops its keys", func() bool {
+			if n.engine != nil {
+				n.engine.SetRoom(func(wire.Addr, int) bool { return n.dropped() })
+				n.inbox = append(n.inbox, letter{frame: wire.Frame{Header: wire.Header{Kind: wire.KindScan, Sender: wire.ClientSender}, Body: scan}})
+			}
+			return n.dropped()
+		})
+		see(n.engine.Traffic().Waited > 0 && n.engine.Transactions().Waiting == 0, "a scan has waited, and no longer does")
+		c.settles("abc")
+	},
 	"unsaved-keys-dropped": secondSnapshotWaits,
 	"copy-beside-unsaved":  secondSnapshotWaits,
 }
