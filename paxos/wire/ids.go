@@ -46,8 +46,8 @@ const (
 	// Older clients send 0, and nodes count them for the operator.
 	FollowsSlots Incarnation = 1
 	// LeaderSilent is the Header.View of a request whose client has long had answers only from
-	// followers. Other requests to replicas have 0.
-	LeaderSilent View = 1
+	// followers. LeaderLate comes before that. Other requests to replicas have 0.
+	LeaderSilent, LeaderLate View = 1, 2
 )
 
 const (

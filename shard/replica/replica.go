@@ -212,7 +212,7 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 			r.cfg.OldClient(d.Addr)
 		}
 		if f.Kind.FromClient() {
-			r.fitness.Called(d.Addr, f.View == wire.LeaderSilent)
+			r.fitness.Called(d.Addr, f.View)
 		}
 		r.step(t, d.Addr, &f)
 	})

@@ -122,6 +122,9 @@ func (g *Group) complaint() wire.View {
 	if g.suspect && g.namedAt.Sub(g.namedSince) > DefaultRetryMax {
 		return wire.LeaderSilent
 	}
+	if g.suspect {
+		return wire.LeaderLate
+	}
 	return 0
 }
 

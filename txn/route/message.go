@@ -22,7 +22,7 @@ type Outgoing struct {
 	// Proof proves the sender's address to the replica. It belongs into the header's field Chosen.
 	Proof wire.Op
 	Body  []byte
-	// View belongs into the header's field of that name: 0 or [wire.LeaderSilent].
+	// View belongs into the header's field of that name, see [wire.LeaderSilent].
 	View wire.View
 }
 

@@ -66,7 +66,11 @@ func stall(m *Member, _ *Log) { m.Late(9*ms, 0) }
 func (g *group) call(complaining, served uint16) {
 	g.each = func(m *Member, _ *Log) {
 		for port := range complaining + served {
-			m.Called(netip.AddrPortFrom(netip.IPv6Loopback(), port), port < complaining && g.leader == 0)
+			var says wire.View
+			if port < complaining && g.leader == 0 {
+				says = wire.LeaderSilent
+			}
+			m.Called(netip.AddrPortFrom(netip.IPv6Loopback(), port), says)
 		}
 	}
 }
@@ -156,6 +160,15 @@ var scenarios = map[string]func(*group){
 	},
 	"complaints-unheard": func(g *group) {
 		g.call(2, 1)
+		g.expect(3, 1, "0 clients")
+	},
+	"newcomers-outvote": func(g *group) {
+		g.call(1, 1)
+		call := g.each
+		g.each = func(m *Member, log *Log) {
+			call(m, log)
+			m.Called(netip.AddrPortFrom(netip.IPv6Loopback(), 1), wire.LeaderLate)
+		}
 		g.expect(3, 1, "0 clients")
 	},
 	"one-client-deposes": func(g *group) {

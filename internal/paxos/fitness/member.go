@@ -91,8 +91,14 @@ func (m *Member) Tick(now wire.Time, log Log) {
 // Paused records that this member stands still until its disk has made room.
 func (m *Member) Paused(now wire.Time) { m.pausedUntil = now.Add(m.period()) }
 
-// Called records a request of a client, and whether that says that the leader does not answer.
-func (m *Member) Called(from wire.Addr, complains bool) {
+// Called records a request of a client, with its Header.View. A leader that hears a client may
+// still not reach it, so one that misses an answer does not count as served.
+func (m *Member) Called(from wire.Addr, says wire.View) {
+	if m.Leads && says != 0 {
+		delete(m.callers, from)
+		return
+	}
+	complains := says == wire.LeaderSilent
 	if complains == m.Leads || m.Leads && !m.counting || len(m.callers) >= maxClients {
 		return
 	}
