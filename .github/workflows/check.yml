@@ -13,7 +13,8 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: golang:1.26-bookworm
-      options: --privileged # the tests run in a user namespace
+      # The tests run in a user namespace, and keep journals in /dev/shm.
+      options: --privileged --shm-size=4g
     steps:
       - uses: actions/checkout@v4
         with:
