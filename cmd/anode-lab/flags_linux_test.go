@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/bench/lab/torture"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
@@ -19,7 +20,7 @@ func TestItemsOfListsKeepTheirSpaces(t *testing.T) {
 		command, flag string
 		want          []string
 	}{
-		{"torture", "only", strings.Split(kindNames(), ", ")},
+		{"torture", "only", strings.Split(kindNames(torture.Kinds()), ", ")},
 		{"torture", "env", []string{"A=b c", "D=e;f"}},
 		{"sim", "without", sim.FaultKinds()},
 	} {
