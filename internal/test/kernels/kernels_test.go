@@ -171,7 +171,8 @@ func (c *cluster) carriesCrowds() {
 		}
 		return callers.Wait()
 	}
-	await(c.t, "large values are committed", func() error { return errors.Join(put(3000), put(12_000)) })
+	await(c.t, "large values are committed", func() error { return put(3000) })
+	await(c.t, "larger values are committed", func() error { return put(12_000) })
 	time.Sleep(time.Second) // the tests of the offloads go on
 	await(c.t, "the guest's kernel acknowledges nine in ten small commands", func() error {
 		before := c.replica(n3, followed).Offload
