@@ -290,7 +290,7 @@ func (c *Core) Tick(now Time) {
 	if c.led() {
 		c.presence.ledAt = now
 		held, _ := c.durable()
-		c.fitness.Tick(now, fitness.Log{Last: c.log.last(), Durable: held, Lags: c.journal.lags})
+		c.fitness.Tick(now, fitness.Log{Last: c.log.last(), Durable: held, Chosen: c.log.chosen, Lags: c.journal.lags})
 	}
 	c.check()
 }

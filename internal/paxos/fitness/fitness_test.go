@@ -171,6 +171,15 @@ var scenarios = map[string]func(*group){
 		}
 		g.expect(3, 1, "0 clients")
 	},
+	"stalled-log-blamed": func(g *group) {
+		g.call(2, 0)
+		call := g.each
+		g.each = func(m *Member, log *Log) {
+			call(m, log)
+			log.Last, log.Durable = 1, 1
+		}
+		g.expect(10, 0)
+	},
 	"one-client-deposes": func(g *group) {
 		g.call(1, 1)
 		g.expect(10, 0)

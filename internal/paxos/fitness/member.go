@@ -32,6 +32,8 @@ type Member struct {
 	// the others, while there are complaints.
 	callers  map[wire.Addr]struct{}
 	counting bool
+	// awaited is the last op of the log when the period began.
+	awaited wire.Op
 	// unsynced is an op that the disk has lacked since unsyncedAt.
 	unsynced             wire.Op
 	unsyncedAt, tickedAt wire.Time
@@ -57,7 +59,7 @@ func (m *Member) Inherit(before *Member) { m.resignation = before.resignation }
 // Log is the state of a member's log.
 type Log struct {
 	// Last is its last op, and Durable the last one that the member may acknowledge.
-	Last, Durable wire.Op
+	Last, Durable, Chosen wire.Op
 	// Lags means that the disk is behind by more than the loss window.
 	Lags bool
 }
@@ -73,8 +75,11 @@ func (m *Member) Tick(now wire.Time, log Log) {
 	if m.tickedAt = now; m.Members < 2 || now.Sub(m.began) < m.period() {
 		return
 	}
+	// A log that stands still leaves clients without answers, whoever they reach.
+	unreached := m.counting && m.judge.complaints() > len(m.callers) && log.Chosen >= m.awaited
+	m.awaited = log.Last
 	var distance wire.Duration
-	m.own, distance = m.endPeriod(now, m.Leads || m.findings.Survey, m.counting && m.judge.complaints() > len(m.callers))
+	m.own, distance = m.endPeriod(now, m.Leads || m.findings.Survey, unreached)
 	if m.Leads {
 		m.judge.reports[m.Self] = m.own
 		m.findings = m.judge.endPeriod(now, &m.meter)
