@@ -4,7 +4,7 @@ package mvcc
 // it took. Reads and writes panic, so that nobody takes it for empty. Its snapshots stay valid.
 func (s *Store) Drop() {
 	*s = Store{Reader: s.Reader, memory: s.memory, expiries: newExpiries(), steady: newExpiries()}
-	s.tree, s.index, s.past = nil, nil, past{}
+	s.tree, s.index, s.past = nil, nil, new(past)
 }
 
 // Dropped reports whether [Store.Drop] was called.
