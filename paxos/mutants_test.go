@@ -60,7 +60,7 @@ var mistakes = []struct {
 	{"never-silent", "deaf_leader", false},
 	{"deaf-disturbs", "deaf_follower", false},
 	{"alone-climbs", "deaf_in_change", false},
-	{"await-recovering", "recovering_leader_skipped", false},
+	{"await-recovering", "recovering_successor_skipped", false},
 	{"restart-as-new", "lost_majority", true},
 	{"loss-on-demand", "lost_majority", true},
 	{"overtaken-tail", "lost_copy_overtaken", false},
