@@ -46,8 +46,10 @@ const (
 	// Older clients send 0, and nodes count them for the operator.
 	FollowsSlots Incarnation = 1
 	// LeaderSilent is the Header.View of a request whose client has long had answers only from
-	// followers. LeaderLate comes before that. Other requests to replicas have 0.
-	LeaderSilent, LeaderLate View = 1, 2
+	// followers. Ordinary requests to replicas have 0.
+	LeaderSilent View = 1
+	// LeaderLate is the Header.View of such a client's earlier requests, when the answer is overdue.
+	LeaderLate View = 2
 )
 
 const (
