@@ -48,7 +48,7 @@ const (
 	// LeaderSilent is the Header.View of a request whose client has long had answers only from
 	// followers. Ordinary requests to replicas have 0.
 	LeaderSilent View = 1
-	// LeaderLate is the Header.View of such a client's earlier requests, when the answer is overdue.
+	// LeaderLate is the Header.View of such a client's requests once an answer is overdue.
 	LeaderLate View = 2
 )
 
