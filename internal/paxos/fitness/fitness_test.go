@@ -283,6 +283,20 @@ var scenarios = map[string]func(*group){
 		g.expect(300, 0)
 		demand(g.probes < 3000*(len(g.all)-1), "far members send %d probes", g.probes)
 	},
+	"survey-adds-to-strain": func(g *group) {
+		g.link = func(id, id) (wire.Duration, float64) { return 20 * ms, 0 }
+		g.each = func(m *Member, _ *Log) { m.Busy(g.now) }
+		g.pass(2)
+		g.probes = 0
+		if g.pass(10); g.probes > 0 {
+			panic(fmt.Sprint(g.probes, " probes"))
+		}
+		g.heal()
+		g.spoil(0, 20*ms, 0)
+		if g.pass(4); len(g.leaders) != 1 {
+			panic("the leader stays after the others have got well")
+		}
+	},
 	"survey-oversleeps": func(g *group) {
 		g.link = func(id, id) (wire.Duration, float64) { return 3 * ms, 0 }
 		g.expect(15, 0)

@@ -36,6 +36,7 @@ type judge struct {
 // endPeriod judges all members.
 func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 	j.age++
+	age := j.age
 	for r := range wire.ReplicaID(m.Members) {
 		seen := max(j.reports[r].Least, m.links[r].whole.lasting())
 		if m.links[r].silent >= window {
@@ -58,8 +59,24 @@ func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 			f.Resigned |= 1 << r
 		}
 	}
+	if j.onlyBusy(m) {
+		j.age = max(age, firstSurvey)
+		clear(j.surveyed[:]) // a delay that outlasts the strain is surveyed at once
+	}
 	f.Survey = f.Survey && (j.age < firstSurvey || j.age%surveyEvery <= window+2)
 	return f
+}
+
+// onlyBusy reports whether all links are slow while the leader is too busy to blame them, and no
+// member finds a delay of its own. The probes of a long survey would only add to that strain.
+func (j *judge) onlyBusy(m *meter) bool {
+	for r := range wire.ReplicaID(m.Members) {
+		l := &m.links[r]
+		if j.reports[r].Least > m.floor() || r != m.Self && (l.trip.lasting() > 0 || l.whole.lasting() <= m.floor()) {
+			return false
+		}
+	}
+	return true
 }
 
 // compare renews the verdict about a member, if a survey has the figures for that.
