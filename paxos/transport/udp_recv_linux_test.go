@@ -20,12 +20,13 @@ func TestABurstMakesRoom(t *testing.T) {
 	}
 	alice, bob := open(), open()
 	const burst = 2 + 4 + 8 + 16 + 32
-	for i := range burst {
-		send(t, alice, Datagram{Addr: bob.Local(), Data: []byte{byte(i)}})
-	}
 	into := make([]Datagram, 2*recvBatch)
 	most := 0
-	for got := 0; got < burst; {
+	// The system may deliver a datagram late, or end a call early. Then another burst follows.
+	for got := 0; most < recvBatch && got < 100*burst; {
+		for i := 0; got%burst == 0 && i < burst; i++ {
+			send(t, alice, Datagram{Addr: bob.Local(), Data: []byte{byte(got + i)}})
+		}
 		n, err := bob.Recv(into, patience)
 		if err != nil || n == 0 {
 			t.Fatalf("%d of %d have arrived: %v", got, burst, err)
