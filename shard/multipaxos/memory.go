@@ -139,6 +139,7 @@ func (m *memory) keepBudget(t replica.Instant) {
 		if _, pause := e.Pressure(); x.held != nil && (pause || x.patience < 0 || x.sentAll) {
 			if x.releaseHeld(); !x.sentAll {
 				x.counts.Dropped++
+				x.outrun = true
 			}
 		}
 	}

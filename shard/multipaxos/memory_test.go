@@ -69,19 +69,10 @@ var budgetStories = map[string]func(*testing.T){
 		g.run(turn)
 		see(w.goesOn(), "writes go on")
 	},
-	"slow-copy-stops-writes": func(t *testing.T) {
-		g, w, leader := fullGroup(t)
-		g.copying(0)
-		for n := 0; w.goesOn(); n++ {
-			see(n < 12, "writers wait")
-		}
-		g.run(2200 * wire.Millisecond)
-		see(leader.engine.State().Snapshots.Dropped == 1 && w.goesOn(), "the copy is given up")
-		g.tap = nil
-		g.settled()
-	},
-	"copy-frees-nothing": copyFreesItsPast,
-	"passed-part-read":   copyFreesItsPast,
+	"slow-copy-stops-writes": slowCopyIsGivenUp,
+	"slow-copy-unreported":   slowCopyIsGivenUp,
+	"copy-frees-nothing":     copyFreesItsPast,
+	"passed-part-read":       copyFreesItsPast,
 }
 
 // copyFreesItsPast overwrites what a receiver has got. Then the receiver begins again.
@@ -96,4 +87,18 @@ func copyFreesItsPast(t *testing.T) {
 	g.run(wire.Second)
 	g.settled()
 	see(leader.engine.State().Snapshots.Wrong+g.members[2].engine.State().Snapshots.Wrong == 0, "nobody reads a part that is gone")
+}
+
+func slowCopyIsGivenUp(t *testing.T) {
+	g, w, leader := fullGroup(t)
+	g.copying(0)
+	for n := 0; w.goesOn(); n++ {
+		see(n < 12, "writers wait")
+	}
+	g.run(2200 * wire.Millisecond)
+	see(leader.engine.State().Snapshots.Dropped == 1 && w.goesOn(), "the copy is given up")
+	see(leader.engine.Presence().Outrun, "the operator is told")
+	g.tap = nil
+	g.settled()
+	see(!leader.engine.Presence().Outrun, "the warning ends with the copy")
 }
