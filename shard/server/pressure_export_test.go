@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -31,4 +33,32 @@ func (n *Node) HoldCheckpoints() (release func()) {
 			<-n.journals.turns
 		}
 	}
+}
+
+// PressedCheckpoint writes a checkpoint of shard 0 with rests of a second, while another snapshot
+// keeps what overwrite has replaced. overwrite is called until that is enough to hurry.
+func (n *Node) PressedCheckpoint(overwrite func(), within time.Duration) (err error) {
+	s, ctx := n.hosted.find(0), context.Background()
+	for !s.checkpointing.CompareAndSwap(false, true) {
+		time.Sleep(time.Millisecond)
+	}
+	_ = s.do(ctx, func(r *replica.Replica) { engineOf(r).Snapshot() })
+	var file *journal.Checkpoint
+	var state *participant.Snapshot
+	for file == nil && err == nil {
+		overwrite()
+		err = s.do(ctx, func(r *replica.Replica) {
+			if hurry, _ := engineOf(r).Pressure(); hurry {
+				snapshot, records, _ := engineOf(r).Checkpoint()
+				state = snapshot
+				file, _ = s.journal.BeginCheckpoint(state.Op(), records)
+			}
+		})
+	}
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	return n.journals.writeSnapshot(ctx, s, file, state, 1e6)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/shard/server"
@@ -120,6 +121,31 @@ func keptBySlowCheckpoint(t *testing.T) (wrong string) {
 	release()
 	c.ready("n2")
 	return wrong
+}
+
+func TestSlowAPressedCheckpointDoesNotRest(t *testing.T) {
+	if wrong := restsUnderPressure(t, patience); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// restsUnderPressure writes a checkpoint whose rests would take more than a minute.
+func restsUnderPressure(t *testing.T, limit time.Duration) string {
+	c := tight{cluster: newCluster(t, layOut(1, 1, 1), bothKeys)}
+	c.durability = server.Async
+	c.start("n0")
+	c.db = c.open()
+	c.overwrite()
+	ctx, next := within(t, patience), 0
+	overwrite := func() {
+		if next++; c.db.Put(ctx, fmt.Sprint("k", next%tightKeys), large(2, tightValue)) != nil {
+			t.Fatal("a put fails")
+		}
+	}
+	if err := c.nodes["n0"].PressedCheckpoint(overwrite, limit); err != nil {
+		return "the checkpoint does not end: " + err.Error()
+	}
+	return ""
 }
 
 func TestANodeWithoutJournalsKeepsRoomForACopy(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -43,4 +44,26 @@ func unreportedStall(t *testing.T) string {
 		return "the problems are: " + got
 	}
 	return ""
+}
+
+func TestFailedCheckpointsPause(t *testing.T) {
+	if wrong := hastyCheckpoints(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func hastyCheckpoints(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		var s hosted
+		var pauses []time.Duration
+		for range 6 {
+			began := time.Now()
+			s.pauseCheckpoints(t.Context())
+			pauses = append(pauses, time.Since(began))
+		}
+		if got := fmt.Sprint(pauses); got != "[250ms 750ms 1.75s 3.75s 4s 4s]" {
+			wrong = "the pauses are " + got
+		}
+	})
+	return wrong
 }

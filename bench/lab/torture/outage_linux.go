@@ -118,11 +118,28 @@ func (o *outages) logOf(node int) ([]byte, error) {
 	return log, err
 }
 
+// firstOps has the applied op at which each replica was first seen to take part, by node, shard and
+// generation. Each generation counts its ops anew.
+type firstOps map[[3]int]uint64
+
+// advanced reports whether a replica has applied some writes since then.
+func (first firstOps) advanced(node int, r *admin.ReplicaStatus) bool {
+	const writes = 20
+	id := [3]int{node, int(r.Shard), int(r.Generation)}
+	if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
+		delete(first, id)
+		return false
+	}
+	if _, ok := first[id]; !ok {
+		first[id] = r.Log.Applied
+	}
+	return r.Log.Applied >= first[id]+writes
+}
+
 // awaitWrites waits until all replicas take part at the newest feature level, and apply writes. If
 // they do not, the run fails. The time limit begins again when the operator restarts all nodes.
 func (o *outages) awaitWrites(ctx context.Context) {
-	const writes = 20
-	first, why := map[[3]int]uint64{}, ""
+	first, why := firstOps{}, ""
 	began := time.Now().UnixNano()
 	overdue := func() bool {
 		return time.Since(time.Unix(0, max(began, o.nemesis.allRestarted.Load()))) > o.Plan.patience(restTime)
@@ -144,13 +161,7 @@ func (o *outages) awaitWrites(ctx context.Context) {
 				if o.Plan.operated() && (!r.Serving || r.Slots.Owned == 0) {
 					continue
 				}
-				id := [3]int{i, int(r.Shard), int(r.Generation)} // each generation counts its ops anew
-				if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
-					delete(first, id)
-				} else if _, ok := first[id]; !ok {
-					first[id] = r.Log.Applied
-				}
-				if from, ok := first[id]; !ok || r.Log.Applied < from+writes {
+				if !first.advanced(i, &r) {
 					why = fmt.Sprintf("n%d, shard %d: status %s, feature level %d, applied op %d", i, r.Shard, r.Status, r.FeatureLevel, r.Log.Applied)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/status"
 )
 
 func TestNoProblemIsPassingWithoutProgress(t *testing.T) {
@@ -44,6 +45,25 @@ func wrongStall() string {
 		if failed != c.fails {
 			return fmt.Sprintf("%s: a failure after %d s, want %d", name, failed, c.fails)
 		}
+	}
+	return ""
+}
+
+func TestAChangeThatLeadsNowhereIsReported(t *testing.T) {
+	if wrong := silentChange(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func silentChange() string {
+	r := Replica{Members: []string{"a", "b", "c"}, Presence: paxos.Presence{Led: true}}
+	r.Status, r.Role = paxos.Normal, paxos.Role{Leads: true, Serving: true}
+	r.Change = status.Change{Wanted: []string{"d"}, Waits: status.WaitSwitch, For: 60 * wire.Second}
+	if all := Diagnose(time.Now(), &Node{Replicas: []Replica{r}}); len(all) != 1 || all[0].Cause != admin.CauseChangeWaits {
+		return fmt.Sprint("a change takes no step, and the problems are ", all)
+	}
+	if _, found := OfLearner(&r, &paxos.Change{Waits: paxos.WaitsForCopy, Copied: 9, Total: 9}, true, 1); !found {
+		return "a new member never saves its copy, and has no problem"
 	}
 	return ""
 }
