@@ -66,7 +66,7 @@ func (t *Txn) Expires(ctx context.Context, key string) (time.Time, error) {
 
 // expiry returns the expiry of a known key from the transaction's point of view.
 func (e *entry) expiry() txn.Expiry {
-	if e.written && !e.write.Relative() {
+	if e.written && (!e.write.Relative() || !e.found) {
 		return e.write.Expiry
 	}
 	return txn.Expiry(e.expires)

@@ -151,3 +151,38 @@ func TestExpiryInANewCluster(t *testing.T) {
 		t.Error("the key never expires")
 	}
 }
+
+// Below the feature level, the client reads the key and adds.
+func TestAnAdditionGivesANewKeyItsExpiry(t *testing.T) {
+	for _, level := range []wire.Level{twopc.CounterExpiryLevel - 1, twopc.CounterExpiryLevel} {
+		db, ctx := newFakeAt(t, 2, level).open(), within(t, patience)
+		first, later := time.Now().Add(time.Hour), client.WithTTL(9*time.Hour)
+		must(t, second(db.AddExpiring(ctx, "alone", 1, client.ExpiresAt(first))))
+		before := db.Stats().Operations
+		if sum, err := db.AddExpiring(ctx, "alone", 2, later); sum != 3 || err != nil {
+			t.Errorf("the sum is %d: %v", sum, err)
+		}
+		if n := db.Stats().Operations - before; n != 1 && level == twopc.CounterExpiryLevel {
+			t.Errorf("an addition takes %d operations", n)
+		}
+		must(t, errors.Join(db.Put(ctx, "permanent", []byte("1")), db.Put(ctx, "deleted", nil, later)))
+		must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			must(t, tx.Delete(ctx, "deleted"))
+			for _, key := range []string{"twice", "read", "appended", "deleted", "permanent"} {
+				must(t, tx.AddExpiring(ctx, key, 1, client.ExpiresAt(first)))
+			}
+			if at, err := tx.Expires(ctx, "read"); !at.Equal(first) {
+				t.Errorf("the transaction sees the expiry %v: %v", at, err)
+			}
+			return errors.Join(tx.AddExpiring(ctx, "twice", 1, later), tx.Append(ctx, "appended", []byte("0")))
+		}))
+		for key, want := range map[string]time.Time{"alone": first, "twice": first, "read": first, "appended": first, "deleted": first, "permanent": {}} {
+			if got := expiryOf(t, db, key); !got.Equal(want) {
+				t.Errorf("level %d: %s expires at %v, want %v", level, key, got, want)
+			}
+		}
+		if _, err := db.AddExpiring(ctx, "k", 1, client.WithTTL(0)); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("without a time to live: %v", err)
+		}
+	}
+}

@@ -22,6 +22,17 @@ func (c *Client) Add(ctx context.Context, key string, delta int64) (sum int64, e
 	return sum, err
 }
 
+// AddExpiring is [Client.Add] for a counter that must not stay, such as that of a rate limit. If it
+// creates the key, it gives it the expiry. A key that exists keeps its own, or stays without one.
+func (c *Client) AddExpiring(ctx context.Context, key string, delta int64, expiry PutOption) (sum int64, err error) {
+	w := txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)}
+	if w.Expiry, err = parseExpiry("add", key, []PutOption{expiry}); err != nil {
+		return 0, err
+	}
+	sum, _, err = c.operate(ctx, "add", key, w, nil)
+	return sum, err
+}
+
 // Append appends to the value of a key. A key that does not exist counts as empty. Like
 // [Client.Add], concurrent calls do not conflict. The shard copies the whole value each time, so
 // keep it short. The key keeps its expiry.
@@ -90,6 +101,11 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 // fails with [ErrNotNumber].
 func (t *Txn) Add(ctx context.Context, key string, delta int64) error {
 	return t.operate(ctx, "add", key, txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)})
+}
+
+// AddExpiring is [Txn.Add] with an expiry for a key that it creates, like [Client.AddExpiring].
+func (t *Txn) AddExpiring(ctx context.Context, key string, delta int64, expiry PutOption) error {
+	return t.operate(ctx, "add", key, txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)}, expiry)
 }
 
 // Append appends to the value of a key at the commit, like [Client.Append]. What [Txn.Add] says

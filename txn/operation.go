@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -121,10 +122,10 @@ func (w *Write) evaluateAdd(now []byte, found bool, expiry Expiry) (Write, Failu
 		return Write{}, FailureMalformed
 	}
 	n := int64(0)
-	if found {
-		if n, ok = ParseNumber(now); !ok {
-			return Write{}, FailureNumber
-		}
+	if !found {
+		expiry = cmp.Or(w.Expiry, expiry)
+	} else if n, ok = ParseNumber(now); !ok {
+		return Write{}, FailureNumber
 	}
 	if n, ok = sum(n, delta); !ok {
 		return Write{}, FailureOverflow
@@ -140,7 +141,7 @@ func (w *Write) Then(next *Write) (both Write, why Failure, ok bool) {
 		a, _ := ParseNumber(w.Value)
 		b, _ := ParseNumber(next.Value)
 		n, fits := sum(a, b)
-		return Write{Key: w.Key, Op: OpAdd, Value: Number(n)}, 0, fits
+		return Write{Key: w.Key, Op: OpAdd, Value: Number(n), Expiry: w.Expiry}, 0, fits
 	case w.Op == OpAppend && next.Op == OpAppend:
 		return Write{Key: w.Key, Op: OpAppend, Value: slices.Concat(w.Value, next.Value)}, 0, true
 	case w.Relative():

@@ -87,7 +87,8 @@ type Write struct {
 	Delete bool
 	Op     Operation
 	Old    []byte // see [OpIfEqual]
-	// Expiry is that of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead.
+	// Expiry is that of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead, but
+	// OpAdd gives this one to a key that it creates.
 	Expiry Expiry
 }
 

@@ -38,6 +38,10 @@ const SumsLevel wire.Level = 13
 // UnfinishedLevel is the feature level from which on shards respect [txn.Submit.Unfinished].
 const UnfinishedLevel wire.Level = 14
 
+// CounterExpiryLevel is the feature level from which on an addition gives its expiry to a key that
+// it creates. Below it shards ignore that expiry. So a client must not send one then.
+const CounterExpiryLevel wire.Level = 14
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

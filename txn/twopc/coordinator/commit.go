@@ -166,6 +166,9 @@ func (t *transaction) unsupported() bool {
 		if t.merged && p.group.level < twopc.PartsLevel {
 			return true
 		}
+		if p.group.level < twopc.CounterExpiryLevel && p.work.HasExpiringAddition() {
+			return true
+		}
 		return p.group.level < twopc.OperationsLevel && p.work.HasOperations()
 	})
 }

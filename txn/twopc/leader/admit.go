@@ -150,6 +150,9 @@ func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Ref
 	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.ExpiryLevel && t.Work().HasExpiry() {
 		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
 	}
+	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.CounterExpiryLevel && t.Work().HasExpiringAddition() {
+		return participant.Malformed("no addition has an expiry before feature level %d", twopc.CounterExpiryLevel)
+	}
 	if l.state.TooOldFor(command) {
 		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", l.state.Level())
 	}

@@ -48,17 +48,22 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 		maxValue, maxValues = txn.BasicValueBytes, txn.BasicTransactionBytes
 	}
 	e, size := evaluated{writes: slices.Clone(work.Writes)}, 0
-	var sums map[string][]byte // of the earlier parts
+	var sums map[string]*txn.Write // of the earlier parts
 	if r.level >= twopc.SumsLevel && r.partsOf(parts, work.Writes) != nil {
-		sums = map[string][]byte{}
+		sums = map[string]*txn.Write{}
 	}
 	for i := range e.writes {
 		w := &e.writes[i]
-		now, found := r.store.Latest(w.Key)
-		if sum, added := sums[string(w.Key)]; added && w.Op == txn.OpAdd {
-			now.Value, now.Deleted, found = sum, false, true
+		if w.Op == txn.OpAdd && r.level < twopc.CounterExpiryLevel {
+			w.Expiry = 0
 		}
-		set, why := w.Evaluate(now.Value, found && !now.Deleted, txn.Expiry(now.Expires))
+		now, found := r.store.Latest(w.Key)
+		expiry := txn.Expiry(now.Expires)
+		if sum, added := sums[string(w.Key)]; added && w.Op == txn.OpAdd {
+			now.Value, now.Deleted, found = sum.Value, false, true
+			expiry = sum.Expiry
+		}
+		set, why := w.Evaluate(now.Value, found && !now.Deleted, expiry)
 		if size += len(set.Value); size > maxValues || len(set.Value) > maxValue {
 			why = txn.FailureTooLarge // short appends can make long values
 		}
@@ -68,7 +73,7 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 		if w.Op == txn.OpAdd {
 			n, _ := txn.ParseNumber(set.Value)
 			if e.sums = append(e.sums, n); sums != nil {
-				sums[string(w.Key)] = set.Value
+				sums[string(w.Key)] = w
 			}
 		}
 		*w = set

@@ -1,0 +1,15 @@
+//go:build mutants
+
+package participant
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfCounters(t *testing.T) {
+	for _, name := range []string{"counter-expires-below-level", "later-part-drops-expiry"} {
+		mutant.Catch(t, name, "merged additions", func() string { return wrongCounterExpiry(t) })
+	}
+}
