@@ -21,36 +21,48 @@ import (
 // have no memory for the values that are overwritten meanwhile. A full shard has a 64th of its
 // memory for them.
 func (c *Client) Count(ctx context.Context, prefix string) (int64, error) {
-	return observe(ctx, c, Op{Name: "count"}, func(ctx context.Context, _ *Result) (int64, error) {
-		n, err := c.countPages(ctx, prefix)
+	keys, _, err := linkedClient{c}.CountBytes(ctx, prefix)
+	return keys, err
+}
+
+func (c linkedClient) CountBytes(ctx context.Context, prefix string) (keys, bytes int64, _ error) {
+	cur, err := observe(ctx, c.Client, Op{Name: "count"}, func(ctx context.Context, _ *Result) (*cursor, error) {
+		cur, err := c.countPages(ctx, prefix)
 		if e, ok := asError(err); ok {
 			e.Op = "count"
 		}
-		return n, err
+		return cur, err
 	})
+	switch {
+	case err != nil:
+		return 0, 0, err
+	case cur.unsized:
+		return cur.count, -1, nil
+	}
+	return cur.count, cur.bytes, nil
 }
 
 // countPages counts the keys of a held moment, because it takes several steps and keys change
 // between them.
-func (c *Client) countPages(ctx context.Context, prefix string) (int64, error) {
+func (c *Client) countPages(ctx context.Context, prefix string) (*cursor, error) {
 	for {
 		cur, err := c.newCursor(&ScanOptions{Prefix: prefix}, readTime{})
 		if err != nil || cur.slots == nil {
-			return 0, err
+			return cur, err
 		}
 		t := &Txn{c: c, need: need{bounded: true}}
 		if t.at, err = c.momentOfRange(ctx, cur); err != nil {
-			return 0, err
+			return nil, err
 		}
 		cur.request.CountOnly, cur.request.Time = true, t.at
 		t.keepVersions()
 		err = cur.fetch(ctx) // without pairs it goes on to the end
 		t.releaseVersions()
 		if err == nil {
-			return cur.count, nil
+			return cur, nil
 		}
 		if !c.lostByMove(err, t.at) {
-			return 0, err
+			return nil, err
 		}
 	}
 }

@@ -54,6 +54,9 @@ type cursor struct {
 	consistent bool
 	count      int64    // of the keys in pages that are CountOnly
 	counted    []string // the single keys that it counts in place of a range
+	// bytes is the size of what it has counted. unsized means that some server has not told that.
+	bytes   int64
+	unsized bool
 	// unvalidated makes each page linearizable, because no commit will find out that it was stale.
 	unvalidated bool
 }
@@ -85,6 +88,7 @@ func (c *Client) newCursor(opts *ScanOptions, when readTime) (*cursor, error) {
 	}
 	request := txn.ScanRequest{
 		Start: []byte(cur.start), End: []byte(cur.end), Reverse: cur.reverse, Time: when.at, TimeOfDay: when.timeOfDay, Limit: firstPage,
+		KeysOnly: opts.KeysOnly,
 	}
 	if opts.Limit > 0 {
 		cur.limited = opts.Limit <= txn.MaxScanVisits
@@ -183,6 +187,8 @@ func (c *cursor) fetch(ctx context.Context) error {
 			s.add(&replies[i])
 			c.dropForeign(s)
 			c.count += int64(replies[i].Count)
+			c.bytes += int64(replies[i].Bytes)
+			c.unsized = c.unsized || replies[i].Bytes < replies[i].Count
 		}
 	}
 	return nil

@@ -3,20 +3,26 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
+	"slices"
+	"time"
 
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Limits of one transaction of [Client.DeletePrefix]. Its scan also reads the values.
+// Limits of one transaction of [Client.DeletePrefix].
 const (
-	deleteBatchKeys       = 1000
-	deleteBatchKeyBytes   = txn.BasicTransactionKeyBytes / 2
-	deleteBatchValueBytes = 16 << 20
+	deleteBatchKeys     = 1000
+	deleteBatchKeyBytes = txn.BasicTransactionKeyBytes / 2
 )
 
+// deleteAhead is how many keys it lists for each range that it deletes.
+const deleteAhead = 16 * deleteBatchKeys
+
 // DeletePrefix deletes the keys that begin with a prefix, and returns how many it has found and
-// deleted. The prefix must not be empty.
+// deleted. The prefix must not be empty. If it contains a whole hash tag, only that shard is
+// needed. The call also ends while others add keys.
 //
 // It is not atomic. It deletes up to 1,000 keys at a time, in ascending order, so others can see a
 // part of the keys gone, and a key that is written meanwhile may stay. After an error the number is
@@ -31,9 +37,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int64, error)
 		return 0, newError(op, prefix, ErrInvalid, ErrReservedKey)
 	}
 	return observe(ctx, c, Op{op, prefix}, func(ctx context.Context, _ *Result) (total int64, err error) {
-		for n, start := int64(0), prefix; start != "" && err == nil; total += n {
-			n, start, err = linkedClient{c}.DeleteBatch(ctx, prefix, start)
-		}
+		err = linkedClient{c}.DeleteInSteps(ctx, prefix, 0, func(keys int) { total += int64(keys) })
 		if e, ok := asError(err); ok {
 			e.Op = op
 		}
@@ -41,42 +45,85 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int64, error)
 	})
 }
 
-// DeleteBatch deletes the first keys with a prefix from start on. It returns the next start, or ""
-// after the last key.
-func (c linkedClient) DeleteBatch(ctx context.Context, prefix, start string) (n int64, next string, err error) {
-	keys, next, err := c.findBatch(ctx, ScanOptions{Prefix: prefix, Start: start, Limit: deleteBatchKeys})
-	if err == nil && len(keys) > 0 {
-		err = c.Update(ctx, func(ctx context.Context, tx *Txn) error {
-			for _, key := range keys {
-				_ = tx.Delete(ctx, key) // the commit fails with its error
-			}
-			return nil
-		})
-	}
-	if err != nil {
-		return 0, "", err
-	}
-	return int64(len(keys)), next, nil
+// deletion is one call of DeletePrefix. Writers can add keys faster than it deletes them, but not
+// faster than it lists them. So it runs ahead, divides the keys into ranges, and empties each once.
+type deletion struct {
+	c        *Client
+	prefix   string
+	timeout  time.Duration
+	progress func(keys int)
 }
 
-// findBatch finds the present keys, and validates nothing. So writers in the range cause no
-// conflicts, and it needs no old versions, for which a full shard has little room.
-func (c *Client) findBatch(ctx context.Context, opts ScanOptions) (keys []string, next string, _ error) {
-	cur, err := c.newCursor(&opts, readTime{})
+func (c linkedClient) DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error {
+	d := deletion{c.Client, prefix, timeout, progress}
+	for bounds, more := []string{prefix}, true; ; bounds = bounds[1:] {
+		if more {
+			keys, err := d.list(ctx, bounds[len(bounds)-1], "", deleteAhead)
+			if err != nil {
+				return err
+			}
+			for batch := range slices.Chunk(keys, deleteBatchKeys) {
+				bounds = append(bounds, batch[len(batch)-1]+"\x00")
+			}
+			more = len(keys) == deleteAhead
+		}
+		if len(bounds) == 1 {
+			return nil
+		}
+		keys, err := d.list(ctx, bounds[0], bounds[1], math.MaxInt)
+		for err == nil && len(keys) > 0 {
+			keys, err = d.deleteSome(ctx, keys)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// step returns the context for one request.
+func (d *deletion) step(ctx context.Context) (context.Context, context.CancelFunc) {
+	if d.timeout == 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, d.timeout)
+}
+
+// list finds the present keys, and validates nothing. So writers in the range cause no conflicts,
+// and it needs no old versions, for which a full shard has little room.
+func (d *deletion) list(ctx context.Context, start, end string, limit int) (keys []string, _ error) {
+	cur, err := d.c.newCursor(&ScanOptions{Prefix: d.prefix, Start: start, End: end, Limit: limit, KeysOnly: true}, readTime{})
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	cur.unvalidated = true
-	for keyBytes, valueBytes := 0, 0; ; {
-		pair, err := cur.peek(ctx)
-		if pair == nil {
-			return keys, "", err
+	for len(keys) < limit {
+		step, cancel := d.step(ctx)
+		pair, err := cur.peek(step)
+		if cancel(); pair == nil {
+			return keys, err
 		}
-		key := string(pair.Key)
-		cur.pass(key)
-		keys, keyBytes, valueBytes = append(keys, key), keyBytes+len(key), valueBytes+len(pair.Value)
-		if len(keys) == deleteBatchKeys || keyBytes > deleteBatchKeyBytes || valueBytes > deleteBatchValueBytes {
-			return keys, key + "\x00", nil
-		}
+		keys = append(keys, string(pair.Key))
+		cur.pass(keys[len(keys)-1])
 	}
+	return keys, nil
+}
+
+// deleteSome deletes the first keys in one transaction.
+func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string, _ error) {
+	n := 0
+	for bytes := 0; n < min(len(keys), deleteBatchKeys) && bytes <= deleteBatchKeyBytes; n++ {
+		bytes += len(keys[n])
+	}
+	ctx, cancel := d.step(ctx)
+	defer cancel()
+	err := d.c.Update(ctx, func(ctx context.Context, tx *Txn) error {
+		for _, key := range keys[:n] {
+			_ = tx.Delete(ctx, key) // the commit fails with its error
+		}
+		return nil
+	})
+	if err == nil {
+		d.progress(n)
+	}
+	return keys[n:], err
 }

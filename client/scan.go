@@ -18,6 +18,8 @@ type ScanOptions struct {
 	Limit int
 	// Reverse returns the keys in descending order.
 	Reverse bool
+	// KeysOnly leaves the values at the shards. A changed value still is a conflict.
+	KeysOnly bool
 }
 
 // Pair is a key and its value. The value must not be changed.
@@ -86,7 +88,11 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		t.cursors = append(t.cursors, cur)
 	}
 	for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
-		if pair, ok, err := t.next(ctx, cur); !ok || !yield(pair, nil) {
+		pair, ok, err := t.next(ctx, cur)
+		if opts.KeysOnly { // older servers send values, and the transaction has its own
+			pair.Value = nil
+		}
+		if !ok || !yield(pair, nil) {
 			return err
 		}
 	}

@@ -302,13 +302,10 @@ func (c *Client) readAll(ctx context.Context, opts *WatchOptions) (Commit, error
 		return Commit{}, err
 	}
 	all, snapshot := Commit{Stamp: stamp, Reset: true}, Snapshot{c: c, readTime: readTime{at: stamp.at.Time}}
-	scan := ScanOptions{Prefix: opts.Prefix, Start: string(rune(topology.ReservedByte))} // as the watch
+	scan := ScanOptions{Prefix: opts.Prefix, Start: string(rune(topology.ReservedByte)), KeysOnly: opts.KeysOnly} // as the watch
 	for pair, err := range snapshot.Scan(ctx, scan) {
 		if err != nil {
 			return Commit{}, err
-		}
-		if opts.KeysOnly {
-			pair.Value = nil
 		}
 		all.Changes = append(all.Changes, Change{Key: pair.Key, Value: pair.Value, Expires: pair.Expires})
 	}

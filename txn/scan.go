@@ -43,6 +43,8 @@ type ScanRequest struct {
 	Linearizable bool
 	// Ownership is that of [ReadRequest].
 	Ownership wire.Op
+	// KeysOnly leaves out the values. Older servers send them all the same.
+	KeysOnly bool
 }
 
 // Pair is a key with its value.
@@ -72,6 +74,8 @@ type ScanReply struct {
 	// servers set neither.
 	Linearizable bool
 	Changed      wire.Op
+	// Bytes is the size of the counted keys and their values. Older servers leave it 0.
+	Bytes uint64
 }
 
 // Covered returns the part of the requested range that the page covers, for validation.
@@ -111,7 +115,7 @@ func (p *Pair) fields(c coder.Coder) []byte {
 }
 
 func (r *ScanReply) fields(c coder.Coder) []byte {
-	c.Struct(9)
+	optional := c.StructWithOptional(9, r.Bytes != 0)
 	coder.Uint(&c, &r.Nonce)
 	c.Nested(r.At.fields)
 	coder.List(&c, &r.Pairs, (*Pair).fields)
@@ -121,11 +125,14 @@ func (r *ScanReply) fields(c coder.Coder) []byte {
 	coder.Uint(&c, &r.Count)
 	c.Bool(&r.Linearizable)
 	coder.Uint(&c, &r.Changed)
+	if optional > 0 {
+		coder.Uint(&c, &r.Bytes)
+	}
 	return c.End()
 }
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 1)
+	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 2)
 	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
 )

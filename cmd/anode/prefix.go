@@ -54,17 +54,14 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
-		for start := prefix; start != ""; {
-			step, cancel := context.WithTimeout(ctx, timeout)
-			n, next, err := link.Client(db).DeleteBatch(step, prefix, start)
-			cancel()
-			if err != nil && total == 0 {
-				return unchanged(err)
-			} else if err != nil {
-				return fmt.Errorf("%w; %d keys were deleted before: repeat the command for the rest", err, total)
-			}
-			total, start = total+int(n), next
+		err := link.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
+			total += keys
 			fmt.Fprintf(progressWriter(), "%d keys\r", total)
+		})
+		if err != nil && total == 0 {
+			return unchanged(err)
+		} else if err != nil {
+			return fmt.Errorf("%w; %d keys were deleted before: repeat the command for the rest", err, total)
 		}
 		if total == before {
 			hintAtPattern(prefix)

@@ -17,11 +17,10 @@ import (
 
 // scan holds the flags of `anode scan`.
 type scan struct {
-	opts     client.ScanOptions
-	stale    time.Duration
-	keysOnly bool
-	output   string
-	printed  bool
+	opts    client.ScanOptions
+	stale   time.Duration
+	output  string
+	printed bool
 }
 
 func scanCommand() *cobra.Command {
@@ -68,7 +67,7 @@ Exit codes:
 	f.StringVar(&s.opts.End, "end", "", "stop before this `key`")
 	f.IntVar(&s.opts.Limit, "limit", 0, "list at most this many keys; 0 is no limit")
 	f.BoolVar(&s.opts.Reverse, "reverse", false, "list keys in descending order")
-	f.BoolVar(&s.keysOnly, "keys-only", false, "do not print values")
+	f.BoolVar(&s.opts.KeysOnly, "keys-only", false, "do not print values")
 	f.DurationVar(&s.stale, "stale", 0, staleUsage)
 	return cmd
 }
@@ -118,9 +117,9 @@ func (s *scan) run(ctx context.Context, db *client.Client, out *bufio.Writer) er
 func (s *scan) print(out *bufio.Writer, p *client.Pair) error {
 	s.printed = true
 	switch {
-	case s.keysOnly && s.output == "json":
+	case s.opts.KeysOnly && s.output == "json":
 		return printRecords(out, s.output, record{key: p.Key, result: "found", expires: p.Expires})
-	case s.keysOnly:
+	case s.opts.KeysOnly:
 		_, err := fmt.Fprintln(out, statement.Quote(p.Key))
 		return err
 	case p.Value == nil:

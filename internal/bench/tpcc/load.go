@@ -28,14 +28,8 @@ func (c Company) Load(ctx context.Context, db *client.Client, seed uint64, timeo
 		defer cancel()
 		return db.Update(ctx, c.function(body))
 	}
-	for start := Prefix; start != ""; {
-		step, cancel := context.WithTimeout(ctx, timeout)
-		_, next, err := link.Client(db).DeleteBatch(step, Prefix, start)
-		cancel()
-		start = next
-		if err != nil {
-			return fmt.Errorf("delete the keys of an earlier run: %w", err)
-		}
+	if err := link.Client(db).DeleteInSteps(ctx, Prefix, timeout, func(int) {}); err != nil {
+		return fmt.Errorf("delete the keys of an earlier run: %w", err)
 	}
 	group, loading := errgroup.WithContext(ctx)
 	group.SetLimit(loaders)

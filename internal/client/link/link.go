@@ -5,6 +5,7 @@ package link
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -33,8 +34,12 @@ type Cluster interface {
 	Layout() *slots.Layout
 	// AwaitOwner returns when the client knows an owner of a key.
 	AwaitOwner(ctx context.Context, key string) error
-	// DeleteBatch makes one step of DeletePrefix. It returns the start of the next one, or "".
-	DeleteBatch(ctx context.Context, prefix, start string) (deleted int64, next string, err error)
+	// DeleteInSteps is DeletePrefix with a timeout for each request, or none if that is 0. It calls
+	// progress with the number of keys that each transaction has deleted.
+	DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error
+	// CountBytes is Count with the size of the keys and their values, which is -1 if a leader is
+	// too old to tell it.
+	CountBytes(ctx context.Context, prefix string) (keys, bytes int64, err error)
 }
 
 // Users reads and writes the user records of single shards. Its errors are those of package client,

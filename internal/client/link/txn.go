@@ -67,4 +67,5 @@ type Scan = struct {
 	Prefix, Start, End string
 	Limit              int
 	Reverse            bool
+	KeysOnly           bool
 }

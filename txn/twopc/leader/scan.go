@@ -104,6 +104,9 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		if hidden.HasKey(key) {
 			v = mvcc.Version{Deleted: true}
 		}
+		if s.KeysOnly {
+			v.Value = nil
+		}
 		if !v.Deleted && !s.CountOnly {
 			room -= pairBytes + len(key) + len(v.Value)
 		}
@@ -120,6 +123,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		case v.Deleted:
 		case s.CountOnly:
 			page.Count++
+			page.Bytes += uint64(len(key) + len(v.Value))
 		default:
 			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires})
 		}
