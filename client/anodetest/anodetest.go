@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
@@ -42,13 +43,17 @@ type Cluster struct {
 	mu      sync.Mutex
 	cluster *local.Cluster
 	nodes   int
+	faults  faults
+	// lost has the shards whose data has gone with killed nodes.
+	lost map[topology.ID]bool
 }
 
 // Start starts a cluster and waits until it serves. It stops the cluster when the test and its
 // subtests end. If the cluster cannot be started, the test fails.
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
-	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards}
+	c := &Cluster{lost: map[topology.ID]bool{}}
+	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Loses: c.faults.loses}
 	for _, opt := range opts {
 		opt(&cfg)
 	}
@@ -61,7 +66,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	if err != nil {
 		t.Fatalf("anodetest: start the cluster: %v", err)
 	}
-	c := &Cluster{cluster: cluster, nodes: cfg.Nodes}
+	c.cluster, c.nodes = cluster, cfg.Nodes
 	t.Cleanup(c.stop)
 	for i := range c.nodes {
 		c.await(t, i)
@@ -89,6 +94,9 @@ func (c *Cluster) Open(t testing.TB) *client.Client {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
+	if !c.runs() {
+		t.Fatalf("anodetest: all nodes were killed, so no client can be opened")
+	}
 	db, err := client.Open(ctx, c.Config())
 	if err != nil {
 		t.Fatalf("anodetest: %v", err)
@@ -104,17 +112,42 @@ func (c *Cluster) Kill(t testing.TB, node int) {
 	c.checkNode(t, node)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.kill(node)
+}
+
+// kill kills a node, and notes if that leaves a shard with too few replicas to recover from.
+func (c *Cluster) kill(node int) {
+	const majority = 2
+	if c.cluster.Node(node) == nil {
+		return
+	}
+	own, left := c.cluster.Node(node).Status(context.Background()), map[topology.ID]int{}
 	c.cluster.Kill(node)
+	for i := range c.nodes {
+		if n := c.cluster.Node(i); n != nil {
+			for _, r := range n.Status(context.Background()) {
+				left[r.Group]++
+			}
+		}
+	}
+	for _, r := range own {
+		if left[r.Group] < majority {
+			c.lost[r.Group] = true
+		}
+	}
 }
 
 // Restart restarts a node and waits until it has recovered its data from the others. If it cannot,
-// the test fails. That happens when most replicas of a shard were killed.
+// the test fails at once. That happens when most replicas of a shard were killed.
 func (c *Cluster) Restart(t testing.TB, node int) {
 	t.Helper()
 	c.checkNode(t, node)
 	c.mu.Lock()
-	c.cluster.Kill(node)
+	c.kill(node)
 	err := c.cluster.StartNode(context.Background(), node)
+	if err == nil {
+		err = c.lostAt(node)
+	}
 	c.mu.Unlock()
 	if err != nil {
 		t.Fatalf("anodetest: restart node %d: %v", node, err)
@@ -130,9 +163,38 @@ func (c *Cluster) Rebalance(t testing.TB, shards int) {
 	defer cancel()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for shard := range c.lost {
+		t.Fatalf("anodetest: rebalance: %v", errLost(shard))
+	}
 	if err := c.cluster.Rebalance(ctx, shards); err != nil {
 		t.Fatalf("anodetest: %v", err)
 	}
+}
+
+// lostAt returns an error if a node has a shard that can never recover.
+func (c *Cluster) lostAt(node int) error {
+	for _, r := range c.cluster.Node(node).Status(context.Background()) {
+		if c.lost[r.Group] {
+			return errLost(r.Group)
+		}
+	}
+	return nil
+}
+
+func errLost(shard topology.ID) error {
+	return fmt.Errorf("most replicas of %v were killed, and have lost its data: for a failure that passes, use Outage", shard)
+}
+
+// runs reports whether some node runs.
+func (c *Cluster) runs() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range c.nodes {
+		if c.cluster.Node(i) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // await waits until all replicas of a node have recovered.

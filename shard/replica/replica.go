@@ -46,6 +46,8 @@ type Config struct {
 	// OldClient, if set, gets the addresses of clients without [wire.FollowsSlots], each about once
 	// a second.
 	OldClient func(wire.Addr)
+	// Loses, if set, selects the requests and answers that are dropped, as by a network.
+	Loses func(wire.Kind) bool
 	// Salts is nil, except in a simulation that must draw them from its seed.
 	Salts io.Reader
 	// ProofKey is the key for proofs of clients' addresses. Replicas with the same key accept each
@@ -199,6 +201,8 @@ func (r *Replica) receive(t Instant, d *transport.Datagram) {
 				}
 				return
 			}
+		case r.cfg.Loses != nil && r.cfg.Loses(f.Kind):
+			return
 		case !r.proofs.Valid(d.Addr, t.Wall, f.Chosen):
 			r.counters.Unproved++
 			unproved, ticket = true, f.Ticket
@@ -391,6 +395,9 @@ func (r *Replica) send(e paxos.Envelope) {
 // reply queues a frame for a client or for a replica of another group. It always fits a frame: the
 // size of keys and values is limited, and so are the results of reads.
 func (r *Replica) reply(t Instant, a Reply) {
+	if r.cfg.Loses != nil && r.cfg.Loses(a.Kind) {
+		return
+	}
 	view, incarnation := r.engine.Standing()
 	f := wire.Frame{Header: wire.Header{Kind: a.Kind, Cluster: r.cfg.Cluster, Group: r.cfg.Group,
 		View: view, Sender: r.cfg.Self, Incarnation: incarnation}, Body: a.Body, Ticket: a.Ticket}
