@@ -42,6 +42,10 @@ type WatchOptions struct {
 	// Progress adds commits without changes while no selected key changes, at most one a second.
 	// Without them, the last stamp of a watch whose keys rarely change becomes too old to resume.
 	Progress bool
+	// Heartbeat is the time between two requests to each shard while nothing changes: at least
+	// 250 ms, which is the default, and at most 5 s. A longer one makes many idle watches cheaper.
+	// Changes still come at once, but a lost packet or a failed leader can delay them that long.
+	Heartbeat time.Duration
 }
 
 // Commit is what one transaction did to the keys of a watch.
@@ -188,6 +192,7 @@ func (c *Client) watch(ctx context.Context, opts WatchOptions, yield func(Commit
 	if err != nil {
 		return err
 	}
+	w.SetWait(wire.Duration(opts.Heartbeat))
 	var shards []watch.Shard // of last
 	for yielded := time.Now(); ; {
 		if now := w.Shards(); !slices.Equal(now, shards) {

@@ -13,6 +13,8 @@ const (
 	// WatchWait is how long a leader keeps a [WatchRequest] for which it has nothing to report. A
 	// client needs that long to notice that the leader is gone.
 	WatchWait = 250 * wire.Millisecond
+	// maxWatchWait bounds [WatchRequest.Wait], because a leader keeps the requests of dead clients.
+	maxWatchWait = 5 * wire.Second
 	// MaxWatchBytes bounds the changes in a [WatchReply], unless it has a single larger one.
 	MaxWatchBytes = 256 << 10
 )
@@ -88,7 +90,12 @@ type WatchRequest struct {
 	Need Timestamp
 	// Ownership is that of [ReadRequest].
 	Ownership wire.Op
+	// Wait asks for a longer wait than [WatchWait]. Older servers ignore it.
+	Wait wire.Duration
 }
+
+// Patience returns how long a leader keeps the request if it has nothing to report.
+func (r *WatchRequest) Patience() wire.Duration { return min(max(r.Wait, WatchWait), maxWatchWait) }
 
 // WatchReply answers a [WatchRequest].
 type WatchReply struct {
@@ -105,6 +112,6 @@ type WatchReply struct {
 
 // Message bodies.
 var (
-	WatchRequestBody = wire.DefineWithTail[WatchRequest](wire.KindWatch, 1)
+	WatchRequestBody = wire.DefineWithTail[WatchRequest](wire.KindWatch, 2)
 	WatchReplyBody   = wire.Define[WatchReply](wire.KindWatchReply)
 )

@@ -86,6 +86,7 @@ type Watch struct {
 	layout   *slots.Layout
 	slots    slots.Set
 	narrowAt txn.Timestamp
+	wait     wire.Duration
 }
 
 // New returns a watch of the commits after a stamp. The shards must be in ascending order of group,
@@ -97,6 +98,9 @@ func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Wa
 	}
 	return w
 }
+
+// SetWait sets [txn.WatchRequest.Wait] for the rounds that wait for a change.
+func (w *Watch) SetWait(d wire.Duration) { w.wait = d }
 
 // Shards returns the present shards. All generations are known if [Watch.Settled] is not zero.
 func (w *Watch) Shards() []Shard {
@@ -149,6 +153,7 @@ func (w *Watch) Requests() (requests []Request) {
 		case idle && w.pending():
 			q.Need = w.need // the round ends at once
 		case idle:
+			q.Wait = w.wait
 		case !s.more && !s.through.Before(txn.EndOf(w.need)):
 			continue
 		case s.bytes >= txn.MaxWatchBytes && partial < len(s.changes):

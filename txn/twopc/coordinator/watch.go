@@ -29,7 +29,7 @@ func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Reques
 		body.Nonce, req.version = req.nonce, body.Ownership
 		req.Body = txn.WatchRequestBody.Append(req.Body, &body)
 		if rd.round.idle {
-			req.Wait = txn.WatchWait
+			req.Wait = body.Patience()
 		}
 	}
 	c.sendRead(now, rd, ResultValues)

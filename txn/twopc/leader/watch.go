@@ -127,7 +127,7 @@ func (w *watch) due(now wire.Time) wire.Time {
 	if w.answer != 0 {
 		return now.Add(wire.Millisecond)
 	}
-	return w.since.Add(txn.WatchWait)
+	return w.since.Add(w.Patience())
 }
 
 // answerWatch answers or refuses a request. It returns false if the request waits.
@@ -138,7 +138,7 @@ func (l *Leader) answerWatch(w *watch) bool {
 	if r := w.read(); l.refuseMisdirected(&r) {
 		return true
 	}
-	late := l.now.Sub(w.since) >= txn.WatchWait
+	late := l.now.Sub(w.since) >= w.Patience()
 	if w.answer != 0 && !l.answers.fits(w.from.Addr, w.answer) {
 		if late {
 			l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "earlier answers to this client are not delivered yet"})
