@@ -69,6 +69,10 @@
 // An [Observer] follows all operations of a client. Package client/otel, a module of its own, has
 // one for OpenTelemetry. [Client.Stats] returns counters.
 //
+// # Locks
+//
+// Package lock has a mutex and a leader election.
+//
 // # Tests
 //
 // Package anodetest starts a cluster inside a Go test.

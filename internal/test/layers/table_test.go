@@ -66,6 +66,7 @@ var table = []row{
 
 	{packages: []string{"./client"},
 		never: []string{"./bpf/...", "./txn/mvcc", "./shard/admin", "./shard/multipaxos", "./shard/offload", "./shard/replica", "./shard/server"}},
+	{packages: []string{"./client/lock"}, never: []string{"./internal/...", "./paxos/...", "./txn/...", "./shard/..."}},
 	{packages: []string{"./examples/..."}, never: []string{"./internal/..."}},
 }
 

@@ -1,0 +1,29 @@
+// Package lock has a distributed mutex and a leader election. Transactions need neither. Use them
+// for work outside anode, or to let one of several processes do a job.
+//
+//	held, err := lock.Acquire(ctx, db, "shop/export", 10*time.Second)
+//	if err != nil {
+//		return err
+//	}
+//	defer held.Release()
+//	return export(held.Context(), held.Token())
+//
+// An owner can be paused, or cut off, until the next one has begun. So [Lock.Context] alone does
+// not keep two owners apart. Call [Lock.Guard] in transactions, and give other systems the fencing
+// token of [Lock.Token].
+//
+// With durability: async, a power cut of most nodes of the lock's shard can take the last grant.
+// The lock can then have a second owner before the context of the first one ends. Guard fails for
+// the first, and the second has the higher token, unless the clocks were set back across the cut.
+//
+// # Keys
+//
+// The keys of a lock begin with its name, so a user needs the right to write that prefix. They are
+// in one shard, which is that of the name's hash tag if it has one. The last to leave deletes them.
+// If a process has died in the queue, up to three small keys stay.
+//
+// The key "owner" alone decides who has the lock, and only a change of the owner writes it. Each
+// waiter and the owner also have a numbered key that they renew, their place in the queue. A waiter
+// watches the place before its own. The first one takes the lock if it has no owner, or if the
+// owner's place has expired.
+package lock

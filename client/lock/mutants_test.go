@@ -1,0 +1,21 @@
+//go:build mutants
+
+package lock
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	for _, s := range stories {
+		for name := range strings.FieldsSeq(s.mutants) {
+			t.Run(name, func(t *testing.T) {
+				mutant.Catch(t, name, "a story of lock", func() string { return play(t, 2*time.Second, s.play) })
+			})
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package lock
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anodekv/anode/client"
+)
+
+// leaveWait is how long a caller waits until its place is deleted. That covers a change of leader.
+const leaveWait = 2 * time.Second
+
+// place is a place in the queue of a lock, from when it is taken until it is left.
+type place struct {
+	db  *client.Client
+	at  keys
+	ttl time.Duration
+	// held ends when the place is left, or may have expired.
+	held context.Context
+	end  context.CancelCauseFunc
+	// leave deletes the place, and the lock if it has that. It does so once.
+	leave func() error
+
+	// join sets these. value is the encoded record, and nil if it was never sent. ahead is at least
+	// the number of places that were there before.
+	number, ahead int64
+	value         []byte
+	// since is a stamp from before the last look at the queue.
+	since client.Stamp
+	// unknown is the error of the last commit, which may still take effect.
+	unknown *client.Error
+	owns    atomic.Bool
+}
+
+func newPlace(ctx context.Context, db *client.Client, at keys, ttl time.Duration) *place {
+	p := &place{db: db, at: at, ttl: ttl}
+	p.held, p.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	p.leave = sync.OnceValue(p.awaitRemoval)
+	return p
+}
+
+func (p *place) key() string { return p.at.place(p.number) }
+
+// while returns a context that also ends with the place.
+func (p *place) while(ctx context.Context) (_ context.Context, end func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(p.held, func() { cancel(context.Cause(p.held)) })
+	return ctx, func() { stop(); cancel(nil) }
+}
+
+// join takes the next place. It reads nothing, so any number of callers join without a conflict.
+func (p *place) join(ctx context.Context, candidate string) (err error) {
+	if p.number, err = p.db.Add(ctx, p.at.last(), 1); err != nil {
+		return err
+	}
+	p.value, _ = json.Marshal(record{p.number, rand.Text(), []byte(candidate)}) // it cannot fail
+	var last *client.Txn
+	sent := time.Now()
+	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		last = tx
+		return cmp.Or(tx.PutIfAbsent(ctx, p.key(), p.value, client.WithTTL(p.ttl)), tx.Add(ctx, p.at.length(), 1))
+	}, client.StampTo(&p.since))
+	if err != nil {
+		return lostIfFailed(err) // the numbers have begun again meanwhile
+	}
+	p.ahead = last.Sum(p.at.length()) - 1
+	if time.Since(sent) >= p.trusted() {
+		return ErrLost
+	}
+	go p.keep(sent)
+	return nil
+}
+
+func lostIfFailed(err error) error {
+	if errors.Is(err, client.ErrConditionFailed) {
+		return ErrLost
+	}
+	return err
+}
+
+// trusted is for how long a renewal holds from when it was sent. The rest of the time to live is
+// for the clocks of the nodes, and for the owner to stop.
+func (p *place) trusted() time.Duration { return p.ttl / 6 * 5 }
+
+// keep renews the place after each third of its time to live, and ends it when that fails.
+func (p *place) keep(sent time.Time) {
+	for {
+		ctx, cancel := context.WithDeadline(p.held, sent.Add(p.trusted()))
+		err := client.ErrUnavailable
+		for pause := p.ttl/3 - time.Since(sent); passes(err) && sleep(ctx, pause); pause = p.ttl / 50 {
+			sent = time.Now()
+			err = p.db.Update(ctx, p.renew)
+		}
+		if cancel(); err != nil {
+			p.end(fmt.Errorf("%w: its renewal has failed: %v", ErrLost, err))
+			return
+		}
+	}
+}
+
+// passes reports whether there is an error, and trying again can help.
+func passes(err error) bool {
+	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded) || errors.Is(err, client.ErrOutcomeUnknown) ||
+		errors.Is(err, client.ErrConflict)
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// renew lets a transaction renew the place, and fail if that is gone. A power cut can take a grant
+// and leave the place, so an owner looks at both.
+func (p *place) renew(ctx context.Context, tx *client.Txn) error {
+	if p.owns.Load() {
+		if err := p.checkOwner(ctx, tx); err != nil {
+			return err
+		}
+	}
+	return tx.CompareAndSwap(ctx, p.key(), p.value, p.value, client.WithTTL(p.ttl))
+}
+
+func (p *place) checkOwner(ctx context.Context, tx *client.Txn) error {
+	owner, err := tx.GetAll(ctx, p.at.owner())
+	if err == nil && !bytes.Equal(owner[0], p.value) {
+		return ErrLost
+	}
+	return err
+}
+
+// awaitRemoval ends the place. It waits for its deletion, but not for the end of an outage.
+func (p *place) awaitRemoval() error {
+	if p.end(nil); p.value == nil {
+		return nil
+	}
+	done := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(p.held), max(p.ttl, leaveWait))
+		defer cancel()
+		done <- p.remove(ctx)
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(leaveWait):
+		return fmt.Errorf("%w: the lock %q is not released yet, and ends within %v", client.ErrUnavailable, p.at, p.ttl)
+	}
+}
+
+// remove deletes the keys of the place, and all keys of the lock if nobody else needs them.
+func (p *place) remove(ctx context.Context) error {
+	if e := p.unknown; e != nil && errors.Is(e, client.ErrOutcomeUnknown) {
+		_, _ = p.db.Outcome(ctx, e.Txn) // so that it cannot come after the deletion
+	}
+	empty, err := p.deleteOwn(ctx, p.owns.Load())
+	for errors.Is(err, client.ErrConditionFailed) || passes(err) && sleep(ctx, minTTL/10) {
+		empty, err = p.deleteOwn(ctx, false)
+	}
+	if empty { // it fails if somebody has joined since
+		_ = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return cmp.Or(tx.CompareAndSwap(ctx, p.at.length(), []byte("0"), nil), tx.Delete(ctx, p.at.last()))
+		})
+	}
+	return err
+}
+
+// deleteOwn deletes the keys that have this record. With both it takes that for granted, and reads
+// nothing. It reports whether the queue is empty then.
+func (p *place) deleteOwn(ctx context.Context, both bool) (empty bool, err error) {
+	var left *client.Txn
+	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+		values := [][]byte{p.value, p.value}
+		if left = nil; !both {
+			if values, err = tx.GetAll(ctx, p.key(), p.at.owner()); err != nil {
+				return err
+			}
+		}
+		if bytes.Equal(values[0], p.value) {
+			left, err = tx, cmp.Or(tx.CompareAndSwap(ctx, p.key(), p.value, nil), tx.Add(ctx, p.at.length(), -1))
+		}
+		if bytes.Equal(values[1], p.value) {
+			err = cmp.Or(err, tx.CompareAndSwap(ctx, p.at.owner(), p.value, nil))
+		}
+		return err
+	})
+	return err == nil && left != nil && left.Sum(p.at.length()) == 0, err
+}
