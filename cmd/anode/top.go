@@ -37,10 +37,20 @@ func topCommand() *cobra.Command {
                 changed what they had read; merged transactions count as one
 
 Below the shards are the keys for which transactions conflict or wait, and the
-problems, as in 'anode status'.
+problems, as in 'anode status'. Then follow the users and hosts that make the
+load, and the busiest keys, from samples of the last 5 to 10 s:
+
+  REQUESTS/S    their reads, writes and other requests
+  BYTES/S       the size of these requests, and of the answers
+  HOLDS UP      how many requests wait for their transactions, on average
+  WITH          the hosts of a user, or the users at a host
+
+A higher terminal shows more rows. Only an admin sees other users, and keys that
+they alone may read.
 
 With -o json, print a line for each interval, with the fields of
-'anode status -o json' and the traffic of each shard. It needs no terminal.
+'anode status -o json', the traffic of each shard, and "load". It needs no
+terminal.
 
 Exit codes:
   0  you have pressed q or Ctrl-C
@@ -85,6 +95,7 @@ func watch(ctx context.Context, m *client.Monitor, interval time.Duration, show 
 			return err
 		}
 		c := overview.New(&s)
+		c.AddLoad()
 		if before != nil {
 			c.Rates(before, now.Sub(at))
 		}

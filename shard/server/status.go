@@ -192,6 +192,9 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
 	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Footprint()
 	out.Contended, out.ContendedFor = e.Contended()
+	if out.Role.Serving {
+		out.Usage = e.Usage()
+	}
 	out.Users, out.Busy = e.Participant().Users().Digest(), s.loop.Load().Busy()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil

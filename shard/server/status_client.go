@@ -33,7 +33,8 @@ const (
 // summary is the status that clients get. The node makes a new one every [watchEvery].
 type summary struct {
 	status.Node
-	at time.Time
+	at    time.Time
+	loads []shardLoad
 }
 
 // publish makes the status that clients get from now on.
@@ -60,6 +61,7 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 	}
 	for i := range state.Replicas {
 		s.Replicas = append(s.Replicas, summarize(&state.Replicas[i]))
+		s.loads = append(s.loads, shardLoad{uint32(state.Replicas[i].Group), state.Replicas[i].Usage})
 	}
 	for _, other := range state.Peers {
 		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
@@ -215,6 +217,7 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 		latest := d.node.status.latest()
 		latest.Age = wire.Duration(now.Sub(latest.at))
 		latest.Replicas = readableBy(user, latest.Replicas)
+		latest.BusyKeys, latest.Clients = busyKeys(latest.loads, user), busyClients(latest.loads, d.node.users.Table(), user)
 		parts = status.Split(&latest.Node, transport.LimitBytes-wire.HeaderSize-wire.MaxEncryptionBytes)
 	}
 	for i := range parts {

@@ -57,6 +57,10 @@ type Node struct {
 	// Backup is the state of the node's backup: none, recent or stopped. It is empty if that is not
 	// known, as from older versions.
 	Backup string
+	// Clients and BusyKeys have the most load at the shards that the node leads. They are those
+	// that the user who asks may know of.
+	Clients  []Client
+	BusyKeys []BusyKey
 }
 
 // Silence is the time since another node has sent something to this one, or since this one has

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/usage"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -113,6 +114,7 @@ type Replica struct {
 	// Contended are the keys with the most conflicts and waits within the last ContendedFor.
 	Contended    []leader.Contended
 	ContendedFor wire.Duration
+	Usage        usage.Report
 	// Slots is what the shard does about its slots, and SlotsWaited for how long that stands still.
 	Slots       slots.Progress
 	SlotsWaited time.Duration

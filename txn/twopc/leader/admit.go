@@ -19,6 +19,7 @@ func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []b
 // by address and ticket, so that a user who sends from another's address gets none of its replies.
 func (l *Leader) RequestFrom(now wire.Time, from wire.Caller, kind wire.Kind, body []byte) {
 	l.now = now
+	l.meter.Bytes(now, from, len(body))
 	switch {
 	case kind == wire.KindRead:
 		l.read(now, from, body)
@@ -76,6 +77,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	r.hash = participant.HashCommand(r.bytes)
 	command, bad := l.decoder.DecodeHashed(r.bytes, r.hash)
 	r.command = command
+	if bad == nil && from.isClient() {
+		l.meter.countCommand(now, from.Caller, r)
+	}
 	if l.role != leading { // it cannot tell either whether a key belongs to this shard
 		bad = l.notLeading()
 	}

@@ -101,6 +101,7 @@ func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
 func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal, keys tapir.Keys) {
 	l.now = now
 	command := p.Command
+	l.meter.Bytes(now, from, len(command))
 	if len(command) == 0 || wire.Kind(command[0]) != wire.KindSubmit && wire.Kind(command[0]) != wire.KindPrepare {
 		l.ignored++
 		return

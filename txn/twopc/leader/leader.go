@@ -122,6 +122,7 @@ type Leader struct {
 	traffic Traffic
 	// contended has the keys with the most conflicts and waits.
 	contended contended
+	meter     meter
 	pool      pool
 	output
 

@@ -114,6 +114,7 @@ func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 // is wrong with the request. Only a leader can tell, for example whether a key belongs to the
 // shard.
 func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
+	l.meter.countRead(l.now, r)
 	if l.unapplied.promised > l.unapplied.applied {
 		r.after = l.readAfter(r)
 	}

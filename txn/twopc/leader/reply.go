@@ -8,6 +8,9 @@ import (
 )
 
 func (l *Leader) reply(to wire.Caller, kind wire.Kind, body []byte) {
+	if kind.ToClient() {
+		l.meter.Bytes(l.now, to, len(body))
+	}
 	l.ready.Replies = append(l.ready.Replies, Reply{to.Addr, kind, body, to.Ticket})
 }
 

@@ -169,6 +169,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.advanceClock(now)
 		l.raiseLevel()
 		l.spreadUsers(now)
+		l.meter.countWaits(l)
 	}
 }
 

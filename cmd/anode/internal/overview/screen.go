@@ -10,8 +10,8 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 )
 
-// maxKeyRows is how many contended keys a screen shows.
-const maxKeyRows = 5
+// maxRows is how many users, hosts, busy keys and contended keys a screen shows at most.
+const maxRows = 5
 
 // Screen returns the lines of `anode top`. They fit a terminal of that size: shards that do not
 // serve come first, and what does not fit is left out.
@@ -24,20 +24,31 @@ func (c *Cluster) Screen(width, height int, paint Paint) []string {
 		colour = yellow
 	}
 	lines := []string{cut(c.title(), width), paint.in(colour, cut(verdict, width)), ""}
-	var below []string
-	if keys := c.contended(); len(keys) > 0 {
-		below = append(append(below, ""), keys...)
+	// The other tables shrink until the shards have a quarter of the screen.
+	least := max(min(len(c.Shards)+1, height/4), 2)
+	below := c.belowShards(width, maxRows)
+	for rows := maxRows - 1; rows > 0 && len(lines)+least+len(below) > height; rows-- {
+		below = c.belowShards(width, rows)
 	}
-	if notes := c.Lines(false, width); len(notes) > 0 {
-		below = append(append(below, ""), notes...)
+	room := height - len(lines) - len(below)
+	if room < least { // there are many problems
+		room = max(height/2, 2)
 	}
-	// The table gets what the rest leaves, and at least half of the screen.
-	room := max(height-len(lines)-len(below), height/2, 2)
 	lines = append(lines, c.trafficTable(width, room, paint)...)
 	for _, line := range below {
 		lines = append(lines, cut(line, width))
 	}
 	return lines[:min(len(lines), max(0, height))]
+}
+
+// belowShards returns the problems, and the other tables with so many rows of each kind.
+func (c *Cluster) belowShards(width, rows int) (below []string) {
+	for _, part := range [][]string{c.contended(rows), c.Lines(false, width)} {
+		if len(part) > 0 {
+			below = append(append(below, ""), part...)
+		}
+	}
+	return append(below, c.Load.tables(rows)...)
 }
 
 func (c *Cluster) title() string {
@@ -101,7 +112,7 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 }
 
 // contended returns a table of the keys with the most conflicts and waits, or nothing.
-func (c *Cluster) contended() []string {
+func (c *Cluster) contended(most int) []string {
 	type row struct {
 		Key
 		shard uint32
@@ -119,7 +130,7 @@ func (c *Cluster) contended() []string {
 	}
 	slices.SortStableFunc(all, func(a, b row) int { return cmp.Compare(b.PerMinute, a.PerMinute) })
 	rows := []string{"CONFLICTS AND WAITS/MIN\tSHARD\tKEY"}
-	for _, r := range all[:min(len(all), maxKeyRows)] {
+	for _, r := range all[:min(len(all), most)] {
 		rows = append(rows, fmt.Sprintf("%s\t%d\t%s",
 			thousands(int64(r.PerMinute)), r.shard, statement.Quote(r.Key.Key)))
 	}

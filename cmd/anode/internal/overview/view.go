@@ -45,6 +45,8 @@ type Cluster struct {
 	UsersDiffer bool `json:"users_differ,omitempty"`
 	// SlotsAwaited counts the hash slots that have yet to move.
 	SlotsAwaited int `json:"slots_awaited,omitempty"`
+	// Load is set only for `anode top`.
+	Load *Load `json:"load,omitempty"`
 }
 
 // Shard is the state of one shard.

@@ -1,0 +1,14 @@
+//go:build mutants
+
+package server
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfLoad(t *testing.T) {
+	mutant.Catch(t, "top-shows-all-keys", "the load of two users", wrongLoad)
+	mutant.Catch(t, "top-shows-all-users", "the load of two users", wrongLoad)
+}
