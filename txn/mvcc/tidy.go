@@ -43,10 +43,10 @@ func (s *Store) Tidy() (more bool) {
 // compact moves the data of a leaf that no snapshot reads, and returns its size.
 func (s *Store) compact(l *leaf) (moved int) {
 	s.repack(l, 0)
-	for i, long := range l.long {
-		if long != nil && len(long) <= spanBytes && !l.record(i).deleted() {
-			l.long[i] = bytes.Clone(long)
-			s.memory, moved = s.memory+cap(l.long[i])-cap(long), moved+len(long)
+	for i := range l.n {
+		if long := l.longAt(i); long != nil && len(long) <= spanBytes && !l.record(i).deleted() {
+			l.setLong(i, bytes.Clone(long))
+			s.memory, moved = s.memory+cap(l.longAt(i))-cap(long), moved+len(long)
 		}
 	}
 	return moved + int(l.used)
