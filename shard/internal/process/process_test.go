@@ -17,6 +17,20 @@ func TestGarbageGrowsMoreSlowlyThanTheHeap(t *testing.T) {
 	}
 }
 
+func TestNewDataPutsOffTheNextCollection(t *testing.T) {
+	m, g := NewMemory(0, 1), growth{}
+	for i, c := range []struct {
+		loading            bool
+		cycle, taken, want int64
+	}{{true, 1, 0, 100}, {false, 1, 0, 100}, {false, 2, 1000, 20}, {false, 2, 1100, 40}, {false, 2, 900, 40}, {false, 2, 3000, 100}, {false, 3, 3000, 20}} {
+		m.Loading.Store(c.loading)
+		m.taken.Store(c.taken)
+		if got := g.percent(m, 1000, uint64(c.cycle)); int64(got) != c.want {
+			t.Errorf("step %d: %d %%, not %d", i, got, c.want)
+		}
+	}
+}
+
 func TestOnlyLastingGapsCount(t *testing.T) {
 	var g gapMeter
 	for i, c := range []struct{ cycle, unused, want int64 }{{1, 90, 0}, {1, 5, 0}, {2, 90, 5}, {2, 80, 5}, {3, 90, 80}, {4, 7, 7}} {
