@@ -1,0 +1,107 @@
+// Shop is a small service: orders with an index, a rate limit, a queue with redelivery, and an
+// elected worker. docs/modelling.md explains it. Any number of its processes can run. They find the
+// cluster by ANODE_SERVERS and ANODE_KEY_FILE:
+//
+//	go run ./examples/shop -listen localhost:8080
+//	curl -X PUT 'localhost:8080/customers/ann/orders/1?item=tea'
+//	curl localhost:8080/customers/ann/orders
+//	curl localhost:8080/reporter
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"log"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/lock"
+)
+
+const (
+	workers     = 8
+	requestTime = 5 * time.Second
+)
+
+func main() {
+	listen := flag.String("listen", "localhost:8080", "address for HTTP")
+	flag.Parse()
+	if err := serve(*listen); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func serve(listen string) error {
+	running, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	cfg, err := client.ConfigFromEnv()
+	if err != nil {
+		return err
+	}
+	db, err := client.Open(running, cfg)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+
+	s := &shop{db: db, prefix: "{acme}", window: time.Minute, redelivery: 30 * time.Second}
+	all, ctx := errgroup.WithContext(running)
+	for range workers {
+		w := worker{shop: s, ship: func(_ context.Context, id string) error { slog.Info("ship", "order", id); return nil }}
+		all.Go(func() error { w.run(ctx); return nil })
+	}
+	r := reporter{s, listen, time.Second, 10 * time.Second, func(token client.Stamp, n string) { slog.Info("report", "shipped", n, "token", token) }}
+	all.Go(func() error { return r.run(ctx) })
+	web := &http.Server{Addr: listen, Handler: s.routes(), ReadHeaderTimeout: requestTime}
+	all.Go(web.ListenAndServe)
+	all.Go(func() error { <-ctx.Done(); return web.Shutdown(context.Background()) })
+	if err := all.Wait(); running.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+func (s *shop) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("PUT /customers/{customer}/orders/{id}", answer(func(ctx context.Context, r *http.Request) (any, error) {
+		o := order{ID: r.PathValue("id"), Customer: r.PathValue("customer"), Item: r.FormValue("item")}
+		if err := s.admit(ctx, o.Customer); err != nil {
+			return nil, err
+		}
+		return o.ID, s.place(ctx, o)
+	}))
+	mux.Handle("GET /customers/{customer}/orders", answer(func(ctx context.Context, r *http.Request) (any, error) {
+		return s.ordersOf(ctx, r.PathValue("customer"))
+	}))
+	mux.Handle("GET /reporter", answer(func(ctx context.Context, _ *http.Request) (any, error) {
+		return lock.Leader(ctx, s.db, s.prefix+"reporter")
+	}))
+	return mux
+}
+
+// answer writes a result as JSON. After the status 503, a customer can repeat any request.
+func answer(handle func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), requestTime)
+		defer cancel()
+		switch result, err := handle(ctx, r); {
+		case err == nil:
+			_ = json.NewEncoder(w).Encode(result) // it fails only if the customer has left
+		case errors.Is(err, errTooMany):
+			http.Error(w, err.Error(), http.StatusTooManyRequests)
+		case errors.Is(err, errOtherID), errors.Is(err, client.ErrTooLarge):
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		default:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/anodetest"
+)
+
+// testShop is a shop in a cluster of its own. Its goroutines end with the test.
+type testShop struct {
+	*shop
+	sync.WaitGroup
+	t       testing.TB
+	cluster *anodetest.Cluster
+	ctx     context.Context
+}
+
+func newTestShop(t testing.TB) *testShop {
+	s := &testShop{t: t, cluster: anodetest.Start(t), ctx: within(t, time.Minute)}
+	s.shop = &shop{db: s.cluster.Open(t), prefix: "{acme}", window: time.Hour, redelivery: time.Hour}
+	t.Cleanup(s.Wait)
+	return s
+}
+
+func within(t testing.TB, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func (s *testShop) request(ctx context.Context, method, path string, want int) string {
+	s.t.Helper()
+	w := httptest.NewRecorder()
+	if s.routes().ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, path, nil)); w.Code != want {
+		s.t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
+	}
+	return w.Body.String()
+}
+
+func (s *testShop) eventually(what string, holds func() bool) {
+	s.t.Helper()
+	for !holds() {
+		if !pause(s.ctx, 5*time.Millisecond) {
+			s.t.Fatal("timed out until ", what)
+		}
+	}
+}
+
+func (s *testShop) awaitCount(table string, n int) {
+	s.t.Helper()
+	s.eventually(fmt.Sprint(n, " are ", table), func() bool { v, _ := s.db.Get(s.ctx, s.key(table)); return string(v) == fmt.Sprint(n) })
+}
+
+func (s *testShop) placeOrders(n int) {
+	for i := range n {
+		if err := s.place(s.ctx, order{ID: fmt.Sprint(i), Customer: "ann"}); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+// hire starts workers with a client each, as in processes of their own.
+func (s *testShop) hire(n int, ship func(context.Context, string) error) {
+	for range n {
+		own := *s.shop
+		own.db = s.cluster.Open(s.t)
+		s.Go(func() { (&worker{shop: &own, ship: ship}).run(s.ctx) })
+	}
+}
+
+func TestOrdersAreFoundByTheirCustomer(t *testing.T) {
+	s := newTestShop(t)
+	for _, path := range []string{"ann/orders/1?item=tea", "ann/orders/1?item=tea", "anna/orders/2", "ann%2F%7Bx%7D/orders/3"} {
+		s.request(s.ctx, "PUT", "/customers/"+path, http.StatusOK)
+	}
+	s.request(s.ctx, "PUT", "/customers/bob/orders/1", http.StatusBadRequest)
+	if got := s.request(s.ctx, "GET", "/customers/ann/orders", http.StatusOK); got != `[{"ID":"1","Customer":"ann","Item":"tea","Shipped":false}]`+"\n" {
+		t.Error(got)
+	}
+}
+
+func TestTheRateLimitHoldsAndEnds(t *testing.T) {
+	s := newTestShop(t)
+	for i := range ordersPerWindow {
+		s.request(s.ctx, "PUT", fmt.Sprint("/customers/ann/orders/", i), http.StatusOK)
+	}
+	s.request(s.ctx, "PUT", "/customers/ann/orders/more", http.StatusTooManyRequests)
+	s.window = 100 * time.Millisecond
+	for range 2 * ordersPerWindow {
+		s.eventually("bob may order again", func() bool { return s.admit(s.ctx, "bob") == nil })
+	}
+}
+
+func TestAnOrderWithoutAnAnswerCanBeRepeated(t *testing.T) {
+	s, o := newTestShop(t), order{ID: "1", Customer: "ann"}
+	end := s.cluster.LoseAnswers(t)
+	s.eventually("an outcome is unknown", func() bool {
+		return errors.Is(s.place(within(t, 200*time.Millisecond), o), client.ErrOutcomeUnknown)
+	})
+	end()
+	err := s.place(s.ctx, o)
+	if jobs, _ := s.db.Count(s.ctx, s.key("job")); jobs != 1 || err != nil {
+		t.Errorf("there are %d jobs: %v", jobs, err)
+	}
+}
+
+// The outage begins within a job, and outlasts both that and the term of the reporter.
+func TestAllOrdersAreShippedAndReportedAfterAnOutage(t *testing.T) {
+	const orders = 20
+	s := newTestShop(t)
+	s.redelivery = 500 * time.Millisecond
+	s.placeOrders(orders)
+	for _, name := range []string{"a", "b"} {
+		r := reporter{s.shop, name, 10 * time.Millisecond, 500 * time.Millisecond, func(client.Stamp, string) {}}
+		s.Go(func() { _ = r.run(s.ctx) })
+	}
+	var runs atomic.Int32
+	outage := make(chan func(), 1)
+	s.hire(3, func(context.Context, string) error {
+		if runs.Add(1) == orders/2 {
+			outage <- s.cluster.Outage(t)
+		}
+		return nil
+	})
+	end := <-outage
+	s.request(within(t, 2*s.redelivery), "GET", "/customers/ann/orders", http.StatusServiceUnavailable)
+	end()
+	s.awaitCount("reported", orders)
+	all, err := s.ordersOf(s.ctx, "ann")
+	for _, o := range all {
+		if !o.Shipped {
+			t.Errorf("%v is not shipped", o)
+		}
+	}
+	if len(all) != orders {
+		t.Errorf("%d orders: %v", len(all), err)
+	}
+}
+
+func TestWorkersRunSideBySideAndEachJobOnce(t *testing.T) {
+	const orders = 100
+	s := newTestShop(t)
+	s.placeOrders(orders)
+	var runs atomic.Int32
+	s.hire(workers, func(ctx context.Context, _ string) error {
+		for runs.Add(1); runs.Load() < workers && ctx.Err() == nil; {
+			pause(ctx, time.Millisecond)
+		}
+		return nil
+	})
+	if s.awaitCount("shipped", orders); runs.Load() != orders {
+		t.Errorf("%d jobs have run %d times", orders, runs.Load())
+	}
+}
+
+// Each job takes 5 ms of work.
+func BenchmarkWorkers(b *testing.B) {
+	for _, n := range []int{1, workers} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			s := newTestShop(b)
+			s.placeOrders(b.N)
+			b.ResetTimer()
+			s.hire(n, func(context.Context, string) error { time.Sleep(5 * time.Millisecond); return nil })
+			s.awaitCount("shipped", b.N)
+		})
+	}
+}
