@@ -32,6 +32,7 @@ type task struct {
 	Access *accessTask `json:"access,omitempty"`
 	// Ballast is that of a run with [Plan.Ballast].
 	Ballast *ballastTask `json:"ballast,omitempty"`
+	Lock    *lockTask    `json:"lock,omitempty"`
 }
 
 type loadTask struct {
@@ -79,6 +80,8 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 		result, err = t.Access.run(ctx, run)
 	case t.Ballast != nil:
 		err = t.Ballast.run(ctx, run)
+	case t.Lock != nil:
+		result, err = t.Lock.run(ctx, run)
 	case t.Load != nil:
 		result, err = history.RunLoad(run, t.Load.Spec, t.Load.Dir, t.Load.CrashSafe)
 	case t.Last != nil:

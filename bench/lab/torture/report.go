@@ -56,6 +56,9 @@ type Report struct {
 	Repeated       int            `json:"repeated_commands,omitempty"`
 	Witnessed      Witnessed      `json:"witnessed,omitzero"`
 	Accessed       Accessed       `json:"accessed,omitzero"`
+	// Grants counts the owners of a lock, and Fenced those that were stopped within a transaction.
+	Grants int `json:"lock_grants,omitempty"`
+	Fenced int `json:"fenced_owners,omitempty"`
 	// Services has the rounds of a plan with [Plan.Lasting].
 	Services []Service `json:"services,omitempty"`
 	// Aimed counts the victims of faults that were chosen because their shard had slots to move.
@@ -183,6 +186,9 @@ func (r *Report) String() string {
 		r.Committed, r.Merged, r.Aborted, r.Unknown, r.Checked, r.LeaderChanges)
 	if r.Plan.nodes() > r.Plan.Replicas {
 		s += fmt.Sprintf(", %d nodes", r.Plan.nodes())
+	}
+	if r.Grants > 0 {
+		s += fmt.Sprintf(", %d grants of a lock (%d fenced)", r.Grants, r.Fenced)
 	}
 	if r.Plan.Ballast > 0 {
 		s += fmt.Sprintf(", %d MB of ballast", r.Plan.Ballast)

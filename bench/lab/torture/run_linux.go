@@ -60,6 +60,7 @@ type run struct {
 	rounds []Round
 	lasts  []history.LastRound
 	final  map[string]check.Value
+	terms  []term
 	report *Report
 
 	judging sync.WaitGroup
@@ -267,7 +268,7 @@ func (r *run) round(ctx context.Context, round Round) error {
 	if r.Plan.Lasting {
 		faults = func() error { return r.limp(ctx, round.Faults[0]) }
 	}
-	if err := r.disturb(ctx, faults); err != nil {
+	if err := r.withLocks(ctx, func() error { return r.disturb(ctx, faults) }); err != nil {
 		return err
 	}
 	wait.Sleep(ctx, time.Second) // let the repaired cluster serve for a while
