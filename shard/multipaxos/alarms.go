@@ -11,9 +11,8 @@ type alarms struct {
 // anything else. So that a flood fills no log, the next call waits until the total has doubled.
 func (e *Engine) OnAlarm(report func(total uint64)) { e.alarms.report = report }
 
-func (e *Engine) reportAlarms() {
-	a := &e.alarms
-	if total := e.leader.Alarms() + e.undecodable; total >= max(1, 2*a.reported) && a.report != nil {
+func (a *alarms) note(total uint64) {
+	if total >= max(1, 2*a.reported) && a.report != nil {
 		a.reported = total
 		a.report(total)
 	}

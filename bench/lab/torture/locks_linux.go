@@ -43,7 +43,7 @@ func (t *lockTask) run(ctx, faults context.Context) ([]term, error) {
 		all.Go(func() error {
 			for {
 				err := t.contend(ctx, faults, i == 0, &terms[i])
-				// A client keeps a stamp of clocks that were wrong, and a full shard refuses waiters.
+				// A client keeps a stamp of wrong clocks, and a full shard refuses waiters.
 				passing := errors.Is(err, client.ErrClock) || errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded) ||
 					errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, lock.ErrLost)
 				if !passing || !wait.Sleep(ctx, guardedWork) {

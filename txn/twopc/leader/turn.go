@@ -180,7 +180,7 @@ func (l *Leader) endSilentTurns() {
 func (l *Leader) answerTurn(r *read, w *waiter) {
 	p := r.place
 	if p.until != 0 && !p.ended {
-		if r.after = l.lastWriter(p); r.after != 0 {
+		if r.after = l.unapplied.lastWriter(p); r.after != 0 {
 			l.waitForLog(r, w)
 			return
 		}
@@ -203,8 +203,7 @@ func (l *Leader) answerTurn(r *read, w *waiter) {
 
 // lastWriter returns the number of commands that must be applied before the keys of a turn are
 // stable, or 0.
-func (l *Leader) lastWriter(p *place) uint64 {
-	u := &l.unapplied
+func (u *unapplied) lastWriter(p *place) uint64 {
 	for i := u.proposed(); i > u.applied; i-- {
 		if work := u.at(i - 1).work(); work != nil {
 			if _, writes := p.Spoils(work); writes {

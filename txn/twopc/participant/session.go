@@ -91,7 +91,7 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 		return nil, txn.StatusFull
 	}
 	s.updateLastUsed(open)
-	s.raiseLowWater(open, t.LowWater(), s.unfinishedOf(t))
+	s.raiseLowWater(open, t.LowWater(), unfinishedOf(t, s.level))
 	if id.Seq < open.lowWater {
 		return nil, txn.StatusNone
 	}
@@ -116,8 +116,8 @@ func (s *State) updateLastUsed(open *session) {
 }
 
 // unfinishedOf returns [txn.Submit.Unfinished], if the level allows it.
-func (r *Reader) unfinishedOf(t Transaction) uint64 {
-	if r.level < twopc.UnfinishedLevel {
+func unfinishedOf(t Transaction, level wire.Level) uint64 {
+	if level < twopc.UnfinishedLevel {
 		return 0
 	}
 	if p, ok := t.(*Prepare); ok {
