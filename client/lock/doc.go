@@ -1,7 +1,7 @@
 // Package lock has a distributed mutex and a leader election. Transactions need neither. Use them
 // for work outside anode, or to let one of several processes do a job.
 //
-//	held, err := lock.Acquire(ctx, db, "shop/export", 10*time.Second)
+//	held, err := lock.Acquire(ctx, db, "lock/export", 10*time.Second)
 //	if err != nil {
 //		return err
 //	}
@@ -20,7 +20,8 @@
 //
 // The keys of a lock begin with its name, so a user needs the right to write that prefix. They are
 // in one shard, which is that of the name's hash tag if it has one. The last to leave deletes them.
-// If a process has died in the queue, up to three small keys stay.
+// If a crash or an outage has let a place expire, up to three small keys stay. Choose a name
+// outside the ranges that you scan or delete: a scan would conflict with each renewal.
 //
 // The key "owner" alone decides who has the lock, and only a change of the owner writes it. Each
 // waiter and the owner also have a numbered key that they renew, their place in the queue. A waiter

@@ -15,7 +15,7 @@ import (
 //
 // The context of work ends with ctx, and when the leadership is in doubt. If work fails after the
 // leadership is lost, the candidate stands again. Otherwise it resigns when work returns, and Lead
-// returns that result.
+// returns that result. It also returns the errors of Acquire, such as that of a full shard.
 func Lead(ctx context.Context, db *client.Client, name, candidate string, ttl time.Duration, work func(context.Context, *Lock) error) error {
 	for {
 		l, err := acquire(ctx, db, name, candidate, ttl)

@@ -12,7 +12,7 @@ import (
 )
 
 func migrate(ctx context.Context, db *client.Client) error {
-	held, err := lock.Acquire(ctx, db, "{acme}migration", 10*time.Second)
+	held, err := lock.Acquire(ctx, db, "lock/{acme}migration", 10*time.Second)
 	if err != nil {
 		return err
 	}

@@ -26,10 +26,12 @@ type Lock struct {
 // lock is not reentrant: a second call of its owner waits, too.
 //
 // If the process dies, others go on after the time to live, which must be at least 500 ms. An
-// outage of up to half that time costs neither a lock nor a place in the queue. After a longer one,
-// a waiter queues again.
+// outage that is a second shorter than half that time costs neither a lock nor a place in the
+// queue. After a longer one, a waiter queues again. In a long queue, a lost packet can delay a
+// grant by up to 5 s.
 //
-// After an error the caller holds nothing. Acquire cleans up like Release before it returns.
+// After an error the caller holds nothing. Acquire cleans up like Release, so in an outage it
+// returns 2 s after its context has ended, and others may have to wait for the time to live.
 func Acquire(ctx context.Context, db *client.Client, name string, ttl time.Duration) (*Lock, error) {
 	return acquire(ctx, db, name, "", ttl)
 }
@@ -55,7 +57,10 @@ func acquire(ctx context.Context, db *client.Client, name, candidate string, ttl
 			err = nil
 		}
 	}
-	if ctx.Err() != nil && !errors.Is(err, client.ErrUnavailable) {
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown): // it is undone, so the caller need not ask
+		err = fmt.Errorf("%w: a commit got no answer in time: %w", client.ErrUnavailable, ctx.Err())
+	case ctx.Err() != nil && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("not granted: %w", ctx.Err())
 	}
 	return nil, fmt.Errorf("lock %.64q: %w", name, err)

@@ -154,6 +154,14 @@ var stories = []struct {
 		_, err := p.wait(s.ctx)
 		see(errors.Is(err, ErrLost), "it must queue again: ", err)
 	}},
+	{"a number from before the queue was empty does not count", "outdated-number-stays", func(s *scene) {
+		first, p := s.acquire(time.Hour), newPlace(s.ctx, s.db, s.at, time.Hour)
+		defer func() { _ = p.leave() }()
+		p.number = must(s.db.Add(s.ctx, s.at.last(), 1))
+		_ = first.Release()
+		s.has("", 0)
+		see(errors.Is(p.occupy(s.ctx, ""), ErrLost), "its caller draws again")
+	}},
 	{"an owner renews, and notices that its grant is gone", "never-renewed lost-grant-unnoticed", func(s *scene) {
 		var l *Lock
 		s.eventually("a lock outlives its time to live", func() bool { // a busy machine may take one

@@ -18,6 +18,8 @@ import (
 // leaveWait is how long a caller waits until its place is deleted. That covers a change of leader.
 const leaveWait = 2 * time.Second
 
+var errPaused = errors.New("this process did not run")
+
 // place is a place in the queue of a lock, from when it is taken until it is left.
 type place struct {
 	db  *client.Client
@@ -26,13 +28,14 @@ type place struct {
 	// held ends when the place is left, or may have expired.
 	held context.Context
 	end  context.CancelCauseFunc
-	// leave deletes the place, and the lock if it has that. It does so once.
-	leave func() error
+	// removal deletes the place, and the lock if it has that. It does so once.
+	removal func() error
 
-	// join sets these. value is the encoded record, and nil if it was never sent. ahead is at least
-	// the number of places that were there before.
-	number, ahead int64
-	value         []byte
+	// join sets these. value is the encoded record, and nil if it was never sent. alone means that
+	// the queue was empty.
+	number int64
+	alone  bool
+	value  []byte
 	// since is a stamp from before the last look at the queue.
 	since client.Stamp
 	// unknown is the error of the last commit, which may still take effect.
@@ -43,7 +46,7 @@ type place struct {
 func newPlace(ctx context.Context, db *client.Client, at keys, ttl time.Duration) *place {
 	p := &place{db: db, at: at, ttl: ttl}
 	p.held, p.end = context.WithCancelCause(context.WithoutCancel(ctx))
-	p.leave = sync.OnceValue(p.awaitRemoval)
+	p.removal = sync.OnceValue(p.remove)
 	return p
 }
 
@@ -61,18 +64,24 @@ func (p *place) join(ctx context.Context, candidate string) (err error) {
 	if p.number, err = p.db.Add(ctx, p.at.last(), 1); err != nil {
 		return err
 	}
+	return p.occupy(ctx, candidate)
+}
+
+// occupy takes the place with the number. It fails with ErrLost if the numbers have begun again
+// since that was drawn, because later callers would then come first.
+func (p *place) occupy(ctx context.Context, candidate string) error {
 	p.value, _ = json.Marshal(record{p.number, rand.Text(), []byte(candidate)}) // it cannot fail
 	var last *client.Txn
 	sent := time.Now()
-	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+	err := p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		last = tx
-		return cmp.Or(tx.PutIfAbsent(ctx, p.key(), p.value, client.WithTTL(p.ttl)), tx.Add(ctx, p.at.length(), 1))
+		return cmp.Or(tx.PutIfAbsent(ctx, p.key(), p.value, client.WithTTL(p.ttl)), tx.Add(ctx, p.at.length(), 1), tx.Add(ctx, p.at.last(), 0))
 	}, client.StampTo(&p.since))
 	if err != nil {
-		return lostIfFailed(err) // the numbers have begun again meanwhile
+		return lostIfFailed(err)
 	}
-	p.ahead = last.Sum(p.at.length()) - 1
-	if time.Since(sent) >= p.trusted() {
+	p.alone = last.Sum(p.at.length()) == 1
+	if last.Sum(p.at.last()) < p.number || time.Since(sent) >= p.trusted() {
 		return ErrLost
 	}
 	go p.keep(sent)
@@ -94,13 +103,13 @@ func (p *place) trusted() time.Duration { return p.ttl / 6 * 5 }
 func (p *place) keep(sent time.Time) {
 	for {
 		ctx, cancel := context.WithDeadline(p.held, sent.Add(p.trusted()))
-		err := client.ErrUnavailable
-		for pause := p.ttl/3 - time.Since(sent); passes(err) && sleep(ctx, pause); pause = p.ttl / 50 {
+		err := errPaused
+		for pause := p.ttl/3 - time.Since(sent); (errors.Is(err, errPaused) || passes(err)) && sleep(ctx, pause); pause = p.ttl / 50 {
 			sent = time.Now()
 			err = p.db.Update(ctx, p.renew)
 		}
 		if cancel(); err != nil {
-			p.end(fmt.Errorf("%w: its renewal has failed: %v", ErrLost, err))
+			p.end(fmt.Errorf("%w: it was not renewed in time: %v", ErrLost, err))
 			return
 		}
 	}
@@ -139,17 +148,13 @@ func (p *place) checkOwner(ctx context.Context, tx *client.Txn) error {
 	return err
 }
 
-// awaitRemoval ends the place. It waits for its deletion, but not for the end of an outage.
-func (p *place) awaitRemoval() error {
+// leave ends the place. It waits for its deletion, but not for the end of an outage.
+func (p *place) leave() error {
 	if p.end(nil); p.value == nil {
 		return nil
 	}
 	done := make(chan error, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(p.held), max(p.ttl, leaveWait))
-		defer cancel()
-		done <- p.remove(ctx)
-	}()
+	go func() { done <- p.removal() }()
 	select {
 	case err := <-done:
 		return err
@@ -159,7 +164,9 @@ func (p *place) awaitRemoval() error {
 }
 
 // remove deletes the keys of the place, and all keys of the lock if nobody else needs them.
-func (p *place) remove(ctx context.Context) error {
+func (p *place) remove() error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.held), max(p.ttl, leaveWait))
+	defer cancel()
 	if e := p.unknown; e != nil && errors.Is(e, client.ErrOutcomeUnknown) {
 		_, _ = p.db.Outcome(ctx, e.Txn) // so that it cannot come after the deletion
 	}

@@ -13,9 +13,9 @@ const (
 	// lookBack is among how many numbers a waiter looks for the one before it, until it knows the
 	// owner's. A scan walks over all places that were deleted lately.
 	lookBack = 1024
-	// heartbeatPerPlace lengthens the heartbeat of a watch for each place ahead. So a long queue
-	// costs about as many requests a second as a short one.
-	heartbeatPerPlace = 25 * time.Millisecond
+	// heartbeatPerPlace lengthens the heartbeat of a watch for each place ahead, up to
+	// countedPlaces. So a long queue costs about as many requests a second as a short one.
+	heartbeatPerPlace, countedPlaces = 50 * time.Millisecond, 100
 )
 
 // wait waits for the places before this one, and takes the lock.
@@ -23,7 +23,7 @@ func (p *place) wait(ctx context.Context) (token client.Stamp, err error) {
 	ctx, end := p.while(ctx)
 	defer end()
 	for from := max(p.number-lookBack, 0); ; {
-		before, err := p.before(ctx, from)
+		before, ahead, err := p.before(ctx, from)
 		if err == nil && before == "" {
 			var owner int64
 			if token, owner, err = p.take(ctx); owner == 0 {
@@ -36,7 +36,7 @@ func (p *place) wait(ctx context.Context) (token client.Stamp, err error) {
 			}
 		}
 		if err == nil {
-			err = p.awaitDeletion(ctx, before)
+			err = p.awaitDeletion(ctx, before, ahead)
 		}
 		if err != nil {
 			return token, err
@@ -44,16 +44,17 @@ func (p *place) wait(ctx context.Context) (token client.Stamp, err error) {
 	}
 }
 
-// before returns the key of the last place before this one, from some number on, or "".
-func (p *place) before(ctx context.Context, from int64) (string, error) {
-	if p.ahead == 0 {
-		return "", nil
+// before returns the key of the last place before this one, from some number on, or "". It also
+// counts those places.
+func (p *place) before(ctx context.Context, from int64) (key string, ahead int, _ error) {
+	if p.alone {
+		return "", 0, nil
 	}
-	found, err := p.db.Scan(ctx, client.ScanOptions{Start: p.at.place(from), End: p.key(), Reverse: true, Limit: 1, KeysOnly: true})
+	found, err := p.db.Scan(ctx, client.ScanOptions{Start: p.at.place(from), End: p.key(), Reverse: true, Limit: countedPlaces, KeysOnly: true})
 	if len(found) == 0 {
-		return "", err
+		return "", 0, err
 	}
-	return found[0].Key, nil
+	return found[0].Key, len(found), nil
 }
 
 // take takes the lock, or returns the number of its owner. That may be a later one, if two callers
@@ -75,8 +76,8 @@ func (p *place) take(ctx context.Context) (token client.Stamp, owner int64, err 
 }
 
 // awaitDeletion returns when another place may be gone.
-func (p *place) awaitDeletion(ctx context.Context, key string) error {
-	heartbeat := min(time.Duration(min(p.ahead, lookBack))*heartbeatPerPlace, p.ttl/2)
+func (p *place) awaitDeletion(ctx context.Context, key string, ahead int) error {
+	heartbeat := min(time.Duration(ahead)*heartbeatPerPlace, p.ttl/2)
 	for commit, err := range p.db.Watch(ctx, client.WatchOptions{Prefix: key, After: p.since, KeysOnly: true, Heartbeat: heartbeat}) {
 		if errors.Is(err, client.ErrTooOld) {
 			return lostIfFailed(p.db.Update(ctx, p.renew, client.StampTo(&p.since)))
