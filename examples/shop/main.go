@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"log"
 	"log/slog"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
 
@@ -60,7 +62,12 @@ func serve(listen string) error {
 		all.Go(func() error { w.run(ctx); return nil })
 	}
 	r := reporter{s, listen, time.Second, 10 * time.Second, func(token client.Stamp, n string) { slog.Info("report", "shipped", n, "token", token) }}
-	all.Go(func() error { return r.run(ctx) })
+	all.Go(func() error {
+		for err := r.run(ctx); pause(ctx, time.Second); err = r.run(ctx) {
+			slog.Warn("the reporter begins again", "error", err)
+		}
+		return nil
+	})
 	web := &http.Server{Addr: listen, Handler: s.routes(), ReadHeaderTimeout: requestTime}
 	all.Go(web.ListenAndServe)
 	all.Go(func() error { <-ctx.Done(); return web.Shutdown(context.Background()) })
@@ -74,6 +81,9 @@ func (s *shop) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("PUT /customers/{customer}/orders/{id}", answer(func(ctx context.Context, r *http.Request) (any, error) {
 		o := order{ID: r.PathValue("id"), Customer: r.PathValue("customer"), Item: r.FormValue("item")}
+		if !utf8.ValidString(o.ID + " " + o.Customer + " " + o.Item) { // JSON would change it
+			return nil, fmt.Errorf("%w: the order is not in UTF-8", client.ErrInvalid)
+		}
 		if err := s.admit(ctx, o.Customer); err != nil {
 			return nil, err
 		}
@@ -83,7 +93,7 @@ func (s *shop) routes() http.Handler {
 		return s.ordersOf(ctx, r.PathValue("customer"))
 	}))
 	mux.Handle("GET /reporter", answer(func(ctx context.Context, _ *http.Request) (any, error) {
-		return lock.Leader(ctx, s.db, s.prefix+"reporter")
+		return lock.Leader(ctx, s.db, "lock/"+s.prefix)
 	}))
 	return mux
 }
@@ -98,7 +108,7 @@ func answer(handle func(context.Context, *http.Request) (any, error)) http.Handl
 			_ = json.NewEncoder(w).Encode(result) // it fails only if the customer has left
 		case errors.Is(err, errTooMany):
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
-		case errors.Is(err, errOtherID), errors.Is(err, client.ErrTooLarge):
+		case errors.Is(err, errOtherID), errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrTooLarge):
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		default:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
