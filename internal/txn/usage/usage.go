@@ -16,7 +16,7 @@ const (
 	period = 5 * wire.Second
 	// One of so many calls, uses of keys, and bytes is sampled.
 	callsPerSample, keysPerSample, bytesPerSample = 32, 32, 8192
-	// maxRows bounds each table. A frequent client or key is sampled before that is full.
+	// maxRows bounds each table. A frequent client is sampled before that is full.
 	maxRows = 512
 	// maxKeyBytes is how much of a key counts.
 	maxKeyBytes = 128
@@ -84,9 +84,16 @@ func (m *Meter) Bytes(now wire.Time, of wire.Caller, n int) {
 func (m *Meter) Keys(now wire.Time, n int, key func(i int) []byte) {
 	for i := int(m.random.Uint64() % keysPerSample); i < n; i += keysPerSample {
 		k, keys := key(i), m.tables(now).keys
-		if k = k[:min(len(k), maxKeyBytes)]; len(keys) < maxRows || keys[string(k)] > 0 {
-			keys[string(k)] += keysPerSample
+		if keys[string(k[:min(len(k), maxKeyBytes)])] += keysPerSample; len(keys) == maxRows {
+			dropRare(keys)
 		}
+	}
+}
+
+// dropRare empties half of a table at least.
+func dropRare(keys map[string]uint64) {
+	for rare := uint64(keysPerSample); len(keys) > maxRows/2; rare *= 2 {
+		maps.DeleteFunc(keys, func(_ string, uses uint64) bool { return uses <= rare })
 	}
 }
 

@@ -19,7 +19,7 @@ func TestTheGreedyAreFoundAmongMany(t *testing.T) {
 	var m Meter
 	now, greedy := wire.Time(77*wire.Second), caller(1, 0)
 	for i := range 360_000 {
-		from, key, bytes := caller(2, i), fmt.Appendf(nil, "%d/%300d", i, 0), 100
+		from, key, bytes := caller(2, i), fmt.Appendf(nil, "%d", i), 100
 		if now = now.Add(50 * wire.Microsecond); i%10 == 0 {
 			from, key, bytes = greedy, []byte("hot"), 50_000
 		}
@@ -45,6 +45,15 @@ func TestTheGreedyAreFoundAmongMany(t *testing.T) {
 	}
 	if r := m.Report(now.Add(2 * period)); len(r.Clients)+len(r.Keys) > 0 {
 		t.Errorf("an idle shard reports %v", r)
+	}
+}
+
+func TestABulkReadHidesNoKey(t *testing.T) {
+	var m Meter
+	m.Keys(1, 100_000, func(i int) []byte { return fmt.Append(nil, i) })
+	m.Keys(2, 320, func(int) []byte { return make([]byte, 4000) })
+	if r := m.Report(3); len(r.Keys) != 1 || len(r.Keys[0].Key) != maxKeyBytes {
+		t.Error(r.Keys)
 	}
 }
 
