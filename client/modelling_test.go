@@ -19,6 +19,10 @@ func TestModellingPageQuotesExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, more := range []string{"lock/example_test.go", "../examples/shop/*.go"} {
+		found, _ := filepath.Glob(more) // the pattern is valid
+		names = append(names, found...)
+	}
 	var examples []string
 	for _, name := range names {
 		source, err := os.ReadFile(name)
