@@ -69,6 +69,7 @@ func serve(listen string) error {
 		return nil
 	})
 	web := &http.Server{Addr: listen, Handler: s.routes(), ReadHeaderTimeout: requestTime}
+	slog.Info("the shop opens", "listen", listen)
 	all.Go(web.ListenAndServe)
 	all.Go(func() error { <-ctx.Done(); return web.Shutdown(context.Background()) })
 	if err := all.Wait(); running.Err() == nil {
@@ -81,10 +82,12 @@ func (s *shop) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("PUT /customers/{customer}/orders/{id}", answer(func(ctx context.Context, r *http.Request) (any, error) {
 		o := order{ID: r.PathValue("id"), Customer: r.PathValue("customer"), Item: r.FormValue("item")}
-		if !utf8.ValidString(o.ID + " " + o.Customer + " " + o.Item) { // JSON would change it
-			return nil, fmt.Errorf("%w: the order is not in UTF-8", client.ErrInvalid)
+		if o.Item == "" || !utf8.ValidString(o.ID+" "+o.Customer+" "+o.Item) { // JSON would change it
+			return nil, fmt.Errorf("%w: an order needs an item, and must be in UTF-8", client.ErrInvalid)
 		}
-		if err := s.admit(ctx, o.Customer); err != nil {
+		if err := s.admit(ctx, o.Customer); errors.Is(err, errTooMany) && s.checkRepeated(ctx, o) == nil {
+			return o.ID, nil
+		} else if err != nil {
 			return nil, err
 		}
 		return o.ID, s.place(ctx, o)
@@ -108,7 +111,9 @@ func answer(handle func(context.Context, *http.Request) (any, error)) http.Handl
 			_ = json.NewEncoder(w).Encode(result) // it fails only if the customer has left
 		case errors.Is(err, errTooMany):
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
-		case errors.Is(err, errOtherID), errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrTooLarge):
+		case errors.Is(err, errOtherID):
+			http.Error(w, err.Error(), http.StatusConflict)
+		case errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrTooLarge):
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		default:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

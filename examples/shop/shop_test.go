@@ -79,10 +79,11 @@ func (s *testShop) hire(n int, ship func(context.Context, string) error) {
 
 func TestOrdersAreFoundByTheirCustomer(t *testing.T) {
 	s := newTestShop(t)
-	for _, path := range []string{"ann/orders/1?item=tea", "ann/orders/1?item=tea", "anna/orders/2", "ann%2F%7Bx%7D/orders/3"} {
+	for _, path := range []string{"ann/orders/1?item=tea", "ann/orders/1?item=tea", "anna/orders/2?item=x", "ann%2F%7Bx%7D/orders/3?item=x"} {
 		s.request(s.ctx, "PUT", "/customers/"+path, http.StatusOK)
 	}
-	s.request(s.ctx, "PUT", "/customers/bob/orders/1", http.StatusBadRequest)
+	s.request(s.ctx, "PUT", "/customers/bob/orders/1?item=tea", http.StatusConflict)
+	s.request(s.ctx, "PUT", "/customers/bob/orders/4", http.StatusBadRequest)
 	if got := s.request(s.ctx, "GET", "/customers/ann/orders", http.StatusOK); got != `[{"ID":"1","Customer":"ann","Item":"tea","Shipped":false}]`+"\n" {
 		t.Error(got)
 	}
@@ -91,9 +92,10 @@ func TestOrdersAreFoundByTheirCustomer(t *testing.T) {
 func TestTheRateLimitHoldsAndEnds(t *testing.T) {
 	s := newTestShop(t)
 	for i := range ordersPerWindow {
-		s.request(s.ctx, "PUT", fmt.Sprint("/customers/ann/orders/", i), http.StatusOK)
+		s.request(s.ctx, "PUT", fmt.Sprint("/customers/ann/orders/", i, "?item=x"), http.StatusOK)
 	}
-	s.request(s.ctx, "PUT", "/customers/ann/orders/more", http.StatusTooManyRequests)
+	s.request(s.ctx, "PUT", "/customers/ann/orders/more?item=x", http.StatusTooManyRequests)
+	s.request(s.ctx, "PUT", "/customers/ann/orders/0?item=x", http.StatusOK)
 	s.window = 100 * time.Millisecond
 	for range 2 * ordersPerWindow {
 		s.eventually("bob may order again", func() bool { return s.admit(s.ctx, "bob") == nil })
