@@ -24,7 +24,7 @@ func topCommand() *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Watch the cluster",
+		Short: "Watch the cluster, and see who makes its load",
 		Long: `Show the state and the traffic of all shards, again and again. Press q to quit.
 
   READS/S       reads and pages of scans; if the callers of a busy client share
@@ -45,12 +45,12 @@ load, and the busiest keys, from samples of the last 5 to 10 s:
   HOLDS UP      how many requests wait for their transactions, on average
   WITH          the hosts of a user, or the users at a host
 
-A higher terminal shows more rows. Only an admin sees other users, and keys that
-they alone may read.
+A higher terminal shows more rows. You see only keys that you may read, and
+other users only as an admin.
 
 With -o json, print a line for each interval, with the fields of
-'anode status -o json', the traffic of each shard, and "load". It needs no
-terminal.
+'anode status -o json', "load", and from the second line on the "traffic" of
+each shard, with its "contended" keys. It needs no terminal.
 
 Exit codes:
   0  you have pressed q or Ctrl-C

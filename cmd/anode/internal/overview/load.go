@@ -82,14 +82,16 @@ func sortSources(all []Source) {
 	slices.SortFunc(all, func(a, b Source) int { return cmp.Or(cmp.Compare(share(b), share(a)), cmp.Compare(a.Name, b.Name)) })
 }
 
-// tables returns the tables of the sources and of the keys, with at most n of each kind.
+// tables returns the tables of the sources and of the keys, with at most n of each kind. But there
+// is always room for the user with the most of each figure.
 func (l *Load) tables(n int) (lines []string) {
+	const figures = 3
 	if l == nil {
 		return nil
 	}
 	sources, keys := []string{"LOAD OF\tREQUESTS/S\tBYTES/S\tHOLDS UP\tWITH"}, []string{"READS AND WRITES/S\tSHARD\tKEY"}
 	for i, all := range [][]Source{l.Users, l.Hosts} {
-		for _, s := range all[:min(len(all), n)] {
+		for _, s := range all[:min(len(all), []int{max(n, figures), n}[i])] {
 			sources = append(sources, fmt.Sprintf("%s %s\t%s\t%s\t%.1f\t%s", []string{"user", "host"}[i], statement.Quote(s.Name),
 				thousands(int64(s.Requests)), Bytes(int64(s.Bytes)), s.HoldsUp, statement.Quote(cmp.Or(strings.Join(s.With, ","), "-"))))
 		}

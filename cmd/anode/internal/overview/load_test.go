@@ -43,7 +43,8 @@ func TestTheScreenShowsTheLoadOfARealCluster(t *testing.T) {
 
 func TestTheFirstSourcesHaveTheMostOfEachFigure(t *testing.T) {
 	all := []Source{{Name: "api", Requests: 900, Bytes: 9e5}, {Name: "web", Requests: 1000}, {Name: "etl", Bytes: 1e8}, {Name: "shop", HoldsUp: 4}}
-	if sortSources(all); all[3].Name != "api" {
-		t.Error(all)
+	sortSources(all)
+	if got := strings.Join((&Load{Users: all}).tables(1), "\n"); strings.Count(got, "user ") != 3 || strings.Contains(got, "api") {
+		t.Error(got)
 	}
 }
