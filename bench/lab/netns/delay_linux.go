@@ -190,7 +190,11 @@ func (d *Delay) attach(device int, code asm.Instructions) error {
 func (d *Delay) run(started chan<- error) {
 	defer close(d.ended)
 	runtime.LockOSThread()
-	started <- unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: delayPriority}, 0)
+	err := unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: delayPriority}, 0)
+	if err != nil {
+		err = fmt.Errorf("a delay needs real-time priority, which the control group may forbid: %w", err)
+	}
+	started <- err
 	buffer := make([]byte, tagAt+4+maxPacket) // with the Ethernet header and the tag
 	limit := new(unix.Timespec)
 	for end := &d.polls[len(d.polls)-1]; end.Revents == 0; {
