@@ -17,6 +17,9 @@ const (
 	calmCommits   = 30 // at least
 	// aftermath bounds the time for which faults still affect a client of a cluster at rest.
 	aftermath = 10 * wire.Second
+	// pollAfter is when the SDK asks for the directory without a cause. Only so does it find a
+	// leader that has taken a follower's address: that one answers, but only each second copy.
+	pollAfter = 900 * wire.Millisecond
 	// firstOfCalm is the number of the first caller that judges progress.
 	firstOfCalm = 60_000
 )
@@ -89,6 +92,13 @@ func (s *simulation) judgeProgress() error {
 		}
 	}
 	slow, active, enough := 0, 0, s.report.Committed+calmCommits
+	s.w.after(pollAfter, func() {
+		for _, c := range s.clients {
+			if active > 0 && c.layout.follows {
+				c.askDirectory()
+			}
+		}
+	})
 	for i, kind := range contestants() {
 		c := &client{process: s.clients[i%len(s.clients)].process, id: firstOfCalm + i}
 		c.callers = append(c.callers, c)
