@@ -76,7 +76,9 @@ func (c *cluster) needsJoin(h *host) bool {
 		return listed
 	}
 	remembered := slices.ContainsFunc(c.hosts, func(other *host) bool { return other.name != h.name && first(other) && other.founding() != 0 })
-	return !first(h) || c.changes.facts.Served() && (!remembered || c.w.chance(0.3))
+	// If only its twin remembers, nobody can tell that from a disk that was lost in the bootstrap.
+	onlyTwin := !remembered && slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && other.name == h.name && other.founding() != 0 })
+	return !first(h) || onlyTwin || c.changes.facts.Served() && (!remembered || c.w.chance(0.3))
 }
 
 // countNamed counts the way in which a data directory has got its name.
