@@ -48,13 +48,11 @@ func (r *run) limp(ctx context.Context, f Fault) error {
 
 // judgeService compares what is served with what would be if a sick node only followed.
 func (r *run) judgeService(ctx context.Context, node int, s Service) (err error) {
-	if s.Leading, err = r.serve(ctx, s.Offered, settleTime); err != nil {
-		return err
-	}
+	s.Leading, _ = r.serve(ctx, s.Offered, settleTime) // after an error that is 0
 	best, leads := s.Leading, r.leadsAny(ctx, node)
 	s.Replaced = !leads
 	for i := 1; i < measurements && leads && best < servedShare*s.Offered; i++ {
-		served, _ := r.serve(ctx, s.Offered, measureTime/8) // after an error that is 0
+		served, _ := r.serve(ctx, s.Offered, measureTime/8)
 		best, leads = max(best, served), r.leadsAny(ctx, node)
 	}
 	if leads {
