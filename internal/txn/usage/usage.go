@@ -49,7 +49,7 @@ func (l Load) plus(o Load) Load {
 // tables has the samples of one period.
 type tables struct {
 	clients map[Client]Load
-	keys    map[string]uint64
+	keys    map[string]Key
 }
 
 // Meter samples the requests of one shard. Its zero value is ready.
@@ -84,16 +84,22 @@ func (m *Meter) Bytes(now wire.Time, of wire.Caller, n int) {
 func (m *Meter) Keys(now wire.Time, n int, key func(i int) []byte) {
 	for i := int(m.random.Uint64() % keysPerSample); i < n; i += keysPerSample {
 		k, keys := key(i), m.tables(now).keys
-		if keys[string(k[:min(len(k), maxKeyBytes)])] += keysPerSample; len(keys) == maxRows {
+		k = k[:min(len(k), maxKeyBytes)]
+		row, listed := keys[string(k)]
+		if !listed { // only a new row allocates
+			row.Key = string(k)
+		}
+		row.Uses += keysPerSample
+		if keys[row.Key] = row; len(keys) == maxRows {
 			dropRare(keys)
 		}
 	}
 }
 
 // dropRare empties half of a table at least.
-func dropRare(keys map[string]uint64) {
+func dropRare(keys map[string]Key) {
 	for rare := uint64(keysPerSample); len(keys) > maxRows/2; rare *= 2 {
-		maps.DeleteFunc(keys, func(_ string, uses uint64) bool { return uses <= rare })
+		maps.DeleteFunc(keys, func(_ string, k Key) bool { return k.Uses <= rare })
 	}
 }
 
@@ -126,7 +132,7 @@ func (m *Meter) add(now wire.Time, c Client, l Load) {
 // tables returns those of the present period.
 func (m *Meter) tables(now wire.Time) *tables {
 	if m.turn(now); m.now.keys == nil {
-		if m.now = (tables{map[Client]Load{}, map[string]uint64{}}); m.last.keys == nil {
+		if m.now = (tables{map[Client]Load{}, map[string]Key{}}); m.last.keys == nil {
 			m.since, m.ends = now, now.Add(period)
 		}
 	}
@@ -158,12 +164,13 @@ func (m *Meter) Report(now wire.Time) Report {
 	m.turn(now)
 	r, keys := Report{For: max(now.Sub(m.since), wire.Second), Clients: map[Client]Load{}}, map[string]uint64{}
 	maps.Copy(r.Clients, m.last.clients)
-	maps.Copy(keys, m.last.keys)
 	for c, l := range m.now.clients {
 		r.Clients[c] = r.Clients[c].plus(l)
 	}
-	for k, uses := range m.now.keys {
-		keys[k] += uses
+	for _, t := range [...]tables{m.last, m.now} {
+		for _, k := range t.keys {
+			keys[k.Key] += k.Uses
+		}
 	}
 	for k, uses := range keys {
 		if uses >= leastSamples*keysPerSample {
