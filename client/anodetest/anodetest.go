@@ -44,15 +44,17 @@ type Cluster struct {
 	cluster *local.Cluster
 	nodes   int
 	faults  faults
-	// lost has the shards whose data has gone with killed nodes.
-	lost map[topology.ID]bool
+	lost    *losses // a pointer, so that Cluster stays comparable
 }
+
+// losses has the shards whose data has gone with killed nodes.
+type losses struct{ shards map[topology.ID]bool }
 
 // Start starts a cluster and waits until it serves. It stops the cluster when the test and its
 // subtests end. If the cluster cannot be started, the test fails.
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
-	c := &Cluster{lost: map[topology.ID]bool{}}
+	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}}
 	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Loses: c.faults.loses}
 	for _, opt := range opts {
 		opt(&cfg)
@@ -132,7 +134,7 @@ func (c *Cluster) kill(node int) {
 	}
 	for _, r := range own {
 		if left[r.Group] < majority {
-			c.lost[r.Group] = true
+			c.lost.shards[r.Group] = true
 		}
 	}
 }
@@ -163,7 +165,7 @@ func (c *Cluster) Rebalance(t testing.TB, shards int) {
 	defer cancel()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for shard := range c.lost {
+	for shard := range c.lost.shards {
 		t.Fatalf("anodetest: rebalance: %v", errLost(shard))
 	}
 	if err := c.cluster.Rebalance(ctx, shards); err != nil {
@@ -174,7 +176,7 @@ func (c *Cluster) Rebalance(t testing.TB, shards int) {
 // lostAt returns an error if a node has a shard that can never recover.
 func (c *Cluster) lostAt(node int) error {
 	for _, r := range c.cluster.Node(node).Status(context.Background()) {
-		if c.lost[r.Group] {
+		if c.lost.shards[r.Group] {
 			return errLost(r.Group)
 		}
 	}
