@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -33,7 +34,7 @@ func start(d *discovery) *Client {
 	l := &loop{
 		conn: d.conn, keys: d.frameKeys(), cluster: wire.ClusterID(d.known.Topology.Cluster), addrs: d.addrs,
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: time.Now(),
-		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1),
+		pending: map[uint64]*call{}, in: make([]transport.Datagram, recvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.nonce}, base: d.base,
 		needs: needs{readers: map[need]readers{}},

@@ -63,7 +63,7 @@ type loop struct {
 
 	// receiver is held by the goroutine that receives, and protects in. Invariant: while calls are
 	// pending, somebody holds it, or the loop is about to.
-	receiver sync.Mutex
+	receiver wait.Mutex
 	in       []transport.Datagram
 	parked   atomic.Bool   // the loop does not receive before it gets a signal on resume
 	resume   chan struct{} // has a buffer of one

@@ -1,0 +1,210 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
+	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// distant is a cluster of real replicas in the virtual time of package synctest. Each datagram
+// takes half a round trip, and processors and disks take no time. Its durability is async.
+type distant struct {
+	*fake // for the discovery
+	trip  time.Duration
+	// tap, if set, sees each datagram when it is sent.
+	tap atomic.Pointer[func(from wire.Addr, d transport.Datagram)]
+}
+
+var distantKeys = wire.Keys{Client: wire.NewKey(testKey), Replica: wire.NewKey([wire.KeySize]byte{4})}.Founded(theFounding)
+
+func newDistant(t *testing.T, shards, replicas int, trip time.Duration) *distant {
+	d := &distant{fake: &fake{t: t, net: transport.NewNetwork()}, trip: trip}
+	var nodes []topology.Node
+	for i := range replicas {
+		nodes = append(nodes, topology.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000})
+	}
+	d.topology = topology.Topology{Cluster: 77, Map: topology.NewMap(uint32(shards)), Nodes: nodes, Groups: topology.Place(nodes, shards, replicas)}
+	d.openDiscovery()
+	addrs := make([][]wire.Addr, shards)
+	for g := range addrs {
+		for r := range replicas {
+			host, port, _ := d.topology.Endpoint(topology.ReplicaRef{Group: topology.ID(g), Replica: uint16(r)})
+			addrs[g] = append(addrs[g], netip.AddrPortFrom(netip.MustParseAddr(host), port))
+		}
+	}
+	t.Cleanup(d.stop)
+	for g := range addrs {
+		for r := range replicas {
+			d.start(addrs, wire.GroupID(g), wire.ReplicaID(r))
+		}
+	}
+	time.Sleep(300 * time.Millisecond) // the shards elect leaders, and raise their feature levels
+	return d
+}
+
+func (d *distant) must(err error) {
+	if d.t.Helper(); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID) {
+	disk, conn, n := &replica.MemoryDisk{}, d.listen(addrs[g][self]), len(addrs[g])
+	promise, err := replica.Boot(disk, paxos.Promise{Cluster: 77, Group: g, Replica: self})
+	d.must(err)
+	core, err := paxos.New(paxos.Config{
+		Cluster: 77, Group: g, Self: self, Replicas: n, Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Journal: true,
+		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: participant.NewestLevel}, Rand: rand.New(rand.NewSource(int64(self))),
+	}, promise, clock())
+	d.must(err)
+	engine := multipaxos.New(core, participant.Config{Group: g, Map: d.topology.Map},
+		leader.Config{Replicas: func(wire.GroupID) int { return n }, Early: func() bool { return true }})
+	loop := replica.NewLoop(replica.New(replica.Config{
+		Cluster: 77, Group: g, Self: self, Peers: addrs[g], Groups: addrs, Keys: distantKeys, ProofKey: distantKeys.Replica,
+		DatagramBytes: 1400, Journal: &promptJournal{wake: conn.Wake},
+	}, engine, disk, replica.UserSpace{}), conn, virtualClock{})
+	ctx, stop := context.WithCancel(context.Background())
+	d.t.Cleanup(stop)
+	d.wg.Go(func() {
+		if err := loop.Run(ctx); err != nil && ctx.Err() == nil {
+			d.t.Error(err)
+		}
+	})
+}
+
+// open returns a client that has sessions at all shards.
+func (d *distant) open() *client.Client {
+	c, err := client.Open(d.t.Context(), client.Config{Servers: []string{discoveryAddr}, Key: testKey[:], Conn: d.listen(netip.MustParseAddrPort("10.0.1.1:0"))})
+	d.must(err)
+	d.t.Cleanup(func() { _ = c.Close() })
+	for g := range d.topology.Groups {
+		d.must(c.Put(d.t.Context(), d.keyAt(g, "~"), nil))
+	}
+	return c
+}
+
+// callers returns the clients of some callers.
+func (d *distant) callers(clients, each int) (all []*client.Client) {
+	for range clients {
+		all = append(all, slices.Repeat([]*client.Client{d.open()}, each)...)
+	}
+	return all
+}
+
+// timing has how many round trips calls took, and how many lay between the ends of two calls. Both
+// are sorted.
+type timing struct{ calls, gaps []float64 }
+
+// mostly returns the bound that holds for nine of ten.
+func mostly(sorted []float64) float64 { return sorted[len(sorted)*9/10] }
+
+// run lets callers make numbered calls until n are complete. The first quarter is not measured.
+func (d *distant) run(callers []*client.Client, n int, call func(ctx context.Context, c *client.Client, i int) error) (took timing) {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	var begun atomic.Int64
+	ended, last, ctx := 0, time.Now(), within(d.t, patience)
+	for _, c := range callers {
+		wg.Go(func() {
+			for more := true; more; {
+				began := time.Now()
+				if err := call(ctx, c, int(begun.Add(1))); err != nil {
+					d.t.Error(err)
+				}
+				mu.Lock()
+				if ended++; ended > n/4 && ended <= n {
+					took.calls = append(took.calls, float64(time.Since(began))/float64(d.trip))
+					took.gaps = append(took.gaps, float64(time.Since(last))/float64(d.trip))
+				}
+				last, more = time.Now(), ended < n
+				mu.Unlock()
+			}
+		})
+	}
+	wg.Wait()
+	slices.Sort(took.calls)
+	slices.Sort(took.gaps)
+	return took
+}
+
+type virtualClock struct{}
+
+func (virtualClock) Now() replica.Instant { return replica.Instant{Now: clock(), Wall: int64(clock())} }
+
+// promptJournal writes to its disk only when it is asked to, and then at once.
+type promptJournal struct {
+	view, diskView wire.View
+	op, diskOp     wire.Op
+	wake           func()
+}
+
+func (j *promptJournal) Append(r *paxos.JournalRecords) error {
+	if r.Enter != nil {
+		j.view, j.op = r.Enter.View, r.Enter.From
+		defer j.WriteNow()
+	}
+	if n := len(r.Entries); n > 0 {
+		j.op = r.Entries[n-1].Op
+	}
+	return nil
+}
+
+func (j *promptJournal) WriteNow() {
+	j.diskView, j.diskOp = j.view, j.op
+	j.wake()
+}
+
+func (j *promptJournal) Durable() (wire.View, wire.Op) { return j.view, j.op }
+func (j *promptJournal) OnDisk() (wire.View, wire.Op)  { return j.diskView, j.diskOp }
+func (*promptJournal) Lags() bool                      { return false }
+func (*promptJournal) SetPinned(uint64)                {}
+
+// delayed is a connection whose datagrams arrive in order, after half a round trip.
+type delayed struct {
+	transport.Conn
+	d     *distant
+	mu    sync.Mutex
+	queue [][]transport.Datagram
+}
+
+func (d *distant) listen(addr wire.Addr) *delayed {
+	conn, err := d.net.Listen(addr)
+	d.must(err)
+	return &delayed{Conn: conn, d: d}
+}
+
+func (c *delayed) Send(batch []transport.Datagram) error {
+	batch = slices.Clone(batch)
+	for i := range batch {
+		batch[i].Data = slices.Clone(batch[i].Data)
+		if tap := c.d.tap.Load(); tap != nil {
+			(*tap)(c.Local(), batch[i])
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue = append(c.queue, batch)
+	time.AfterFunc(c.d.trip/2, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		_ = c.Conn.Send(c.queue[0]) // it may be closed
+		c.queue = c.queue[1:]
+	})
+	return nil
+}

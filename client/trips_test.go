@@ -1,0 +1,84 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anodekv/anode/client"
+)
+
+// readAndWrite reads keys in one call, and writes them.
+func readAndWrite(ctx context.Context, tx *client.Txn, keys ...string) error {
+	_, err := tx.GetAll(ctx, keys...)
+	return errors.Join(err, overwrite(ctx, tx, keys...))
+}
+
+func overwrite(ctx context.Context, tx *client.Txn, keys ...string) (err error) {
+	for _, key := range keys {
+		err = errors.Join(err, tx.Put(ctx, key, []byte("1")))
+	}
+	return err
+}
+
+// addToFirst adds to the first key, and writes the others.
+func addToFirst(ctx context.Context, tx *client.Txn, keys ...string) error {
+	return errors.Join(tx.Add(ctx, keys[0], 1), overwrite(ctx, tx, keys[1:]...))
+}
+
+// handOver describes transactions with a common key in shard 0, and a second key.
+type handOver struct {
+	name          string
+	clients, each int
+	body          func(context.Context, *client.Txn, ...string) error
+	shard         int  // of the second key
+	same          bool // that is common, too
+	// trips lie between two commits, and each takes so many runs of its function.
+	trips, runs float64
+}
+
+var handOvers = []handOver{
+	{"one shard", 8, 1, readAndWrite, 0, false, 2, 1.5},
+	{"the keys of the last transaction", 1, 1, readAndWrite, 1, true, 8, 1},
+	{"one key of the last transaction", 1, 1, readAndWrite, 1, false, 8, 1},
+	{"two shards", 8, 1, readAndWrite, 1, false, 8, 4},
+	{"two shards, two clients", 2, 1, readAndWrite, 1, false, 8, 4},
+	{"two shards, one client", 1, 32, readAndWrite, 1, false, 8, 4},
+	{"two common keys", 8, 1, readAndWrite, 1, true, 8, 4},
+	{"additions", 8, 1, addToFirst, 1, false, 5, 1},
+	{"writes without a read", 8, 1, overwrite, 1, false, 5, 1},
+}
+
+func (h handOver) play(t *testing.T, trip time.Duration) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 2, 3, trip)
+		var runs, calls atomic.Int64
+		took := d.run(d.callers(h.clients, h.each), 160, func(ctx context.Context, c *client.Client, i int) error {
+			if calls.Add(1); h.same {
+				i = 0
+			}
+			return c.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+				runs.Add(1)
+				return h.body(ctx, tx, d.keyAt(0, "common"), d.keyAt(h.shard, fmt.Sprint(i, "/")))
+			})
+		})
+		if trips, runs := mostly(took.gaps), float64(runs.Load())/float64(calls.Load()); trips > h.trips || runs > h.runs {
+			wrong = fmt.Sprintf("%s at %v: %.1f round trips and %.2f runs for a commit, want %v and %v", h.name, trip, trips, runs, h.trips, h.runs)
+		}
+	})
+	return wrong
+}
+
+func TestRoundTripsAtACommonKey(t *testing.T) {
+	for _, h := range handOvers {
+		for _, trip := range []time.Duration{200 * time.Microsecond, 6 * time.Millisecond} {
+			if wrong := h.play(t, trip); wrong != "" {
+				t.Error(wrong)
+			}
+		}
+	}
+}
