@@ -100,11 +100,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
-	l.recovery.coordinators.hear(now, from.Addr, r)
-	l.hearOutcome(from, r)
-	if leftToShards(l.state, command) {
-		l.recoverNow(now, r.id())
-	}
+	l.carryOut(l.recovery.Hear(now, from.Addr, from.isClient(), r.kind, command))
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)
@@ -214,7 +210,7 @@ func (l *Leader) refuseCommitTime(now wire.Time, from sender, r *request, c *par
 	if c.Message.Time <= max(l.state.Clock(), l.state.Reach(l.wall())) || !l.state.Proven(c) {
 		return false
 	}
-	l.recoverNow(now, c.ID())
+	l.carryOut(l.recovery.Start(now, c.ID()))
 	l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "the commit time is far ahead of this shard's clocks: its participants settle it"})
 	return true
 }

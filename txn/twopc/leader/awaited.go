@@ -13,7 +13,7 @@ import (
 // reportAwaited tells the coordinator of the prepared transaction that writes a key that a request
 // waits for it.
 func (l *Leader) reportAwaited(key []byte) {
-	l.recovery.coordinators.contended = l.now
+	l.recovery.Contended(l.now)
 	if id, ok := l.state.Writer(key); ok {
 		l.repeatVote(id)
 	} else {
@@ -24,25 +24,25 @@ func (l *Leader) reportAwaited(key []byte) {
 // reportIfAwaited does the same after a yes-vote, if requests have waited for its claims.
 func (l *Leader) reportIfAwaited(r *request) {
 	if l.waiting.byKey.Len() > 0 && len(l.waiting.waitersFor([]*txn.Work{r.work()})) > 0 {
-		l.recovery.coordinators.contended = l.now
+		l.recovery.Contended(l.now)
 		l.repeatVote(r.id())
 	}
 }
 
 func (l *Leader) repeatVote(id txn.ID) {
-	h := l.debts.holders[id]
+	h := l.recovery.Holder(id)
 	vote, _ := l.state.Find(id)
-	if h.awaited = true; vote.Status == txn.StatusYes {
-		l.debts.holders[id] = h
-	}
-	l.hurry(h.op)
-	final := l.disk.covers(h.op)
-	if !h.coordinator.Addr.IsValid() || vote.Status != txn.StatusYes || !final && !h.provisional {
+	l.hurry(h.Op)
+	final := l.shard.Disk.Covers(h.Op)
+	if vote.Status != txn.StatusYes {
 		return
 	}
-	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.level, Awaited: true}
+	tell := h.Coordinator.Addr.IsValid() && (final || h.Provisional)
+	l.recovery.Awaited(id, tell)
+	if !tell {
+		return
+	}
+	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.Level, Awaited: true}
 	m.Provisional = !final
-	l.reply(h.coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
-	h.coordinator = wire.Caller{}
-	l.debts.holders[id] = h
+	l.reply(h.Coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
 }

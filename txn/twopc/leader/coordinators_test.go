@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -76,8 +77,8 @@ func owesForNothing(t *testing.T) string {
 	o.pass(defaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	o.flush()
-	if status := o.record(2).Status; status != txn.StatusCommitted || len(o.debts.byHost) > 0 {
-		return fmt.Sprintf("%v, and %d hosts are in debt", status, len(o.debts.byHost))
+	if status := o.record(2).Status; status != txn.StatusCommitted || o.recovery.Debt(o.now, alice) > 0 {
+		return fmt.Sprintf("%v, and the host owes %d ns", status, o.recovery.Debt(o.now, alice))
 	}
 	return ""
 }
@@ -94,17 +95,14 @@ func TestStrainIsNoDebt(t *testing.T) {
 	o := newPeer(t)
 	o.SetStrain(strain)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
-	o.recovery.coordinators.contended = o.now
+	o.recovery.Contended(o.now)
 	for passed := wire.Duration(0); passed < defaultRecoverAfter+strain; passed += 50 * wire.Millisecond {
 		o.pass(50 * wire.Millisecond)
 	}
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	o.flush()
-	var owed wire.Duration
-	for _, d := range o.debts.byHost {
-		owed += d.owed
-	}
-	if owed == 0 || owed > defaultRecoverAfter+promptRecovery {
+	owed := o.recovery.Debt(o.now, alice)
+	if owed == 0 || owed > defaultRecoverAfter+recovery.PromptRecovery {
 		t.Errorf("the host owes %d ms", owed/wire.Millisecond)
 	}
 }
@@ -113,7 +111,7 @@ func TestCoordinatorsAreForgotten(t *testing.T) {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
 	o.pass(wire.Second)
-	if n := len(o.recovery.coordinators.byClient); n != 0 {
-		t.Errorf("%d coordinators are recorded, and no transaction is supervised", n)
+	if _, recorded := o.recovery.LastHeard(tid(2)); recorded {
+		t.Error("the coordinator is recorded, and no transaction is supervised")
 	}
 }

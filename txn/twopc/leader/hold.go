@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -23,15 +24,6 @@ const (
 	slowDisks = 10 * wire.Millisecond
 )
 
-// diskOp is the highest op that the disks of a majority hold. If nobody has set it, every applied
-// op counts.
-type diskOp struct {
-	set bool
-	op  wire.Op
-}
-
-func (d diskOp) covers(op wire.Op) bool { return !d.set || op <= d.op }
-
 // heldAnswers are the answers that wait for the disks, in one term.
 type heldAnswers struct {
 	list   []heldAnswer // in the order of their ops
@@ -49,7 +41,7 @@ type heldAnswer struct {
 }
 
 // SetDiskOp sets the highest op that f+1 disks hold. It must be called before entries are applied.
-func (l *Leader) SetDiskOp(op wire.Op) { l.disk = diskOp{true, op} }
+func (l *Leader) SetDiskOp(op wire.Op) { l.shard.Disk = duty.DiskOp{Set: true, Op: op} }
 
 // AwaitedOps returns the op that the disks must reach for all answers to leave, and the one for
 // which requests wait. Zero means none.
@@ -61,7 +53,7 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 }
 
 // onDisk reports whether no power cut can take a part of the applied state.
-func (l *Leader) onDisk() bool { return l.disk.covers(l.state.Applied()) }
+func (l *Leader) onDisk() bool { return l.shard.Disk.Covers(l.state.Applied()) }
 
 // revivable reports whether a status is a failure that a cold start could still turn into a
 // commit. That takes a copy of the request on some disk, without the entries that made it fail:
@@ -74,12 +66,9 @@ func (l *Leader) revivable(r *request, status txn.Status) bool {
 		return false
 	}
 	s, ok := r.command.(*participant.Submit)
-	proposed, viewOnDisk := ok && s.Message.FullQuorum, l.disk.op != 0
+	proposed, viewOnDisk := ok && s.Message.FullQuorum, l.shard.Disk.Op != 0
 	return proposed || !viewOnDisk
 }
-
-// voteHeld reports whether the yes-vote for a transaction waits for the disks.
-func (l *Leader) voteHeld(id txn.ID) bool { return !l.disk.covers(l.debts.holders[id].op) }
 
 // hurry asks for the disks to reach an op without a pause.
 func (l *Leader) hurry(op wire.Op) { l.held.urgent = max(l.held.urgent, op) }
@@ -101,7 +90,7 @@ func (l *Leader) replyFromDisk(to wire.Caller, kind wire.Kind, write func([]byte
 func (l *Leader) sendHeld() {
 	h := &l.held
 	n, rest := 0, h.bodies
-	for ; n < len(h.list) && l.disk.covers(h.list[n].op); n++ {
+	for ; n < len(h.list) && l.shard.Disk.Covers(h.list[n].op); n++ {
 		a := &h.list[n]
 		l.reply(a.to, a.kind, l.replies.append(func(to []byte) []byte { return append(to, rest[:a.size]...) }))
 		rest = rest[a.size:]

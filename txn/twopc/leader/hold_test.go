@@ -250,7 +250,7 @@ func TestThatSlowDisksAreNoDebtOfTheClient(t *testing.T) {
 			o.said(o.s.Applied())
 		}
 		o.askedBy(twopc.Inquiry{Generation: 2, Session: opened, ID: tid(1)})
-		o.recovery.coordinators.contended = o.now
+		o.recovery.Contended(o.now)
 		o.pass(defaultRecoverAfter)
 		o.SetDiskOp(o.s.Applied())
 		o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes, Late: c.otherLate})
@@ -259,7 +259,7 @@ func TestThatSlowDisksAreNoDebtOfTheClient(t *testing.T) {
 			t.Errorf("%+v: the other shard gets %+v, %v", c, answer, err)
 		}
 		o.flush()
-		if owes := len(o.debts.byHost) > 0; o.record(1).Status != txn.StatusCommitted || owes == (c.ownLate || c.otherLate) {
+		if owes := o.recovery.Debt(o.now, alice) > 0; o.record(1).Status != txn.StatusCommitted || owes == (c.ownLate || c.otherLate) {
 			t.Errorf("%+v: %v, in debt: %v", c, o.record(1).Status, owes)
 		}
 	}

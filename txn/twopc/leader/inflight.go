@@ -108,6 +108,8 @@ func (f *inFlight) find(b []byte) *request {
 	return f.findHashed(participant.HashCommand(b), b)
 }
 
+func (f *inFlight) has(b []byte) bool { return f.find(b) != nil }
+
 func (f *inFlight) findHashed(hash uint64, b []byte) *request {
 	if r := f.byHash[hash]; r != nil && bytes.Equal(r.bytes, b) {
 		return r

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -44,11 +45,11 @@ var overloadStories = []story{
 	}},
 	{"late coordinators get more time while nobody waits", "lateness-ignored lateness-delays-others", func(t *testing.T) {
 		o := newPeer(t)
-		for seq := range uint64(lateWeight) {
+		for seq := range uint64(recovery.LateWeight) {
 			o.do(wire.KindPrepare, among(100+seq, writes(fmt.Sprint(seq)), 5))
 		}
 		o.pass(wire.Second)
-		for seq := range uint64(lateWeight) {
+		for seq := range uint64(recovery.LateWeight) {
 			o.found(5, twopc.InquiryReply{ID: tid(100 + seq), Status: txn.StatusYes})
 			o.flush()
 			o.do(wire.KindCommit, commit(100+seq))

@@ -6,6 +6,8 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -77,6 +79,7 @@ type Leader struct {
 	cfg     Config
 	state   *participant.Reader
 	decoder participant.Decoder
+	shard   duty.Shard // what its parts read
 
 	role role
 	view wire.View
@@ -98,13 +101,11 @@ type Leader struct {
 	released []*txn.Work // locks and claims that were released since the last wake
 	waiting  waitQueue
 	confirm  confirmQueue
-	debts    debts
 	garbage  garbageCollection
 	expiry   expiry
-	recovery recovery
+	recovery *recovery.Recovery
 	rollback rollback
 	levels   levelPoll
-	disk     diskOp
 	held     heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
@@ -127,8 +128,6 @@ type Leader struct {
 	output
 
 	ignored uint64 // see Stats
-	// contradictions counts answers of other participants that contradict the log.
-	contradictions uint64
 
 	// Load is set by the owner.
 	Load Load
@@ -139,6 +138,8 @@ func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
 	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}, readers: newReaders(cfg.Retention)}
 	l.memory = memoryLimit{state: state, inFlight: &l.inFlight}
+	l.shard = duty.Shard{State: state, InFlight: l.inFlight.has}
+	l.recovery = recovery.New(&l.shard, recovery.Config{RecoverAfter: cfg.RecoverAfter, SessionTimeout: cfg.SessionTimeout})
 	l.reset()
 	return l
 }
@@ -149,17 +150,27 @@ func (l *Leader) reset() {
 	l.claims, l.released = occ.NewSet(), nil
 	l.waiting = newWaitQueue()
 	l.turns, l.reservations = turnQueue{}, reservations{keys: map[string]*reservation{}}
-	l.debts = newDebts()
 	l.garbage = garbageCollection{}
 	l.expiry = expiry{}
 	l.advanceAt = 0
 	l.watches = watches{byID: map[watchID]*watch{}}
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
-	l.resetRecovery()
+	l.shard.Others.Sender = route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask})
+	l.recovery.Reset(l.now)
 	l.rollback, l.levels = rollback{}, levelPoll{}
 	l.held = heldAnswers{}
 	l.mover.reset(l)
 	l.ready.Propose, l.ready.Ask = nil, nil
+}
+
+// carryOut does what a part of the leader asks for.
+func (l *Leader) carryOut(duties duty.List) {
+	for i := range duties {
+		switch d := &duties[i]; d.Action {
+		case duty.Propose:
+			l.proposeOwn(d.Kind, d.Body)
+		}
+	}
 }
 
 // Ready is what a [Leader] wants done.
@@ -239,15 +250,16 @@ type Stats struct {
 // Stats returns the statistics of the shard.
 func (l *Leader) Stats() Stats {
 	state := l.state.Stats()
-	state.Alarms += l.contradictions
+	state.Alarms += l.recovery.Contradictions
 	fullAt := ""
 	if l.role == leading && l.memory.full(l.memory.taken()) {
 		fullAt = l.memory.node
 	}
+	recovering, undecidable := l.recovery.Open()
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
-		Recovering: l.recovery.countPrepared(), Undecidable: len(l.recovery.undecidable), Unanswered: l.recovery.unanswered(l.now),
+		Recovering: recovering, Undecidable: undecidable, Unanswered: l.recovery.Unanswered(l.now),
 		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
-		LongestPrepared: l.recovery.longest, Recoveries: l.recovery.started, Ignored: l.ignored, FullAt: fullAt,
+		LongestPrepared: l.recovery.Longest, Recoveries: l.recovery.Started, Ignored: l.ignored, FullAt: fullAt,
 	}
 }

@@ -3,6 +3,7 @@ package leader
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc"
@@ -34,7 +35,7 @@ type levelPoll struct {
 	request *route.Request // to next, or nil
 }
 
-func (p *levelPoll) advance(sender *route.Sender) {
+func (p *levelPoll) advance(sender duty.Others) {
 	if p.request != nil {
 		sender.Stop(p.request)
 	}
@@ -43,14 +44,14 @@ func (p *levelPoll) advance(sender *route.Sender) {
 
 // proceed continues the poll, and reports whether it is complete.
 func (p *levelPoll) proceed(l *Leader) bool {
-	sender := l.recovery.sender
+	sender := l.shard.Others
 	for ; p.next < wire.GroupID(l.state.Shards()); p.advance(sender) {
 		if p.next == l.state.Group() || l.cfg.Replicas(p.next) == 0 {
 			continue
 		}
 		if p.request == nil {
 			question := twopc.RollbackInquiry{Of: p.next, Generation: l.state.Generation(), Round: levelRound}
-			p.request = l.mover.ask(p.next, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
+			p.request = l.shard.Others.Ask(l.now, p.next, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
 		}
 		return false
 	}
@@ -69,11 +70,11 @@ func (p *levelPoll) learn(l *Leader, from route.Target, m *twopc.RollbackReply) 
 	switch {
 	case p.request == nil || from.Group != p.next: // a late answer
 	case m.Reason != 0:
-		l.recovery.refused(l.now, p.request, from, m.Reason, m.View)
+		l.shard.Others.Repeat(l.now, p.request, from, m.Reason, m.View)
 	case m.Level < participant.DiskLevel:
-		l.recovery.sender.BackOff(l.now, p.request)
+		l.shard.Others.BackOff(l.now, p.request)
 	default:
-		p.advance(l.recovery.sender)
+		p.advance(l.shard.Others)
 		l.raiseLevel()
 	}
 }

@@ -83,7 +83,7 @@ func (l *Leader) overloaded(now wire.Time, from sender, c participant.Command, s
 		return ""
 	}
 	if p, ok := c.(*participant.Prepare); ok {
-		if why := cmp.Or(l.tooManyPrepared(size), l.debts.exceeded(now, from, p, &l.contended)); why != "" {
+		if why := cmp.Or(l.tooManyPrepared(size), l.recovery.Bars(now, from.Addr, p, l.contended.usedBy)); why != "" {
 			return why
 		}
 	}

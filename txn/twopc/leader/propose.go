@@ -99,7 +99,7 @@ func (l *Leader) NotProposed(command []byte) {
 	l.inFlight.remove(r)
 	l.unapplied.drop(r)
 	l.finish(r, false)
-	l.recoveryNotProposed(r)
+	l.recovery.NotProposed(l.now, r.kind, r.id())
 	l.refuseAll(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "the log's queue is full"})
 	l.wake()
 }
@@ -158,8 +158,10 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	if result.Released != nil {
 		l.released = append(l.released, result.Released)
 	}
-	l.updateDebts(r, result)
-	l.recoveryApplied(result)
+	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
+		l.recovery.Prepared(l.now, result.ID, r.senders[0].Caller, r.takesProvisional())
+	}
+	l.carryOut(l.recovery.Applied(l.now, result))
 	if result.Kind == wire.KindCollect {
 		l.garbage.collected()
 	}

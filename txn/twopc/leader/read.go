@@ -261,7 +261,7 @@ func (l *Leader) answerValidation(r *read) {
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	if !ok {
 		if _, locked := l.state.Writer(key); locked {
-			l.recovery.coordinators.contended = l.now
+			l.recovery.Contended(l.now)
 		}
 		l.countConflict(key)
 	}

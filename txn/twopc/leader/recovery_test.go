@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -362,11 +363,11 @@ func TestAnOutcomeThatIsNotProposedIsTriedAgain(t *testing.T) {
 // A group that does not answer does not delay the recovery of other transactions for long.
 func TestInquiriesTakeTurns(t *testing.T) {
 	o := newPeer(t)
-	for seq := uint64(2); seq < 2+maxInquiries; seq++ {
+	for seq := uint64(2); seq < 2+recovery.MaxInquiries; seq++ {
 		o.log(participant.Encode(wire.KindPrepare, among(seq, writes(string(rune('A'+seq))), 5)))
 	}
 	o.log(participant.Encode(wire.KindPrepare, among(1000, writes("another"), 6)))
-	if sent := o.pass(defaultRecoverAfter); len(sent) != maxInquiries || o.Stats().Recovering != maxInquiries {
+	if sent := o.pass(defaultRecoverAfter); len(sent) != recovery.MaxInquiries || o.Stats().Recovering != recovery.MaxInquiries {
 		t.Fatalf("%d asked, %d in doubt", len(sent), o.Stats().Recovering)
 	}
 	six := 0
@@ -380,7 +381,7 @@ func TestInquiriesTakeTurns(t *testing.T) {
 	if six == 0 {
 		t.Error("shard 6 is never asked, because shard 5 does not answer")
 	}
-	if n := o.Stats().Recovering; n > maxInquiries {
+	if n := o.Stats().Recovering; n > recovery.MaxInquiries {
 		t.Errorf("%d inquiries at a time", n)
 	}
 }
@@ -395,15 +396,15 @@ func TestRecoveringIncludesUndecidable(t *testing.T) {
 	if s := o.Stats(); s.Recovering != 1 || s.Undecidable != 1 {
 		t.Errorf("%d recovering, %d undecidable, want the same one", s.Recovering, s.Undecidable)
 	}
-	for seq := uint64(3); seq < 3+maxInquiries; seq++ {
+	for seq := uint64(3); seq < 3+recovery.MaxInquiries; seq++ {
 		o.log(participant.Encode(wire.KindPrepare, among(seq, writes(string(rune('A'+seq))), 5)))
 	}
-	o.pass(inquiryTime)
-	if o.recovery.byID[tid(2)] != nil {
+	o.pass(recovery.InquiryTime)
+	if o.recovery.Inquires(tid(2)) {
 		t.Fatal("the oldest inquiry has not made room for others")
 	}
-	if s := o.Stats(); s.Recovering != maxInquiries+1 || s.Undecidable != 1 {
-		t.Errorf("%d recovering, %d undecidable, want %d and 1", s.Recovering, s.Undecidable, maxInquiries+1)
+	if s := o.Stats(); s.Recovering != recovery.MaxInquiries+1 || s.Undecidable != 1 {
+		t.Errorf("%d recovering, %d undecidable, want %d and 1", s.Recovering, s.Undecidable, recovery.MaxInquiries+1)
 	}
 }
 
@@ -562,7 +563,7 @@ func TestSessionsExpire(t *testing.T) {
 	o.status(wire.KindAbort, abort(4))
 	o.logAt(o.s.Clock()+txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
 	for range 2 {
-		o.pass(defaultSessionTimeout / idleChecks)
+		o.pass(defaultSessionTimeout / recovery.IdleChecks)
 		o.flush()
 	}
 	if _, open := o.session(me); open || o.Stats().Sessions != 1 || o.Stats().Expired != 1 {
@@ -586,15 +587,15 @@ func TestSessionsExpire(t *testing.T) {
 // Programs that end without Close can leave more sessions than one batch removes.
 func TestManySessionsExpireInSeconds(t *testing.T) {
 	o := newPeer(t)
-	for i := range maxExpired + 10 {
+	for i := range recovery.MaxExpired + 10 {
 		o.log(participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1 + txn.ClientID(i), First: 1})))
 	}
 	o.logAt(o.s.Clock()+2*txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
-	for _, d := range []wire.Duration{defaultSessionTimeout / idleChecks, defaultSessionTimeout / idleChecks, expiryPause} {
+	for _, d := range []wire.Duration{defaultSessionTimeout / recovery.IdleChecks, defaultSessionTimeout / recovery.IdleChecks, recovery.ExpiryPause} {
 		o.pass(d)
 		o.flush()
 	}
-	if s := o.Stats(); s.Sessions != 0 || s.Expired <= maxExpired {
+	if s := o.Stats(); s.Sessions != 0 || s.Expired <= recovery.MaxExpired {
 		t.Errorf("%d sessions are left, and %d have expired", s.Sessions, s.Expired)
 	}
 }
@@ -621,7 +622,7 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 			if o.orphans() != 1 {
 				t.Fatal("no orphan")
 			}
-			if got := o.inquiries(o.pass(orphansInterval)); !slices.Equal(got, []wire.GroupID{5, 6}) {
+			if got := o.inquiries(o.pass(recovery.OrphansInterval)); !slices.Equal(got, []wire.GroupID{5, 6}) {
 				t.Fatalf("asked %v", got)
 			}
 			for i, status := range c.answers {
@@ -635,7 +636,7 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 				t.Errorf("%d alarms", o.Stats().Alarms)
 			}
 			o.restored()
-			if sent := o.pass(orphansInterval); !c.forgets && len(sent) == 0 {
+			if sent := o.pass(recovery.OrphansInterval); !c.forgets && len(sent) == 0 {
 				t.Error("not asked about again")
 			}
 		})
@@ -648,13 +649,13 @@ func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
 	o.status(wire.KindCommit, commit(2))
 	s, _ := o.session(me)
 	o.log(participant.Encode(wire.KindExpire, enc(&twopc.Expire{Client: me, Session: opened, Used: s.Used})))
-	if len(o.inquiries(o.pass(orphansInterval))) != 1 {
+	if len(o.inquiries(o.pass(recovery.OrphansInterval))) != 1 {
 		t.Fatal("no inquiry")
 	}
 	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 3}))
 	o.status(wire.KindSubmit, enc(&txn.Submit{ID: tid(3), Session: o.s.Applied(), LowWater: 3, Work: writes("k")}))
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusCommitted})
-	if o.flush(); len(o.recovery.inquiries) > 0 {
+	if o.flush(); o.recovery.Inquires(tid(2)) {
 		t.Error("the inquiry keeps one of the few places")
 	}
 }
@@ -663,12 +664,12 @@ func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
 func TestASessionInUseDoesNotExpire(t *testing.T) {
 	o := newPeer(t)
 	o.logAt(o.s.Clock()+2*txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
-	o.pass(defaultSessionTimeout / idleChecks)
+	o.pass(defaultSessionTimeout / recovery.IdleChecks)
 	o.want(o.status(wire.KindSubmit, submitHere(2, writes("a"))), txn.StatusCommitted, "submit")
 	stale := twopc.Expire{Client: me, Session: opened, Used: 1}
 	o.log(participant.Encode(wire.KindExpire, enc(&stale)))
 	for range 3 {
-		o.pass(defaultSessionTimeout / idleChecks)
+		o.pass(defaultSessionTimeout / recovery.IdleChecks)
 		o.flush()
 	}
 	if _, open := o.session(me); !open || o.Stats().Expired > 0 {

@@ -73,7 +73,7 @@ func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
 		l.reply(to.Caller, wire.KindInquiryReply, write(nil))
 		return
 	}
-	f.Late = l.voteHeld(f.ID)
+	f.Late = l.recovery.VoteHeld(f.ID)
 	l.replyFromDisk(to.Caller, wire.KindInquiryReply, write)
 	l.hurry(l.state.Applied())
 }

@@ -156,7 +156,8 @@ var rightsScenarios = []struct {
 		m := o.submitOf(billing, writes("bill/1"))
 		m.ID.Client = id.Client
 		o.as(billing, wire.KindSubmit, m)
-		o.expect("last heard", o.recovery.coordinators.lastHeard(id) == o.now, false)
+		heard, recorded := o.recovery.LastHeard(id)
+		o.expect("silent", recorded && heard != o.now, true)
 	}},
 	{"a shard that lacks a record is not ready, and logs it", "unknown-denied records-stay node-not-told", func(o *guarded) {
 		o.expect("the node's table", o.node.table.Digest(), o.s.Users().Digest())

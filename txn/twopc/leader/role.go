@@ -25,7 +25,7 @@ func (l *Leader) Lead(now wire.Time, view wire.View) {
 		l.beginRollback(now)
 	default:
 		l.setRole(leading, view)
-		l.superviseAll(now)
+		l.recovery.SuperviseAll(now)
 		l.keepLast(0) // for the readers that have just begun at the last leader
 	}
 }

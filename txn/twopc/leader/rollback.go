@@ -100,7 +100,7 @@ func (l *Leader) beginRollback(now wire.Time) {
 
 // askForCuts begins a round.
 func (l *Leader) askForCuts(now wire.Time) {
-	sender := l.recovery.sender
+	sender := l.shard.Others
 	for i := range l.rollback.others {
 		p := &l.rollback.others[i]
 		p.before = p.cut
@@ -126,7 +126,7 @@ func (b *rollback) awaited() (groups []wire.GroupID) {
 // rollbackTick repeats questions, ends rounds, and proposes the result.
 func (l *Leader) rollbackTick(now wire.Time) {
 	b := &l.rollback
-	l.recovery.sender.Tick(now)
+	l.shard.Others.Tick(now)
 	if now >= b.until {
 		l.stopAwaiting(now)
 	}
@@ -144,7 +144,7 @@ func (l *Leader) stopAwaiting(now wire.Time) {
 	b.until = now.Add(b.patience)
 	b.others = slices.DeleteFunc(b.others, func(p rollbackPeer) bool {
 		if p.request != nil {
-			l.recovery.sender.Stop(p.request)
+			l.shard.Others.Stop(p.request)
 		}
 		return p.request != nil
 	})
@@ -246,7 +246,7 @@ func (l *Leader) Rollback() RollbackState {
 // endRollback begins to serve, when the result is applied.
 func (l *Leader) endRollback() {
 	l.setRole(leading, l.view)
-	l.superviseAll(l.now)
+	l.recovery.SuperviseAll(l.now)
 }
 
 // RollbackInquiry answers the question of another shard. The caller has checked that it comes from
@@ -310,9 +310,9 @@ func (l *Leader) RollbackReply(now wire.Time, from route.Target, body []byte) {
 	if i < 0 || b.others[i].request == nil || m.Asked != l.state.Generation() || m.Round != b.round() {
 		return // a late answer
 	}
-	p, sender := &b.others[i], l.recovery.sender
+	p, sender := &b.others[i], l.shard.Others
 	if m.Reason != 0 {
-		l.recovery.refused(now, p.request, from, m.Reason, m.View)
+		l.shard.Others.Repeat(now, p.request, from, m.Reason, m.View)
 		return
 	}
 	p.request.Answered(now, from.Replica)

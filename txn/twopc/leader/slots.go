@@ -5,9 +5,9 @@ import (
 
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -58,7 +58,7 @@ func (m *mover) enabled() bool { return m.l.role == leading && m.l.cfg.Directory
 // tick does what is due. It runs before each [Ready].
 func (m *mover) tick() {
 	l := m.l
-	if m.awaited != 0 && l.disk.covers(m.awaited) {
+	if m.awaited != 0 && l.shard.Disk.Covers(m.awaited) {
 		m.awaited, m.lookAt = 0, 0
 	}
 	if l.now < m.lookAt && !m.source.due() || !m.enabled() {
@@ -71,7 +71,7 @@ func (m *mover) tick() {
 	if look {
 		m.lookAt = l.now.Add(lookEvery)
 		m.publish(d)
-		l.answerForRemoved(d)
+		l.carryOut(l.recovery.AnswerForRemoved(l.now, d.Slots.Removed))
 	}
 	switch {
 	case !moves || m.stepping():
@@ -131,7 +131,7 @@ func (l *Leader) proposeThen(kind wire.Kind, body []byte, harmless bool, then fu
 
 // onDisk reports whether no power cut can take an op. If one can, it asks for the disks.
 func (m *mover) onDisk(op wire.Op) bool {
-	if m.l.disk.covers(op) {
+	if m.l.shard.Disk.Covers(op) {
 		return true
 	}
 	m.awaited = max(m.awaited, op)
@@ -166,26 +166,8 @@ func (m *mover) addOrRetire(d *directory.Directory) {
 		// Until then clients can ask for the outcomes of their transactions.
 		m.retireAt = l.now.Add(l.cfg.SessionTimeout)
 	case l.now >= m.retireAt && len(o.Foreign) == 0:
-		m.retireAt = l.now.Add(orphansInterval)
+		m.retireAt = l.now.Add(recovery.OrphansInterval)
 		m.proposeStep(move.Step{Action: move.Retire}, m.wake)
-	}
-}
-
-// answerForRemoved lets each removed shard answer "none" to the inquiries that wait for it.
-func (l *Leader) answerForRemoved(d *directory.Directory) {
-	var answered []*inquiry
-	for _, q := range l.recovery.inquiries {
-		for i := range q.asked {
-			if a := &q.asked[i]; a.request != nil && d.Slots.Removed(a.Group) {
-				l.recovery.sender.Stop(a.request)
-				a.request, a.status, answered = nil, txn.StatusNone, append(answered, q)
-			}
-		}
-	}
-	for _, q := range answered {
-		if l.recovery.byID[q.id] == q {
-			l.decide(l.now, q)
-		}
 	}
 }
 
@@ -207,14 +189,6 @@ func (l *Leader) AboutSlots(now wire.Time, from wire.Addr, sender route.Target, 
 	if !ok {
 		l.ignored++
 	}
-}
-
-// ask sends a request to the leader of another shard until it is stopped.
-func (m *mover) ask(g wire.GroupID, kind wire.Kind, body []byte) *route.Request {
-	sender := m.l.recovery.sender
-	r := &route.Request{Kind: kind, Group: sender.Group(g), Body: body, Held: true}
-	sender.Send(m.l.now, r)
-	return r
 }
 
 // Slots describes what the shard does about its slots.

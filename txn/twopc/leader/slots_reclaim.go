@@ -59,7 +59,7 @@ func (c *reclaim) tick(d *directory.Directory) {
 	}
 	for g, q := range r.requests {
 		if fact := d.SlotsOf(wire.GroupID(g)); q != nil && fact.Removed {
-			l.recovery.sender.Stop(q)
+			l.shard.Others.Stop(q)
 			r.claims[g], r.requests[g] = move.Claim{Fact: fact}, nil
 		}
 	}
@@ -87,7 +87,7 @@ func (c *reclaim) ask(d *directory.Directory) {
 			continue
 		}
 		question := move.Survey{From: l.state.Group(), Of: g, Fence: c.fence, Nonce: r.nonce}
-		r.requests[g] = l.mover.ask(g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
+		r.requests[g] = l.shard.Others.Ask(l.now, g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
 	}
 }
 
@@ -156,10 +156,10 @@ func (c *reclaim) receive(from route.Target, body []byte) bool {
 		return false
 	case m.Nonce != r.nonce || int(from.Group) >= len(r.requests) || r.requests[from.Group] == nil: // a late answer
 	case m.Reason != 0:
-		l.recovery.refused(l.now, r.requests[from.Group], from, m.Reason, m.View)
+		l.shard.Others.Repeat(l.now, r.requests[from.Group], from, m.Reason, m.View)
 	default:
 		r.requests[from.Group].Answered(l.now, from.Replica)
-		l.recovery.sender.Stop(r.requests[from.Group])
+		l.shard.Others.Stop(r.requests[from.Group])
 		r.claims[from.Group], r.requests[from.Group] = m.Claim, nil
 	}
 	return true

@@ -68,7 +68,7 @@ func (s *source) due() bool {
 // stop ends the attempt. The move stays open.
 func (s *source) stop() {
 	if s.attempt.request != nil {
-		s.l.recovery.sender.Stop(s.attempt.request)
+		s.l.shard.Others.Stop(s.attempt.request)
 	}
 	s.attempt = attempt{}
 	s.hold.end(s.l)
@@ -197,7 +197,7 @@ func (s *source) mayRelease(out *move.Outgoing) bool {
 		return false
 	}
 	for _, id := range l.state.PreparedIn(out.Slots) {
-		if l.now.Sub(l.debts.holders[id].since) > longestHold {
+		if l.now.Sub(l.recovery.Holder(id).Since) > longestHold {
 			s.waits = "a transaction in the slots waits for another shard"
 			return false
 		}
@@ -230,7 +230,7 @@ func (s *source) send(out *move.Outgoing) {
 		a.behind = 0
 	}
 	a.backlog, a.sentAt, a.reply.Verdict = a.copy.Backlog(), l.state.Applied(), 0
-	a.request = l.mover.ask(out.Target, wire.KindLoad, move.LoadBody.Append(move.BufferFor(m.Keys), &m))
+	a.request = l.shard.Others.Ask(l.now, out.Target, wire.KindLoad, move.LoadBody.Append(move.BufferFor(m.Keys), &m))
 }
 
 // receive takes the answer to a batch, and reports whether it could read it.
@@ -243,14 +243,14 @@ func (s *source) receive(from route.Target, body []byte) bool {
 	switch {
 	case a.request == nil || from.Group != a.request.Group.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
 	case m.Reason != 0:
-		l.recovery.refused(l.now, a.request, from, m.Reason, m.View)
+		l.shard.Others.Repeat(l.now, a.request, from, m.Reason, m.View)
 	case m.Verdict == move.Busy || m.Verdict == move.Full:
 		a.request.Answered(l.now, from.Replica)
-		l.recovery.sender.Postpone(l.now, a.request, busyPause)
+		l.shard.Others.Postpone(l.now, a.request, busyPause)
 		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Group, m.Detail)
 	default:
 		a.request.Answered(l.now, from.Replica)
-		l.recovery.sender.Stop(a.request)
+		l.shard.Others.Stop(a.request)
 		a.batches, a.bytes = a.batches+1, a.bytes+int64(len(a.request.Body))
 		s.counts.Sent += uint64(len(a.request.Body))
 		s.restUntil, s.hold.answered = l.now.Add(s.rest(l.now.Sub(a.request.Begun()))), true
@@ -301,7 +301,7 @@ func (s *source) cancel(out *move.Outgoing) {
 	}
 	s.stop()
 	m.Cancelled = true
-	l.recovery.sender.TellLeader(l.recovery.sender.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
+	l.shard.Others.TellLeader(l.shard.Others.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
 	s.counts.Cancelled++
 	l.mover.proposeStep(move.Step{Action: move.Cancel, Attempt: out.Attempt}, l.mover.wake)
 }

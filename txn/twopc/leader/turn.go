@@ -219,7 +219,7 @@ func (l *Leader) oldestWriter(p *place) (key []byte, since wire.Time, found bool
 	for _, spans := range [...]turn.Spans{p.Stable, p.Written} {
 		for _, r := range spans {
 			for locked, id := range l.state.Writes(r.Start, r.End, false) {
-				if at := l.debts.holders[id].since; !found || at < since {
+				if at := l.recovery.Holder(id).Since; !found || at < since {
 					key, since, found = locked, at, true
 				}
 			}

@@ -56,7 +56,7 @@ func (w *waiter) holder(l *Leader) (usage.Client, bool) {
 	}
 	if id, locked := l.state.Holder(w.key); locked {
 		record, _ := l.state.Find(id)
-		return usage.Client{User: record.Credential, Host: l.debts.holders[id].host}, true
+		return usage.Client{User: record.Credential, Host: l.recovery.Holder(id).Host}, true
 	}
 	id, claimed := l.claims.Holder(w.key)
 	if i := slices.IndexFunc(l.unapplied.list[l.unapplied.removed:], func(r *request) bool {

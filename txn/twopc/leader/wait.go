@@ -163,7 +163,8 @@ func (l *Leader) Tick(now wire.Time) {
 	if l.role == leading {
 		l.reservationsTick(now)
 		l.passTurns()
-		l.recoveryTick(now)
+		l.shard.Others.Tick(now)
+		l.carryOut(l.recovery.Tick(now))
 		l.sweep(now)
 		l.collectGarbage(now)
 		l.advanceClock(now)

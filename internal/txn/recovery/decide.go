@@ -1,4 +1,4 @@
-package leader
+package recovery
 
 import (
 	"github.com/anodekv/anode/paxos/wire"
@@ -8,16 +8,16 @@ import (
 )
 
 // decide proposes what follows from the answers so far.
-func (l *Leader) decide(now wire.Time, q *inquiry) {
-	r, ok := l.state.Find(q.id)
+func (r *Recovery) decide(now wire.Time, q *inquiry) {
+	vote, ok := r.shard.State.Find(q.id)
 	switch {
 	case q.decided:
 	case !ok: // its client has returned, and has let the shard forget it
-		l.end(q)
+		r.end(q)
 	case q.prepared:
-		l.decidePrepared(q, &r)
+		r.decidePrepared(q, &vote)
 	default:
-		l.decideCommitted(q)
+		r.decideCommitted(q)
 	}
 }
 
@@ -31,8 +31,8 @@ func (l *Leader) decide(now wire.Time, q *inquiry) {
 // each in its log, so that the coordinator can settle it nowhere any more. When all of them have,
 // and none had an outcome before, they abort it. So they agree. What is given up was lost in part
 // already. A transaction can be frozen although nobody has lost it, see [participant.Rollback].
-func (l *Leader) decidePrepared(q *inquiry, r *participant.Record) {
-	commit := twopc.Settle{ID: q.id, Commit: true, Time: r.Time, Frozen: q.frozen}
+func (r *Recovery) decidePrepared(q *inquiry, vote *participant.Record) {
+	commit := twopc.Settle{ID: q.id, Commit: true, Time: vote.Time, Frozen: q.frozen}
 	waiting, lost := false, false
 	for i := range q.asked {
 		a := &q.asked[i]
@@ -40,10 +40,10 @@ func (l *Leader) decidePrepared(q *inquiry, r *participant.Record) {
 		case txn.StatusYes:
 			commit.Time, commit.Because = max(commit.Time, a.time), a.Group
 		case txn.StatusCommitted:
-			l.settle(q, &twopc.Settle{ID: q.id, Commit: true, Time: a.time, Because: a.Group, Frozen: q.frozen})
+			r.settle(q, &twopc.Settle{ID: q.id, Commit: true, Time: a.time, Because: a.Group, Frozen: q.frozen})
 			return
 		case txn.StatusNo, txn.StatusRefused, txn.StatusAborted, txn.StatusNone:
-			l.settle(q, &twopc.Settle{ID: q.id, Because: a.Group, Frozen: q.frozen})
+			r.settle(q, &twopc.Settle{ID: q.id, Because: a.Group, Frozen: q.frozen})
 			return
 		case txn.StatusLost:
 			lost = true
@@ -52,26 +52,26 @@ func (l *Leader) decidePrepared(q *inquiry, r *participant.Record) {
 		}
 	}
 	if lost && (waiting || !q.frozen) {
-		l.recovery.undecidable[q.id] = true
+		r.undecidable[q.id] = true
 	}
 	switch {
 	case waiting:
 	case lost && q.frozen:
-		l.settle(q, &twopc.Settle{ID: q.id, Because: l.state.Group(), Frozen: true})
+		r.settle(q, &twopc.Settle{ID: q.id, Because: r.shard.State.Group(), Frozen: true})
 	case lost:
-		l.conclude(q, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: q.id, Freeze: true}))
+		r.conclude(q, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: q.id, Freeze: true}))
 	default:
-		l.settle(q, &commit)
+		r.settle(q, &commit)
 	}
 }
 
-func (l *Leader) settle(q *inquiry, outcome *twopc.Settle) {
-	l.conclude(q, wire.KindSettle, twopc.SettleBody.Append(nil, outcome))
+func (r *Recovery) settle(q *inquiry, outcome *twopc.Settle) {
+	r.conclude(q, wire.KindSettle, twopc.SettleBody.Append(nil, outcome))
 }
 
 // decideCommitted forgets a commit when all participants have applied it. StatusNone and StatusLost
 // come from participants that have no record of it. They will not ask.
-func (l *Leader) decideCommitted(q *inquiry) {
+func (r *Recovery) decideCommitted(q *inquiry) {
 	for i := range q.asked {
 		switch q.asked[i].status {
 		case txn.StatusCommitted, txn.StatusNone, txn.StatusLost:
@@ -81,14 +81,11 @@ func (l *Leader) decideCommitted(q *inquiry) {
 			// StatusYes: the participant will ask and then apply the commit. A later inquiry will
 			// find that. Everything else contradicts the log of this shard.
 			if q.asked[i].status != txn.StatusYes {
-				l.contradictions++
+				r.Contradictions++
 			}
-			l.end(q)
+			r.end(q)
 			return
 		}
 	}
-	l.conclude(q, wire.KindForget, twopc.ForgetBody.Append(nil, &twopc.Forget{ID: q.id}))
+	r.conclude(q, wire.KindForget, twopc.ForgetBody.Append(nil, &twopc.Forget{ID: q.id}))
 }
-
-// Alarms returns the contradictions in [Leader.Stats] alone, which is cheaper.
-func (l *Leader) Alarms() uint64 { return l.state.Alarms() + l.contradictions }

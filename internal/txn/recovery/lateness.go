@@ -1,4 +1,4 @@
-package leader
+package recovery
 
 import (
 	"github.com/anodekv/anode/paxos/wire"
@@ -12,10 +12,12 @@ import (
 const (
 	// maxLateness bounds what one coordinator counts for.
 	maxLateness = 4 * wire.Second
-	// lateWeight is the divisor of the share that one coordinator has in the average.
-	lateWeight = 32
+	// LateWeight is the divisor of the share that one coordinator has in the average.
+	LateWeight = 32
 	// lateFactor allows for the variation.
 	lateFactor = 4
+	// maxSettled bounds the settled transactions that are remembered.
+	maxSettled = 1 << 14
 )
 
 // lateness is the average time from a vote to the outcome from its coordinator.
@@ -27,7 +29,7 @@ type lateness struct {
 }
 
 func (c *lateness) settled(id txn.ID, votedAt wire.Time) {
-	if c.votedAt == nil || len(c.votedAt) == maxPrepared {
+	if c.votedAt == nil || len(c.votedAt) == maxSettled {
 		c.votedAt = map[txn.ID]wire.Time{}
 	}
 	c.votedAt[id] = votedAt
@@ -37,7 +39,7 @@ func (c *lateness) add(now wire.Time, took wire.Duration) {
 	if now.Sub(c.at) > maxLateness {
 		c.average = 0
 	}
-	c.average, c.at = c.average+(min(took, maxLateness)-c.average)/lateWeight, now
+	c.average, c.at = c.average+(min(took, maxLateness)-c.average)/LateWeight, now
 }
 
 // allowed returns for how long a coordinator may be silent if nobody waits for it.
@@ -49,19 +51,19 @@ func (c *lateness) allowed(now wire.Time) wire.Duration {
 }
 
 // hearOutcome records a client's request that ends a transaction, also if that comes too late.
-func (l *Leader) hearOutcome(from sender, r *request) {
-	if !from.isClient() || r.kind != wire.KindCommit && r.kind != wire.KindAbort && r.kind != wire.KindResolve {
+func (r *Recovery) hearOutcome(now wire.Time, from wire.Addr, kind wire.Kind, id txn.ID) {
+	if kind != wire.KindCommit && kind != wire.KindAbort && kind != wire.KindResolve {
 		return
 	}
-	h, prepared := l.debts.holders[r.id()]
-	if r.kind != wire.KindResolve || !prepared { // otherwise it is a reminder
-		l.debts.ends(from.Addr, r.id().Client)
+	h, prepared := r.debts.holders[id]
+	if kind != wire.KindResolve || !prepared { // otherwise it is a reminder
+		r.debts.ends(from, id.Client)
 	}
-	c := &l.recovery.lateness
-	if votedAt, settled := c.votedAt[r.id()]; settled {
-		delete(c.votedAt, r.id())
-		c.add(l.now, l.now.Sub(votedAt))
-	} else if h.host.IsValid() && r.kind == wire.KindCommit {
-		c.add(l.now, l.now.Sub(h.since))
+	c := &r.lateness
+	if votedAt, settled := c.votedAt[id]; settled {
+		delete(c.votedAt, id)
+		c.add(now, now.Sub(votedAt))
+	} else if h.Host.IsValid() && kind == wire.KindCommit {
+		c.add(now, now.Sub(h.Since))
 	}
 }

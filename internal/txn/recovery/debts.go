@@ -1,4 +1,4 @@
-package leader
+package recovery
 
 import (
 	"fmt"
@@ -29,9 +29,9 @@ const (
 	// debtDivisor is the divisor of the passing time by which a debt shrinks. In the long run a
 	// host locks out others for no larger part of the time.
 	debtDivisor = 20
-	// promptRecovery is the time in which transaction recovery settles a transaction if it reaches
+	// PromptRecovery is the time in which transaction recovery settles a transaction if it reaches
 	// all participants. If it takes longer, the client is not to blame.
-	promptRecovery = 100 * wire.Millisecond
+	PromptRecovery = 100 * wire.Millisecond
 	// maxDebtors bounds the hosts with a recorded debt.
 	maxDebtors = 4096
 	// maxExempt bounds the clients that are recorded.
@@ -40,7 +40,7 @@ const (
 
 // debts records which hosts hold locks, and what hosts owe.
 type debts struct {
-	holders map[txn.ID]lockHolder // of the transactions that were prepared in this term
+	holders map[txn.ID]Holder // of the transactions that were prepared in this term
 	byHost  map[wire.Host]*debt
 	// exempt is true for a client that has last ended a transaction, and false if it has abandoned
 	// it.
@@ -48,23 +48,44 @@ type debts struct {
 }
 
 func newDebts() debts {
-	return debts{holders: map[txn.ID]lockHolder{}, byHost: map[wire.Host]*debt{}, exempt: map[txn.ClientID]bool{}}
+	return debts{holders: map[txn.ID]Holder{}, byHost: map[wire.Host]*debt{}, exempt: map[txn.ClientID]bool{}}
 }
 
-// lockHolder is the client's host that prepared a transaction, and when.
-type lockHolder struct {
-	host  wire.Host // invalid if the transaction was prepared before this term
-	since wire.Time
-	// coordinator is who sent it, until it is told that a request waits. See reportAwaited.
-	coordinator wire.Caller
-	// op has the vote. provisional means that the coordinator takes provisional votes.
-	op          wire.Op
-	provisional bool
+// Holder is the client's host that prepared a transaction, and when.
+type Holder struct {
+	Host  wire.Host // invalid if the transaction was prepared before this term
+	Since wire.Time
+	// Coordinator is who sent it, until it is told that a request waits.
+	Coordinator wire.Caller
+	// Op has the vote. Provisional means that the coordinator takes provisional votes.
+	Op          wire.Op
+	Provisional bool
 	// awaited means that a request has waited for one of its writes.
 	awaited bool
-	// level is the feature level at op. A later one may not be on disk when the vote is.
-	level wire.Level
+	// Level is the feature level at Op. A later one may not be on disk when the vote is.
+	Level wire.Level
 }
+
+// Holder returns who has prepared a transaction. It is zero if the transaction is not prepared.
+func (r *Recovery) Holder(id txn.ID) Holder { return r.debts.holders[id] }
+
+// Prepared records who has sent the Prepare that has just got a yes.
+func (r *Recovery) Prepared(now wire.Time, id txn.ID, from wire.Caller, provisional bool) {
+	r.debts.holders[id] = Holder{wire.HostOf(from.Addr), now, from, r.shard.State.Applied(), provisional, false, r.shard.State.Level()}
+}
+
+// Awaited records that a request waits for a prepared transaction, and whether its coordinator is
+// told so.
+func (r *Recovery) Awaited(id txn.ID, told bool) {
+	h := r.debts.holders[id]
+	if h.awaited = true; told {
+		h.Coordinator = wire.Caller{}
+	}
+	r.debts.holders[id] = h
+}
+
+// VoteHeld reports whether the yes-vote for a transaction waits for the disks.
+func (r *Recovery) VoteHeld(id txn.ID) bool { return !r.shard.Disk.Covers(r.debts.holders[id].Op) }
 
 // debt is what one host owes.
 type debt struct {
@@ -75,45 +96,41 @@ type debt struct {
 // left returns what is left of the debt.
 func (d *debt) left(now wire.Time) wire.Duration { return max(0, d.owed-now.Sub(d.at)/debtDivisor) }
 
-// updateDebts records who holds locks. It raises the debt of a host if one of its transactions had
-// to be settled.
-func (l *Leader) updateDebts(r *request, result *participant.Result) {
-	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
-		l.debts.holders[result.ID] = lockHolder{wire.HostOf(r.senders[0].Addr), l.now, r.senders[0].Caller, l.state.Applied(), r.takesProvisional(), false, l.state.Level()}
-	}
+// updateDebts raises the debt of a host if one of its transactions had to be settled.
+func (r *Recovery) updateDebts(now wire.Time, result *participant.Result) {
 	if result.Released == nil {
 		return
 	}
-	h := l.debts.holders[result.ID]
-	delete(l.debts.holders, result.ID)
-	if result.Kind == wire.KindSettle && h.host.IsValid() {
-		l.recovery.lateness.settled(result.ID, h.since)
+	h := r.debts.holders[result.ID]
+	delete(r.debts.holders, result.ID)
+	if result.Kind == wire.KindSettle && h.Host.IsValid() {
+		r.lateness.settled(result.ID, h.Since)
 	}
-	inquiry := l.recovery.byID[result.ID]
-	silent := result.Kind == wire.KindSettle && l.now.Sub(h.since) >= l.cfg.RecoverAfter
-	if !h.host.IsValid() || !silent || inquiry == nil || inquiry.late || l.now.Sub(inquiry.begun) > promptRecovery {
+	inquiry := r.byID[result.ID]
+	silent := result.Kind == wire.KindSettle && now.Sub(h.Since) >= r.cfg.RecoverAfter
+	if !h.Host.IsValid() || !silent || inquiry == nil || inquiry.late || now.Sub(inquiry.begun) > PromptRecovery {
 		return
 	}
 	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
 	// blame.
-	if l.recovery.coordinators.harmed(h.since) && l.now.Sub(h.since) <= (patienceFactor+2)*l.silence()+promptRecovery {
-		l.debts.judge(result.ID.Client, false)
-		l.debts.add(l.now, h, float64(l.cfg.RecoverAfter)/float64(l.silence()))
+	if r.coordinators.harmed(h.Since) && now.Sub(h.Since) <= (patienceFactor+2)*r.Silence()+PromptRecovery {
+		r.debts.judge(result.ID.Client, false)
+		r.debts.add(now, h, float64(r.cfg.RecoverAfter)/float64(r.Silence()))
 	}
 }
 
 // add adds a share of the time for which a host has held locks. The rest is what a busy shard has
 // waited longer than usual. Locks that the host held at the same time count once.
-func (d *debts) add(now wire.Time, h lockHolder, share float64) {
-	of := d.byHost[h.host]
+func (d *debts) add(now wire.Time, h Holder, share float64) {
+	of := d.byHost[h.Host]
 	if of == nil {
 		if !d.makeRoom(now) {
 			return
 		}
-		of = &debt{at: h.since}
-		d.byHost[h.host] = of
+		of = &debt{at: h.Since}
+		d.byHost[h.Host] = of
 	}
-	held := wire.Duration(share * float64(now.Sub(max(h.since, of.at))))
+	held := wire.Duration(share * float64(now.Sub(max(h.Since, of.at))))
 	of.owed, of.at = of.left(now)+max(0, held), now
 }
 
@@ -140,18 +157,28 @@ func (d *debts) makeRoom(now wire.Time) bool {
 	return len(d.byHost) < maxDebtors
 }
 
-// exceeded returns why a host can prepare nothing now. It returns "" if it can.
-func (d *debts) exceeded(now wire.Time, from sender, p *participant.Prepare, wanted *contended) string {
+// Debt returns what the host of an address owes.
+func (r *Recovery) Debt(now wire.Time, from wire.Addr) wire.Duration {
+	if of := r.debts.byHost[wire.HostOf(from)]; of != nil {
+		return of.left(now)
+	}
+	return 0
+}
+
+// Bars returns why a host can prepare nothing now. It returns "" if it can. wanted reports whether
+// others wait for the keys of some work.
+func (r *Recovery) Bars(now wire.Time, from wire.Addr, p *participant.Prepare, wanted func(wire.Time, *txn.Work) bool) string {
+	d := &r.debts
 	if len(d.byHost) == 0 || p.Work().Empty() {
 		return ""
 	}
-	of := d.byHost[wire.HostOf(from.Addr)]
-	if of == nil || of.left(now) <= maxDebt {
+	owed := r.Debt(now, from)
+	if owed <= maxDebt {
 		return ""
 	}
-	if exempt, judged := d.exempt[p.ID().Client]; exempt || !judged && !wanted.usedBy(now, p.Work()) {
+	if exempt, judged := d.exempt[p.ID().Client]; exempt || !judged && !wanted(now, p.Work()) {
 		return ""
 	}
-	wait := (of.left(now) - maxDebt) * debtDivisor / wire.Millisecond
+	wait := (owed - maxDebt) * debtDivisor / wire.Millisecond
 	return fmt.Sprintf("clients of this address left transactions unfinished, and their locks delayed others: transactions over several shards from this address are refused for the next %d ms", wait)
 }

@@ -1,6 +1,7 @@
-package leader
+package recovery
 
 import (
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -22,16 +23,15 @@ const (
 
 // SetStrain sets how much later than usual messages may come because the machines are busy. A
 // coordinator may be silent for that much longer.
-func (l *Leader) SetStrain(d wire.Duration) { l.recovery.coordinators.strain = d }
+func (r *Recovery) SetStrain(d wire.Duration) { r.coordinators.strain = d }
 
-// silence returns after how long a coordinator counts as silent.
-func (l *Leader) silence() wire.Duration { return l.cfg.RecoverAfter + l.recovery.coordinators.strain }
+// Silence returns after how long a coordinator counts as silent.
+func (r *Recovery) Silence() wire.Duration { return r.cfg.RecoverAfter + r.coordinators.strain }
 
 // waitsUntil returns until when a supervised transaction is left to its coordinator.
-func (l *Leader) waitsUntil(s supervised) wire.Time {
-	all, locked := &l.recovery.coordinators, l.debts.holders[s.id].since
-	heard := max(s.since, all.lastHeard(s.id))
-	return min(heard, locked.Add(all.patience(locked)*l.silence())).Add(l.silence())
+func (r *Recovery) waitsUntil(id txn.ID, heard wire.Time) wire.Time {
+	all, locked := &r.coordinators, r.debts.holders[id].Since
+	return min(heard, locked.Add(all.patience(locked)*r.Silence())).Add(r.Silence())
 }
 
 // coordinators records when the coordinators of supervised transactions were last heard.
@@ -69,14 +69,35 @@ func (all *coordinators) remove(id txn.ID) {
 	}
 }
 
-// lastHeard returns when the coordinator of a supervised transaction was last heard, or 0.
-func (all *coordinators) lastHeard(id txn.ID) wire.Time { return all.byClient[id.Client].heard }
+// LastHeard returns when the coordinator of a transaction was last heard, or 0. It returns false if
+// none of its transactions is supervised.
+func (r *Recovery) LastHeard(id txn.ID) (wire.Time, bool) {
+	if c := r.coordinators.byClient[id.Client]; c != nil {
+		return c.heard, true
+	}
+	return 0, false
+}
+
+// Contended records that a request waits for a lock, or has failed because of one.
+func (r *Recovery) Contended(now wire.Time) { r.coordinators.contended = now }
+
+// Hear takes a command that has arrived, from a client or from another replica.
+func (r *Recovery) Hear(now wire.Time, from wire.Addr, isClient bool, kind wire.Kind, c participant.Command) duty.List {
+	r.coordinators.hear(now, from, kind, c)
+	if isClient {
+		r.hearOutcome(now, from, kind, c.ID())
+	}
+	if leftToShards(r.shard.State, c) {
+		return r.Start(now, c.ID())
+	}
+	return nil
+}
 
 // hear records a command about a transaction. Other clients and shards ask about it, too, so a
 // question counts only if it comes from the coordinator's address.
-func (all *coordinators) hear(now wire.Time, from wire.Addr, r *request) {
-	c, kind := all.byClient[r.id().Client], r.kind
-	if c != nil && c.credential != participant.CredentialOf(r.command) {
+func (all *coordinators) hear(now wire.Time, from wire.Addr, kind wire.Kind, command participant.Command) {
+	c := all.byClient[command.ID().Client]
+	if c != nil && c.credential != participant.CredentialOf(command) {
 		return // another user names the client
 	}
 	switch {

@@ -1,0 +1,79 @@
+// Package duty connects the leader of a shard with its parts, such as transaction recovery. A part
+// owns its state and never calls the leader. It gets events, reads a [Shard], and returns a [List]
+// of duties, which the leader carries out at once and in order.
+package duty
+
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Shard is what all parts of a leader share. Only the leader sets its fields.
+type Shard struct {
+	State  *participant.Reader
+	Disk   DiskOp
+	Others Others
+	// InFlight reports whether a command is proposed and not applied.
+	InFlight func(command []byte) bool
+}
+
+// DiskOp is the highest op that the disks of a majority hold. If nobody has set it, every applied
+// op counts.
+type DiskOp struct {
+	Set bool
+	Op  wire.Op
+}
+
+// Covers reports whether no power cut can take an op.
+func (d DiskOp) Covers(op wire.Op) bool { return !d.Set || op <= d.Op }
+
+// Others has the requests to the leaders of other shards, in one term.
+type Others struct{ *route.Sender }
+
+// Ask sends a request until it is stopped. Its answer may wait for disks.
+func (o Others) Ask(now wire.Time, g wire.GroupID, kind wire.Kind, body []byte) *route.Request {
+	r := &route.Request{Kind: kind, Group: o.Group(g), Body: body, Held: true}
+	o.Send(now, r)
+	return r
+}
+
+// Repeat repeats a request that a replica has refused.
+func (o Others) Repeat(now wire.Time, q *route.Request, by route.Target, reason txn.Reason, view wire.View) {
+	if !o.Refused(now, q, by.Replica, &txn.Refusal{Reason: reason, View: view}) {
+		o.BackOff(now, q)
+	}
+}
+
+// Action is a kind of duty.
+type Action uint8
+
+// The actions.
+const (
+	Propose Action = iota // log a command, unless the same one is in flight
+)
+
+// Duty is one thing that a leader must do.
+type Duty struct {
+	Action Action
+	Kind   wire.Kind
+	Body   []byte
+}
+
+// List has duties in the order in which they arose.
+type List []Duty
+
+// Add appends a duty.
+func (l *List) Add(d Duty) { *l = append(*l, d) }
+
+// Propose appends the duty to log a command.
+func (l *List) Propose(kind wire.Kind, body []byte) {
+	l.Add(Duty{Action: Propose, Kind: kind, Body: body})
+}
+
+// Take returns the duties, and leaves the list empty.
+func (l *List) Take() (all List) {
+	all, *l = *l, nil
+	return all
+}
