@@ -51,12 +51,15 @@ type Action uint8
 
 // The actions.
 const (
-	Propose Action = iota // log a command, unless the same one is in flight
+	Propose       Action = iota // log a command, unless the same one is in flight
+	Reply                       // send an answer
+	ReplyFromDisk               // send it when the applied state is on disk
 )
 
 // Duty is one thing that a leader must do.
 type Duty struct {
 	Action Action
+	To     wire.Addr // of an answer
 	Kind   wire.Kind
 	Body   []byte
 }

@@ -102,8 +102,8 @@ func levelIsNotToldBeforeRollback() string {
 	asks.Lead(p.now, 1)
 	asks.SetLevel(participant.WholeLevel)
 	asked.Lead(p.now, 1)
-	if p.run(); asked.role != rollingBack || asks.levels.next != asked.id {
-		return fmt.Sprintf("shard 1 has role %d, and the poll is at %v", asked.role, asks.levels.next)
+	if p.run(); asked.role != rollingBack || asks.levels.Next != asked.id {
+		return fmt.Sprintf("shard 1 has role %d, and the poll is at %v", asked.role, asks.levels.Next)
 	}
 	return ""
 }

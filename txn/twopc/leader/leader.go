@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/recovery"
+	"github.com/anodekv/anode/internal/txn/rollback"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -104,8 +105,8 @@ type Leader struct {
 	garbage  garbageCollection
 	expiry   expiry
 	recovery *recovery.Recovery
-	rollback rollback
-	levels   levelPoll
+	rollback rollback.Search
+	levels   rollback.LevelPoll
 	held     heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
@@ -157,7 +158,7 @@ func (l *Leader) reset() {
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
 	l.shard.Others.Sender = route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask})
 	l.recovery.Reset(l.now)
-	l.rollback, l.levels = rollback{}, levelPoll{}
+	l.rollback, l.levels = rollback.Search{Shard: &l.shard}, rollback.LevelPoll{Shard: &l.shard, Replicas: l.cfg.Replicas}
 	l.held = heldAnswers{}
 	l.mover.reset(l)
 	l.ready.Propose, l.ready.Ask = nil, nil
@@ -169,6 +170,10 @@ func (l *Leader) carryOut(duties duty.List) {
 		switch d := &duties[i]; d.Action {
 		case duty.Propose:
 			l.proposeOwn(d.Kind, d.Body)
+		case duty.Reply:
+			l.reply(wire.Caller{Addr: d.To}, d.Kind, d.Body)
+		case duty.ReplyFromDisk:
+			l.replyFromDisk(wire.Caller{Addr: d.To}, d.Kind, func(to []byte) []byte { return append(to, d.Body...) })
 		}
 	}
 }

@@ -133,7 +133,8 @@ func (l *Leader) Decoded(commands [][]byte) []participant.Command {
 // Applied answers the requests whose commands were applied, and wakes those that waited for them.
 func (l *Leader) Applied(results []participant.Result) {
 	if l.role == rollingBack && !l.state.RollbackDue() {
-		l.endRollback()
+		l.setRole(leading, l.view)
+		l.recovery.SuperviseAll(l.now)
 		return
 	}
 	if l.role != leading {

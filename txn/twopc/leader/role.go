@@ -11,7 +11,7 @@ type role uint8
 const (
 	following   role = iota // sends clients to the leader
 	elected                 // leads, but cannot serve before its log is chosen and applied: asks clients to wait
-	rollingBack             // leads after a loss of data, and finds out what to roll back, see rollback.go
+	rollingBack             // leads after a loss of data, and finds out what to roll back, see package rollback
 	leading
 )
 
@@ -22,7 +22,7 @@ func (l *Leader) Lead(now wire.Time, view wire.View) {
 	case l.role >= rollingBack && l.view == view:
 	case l.state.RollbackDue():
 		l.setRole(rollingBack, view)
-		l.beginRollback(now)
+		l.rollback.Begin(now, l.cfg.Replicas)
 	default:
 		l.setRole(leading, view)
 		l.recovery.SuperviseAll(now)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/rollback"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -353,7 +354,7 @@ func TestASilentShardIsNotAwaitedForEver(t *testing.T) {
 	for _, c := range []struct {
 		after  wire.Duration
 		serves bool
-	}{{0, false}, {rollbackPatience - 1, false}, {1, true}} {
+	}{{0, false}, {rollback.Patience - 1, false}, {1, true}} {
 		p.now = p.now.Add(c.after)
 		s.Tick(p.now)
 		s.Request(p.now, alice, wire.KindCommit, p.txns[0].commit()[1:])
@@ -389,12 +390,5 @@ func TestNothingIsRolledBackBelowTheHorizon(t *testing.T) {
 	}
 	if split == 0 {
 		t.Error("no transaction was split")
-	}
-}
-
-// To load 100 GB can take 20 minutes. A shard that gave up before would split transactions.
-func TestLargeShardsAreAwaitedWhileTheyLoad(t *testing.T) {
-	if d := patienceFor(100e9, 2); d < 20*60*wire.Second {
-		t.Errorf("%d s", d/wire.Second)
 	}
 }

@@ -158,7 +158,7 @@ func (l *Leader) Tick(now wire.Time) {
 	l.answerPostponed()
 	l.endWaits(now)
 	if l.role == rollingBack {
-		l.rollbackTick(now)
+		l.carryOut(l.rollback.Tick(now))
 	}
 	if l.role == leading {
 		l.reservationsTick(now)
@@ -168,7 +168,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.sweep(now)
 		l.collectGarbage(now)
 		l.advanceClock(now)
-		l.raiseLevel()
+		l.carryOut(l.levels.Raise(now, l.level))
 		l.spreadUsers(now)
 		l.meter.countWaits(l)
 	}
