@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -181,7 +182,7 @@ func (l *Leader) checkTransaction(work *txn.Work, parts txn.Parts, stamped bool,
 		return participant.Malformed("a merged transaction needs one part number for each write, in ascending order")
 	}
 	if stamped {
-		return l.checkStamp(after)
+		return watches.CheckStamp(l.state, l.wall(), after)
 	}
 	return nil
 }

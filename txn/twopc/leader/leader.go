@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/rollback"
+	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -114,7 +115,7 @@ type Leader struct {
 	turns        turnQueue
 	reservations reservations
 	readers      readers // it outlasts a term
-	watches      watches
+	watches      watches.Set
 	users        users
 	mover        mover
 
@@ -154,7 +155,7 @@ func (l *Leader) reset() {
 	l.garbage = garbageCollection{}
 	l.expiry = expiry{}
 	l.advanceAt = 0
-	l.watches = watches{byID: map[watchID]*watch{}}
+	l.watches = watches.New(&l.shard)
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
 	l.shard.Others.Sender = route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask})
 	l.recovery.Reset(l.now)
@@ -213,7 +214,10 @@ type output struct {
 func (l *Leader) Ready() Ready {
 	l.followUsers()
 	l.mover.tick()
-	l.watchesTick() // once for all entries that were applied
+	l.carryOut(l.watches.Advance(l.now, l.wall()))
+	for _, w := range l.watches.Due(l.now) { // once for all entries that were applied
+		l.watches.Tried(l.now, w, l.answerWatch(w))
+	}
 	l.sendHeld()
 	l.ready.Confirm = l.confirm.issueTicket()
 	r, old := l.ready, l.last
@@ -264,7 +268,7 @@ func (l *Leader) Stats() Stats {
 	return Stats{
 		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
 		Recovering: recovering, Undecidable: undecidable, Unanswered: l.recovery.Unanswered(l.now),
-		Watches: len(l.watches.list), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
+		Watches: len(l.watches.All()), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.Longest, Recoveries: l.recovery.Started, Ignored: l.ignored, FullAt: fullAt,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -18,7 +19,7 @@ type read struct {
 	scan  *txn.ScanRequest // of a scan
 	work  *txn.Work        // of a validation
 	place *place           // of a request for a turn
-	watch *watch
+	watch *watches.Watch
 	users *rights.UsersRequest
 	since wire.Time     // when it arrived
 	time  txn.Timestamp // of a read of the past, or 0

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -132,7 +133,10 @@ func lacksRecord(id wire.CredentialID) *txn.Refusal {
 // endForbidden ends the waits that the present rights forbid. Reads that wait for a read-index
 // round are checked after it.
 func (l *Leader) endForbidden() {
-	l.endForbiddenWatches()
+	l.watches.DeleteFunc(func(w *watches.Watch) bool {
+		r := asRead(w)
+		return l.refuseForbidden(&r)
+	})
 	l.endForbiddenTurns()
 	for _, w := range l.waiting.byTime.Items() {
 		switch {

@@ -59,7 +59,7 @@ var rightsScenarios = []struct {
 		o.as(billing, wire.KindSubmit, o.submitOf(billing, writes("bill/1")))
 		o.as(everyKey, wire.KindRead, o.get("bill/1"))
 		o.expect("waiting", o.waits()+o.Stats().Watches, 5)
-		o.watches.lookAfter = o.now.Add(wire.Second) // as with many watches
+		o.watches.LookAfter = o.now.Add(wire.Second) // as with many watches
 		o.set(writer(billing, 2, "tax/"))
 		o.flush()
 		o.expect("at once", o.heard(), strings.Repeat(denied+", ", 3)+denied)

@@ -83,7 +83,7 @@ func (l *Leader) checkRead(r *read) *txn.Refusal {
 	case l.mover.reclaim.closed:
 		return l.mover.reclaim.refusal()
 	case r.watch != nil:
-		time = r.watch.firstTime()
+		time = r.watch.FirstTime()
 	}
 	if r.ownership != o.Version && (time <= 0 || time > o.ValidThrough(r.ownership)) {
 		return l.wrongVersion(r.ownership)
@@ -107,22 +107,5 @@ func (l *Leader) hiddenFrom(s *txn.ScanRequest) slots.Set {
 		return o.Foreign
 	default:
 		return slots.All().Minus(o.At(s.Time))
-	}
-}
-
-// firstTime returns the earliest time of a change that the request asks for.
-func (w *watch) firstTime() txn.Timestamp {
-	if w.After == txn.EndOf(w.After.Time) {
-		return w.After.Time + 1
-	}
-	return w.After.Time
-}
-
-// skipForeignPast lets a watch pass over forgotten changes if none of them can be in its slots. So
-// it needs the history of a new owner only from the move on.
-func (l *Leader) skipForeignPast(w *watch) {
-	o, end := l.state.Ownership(), txn.EndOf(l.state.History().Forgotten())
-	if o.Version != 0 && w.After.Before(end) && w.empty.Before(end) && o.Lacked(slots.OfPrefix(w.Select.Prefix), w.firstTime(), end.Time) {
-		w.empty = end
 	}
 }

@@ -221,7 +221,7 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	}
 	consider(l.advanceAt, l.waiting.byClock.Len() > 0)
 	consider(l.sweepDeadline())
-	consider(l.watchesDeadline())
+	consider(l.watches.Deadline(l.now))
 	consider(l.mover.deadline())
 	consider(max(l.turns.due, l.now), len(l.turns.places)+len(l.turns.freed) > 0)
 	if len(l.confirm.batches) > 0 {
@@ -233,7 +233,7 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 // refuseWaiting refuses everything that waits, at the end of a term.
 func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	l.confirm.take(func(*readBatch) bool { return true }, func(r *read) { l.refuseRead(r, why) })
-	for _, w := range l.watches.list {
+	for _, w := range l.watches.All() {
 		l.refuseWatch(w, why)
 	}
 	for _, r := range l.mover.source.hold.requests {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -67,7 +68,7 @@ func TestIdleShardMovesItsClockForAWatch(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	o.askChanges(txn.WatchRequest{})
-	if due, ok := o.watchesDeadline(); !ok || due != o.now.Add(txn.WatchWait) {
+	if due, ok := o.watches.Deadline(o.now); !ok || due != o.now.Add(txn.WatchWait) {
 		t.Errorf("the leader wakes at %d", due)
 	}
 }
@@ -97,28 +98,28 @@ func TestALargeShardKeepsMoreWatches(t *testing.T) {
 
 func TestWaitingWatchesAreBounded(t *testing.T) {
 	o := newOne(t)
-	for id := range uint64(maxWatches + 1) {
+	for id := range uint64(watches.MaxWaiting + 1) {
 		o.askChanges(txn.WatchRequest{Watch: id})
 	}
 	if len(o.replies) != 1 || o.refusal(o.replies[0]).Reason != txn.ReasonOverloaded {
 		t.Fatalf("%d replies", len(o.replies))
 	}
 	o.Follow(4)
-	if o.takeReady(); len(o.replies) != 1+maxWatches || o.refusal(o.replies[1]).Reason != txn.ReasonNotLeader {
+	if o.takeReady(); len(o.replies) != 1+watches.MaxWaiting || o.refusal(o.replies[1]).Reason != txn.ReasonNotLeader {
 		t.Errorf("%d replies after the term", len(o.replies))
 	}
 }
 
 func TestManyWatchesAreAnsweredInSeveralTurns(t *testing.T) {
 	o := newOne(t)
-	for id := range uint64(3 * watchesPerTurn) {
+	for id := range uint64(3 * watches.PerTurn) {
 		o.askChanges(txn.WatchRequest{Watch: id})
 	}
 	o.put("k")
 	for range 3 {
 		n := len(o.watchReplies())
-		due, _ := o.watchesDeadline()
-		if n != watchesPerTurn || due > o.now.Add(10*wire.Millisecond) {
+		due, _ := o.watches.Deadline(o.now)
+		if n != watches.PerTurn || due > o.now.Add(10*wire.Millisecond) {
 			t.Fatalf("%d replies, and the next ones at %d", n, due)
 		}
 		o.Tick(due)
@@ -133,7 +134,7 @@ func TestLargeChangesWaitForTheNetwork(t *testing.T) {
 		t.Fatal("a reply without room")
 	}
 	room = true
-	due, _ := o.watchesDeadline()
+	due, _ := o.watches.Deadline(o.now)
 	o.Tick(due)
 	o.wantChanges("k")
 }
