@@ -4,6 +4,9 @@
 package duty
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -54,6 +57,8 @@ const (
 	Propose       Action = iota // log a command, unless the same one is in flight
 	Reply                       // send an answer
 	ReplyFromDisk               // send it when the applied state is on disk
+	Hurry                       // ask for the disks to reach the applied state without a pause
+	Resume                      // go on with the transactions that a move has held back
 )
 
 // Duty is one thing that a leader must do.
@@ -62,6 +67,10 @@ type Duty struct {
 	To     wire.Addr // of an answer
 	Kind   wire.Kind
 	Body   []byte
+	// Harmless means that a command changes the result of no transaction. Then, if set, goes back
+	// to the mover when the command is applied.
+	Harmless bool
+	Then     func()
 }
 
 // List has duties in the order in which they arose.
@@ -73,6 +82,13 @@ func (l *List) Add(d Duty) { *l = append(*l, d) }
 // Propose appends the duty to log a command.
 func (l *List) Propose(kind wire.Kind, body []byte) {
 	l.Add(Duty{Action: Propose, Kind: kind, Body: body})
+}
+
+// Proposes reports whether the list has the duty to log a command.
+func (l List) Proposes(command []byte) bool {
+	return slices.ContainsFunc(l, func(d Duty) bool {
+		return d.Action == Propose && bytes.Equal(participant.Encode(d.Kind, d.Body), command)
+	})
 }
 
 // Take returns the duties, and leaves the list empty.

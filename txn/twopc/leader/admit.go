@@ -88,7 +88,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.checkSender(from, r)
 	}
 	if bad == nil {
-		bad = l.checkSlots(from, command)
+		bad = l.mover.CheckCommand(from.isClient(), command)
 	}
 	if bad == nil {
 		bad = l.checkRequest(from, command)
@@ -123,7 +123,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		original.addSender(from)
 		return false
 	}
-	if bad := l.checkOwner(from, command); bad != nil {
+	if bad := l.mover.CheckOwner(from.isClient(), command); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}

@@ -40,7 +40,7 @@ type expiry struct {
 // sweepDeadline returns when to search for keys that are due, and false if there is no need.
 func (l *Leader) sweepDeadline() (wire.Time, bool) {
 	first, ok := l.state.NextExpiry()
-	if !ok || l.role != leading || l.expiry.sweeping || l.mover.source.hold.ending() {
+	if !ok || l.role != leading || l.expiry.sweeping || l.mover.Ending() {
 		return 0, false
 	}
 	wait := min(wire.Duration(first-l.wall()), longestSweepWait)

@@ -49,7 +49,7 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 	if n := len(l.held.list); n > 0 {
 		all, urgent = l.held.list[n-1].op, l.held.urgent
 	}
-	return max(all, l.mover.awaited), max(urgent, l.mover.awaited)
+	return max(all, l.mover.Awaited()), max(urgent, l.mover.Awaited())
 }
 
 // onDisk reports whether no power cut can take a part of the applied state.

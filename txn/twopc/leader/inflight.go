@@ -28,7 +28,7 @@ type request struct {
 	blocked  bool
 	// earlyHash is the hash of the proposal, under the ticket of its first sender.
 	earlyHash uint64
-	// harmless and then are those of [Leader.proposeThen].
+	// harmless and then are those of [duty.Duty].
 	harmless bool
 	then     func()
 	// silence and room are the time and the memory that a large transaction needs, or 0.

@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/mover"
 	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/rollback"
 	"github.com/anodekv/anode/internal/txn/watches"
@@ -67,7 +68,6 @@ func (cfg *Config) setDefaults(group wire.GroupID) {
 	cfg.SessionTimeout = cmp.Or(cfg.SessionTimeout, defaultSessionTimeout)
 	cfg.Retention = cmp.Or(cfg.Retention, defaultRetention)
 	cfg.GarbageBytes = cmp.Or(cfg.GarbageBytes, defaultGarbageBytes)
-	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, defaultBatchBytes)
 	if cfg.Replicas == nil {
 		cfg.Replicas = func(wire.GroupID) int { return 1 }
 	}
@@ -117,7 +117,8 @@ type Leader struct {
 	readers      readers // it outlasts a term
 	watches      watches.Set
 	users        users
-	mover        mover
+	mover        mover.Mover
+	heldBack     []*request // by a move
 
 	answers answerLimit
 	memory  memoryLimit
@@ -161,7 +162,11 @@ func (l *Leader) reset() {
 	l.recovery.Reset(l.now)
 	l.rollback, l.levels = rollback.Search{Shard: &l.shard}, rollback.LevelPoll{Shard: &l.shard, Replicas: l.cfg.Replicas}
 	l.held = heldAnswers{}
-	l.mover.reset(l)
+	l.heldBack = nil
+	l.mover.Reset(&l.shard, l.recovery, mover.Config{
+		Directory: l.cfg.Directory, Publish: l.cfg.Publish, Rand: l.cfg.Rand, MoveBytes: l.cfg.MoveBytes, BatchBytes: l.cfg.BatchBytes,
+		Retention: l.cfg.Retention, SessionTimeout: l.cfg.SessionTimeout,
+	}, l.role == leading)
 	l.ready.Propose, l.ready.Ask = nil, nil
 }
 
@@ -170,11 +175,17 @@ func (l *Leader) carryOut(duties duty.List) {
 	for i := range duties {
 		switch d := &duties[i]; d.Action {
 		case duty.Propose:
-			l.proposeOwn(d.Kind, d.Body)
+			if r := l.proposeOwn(d.Kind, d.Body); r != nil {
+				r.harmless, r.then = d.Harmless, d.Then
+			}
 		case duty.Reply:
 			l.reply(wire.Caller{Addr: d.To}, d.Kind, d.Body)
 		case duty.ReplyFromDisk:
 			l.replyFromDisk(wire.Caller{Addr: d.To}, d.Kind, func(to []byte) []byte { return append(to, d.Body...) })
+		case duty.Hurry:
+			l.hurry(l.state.Applied())
+		case duty.Resume:
+			l.resume()
 		}
 	}
 }
@@ -213,7 +224,7 @@ type output struct {
 // Ready returns what is to be done. The next call reuses the lists Propose and Replies.
 func (l *Leader) Ready() Ready {
 	l.followUsers()
-	l.mover.tick()
+	l.followDirectory()
 	l.carryOut(l.watches.Advance(l.now, l.wall()))
 	for _, w := range l.watches.Due(l.now) { // once for all entries that were applied
 		l.watches.Tried(l.now, w, l.answerWatch(w))

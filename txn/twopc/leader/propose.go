@@ -62,7 +62,8 @@ func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {
 }
 
 func (l *Leader) propose(r *request) {
-	if l.mover.source.hold.add(r) {
+	if l.mover.Holds(r.work()) {
+		r.waiter, l.heldBack = nil, append(l.heldBack, r)
 		return
 	}
 	r.waiter, r.proposed = nil, true
@@ -140,7 +141,7 @@ func (l *Leader) Applied(results []participant.Result) {
 	if l.role != leading {
 		return
 	}
-	l.mover.source.attempt.copy.Note(l.state.Written())
+	l.mover.NoteWrites()
 	requests := l.pool.entry.requests
 	for i := range results {
 		var r *request
@@ -181,7 +182,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 		l.answer(to, r, result)
 	}
 	if r.then != nil {
-		r.then()
+		l.carryOut(l.mover.Applied(l.moment(), r.then))
 	}
 	if result.Voted {
 		l.reportIfAwaited(r)

@@ -96,7 +96,7 @@ func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
 func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte) (full bool) {
 	time, limit := cmp.Or(s.Time, mvcc.Now), cmp.Or(int(s.Limit), txn.MaxScanVisits)
 	visits, room := 0, txn.MaxPageBytes-pageBytes
-	hidden := l.hiddenFrom(s)
+	hidden := l.mover.HiddenFrom(s)
 	if !s.CountOnly {
 		page.Pairs = slices.Grow(page.Pairs, min(int(s.Limit), usualPairs))
 	}

@@ -242,7 +242,12 @@ func (w *moving) moveTo(to *movingShard) {
 func (w *moving) copyTo(to *movingShard, batches uint64) {
 	w.blocked = func(m shardMessage) bool { return m.load().Number >= batches }
 	w.plan(to)
-	w.until("batches arrive", func() bool { return to.own().In.Batches == batches && w.a.mover.source.attempt.batches == batches })
+	before := len(w.sent)
+	answered := func(m shardMessage) bool {
+		r := bodyOf[move.LoadReply](Reply{Kind: m.kind, Body: m.body}, wire.KindLoadReply)
+		return r.Attempt == to.own().In.Attempt && r.Number == batches-1 && r.Verdict != move.Busy
+	}
+	w.until("batches arrive", func() bool { return to.own().In.Batches == batches && slices.ContainsFunc(w.sent[before:], answered) })
 }
 
 // releaseTo begins a move from a, and loses its last batch.

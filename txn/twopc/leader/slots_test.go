@@ -132,17 +132,24 @@ var copyScenarios = []moveScenario{
 		w.now = w.now.Add(2 * w.a.cfg.Retention)
 		w.a.SetTime(w.now, txn.Timestamp(w.now))
 		proposed := w.a.Ready().Propose
-		must(len(proposed) == 1 && w.a.mover.stepping(), "%d commands can share the entry of the Finish", len(proposed))
+		must(len(proposed) == 1 && wire.Kind(proposed[0][0]) == wire.KindMove, "%d commands can share the entry of the Finish", len(proposed))
 	}},
 	{"a key expires while fast writers are held back", "no-expiry-in-hold", func(w *moving) {
+		n := 0
+		w.plan(w.b)
+		w.until("the writers outrun the copy", func() bool {
+			for range 8 {
+				n++
+				w.a.write(fmt.Sprintf("%d=%0200d", n, n))
+			}
+			return w.a.Slots().Step == slots.Holding
+		})
+		w.blocked = func(shardMessage) bool { return true }
 		work := writes("{m}a")
-		work.Writes[0].Expiry = -txn.Expiry(firstHold / 5)
-		w.copyTo(w.b, 1)
-		w.a.settle() // the next batch is under way
+		work.Writes[0].Expiry = -txn.Expiry(10 * wire.Millisecond)
 		w.a.log(wire.KindSubmit, w.a.submit(work))
-		w.a.mover.source.hold.begin(w.a.Leader, movedSlot)
-		w.pass(firstHold / 2)
-		must(w.a.mover.source.hold.active() && w.a.Stats().ExpiredKeys == 1, "the key waits for the end of the hold")
+		w.pass(25 * wire.Millisecond)
+		must(w.a.Slots().Step == slots.Holding && w.a.Stats().ExpiredKeys == 1, "the key waits for the end of the hold")
 	}},
 	{"released slots come before another copy", "released-slots-wait", func(w *moving) {
 		w.releaseTo(w.b)
@@ -172,13 +179,18 @@ var copyScenarios = []moveScenario{
 		w.a.shows("c=1")
 	}},
 	{"a copy rests only while its leader is busy", "", func(w *moving) {
-		w.a.write("a=1", "b=1", "c=1")
+		for n := range 20 {
+			w.a.write(fmt.Sprintf("%d=%0200d", n, n))
+		}
 		w.copyTo(w.b, 1)
-		w.a.mover.source.attempt.sentAt-- // a client has written since
-		for load, spare := range map[Load]bool{Idle: true, Busy: false} {
-			w.a.Load = load
-			rest := w.a.mover.source.rest(wire.Millisecond)
-			must((rest == 0) == spare, "with time to spare %v, it rests for %v", spare, rest)
+		for _, w.a.Load = range []Load{Idle, Busy} {
+			w.pass(1)  // the next batch is under way
+			w.a.open() // a client writes meanwhile
+			w.pass(1)
+			w.replay(wire.KindLoad)
+			w.sent = nil
+			w.a.settle()
+			must((len(w.sent) > 0) == (w.a.Load == Idle), "with load %d, %d batches follow at once", w.a.Load, len(w.sent))
 		}
 	}},
 	{"both get new leaders after the Release", "", func(w *moving) {

@@ -222,7 +222,7 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	consider(l.advanceAt, l.waiting.byClock.Len() > 0)
 	consider(l.sweepDeadline())
 	consider(l.watches.Deadline(l.now))
-	consider(l.mover.deadline())
+	consider(l.mover.Deadline(l.now))
 	consider(max(l.turns.due, l.now), len(l.turns.places)+len(l.turns.freed) > 0)
 	if len(l.confirm.batches) > 0 {
 		consider(l.confirm.batches[0].since.Add(l.cfg.ReadTimeout), true)
@@ -236,7 +236,7 @@ func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	for _, w := range l.watches.All() {
 		l.refuseWatch(w, why)
 	}
-	for _, r := range l.mover.source.hold.requests {
+	for _, r := range l.heldBack {
 		l.refuseAll(r, why)
 	}
 	for _, p := range l.turns.places {

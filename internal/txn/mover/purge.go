@@ -1,4 +1,4 @@
-package leader
+package mover
 
 import (
 	"github.com/anodekv/anode/internal/txn/move"
@@ -19,7 +19,7 @@ const (
 // purger deletes foreign keys. Those that have left the shard stay for as long as old versions do,
 // so that snapshot reads span a move.
 type purger struct {
-	l *Leader
+	*term
 	// kept is about the slots that have left, by the time of their Release.
 	kept map[txn.Timestamp]*keptKeys
 	// neededUntil is until when another shard is known to wait for a purge.
@@ -37,19 +37,21 @@ func (p *purger) of(c move.Change) *keptKeys {
 		if p.kept == nil {
 			p.kept = map[txn.Timestamp]*keptKeys{}
 		}
-		l, retention := p.l, p.l.cfg.Retention
+		retention := p.cfg.Retention
 		left := func(since txn.Timestamp) wire.Duration {
-			return retention - min(max(wire.Duration(l.wall()-since), 0), retention)
+			return retention - min(max(wire.Duration(p.at.Wall-since), 0), retention)
 		}
-		p.kept[c.Time] = &keptKeys{l.now.Add(max(left(c.Time), retention/returnDivisor)), max(l.now.Add(left(c.Moment)), p.readUntil)}
+		p.kept[c.Time] = &keptKeys{p.at.Now.Add(max(left(c.Time), retention/returnDivisor)), max(p.at.Now.Add(left(c.Moment)), p.readUntil)}
 	}
 	return p.kept[c.Time]
 }
 
-// read keeps the keys that a snapshot read at a time needs.
-func (p *purger) read(time txn.Timestamp) {
-	p.readUntil = p.l.now.Add(p.l.cfg.Retention)
-	if o := p.l.state.Ownership(); time <= o.Changed && time >= p.l.state.Store().Horizon() {
+// Read keeps the keys that a snapshot read at a time needs.
+func (m *Mover) Read(at Moment, time txn.Timestamp) {
+	p := &m.purger
+	m.at = at
+	p.readUntil = p.at.Now.Add(p.cfg.Retention)
+	if o := p.State.Ownership(); time <= o.Changed && time >= p.State.Store().Horizon() {
 		for c := range o.Kept(time) {
 			p.of(c).open = p.readUntil
 		}
@@ -58,22 +60,22 @@ func (p *purger) read(time txn.Timestamp) {
 
 // tick proposes the next Purge, if there is something to delete.
 func (p *purger) tick() {
-	l, o := p.l, p.l.state.Ownership()
+	o := p.State.Ownership()
 	if len(o.Foreign) == 0 {
 		p.kept = nil
 		return
 	}
-	m, horizon := move.Purge{}, l.state.Store().Horizon()
-	needed := l.now < p.neededUntil || l.memory.bytes > 0 && l.memory.bytes-l.state.Memory() < l.memory.bytes/tightDivisor
+	m, horizon := move.Purge{}, p.State.Store().Horizon()
+	needed := p.at.Now < p.neededUntil || p.at.Memory > 0 && p.at.Memory-p.State.Memory() < p.at.Memory/tightDivisor
 	for c := range o.Kept(horizon) {
-		if k := p.of(c); c.Time == o.Out.Time || l.now < k.open || l.now < k.usual && !needed {
+		if k := p.of(c); c.Time == o.Out.Time || p.at.Now < k.open || p.at.Now < k.usual && !needed {
 			break
 		}
 		m.Through = c.Time
 	}
-	if len(o.Needless(max(horizon, m.Through+1))) > 0 && l.inFlight.find(p.last) == nil {
+	if len(o.Needless(max(horizon, m.Through+1))) > 0 && !p.InFlight(p.last) {
 		body := move.PurgeBody.Append(nil, &m)
 		p.last = participant.Encode(wire.KindPurge, body)
-		l.proposeThen(wire.KindPurge, body, true, func() { l.mover.lookAt = min(l.mover.lookAt, l.now.Add(purgePause)) })
+		p.proposeThen(wire.KindPurge, body, true, func() { p.lookAt = min(p.lookAt, p.at.Now.Add(purgePause)) })
 	}
 }

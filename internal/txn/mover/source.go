@@ -1,4 +1,4 @@
-package leader
+package mover
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -27,7 +28,8 @@ const (
 
 // source gives away the slots that the plan wants elsewhere, one move at a time.
 type source struct {
-	l       *Leader
+	*term
+	holder  func(txn.ID) recovery.Holder
 	attempt attempt
 	hold    holdBack
 	// restUntil is when the next batch may leave, or the next move begin.
@@ -61,22 +63,22 @@ type attempt struct {
 }
 
 // due reports whether tick has something to do before the next look at the directory.
-func (s *source) due() bool {
-	return s.hold.active() || s.attempt.op != 0 && s.attempt.request == nil && s.l.now >= s.restUntil
+func (s *source) due(now wire.Time) bool {
+	return s.hold.active() || s.attempt.op != 0 && s.attempt.request == nil && now >= s.restUntil
 }
 
 // stop ends the attempt. The move stays open.
 func (s *source) stop() {
 	if s.attempt.request != nil {
-		s.l.shard.Others.Stop(s.attempt.request)
+		s.Others.Stop(s.attempt.request)
 	}
 	s.attempt = attempt{}
-	s.hold.end(s.l)
+	s.hold.end(s.term)
 }
 
 // tick takes the next step. No command about slots is in flight.
 func (s *source) tick(d *directory.Directory) {
-	a, out := &s.attempt, &s.l.state.Ownership().Out
+	a, out := &s.attempt, &s.State.Ownership().Out
 	switch {
 	case out.Number == 0:
 		s.begin(d)
@@ -89,10 +91,10 @@ func (s *source) tick(d *directory.Directory) {
 	case a.op == 0 && out.Batches > 0: // an earlier leader has completed the copy
 		*a = attempt{op: out.Attempt, batches: out.Batches}
 		s.send(out)
-	case a.op != out.Attempt || a.reply.Verdict == move.Missing || out.Batches == 0 && a.shift != s.l.state.Store().Shift():
+	case a.op != out.Attempt || a.reply.Verdict == move.Missing || out.Batches == 0 && a.shift != s.State.Store().Shift():
 		s.counts.Restarted++
 		s.offer(move.Step{Attempt: out.Attempt})
-	case a.request != nil || s.l.now < s.restUntil:
+	case a.request != nil || s.at.Now < s.restUntil:
 	case out.Released != 0:
 		s.send(out)
 	default:
@@ -103,16 +105,16 @@ func (s *source) tick(d *directory.Directory) {
 // begin offers slots to the next shard that is to get some and can take them. A change of members
 // comes first, because a new leader would begin the copy again.
 func (s *source) begin(d *directory.Directory) {
-	l, self := s.l, s.l.state.Group()
+	self := s.State.Group()
 	ready := func(g wire.GroupID) bool {
 		return d.Shard(g).Served && directory.SameMembers(d.Shard(g).Members, d.Wanted(g))
 	}
 	waits := ""
 	for i := range len(d.Plan.Slots) {
 		g := wire.GroupID((int(cmp.Or(s.lastTarget, self)) + 1 + i) % len(d.Plan.Slots))
-		switch set := l.state.Ownership().Slots.Intersect(d.WantedSlots(g)); {
+		switch set := s.State.Ownership().Slots.Intersect(d.WantedSlots(g)); {
 		case g == self || len(set) == 0:
-		case l.now < s.restUntil:
+		case s.at.Now < s.restUntil:
 			return
 		case !ready(g) || !ready(self):
 			waits = fmt.Sprintf("shards %d and %d do not both serve with their planned members yet", self, g)
@@ -128,9 +130,9 @@ func (s *source) begin(d *directory.Directory) {
 // slotsPerMove returns how many slots a move has. Its keys are in memory twice, perhaps on the same
 // nodes.
 func (s *source) slotsPerMove() int {
-	l, o := s.l, s.l.state.Ownership()
-	taken := l.state.Memory()
-	bytes := moveBytes(l.cfg.MoveBytes, taken, l.memory.bytes)
+	o := s.State.Ownership()
+	taken := s.State.Memory()
+	bytes := moveBytes(s.cfg.MoveBytes, taken, s.at.Memory)
 	n := min(bytes, taken+1) * int64(o.Slots.Count()+o.Foreign.Count()) / (taken + 1)
 	return max(1, min(int(n), cmp.Or(s.maxSlots, math.MaxInt)))
 }
@@ -150,8 +152,8 @@ func moveBytes(configured, taken, limit int64) int64 {
 func (s *source) offer(step move.Step) {
 	s.stop()
 	step.Action = move.Offer
-	s.l.mover.proposeStep(step, func() {
-		if state := s.l.state; state.Ownership().Out.Attempt == state.Applied() {
+	s.proposeStep(step, func() {
+		if state := s.State; state.Ownership().Out.Attempt == state.Applied() {
 			s.attempt = attempt{op: state.Applied(), shift: state.Store().Shift()}
 		}
 	})
@@ -159,31 +161,31 @@ func (s *source) offer(step move.Step) {
 
 // continueCopy sends the next batch before the Release, or logs that.
 func (s *source) continueCopy(out *move.Outgoing) {
-	l, a, h := s.l, &s.attempt, &s.hold
-	small := a.copy.Backlog() <= l.cfg.BatchBytes
+	a, h := &s.attempt, &s.hold
+	small := a.copy.Backlog() <= s.cfg.BatchBytes
 	ending := small && a.copy.Walked() && s.mayRelease(out)
 	if ending {
 		a.blockedAt = 0
 	} else if small && a.copy.Walked() {
-		a.blockedAt = cmp.Or(a.blockedAt, l.now)
+		a.blockedAt = cmp.Or(a.blockedAt, s.at.Now)
 	}
 	switch {
 	case ending || a.behind >= maxBehind:
-		h.begin(l, out.Slots)
+		h.begin(s.term, out.Slots)
 	case small:
-		h.end(l)
+		h.end(s.term)
 	}
 	switch h.final = ending; {
 	case !ending || !h.active():
 		s.send(out)
-	case !h.drained(l):
+	case !h.drained(s.term):
 	case a.copy.Backlog() > 0 || !h.answered: // nobody would serve the slots if the target is down
 		s.send(out)
 	default:
-		l.mover.proposeStep(move.Step{Action: move.Release, Attempt: a.op, Batches: a.batches, Op: l.state.Applied(), Users: a.reply.Users}, func() {
+		s.proposeStep(move.Step{Action: move.Release, Attempt: a.op, Batches: a.batches, Op: s.State.Applied(), Users: a.reply.Users}, func() {
 			if out.Released != 0 {
-				h.end(l)
-				l.mover.wake()
+				h.end(s.term)
+				s.wake()
 			}
 		})
 	}
@@ -191,13 +193,12 @@ func (s *source) continueCopy(out *move.Outgoing) {
 
 // mayRelease reports whether holding back writers can lead to a Release.
 func (s *source) mayRelease(out *move.Outgoing) bool {
-	l := s.l
-	if s.attempt.reply.Users != l.state.Users().Digest() {
+	if s.attempt.reply.Users != s.State.Users().Digest() {
 		s.waits = fmt.Sprintf("shard %d does not have the same user records yet", out.Target)
 		return false
 	}
-	for _, id := range l.state.PreparedIn(out.Slots) {
-		if l.now.Sub(l.recovery.Holder(id).Since) > longestHold {
+	for _, id := range s.State.PreparedIn(out.Slots) {
+		if s.at.Now.Sub(s.holder(id).Since) > longestHold {
 			s.waits = "a transaction in the slots waits for another shard"
 			return false
 		}
@@ -207,7 +208,7 @@ func (s *source) mayRelease(out *move.Outgoing) bool {
 }
 
 func (s *source) load(out *move.Outgoing) move.Load {
-	state := s.l.state
+	state := s.State
 	return move.Load{
 		Source: state.Group(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
 		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(),
@@ -217,20 +218,20 @@ func (s *source) load(out *move.Outgoing) move.Load {
 // send sends the next batch. The first one only asks whether the target is ready. Only the last one
 // waits for this shard's disks: after a power cut a new attempt replaces the others.
 func (s *source) send(out *move.Outgoing) {
-	l, a, m := s.l, &s.attempt, s.load(out)
+	a, m := &s.attempt, s.load(out)
 	switch m.Last = out.Batches > 0 || out.Released != 0 && a.copy.Walked(); {
-	case m.Last && !l.mover.onDisk(out.Released):
+	case m.Last && !s.onDisk(out.Released):
 		return
 	case !m.Last && a.batches > 0:
-		m.Keys = a.copy.Batch(l.state.Store(), out.Slots, l.cfg.BatchBytes)
+		m.Keys = a.copy.Batch(s.State.Store(), out.Slots, s.cfg.BatchBytes)
 	}
 	if backlog := a.copy.Backlog(); backlog > 0 && backlog >= a.backlog {
 		a.behind++
 	} else if backlog == 0 {
 		a.behind = 0
 	}
-	a.backlog, a.sentAt, a.reply.Verdict = a.copy.Backlog(), l.state.Applied(), 0
-	a.request = l.shard.Others.Ask(l.now, out.Target, wire.KindLoad, move.LoadBody.Append(move.BufferFor(m.Keys), &m))
+	a.backlog, a.sentAt, a.reply.Verdict = a.copy.Backlog(), s.State.Applied(), 0
+	a.request = s.Others.Ask(s.at.Now, out.Target, wire.KindLoad, move.LoadBody.Append(move.BufferFor(m.Keys), &m))
 }
 
 // receive takes the answer to a batch, and reports whether it could read it.
@@ -239,21 +240,21 @@ func (s *source) receive(from route.Target, body []byte) bool {
 	if move.LoadReplyBody.Decode(body, &m) != nil {
 		return false
 	}
-	l, a := s.l, &s.attempt
+	a := &s.attempt
 	switch {
 	case a.request == nil || from.Group != a.request.Group.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
 	case m.Reason != 0:
-		l.shard.Others.Repeat(l.now, a.request, from, m.Reason, m.View)
+		s.Others.Repeat(s.at.Now, a.request, from, m.Reason, m.View)
 	case m.Verdict == move.Busy || m.Verdict == move.Full:
-		a.request.Answered(l.now, from.Replica)
-		l.shard.Others.Postpone(l.now, a.request, busyPause)
+		a.request.Answered(s.at.Now, from.Replica)
+		s.Others.Postpone(s.at.Now, a.request, busyPause)
 		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Group, m.Detail)
 	default:
-		a.request.Answered(l.now, from.Replica)
-		l.shard.Others.Stop(a.request)
+		a.request.Answered(s.at.Now, from.Replica)
+		s.Others.Stop(a.request)
 		a.batches, a.bytes = a.batches+1, a.bytes+int64(len(a.request.Body))
 		s.counts.Sent += uint64(len(a.request.Body))
-		s.restUntil, s.hold.answered = l.now.Add(s.rest(l.now.Sub(a.request.Begun()))), true
+		s.restUntil, s.hold.answered = s.at.Now.Add(s.rest(s.at.Now.Sub(a.request.Begun()))), true
 		if a.request, a.reply = nil, m; !a.copy.Walked() {
 			s.waits = ""
 		}
@@ -264,13 +265,13 @@ func (s *source) receive(from route.Target, body []byte) bool {
 // rest returns the pause after a batch that has taken some time. While clients write and the
 // leader is busy, the copy leaves them two thirds of the time.
 func (s *source) rest(took wire.Duration) wire.Duration {
-	l, a := s.l, &s.attempt
+	a := &s.attempt
 	switch {
-	case s.hold.active() || l.state.Ownership().Out.Released != 0 || a.copy.Backlog() > l.cfg.BatchBytes/2:
+	case s.hold.active() || s.State.Ownership().Out.Released != 0 || a.copy.Backlog() > s.cfg.BatchBytes/2:
 		return 0
-	case a.copy.Walked() && (s.waits != "" || l.now < s.hold.next):
+	case a.copy.Walked() && (s.waits != "" || s.at.Now < s.hold.next):
 		return busyPause
-	case a.copy.Walked() || a.sentAt == l.state.Applied() || l.Load == Idle:
+	case a.copy.Walked() || a.sentAt == s.State.Applied() || s.at.Idle:
 		return 0
 	}
 	return 2 * min(took, busyPause)
@@ -280,57 +281,57 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 // wait for a purge.
 func (s *source) stuck() bool {
 	a, patience := &s.attempt, movePatience
-	if a.blockedAt != 0 && s.l.now.Sub(a.blockedAt) > patience {
+	if a.blockedAt != 0 && s.at.Now.Sub(a.blockedAt) > patience {
 		return true
 	}
 	if a.reply.Verdict != 0 {
-		patience += s.l.cfg.Retention
+		patience += s.cfg.Retention
 	}
-	return a.request != nil && s.l.now.Sub(a.request.Begun()) > patience
+	return a.request != nil && s.at.Now.Sub(a.request.Begun()) > patience
 }
 
 func (s *source) cancel(out *move.Outgoing) {
-	l, m := s.l, s.load(out)
+	m := s.load(out)
 	if s.attempt.blockedAt != 0 { // other sources get a turn at the target
-		s.restUntil = l.now.Add(movePatience)
+		s.restUntil = s.at.Now.Add(movePatience)
 	}
 	if s.attempt.reply.Verdict == move.Full {
 		if s.maxSlots = (out.Slots.Count() + 1) / 2; out.Slots.Count() == 1 {
-			s.restUntil = l.now.Add(fullPause)
+			s.restUntil = s.at.Now.Add(fullPause)
 		}
 	}
 	s.stop()
 	m.Cancelled = true
-	l.shard.Others.TellLeader(l.shard.Others.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
+	s.Others.TellLeader(s.Others.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
 	s.counts.Cancelled++
-	l.mover.proposeStep(move.Step{Action: move.Cancel, Attempt: out.Attempt}, l.mover.wake)
+	s.proposeStep(move.Step{Action: move.Cancel, Attempt: out.Attempt}, s.wake)
 }
 
 // finish ends a move that the target has taken by its op and time.
 func (s *source) finish(out *move.Outgoing, op wire.Op, time txn.Timestamp) {
 	s.stop()
-	s.l.mover.proposeStep(move.Step{Action: move.Finish, Attempt: out.Attempt, Op: op, Time: time}, func() {
+	s.proposeStep(move.Step{Action: move.Finish, Attempt: out.Attempt, Op: op, Time: time}, func() {
 		if out.Number == 0 {
 			s.counts.Finished++
 			s.waits, s.maxSlots = "", min(2*s.maxSlots, slots.All().Count())
-			s.l.mover.wake()
+			s.wake()
 		}
 	})
 }
 
 // targetRemoved ends a released move whose target cannot be asked any more.
 func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
-	if target.Took(s.l.state.Group(), out.Number) {
+	if target.Took(s.State.Group(), out.Number) {
 		s.finish(out, math.MaxUint64, txn.Timestamp(target.Changed))
 		return
 	}
 	s.stop()
-	s.l.mover.proposeStep(move.Step{Action: move.TakeBack, Attempt: out.Attempt}, s.l.mover.wake)
+	s.proposeStep(move.Step{Action: move.TakeBack, Attempt: out.Attempt}, s.wake)
 }
 
 // waitsFor says what keeps the source from going on.
-func (s *source) waitsFor() string {
-	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && s.l.now.Sub(a.request.Begun()) > idleLook {
+func (s *source) waitsFor(now wire.Time) string {
+	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && now.Sub(a.request.Begun()) > idleLook {
 		return fmt.Sprintf("shard %d does not answer", a.request.Group.ID)
 	}
 	return s.waits

@@ -1,10 +1,11 @@
-package leader
+package mover
 
 import (
 	"fmt"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -16,7 +17,7 @@ import (
 // since, and lack others. So it asks all other shards, in rounds. If two rounds agree, they show
 // one moment, and what nobody has at that moment is free.
 type reclaim struct {
-	l *Leader
+	*term
 	// doubts: the shard has to log an Own. closed: it serves no client until then, because slots
 	// may have moved.
 	doubts, closed bool
@@ -42,52 +43,52 @@ func (r *surveyRound) awaited() int {
 // check finds out whether the shard knows its slots. It does not if an earlier generation has
 // published a later version, which a node with an old directory may learn late.
 func (c *reclaim) check(d *directory.Directory) {
-	state, o := c.l.state, c.l.state.Ownership()
+	state, o := c.State, c.State.Ownership()
 	published := d.SlotsOf(state.Group()).Version
 	c.doubts = !o.Removed && (o.Generation < state.Generation() || published > o.Version && published.Generation() < state.Generation())
 	if c.closed = c.doubts && (d.SlotsPlanned || o.Moved()); !c.doubts {
-		*c = reclaim{l: c.l}
+		*c = reclaim{term: c.term}
 	}
 }
 
 // tick ends a complete round, and begins the next one or logs the result.
 func (c *reclaim) tick(d *directory.Directory) {
-	l, o, r := c.l, c.l.state.Ownership(), &c.round
+	o, r := c.State.Ownership(), &c.round
 	if !c.closed {
-		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(l.cfg.Directory()) })
+		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(c.cfg.Directory()) })
 		return
 	}
 	for g, q := range r.requests {
 		if fact := d.SlotsOf(wire.GroupID(g)); q != nil && fact.Removed {
-			l.shard.Others.Stop(q)
+			c.Others.Stop(q)
 			r.claims[g], r.requests[g] = move.Claim{Fact: fact}, nil
 		}
 	}
 	switch {
 	case r.awaited() >= 0:
 	case c.agree():
-		own := r.claims.Decide(l.state.Group(), d.SlotsOf)
-		own.Version, own.Surveys = r.claims[l.state.Group()].Fact.Version, c.before.surveys
+		own := r.claims.Decide(c.State.Group(), d.SlotsOf)
+		own.Version, own.Surveys = r.claims[c.State.Group()].Fact.Version, c.before.surveys
 		c.round, c.before = surveyRound{}, surveyRound{}
-		l.mover.propose(wire.KindOwn, move.OwnBody.Append(nil, &own), l.mover.wake)
+		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &own), c.wake)
 	default:
-		c.before, *r = *r, surveyRound{l.cfg.Rand.Uint64(), o.Surveys, make(move.Claims, len(d.Shards)), make([]*route.Request, len(d.Shards))}
+		c.before, *r = *r, surveyRound{c.cfg.Rand.Uint64(), o.Surveys, make(move.Claims, len(d.Shards)), make([]*route.Request, len(d.Shards))}
 		c.ask(d)
 	}
 }
 
 func (c *reclaim) ask(d *directory.Directory) {
-	l, r := c.l, &c.round
+	r := &c.round
 	if c.fence == 0 {
-		c.fence = l.state.Applied()
+		c.fence = c.State.Applied()
 	}
 	for g := range wire.GroupID(len(r.claims)) {
-		if g == l.state.Group() {
+		if g == c.State.Group() {
 			r.claims[g] = c.claim(d)
 			continue
 		}
-		question := move.Survey{From: l.state.Group(), Of: g, Fence: c.fence, Nonce: r.nonce}
-		r.requests[g] = l.shard.Others.Ask(l.now, g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
+		question := move.Survey{From: c.State.Group(), Of: g, Fence: c.fence, Nonce: r.nonce}
+		r.requests[g] = c.Others.Ask(c.at.Now, g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
 	}
 }
 
@@ -100,7 +101,7 @@ func (c *reclaim) agree() bool {
 	}
 	for g := range claims {
 		now := &claims[g]
-		if !c.before.claims[g].Same(now) || int(now.Shards) > len(claims) || now.Unsure && g < int(c.l.state.Group()) {
+		if !c.before.claims[g].Same(now) || int(now.Shards) > len(claims) || now.Unsure && g < int(c.State.Group()) {
 			return false
 		}
 	}
@@ -109,7 +110,7 @@ func (c *reclaim) agree() bool {
 
 // claim describes the applied state.
 func (c *reclaim) claim(d *directory.Directory) move.Claim {
-	state, o := c.l.state, c.l.state.Ownership()
+	state, o := c.State, c.State.Ownership()
 	c.check(d)
 	claim := move.Claim{
 		Fact: o.Fact(state.Group()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
@@ -129,37 +130,36 @@ func (c *reclaim) claim(d *directory.Directory) move.Claim {
 
 // answer takes the survey of another shard, and reports whether it could read it. The answer goes
 // through the log, so no deposed leader gives one.
-func (c *reclaim) answer(from wire.Caller, asker wire.GroupID, body []byte) bool {
-	l, m := c.l, move.Survey{}
-	if move.SurveyBody.Decode(body, &m) != nil || m.From != asker || m.Of != l.state.Group() {
+func (c *reclaim) answer(from wire.Addr, asker wire.GroupID, body []byte, unable *txn.Refusal) bool {
+	m := move.Survey{}
+	if move.SurveyBody.Decode(body, &m) != nil || m.From != asker || m.Of != c.State.Group() {
 		return false
 	}
 	reply := move.SurveyReply{Nonce: m.Nonce}
-	if !l.mover.enabled() || l.state.Level() < twopc.SlotsLevel {
-		reply.Reason, reply.View = l.notLeading().Reason, l.view
-		l.reply(from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
+	if !c.enabled || c.State.Level() < twopc.SlotsLevel {
+		reply.Reason, reply.View = unable.Reason, unable.View
+		c.reply(duty.Reply, from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
 		return true
 	}
-	l.proposeThen(wire.KindSurvey, body, true, func() {
-		reply.Claim = c.claim(l.cfg.Directory())
-		l.replyFromDisk(from, wire.KindSurveyReply, func(to []byte) []byte { return move.SurveyReplyBody.Append(to, &reply) })
-		l.hurry(l.state.Applied())
+	c.proposeThen(wire.KindSurvey, body, true, func() {
+		reply.Claim = c.claim(c.cfg.Directory())
+		c.reply(duty.ReplyFromDisk, from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
 	})
 	return true
 }
 
 // receive takes the answer to a survey, and reports whether it could read it.
 func (c *reclaim) receive(from route.Target, body []byte) bool {
-	l, r, m := c.l, &c.round, move.SurveyReply{}
+	r, m := &c.round, move.SurveyReply{}
 	switch {
 	case move.SurveyReplyBody.Decode(body, &m) != nil:
 		return false
 	case m.Nonce != r.nonce || int(from.Group) >= len(r.requests) || r.requests[from.Group] == nil: // a late answer
 	case m.Reason != 0:
-		l.shard.Others.Repeat(l.now, r.requests[from.Group], from, m.Reason, m.View)
+		c.Others.Repeat(c.at.Now, r.requests[from.Group], from, m.Reason, m.View)
 	default:
-		r.requests[from.Group].Answered(l.now, from.Replica)
-		l.shard.Others.Stop(r.requests[from.Group])
+		r.requests[from.Group].Answered(c.at.Now, from.Replica)
+		c.Others.Stop(r.requests[from.Group])
 		r.claims[from.Group], r.requests[from.Group] = m.Claim, nil
 	}
 	return true

@@ -1,10 +1,12 @@
-package leader
+package mover
 
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -14,7 +16,9 @@ const spareDivisor = 10
 // target logs the batches that other shards send. It may drop a copy at any time, because the
 // source keeps its keys until the slots are taken.
 type target struct {
-	l *Leader
+	*term
+	purger  *purger
+	reclaim *reclaim
 	// dropAt is when the copy of attempt is given up.
 	attempt wire.Op
 	dropAt  wire.Time
@@ -24,42 +28,42 @@ type target struct {
 
 // tick drops a copy whose source is silent, or has given it up.
 func (t *target) tick() {
-	switch in := &t.l.state.Ownership().In; {
+	switch in := &t.State.Ownership().In; {
 	case in.Attempt != t.attempt:
-		t.attempt, t.dropAt = in.Attempt, t.l.now.Add(movePatience)
-	case in.Attempt != 0 && t.l.now >= t.dropAt:
-		t.l.mover.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.l.mover.wake)
+		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(movePatience)
+	case in.Attempt != 0 && t.at.Now >= t.dropAt:
+		t.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.wake)
 	}
 }
 
 // receive takes a batch, and reports whether it could read it.
-func (t *target) receive(from wire.Caller, source wire.GroupID, body []byte) bool {
-	l, m := t.l, new(move.Load)
-	if move.LoadBody.DecodeShared(body, m) != nil || m.Source != source || m.Check(l.state.Group()) != nil {
+func (t *target) receive(from wire.Addr, source wire.GroupID, body []byte, unable *txn.Refusal) bool {
+	m := new(move.Load)
+	if move.LoadBody.DecodeShared(body, m) != nil || m.Source != source || m.Check(t.State.Group()) != nil {
 		return false
 	}
 	hasKeys := len(m.Keys) > 0
 	m.Keys = nil // they lie in body
-	if !l.mover.enabled() {
-		reply := move.LoadReply{Attempt: m.Attempt, Number: m.Number, Reason: l.notLeading().Reason, View: l.view}
-		l.reply(from, wire.KindLoadReply, move.LoadReplyBody.Append(nil, &reply))
+	if !t.enabled {
+		reply := move.LoadReply{Attempt: m.Attempt, Number: m.Number, Reason: unable.Reason, View: unable.View}
+		t.reply(duty.Reply, from, wire.KindLoadReply, move.LoadReplyBody.Append(nil, &reply))
 		return true
 	}
 	t.hear(m)
-	switch limit := l.memory.bytes; {
+	switch limit := t.at.Memory; {
 	case m.Cancelled:
-	case l.state.Level() < twopc.SlotsLevel:
+	case t.State.Level() < twopc.SlotsLevel:
 		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d: upgrade and start all its nodes", twopc.SlotsLevel))
-	case l.mover.reclaim.doubts:
+	case t.reclaim.doubts:
 		t.answer(from, m, move.Busy, "has lost data, and finds out which slots it owns")
-	case l.state.Ownership().Judge(m) != move.Next:
+	case t.State.Ownership().Judge(m) != move.Next:
 		t.judge(from, m)
-	case hasKeys && m.Released == 0 && limit > 0 && l.state.Memory()+int64(len(body)) > limit-limit/spareDivisor:
-		t.answer(from, m, move.Full, fmt.Sprintf("has no room for the keys on node %s: delete something, or raise memory-limit there", l.memory.node))
+	case hasKeys && m.Released == 0 && limit > 0 && t.State.Memory()+int64(len(body)) > limit-limit/spareDivisor:
+		t.answer(from, m, move.Full, fmt.Sprintf("has no room for the keys on node %s: delete something, or raise memory-limit there", t.at.Node))
 	default:
-		l.proposeThen(wire.KindLoad, body, !m.Last, func() {
+		t.proposeThen(wire.KindLoad, body, !m.Last, func() {
 			if t.judge(from, m); m.Last {
-				l.mover.wake()
+				t.wake()
 			}
 		})
 	}
@@ -68,7 +72,7 @@ func (t *target) receive(from wire.Caller, source wire.GroupID, body []byte) boo
 
 // hear records what a batch says about the present copy.
 func (t *target) hear(m *move.Load) {
-	l, o := t.l, t.l.state.Ownership()
+	o := t.State.Ownership()
 	switch in := &o.In; {
 	case in.Attempt == 0:
 		if m.Released != 0 {
@@ -76,19 +80,19 @@ func (t *target) hear(m *move.Load) {
 		}
 	case in.Source != m.Source && m.Released != 0 && t.released != in.Attempt && o.Judge(m) == move.Busy:
 		// Nobody serves released slots, so they come first.
-		l.mover.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, l.mover.wake)
+		t.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.wake)
 	case in.Source != m.Source || m.Attempt < in.Attempt:
 	case m.Attempt == in.Attempt && !m.Cancelled:
-		t.attempt, t.dropAt = in.Attempt, l.now.Add(movePatience)
+		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(movePatience)
 	default:
-		t.attempt, t.dropAt = in.Attempt, l.now
-		l.mover.wake()
+		t.attempt, t.dropAt = in.Attempt, t.at.Now
+		t.wake()
 	}
 }
 
 // judge answers a batch from the applied state.
-func (t *target) judge(to wire.Caller, m *move.Load) {
-	switch o := t.l.state.Ownership(); {
+func (t *target) judge(to wire.Addr, m *move.Load) {
+	switch o := t.State.Ownership(); {
 	case o.Judge(m) == move.Next: // a later command of the same entry has made room for it
 	case o.Judge(m) != move.Busy:
 		t.answer(to, m, o.Judge(m), "")
@@ -97,18 +101,16 @@ func (t *target) judge(to wire.Caller, m *move.Load) {
 	case o.In.Attempt != 0:
 		t.answer(to, m, move.Busy, fmt.Sprintf("is receiving slots from shard %d", o.In.Source))
 	default:
-		t.l.mover.purger.neededUntil = t.l.now.Add(idleLook)
+		t.purger.neededUntil = t.at.Now.Add(idleLook)
 		t.answer(to, m, move.Busy, "still has old keys of the slots, which snapshot reads may need")
 	}
 }
 
 // answer sends a verdict when the state that it describes is on disk.
-func (t *target) answer(to wire.Caller, m *move.Load, v move.Verdict, detail string) {
-	l := t.l
+func (t *target) answer(to wire.Addr, m *move.Load, v move.Verdict, detail string) {
 	reply := move.LoadReply{
 		Attempt: m.Attempt, Number: m.Number, Verdict: v, Detail: detail,
-		Op: l.state.Applied(), Clock: l.state.Clock(), Users: l.state.Users().Digest(),
+		Op: t.State.Applied(), Clock: t.State.Clock(), Users: t.State.Users().Digest(),
 	}
-	l.replyFromDisk(to, wire.KindLoadReply, func(to []byte) []byte { return move.LoadReplyBody.Append(to, &reply) })
-	l.hurry(l.state.Applied())
+	t.reply(duty.ReplyFromDisk, to, wire.KindLoadReply, move.LoadReplyBody.Append(nil, &reply))
 }
