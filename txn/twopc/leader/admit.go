@@ -85,7 +85,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.notLeading()
 	}
 	if bad == nil {
-		bad = l.checkSender(from, r)
+		bad = l.users.checkSender(from, r, l.level)
 	}
 	if bad == nil {
 		bad = l.mover.CheckCommand(from.isClient(), command)
@@ -97,7 +97,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.checkLarge(r)
 	}
 	if bad != nil {
-		l.auditRefusal(from, r, bad)
+		l.users.auditRefusal(from, r, bad)
 		l.refuse(from, r, bad)
 		return false
 	}
@@ -110,8 +110,8 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		}
 		return false
 	}
-	if bad := l.checkCredential(from, r); bad != nil {
-		l.auditRefusal(from, r, bad)
+	if bad := l.users.checkCredential(from, r); bad != nil {
+		l.users.auditRefusal(from, r, bad)
 		l.refuse(from, r, bad)
 		return false
 	}

@@ -139,7 +139,8 @@ type Leader struct {
 // New returns a leader for a state, which follows view 0.
 func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
-	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), users: users{node: cfg.Users}, readers: newReaders(cfg.Retention)}
+	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), readers: newReaders(cfg.Retention)}
+	l.users = users{state: state, inFlight: &l.inFlight, node: cfg.Users, report: cfg.Audit}
 	l.memory = memoryLimit{state: state, inFlight: &l.inFlight}
 	l.shard = duty.Shard{State: state, InFlight: l.inFlight.has}
 	l.recovery = recovery.New(&l.shard, recovery.Config{RecoverAfter: cfg.RecoverAfter, SessionTimeout: cfg.SessionTimeout})

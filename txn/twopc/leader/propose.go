@@ -172,7 +172,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	}
 	l.finish(r, result.Status == txn.StatusYes)
 	l.countResult(r, result)
-	l.auditResult(r, result)
+	l.users.auditResult(r, result)
 	l.reservationsApplied(r, result)
 	l.turnApplied(r, result)
 	if work := r.work(); work != nil && len(work.Writes) == 0 { // a moment, at which somebody will read

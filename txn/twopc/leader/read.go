@@ -125,7 +125,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case bad != nil:
 		l.refuseRead(r, bad)
 	case l.waiting.reads[r.readID] != nil: // a copy of a read that waits
-	case !confirm && !l.doubtsRights(r):
+	case !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
@@ -138,10 +138,10 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 
 // answerInTurn answers a read that needs no further read-index round, or lets it wait.
 func (l *Leader) answerInTurn(r *read) {
-	if r.place != nil && !l.forbids(r) && l.enqueue(r) {
+	if r.place != nil && !l.users.forbids(r) && l.enqueue(r) {
 		return
 	}
-	if !r.forUpdate || l.forbids(r) || !l.reserve(r) {
+	if !r.forUpdate || l.users.forbids(r) || !l.reserve(r) {
 		l.answerOrWait(r, nil)
 	}
 }

@@ -21,13 +21,13 @@ import (
 // not repeat a denied request.
 
 // user returns the newest record of a credential that the shard or its node has, or nil.
-func (l *Leader) user(id wire.CredentialID) *rights.Record {
-	own := l.state.Users()
+func (u *users) user(id wire.CredentialID) *rights.Record {
+	own := u.state.Users()
 	user := own.Get(id)
 	if id == 0 {
 		return user
 	}
-	if all := l.users.ofNode(); all.Digest() != own.Digest() {
+	if all := u.ofNode(); all.Digest() != own.Digest() {
 		if newer := all.Get(id); newer != nil && newer.Supersedes(user) {
 			return newer
 		}
@@ -86,42 +86,42 @@ func (r *read) denial(user *rights.Record) (key []byte, why string) {
 
 // doubtsRights reports whether a read that has just arrived needs a read-index round because of its
 // user.
-func (l *Leader) doubtsRights(r *read) bool {
+func (u *users) doubtsRights(now wire.Time, r *read) bool {
 	id := r.from.Ticket.Credential
 	if id == 0 {
 		return false
 	}
-	user := l.user(id)
+	user := u.user(id)
 	if user != nil && user.Revoked {
 		return false // it is final
 	}
 	_, why := r.denial(user)
-	return why != "" || l.now >= l.users.confirmedUntil
+	return why != "" || now >= u.confirmedUntil
 }
 
 // forbids reports whether the present rights keep a read from being answered.
-func (l *Leader) forbids(r *read) bool {
+func (u *users) forbids(r *read) bool {
 	id := r.from.Ticket.Credential
 	if id == 0 {
 		return false
 	}
-	_, why := r.denial(l.user(id))
+	_, why := r.denial(u.user(id))
 	return why != ""
 }
 
 // refuseForbidden refuses a read if the present rights forbid it, and reports whether they do.
 func (l *Leader) refuseForbidden(r *read) bool {
-	if !l.forbids(r) {
+	if !l.users.forbids(r) {
 		return false
 	}
 	id := r.from.Ticket.Credential
-	user := l.user(id)
+	user := l.users.user(id)
 	if user == nil {
 		l.refuseRead(r, lacksRecord(id))
 		return true
 	}
 	key, why := r.denial(user)
-	l.audit(rights.Event{ID: id, From: r.from.Addr, Request: r.kind, Key: key})
+	l.users.audit(rights.Event{ID: id, From: r.from.Addr, Request: r.kind, Key: key})
 	l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonDenied, Detail: why})
 	return true
 }
@@ -161,38 +161,38 @@ func (l *Leader) willBeDenied(r *request) bool {
 func (s sender) isClient() bool { return s.Addr.IsValid() && !s.replica }
 
 // checkSender returns why the sender of a command may not even learn its result, or nil.
-func (l *Leader) checkSender(from sender, r *request) *txn.Refusal {
+func (u *users) checkSender(from sender, r *request, common wire.Level) *txn.Refusal {
 	id := from.Ticket.Credential
 	switch named := participant.CredentialOf(r.command); {
 	case !from.isClient():
 	case named != id:
-		return &txn.Refusal{Reason: txn.ReasonDenied, Detail: l.user(id).Denial("send a command of credential %v", named)}
+		return &txn.Refusal{Reason: txn.ReasonDenied, Detail: u.user(id).Denial("send a command of credential %v", named)}
 	case r.kind == wire.KindSetUser:
-		return l.checkUsersRequest(from.Caller)
-	case id != 0 && l.state.Level() < twopc.UsersLevel: // it has begun again after a loss of data
+		return u.checkRequest(from.Caller, common)
+	case id != 0 && u.state.Level() < twopc.UsersLevel: // it has begun again after a loss of data
 		return lacksRecord(id)
 	}
 	return nil
 }
 
 // checkCredential returns why a command without a known result is not logged, or nil.
-func (l *Leader) checkCredential(from sender, r *request) *txn.Refusal {
+func (u *users) checkCredential(from sender, r *request) *txn.Refusal {
 	id := from.Ticket.Credential
 	if id == 0 || !from.isClient() {
 		return nil
 	}
-	if own := l.state.Users().Get(id); own.Valid() && l.user(id).Revoked {
+	if own := u.state.Users().Get(id); own.Valid() && u.user(id).Revoked {
 		return lacksRecord(id) // an earlier copy may still commit, so this is no denial
 	}
-	bad := l.state.Refuses(r.command)
-	if t, ok := r.command.(participant.Transaction); ok && bad != nil && bad.Reason == txn.ReasonDenied && !l.state.Awaits(t) {
+	bad := u.state.Refuses(r.command)
+	if t, ok := r.command.(participant.Transaction); ok && bad != nil && bad.Reason == txn.ReasonDenied && !u.state.Awaits(t) {
 		return nil // an earlier copy may have committed in a session that has ended
 	}
 	return bad
 }
 
 // auditRefusal reports a command that is refused because of its credential.
-func (l *Leader) auditRefusal(from sender, r *request, why *txn.Refusal) {
+func (u *users) auditRefusal(from sender, r *request, why *txn.Refusal) {
 	if why.Reason != txn.ReasonDenied {
 		return
 	}
@@ -200,7 +200,7 @@ func (l *Leader) auditRefusal(from sender, r *request, why *txn.Refusal) {
 	if work := r.work(); work != nil && len(work.Writes) > 0 {
 		e.Key = work.Writes[0].Key
 	}
-	l.audit(e)
+	u.audit(e)
 }
 
 // event returns the event for a command that was applied.
@@ -209,24 +209,24 @@ func (r *request) event() rights.Event {
 }
 
 // auditResult reports a command that the log has denied, or that has changed users.
-func (l *Leader) auditResult(r *request, result *participant.Result) {
+func (u *users) auditResult(r *request, result *participant.Result) {
 	switch {
 	case len(r.senders) == 0: // the leader's own
 	case result.Denial != "":
 		e := r.event()
 		e.Key = result.Key
-		l.audit(e)
+		u.audit(e)
 	case r.kind == wire.KindSetUser:
-		l.auditChanges(r)
+		u.auditChanges(r)
 	}
 }
 
-func (l *Leader) audit(e rights.Event) {
-	if l.cfg.Audit == nil {
+func (u *users) audit(e rights.Event) {
+	if u.report == nil {
 		return
 	}
-	if user := l.user(e.ID); user != nil {
+	if user := u.user(e.ID); user != nil {
 		e.User = user.Name
 	}
-	l.cfg.Audit(e)
+	u.report(e)
 }

@@ -29,7 +29,7 @@ var rightsScenarios = []struct {
 		o.expect("its ticket", o.replies[0].Ticket, callerOf(everyKey).Ticket)
 	}},
 	{"a kind without a case is denied", "unknown-kind-allowed", func(o *guarded) {
-		_, why := (&read{readID: readID{kind: wire.KindStatus}}).denial(o.user(operator))
+		_, why := (&read{readID: readID{kind: wire.KindStatus}}).denial(o.users.user(operator))
 		o.expect("the denial", why, `user "operator" may not send a request of the kind Status`)
 	}},
 	{"a denial names user and key", "", func(o *guarded) {

@@ -13,7 +13,7 @@ func (l *Leader) skips(r *read, key []byte) bool {
 	if _, locked := l.state.Writer(key); locked {
 		return true
 	}
-	if id := r.from.Ticket.Credential; id != 0 && !l.user(id).MayRead(key) {
+	if id := r.from.Ticket.Credential; id != 0 && !l.users.user(id).MayRead(key) {
 		return true
 	}
 	return r.mayWrite && len(l.reservations.keys) > 0 && l.reservations.keys[string(key)] != nil

@@ -21,7 +21,7 @@ func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 	switch {
 	case m.Purpose <= turn.ForMoment:
 		l.askForTurn(r, m, p)
-	case l.forbids(r):
+	case l.users.forbids(r):
 	case m.Purpose == turn.KeepVersions:
 		l.keepVersions(m)
 	case m.Purpose == turn.Alive && p != nil:
@@ -95,7 +95,7 @@ func (l *Leader) readable(from wire.Caller) (keys turn.Spans, limited bool) {
 	if from.Ticket.Credential == 0 {
 		return nil, false
 	}
-	user := l.user(from.Ticket.Credential)
+	user := l.users.user(from.Ticket.Credential)
 	for _, prefix := range slices.Concat(user.Read, user.Write) {
 		keys = append(keys, turn.Prefix([]byte(prefix)))
 	}
@@ -242,7 +242,7 @@ func (l *Leader) turnApplied(r *request, result *participant.Result) {
 // endForbiddenTurns ends the turns, and refuses the requests, that the present rights forbid.
 func (l *Leader) endForbiddenTurns() {
 	for _, p := range slices.Backward(l.turns.places) {
-		if p.waits && l.refuseForbidden(&p.read) || l.forbids(&p.read) {
+		if p.waits && l.refuseForbidden(&p.read) || l.users.forbids(&p.read) {
 			l.turns.remove(p)
 		}
 	}

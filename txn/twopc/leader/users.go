@@ -2,6 +2,7 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -16,9 +17,12 @@ import (
 // found more than fit a command.
 const spreadInterval = 50 * wire.Millisecond
 
-// users is what a leader keeps about user records.
+// users knows the records of the shard and of its node, and decides what a user may do.
 type users struct {
-	node rights.Shared // or nil
+	state    *participant.Reader
+	inFlight *inFlight
+	report   func(rights.Event) // or nil
+	node     rights.Shared      // or nil
 	// seen is the shard's table at the last Ready.
 	seen rights.Table
 	// confirmedUntil is when the last read-index round of this term no longer vouches for rights.
@@ -46,12 +50,11 @@ func (l *Leader) followUsers() {
 	l.endForbidden()
 }
 
-// spreadUsers proposes records that the node has and the shard lacks.
-func (l *Leader) spreadUsers(now wire.Time) {
-	u := &l.users
-	all, own := u.ofNode(), l.state.Users()
-	if all.Digest() == own.Digest() || now < u.spreadAt || l.state.Level() < twopc.UsersLevel || l.inFlight.find(u.spreading) != nil {
-		return
+// spread proposes records that the node has and the shard lacks.
+func (u *users) spread(now wire.Time) (duties duty.List) {
+	all, own := u.ofNode(), u.state.Users()
+	if all.Digest() == own.Digest() || now < u.spreadAt || u.state.Level() < twopc.UsersLevel || u.inFlight.has(u.spreading) {
+		return nil
 	}
 	u.spreadAt = now.Add(spreadInterval)
 	page, _ := rights.Page(func(yield func(*rights.Record) bool) {
@@ -64,26 +67,28 @@ func (l *Leader) spreadUsers(now wire.Time) {
 	if len(page) > 0 {
 		body := rights.SetUserBody.Append(nil, &rights.SetUser{Records: page})
 		u.spreading = participant.Encode(wire.KindSetUser, body)
-		l.proposeOwn(wire.KindSetUser, body)
+		duties.Propose(wire.KindSetUser, body)
 	}
+	return duties
 }
 
 // auditChanges reports the records that a client's SetUser has stored.
-func (l *Leader) auditChanges(r *request) {
+func (u *users) auditChanges(r *request) {
 	var m rights.SetUser
 	_ = rights.SetUserBody.Decode(r.bytes[1:], &m) // it was decoded before
 	for i := range m.Records {
-		if record := m.Records[i].Record(); l.users.seen.Lacks(&record) && !l.state.Users().Lacks(&record) {
+		if record := m.Records[i].Record(); u.seen.Lacks(&record) && !u.state.Users().Lacks(&record) {
 			e := r.event()
 			e.Changed = &record
-			l.audit(e)
+			u.audit(e)
 		}
 	}
 }
 
-// checkUsersRequest returns why nobody may read or write records in this way, or nil.
-func (l *Leader) checkUsersRequest(from wire.Caller) *txn.Refusal {
-	level := l.state.Level()
+// checkRequest returns why nobody may read or write records in this way, or nil. common is the
+// level of [Leader.SetLevel].
+func (u *users) checkRequest(from wire.Caller, common wire.Level) *txn.Refusal {
+	level := u.state.Level()
 	switch {
 	case from.Ticket.Clear():
 		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
@@ -92,7 +97,7 @@ func (l *Leader) checkUsersRequest(from wire.Caller) *txn.Refusal {
 	}
 	why := participant.Malformed("users need feature level %d, and the shard is at level %d: "+
 		"upgrade and start all its nodes, and check feature-level in their config files", twopc.UsersLevel, level)
-	if l.level == 0 || l.level >= twopc.UsersLevel { // the level may be about to rise
+	if common == 0 || common >= twopc.UsersLevel { // the level may be about to rise
 		why.Reason = txn.ReasonNotReady
 	}
 	return why
@@ -106,7 +111,7 @@ func (l *Leader) readUsers(now wire.Time, from wire.Caller, body []byte) {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
-	l.admitRead(r, l.checkUsersRequest(from), true)
+	l.admitRead(r, l.users.checkRequest(from, l.level), true)
 }
 
 func (l *Leader) answerUsers(r *read, w *waiter) {

@@ -169,7 +169,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.collectGarbage(now)
 		l.advanceClock(now)
 		l.carryOut(l.levels.Raise(now, l.level))
-		l.spreadUsers(now)
+		l.carryOut(l.users.spread(now))
 		l.meter.countWaits(l)
 	}
 }
