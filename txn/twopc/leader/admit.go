@@ -131,11 +131,11 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false
 	}
-	if bad := l.checkMemory(r); bad != nil {
+	if bad := l.memory.check(now, r); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}
-	if bad := l.exceedsSpare(r.room); bad != nil {
+	if bad := l.memory.exceedsSpare(r.room); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"sort"
 
+	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -45,6 +46,11 @@ const (
 
 // garbageCollection is the state of the removal of old versions.
 type garbageCollection struct {
+	cfg     *Config
+	state   *participant.Reader
+	memory  *memoryLimit
+	readers *readers
+
 	// collecting counts the Collects that are proposed. They count as lost at the time next.
 	// Without any, next is when to look for old versions again.
 	collecting int
@@ -53,9 +59,6 @@ type garbageCollection struct {
 	left int
 	// past has readings of the shard's clock, the oldest first, while it is ahead.
 	past []clockReading
-	// wanted is the memory for lack of which a write was refused. It counts until wantedUntil.
-	wanted      int64
-	wantedUntil wire.Time
 }
 
 // clockReading is what the shard's clock showed at a time of the boot-time clock.
@@ -73,23 +76,23 @@ func (g *garbageCollection) collected() {
 
 // readClock records the shard's clock while it is ahead of the wall clocks. It then nearly stands
 // still, and does not tell the age of a version.
-func (l *Leader) readClock(now wire.Time) {
-	g, clock := &l.garbage, l.state.Clock()
-	if clock <= l.wall()+participant.MaxAhead {
+func (g *garbageCollection) readClock(now wire.Time, wall txn.Timestamp) {
+	clock := g.state.Clock()
+	if clock <= wall+participant.MaxAhead {
 		g.past = nil
 		return
 	}
 	if n := len(g.past); n == 0 || now.Sub(g.past[n-1].at) >= collectInterval {
 		g.past = append(g.past, clockReading{now, clock})
 	}
-	for len(g.past) > 1 && now.Sub(g.past[1].at) >= max(l.cfg.Retention, l.cfg.History) {
+	for len(g.past) > 1 && now.Sub(g.past[1].at) >= max(g.cfg.Retention, g.cfg.History) {
 		g.past = g.past[1:]
 	}
 }
 
 // clockBefore returns a time such that all versions up to it have at least a certain age.
-func (l *Leader) clockBefore(age wire.Duration) txn.Timestamp {
-	return max(l.state.Clock()-txn.Timestamp(age), l.garbage.readingBefore(l.now, age))
+func (g *garbageCollection) clockBefore(now wire.Time, age wire.Duration) txn.Timestamp {
+	return max(g.state.Clock()-txn.Timestamp(age), g.readingBefore(now, age))
 }
 
 // readingBefore returns the last reading that has at least a certain age, or the earliest time.
@@ -100,31 +103,30 @@ func (g *garbageCollection) readingBefore(now wire.Time, age wire.Duration) txn.
 	return math.MinInt64
 }
 
-// collectGarbage proposes to remove old versions: those that are older than the retention and, if
+// collect proposes to remove old versions: those that are older than the retention and, if
 // old versions take too much memory, the oldest of them whatever their age. Each round can remove
 // twice as many as have arisen during the last one. So it keeps up with any load, and a backlog
 // does not delay a light one.
-func (l *Leader) collectGarbage(now wire.Time) {
-	g := &l.garbage
+func (g *garbageCollection) collect(now wire.Time, wall txn.Timestamp) (duties duty.List) {
 	due := now >= g.next
 	if g.collecting > 0 && !due {
-		return
+		return nil
 	}
 	if due {
-		l.readClock(now)
+		g.readClock(now, wall)
 	}
-	store := l.state.Store()
+	store := g.state.Store()
 	old := store.Stats().Versions - store.Stats().Keys
 	most := maxCollected * min(1+2*max(old-g.left, 0)/maxCollected, maxCollects)
-	bound, n := l.excessGarbage()
+	bound, n := g.excess(now)
 	below := bound
 	if n > 0 {
-		n, below = l.state.Garbage(bound, min(n, most))
+		n, below = g.state.Garbage(bound, min(n, most))
 	}
 	if n == 0 && due {
 		g.next = now.Add(collectInterval)
-		bound = min(l.clockBefore(max(l.cfg.Retention, l.cfg.History)), l.readers.needed(now))
-		n, _ = l.state.Garbage(bound, maxCollected)
+		bound = min(g.clockBefore(now, max(g.cfg.Retention, g.cfg.History)), g.readers.needed(now))
+		n, _ = g.state.Garbage(bound, maxCollected)
 		below = bound
 	}
 	g.collecting, g.left = (n+maxCollected-1)/maxCollected, old-n
@@ -132,8 +134,9 @@ func (l *Leader) collectGarbage(now wire.Time) {
 	more := txn.Timestamp(g.collecting - 1)
 	for i := range more + 1 {
 		g.next = now.Add(collectTimeout)
-		l.proposeOwn(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: min(below, bound-more) + i}))
+		duties.Propose(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: min(below, bound-more) + i}))
 	}
+	return duties
 }
 
 // garbageBytes returns about what old versions and tombstones take.
@@ -145,45 +148,45 @@ func (m *memoryLimit) garbageBytes() int64 {
 // garbageReserve returns what old versions may take although the shard is full.
 func (m *memoryLimit) garbageReserve() int64 { return m.bytes / reserveDivisor }
 
-// excessGarbage returns how many old versions take too much memory, and up to which time they may
+// excess returns how many old versions take too much memory, and up to which time they may
 // be removed.
-func (l *Leader) excessGarbage() (upTo txn.Timestamp, n int) {
-	s := l.state.Store().Stats()
-	live, garbage := s.Live+int64(s.Keys)*bytesPerVersion, l.memory.garbageBytes()
-	limit := max(live/garbageDivisor, l.cfg.GarbageBytes)
+func (g *garbageCollection) excess(now wire.Time) (upTo txn.Timestamp, n int) {
+	s := g.state.Store().Stats()
+	live, garbage := s.Live+int64(s.Keys)*bytesPerVersion, g.memory.garbageBytes()
+	limit := max(live/garbageDivisor, g.cfg.GarbageBytes)
 	each := max(garbage/int64(max(s.Versions-s.Keys, 1)), 1)
-	if room := l.garbageRoom(garbage, live); garbage > room {
-		if reserve := l.memory.garbageReserve(); garbage > reserve {
-			return l.state.Clock() + maxCollects, int((garbage-max(room, reserve)+min(collectAhead, max(room, reserve/4)))/each) + 1
+	if room := g.memory.garbageRoom(now, garbage, live); garbage > room {
+		if reserve := g.memory.garbageReserve(); garbage > reserve {
+			return g.state.Clock() + maxCollects, int((garbage-max(room, reserve)+min(collectAhead, max(room, reserve/4)))/each) + 1
 		}
-		return min(l.state.Clock(), l.readers.needed(l.now)), int((garbage-room+collectAhead)/each) + 1
+		return min(g.state.Clock(), g.readers.needed(now)), int((garbage-room+collectAhead)/each) + 1
 	}
 	if garbage <= limit {
 		return 0, 0
 	}
-	upTo, history := l.state.Clock(), l.cfg.History
-	if l.memory.bytes != 0 { // there is known to be room
-		history = max(history, l.readers.period)
+	upTo, history := g.state.Clock(), g.cfg.History
+	if g.memory.bytes != 0 { // there is known to be room
+		history = max(history, g.readers.period)
 	}
 	if garbage <= limit+historyBytes {
-		upTo = l.clockBefore(history)
+		upTo = g.clockBefore(now, history)
 	}
 	excess := garbage - limit
 	if excess > historyBytes && history > 0 {
 		excess -= historyBytes
 	}
-	return min(upTo, l.readers.needed(l.now)), int((excess+collectAhead)/each) + 1
+	return min(upTo, g.readers.needed(now)), int((excess+collectAhead)/each) + 1
 }
 
 // garbageRoom returns what the memory limit leaves for old versions, which take so many bytes. They
 // give way to new data, or a delete would make no room on a full shard before the retention ends.
-func (l *Leader) garbageRoom(garbage, live int64) int64 {
-	if l.memory.bytes == 0 {
+func (m *memoryLimit) garbageRoom(now wire.Time, garbage, live int64) int64 {
+	if m.bytes == 0 {
 		return max(live, unlimitedRoom)
 	}
-	free := l.memory.bytes - l.state.Memory()
-	if g := &l.garbage; l.now < g.wantedUntil && g.wanted <= free+2*garbage { // otherwise it cannot help
-		free -= g.wanted
+	free := m.bytes - m.state.Memory()
+	if now < m.wantedUntil && m.wanted <= free+2*garbage { // otherwise it cannot help
+		free -= m.wanted
 	}
 	return max(free, 0) / freeDivisor
 }

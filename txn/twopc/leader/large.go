@@ -93,17 +93,17 @@ func (l *Leader) refuseUnread(from sender, kind wire.Kind, body []byte) bool {
 
 // exceedsSpare refuses large work that needs more room than the node has beside the shard's data.
 // This bounds reads and deletes, which a full shard accepts. Other work has a room of 0.
-func (l *Leader) exceedsSpare(room int) *txn.Refusal {
-	spare := cmp.Or(l.memory.spare, l.memory.bytes)
+func (m *memoryLimit) exceedsSpare(room int) *txn.Refusal {
+	spare := cmp.Or(m.spare, m.bytes)
 	switch {
-	case spare == 0, room == 0, int64(l.inFlight.room+room) <= spare:
+	case spare == 0, room == 0, int64(m.inFlight.room+room) <= spare:
 		return nil
 	case int64(room) <= spare:
 		return &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "other large transactions take the memory"}
 	}
 	return &txn.Refusal{Reason: txn.ReasonOutOfMemory, Detail: fmt.Sprintf(
 		"the transaction needs %d MB, and node %s has %d MB for it: use fewer keys at a time, or raise memory-limit there",
-		room/1e6, l.memory.node, spare/1e6)}
+		room/1e6, m.node, spare/1e6)}
 }
 
 // refuseUnreadValidation is refuseUnread for a validation.
@@ -111,7 +111,7 @@ func (l *Leader) refuseUnreadValidation(from wire.Caller, body []byte) bool {
 	if len(body) <= quickBytes {
 		return false
 	}
-	why := l.exceedsSpare(largeCopies * len(body))
+	why := l.memory.exceedsSpare(largeCopies * len(body))
 	if l.role != leading {
 		why = l.notLeading()
 	}

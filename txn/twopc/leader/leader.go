@@ -154,7 +154,8 @@ func (l *Leader) reset() {
 	l.claims, l.released = occ.NewSet(), nil
 	l.waiting = newWaitQueue()
 	l.turns, l.reservations = turnQueue{}, reservations{keys: map[string]*reservation{}}
-	l.garbage = garbageCollection{}
+	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, readers: &l.readers}
+	l.memory.wanted, l.memory.wantedUntil = 0, 0
 	l.expiry = expiry{}
 	l.advanceAt = 0
 	l.watches = watches.New(&l.shard)

@@ -21,12 +21,12 @@ func TestADeleteMakesRoom(t *testing.T) {
 		o.SetMemory(o.s.Memory()+free, "n2")
 		o.want(o.status(wire.KindSubmit, submit(2, deletes("k"))), txn.StatusCommitted, "delete")
 		if free > 0 {
-			if _, n := o.excessGarbage(); n > 0 {
+			if _, n := o.garbage.excess(o.now); n > 0 {
 				t.Error("old versions go although there is room")
 			}
 			o.send(wire.KindSubmit, submit(3, join(join(large("a"), large("b")), large("c"))))
 		}
-		if _, n := o.excessGarbage(); n == 0 {
+		if _, n := o.garbage.excess(o.now); n == 0 {
 			t.Errorf("with %d bytes free, the deleted value stays", free)
 		}
 	}
@@ -87,7 +87,7 @@ func TestAFullShardTakesWhatAddsNothing(t *testing.T) {
 		o := newOne(t)
 		o.want(o.status(wire.KindSubmit, submit(1, join(large("k"), writes("n")))), txn.StatusCommitted, "put")
 		o.SetMemory(o.s.Memory(), "n2")
-		if why := o.outOfMemory(&c.work, 100); (why == nil) != c.taken || why != nil && why.Reason != txn.ReasonOutOfMemory {
+		if why := o.memory.outOfMemory(o.now, &c.work, 100); (why == nil) != c.taken || why != nil && why.Reason != txn.ReasonOutOfMemory {
 			t.Errorf("%s: %+v", name, why)
 		}
 	}

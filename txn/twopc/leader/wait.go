@@ -166,7 +166,7 @@ func (l *Leader) Tick(now wire.Time) {
 		l.shard.Others.Tick(now)
 		l.carryOut(l.recovery.Tick(now))
 		l.sweep(now)
-		l.collectGarbage(now)
+		l.carryOut(l.garbage.collect(now, l.wall()))
 		l.advanceClock(now)
 		l.carryOut(l.levels.Raise(now, l.level))
 		l.carryOut(l.users.spread(now))
