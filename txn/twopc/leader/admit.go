@@ -1,13 +1,8 @@
 package leader
 
 import (
-	"cmp"
-	"fmt"
-
-	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -91,10 +86,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.mover.CheckCommand(from.isClient(), command)
 	}
 	if bad == nil {
-		bad = l.checkRequest(from, command)
+		bad = l.validity.checkRequest(l.wall(), from, command)
 	}
 	if bad == nil {
-		bad = l.checkLarge(r)
+		bad = l.validity.checkLarge(r)
 	}
 	if bad != nil {
 		l.users.auditRefusal(from, r, bad)
@@ -141,65 +136,6 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	}
 	r.senders, r.since = append(r.senders, from), now
 	return true
-}
-
-// checkRequest checks what only the leader can check. The log accepts these commands.
-func (l *Leader) checkRequest(from sender, command participant.Command) *txn.Refusal {
-	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.OperationsLevel && t.Work().HasOperations() {
-		return participant.Malformed("the shard evaluates no operations before feature level %d", twopc.OperationsLevel)
-	}
-	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.ExpiryLevel && t.Work().HasExpiry() {
-		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
-	}
-	if t, ok := command.(participant.Transaction); ok && l.state.Level() < twopc.CounterExpiryLevel && t.Work().HasExpiringAddition() {
-		return participant.Malformed("no addition has an expiry before feature level %d", twopc.CounterExpiryLevel)
-	}
-	if l.state.TooOldFor(command) {
-		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", l.state.Level())
-	}
-	switch c := command.(type) {
-	case *participant.Submit:
-		m := &c.Message
-		return l.checkTransaction(&m.Work, m.Parts, m.Stamped, m.After)
-	case *participant.Prepare:
-		m := &c.Message
-		return cmp.Or(l.checkTransaction(&m.Work, m.Parts, m.Stamped, m.After), l.checkGroups(m.Members))
-	case *participant.Resolve:
-		if c.Message.Freeze && !from.replica {
-			return participant.Malformed("only a participant may freeze a transaction")
-		}
-	}
-	return nil
-}
-
-// checkTransaction refuses parts and stamps that the log would ignore.
-func (l *Leader) checkTransaction(work *txn.Work, parts txn.Parts, stamped bool, after txn.Timestamp) *txn.Refusal {
-	switch {
-	case len(parts) == 0:
-	case l.state.Level() < twopc.PartsLevel:
-		return participant.Malformed("the shard takes no merged transactions before feature level %d", twopc.PartsLevel)
-	case !parts.Fit(len(work.Writes)):
-		return participant.Malformed("a merged transaction needs one part number for each write, in ascending order")
-	}
-	if stamped {
-		return watches.CheckStamp(l.state, l.wall(), after)
-	}
-	return nil
-}
-
-// checkGroups requires that all participants exist, or are removed. Otherwise the transaction could
-// not be settled if its client dies.
-func (l *Leader) checkGroups(members []twopc.Member) *txn.Refusal {
-	for i := range members {
-		switch g := members[i].Group; {
-		case l.cfg.Replicas(g) > 0:
-		case l.cfg.Directory == nil:
-			return participant.Malformed("%v takes part, but this cluster has no such shard", g)
-		case !l.cfg.Directory().Slots.Removed(g): // it may be new
-			return &txn.Refusal{Reason: txn.ReasonWaited, Detail: fmt.Sprintf("%v takes part, but this node knows of no such shard", g)}
-		}
-	}
-	return nil
 }
 
 // refuseCommitTime refuses to log a commit that would move the shard's clock far ahead. It asks the

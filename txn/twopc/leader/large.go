@@ -6,7 +6,6 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -52,21 +51,6 @@ func (l *Leader) Silence() wire.Duration {
 
 func silenceOf(s txn.Size) wire.Duration {
 	return wire.Duration(s.Entries)*silencePerEntry + wire.Duration(s.KeyBytes+s.ValueBytes)*silencePerByte
-}
-
-// checkLarge refuses a large transaction below the feature level, because members of an older
-// version would skip it. Otherwise it notes what the transaction needs.
-func (l *Leader) checkLarge(r *request) *txn.Refusal {
-	switch err := participant.CheckBasic(r.command, len(r.bytes)); {
-	case err == nil:
-	case l.state.Level() < twopc.LargeLevel:
-		return participant.RefusalOf(fmt.Errorf("%w before feature level %d", err, twopc.LargeLevel))
-	case r.work() != nil:
-		var size txn.Size
-		size.Add(r.work())
-		r.silence, r.room = silenceOf(size), largeCopies*len(r.bytes)+largeEntryBytes*size.Entries
-	}
-	return nil
 }
 
 // refuseUnread refuses a large transaction before it is copied and decoded, if this replica does

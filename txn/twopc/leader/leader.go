@@ -120,10 +120,11 @@ type Leader struct {
 	mover        mover.Mover
 	heldBack     []*request // by a move
 
-	answers answerLimit
-	memory  memoryLimit
-	level   wire.Level // see SetLevel
-	traffic Traffic
+	validity validity
+	answers  answerLimit
+	memory   memoryLimit
+	level    wire.Level // see SetLevel
+	traffic  Traffic
 	// contended has the keys with the most conflicts and waits.
 	contended contended
 	meter     meter
@@ -141,6 +142,7 @@ func New(state *participant.Reader, cfg Config) *Leader {
 	cfg.setDefaults(state.Group())
 	l := &Leader{cfg: cfg, state: state, decoder: state.NewDecoder(), readers: newReaders(cfg.Retention)}
 	l.users = users{state: state, inFlight: &l.inFlight, node: cfg.Users, report: cfg.Audit}
+	l.validity = validity{&l.cfg, state}
 	l.memory = memoryLimit{state: state, inFlight: &l.inFlight}
 	l.shard = duty.Shard{State: state, InFlight: l.inFlight.has}
 	l.recovery = recovery.New(&l.shard, recovery.Config{RecoverAfter: cfg.RecoverAfter, SessionTimeout: cfg.SessionTimeout})
