@@ -162,7 +162,7 @@ type Level struct{ To wire.Level }
 const Never = txn.Timestamp(math.MaxInt64)
 
 // RollbackInquiry is a question of a group that has lost the end of its log. It asks the leader of
-// another group what that one has lost, and how far it rolls back. See package leader, rollback.go.
+// another group what that one has lost, and how far it rolls back. See internal/txn/rollback.
 type RollbackInquiry struct {
 	// Of is the group that is asked. Generation is that of the group that asks.
 	Of         wire.GroupID

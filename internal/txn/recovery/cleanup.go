@@ -15,8 +15,9 @@ const (
 	// IdleChecks is how many times per SessionTimeout a leader looks for idle sessions.
 	IdleChecks = 8
 	// MaxExpired bounds the sessions that expire at the same time, so that they fit the log's
-	// queue. The next ones follow after ExpiryPause.
-	MaxExpired  = 4096
+	// queue.
+	MaxExpired = 4096
+	// ExpiryPause is the time after which the next ones follow.
 	ExpiryPause = wire.Second
 )
 

@@ -18,10 +18,10 @@ import (
 
 const (
 	// MaxInquiries bounds the transactions that a shard asks about at the same time. Others wait.
-	// When all places are taken, the oldest inquiry is stopped after InquiryTime, because a group
-	// that is down does not answer.
 	MaxInquiries = 256
-	InquiryTime  = wire.Second
+	// InquiryTime is when the oldest inquiry is stopped if all places are taken, because a group
+	// that is down does not answer.
+	InquiryTime = wire.Second
 )
 
 // Config has the settings of the same names in the configuration of the leader.

@@ -15,6 +15,12 @@
 //
 // A [Leader] reads the replicated state and cannot change it.
 //
+// # Parts
+//
+// The packages recovery, rollback, mover and watches in internal/txn each own one job and its
+// state. The leader passes events to them, and carries out the duties that they return, see
+// carryOut.
+//
 // # New requests
 //
 // Package participant describes how to add a command. A request that is answered from the applied
