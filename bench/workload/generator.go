@@ -89,6 +89,10 @@ func (d *Generator) newOp(kind Kind) Op {
 	case ReadModifyWrite:
 		op.Reads = d.draw(d.w.shape.keys)
 		op.Writes = op.Reads
+	case Transfer:
+		d.drawn[0], d.names[0] = 0, d.w.Key(0)
+		op.Reads = d.drawAfter(1, d.w.shape.keys)
+		op.Writes = op.Reads
 	case UpdateField:
 		op.Reads = d.draw(1)
 		op.Writes = op.Reads
@@ -119,8 +123,11 @@ func (d *Generator) newOp(kind Kind) Op {
 }
 
 // draw returns n different keys.
-func (d *Generator) draw(n int) []string {
-	drawn := d.drawn[:0]
+func (d *Generator) draw(n int) []string { return d.drawAfter(0, n) }
+
+// drawAfter does the same if the first ones are given.
+func (d *Generator) drawAfter(given, n int) []string {
+	drawn := d.drawn[:given]
 	for len(drawn) < n {
 		if k := d.choose(&d.rng); !slices.Contains(drawn, k) {
 			d.names[len(drawn)] = d.w.Key(k)

@@ -24,12 +24,13 @@ const (
 	Follow
 	PostTweet
 	Timeline
+	Transfer // read and write the popular key and one other
 	kinds
 )
 
 func (k Kind) String() string {
 	return [...]string{"read", "update", "insert", "scan", "read_modify_write", "update_field", "add",
-		"add_user", "follow", "post_tweet", "timeline"}[k]
+		"add_user", "follow", "post_tweet", "timeline", "transfer"}[k]
 }
 
 // Op is one operation: a transaction that reads some keys and then writes some, or a scan.
@@ -108,6 +109,7 @@ var shapes = []shape{
 	{"put", Uniform, valueBytes, []share{{100, Update}}, 1},
 	{"get", Uniform, valueBytes, []share{{100, Read}}, 1},
 	{"rmw2", Uniform, valueBytes, []share{{100, ReadModifyWrite}}, 2},
+	{"hot-transfer", Uniform, valueBytes, []share{{100, Transfer}}, 2},
 	{"add2", Uniform, valueBytes, []share{{100, Add}}, 2},
 	{"put32", Uniform, valueBytes, []share{{100, Update}}, maxWrites},
 	{"retwis", Uniform, valueBytes, []share{{5, AddUser}, {15, Follow}, {30, PostTweet}, {50, Timeline}}, 0},

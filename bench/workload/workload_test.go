@@ -32,6 +32,7 @@ func TestMixes(t *testing.T) {
 		"put32":        {Update: {100, keys{0, 32}}},
 		"get":          {Read: {100, keys{1, 0}}},
 		"rmw2":         {ReadModifyWrite: {100, keys{2, 2}}},
+		"hot-transfer": {Transfer: {100, keys{2, 2}}},
 		"add2":         {Add: {100, keys{0, 2}}},
 		"ycsb-a":       {Read: {50, keys{1, 0}}, UpdateField: {50, keys{1, 1}}},
 		"ycsb-a-blind": {Read: {50, keys{1, 0}}, Update: {50, keys{0, 1}}},
@@ -75,7 +76,7 @@ func TestMixes(t *testing.T) {
 			}
 		})
 	}
-	if len(Names()) != 13 {
+	if len(Names()) != 14 {
 		t.Errorf("a workload is not tested: %v", Names())
 	}
 }
@@ -301,5 +302,21 @@ func TestLargeValuesRepeatNothing(t *testing.T) {
 				seen[string(word)] = true
 			}
 		}
+	}
+}
+
+func TestOneAccountIsInEachTransfer(t *testing.T) {
+	w := make1(t, Config{Name: "hot-transfer", Keys: 11})
+	d, seen := w.Generator(0), map[string]float64{}
+	for range draws {
+		for _, key := range d.Next().Writes {
+			seen[key]++
+		}
+	}
+	if seen[w.Key(0)] != draws {
+		t.Errorf("the popular account is in %.0f of %d transfers", seen[w.Key(0)], draws)
+	}
+	for n := range uint64(10) {
+		near(t, fmt.Sprint("account ", n+1), seen[w.Key(n+1)], 0.1)
 	}
 }

@@ -55,6 +55,7 @@ Workloads:
 
   put, get            one key
   rmw2                read two keys and write both, in one transaction
+  hot-transfer        rmw2, but one popular account is in each transaction
   add2                add to two numbers in one transaction, without reading
   put32               write 32 new keys in one transaction
   ycsb-a ... ycsb-f   the core workloads of YCSB, with records of 1,000 bytes
