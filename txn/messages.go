@@ -38,7 +38,8 @@ type ReadRequest struct {
 	Ownership wire.Op
 	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
 	// Turn is the rank of the turn, and Stable and Written are its keys. Older servers answer as
-	// for any read without keys. docs/design/transactions.md describes turns.
+	// for any read without keys. With ForUpdate, the turn may begin while a key is locked.
+	// docs/design/concurrency.md describes turns.
 	Purpose         uint8
 	Turn            uint64
 	Stable, Written []Range
@@ -64,8 +65,8 @@ type ReadReply struct {
 	Skipped uint64
 	// Skips: this leader knows shared reads, so none of them waits for a lock.
 	Skips bool
-	// Granted: the client has the turn for which it has asked. For a user who may not read all
-	// keys, Stable has those of the request that it may read.
+	// Granted: the client has the turn for which it has asked, or a reservation. For a user who may
+	// not read all keys, Stable has those of the request that it may read.
 	Granted bool
 	Stable  []Range
 }

@@ -42,6 +42,10 @@ const UnfinishedLevel wire.Level = 14
 // it creates. Below it shards ignore that expiry. So a client must not send one then.
 const CounterExpiryLevel wire.Level = 14
 
+// TurnsLevel is the feature level from which on a Sweep can spare the keys of turns, and a turn can
+// have more than 128 ranges.
+const TurnsLevel wire.Level = 15
+
 // Limits that coordinators and participants agree on.
 const (
 	// MaxRecords bounds the transactions of one client above its low-water mark that a shard

@@ -145,6 +145,9 @@ type Sweep struct {
 	Until txn.Timestamp
 	// Shift is the sum of the steps of the wall clocks that the leader had applied.
 	Shift txn.Timestamp
+	// Spared is empty, or an encoded list of [txn.Range] in ascending order. From [TurnsLevel] on,
+	// their keys stay.
+	Spared string
 }
 
 // Advance is a command of leaders. It advances the clock of the log.

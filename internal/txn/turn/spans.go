@@ -9,9 +9,13 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// MaxSpans bounds each list of a request for a turn. A transaction with more keys also takes some
-// of the keys between its own.
-const MaxSpans = 128
+// MaxSpans and maxBytes bound each list of a request for a turn. A transaction with more keys also
+// takes some of the keys between its own. FewSpans is the bound below twopc.TurnsLevel.
+const (
+	MaxSpans = 1 << 14
+	maxBytes = 1 << 20
+	FewSpans = 128
+)
 
 // Spans is a set of keys: ranges in ascending order that do not overlap. Their positions are
 // unused.
@@ -21,6 +25,11 @@ type Spans []txn.Range
 func Key(key []byte) txn.Range {
 	end := txn.NextKey(key)
 	return txn.Range{Start: end[:len(key):len(key)], End: end}
+}
+
+// IsKey reports whether a range is that of a single key.
+func IsKey(r txn.Range) bool {
+	return len(r.End) == len(r.Start)+1 && r.End[len(r.Start)] == 0 && bytes.HasPrefix(r.End, r.Start)
 }
 
 // Prefix returns the range of the keys with a prefix.
@@ -84,9 +93,17 @@ func Clone(ranges []txn.Range) Spans {
 	return Join(own)
 }
 
-// coarsen returns at most MaxSpans spans. It closes the gaps between the most similar keys.
-func (s Spans) coarsen() Spans {
-	if len(s) <= MaxSpans {
+// Coarsen returns at most n spans, and fewer if their keys are long. It closes the gaps between the
+// most similar keys.
+func (s Spans) Coarsen(n int) Spans {
+	size, longest := 0, 0
+	for _, r := range s {
+		size, longest = size+len(r.Start)+len(r.End), max(longest, len(r.Start), len(r.End))
+	}
+	if size > maxBytes {
+		n = min(n, max(FewSpans, maxBytes/(2*longest)))
+	}
+	if len(s) <= n {
 		return s
 	}
 	gaps, similar := make([]int, len(s)-1), make([]int, len(s)-1) // gap i follows span i
@@ -94,9 +111,9 @@ func (s Spans) coarsen() Spans {
 		gaps[i], similar[i] = i, common(s[i].End, s[i+1].Start)
 	}
 	slices.SortFunc(gaps, func(a, b int) int { return cmp.Or(similar[a]-similar[b], a-b) })
-	gaps = append(gaps[:MaxSpans-1], len(s)-1)
+	gaps = append(gaps[:n-1], len(s)-1)
 	slices.Sort(gaps)
-	coarse, first := make(Spans, MaxSpans), 0
+	coarse, first := make(Spans, n), 0
 	for i, last := range gaps {
 		coarse[i], first = txn.Range{Start: s[first].Start, End: s[last].End}, last+1
 	}
@@ -110,8 +127,16 @@ func (s Spans) from(key []byte) Spans {
 
 // Has reports whether a key is in the set.
 func (s Spans) Has(key []byte) bool {
-	s = s.from(key)
-	return len(s) > 0 && bytes.Compare(s[0].Start, key) <= 0
+	_, found := s.Find(key)
+	return found
+}
+
+// Find returns the span that has a key.
+func (s Spans) Find(key []byte) (span txn.Range, found bool) {
+	if s = s.from(key); len(s) == 0 || bytes.Compare(s[0].Start, key) > 0 {
+		return txn.Range{}, false
+	}
+	return s[0], true
 }
 
 // Contains reports whether one span has all keys of a range.

@@ -2,27 +2,21 @@
 // the leaders for a turn at its keys. While it has the turn, they keep younger writers away.
 //
 // Turns only decide who goes first. They are not replicated, and validation ignores them, so a
-// wrong or lost one costs only time. docs/design/transactions.md has an example.
+// wrong or lost one costs only time. docs/design/concurrency.md has an example.
 //
-// [Policy] says when a transaction asks for a turn. Its [Keys] have at most 128 ranges of each
-// kind. An older turn that comes late costs a running one its run. A leader refuses a younger
-// transaction that would spoil the turn: a Prepare at once, and a Submit after 10 ms
-// (txn/twopc/leader/yield.go). Below feature level 13 a refused transaction does not raise the
-// low-water mark, so 16,384 in a row close the session.
+// [Policy] says when a transaction asks for a turn, and package concurrency what a leader does with
+// it. Below feature level 13 a transaction that gives way does not raise the low-water mark, so
+// 16,384 in a row close the session.
 //
 // A turn ends with its commit, or when the client says so, as it does when a function takes too
 // long. It also ends after 250 ms of silence. An outage must not spread through turns. So a client
 // does not renew a turn while one of its shards does not serve, and a leader grants none at a key
 // that has been locked for 250 ms.
-//
-// For 100 ms after a conflict on a key, a transaction's first read of it gets a short turn without
-// asking (txn/twopc/leader/reservation.go). If no commit comes for 10 ms, or four round trips
-// between distant hosts, all such reads are answered. To pass the key on would cost that time for
-// each caller that has given up.
 package turn
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -49,7 +43,13 @@ const (
 	End
 	// KeepVersions says that a reader needs the versions since Time, or those of the last Age.
 	KeepVersions
+	// Awaited says that a request at another shard waits for the sender's transaction with the
+	// sequence number Turn.
+	Awaited
 )
+
+// Urgent is the rank of a Prepare without a turn, for whose locks its own client will soon wait.
+const Urgent uint64 = math.MaxUint64
 
 // Keys are the keys of a turn at one shard. Nobody else may write the Stable ones. Written are
 // those that the transaction expects to write.
@@ -111,6 +111,8 @@ type Request struct {
 	Parts   []Part // in ascending order of group
 	// Length is for how long the client keeps the turn after all shards have answered.
 	Length wire.Duration
+	// Coarse bounds its lists by FewSpans.
+	Coarse bool
 }
 
 // At returns the part of a shard, and adds it if it is missing. It is valid until the next call.
@@ -134,11 +136,16 @@ func (r *Request) search(g wire.GroupID) (int, bool) {
 	return slices.BinarySearchFunc(r.Parts, g, func(p Part, g wire.GroupID) int { return cmp.Compare(p.Group, g) })
 }
 
-// Compact makes valid [Spans] of the ranges that were appended to the parts.
+// Compact makes valid [Spans] of the ranges that were appended to the parts. The ranges of a moment
+// become locks, so they are few.
 func (r *Request) Compact() {
+	n := MaxSpans
+	if r.Coarse || r.Purpose == ForMoment {
+		n = FewSpans
+	}
 	for i := range r.Parts {
 		p := &r.Parts[i]
-		p.Stable, p.Written = Join(p.Stable).coarsen(), Join(p.Written).coarsen()
+		p.Stable, p.Written = Join(p.Stable).Coarsen(n), Join(p.Written).Coarsen(n)
 	}
 }
 

@@ -45,14 +45,14 @@ func TestSpansAreSetsOfKeys(t *testing.T) {
 }
 
 func TestManyKeysBecomeRangesWithinTheirPrefixes(t *testing.T) {
-	var r Request
+	r := Request{Coarse: true}
 	key := func(i int) []byte { return fmt.Appendf(nil, "%c/%d", "ac"[i%2], i) }
 	for i := range 5000 {
 		r.At(0).Stable = append(r.At(0).Stable, Key(key(i)))
 	}
 	r.Compact()
 	for i := range 5000 {
-		if s := r.At(0).Stable; !s.Has(key(i)) || s.Has([]byte("b")) || len(s) != MaxSpans {
+		if s := r.At(0).Stable; !s.Has(key(i)) || s.Has([]byte("b")) || len(s) != FewSpans {
 			t.Fatalf("%s in %q", key(i), s)
 		}
 	}
@@ -70,6 +70,18 @@ func TestSteps(t *testing.T) {
 			if got := p.Lost(run); got != want || p.Length() > MaxLength {
 				t.Errorf("%+v: step %d is %d, want %d; its turn takes %d", run, i, got, want, p.Length())
 			}
+		}
+	}
+}
+
+func TestATurnHasBoundedRangesAndBytes(t *testing.T) {
+	for _, c := range []struct{ keys, length, want int }{{5000, 20, 5000}, {20000, 20, MaxSpans}, {5000, 1023, 512}} {
+		var r Request
+		for i := range c.keys {
+			r.At(0).Stable = append(r.At(0).Stable, Key(fmt.Appendf(nil, "%0*d", c.length, i)))
+		}
+		if r.Compact(); len(r.At(0).Stable) != c.want {
+			t.Errorf("%+v: %d ranges", c, len(r.At(0).Stable))
 		}
 	}
 }

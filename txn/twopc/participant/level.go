@@ -38,7 +38,7 @@ const (
 	// then on no power cut takes a part of a transaction that it has committed.
 	WholeLevel wire.Level = 14
 	// NewestLevel is the newest feature level that this version of the program knows.
-	NewestLevel wire.Level = 14
+	NewestLevel wire.Level = 15
 )
 
 // Level raises the feature level of the shard. The following commands have the meaning of the new

@@ -4,13 +4,15 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Sweep deletes keys that have expired. Nothing else makes a key expire. To reads, validation and
 // rollback it is a transaction that deletes these keys. So it leaves out those that a prepared
-// transaction has locked.
+// transaction has locked, and those that the leader spares.
 type Sweep struct {
 	wholeShard
 	Message twopc.Sweep
@@ -24,12 +26,11 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 	if s.level >= SteadyLevel && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
 		return Result{Status: txn.StatusNone}
 	}
-	var deletes []txn.Write
-	for key, locked := range s.Due(min(c.Message.Until, time)) {
-		if !locked {
-			deletes = append(deletes, txn.Write{Key: key, Delete: true})
-		}
+	var spared []txn.Range
+	if s.level >= twopc.TurnsLevel && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
+		return Result{Status: txn.StatusNone}
 	}
+	deletes, _ := Locks{&s.Reader}.Sweepable(min(c.Message.Until, time), func(key []byte, locked bool) bool { return locked || turn.Spans(spared).Has(key) })
 	s.write(deletes, nil, at, time, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
@@ -42,18 +43,33 @@ func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry(
 // Together they are within the basic limits of a transaction. From sweepLevel on, locked keys do
 // not count, so that they cannot keep the others from expiring. The keys remain valid.
 func (r *Reader) Due(until txn.Timestamp) iter.Seq2[[]byte, bool] {
-	return func(yield func([]byte, bool) bool) {
-		n, size := 0, 0
-		for key := range r.store.Due(until) {
-			locked := r.locks.Locked(key)
-			if !locked || r.level < sweepLevel {
-				n, size = n+1, size+len(key)
-			}
-			if n > maxSwept || size > txn.BasicTransactionKeyBytes || !yield(key, locked) {
-				return
-			}
+	return func(yield func([]byte, bool) bool) { Locks{r}.walkDue(until, r.locks.Locked, yield) }
+}
+
+// Sweepable returns what one Sweep until a time deletes, and whether its limits leave further keys.
+// stays is called for each key that is due, and must be true for a locked one.
+func (r Locks) Sweepable(until txn.Timestamp, stays func(key []byte, locked bool) bool) (deletes []txn.Write, more bool) {
+	more = r.walkDue(until, func(key []byte) bool { return stays(key, r.locks.Locked(key)) }, func(key []byte, kept bool) bool {
+		if !kept {
+			deletes = append(deletes, txn.Write{Key: key, Delete: true})
+		}
+		return true
+	})
+	return deletes, more
+}
+
+func (r Locks) walkDue(until txn.Timestamp, stays func([]byte) bool, yield func([]byte, bool) bool) (more bool) {
+	n, size := 0, 0
+	for key := range r.store.Due(until) {
+		locked := stays(key)
+		if !locked || r.level < sweepLevel {
+			n, size = n+1, size+len(key)
+		}
+		if n > maxSwept || size > txn.BasicTransactionKeyBytes || !yield(key, locked) {
+			return true
 		}
 	}
+	return false
 }
 
 // Affects reports whether a Sweep may delete a present value that work reads or writes.
