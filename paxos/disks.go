@@ -36,6 +36,8 @@ type diskWait struct {
 	// asked is the end of the last write that the members were asked for, at the time askedAt.
 	asked   Op
 	askedAt Time
+	// atOnce is the op of the last call of WriteLog.
+	atOnce Op
 }
 
 // async reports whether this replica acknowledges entries before its disk has them.
@@ -84,6 +86,14 @@ func (c *Core) AwaitDisks(wanted, urgent Op) {
 	c.lead.disks.wanted, c.lead.disks.urgent = wanted, urgent
 }
 
+// WriteLog lets a leader ask for a write of its whole log with the next Ready, even if the last
+// write is not done. The request then travels together with the last entries.
+func (c *Core) WriteLog() {
+	if c.cfg.async() && c.serving() {
+		c.lead.disks.atOnce = c.log.last()
+	}
+}
+
 // writeDue returns when to ask for the next write, and false if there is no need. Writes follow
 // each other, because a disk does one at a time. Like heartbeats, those of all leaders of a node
 // fall on the same moments.
@@ -109,12 +119,12 @@ func (c *Core) unwritten() Op {
 	return 0
 }
 
-// overdueWrite returns the end of the write that all followers are to be asked for, or 0.
-func (c *Core) overdueWrite() Op {
-	if c.now.Sub(c.lead.disks.askedAt) < writeOverdue {
+// overdue returns the end of the write that all followers are to be asked for, or 0.
+func (w *diskWait) overdue(now Time, unwritten Op) Op {
+	if now.Sub(w.askedAt) < writeOverdue {
 		return 0
 	}
-	return c.unwritten()
+	return unwritten
 }
 
 // askWriters asks the f followers for a write whose disks are furthest. It asks all if the own disk
@@ -144,10 +154,13 @@ func (c *Core) noteWrite(hb *Heartbeat) bool {
 // requestWrite lets a leader ask for a write if one is due, and tells the journal to write what was
 // asked for.
 func (c *Core) requestWrite() {
-	if at, ok := c.writeDue(); ok && at <= c.now {
-		before := c.lead.disks.asked
-		c.lead.disks.asked, c.lead.disks.askedAt = c.log.last(), c.now
-		c.disk.asked = c.log.last()
+	w := &c.lead.disks
+	if at, ok := c.writeDue(); ok && at <= c.now || w.atOnce > w.asked && c.serving() {
+		var before Op
+		if c.unwritten() == 0 { // otherwise the earlier write decides when all followers are asked
+			before, w.askedAt = w.asked, c.now
+		}
+		w.asked, c.disk.asked = c.log.last(), c.log.last()
 		c.askWriters(before)
 	}
 	if d := &c.disk; d.asked > d.begun && c.log.last() > d.begun && c.cfg.async() {

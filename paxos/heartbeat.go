@@ -128,7 +128,7 @@ func (c *Core) sendHeartbeat() {
 	c.presence.observeLag(c.now, c.clocks.wall(c.cfg.Self, c.now), c.log.chosen, held, counts && !c.journal.lags, &c.cfg.Timing)
 	l.heartbeatTimes.record(l.nonce, c.now)
 	l.claims, l.heartbeatSent = c.currentClaims(), c.now
-	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: c.overdueWrite()}
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Claims: l.claims, Wall: c.clocks.wall(c.cfg.Self, c.now), Write: l.disks.overdue(c.now, c.unwritten())}
 	hb.Patience = c.presence.strain.patience.extra
 	hb.Odd = c.followers.odd()
 	hb.Findings = c.fitness.Findings()
