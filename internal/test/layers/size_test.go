@@ -27,7 +27,7 @@ var largeTypes = map[string]int{
 	"./shard/replica.Replica":              90,
 	"./shard/server.Node":                  86,
 	"./txn/twopc/coordinator.Coordinator":  192,
-	"./txn/twopc/leader.Leader":            170,
+	"./txn/twopc/leader.Leader":            146,
 }
 
 func TestLargeTypesDoNotGrow(t *testing.T) {

@@ -48,10 +48,11 @@ func (l *Leader) command(now wire.Time, from sender, kind wire.Kind, body []byte
 		l.release(r)
 		return nil
 	}
-	l.refuseIfOverdue(r.command)
 	l.inFlight.add(r)
-	r.firstWaiter.request, r.firstWaiter.until = r, now.Add(l.lockTimeout(r))
-	l.proposeOrWait(r, &r.firstWaiter)
+	r.describe(l.inFlight.bytes > maxInFlightBytes/2)
+	if l.proposeOrWait(r); kind == wire.KindCommit {
+		l.wake()
+	}
 	return r
 }
 

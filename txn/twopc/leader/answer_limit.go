@@ -3,6 +3,7 @@ package leader
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -71,31 +72,28 @@ func (l *Leader) admitAnswer(r *read, w *waiter, bytes int) bool {
 
 // postpone lets a read wait until its answer fits.
 func (l *Leader) postpone(r *read, w *waiter, bytes int) {
-	if l.waiting.postponed.Len() >= maxPostponed || l.tooManyWait(&usualLimits) {
+	if l.order.Count(concurrency.Room) >= maxPostponed || l.tooManyWait(&usualLimits) {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads of large values wait for their answers"})
 		return
 	}
-	w = l.waiterFor(r, w)
-	w.answer = bytes
 	l.traffic.Waited++
-	l.waiting.add(w)
+	l.waitRead(r, w, concurrency.Event{Cause: concurrency.Room, Value: uint64(bytes)})
 }
 
 // answerPostponed resets the count. Then it answers the waiting reads whose answers fit, in order
 // of arrival.
 func (l *Leader) answerPostponed() {
 	l.answers.bytes, l.answers.large = 0, l.answers.large[:0]
-	if l.waiting.postponed.Len() == 0 {
+	if l.order.Count(concurrency.Room) == 0 {
 		return
 	}
-	for _, w := range l.waiting.postponed.Items() {
+	for _, w := range l.order.For(concurrency.Room) {
 		if l.answers.bytes >= maxAnswerBytes {
 			return
 		}
-		if l.answers.fits(w.read.from.Addr, w.answer) {
-			l.waiting.remove(w)
-			w.answer = 0
-			l.answerOrWait(w.read, w)
+		if l.answers.fits(w.From.Addr, int(w.Value)) {
+			l.order.Cancel(w)
+			l.answerOrWait(w.Request.(*read), w)
 		}
 	}
 }

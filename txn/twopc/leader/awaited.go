@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // A coordinator may delay a Commit for a moment, to send it with a later request. It should not
@@ -10,20 +11,21 @@ import (
 // [txn.TxnReply.Awaited]. If that is lost, the Commit comes at the end of the delay. The final vote
 // may wait for a write to the disks, which then begins without a pause, too.
 
-// reportAwaited tells the coordinator of the prepared transaction that writes a key that a request
-// waits for it.
+// reportAwaited tells the coordinators of the transactions that have locked a key that a request is
+// about to wait for it.
 func (l *Leader) reportAwaited(key []byte) {
 	l.recovery.Contended(l.now)
-	if id, ok := l.state.Writer(key); ok {
+	if l.order.Awaited(&txn.Work{Reads: []txn.Read{{Key: key}}}) {
+		return // they know
+	}
+	for _, id := range (participant.Locks{Reader: l.state}).Holders(key) {
 		l.repeatVote(id)
-	} else {
-		l.hurry(l.state.Applied()) // any of the held votes may be that of a reader of the key
 	}
 }
 
 // reportIfAwaited does the same after a yes-vote, if requests have waited for its claims.
 func (l *Leader) reportIfAwaited(r *request) {
-	if l.waiting.byKey.Len() > 0 && len(l.waiting.waitersFor([]*txn.Work{r.work()})) > 0 {
+	if l.order.Awaited(r.work()) {
 		l.recovery.Contended(l.now)
 		l.repeatVote(r.id())
 	}

@@ -46,7 +46,7 @@ func waitsForFailedClaim(t *testing.T) bool {
 	return o.waits() > 0
 }
 
-func TestAFailedPrepareIsNotReusedBeforeItsWaitersWake(t *testing.T) {
+func TestAFailedPrepareWakesItsWaiters(t *testing.T) {
 	if waitsForFailedClaim(t) {
 		t.Error("the request still waits")
 	}

@@ -17,12 +17,12 @@ func TestReservationsLastLongerAtADistance(t *testing.T) {
 	o.answered()
 	o.update("a")
 	o.answered(2)
-	o.sleep(turnTrips * farTrip)
+	o.sleep(4 * farTrip)
 	o.answered(3, 4)
 }
 
 func TestPreparesWaitLongerAtADistance(t *testing.T) {
-	for trip, want := range map[wire.Duration]wire.Duration{wire.Millisecond: defaultLockTimeout, farTrip: turnTrips * farTrip} {
+	for trip, want := range map[wire.Duration]wire.Duration{wire.Millisecond: defaultLockTimeout, farTrip: 4 * farTrip} {
 		o := hold(t, writes("k"))
 		o.SetRoundTrip(trip)
 		o.send(wire.KindPrepare, prepare(2, writes("k")))

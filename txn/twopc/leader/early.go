@@ -45,8 +45,6 @@ type unapplied struct {
 	removed int    // the length of the part of list that is applied
 	applied uint64 // the number of the first command behind it
 	logged  uint64 // commands before this number are in the log
-	// promised is the number after the last command for which an early reply has said yes.
-	promised uint64
 	// busyUntil is when clients may send proposals again.
 	busyUntil wire.Time
 }
@@ -133,8 +131,11 @@ func (l *Leader) Logged(n uint64, terms Terms) {
 	first := max(u.logged, u.applied)
 	u.logged = min(u.logged+n, u.proposed())
 	for i := first; i < u.logged; i++ {
-		if r := u.at(i); r.early {
+		r := u.at(i)
+		if l.ready.Write = l.ready.Write || r.order.Urgent; r.early {
 			l.replyEarly(r, i, terms)
+		} else if r.kind == wire.KindCommit {
+			l.order.CommitSealed(r.id())
 		}
 	}
 }
@@ -153,7 +154,7 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 	}
 	l.traffic.Early++
 	if status != txn.StatusNo {
-		r.promised, l.unapplied.promised = true, number+1
+		l.order.Promise(&r.order)
 	}
 	l.reply(r.senders[0].Caller, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
 		ID: r.id(), Hash: r.earlyHash, Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
@@ -210,55 +211,4 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 func (r *request) countsRight(n int) bool {
 	s, ok := r.command.(*participant.Submit)
 	return wire.MaxFailures(n)%2 == 1 || r.takesProvisional() || ok && s.Message.FullQuorum
-}
-
-// readAfter returns the number of commands that must be applied before a read is answered. Clients
-// may have reported writes that are in the log already. Nobody waits for later ones.
-func (l *Leader) readAfter(r *read) uint64 {
-	u := &l.unapplied
-	for i := u.promised; i > u.applied; i-- {
-		if before := u.at(i - 1); before.promised && r.sees(before.work()) {
-			return i
-		}
-	}
-	return 0
-}
-
-// sees reports whether a read of the present depends on writes.
-func (r *read) sees(work *txn.Work) bool {
-	switch {
-	case r.time != 0:
-		return false // it waits for the clock
-	case r.work != nil:
-		return occ.Conflict(work, r.work)
-	case r.scan != nil:
-		return occ.Conflict(work, &txn.Work{Ranges: []txn.Range{{Start: r.scan.Start, End: r.scan.End}}})
-	}
-	return slices.ContainsFunc(work.Writes, func(w txn.Write) bool {
-		return slices.ContainsFunc(r.keys, func(key []byte) bool { return bytes.Equal(key, w.Key) })
-	})
-}
-
-// waitForLog lets a read wait until the commands are applied that it depends on.
-func (l *Leader) waitForLog(r *read, w *waiter) {
-	if l.tooManyWait(&usualLimits) {
-		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait for the log"})
-		return
-	}
-	w = l.waiterFor(r, w)
-	w.log = r.after
-	l.waiting.add(w)
-}
-
-// answerApplied answers the reads that have waited for the log.
-func (l *Leader) answerApplied() {
-	for {
-		w, ok := l.waiting.byLog.Min()
-		if !ok || w.log > l.unapplied.applied {
-			return
-		}
-		l.waiting.remove(w)
-		w.log, w.read.after = 0, 0
-		l.answerOrWait(w.read, w)
-	}
 }

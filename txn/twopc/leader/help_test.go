@@ -318,3 +318,9 @@ func (o *one) put(key string) {
 }
 
 var _ failer = (*testing.T)(nil)
+
+// claims returns the number of transactions with claims.
+func (l *Leader) claims() int {
+	n, _ := l.order.Claimed()
+	return n
+}

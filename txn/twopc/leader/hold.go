@@ -108,10 +108,3 @@ func (l *Leader) explainDelay(to sender, r *request) {
 		l.refuse(to, r, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"})
 	}
 }
-
-// followsOwn reports whether a Prepare that has waited for a lock should wait longer, because an
-// earlier transaction of its client holds it. The caller may have been told that this one is
-// committed, while its Commit waits for disks. Such waits form no cycle.
-func (l *Leader) followsOwn(now wire.Time, r *request) bool {
-	return r.takesProvisional() && now.Sub(r.since) < l.cfg.RecoverAfter && l.state.BlockedByOwn(r.id(), r.work())
-}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -19,13 +20,9 @@ type request struct {
 	senders  []sender
 	since    wire.Time // when it arrived
 	proposed bool
-	claimed  bool    // it has claims, see [Leader]
-	early    bool    // its first sender wants an early reply
-	promised bool    // an early reply has said yes
-	waiter   *waiter // while it waits to be proposed
-	// barredAt is the key at which it has yielded to a turn. blocked is that of [txn.TxnReply].
-	barredAt []byte
-	blocked  bool
+	early    bool // its first sender wants an early reply
+	// order is for the concurrency manager. Only transactions and Sweeps have its Work.
+	order concurrency.Command
 	// earlyHash is the hash of the proposal, under the ticket of its first sender.
 	earlyHash uint64
 	// harmless and then are those of [duty.Duty].
@@ -37,9 +34,8 @@ type request struct {
 	// adds is what its versions will take, and appends the size of the suffixes that it appends.
 	adds, appends int
 
-	// Most requests have one sender and wait at most once.
+	// Most requests have one sender.
 	firstSender [1]sender
-	firstWaiter waiter
 }
 
 // id returns the ID of the command. It is zero if the command could not be read.

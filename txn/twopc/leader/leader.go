@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/mover"
@@ -13,7 +14,6 @@ import (
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/occ"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -95,30 +95,21 @@ type Leader struct {
 
 	inFlight  inFlight
 	unapplied unapplied
-	early     bool // this leader replies early, see [Leader.Logged]
-	// claims are the locks that Prepares in flight will take if they are valid. Others wait for
-	// them as for locks, and so avoid a vote that they would lose. A Submit has no claim, because
-	// it is finished when it is applied.
-	claims   *occ.Set
-	released []*txn.Work // locks and claims that were released since the last wake
-	waiting  waitQueue
-	confirm  confirmQueue
-	garbage  garbageCollection
-	expiry   expiry
-	recovery *recovery.Recovery
-	rollback rollback.Search
-	levels   rollback.LevelPoll
-	held     heldAnswers
+	early     bool                 // this leader replies early, see [Leader.Logged]
+	order     *concurrency.Manager // who waits for whom
+	confirm   confirmQueue
+	garbage   garbageCollection
+	recovery  *recovery.Recovery
+	rollback  rollback.Search
+	levels    rollback.LevelPoll
+	held      heldAnswers
 	// advanceAt is when the leader may next propose an Advance.
 	advanceAt wire.Time
-	// turns and reservations let transactions take turns at contended keys.
-	turns        turnQueue
-	reservations reservations
-	readers      readers // it outlasts a term
-	watches      watches.Set
-	users        users
-	mover        mover.Mover
-	heldBack     []*request // by a move
+	readers   readers // it outlasts a term
+	watches   watches.Set
+	users     users
+	mover     mover.Mover
+	heldBack  []*request // by a move
 
 	validity validity
 	answers  answerLimit
@@ -153,12 +144,10 @@ func New(state *participant.Reader, cfg Config) *Leader {
 // reset forgets everything that belongs to a term.
 func (l *Leader) reset() {
 	l.inFlight, l.unapplied = newInFlight(), unapplied{}
-	l.claims, l.released = occ.NewSet(), nil
-	l.waiting = newWaitQueue()
-	l.turns, l.reservations = turnQueue{}, reservations{keys: map[string]*reservation{}}
+	l.order = concurrency.New(participant.Locks{Reader: l.state},
+		concurrency.Timeouts{Lock: l.cfg.LockTimeout, Read: l.cfg.ReadTimeout, Silence: l.recovery.Silence()})
 	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, readers: &l.readers}
 	l.memory.wanted, l.memory.wantedUntil = 0, 0
-	l.expiry = expiry{}
 	l.advanceAt = 0
 	l.watches = watches.New(&l.shard)
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
@@ -207,6 +196,8 @@ type Ready struct {
 	Ask []route.Outgoing
 	// Replies can be sent at once. Their bodies do not change until the next call.
 	Replies []Reply
+	// Write asks for the disks to write all that is logged, at once: somebody waits for its votes.
+	Write bool
 }
 
 // Reply is an answer to a client or to a replica of another group.
@@ -233,6 +224,7 @@ func (l *Leader) Ready() Ready {
 	for _, w := range l.watches.Due(l.now) { // once for all entries that were applied
 		l.watches.Tried(l.now, w, l.answerWatch(w))
 	}
+	l.wake()
 	l.sendHeld()
 	l.ready.Confirm = l.confirm.issueTicket()
 	r, old := l.ready, l.last
@@ -281,7 +273,7 @@ func (l *Leader) Stats() Stats {
 	}
 	recovering, undecidable := l.recovery.Open()
 	return Stats{
-		Stats: state, Waiting: l.waiting.len() + l.confirm.len + l.turns.waiting(), InFlight: l.inFlight.len(),
+		Stats: state, Waiting: len(l.order.All()) + l.confirm.len, InFlight: l.inFlight.len(),
 		Recovering: recovering, Undecidable: undecidable, Unanswered: l.recovery.Unanswered(l.now),
 		Watches: len(l.watches.All()), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
 		LongestPrepared: l.recovery.Longest, Recoveries: l.recovery.Started, Ignored: l.ignored, FullAt: fullAt,

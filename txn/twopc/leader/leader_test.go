@@ -54,13 +54,9 @@ func TestWritersWaitInOrderOfArrival(t *testing.T) {
 	o.wantAnswers("")
 
 	o.send(wire.KindCommit, commit(1))
-	o.wantPending(1)
-	batch := o.pending
-	o.pending = nil
-	o.log(batch...)
-	o.wantPending(2) // 3 and 4 would only be voted down behind it
+	o.wantPending(1, 2) // 3 and 4 would only be voted down behind it
 	o.send(wire.KindPrepare, prepare(5, writes("k")))
-	o.wantPending(2) // who comes now does not overtake them
+	o.wantPending(1, 2) // who comes now does not overtake them
 	o.flush()
 	o.wantPrepared(2)
 	o.wantAnswers("1 committed, 2 yes")
@@ -71,7 +67,7 @@ func TestWritersWaitInOrderOfArrival(t *testing.T) {
 	o.send(wire.KindCommit, commit(3))
 	o.flush()
 	o.wantAnswers("2 aborted, 3 yes, 3 committed, 4 committed, 5 yes")
-	if o.waits() != 0 || o.inFlight.len() != 0 || o.claims.Len() != 0 {
+	if o.waits() != 0 || o.inFlight.len() != 0 || o.claims() != 0 {
 		t.Errorf("left behind: %+v", o.Stats())
 	}
 }
@@ -109,8 +105,8 @@ func TestSubmitsDoNotHinderEachOther(t *testing.T) {
 	o.wantPending()
 	o.status(wire.KindCommit, commit(1))
 	o.wantAnswers("1 committed, 2 committed, 3 committed, 4 committed")
-	if o.s.Applied() != 4 {
-		t.Errorf("three blind writes took %d entries, want one", o.s.Applied()-3)
+	if o.s.Applied() != 3 {
+		t.Errorf("the Commit and three blind writes took %d entries, want one", o.s.Applied()-2)
 	}
 }
 

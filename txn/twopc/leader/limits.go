@@ -96,9 +96,9 @@ func (l *Leader) overloaded(now wire.Time, from sender, c participant.Command, s
 
 func (l *Leader) tooManyPrepared(size int) string {
 	n, held := l.state.Locked()
-	claimed := l.claims.Size()
+	claims, claimed := l.order.Claimed()
 	switch {
-	case n+l.claims.Len() >= maxPrepared:
+	case n+claims >= maxPrepared:
 		return "too many prepared transactions"
 	case held.Memory()+claimed.Memory()+size > maxPreparedBytes:
 		return fmt.Sprintf("prepared transactions take more than %d bytes", maxPreparedBytes)

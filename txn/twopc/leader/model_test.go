@@ -118,7 +118,7 @@ func TestReplicasAgree(t *testing.T) {
 			apply()
 		}
 		leader.restored()
-		if s := leader.Stats(); s.Waiting+s.InFlight != 0 || leader.claims.Len()+leader.waiting.byKey.Len()+len(leader.waiting.reads)+leader.confirm.bytes != 0 {
+		if s := leader.Stats(); s.Waiting+s.InFlight != 0 || leader.claims()+leader.order.Contenders()+leader.confirm.bytes != 0 {
 			t.Fatalf("left behind: %+v", s)
 		}
 	})

@@ -36,7 +36,7 @@ var plainMistakes = []struct {
 	{"age-by-clock-ahead", func(t *testing.T) bool { return keptWhileAhead(t) != "" }},
 	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},
 	{"repeated-vote-later-level", repeatsLaterLevel},
-	{"claim-reused-early", waitsForFailedClaim},
+	{"failed-claim-wakes-nobody", waitsForFailedClaim},
 	{"delete-is-no-change", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"absent-never-changed", func(t *testing.T) bool { return missedChange(t) != "" }},
 	{"early-ignores-tail", func(t *testing.T) bool { return earlyRepliesAreWrong(t) != "" }},

@@ -3,6 +3,7 @@ package leader
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -27,12 +28,8 @@ func (l *Leader) canReadAt(r *read, w *waiter) bool {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonClock, Detail: "the shard's clock was ahead, so the shard cannot tell what it held at that time of day"})
 	case r.time < horizon:
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf("the shard no longer has versions that are older than %.1f s", float64(clock-horizon)/1e9)})
-	case r.time > clock && l.tooManyWait(&usualLimits):
-		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait"})
 	case r.time > clock:
-		w = l.waiterFor(r, w)
-		w.clock = r.time
-		l.waiting.add(w)
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(r.time)})
 	default:
 		l.readers.need(l.now, r.time)
 		return true
@@ -48,32 +45,9 @@ func (l *Leader) firstTimeOfDay() txn.Timestamp {
 	return l.state.Undated()
 }
 
-// clockAdvanced answers the reads whose time the clock has reached.
-func (l *Leader) clockAdvanced() {
-	for {
-		w, ok := l.waiting.byClock.Min()
-		if !ok || w.clock > l.state.Clock() {
-			return
-		}
-		l.waiting.remove(w)
-		w.clock = 0
-		l.answerOrWait(w.read, w)
-	}
-}
-
-// mayCommitBy reports whether a prepared transaction may commit at or before a time. It cannot
-// commit before its vote. Zero is the present, when every one may have committed.
-func (l *Leader) mayCommitBy(writer txn.ID, time txn.Timestamp) bool {
-	if time == 0 {
-		return true
-	}
-	r, _ := l.state.Find(writer)
-	return r.Time <= time
-}
-
 // advanceClock proposes an entry that moves the clock if a read waits for it.
 func (l *Leader) advanceClock(now wire.Time) {
-	if l.waiting.byClock.Len() == 0 || now < l.advanceAt {
+	if l.order.Count(concurrency.Clock) == 0 || now < l.advanceAt {
 		return
 	}
 	l.advanceAt = now.Add(advanceInterval)

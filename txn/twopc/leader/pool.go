@@ -94,7 +94,7 @@ func (p *pool) putRequest(r *request, keepBytes bool) {
 // same bytes are not proposed twice. If a request has left the set of requests in flight earlier,
 // this is not certain. Then no bytes are overwritten until the end of the term.
 func (l *Leader) release(r *request) {
-	if l.inFlight.byHash[r.hash] == r || r.waiter != nil {
+	if l.inFlight.byHash[r.hash] == r || r.order.Waits() {
 		panic("leader: a request is released that is still in flight")
 	}
 	if r.command != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -12,7 +13,7 @@ import (
 func TestARequestInFlightIsNotReleased(t *testing.T) {
 	for name, prepare := range map[string]func(*one, *request){
 		"in flight": func(o *one, r *request) { o.inFlight.add(r) },
-		"waiting":   func(_ *one, r *request) { r.waiter = &r.firstWaiter },
+		"waiting":   func(o *one, r *request) { o.order.Wait(&r.order.Waiter, concurrency.Event{}) },
 	} {
 		o := lead(t)
 		r := o.pool.getRequest(wire.KindSubmit, nil)

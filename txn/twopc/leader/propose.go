@@ -1,78 +1,70 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// proposeOrWait proposes a command, or lets it wait for the locks of other transactions.
-func (l *Leader) proposeOrWait(r *request, w *waiter) {
-	if work := r.work(); work != nil {
-		if l.yields(r, w) {
-			return
-		}
-		if key, blocked := l.blocker(r.id(), work); blocked && !l.willBeDenied(r) && l.canSucceed(w, work) {
-			l.waitForLock(r, w, key)
-			return
-		}
-	}
-	l.propose(r)
-}
-
-// blocker returns a key of the work that another transaction has locked or claimed.
-func (l *Leader) blocker(id txn.ID, work *txn.Work) (key []byte, blocked bool) {
-	if key, blocked = l.state.Blocker(id, work); blocked {
-		return key, true
-	}
-	return l.claims.Blocker(id, work)
-}
-
-// canSucceed reports whether work can be valid when the locks are released. If its reads are stale,
-// it need not wait. Ranges are validated only before the first wait, because that takes long and
-// one lock can wake thousands of commands.
-func (l *Leader) canSucceed(w *waiter, work *txn.Work) bool {
-	return w.number > 0 && len(work.Ranges) > 0 || l.state.ReadsHold(work)
-}
-
-// lockTimeout returns how long a command may wait for a lock. A Prepare may hold locks at other
-// shards, so that it waits briefly. A Submit holds none. It waits until transaction recovery has
-// settled the other transaction, unless so much is in flight that other requests are refused. A
-// merged one waits briefly, too, because most of its callers do not need the locked key.
-func (l *Leader) lockTimeout(r *request) wire.Duration {
-	if r.kind == wire.KindSubmit && l.inFlight.bytes <= maxInFlightBytes/2 && !r.merged() {
-		return l.cfg.ReadTimeout
-	}
-	if r.rank() != 0 && l.turns.find(r.rank(), participant.CredentialOf(r.command)) != nil {
-		return max(l.prepareWait(), l.silence()/2) // those locks are older than its turn
-	}
-	return l.prepareWait()
-}
-
-func (l *Leader) waitForLock(r *request, w *waiter, key []byte) {
-	if l.tooManyWait(limitFor(r.command)) {
-		l.inFlight.remove(r)
-		l.refuseAll(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many requests wait for other transactions"})
+// describe fills in what the concurrency manager knows about a new transaction.
+//
+// A Submit holds no locks, so it can wait for long, unless so much is in flight that other requests
+// are refused. A merged one cannot, because most of its callers do not need the locked key.
+func (r *request) describe(crowded bool) {
+	c := &r.order
+	if c.Work = r.work(); c.Work == nil {
 		return
 	}
-	l.countWait(key)
-	l.reportAwaited(key)
-	r.waiter, w.key = w, key
-	l.waiting.add(w)
+	c.ID, c.User, c.Since, c.Request = r.id(), participant.CredentialOf(r.command), r.since, r
+	c.Name = concurrency.Name{Kind: r.kind, From: r.senders[0].Caller, Nonce: c.ID.Seq}
+	switch t := r.command.(type) {
+	case *participant.Submit:
+		c.Rank, c.Patient = t.Message.Turn, !crowded && !r.merged()
+	case *participant.Prepare:
+		c.Rank, c.Follows = t.Message.Turn, t.Message.Provisional
+	}
+	if c.Rank == turn.Urgent {
+		c.Rank, c.Urgent = 0, true
+	}
+}
+
+// proposeOrWait proposes a command, or lets it wait for other transactions.
+func (l *Leader) proposeOrWait(r *request) {
+	if r.order.Work == nil {
+		l.propose(r)
+		return
+	}
+	switch verdict, key := l.order.Sequence(l.now, &r.order); {
+	case verdict == concurrency.Go, l.willBeDenied(r):
+		l.propose(r)
+	case verdict == concurrency.GiveWay:
+		r.order.BarredAt = key
+		l.countConflict(key)
+		l.logRefusal(r.command)
+		l.propose(r)
+	case l.tooManyWait(limitFor(r.command)):
+		l.inFlight.remove(r)
+		l.refuseAll(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many requests wait for other transactions"})
+	default:
+		l.wait(&r.order.Waiter, concurrency.Event{Cause: concurrency.Key, Key: key})
+	}
 }
 
 func (l *Leader) propose(r *request) {
 	if l.mover.Holds(r.work()) {
-		r.waiter, l.heldBack = nil, append(l.heldBack, r)
+		l.heldBack = append(l.heldBack, r)
 		return
 	}
-	r.waiter, r.proposed = nil, true
-	if p, ok := r.command.(*participant.Prepare); ok && r.barredAt == nil && l.claims.Work(p.ID()) == nil && !l.willBeDenied(r) {
-		r.claimed = true
-		l.claims.Lock(p.ID(), p.Work())
-	}
+	r.proposed = true
 	l.ready.Propose = append(l.ready.Propose, r.bytes)
 	l.unapplied.add(r)
+	if r.order.Work != nil {
+		l.order.Logged(l.now, &r.order, r.kind == wire.KindPrepare && !l.willBeDenied(r))
+	} else if c, ok := r.command.(*participant.Commit); ok && l.order.Wanted(c.ID()) && l.state.Proven(c) {
+		l.order.CommitLogged(c.ID())
+	}
 }
 
 // proposeOwn proposes a command of this leader. It returns nil if the same one is in flight.
@@ -99,7 +91,7 @@ func (l *Leader) NotProposed(command []byte) {
 	}
 	l.inFlight.remove(r)
 	l.unapplied.drop(r)
-	l.finish(r, false)
+	r.leave(l.order)
 	l.recovery.NotProposed(l.now, r.kind, r.id())
 	l.refuseAll(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "the log's queue is full"})
 	l.wake()
@@ -113,13 +105,14 @@ func (l *Leader) Decoded(commands [][]byte) []participant.Command {
 	e.reset()
 	if l.inFlight.len() == 0 {
 		for _, b := range commands {
-			l.unapplied.remove(b)
+			l.unapplied.remove(b).leave(l.order)
 		}
 		return nil
 	}
 	for _, b := range commands {
 		r, c := l.unapplied.remove(b), participant.Command(nil)
 		if r == nil || l.inFlight.byHash[r.hash] != r {
+			r.leave(l.order)
 			r = l.inFlight.find(b) // reads all bytes two more times
 		}
 		if r != nil {
@@ -151,14 +144,11 @@ func (l *Leader) Applied(results []participant.Result) {
 		l.applied(r, &results[i])
 	}
 	l.wake()
-	l.clockAdvanced()
-	l.answerApplied()
-	l.passTurns()
 }
 
 func (l *Leader) applied(r *request, result *participant.Result) {
 	if result.Released != nil {
-		l.released = append(l.released, result.Released)
+		l.order.Released(result.ID, result.Released)
 	}
 	if result.Voted && result.Status == txn.StatusYes && r != nil && len(r.senders) > 0 {
 		l.recovery.Prepared(l.now, result.ID, r.senders[0].Caller, r.takesProvisional())
@@ -170,11 +160,9 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	if r == nil {
 		return
 	}
-	l.finish(r, result.Status == txn.StatusYes)
+	l.finish(r, result)
 	l.countResult(r, result)
 	l.users.auditResult(r, result)
-	l.reservationsApplied(r, result)
-	l.turnApplied(r, result)
 	if work := r.work(); work != nil && len(work.Writes) == 0 { // a moment, at which somebody will read
 		l.keepLast(0)
 	}
@@ -187,24 +175,34 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	if result.Voted {
 		l.reportIfAwaited(r)
 	}
-	if !r.claimed || result.Status == txn.StatusYes { // otherwise l.released refers to its work
-		l.release(r)
+	l.release(r)
+}
+
+// finish tells the concurrency manager the result of a command. One that is denied must not affect
+// the turns of other users.
+func (l *Leader) finish(r *request, result *participant.Result) {
+	valid := result.Status == txn.StatusCommitted || result.Status == txn.StatusYes || r.kind == wire.KindSweep
+	// The log does not check the rights of a transaction that its session does not admit.
+	if r.order.Work == nil || result.Failure == txn.FailureDenied || !valid && l.willBeDenied(r) {
+		r.leave(l.order)
+		return
+	}
+	var lostAt []byte
+	if result.Status == txn.StatusNo && result.Failure == 0 {
+		lostAt = result.Key
+	}
+	if l.order.Applied(l.now, &r.order, valid, lostAt); r.order.Urgent {
+		l.hurry(l.state.Applied())
 	}
 }
 
-// finish ends the waiting and the claims of a request. If its claims have not become locks, others
-// may take them.
-func (l *Leader) finish(r *request, locked bool) {
-	if r.kind == wire.KindSweep {
-		l.expiry.sweeping = false
-	}
-	if r.waiter != nil {
-		l.waiting.remove(r.waiter)
-		r.waiter = nil
-	}
-	if r.claimed {
-		if work := l.claims.Unlock(r.id()); !locked {
-			l.released = append(l.released, work)
-		}
+// leave takes a command out of the concurrency manager. r may be nil.
+func (r *request) leave(m *concurrency.Manager) {
+	switch {
+	case r == nil:
+	case r.kind == wire.KindCommit:
+		m.CommitEnded(r.id())
+	default:
+		m.Drop(&r.order)
 	}
 }

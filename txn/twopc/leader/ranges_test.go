@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -40,7 +41,9 @@ func wakeScans(t *testing.T) (took time.Duration) {
 	if n := o.waits(); n != waiting {
 		t.Fatalf("%d wait", n)
 	}
-	o.claims.Lock(txn.ID{Client: 9, Seq: 9}, &txn.Work{Writes: writes("x").Writes}) // the next one holds the key already
+	next := concurrency.Command{ID: txn.ID{Client: 9, Seq: 9}, Work: new(writes("x"))}
+	next.Kind = wire.KindPrepare
+	o.order.Logged(o.now, &next, true) // the next one holds the key already
 	began := time.Now()
 	o.log(participant.Encode(wire.KindCommit, enc(&twopc.Commit{ID: tid(1), Time: 1})))
 	took = time.Since(began)

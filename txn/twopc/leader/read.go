@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -15,19 +16,20 @@ import (
 // user records, a scan, a validation, or a watch.
 type read struct {
 	readID
-	keys  [][]byte         // of a read of keys
-	scan  *txn.ScanRequest // of a scan
-	work  *txn.Work        // of a validation
-	place *place           // of a request for a turn
+	keys  [][]byte          // of a read of keys
+	scan  *txn.ScanRequest  // of a scan
+	work  *txn.Work         // of a validation
+	place *concurrency.Turn // of a request for a turn
 	watch *watches.Watch
 	users *rights.UsersRequest
 	since wire.Time     // when it arrived
 	time  txn.Timestamp // of a read of the past, or 0
-	after uint64        // how many commands must be applied first, see readAfter
+	after uint64        // the number of a command that must be applied first, or 0
 	ofDay bool          // time comes from a clock, see [txn.ReadRequest]
 	// forUpdate means that the read takes turns with others. began is when its transaction did.
-	forUpdate bool
-	began     wire.Time
+	forUpdate   bool
+	began       wire.Time
+	reservation *concurrency.Turn // or nil
 	// shared means that the keys belong to several callers, and mayWrite that they are in
 	// transactions.
 	shared, mayWrite bool
@@ -39,6 +41,17 @@ type readID struct {
 	kind  wire.Kind
 	from  wire.Caller
 	nonce uint64
+}
+
+func (id readID) name() concurrency.Name {
+	return concurrency.Name{Kind: id.kind, From: id.from, Nonce: id.nonce}
+}
+
+// copyTo gives a waiter a copy of the read.
+func (r *read) copyTo(w *waiter) {
+	own := *r
+	own.keys = cloneKeys(r.keys)
+	w.Name, w.Request, w.Bytes = r.name(), &own, r.size()
 }
 
 // size returns about how much memory the read takes while it waits.
@@ -116,15 +129,19 @@ func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 // shard.
 func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	l.meter.countRead(l.now, r)
-	if l.unapplied.promised > l.unapplied.applied {
-		r.after = l.readAfter(r)
+	switch {
+	case r.time != 0: // it waits for the clock
+	case r.scan != nil:
+		r.after = l.order.Promised(nil, &txn.Work{Ranges: []txn.Range{{Start: r.scan.Start, End: r.scan.End}}})
+	default:
+		r.after = l.order.Promised(r.keys, r.work)
 	}
 	switch {
 	case l.role != leading:
 		l.refuseRead(r, l.notLeading())
 	case bad != nil:
 		l.refuseRead(r, bad)
-	case l.waiting.reads[r.readID] != nil: // a copy of a read that waits
+	case l.order.Has(r.name()): // a copy of a read that waits
 	case !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
@@ -157,8 +174,8 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 		l.admitWatch(r.watch)
 	case r.users != nil:
 		l.answerUsers(r, w)
-	case r.after > l.unapplied.applied:
-		l.waitForLog(r, w)
+	case !l.order.IsApplied(r.after):
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Log, Value: r.after})
 	case r.place != nil:
 		l.answerTurn(r, w)
 	case r.work != nil:
@@ -176,22 +193,15 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 // bytesPerValue is what the position and the encoding add to a value.
 const bytesPerValue = 32
 
-// answerKeys answers a read of keys. If a prepared transaction writes one of them, the read waits
-// for the outcome. The client may know already that the transaction committed, so that neither the
-// old value nor the new one is a safe answer.
+// answerKeys answers a read of keys, or lets it wait for the outcome of a prepared transaction.
 func (l *Leader) answerKeys(r *read, w *waiter) {
-	for i, key := range r.keys {
-		if writer, locked := l.state.Writer(key); locked && l.mayCommitBy(writer, r.time) {
-			if w = l.waiterFor(r, w); w.read != r {
-				key = w.read.keys[i]
-			}
-			l.waitForOutcome(w, key)
-			return
-		}
+	if key, locked := l.order.LockedKey(r.time, r.keys...); locked {
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Key, Key: key})
+		return
 	}
 	reply, size := l.pool.getReadReply(), 0
 	defer l.pool.putReadReply()
-	reply.Nonce = r.nonce
+	reply.Nonce, reply.Granted = r.nonce, r.reservation != nil && r.reservation.Granted()
 	for _, key := range r.keys {
 		var v txn.Value
 		if r.time == 0 {
@@ -234,31 +244,9 @@ func (l *Leader) lastChange(key []byte, v *txn.Value) wire.Op {
 	return l.state.Store().Floor().Op // its tombstone may have been removed
 }
 
-// waiterFor returns the waiter of a read: w, or a new one with a copy of the read if w is nil.
-func (l *Leader) waiterFor(r *read, w *waiter) *waiter {
-	if w != nil {
-		return w
-	}
-	own := *r
-	own.keys = cloneKeys(r.keys)
-	return &waiter{read: &own, until: r.since.Add(l.cfg.ReadTimeout)}
-}
-
-// waitForOutcome lets a read wait for the transaction that writes a key.
-func (l *Leader) waitForOutcome(w *waiter, key []byte) {
-	if l.tooManyWait(&usualLimits) {
-		l.refuseRead(w.read, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait for other transactions"})
-		return
-	}
-	w.key = key
-	l.countWait(key)
-	l.reportAwaited(key)
-	l.waiting.add(w)
-}
-
 func (l *Leader) answerValidation(r *read) {
 	ok, key := l.state.Valid(r.work)
-	l.endReservations(r.work, ok)
+	l.order.Validated(r.work, ok)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	if !ok {
 		if _, locked := l.state.Writer(key); locked {

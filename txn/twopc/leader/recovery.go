@@ -13,9 +13,6 @@ import (
 // coordinator may be silent for that much longer.
 func (l *Leader) SetStrain(d wire.Duration) { l.recovery.SetStrain(d) }
 
-// silence returns after how long a coordinator counts as silent.
-func (l *Leader) silence() wire.Duration { return l.recovery.Silence() }
-
 // Alarms returns the contradictions in [Leader.Stats] alone, which is cheaper.
 func (l *Leader) Alarms() uint64 { return l.state.Alarms() + l.recovery.Contradictions }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -122,14 +123,14 @@ var turnScenarios = []struct {
 	}},
 	{"callers that are gone delay the others once", "", func(o *turns) {
 		o.queue(4)
-		o.sleep(reservationTime - 1)
+		o.sleep(defaultLockTimeout - 1)
 		o.answered()
 		o.sleep(1)
 		o.answered(2, 3, 4)
 	}},
 	{"readers stop taking turns", "", func(o *turns) {
 		o.queue(7)
-		for range maxUnwritten {
+		for range concurrency.MaxUnwritten {
 			o.run(o.saw("a"), writes("c"))
 		}
 		o.answered(2, 3, 4, 5, 6, 7)
@@ -143,18 +144,18 @@ var turnScenarios = []struct {
 		o.want(o.status(wire.KindSubmit, submit(101, join(reserved, writes("a")))), txn.StatusNo, "the holder")
 	}},
 	{"a key does not stay contended", "", func(o *turns) {
-		o.now = o.now.Add(contendedTime)
+		o.now = o.now.Add(concurrency.ContendedTime)
 		o.Tick(o.now)
 		o.ask(1, 0, "a")
 		o.ask(2, 0, "a")
 		o.answered(1, 2)
 	}},
 	{"the queue and the wait are bounded", "", func(o *turns) {
-		o.queue(maxQueued)
+		o.queue(concurrency.MaxTurns)
 		o.ask(5000, 0, "a")
 		o.answered(5000)
-		for range 2 * maxQueueTime / reservationTime {
-			o.sleep(reservationTime / 2)
+		for range 2 * concurrency.MaxQueueTime / defaultLockTimeout {
+			o.sleep(defaultLockTimeout / 2)
 			o.update("a")
 		}
 		if o.waits() > 0 {
@@ -162,16 +163,16 @@ var turnScenarios = []struct {
 		}
 	}},
 	{"the wait for a lock begins after the queue", "", func(o *turns) {
-		const ahead = uint64(2*defaultReadTimeout/reservationTime) + 2
+		const ahead = uint64(2*defaultReadTimeout/defaultLockTimeout) + 2
 		o.queue(ahead + 1)
 		for next := uint64(2); next <= ahead; next++ {
-			o.sleep(reservationTime / 2)
+			o.sleep(defaultLockTimeout / 2)
 			o.update("a")
 			o.answered(next)
 		}
 		o.send(wire.KindPrepare, prepare(1000, join(o.saw("a"), writes("a"))))
 		o.flush()
-		o.sleep(reservationTime / 2)
+		o.sleep(defaultLockTimeout / 2)
 		o.send(wire.KindCommit, commit(1000))
 		o.flush()
 		o.answered(ahead + 1)

@@ -137,14 +137,22 @@ func (l *Leader) endForbidden() {
 		r := asRead(w)
 		return l.refuseForbidden(&r)
 	})
-	l.endForbiddenTurns()
-	for _, w := range l.waiting.byTime.Items() {
-		switch {
-		case w.read != nil && l.refuseForbidden(w.read):
-			l.waiting.remove(w)
-		case w.request != nil && l.willBeDenied(w.request):
-			l.waiting.remove(w)
-			l.propose(w.request)
+	for _, p := range l.order.Turns() {
+		if r := p.Request.(*read); p.Queued() && l.refuseForbidden(r) || l.users.forbids(r) {
+			l.order.Remove(p)
+		}
+	}
+	for _, w := range l.order.All() {
+		switch r := w.Request.(type) {
+		case *read:
+			if w.Waits() && l.refuseForbidden(r) {
+				l.order.Cancel(w)
+			}
+		case *request:
+			if l.willBeDenied(r) {
+				l.order.Cancel(w)
+				l.propose(r)
+			}
 		}
 	}
 }

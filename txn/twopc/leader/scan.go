@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
@@ -46,7 +47,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 func (l *Leader) answerScan(r *read, w *waiter) {
 	page, blocked := l.page(r.scan)
 	if blocked != nil {
-		l.waitForOutcome(l.waiterFor(r, w), blocked)
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Key, Key: blocked})
 		return
 	}
 	size := sizeOf(page.Pairs)
@@ -75,7 +76,7 @@ func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
 		// A key whose tombstone was removed has left no trace, and may have been in any range.
 		page.Linearizable, page.Changed = true, l.state.Store().Floor().Op
 	}
-	lock, locked := l.firstPrepared(s)
+	lock, locked := l.order.LockedIn(s.Time, s.Start, s.End, s.Reverse)
 	if locked {
 		endBefore(&page, s, lock)
 		if s.Reverse {
@@ -145,15 +146,4 @@ func endBefore(page *txn.ScanReply, s *txn.ScanRequest, key []byte) {
 	if s.Reverse {
 		page.Next = txn.NextKey(key)
 	}
-}
-
-// firstPrepared returns the first key, in the direction of a scan, that a prepared transaction
-// writes.
-func (l *Leader) firstPrepared(s *txn.ScanRequest) (key []byte, found bool) {
-	for key, writer := range l.state.Writes(s.Start, s.End, s.Reverse) {
-		if l.mayCommitBy(writer, s.Time) {
-			return key, true
-		}
-	}
-	return nil, false
 }

@@ -10,13 +10,13 @@ import (
 // skips reports whether the answer to a shared read leaves a key out: if its caller would have to
 // wait for a lock, or to take turns with others, or is denied when it asks alone.
 func (l *Leader) skips(r *read, key []byte) bool {
-	if _, locked := l.state.Writer(key); locked {
+	if _, locked := l.order.LockedKey(0, key); locked {
 		return true
 	}
 	if id := r.from.Ticket.Credential; id != 0 && !l.users.user(id).MayRead(key) {
 		return true
 	}
-	return r.mayWrite && len(l.reservations.keys) > 0 && l.reservations.keys[string(key)] != nil
+	return r.mayWrite && l.order.Contended(key)
 }
 
 // answerShared answers a shared read at once, without the keys that would make it wait or its

@@ -54,8 +54,8 @@ func (l *Leader) resume() {
 			l.refuseAll(r, bad)
 			continue
 		}
-		r.firstWaiter.until = l.now.Add(l.lockTimeout(r))
-		l.proposeOrWait(r, &r.firstWaiter)
+		r.order.Until = 0
+		l.proposeOrWait(r)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -157,6 +158,32 @@ var turnStories = []story{
 		o.do(wire.KindCommit, commit(1))
 		o.grants(1)
 	}},
+	{"a command behind a Commit gets no early reply", "early-behind-commit", func(t *testing.T) {
+		o := newExpiring(t)
+		old := o.saw("a")
+		o.prepareIn(1, 10, writes("a"))
+		o.send(wire.KindCommit, commit(10))
+		see(o.early(wire.KindSubmit, submit(11, join(old, writes("b")))) == 0, "it gets none")
+		see(len(o.pending) == 2, "it is logged")
+		o.flush()
+		o.says(11, txn.StatusNo, false)
+	}},
+	{"no command follows a forged Commit", "follows-forged-commit", func(t *testing.T) {
+		o := newOne(t)
+		o.prepareIn(0, 1, writes("a"))
+		o.submitIn(0, 2, writes("a"))
+		o.do(wire.KindCommit, enc(&twopc.Commit{ID: tid(1), Secret: twopc.Secret{9}}))
+		o.says(2, 0, false)
+	}},
+	{"a Sweep spares keys from its level on", "spares-at-old-level", func(t *testing.T) {
+		for _, level := range []wire.Level{twopc.TurnsLevel - 1, twopc.TurnsLevel} {
+			o := newOne(t)
+			o.raiseTo(level)
+			o.submitIn(0, 1, expiring(due, "a\xff", "b"))
+			o.logAt(due, participant.Encode(wire.KindSweep, enc(&twopc.Sweep{Until: due, Spared: string(enc(new(spansOf("a\xff"))))})))
+			see(!o.has("b") && o.has("a\xff") == (level == twopc.TurnsLevel), "all replicas delete the same keys")
+		}
+	}},
 	{"a commit waits for them in its turn", "turn-waits-briefly", func(t *testing.T) {
 		o := newOne(t)
 		o.prepareIn(0, 1, writes("a"))
@@ -219,22 +246,22 @@ var turnStories = []story{
 		o := newExpiring(t)
 		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), "a"))
 		o.take(1, turn.ForRun, "a", "")
-		o.pass(2 * sweepInterval)
+		o.pass(2 * concurrency.SweepInterval)
 		o.take(2, turn.ForRun, "a", "")
 		see(len(o.pending) == 0, "the key stays")
 		o.take(1, turn.End, "", "")
-		o.pass(sweepInterval)
+		o.pass(concurrency.SweepInterval)
 		see(len(o.pending) == 1, "the key expires")
 	}},
-	{"expiry waits for the next turn if the last one has saved the key", "expiry-waits-once", func(t *testing.T) {
+	{"expiry waits for the next turn if the last one has saved the key", "", func(t *testing.T) {
 		o := newExpiring(t)
 		for _, rank := range []uint64{1, 2} {
 			o.submitIn(0, 100*rank, expiring(txn.Timestamp(o.now+1), "a"))
 			o.take(rank, turn.ForRun, "a", "a")
-			o.pass(2 * sweepInterval)
+			o.pass(2 * concurrency.SweepInterval)
 			see(len(o.pending) == 0, "the key stays")
 			o.submitIn(rank, 100*rank+1, writes("a"))
-			o.after(2 * sweepInterval)
+			o.after(2 * concurrency.SweepInterval)
 		}
 	}},
 	{"transactions that yield do not fill their session", "refusals-pile-up", func(t *testing.T) {
