@@ -70,6 +70,7 @@ type readOptions struct {
 	// forUpdate and age are those of [txn.ReadRequest].
 	forUpdate bool
 	age       wire.Duration
+	alone     bool // it shares no request, because it may wait for a lock
 	readTime
 }
 

@@ -46,7 +46,7 @@ func start(d *discovery) *Client {
 	l.lookUps, l.endLookUps = context.WithCancel(context.Background())
 	go l.run()
 	c := &Client{loop: l, topology: d.known.Topology, founding: d.founding, observer: cfg.Observer, reservedKeys: cfg.ReservedKeys, config: *cfg}
-	c.asking = make(chan struct{}, maxAsking)
+	c.asking, c.hot.epoch = make(chan struct{}, maxAsking), l.epoch
 	if d.sized {
 		c.config.DatagramBytes = 0 // a client that is reopened chooses again
 	}
@@ -182,7 +182,7 @@ func (c *Client) commit(ctx context.Context, k *call, key string) (sums []int64,
 		return nil, c.loop.failureOf(ctx, k, op, key)
 	}
 	if k.counter != "" && k.result.Cause.Reason == txn.ReasonQueued {
-		c.hot.add([]string{k.counter})
+		c.hot.add(k.counter)
 	}
 	if done := &k.result; done.Watch != nil {
 		*k.stamp = c.newStamp(txn.StampOf(done.ID, done.Time), done.Watch.Shards)

@@ -19,7 +19,8 @@ const priorityAge = time.Second
 // its function may write its own keys with the Client.
 const maxPromptRuns = 8
 
-// contender is a transaction that has met a conflict. It prepares the further runs.
+// contender is a transaction that has met a conflict or a contended key. It prepares the further
+// runs.
 type contender struct {
 	ownTurn
 	policy turn.Policy
@@ -30,50 +31,55 @@ type contender struct {
 	reserved []string
 }
 
-func (c *Client) newContender(began time.Time, priority Urgency) *contender {
-	return &contender{ownTurn: ownTurn{c: c, began: began.Add(-time.Duration(priority) * priorityAge)}}
-}
-
 // lost records the conflict of a run, and reports whether the next one begins without a pause,
-// because it waits at the leaders.
+// because its reads or its turn wait at the leaders.
 func (w *contender) lost(t *Txn, conflict *Error, took time.Duration) (atOnce bool) {
 	run := turn.Run{Wrote: t.hasWritten(), Took: wire.Duration(took)}
 	run.Small = len(t.entries)+len(t.cursors) <= txn.MaxQueuedKeys &&
 		!slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return run.Wrote || cur.rounds > 1 })
 	// If the versions of its moment are gone, a reader must keep the writers away, too.
 	run.Wrote = run.Wrote || errors.Is(t.failed, ErrTooOld)
+	e := t.find(conflict.Key)
+	rewrote := e != nil && e.read && e.written && run.Small
+	if rewrote && !t.inOneShard() { // no reservation can help it
+		w.c.hot.add(conflict.Key)
+		run.Small = false
+	}
+	run.Small = run.Small && (!run.Wrote || !w.open) // it keeps the turn that it has
 	w.losses++
 	pauses := w.step != turn.Retry && !w.Granted() || w.losses > maxPromptRuns
 	w.last, w.reserved, w.step = t, nil, w.policy.Lost(run)
-	if e := t.find(conflict.Key); e != nil && e.read && e.written && run.Small && t.inOneShard() {
+	if rewrote && t.inOneShard() {
 		for i := range t.entries {
 			if t.entries[i].read {
 				w.reserved = append(w.reserved, t.entries[i].key)
 			}
 		}
 	}
-	if atOnce = !pauses && (w.step != turn.Retry || w.reserved != nil); !atOnce || w.step == turn.Retry {
+	if atOnce = !pauses && (w.step != turn.Retry || w.losses == 1); !atOnce || w.step == turn.Retry {
 		w.end()
 	}
 	return atOnce
 }
 
-// begin prepares a run, and returns the context for its function.
-func (w *contender) begin(ctx context.Context, t *Txn) (context.Context, error) {
+// begin prepares a run.
+func (w *contender) begin(ctx context.Context, t *Txn) error {
 	t.turn, t.reserved, w.waited = &w.ownTurn, w.reserved, 0
 	switch w.step {
 	case turn.Retry:
-		return ctx, nil
+		w.end()
+		return nil
 	case turn.Take, turn.Insist:
 		w.plan(turn.ForRun, w.policy.Length())
 		w.addRun(w.last, w.step == turn.Insist)
 		if err := w.take(ctx); err != nil || !w.open {
-			return ctx, err
+			return err
 		}
 		t.hasQueued, w.insists = true, w.step == turn.Insist
-		return context.WithValue(ctx, outerRank{}, w.Rank), nil
+		t.run.rank.Store(w.Rank)
+		return nil
 	}
-	return ctx, t.hold(ctx, w.last, w.step)
+	return t.hold(ctx, w.last, w.step)
 }
 
 // joinQueue returns the options for the first read of a run without a turn. The leader reserves
@@ -92,6 +98,7 @@ func (t *Txn) joinQueue(ctx context.Context, op string, keys []string) readOptio
 	}
 	// The values are dropped, because this attempt may read other keys. So an error does no harm.
 	if k, err := t.c.readKeys(ctx, Op{Name: op}, how, t.reserved); err == nil {
+		t.hasReserved = k.result.Reserved
 		t.c.pool.putCall(k)
 	}
 	return readOptions{}

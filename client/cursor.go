@@ -31,6 +31,7 @@ const (
 // holds all of it.
 type cursor struct {
 	c          *Client
+	turn       *ownTurn // or nil
 	reverse    bool
 	start, end string // an empty end is no bound
 	limited    bool   // the caller wants only request.Limit keys, from all shards together
@@ -171,7 +172,9 @@ func (c *cursor) fetch(ctx context.Context) error {
 		if len(pages) == 0 {
 			return nil
 		}
+		paused := c.turn.pause()
 		replies, consistent, err := c.c.pages(ctx, c.layout, pages)
+		c.turn.resume(paused)
 		if hasKind(err, errMoved) {
 			continue
 		}

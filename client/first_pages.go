@@ -70,6 +70,7 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 	if len(pages) == 0 {
 		return nil
 	}
+	defer t.turn.resume(t.turn.pause())
 	replies, _, err := t.c.pages(ctx, layout, pages)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ func (t *Txn) Fork() *Txn {
 	f.entries, f.index, f.sorted = slices.Clone(t.entries), maps.Clone(t.index), sortedKeys{}
 	f.ahead, f.smallReads = nil, 0
 	f.valid = false // that was true of the moment of the read
-	f.turn, f.keeps, f.need = nil, false, need{}
+	f.run, f.turn, f.keeps, f.need = nil, nil, false, need{}
 	if t.held { // the turn of t goes on, and gets other keys
 		moment := *t.turn
 		moment.Rank = 0

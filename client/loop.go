@@ -29,9 +29,6 @@ const (
 	// parkAfter is the number of calls, one after the other, after which the loop leaves the
 	// receiving to the callers.
 	parkAfter = 4
-	// votesWait is for how long nobody may receive while a transaction waits for its final votes.
-	// Its keys stay locked until they are received.
-	votesWait = 2 * wire.Millisecond
 	// endWait is how long Close waits for the shards to acknowledge the end of the sessions. One or
 	// two datagrams may be lost in this time.
 	endWait = 100 * time.Millisecond
@@ -140,18 +137,16 @@ func (l *loop) park() bool {
 	return true
 }
 
-// parkTime returns for how long the loop may be parked, or 0 if it must receive.
+// parkTime returns for how long the loop may be parked, or 0 if it must receive. Keys stay locked
+// until the final votes are received.
 func (l *loop) parkTime() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() || l.probe.answered != nil || l.follower.listens(now) {
+	if l.incomplete() > 0 || l.queue.len() > 0 || l.closing.Load() || l.probe.answered != nil || l.follower.listens(now) || l.coord.AwaitsVotes() {
 		return 0
 	}
 	longest := l.sleepTime(now, false)
-	if l.coord.AwaitsVotes() {
-		longest = min(longest, time.Duration(votesWait))
-	}
 	l.sleepsUntil = now.Add(wire.Duration(longest))
 	return longest
 }
@@ -176,12 +171,12 @@ func (l *loop) awaitDirect(k *call) {
 // if the answer takes long, or something else is due before the loop looks.
 func (l *loop) receiveDirect(k *call) bool {
 	defer l.receiver.Unlock()
-	for {
-		n, err := l.conn.Recv(l.in, directWait)
+	for sleep := directWait; ; {
+		n, err := l.conn.Recv(l.in, min(sleep, directWait))
 		if err != nil {
 			return false
 		}
-		l.turn(l.in[:n])
+		sleep, _ = l.turn(l.in[:n])
 		if len(k.done) > 0 {
 			return !l.dueEarly()
 		}
@@ -196,7 +191,7 @@ func (l *loop) dueEarly() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	due, ok := l.coord.NextDeadline()
-	return ok && due < l.sleepsUntil || l.coord.AwaitsVotes() && l.sleepsUntil.Sub(l.now()) > votesWait
+	return ok && due < l.sleepsUntil || l.coord.AwaitsVotes()
 }
 
 // turn makes one turn. It returns for how long the loop may sleep, and whether this was the last

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/internal/txn/share"
@@ -15,60 +13,33 @@ import (
 // A commit that only has other transactions in its way is sent again, in a turn. So a function runs
 // again only if what it has read is outdated.
 
-const (
-	// maxResends bounds how often the commit of one run is sent again.
-	maxResends = 16
-	// A client remembers up to maxHotKeys keys, for hotTime after a commit has waited for one.
-	maxHotKeys = 64
-	hotTime    = time.Second
-)
+// maxResends bounds how often the commit of one run is sent again.
+const maxResends = 16
 
 // errBlocked is the cause of a conflict after which the same commit can still succeed.
 var errBlocked = errors.New("another transaction holds the key")
 
-// hotKeys are keys such as counters, at which commits have lately waited for their turns. The next
-// ones ask for a turn at once, in place of failing at all their shards first.
-type hotKeys struct {
-	some  atomic.Bool
-	mu    sync.Mutex
-	until map[string]time.Time
-}
-
-func (h *hotKeys) add(keys []string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.until) == 0 || len(h.until) >= maxHotKeys {
-		h.until = map[string]time.Time{}
-	}
-	for _, key := range keys {
-		h.until[key] = time.Now().Add(hotTime)
-	}
-	h.some.Store(true)
-}
-
-// of returns those that a transaction over several shards writes without having read them.
-func (h *hotKeys) of(t *Txn) (keys []string) {
-	if !h.some.Load() || t.turn.isOpen() || t.held || t.inOneShard() {
+// hotWrites returns the contended keys that a transaction over several shards writes without having
+// read them, if it can ask for a turn.
+func (t *Txn) hotWrites() (keys []string) {
+	if t.turn.isOpen() || t.held || t.hasReserved {
 		return nil
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	now := time.Now()
-	for key, until := range h.until {
-		if now.After(until) {
-			delete(h.until, key)
-		} else if e := t.find(key); e != nil && !e.read {
-			keys = append(keys, key)
+	for i := range t.entries {
+		if e := &t.entries[i]; !e.read && t.c.hot.has(e.key) {
+			keys = append(keys, e.key)
 		}
 	}
-	h.some.Store(len(h.until) > 0)
+	if len(keys) == 0 || t.inOneShard() {
+		return nil
+	}
 	slices.Sort(keys)
 	return keys
 }
 
 // sendWrites sends the commit, in a turn if it needs one.
 func (t *Txn) sendWrites(ctx context.Context) error {
-	keys := t.c.hot.of(t)
+	keys := t.hotWrites()
 	if i := slices.IndexFunc(keys, t.fitsCounter); i >= 0 {
 		t.counter = keys[i]
 		err := t.send(ctx, true)
@@ -133,7 +104,7 @@ func (t *Txn) takeForCommit(ctx context.Context, keys []string, all bool) error 
 	}
 	err := o.take(ctx)
 	if o.queued {
-		t.c.hot.add(keys)
+		t.c.hot.add(keys...)
 	}
 	return err
 }

@@ -43,14 +43,14 @@ type handOver struct {
 
 var handOvers = []handOver{
 	{"one shard", 8, 1, readAndWrite, 0, false, 2, 1.5},
-	{"the keys of the last transaction", 1, 1, readAndWrite, 1, true, 8, 1},
-	{"one key of the last transaction", 1, 1, readAndWrite, 1, false, 8, 1},
-	{"two shards", 8, 1, readAndWrite, 1, false, 8, 4},
-	{"two shards, two clients", 2, 1, readAndWrite, 1, false, 8, 4},
-	{"two shards, one client", 1, 32, readAndWrite, 1, false, 8, 4},
-	{"two common keys", 8, 1, readAndWrite, 1, true, 8, 4},
-	{"additions", 8, 1, addToFirst, 1, false, 5, 1},
-	{"writes without a read", 8, 1, overwrite, 1, false, 5, 1},
+	{"the keys of the last transaction", 1, 1, readAndWrite, 1, true, 4, 1},
+	{"one key of the last transaction", 1, 1, readAndWrite, 1, false, 4, 1},
+	{"two shards", 8, 1, readAndWrite, 1, false, 4, 1.5},
+	{"two shards, two clients", 2, 1, readAndWrite, 1, false, 4, 1.5},
+	{"two shards, one client", 1, 32, readAndWrite, 1, false, 4, 1.5},
+	{"two common keys", 8, 1, readAndWrite, 1, true, 4, 1.5},
+	{"additions", 8, 1, addToFirst, 1, false, 2, 1},
+	{"writes without a read", 8, 1, overwrite, 1, false, 2, 1},
 }
 
 func (h handOver) play(t *testing.T, trip time.Duration) (wrong string) {
@@ -75,7 +75,7 @@ func (h handOver) play(t *testing.T, trip time.Duration) (wrong string) {
 
 func TestRoundTripsAtACommonKey(t *testing.T) {
 	for _, h := range handOvers {
-		for _, trip := range []time.Duration{200 * time.Microsecond, 6 * time.Millisecond} {
+		for _, trip := range []time.Duration{200 * time.Microsecond, 3 * time.Millisecond} {
 			if wrong := h.play(t, trip); wrong != "" {
 				t.Error(wrong)
 			}

@@ -17,6 +17,14 @@ import (
 // so that those who have their turn find room for their calls.
 const maxAsking = windowCalls / 2
 
+// maxReadWait is for how long the reads of a run may wait before that counts as its turn. A turn
+// can begin while its keys are locked.
+const maxReadWait = 250 * time.Millisecond
+
+// maxExtensions is how often a run adds keys to its turn before that becomes coarse, because each
+// request repeats all keys.
+const maxExtensions = 16
+
 // ownTurn is the turn of a transaction, see package turn. It keeps its rank through all runs.
 type ownTurn struct {
 	turn.Request
@@ -30,6 +38,9 @@ type ownTurn struct {
 	// turns.
 	endsAt time.Time
 	waited time.Duration
+	// readWait is what is left of maxReadWait. requests counts those of the run.
+	readWait time.Duration
+	requests int
 }
 
 // outerRank is the key of a context's value: the rank of the turn in which its function runs. A
@@ -40,6 +51,31 @@ type outerRank struct{}
 func (o *ownTurn) plan(purpose turn.Purpose, length wire.Duration) {
 	o.Purpose, o.Parts, o.layout, o.insists = purpose, nil, o.c.layout(), false
 	o.endsAt = time.Now().Add(time.Duration(length))
+	o.readWait, o.requests = maxReadWait, 0
+}
+
+// pause stops the time of the turn for a read. Its result is for resume. o may be nil.
+func (o *ownTurn) pause() (began time.Time) {
+	if !o.isOpen() || o.readWait == 0 {
+		return time.Time{}
+	}
+	o.prolong(o.readWait)
+	return time.Now()
+}
+
+func (o *ownTurn) resume(paused time.Time) {
+	if !paused.IsZero() {
+		o.readWait = max(0, o.readWait-time.Since(paused))
+		o.prolong(-o.readWait)
+	}
+}
+
+func (o *ownTurn) prolong(by time.Duration) {
+	o.endsAt = o.endsAt.Add(by)
+	l := o.c.loop
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.coord.ProlongTurn(o.Rank, wire.Duration(by))
 }
 
 // addKey adds a key that is stable, or written, or both.
@@ -120,9 +156,11 @@ func (o *ownTurn) take(ctx context.Context) error {
 		o.end()
 		return nil
 	}
+	o.requests++
+	o.Coarse = o.requests > maxExtensions
 	o.Compact()
 	outer, nested := ctx.Value(outerRank{}).(uint64)
-	if nested {
+	if nested = nested && outer != o.Rank; nested {
 		o.Rank = outer - 1
 	} else if o.Rank == 0 {
 		o.Rank = c.loop.rankAt(o.Parts[0].Group, wire.Time(o.began.Sub(c.loop.epoch)))
@@ -198,6 +236,7 @@ func (t *Txn) beforeRead(ctx context.Context, keys []string) error {
 // beforeScan is beforeRead for a cursor.
 func (t *Txn) beforeScan(ctx context.Context, cur *cursor) error {
 	o := t.turn
+	cur.turn = o
 	for of, r := range cur.spans(true) {
 		switch {
 		case !t.held && (o == nil || !o.insists) || o.covers(of, r):

@@ -49,10 +49,12 @@ type Txn struct {
 	// committed means that the commit has succeeded.
 	committed bool
 	// hasQueued means that the transaction has made its read for update, or needs none.
-	hasQueued bool
-	reserved  []string // see contender
-	// turn is nil until the first conflict. held means that the transaction has read at the moment
-	// of that turn, see hold.go.
+	// hasReserved means that others wait for it since.
+	hasQueued, hasReserved bool
+	run                    *run     // nil outside of Update and View
+	reserved               []string // see contender
+	// turn is nil until the first conflict or contended key. held means that the transaction has
+	// read at the moment of that turn, see hold.go.
 	turn    *ownTurn
 	held    bool
 	counter string // that of the next call for a commit
@@ -244,6 +246,10 @@ func (t *Txn) fetch(ctx context.Context, op string, keys ...string) error {
 
 // read reads keys.
 func (t *Txn) read(ctx context.Context, op string, keys []string) error {
+	if err := t.run.awaitHotKeys(ctx, keys); err != nil {
+		t.failed = err
+		return err
+	}
 	how := t.howToRead(ctx, op, keys)
 	if t.meter != nil && len(keys) > txn.MaxReadKeys {
 		keys = distinct(keys)
@@ -284,7 +290,8 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 		if err := t.beforeRead(ctx, keys); err != nil {
 			return err
 		}
-		how.readTime = t.readTime
+		how.readTime, how.alone = t.readTime, t.turn.open
+		defer t.turn.resume(t.turn.pause())
 	}
 	k, err := t.c.read(ctx, op, how, keys...)
 	if err != nil {
@@ -298,6 +305,7 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 		t.keepVersions()
 	}
 	t.valid = k.result.Consistent
+	t.hasReserved = t.hasReserved || k.result.Reserved
 	t.c.pool.putCall(k)
 	return t.charge(bytes)
 }

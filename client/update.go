@@ -56,21 +56,19 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 	if err != nil {
 		return err
 	}
-	var w *contender // nil until the first conflict
-	defer func() {
-		if w != nil {
-			w.end()
-		}
-	}()
+	var last *run
+	defer func() { last.endTurn() }()
 	atOnce, runs := false, 0
 	return c.retry(ctx, Op{Name: op}, o, &atOnce, func(ctx context.Context) (again bool, err error) {
-		began := time.Now()
-		tx := &Txn{c: c, readOnly: readOnly, staleness: o.staleness, stamp: o.stamp, need: need{bounded: true}}
-		again, err = c.attempt(ctx, tx, w, fn)
+		last = c.newRun(ctx, last, readOnly, &o)
+		tx := &last.tx
+		again, err = c.attempt(ctx, tx, fn)
 		if errors.Is(tx.failed, ErrClock) || o.staleness != 0 && c.lostByMove(tx.failed, tx.at) {
 			// The shard cannot tell what it held at that time of day. The present is recent enough.
-			o.staleness, tx = 0, &Txn{c: c, readOnly: readOnly, need: need{bounded: true}}
-			again, err = c.attempt(ctx, tx, w, fn)
+			o.staleness = 0
+			last = c.newRun(ctx, last, readOnly, &o)
+			tx = &last.tx
+			again, err = c.attempt(ctx, tx, fn)
 		}
 		conflict, ok := asError(err)
 		if !ok || !again || errors.Is(err, errReadMoved) && tx.hasWritten() {
@@ -79,12 +77,9 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 		if runs++; runs == o.attempts {
 			tx.explainConflict(ctx, err)
 		}
-		took := time.Since(began)
+		took, w := time.Since(last.began), last.contend()
 		if tx.turn != nil {
 			took -= tx.turn.waited
-		}
-		if w == nil {
-			w = c.newContender(began, o.priority)
 		}
 		atOnce = w.lost(tx, conflict, took) && (o.priority != Low || w.step != turn.Retry)
 		return true, err
@@ -92,9 +87,9 @@ func (c *Client) run(ctx context.Context, op string, readOnly bool, fn func(cont
 }
 
 // attempt runs fn once. It reports whether the transaction met a conflict, so that it can be
-// repeated. w is nil in the first run.
-func (c *Client) attempt(ctx context.Context, tx *Txn, w *contender, fn func(context.Context, *Txn) error) (again bool, err error) {
-	inner, running := ctx, false
+// repeated.
+func (c *Client) attempt(ctx context.Context, tx *Txn, fn func(context.Context, *Txn) error) (again bool, err error) {
+	running := false
 	defer func() {
 		// Only a panic that follows from outdated reads is recovered. Others keep their stack.
 		if running {
@@ -105,13 +100,13 @@ func (c *Client) attempt(ctx context.Context, tx *Txn, w *contender, fn func(con
 		tx.done = true
 		tx.releaseVersions()
 	}()
-	if w != nil {
-		if inner, err = w.begin(ctx, tx); err != nil {
+	if w := tx.run.contender; w != nil {
+		if err = w.begin(ctx, tx); err != nil {
 			return false, err
 		}
 	}
 	running = true
-	err = fn(inner, tx)
+	err = fn(tx.run, tx)
 	running = false
 	if err == nil && tx.done {
 		return false, newError("commit", "", ErrTxnDone, errors.New("the function must not commit or roll back the transaction"))

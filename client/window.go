@@ -109,6 +109,8 @@ func (l *loop) start(now wire.Time, k *call) {
 			l.coord.ReadAt(now, k.token, k.keys, how.at, how.timeOfDay)
 		} else if how.forUpdate {
 			l.coord.ReadForUpdate(now, k.token, k.keys, how.age)
+		} else if how.alone {
+			l.coord.Coordinator.Read(now, k.token, k.keys, how.linearizable)
 		} else {
 			l.coord.Read(now, k.token, k.keys, how.linearizable)
 		}

@@ -280,12 +280,12 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		members[i] = twopc.Member{Group: p.group.id, Generation: p.group.generation, Session: p.session}
 	}
 	t.secrets = c.newSecrets()
-	hashes, provisional := t.secrets.hashes(), c.takesProvisional()
+	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
 		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
 		p.omitReadKeys()
-		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: t.rank}
+		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: rank}
 		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
 		body.Credential, body.Ownership = c.cfg.Credential, p.version
 		body.Unfinished = p.group.aside.last()

@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/cespare/xxhash/v2"
@@ -23,7 +25,7 @@ const maxCommitDelay = 300 * wire.Microsecond
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
 // early decisions does not delay them, because a proposal shares its datagram with nothing.
 func (c *Coordinator) mayDelay(t *transaction) bool {
-	return t.rank == 0 && c.expectsMore() && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
+	return !t.urgent && c.expectsMore() && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
 }
 
 // delayCommits delays the Commits of a transaction, except those that somebody waits for.
@@ -67,11 +69,30 @@ func (c *Coordinator) sendDue(now wire.Time) {
 
 // onAwaited handles the report that a request waits for the locks of a participant.
 func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
-	p.awaited = true
+	if p.awaited = true; !p.transaction.merged {
+		p.group.awaited |= p.written
+	}
 	c.hurry(p.transaction)
 	if p.transaction.stage == stageCommitting && p.request == nil {
 		c.sendDelayed(now, p.group)
 	}
+}
+
+// expectWaiters decides whether a new transaction over several shards is urgent, and returns the
+// rank for its Prepares. If a request has waited for the last transaction with one of its keys,
+// another one will probably wait for this one.
+func (t *transaction) expectWaiters() (rank uint64) {
+	for i := 0; i < len(t.participants) && !t.merged; i++ {
+		p := &t.participants[i]
+		for j := 0; j < len(p.work.Writes) && p.group.awaited != 0; j++ {
+			if bits := filterOf(p.work.Writes[j].Key); p.group.awaited&bits == bits {
+				p.group.awaited, rank = p.group.awaited&^bits, turn.Urgent
+			}
+		}
+	}
+	rank = cmp.Or(t.rank, rank)
+	t.urgent = rank != 0
+	return rank
 }
 
 // sendBeforeRead sends the delayed Commits for a group if a read may have to wait for one of them.

@@ -32,7 +32,7 @@ func wronglyDelayed(t *testing.T) string {
 		{"a later write", false, func() { c.Commit(0, 2, putWork(keys[0])) }, []wire.Kind{commit, wire.KindSubmit}},
 		{"a read of another key", false, func() { read(2, "other") }, []wire.Kind{wire.KindRead}},
 		{"a read of a written key", false, func() { read(2, keys[1]) }, []wire.Kind{commit, wire.KindRead}},
-		{"a request that has waited before", true, func() {}, []wire.Kind{commit}},
+		{"a request that has waited before", true, func() {}, []wire.Kind{wire.KindRead, commit}},
 		{"a request that begins to wait", false, func() { voteOf(c, 1, true) }, []wire.Kind{commit}},
 		{"the end of the last call", false, func() { c.Cancel(0, otherCaller) }, []wire.Kind{commit, commit}},
 		{"transaction recovery", false, func() { answerAll(c, 4, txn.StatusCommitted); c.Tick(wire.Time(maxCommitDelay)) }, nil},

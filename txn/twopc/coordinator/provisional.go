@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -82,15 +83,17 @@ func (c *Coordinator) reportVoted(now wire.Time, t *transaction) {
 
 // hurry handles the report that a request waits for the locks of a transaction at one participant.
 // They are released only when the votes of all participants are on disk, so the others must not
-// delay their writes either.
+// delay their writes either. One that has not voted may wait for that very request.
 func (c *Coordinator) hurry(t *transaction) {
-	if t.hurried || t.stage != stageVoting || t.rank != 0 { // leaders hurry for a turn anyway
+	if t.hurried || t.stage != stageVoting {
 		return
 	}
 	t.hurried = true
 	for i := range t.participants {
 		if p := &t.participants[i]; p.provisional {
 			c.hurryAt(p)
+		} else if p.request != nil && p.vote == voteNone && !p.awaited {
+			c.sender.Tell(&p.request.Request, wire.KindRead, txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.Awaited, Turn: t.seq}))
 		}
 	}
 }
@@ -98,7 +101,7 @@ func (c *Coordinator) hurry(t *transaction) {
 // hurryAt asks a participant that has voted provisionally for its final vote. A leader writes
 // without a pause for the answer to a Resolve, which changes nothing where there is a vote.
 func (c *Coordinator) hurryAt(p *participant) {
-	if p.request != nil && !p.awaited {
+	if p.request != nil && !p.awaited && !p.transaction.urgent { // otherwise leaders hurry anyway
 		c.sender.Tell(&p.request.Request, wire.KindResolve, c.appendResolve(nil, p))
 	}
 }

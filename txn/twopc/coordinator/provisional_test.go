@@ -131,7 +131,8 @@ func TestARequestThatWaitsAtOneShardHurriesTheOthers(t *testing.T) {
 			sent, _ := hears(c, g, []txn.TxnReply{yes, awaited}[g])
 			all = append(all, sent...)
 		}
-		if !slices.Equal(all, []wire.Kind{wire.KindResolve}) {
+		// A shard that has not voted learns that the transaction is awaited.
+		if !slices.Equal(all, []wire.Kind{wire.KindRead, wire.KindResolve}[order[1]:]) {
 			t.Errorf("order %v: %v are sent", order, all)
 		}
 	}

@@ -22,6 +22,8 @@ type read struct {
 	shared  bool
 	skipped uint64
 	known   wire.Op
+	// reserved is [Completion.Reserved].
+	reserved bool
 
 	// Most reads have one key.
 	oneValue   [1]txn.Value
@@ -148,6 +150,7 @@ func (c *Coordinator) endRead(rd *read, done Completion) {
 // completeRead completes a read that has no unanswered request.
 func (c *Coordinator) completeRead(rd *read, done Completion) {
 	done.Token, done.Watch, done.Skipped, done.Known = rd.token, rd.round, rd.skipped, rd.known
+	done.Reserved = rd.reserved
 	if rd.round != nil {
 		c.watching--
 	}
@@ -211,9 +214,9 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 		req.read.sharedValues(req.known, r)
 	}
 	if req.part != nil {
-		c.onTurn(now, req, r)
+		req.onTurn(now, r)
 	}
-	g.skips = r.Skips
+	g.skips, req.read.reserved = r.Skips, r.Granted
 	g.applied = max(g.applied, r.Applied)
 	c.answered(now, req, from, ResultValues)
 }

@@ -92,6 +92,9 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	if r.Status == txn.StatusNo {
 		c.failed.note(now, c.proposalKeys(), r.Key)
 	}
+	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
+		c.turns.used(t.rank, g.id)
+	}
 	if r.Awaited {
 		c.onAwaited(now, p)
 	}

@@ -105,6 +105,8 @@ type Completion struct {
 	Failure txn.Failure
 	// Blocked is that of [txn.TxnReply].
 	Blocked bool
+	// Reserved: other reads for update wait for this transaction to commit or validate.
+	Reserved bool
 	// Sums are the results of the additions: by group, and then in the order of the writes.
 	Sums []int64
 	// Time is the commit timestamp.

@@ -115,8 +115,9 @@ type transaction struct {
 	stamped bool
 	// rank is that of its turn, or 0.
 	rank uint64
-	// hurried means that a request waits for its locks at some participant.
-	hurried bool
+	// hurried means that a request waits for its locks at some participant. urgent means that
+	// the leaders expect that.
+	hurried, urgent bool
 	// resubmitted means that its first session had expired, and that it runs again in a new one.
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.

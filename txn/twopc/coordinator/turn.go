@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // openTurn is a turn that this client has, or waits for.
@@ -57,18 +58,35 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		}
 		req := c.addRequest(t.asking, wire.KindRead, p.Group)
 		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
+		if body.ForUpdate = true; c.group(p.Group).level < twopc.TurnsLevel {
+			body.Stable, body.Written = p.Stable.Coarsen(turn.FewSpans), p.Written.Coarsen(turn.FewSpans)
+		}
 		req.part, req.Body = p, txn.ReadRequestBody.Append(req.Body, &body)
 	}
 	c.sendRead(now, t.asking, ResultValues)
 }
 
 // onTurn handles the answer of one shard.
-func (c *Coordinator) onTurn(now wire.Time, req *request, r *txn.ReadReply) {
+func (req *request) onTurn(now wire.Time, r *txn.ReadReply) {
 	p, t := req.part, req.read.turn
 	if p.Granted, p.Applied = r.Granted, r.Applied; len(r.Stable) > 0 {
 		p.Stable = turn.Clone(r.Stable)
 	}
 	t.until = now.Add(t.length)
+}
+
+// ProlongTurn moves the end of a turn. Its first reads may wait for locks, which should not count.
+func (c *Coordinator) ProlongTurn(rank uint64, by wire.Duration) {
+	if i, found := c.turns.search(rank); found {
+		c.turns.open[i].until = c.turns.open[i].until.Add(by)
+	}
+}
+
+// used records that a transaction has succeeded at a group, which has ended its turn there.
+func (all *turns) used(rank uint64, at wire.GroupID) {
+	if i, found := all.search(rank); found {
+		all.open[i].groups = slices.DeleteFunc(all.open[i].groups, func(g wire.GroupID) bool { return g == at })
+	}
 }
 
 // EndTurn ends a turn, unless it has ended. If the message is lost, the leader notices the silence.

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// hotTime is for how long a client remembers a key after a transaction has lost it or waited for
+// it.
+const hotTime = time.Second
+
+// hotKeys are contended keys. Transactions ask for a turn at them at once, in place of failing at
+// all their shards first. A wrong answer costs only time.
+type hotKeys struct {
+	epoch time.Time
+	// Each cell has the upper half of a key's hash, and the millisecond at which it was added.
+	cells [1024]atomic.Uint64
+}
+
+func (h *hotKeys) cell(key string) (cell *atomic.Uint64, tag uint64) {
+	hash := xxhash.Sum64String(key)
+	return &h.cells[hash>>20%uint64(len(h.cells))], hash >> 32 // the lowest bits choose the shard
+}
+
+func (h *hotKeys) now() uint32 { return uint32(time.Since(h.epoch).Milliseconds()) }
+
+func (h *hotKeys) add(keys ...string) {
+	for _, key := range keys {
+		cell, tag := h.cell(key)
+		cell.Store(tag<<32 | uint64(h.now()))
+	}
+}
+
+func (h *hotKeys) has(key string) bool {
+	cell, tag := h.cell(key)
+	v := cell.Load()
+	return v>>32 == tag && h.now()-uint32(v) < uint32(hotTime/time.Millisecond)
+}
+
+func (h *hotKeys) forget(key string) {
+	if cell, tag := h.cell(key); cell.Load()>>32 == tag {
+		cell.Store(0)
+	}
+}

@@ -1,0 +1,17 @@
+//go:build mutants
+
+package client_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestHandOverMutants(t *testing.T) {
+	for name, row := range map[string]int{"own-locks-not-urgent": 2, "hot-keys-forgotten": 3} {
+		mutant.Catch(t, name, "the round trips of client", func() string { return handOvers[row].play(t, time.Millisecond) })
+	}
+	mutant.Catch(t, "turn-counts-from-grant", "a scenario of client", func() string { return wrongTurnLength(t) })
+}
