@@ -27,3 +27,41 @@ func TestOnlyALateTurnWithoutWorkIsAStall(t *testing.T) {
 		}
 	}
 }
+
+// counting is a kernel that has counted the acknowledgements for op 1.
+type counting struct{ UserSpace }
+
+func (counting) Acks(to []wire.Op) []wire.Op { return append(to, 1, 1, 1) }
+
+// alwaysDue is an engine that never sleeps.
+type alwaysDue struct{ Engine }
+
+func (alwaysDue) NextDeadline() wire.Time { return 0 }
+
+// stallsInTurns stops a leader in each turn, so that its kernel has counted before it can wait.
+func stallsInTurns() string {
+	const ms = wire.Millisecond
+	r := &Replica{fitness: new(fitness.Member), engine: alwaysDue{}}
+	o := &r.offload
+	o.kernel, o.leads, o.extended, o.entered = counting{}, true, 1, make([]wire.Op, 3)
+	r.fitness.Enter(0, fitness.Config{Members: 3, Heartbeat: 10 * ms, Election: 100 * ms})
+	var now wire.Time
+	for range 100 {
+		if r.tickAt = now.Add(tickEvery); r.BeforeWait(now) != 0 {
+			return "it waits for an op that is chosen"
+		}
+		now = now.Add(20 * ms)
+		r.reportLate(Instant{Now: now})
+		r.fitness.Tick(now, fitness.Log{})
+	}
+	if r.fitness.Report(now).Cause != fitness.Processor {
+		return "the stalls are not measured"
+	}
+	return ""
+}
+
+func TestOffloadsHideNoStall(t *testing.T) {
+	if wrong := stallsInTurns(); wrong != "" {
+		t.Error(wrong)
+	}
+}

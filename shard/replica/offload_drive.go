@@ -376,6 +376,11 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 		return wire.Second
 	}
 	o := &r.offload
+	// A turn that follows at once can be late, too. The kernel counts while the process stands still.
+	r.dueAt = r.tickAt
+	if !r.lags { // nobody reports that the disk has caught up
+		r.dueAt = max(r.dueAt, min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.due))
+	}
 	if o.leads {
 		// The kernel counts on the leader's own copy. If the disk lacks that, another follower must
 		// stand in.
@@ -395,12 +400,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 			return 0
 		}
 	}
-	until := r.tickAt
-	if !r.lags { // nobody reports that the disk has caught up
-		until = max(until, min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.due))
-	}
-	r.dueAt = until
-	return until.Sub(now)
+	return r.dueAt.Sub(now)
 }
 
 // raised reports whether the kernel has counted an acknowledgement that the engine lacks.
