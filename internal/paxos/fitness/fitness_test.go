@@ -297,6 +297,29 @@ var scenarios = map[string]func(*group){
 			panic("the leader stays after the others have got well")
 		}
 	},
+	"old-findings-cut-link": func(g *group) {
+		g.all[1].Learn(g.now, Findings{Unheard: 1 << 1})
+		g.spoil(0, 0, 1)
+		g.pass(2)
+		demand(!g.all[1].Unheard(), "a leader that says nothing more is taken for deaf")
+	},
+	"neighbors-hide-quota": func(g *group) {
+		g.link = func(id, id) (wire.Duration, float64) { return wire.Duration(g.rand.Int63n(int64(12 * ms))), 0 }
+		g.expect(15, 0)
+		g.atLeader(1, stall)
+		g.expect(3, 1, "0 processor")
+	},
+	"chance-stalls-depose": func(g *group) {
+		for _, length := range []wire.Duration{20 * ms, 50 * ms} {
+			g.link = func(id, id) (wire.Duration, float64) { return wire.Duration(g.rand.Int63n(int64(length / 4))), 0 }
+			g.each = func(m *Member, _ *Log) {
+				if n := g.rand.Intn(20); n == 0 || n == 1 && m.Leads { // it wakes up more often
+					m.Late(length, 0)
+				}
+			}
+			g.expect(300, 0)
+		}
+	},
 	"survey-oversleeps": func(g *group) {
 		g.link = func(id, id) (wire.Duration, float64) { return 3 * ms, 0 }
 		g.expect(15, 0)

@@ -15,6 +15,8 @@ const (
 	firstSurvey, surveyEvery = 50, 150
 	// provenAfter is for how many periods a leader must be well to show that the load is bearable.
 	provenAfter = 2 * window
+	// steadyAfter is in how many periods in a row a leader must stall for that to be no chance.
+	steadyAfter = 2 * window
 )
 
 // judge compares the members, at the leader of one view.
@@ -26,6 +28,9 @@ type judge struct {
 	// surveyed has the delays for which the survey began, age periods ago.
 	surveyed [wire.MaxReplicas]wire.Duration
 	age      int
+	// stalled counts the periods in a row in which the leader's stalls alone were much worse than the
+	// least delay of each member.
+	stalled [wire.MaxReplicas]int
 	// well counts the periods in a row in which the leader had no delay but its distance.
 	well   int
 	proven bool
@@ -37,6 +42,7 @@ type judge struct {
 func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 	j.age++
 	age := j.age
+	j.countStalls(m)
 	for r := range wire.ReplicaID(m.Members) {
 		seen := max(j.reports[r].Least, m.links[r].whole.lasting())
 		if m.links[r].silent >= window {
@@ -67,6 +73,24 @@ func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 	return f
 }
 
+func (j *judge) countStalls(m *meter) {
+	for r := range m.Members {
+		if j.stalled[r]++; !m.muchWorse(m.processor[0], j.reports[r].Least) {
+			j.stalled[r] = 0
+		}
+	}
+}
+
+// yardstick returns the delay of another member with which that of r is compared. The factor allows
+// for chance, and on a busy machine it would hide a quota of processor time. So a leader whose
+// stalls are steady only has to be worse than the other's most.
+func (j *judge) yardstick(m *meter, r, other wire.ReplicaID) wire.Duration {
+	if r == m.Self && j.stalled[other] >= steadyAfter {
+		return j.reports[other].Most / factor
+	}
+	return j.reports[other].Most
+}
+
 // onlyBusy reports whether all links are slow while the leader is too busy to blame them, and no
 // member finds a delay of its own. The probes of a long survey would only add to that strain.
 func (j *judge) onlyBusy(m *meter) bool {
@@ -87,7 +111,7 @@ func (j *judge) compare(now wire.Time, m *meter, r wire.ReplicaID) {
 		case o.Most == 0 && m.links[other].silent == 0 && o.Cause != None:
 			return // it will have figures soon
 		case o.Most > 0 && other != r:
-			others = append(others, o.Most)
+			others = append(others, j.yardstick(m, r, other))
 		}
 	}
 	own := &j.reports[r]
@@ -137,7 +161,7 @@ func (j *judge) successor(m *meter, inStep func(wire.ReplicaID) bool) (best wire
 	}
 	for r := range wire.ReplicaID(m.Members) {
 		o, b := &j.reports[r], &j.reports[best]
-		if r == m.Self || o.Most == 0 || !m.muchWorse(own.Delay, o.Most) || o.Resigned == own.Cause || !inStep(r) {
+		if r == m.Self || o.Most == 0 || !m.muchWorse(own.Delay, j.yardstick(m, m.Self, r)) || o.Resigned == own.Cause || !inStep(r) {
 			continue
 		}
 		if !ok || cmp.Or(cmp.Compare(o.Resigned, b.Resigned), cmp.Compare(o.Most, b.Most)) < 0 {

@@ -26,8 +26,10 @@ type Member struct {
 	judge    judge
 	own      Report
 	findings Findings
-	// unheard counts the periods in a row in which the findings call this member unheard.
+	// unheard counts the periods in a row in which new findings call this member unheard. Old ones
+	// only show that the leader stands still. learned: some have come in this period.
 	unheard int
+	learned bool
 	// callers are the clients of this period: at a follower those that complain, and at a leader
 	// the others, while there are complaints.
 	callers  map[wire.Addr]struct{}
@@ -87,10 +89,10 @@ func (m *Member) Tick(now wire.Time, log Log) {
 	} else {
 		m.own.Complaints = uint16(len(m.callers))
 	}
-	if m.unheard++; !m.findings.Unheard.Has(m.Self) {
+	if m.unheard++; !m.learned || !m.findings.Unheard.Has(m.Self) {
 		m.unheard = 0
 	}
-	m.callers, m.counting = nil, m.judge.complaints() > 0
+	m.callers, m.counting, m.learned = nil, m.judge.complaints() > 0, false
 }
 
 // Paused records that this member stands still until its disk has made room.
@@ -149,12 +151,12 @@ func (m *Member) Learn(now wire.Time, f Findings) {
 	if r := &m.resignation; f.Sick.Has(m.Self) && now < r.until && m.own.Cause == r.cause {
 		r.until, r.doublings = now.Add(reportAfter*m.period()), 0
 	}
-	m.findings = f
+	m.findings, m.learned = f, true
 }
 
 // Unheard reports whether the answers of this follower do not reach its leader. After an absence
 // the leader says so, too, but not for long.
-func (m *Member) Unheard() bool { return m.unheard > worst }
+func (m *Member) Unheard() bool { return m.unheard >= window }
 
 // Avoids reports whether a member should not become the leader.
 func (m *Member) Avoids(r wire.ReplicaID) bool { return (m.findings.Sick | m.findings.Resigned).Has(r) }
