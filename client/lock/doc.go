@@ -20,11 +20,12 @@
 //
 // The keys of a lock begin with its name, so a user needs the right to write that prefix. They are
 // in one shard, which is that of the name's hash tag if it has one. The last to leave deletes them.
-// If a crash or an outage has let a place expire, up to three small keys stay. Choose a name
-// outside the ranges that you scan or delete: a scan would conflict with each renewal.
+// If a crash or an outage has let a place expire, the others expire within three more days.
+// Choose a name outside the ranges that you scan or delete: a scan would conflict with each
+// renewal.
 //
-// The key "owner" alone decides who has the lock, and only a change of the owner writes it. Each
-// waiter and the owner also have a numbered key that they renew, their place in the queue. A waiter
-// watches the place before its own. The first one takes the lock if it has no owner, or if the
-// owner's place has expired.
+// The key "owner" alone decides who has the lock. It is written at a change of the owner, and once
+// a day. Each waiter and the owner also have a numbered key that they renew, their place in the
+// queue. A waiter watches the place before its own. The first one takes the lock if it has no
+// owner, or if the owner's place has expired.
 package lock

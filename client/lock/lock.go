@@ -77,7 +77,7 @@ func (l *Lock) Token() client.Stamp { return l.token }
 
 // Guard lets a transaction commit only if this is still the owner then. It returns [ErrLost] if it
 // is not any more, so return its error from the function of [client.Client.Update]. Guard reads one
-// key, which neither renewals nor waiters write.
+// key, which waiters never write, and renewals only once a day.
 func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	if l.place.held.Err() != nil {
 		return ErrLost

@@ -15,7 +15,9 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,7 +37,11 @@ func play(t *testing.T, patience time.Duration, story func(*scene)) string {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	s.ctx = ctx
-	return mutant.Complaint(func() { story(s) })
+	return mutant.Complaint(func() {
+		// Below that level the client adds by itself, with more requests.
+		s.eventually("the level rises", func() bool { return must(link.Client(s.db).Level(ctx)) >= twopc.CounterExpiryLevel })
+		story(s)
+	})
 }
 
 func see(holds bool, what ...any) {
@@ -65,6 +71,21 @@ func (s *scene) has(prefix string, n int) {
 	s.eventually(fmt.Sprint(n, " keys begin with ", prefix), func() bool {
 		return len(must(s.db.Scan(s.ctx, client.ScanOptions{Prefix: string(s.at) + prefix}))) == n
 	})
+}
+
+// lingers checks that some keys expire in about three days.
+func (s *scene) lingers(keys ...string) {
+	for _, key := range keys {
+		left := time.Until(must(s.db.Scan(s.ctx, client.ScanOptions{Prefix: key}))[0].Expires)
+		see((left-linger).Abs() < 2*time.Hour, key, " lingers: it has ", left)
+	}
+}
+
+// age lets some keys expire in a day.
+func (s *scene) age(keys ...string) {
+	for _, key := range keys {
+		see(s.db.Put(s.ctx, key, must(s.db.Get(s.ctx, key)), client.WithTTL(prolongEvery)) == nil, "days pass")
+	}
 }
 
 // guarded returns a transaction that depends on a lock, and writes in both shards.
@@ -178,7 +199,7 @@ var stories = []struct {
 		defer cancel()
 		db, failed := s.Open(s.t), make(chan error, 1)
 		go func() { _, err := Acquire(ctx, db, "l", time.Hour); failed <- err }()
-		s.eventually("it waits", func() bool { return db.Stats().Operations >= 4 })
+		s.eventually("it waits", func() bool { return db.Stats().Operations >= 5 })
 		end := s.LoseAnswers(s.t)
 		go func() { _ = first.Release() }()
 		s.eventually("it has the lock, and does not know", func() bool {
@@ -215,6 +236,26 @@ var stories = []struct {
 		shutDown()
 		see(errors.Is(<-ended, context.Canceled), "it ends with its context")
 		s.eventually("nobody leads", func() bool { _, err := Leader(s.ctx, s.db, "l"); return errors.Is(err, client.ErrNotFound) })
+	}},
+	{"no key stays after a crash", "crash-leaves-keys", func(s *scene) {
+		for range 2 { // the second owner replaces a dead one
+			see(s.db.Delete(s.ctx, s.acquire(time.Hour).place.key()) == nil, "the owner expires")
+			s.has("", 3)
+			s.lingers(s.at.last(), s.at.length(), s.at.owner())
+		}
+	}},
+	{"no key expires while the lock is in use", "old-owner-expires old-queue-expires", func(s *scene) {
+		l, tomorrow := s.acquire(time.Hour), time.Now().Add(prolongEvery)
+		s.age(s.at.last(), s.at.length(), s.at.owner())
+		see(l.place.renewAt(s.ctx, tomorrow) == nil, "the owner renews")
+		s.lingers(s.at.last(), s.at.length(), s.at.owner())
+		tx := s.guarded(l)
+		see(l.place.renewAt(s.ctx, tomorrow.Add(time.Hour)) == nil && tx.Commit(s.ctx) == nil, "the next renewal disturbs nobody")
+		s.age(s.at.last(), s.at.length())
+		p := newPlace(s.ctx, s.db, s.at, time.Hour)
+		defer func() { _ = p.leave() }()
+		see(p.join(s.ctx, "") == nil, "a waiter joins")
+		s.lingers(s.at.last(), s.at.length())
 	}},
 	{"mistakes are named", "", func(s *scene) {
 		for name, ttl := range map[string]time.Duration{"": time.Hour, "a{}b": time.Hour, "\x00": time.Hour, "l": 10} {

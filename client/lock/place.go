@@ -41,6 +41,8 @@ type place struct {
 	// unknown is the error of the last commit, which may still take effect.
 	unknown *client.Error
 	owns    atomic.Bool
+	// prolonged is when it was taken, or has last prolonged the other keys.
+	prolonged atomic.Pointer[time.Time]
 }
 
 func newPlace(ctx context.Context, db *client.Client, at keys, ttl time.Duration) *place {
@@ -59,12 +61,15 @@ func (p *place) while(ctx context.Context) (_ context.Context, end func()) {
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// join takes the next place. It reads nothing, so any number of callers join without a conflict.
+// join takes the next place. Its commits read nothing, so callers join without a conflict.
 func (p *place) join(ctx context.Context, candidate string) (err error) {
-	if p.number, err = p.db.Add(ctx, p.at.last(), 1); err != nil {
+	if p.number, err = p.db.AddExpiring(ctx, p.at.last(), 1, p.lingering()); err != nil {
 		return err
 	}
-	return p.occupy(ctx, candidate)
+	if err := p.occupy(ctx, candidate); err != nil || p.number == 1 {
+		return err
+	}
+	return p.checkCounters(ctx)
 }
 
 // occupy takes the place with the number. It fails with ErrLost if the numbers have begun again
@@ -75,7 +80,7 @@ func (p *place) occupy(ctx context.Context, candidate string) error {
 	sent := time.Now()
 	err := p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		last = tx
-		return cmp.Or(tx.PutIfAbsent(ctx, p.key(), p.value, client.WithTTL(p.ttl)), tx.Add(ctx, p.at.length(), 1), tx.Add(ctx, p.at.last(), 0))
+		return cmp.Or(tx.PutIfAbsent(ctx, p.key(), p.value, client.WithTTL(p.ttl)), p.add(ctx, tx, p.at.length(), 1), p.add(ctx, tx, p.at.last(), 0))
 	}, client.StampTo(&p.since))
 	if err != nil {
 		return lostIfFailed(err)
@@ -84,6 +89,7 @@ func (p *place) occupy(ctx context.Context, candidate string) error {
 	if last.Sum(p.at.last()) < p.number || time.Since(sent) >= p.trusted() {
 		return ErrLost
 	}
+	p.prolonged.Store(&sent)
 	go p.keep(sent)
 	return nil
 }
@@ -106,7 +112,7 @@ func (p *place) keep(sent time.Time) {
 		err := errPaused
 		for pause := p.ttl/3 - time.Since(sent); (errors.Is(err, errPaused) || passes(err)) && sleep(ctx, pause); pause = p.ttl / 50 {
 			sent = time.Now()
-			err = p.db.Update(ctx, p.renew)
+			err = p.renewAt(ctx, sent)
 		}
 		if cancel(); err != nil {
 			p.end(fmt.Errorf("%w: it was not renewed in time: %v", ErrLost, err))
@@ -194,7 +200,7 @@ func (p *place) deleteOwn(ctx context.Context, both bool) (empty bool, err error
 			}
 		}
 		if bytes.Equal(values[0], p.value) {
-			left, err = tx, cmp.Or(tx.CompareAndSwap(ctx, p.key(), p.value, nil), tx.Add(ctx, p.at.length(), -1))
+			left, err = tx, cmp.Or(tx.CompareAndSwap(ctx, p.key(), p.value, nil), p.add(ctx, tx, p.at.length(), -1))
 		}
 		if bytes.Equal(values[1], p.value) {
 			err = cmp.Or(err, tx.CompareAndSwap(ctx, p.at.owner(), p.value, nil))

@@ -61,7 +61,7 @@ func (p *place) before(ctx context.Context, from int64) (key string, ahead int, 
 // have joined at the same time.
 func (p *place) take(ctx context.Context) (token client.Stamp, owner int64, err error) {
 	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-		return cmp.Or(p.renew(ctx, tx), tx.PutIfAbsent(ctx, p.at.owner(), p.value))
+		return cmp.Or(p.renew(ctx, tx), tx.PutIfAbsent(ctx, p.at.owner(), p.value, p.lingering()))
 	}, client.StampTo(&token))
 	if !errors.Is(err, client.ErrConditionFailed) {
 		return token, 0, err
@@ -70,7 +70,7 @@ func (p *place) take(ctx context.Context) (token client.Stamp, owner int64, err 
 		if live, err := p.at.liveOwner(ctx, tx); err != nil || live.Number != 0 {
 			return live.Number, err
 		}
-		return 0, cmp.Or(p.renew(ctx, tx), tx.Put(ctx, p.at.owner(), p.value))
+		return 0, cmp.Or(p.renew(ctx, tx), tx.Put(ctx, p.at.owner(), p.value, p.lingering()))
 	}, client.StampTo(&token))
 	return token, owner, err
 }
