@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/txn"
@@ -17,8 +15,8 @@ const (
 	deleteBatchKeyBytes = txn.BasicTransactionKeyBytes / 2
 )
 
-// deleteAhead is how many keys it lists for each range that it deletes.
-const deleteAhead = 16 * deleteBatchKeys
+// deleteListed is how many keys it holds in memory.
+const deleteListed = 4 * deleteBatchKeys
 
 // DeletePrefix deletes the keys that begin with a prefix, and returns how many it has found and
 // deleted. The prefix must not be empty. If it contains a whole hash tag, only that shard is
@@ -45,8 +43,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int64, error)
 	})
 }
 
-// deletion is one call of DeletePrefix. Writers can add keys faster than it deletes them, but not
-// faster than it lists them. So it runs ahead, divides the keys into ranges, and empties each once.
+// deletion is one call of DeletePrefix. Writers can add keys faster than it deletes them.
 type deletion struct {
 	c        *Client
 	prefix   string
@@ -56,28 +53,39 @@ type deletion struct {
 
 func (c linkedClient) DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error {
 	d := deletion{c.Client, prefix, timeout, progress}
-	for bounds, more := []string{prefix}, true; ; bounds = bounds[1:] {
-		if more {
-			keys, err := d.list(ctx, bounds[len(bounds)-1], "", deleteAhead)
-			if err != nil {
-				return err
-			}
-			for batch := range slices.Chunk(keys, deleteBatchKeys) {
-				bounds = append(bounds, batch[len(batch)-1]+"\x00")
-			}
-			more = len(keys) == deleteAhead
-		}
-		if len(bounds) == 1 {
-			return nil
-		}
-		keys, err := d.list(ctx, bounds[0], bounds[1], math.MaxInt)
-		for err == nil && len(keys) > 0 {
-			keys, err = d.deleteSome(ctx, keys)
-		}
-		if err != nil {
-			return err
+	return d.empty(ctx, prefix, "")
+}
+
+// empty deletes the keys of a range. It ends a long range at its present last key, and halves it.
+// So each place at which writers append soon lies beyond the end of a range, and is left behind.
+func (d *deletion) empty(ctx context.Context, start, end string) error {
+	keys, err := d.list(ctx, ScanOptions{Start: start, End: end, Limit: deleteListed})
+	var last []string
+	if err == nil && len(keys) == deleteListed {
+		start = keys[len(keys)-1] + "\x00"
+		last, err = d.list(ctx, ScanOptions{Start: start, End: end, Limit: 1, Reverse: true})
+	}
+	for err == nil && len(keys) > 0 {
+		keys, err = d.deleteSome(ctx, keys)
+	}
+	if err != nil || last == nil {
+		return err
+	}
+	middle := keyBetween(start[:len(start)-1], last[0])
+	if err := d.empty(ctx, start, middle); err != nil {
+		return err
+	}
+	return d.empty(ctx, middle, last[0]+"\x00")
+}
+
+// keyBetween returns a key above low and not above high, halfway in the first byte that differs.
+func keyBetween(low, high string) string {
+	for i := range len(low) {
+		if low[i] != high[i] {
+			return high[:i] + string([]byte{high[i] - (high[i]-low[i])/2})
 		}
 	}
+	return high[:len(low)+1]
 }
 
 // step returns the context for one request.
@@ -90,13 +98,14 @@ func (d *deletion) step(ctx context.Context) (context.Context, context.CancelFun
 
 // list finds the present keys, and validates nothing. So writers in the range cause no conflicts,
 // and it needs no old versions, for which a full shard has little room.
-func (d *deletion) list(ctx context.Context, start, end string, limit int) (keys []string, _ error) {
-	cur, err := d.c.newCursor(&ScanOptions{Prefix: d.prefix, Start: start, End: end, Limit: limit, KeysOnly: true}, readTime{})
+func (d *deletion) list(ctx context.Context, of ScanOptions) (keys []string, _ error) {
+	of.Prefix, of.KeysOnly = d.prefix, true
+	cur, err := d.c.newCursor(&of, readTime{})
 	if err != nil {
 		return nil, err
 	}
 	cur.unvalidated = true
-	for len(keys) < limit {
+	for len(keys) < of.Limit {
 		step, cancel := d.step(ctx)
 		pair, err := cur.peek(step)
 		if cancel(); pair == nil {

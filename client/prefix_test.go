@@ -42,30 +42,48 @@ func deletesWithoutThePast(t *testing.T) (wrong string) {
 	return wrong
 }
 
-// Each of two loggers appends more keys than a transaction has deleted.
 func TestDeletePrefixEndsBesideAppenders(t *testing.T) {
-	db, ctx, next := newFake(t, 2).open(), within(t, patience), 0
+	if wrong := deletesBesideAppenders(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// A logger in the middle of the range appends more keys than a transaction has deleted.
+func deletesBesideAppenders(t *testing.T) (wrong string) {
+	const old = 8100 // more than it lists in two steps
+	db, next := newFake(t, 2).open(), 0
+	ctx, cancel := context.WithCancel(within(t, patience))
+	defer cancel()
 	log := func(lines int) {
-		must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-			for i := next; i < next+lines; i++ {
-				must(t, tx.Put(ctx, fmt.Sprintf("log/a/%07d", i), nil))
-				must(t, tx.Put(ctx, fmt.Sprintf("log/b/%07d", i), nil))
-			}
-			return nil
-		}))
-		next += lines
-	}
-	log(1500)
-	must(t, link.Client(db).DeleteInSteps(ctx, "log/", 0, func(int) {
-		if log(1100); next > 10_000 {
-			t.Fatal("it follows an appender")
+		tx := db.Begin()
+		for end := next + lines; next < end; next++ {
+			must(t, tx.Put(ctx, fmt.Sprintf("log/a/%07d", next), nil))
 		}
-	}))
-	for _, of := range []string{"log/a/", "log/b/"} {
-		if old, err := db.Scan(ctx, client.ScanOptions{Prefix: of, End: of + "0001500"}); len(old) > 0 || err != nil {
-			t.Errorf("%d old keys of %s are left: %v", len(old), of, err)
-		}
+		must(t, tx.Commit(ctx))
 	}
+	log(old)
+	must(t, db.Put(ctx, "log/b", nil))
+	const unlisted = "log/a/0004500+"
+	err := link.Client(db).DeleteInSteps(ctx, "log/", 0, func(int) {
+		if next == old {
+			must(t, db.Put(ctx, unlisted, nil))
+		}
+		if log(1100); next > 4*old {
+			cancel()
+		}
+	})
+	if err != nil {
+		return fmt.Sprint("it follows the logger: ", err)
+	}
+	left, err := db.Scan(ctx, client.ScanOptions{KeysOnly: true})
+	must(t, err)
+	switch first, last := left[0].Key, left[len(left)-1].Key; {
+	case first == unlisted:
+		return "it has listed too many keys at once"
+	case first < fmt.Sprintf("log/a/%07d", old), last == "log/b":
+		return fmt.Sprintf("the keys from %s to %s are left", first, last)
+	}
+	return ""
 }
 
 func TestDeletePrefixAsksOnlyTheShardOfItsTag(t *testing.T) {

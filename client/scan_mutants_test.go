@@ -10,6 +10,9 @@ import (
 
 func TestScanMutants(t *testing.T) {
 	mutant.Catch(t, "delete-reads-stale-pages", "a scenario of client", func() string { return deletesWithoutThePast(t) })
+	for _, name := range []string{"delete-follows-appender", "delete-lists-all"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return deletesBesideAppenders(t) })
+	}
 	for _, name := range []string{"second-page-is-consistent", "scan-forgets-reads", "update-ends-with-scan", "page-outlasts-read"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return misplacedValidation(t) })
 	}
