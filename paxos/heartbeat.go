@@ -197,6 +197,7 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 	c.fitness.Answered(c.now, m.Sender, e.Nonce)
 	c.fitness.Reported(m.Sender, e.Report)
 	c.presence.followed[m.Sender] = c.now
+	c.presence.asks[m.Sender] = cutSigns{}
 	c.presence.noteBehind(c.now, m.Sender, e.Behind)
 	c.followers.compare(m.Sender, &c.digests, stateDigest{e.Applied, e.Digest}, c.formation.Epoch)
 	if c.followers.outvotesLeader(m.Sender) {

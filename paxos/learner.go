@@ -283,7 +283,12 @@ func (c *Core) stepChosenEntries(m *Message, e *Entries) {
 }
 
 func (c *Core) stepChosenSnapshot(m *Message, b *SnapshotChunk) {
-	if c.fromChosenSource(m, b.Purpose) && c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) == takenLast {
+	switch {
+	case !c.fromChosenSource(m, b.Purpose):
+	case c.xfer.beginsAgain(m, b) && !c.guests.find(m.From).Established:
+		// Only a leader can let writers wait for a copy. Without a part, the choice is free again.
+		c.xfer.dropSnapshot()
+	case c.xfer.addChunk(c.now, m, b, &c.log, &c.chunks, &c.cfg.Timing) == takenLast:
 		c.learning.asked = true
 		c.fetch()
 	}

@@ -97,10 +97,8 @@ type presence struct {
 	heard [wire.MaxReplicas]Time
 	// followed is when each member last answered a heartbeat of this replica.
 	followed [wire.MaxReplicas]Time
-	// askedAt is when each member last asked for a leader, and othersLedAt when one last answered
-	// this replica that it has one.
-	askedAt     [wire.MaxReplicas]Time
-	othersLedAt Time
+	// asks has the requests of each member for a leader since then.
+	asks [wire.MaxReplicas]cutSigns
 	// behindSince is since when each follower says that it is behind, or 0. lag is the own one.
 	behindSince [wire.MaxReplicas]Time
 	lag         lag
@@ -120,6 +118,7 @@ func (p *presence) statusChanged(now Time, before Status) {
 		p.recovered = now.Sub(p.since)
 	}
 	p.since = now
+	clear(p.asks[:])
 }
 
 // heardFrom records a message of a member's latest incarnation.
@@ -184,7 +183,7 @@ func (c *Core) Presence() Presence {
 	out.Unsaved = c.journal.lags || !ok || held < c.log.base
 	out.Copy = c.xfer.progress(c.now, p.bound(&c.cfg.Timing))
 	out.Unheard = out.Led && ok && c.fitness.Unheard()
-	if out.CutOff = c.follows() && !out.Led && c.now.Sub(p.othersLedAt) <= c.cfg.Timing.Election; out.CutOff {
+	if out.CutOff = c.follows() && !out.Led && c.detector.othersLed.convince(c.now, c.cfg.Timing.Election); out.CutOff {
 		out.Leader = c.members.leader(c.lastNormal)
 	}
 	for _, r := range c.members.all() {
@@ -217,7 +216,7 @@ func (c *Core) member(r ReplicaID, led bool) Member {
 		return Member{State: MemberOdd, Since: last}
 	case c.leads() && c.followers.differs(r) && present(last):
 		return Member{State: MemberDiffers, Since: last}
-	case c.serving() && !present(last) && present(p.askedAt[r]) && !c.absent[r]:
+	case c.serving() && !present(last) && p.asks[r].convince(c.now, bound) && !c.absent[r]:
 		return Member{State: MemberCutOff, Since: last}
 	case present(p.heard[r]) && (c.absent[r] || !present(last)):
 		return Member{State: MemberRecovering, Since: last}

@@ -259,6 +259,11 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 	return taken
 }
 
+// beginsAgain reports whether a part shows that the source has given up an incomplete snapshot.
+func (r *receiver) beginsAgain(m *Message, b *SnapshotChunk) bool {
+	return r.hasSnapshot() && !r.snapshot.done && b.Offset == 0 && m.Op > r.snapshot.op
+}
+
 // continues reports whether the part begins before an offset, and ends after it.
 func (b *SnapshotChunk) continues(offset uint64) bool {
 	return b.Offset < offset && offset-b.Offset < uint64(len(b.Data))

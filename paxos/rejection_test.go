@@ -47,3 +47,27 @@ func afterRejections(t *testing.T) string {
 	}
 	return ""
 }
+
+func TestALearnerBeginsAgainAtTheLeader(t *testing.T) {
+	if wrong := afterALostSnapshot(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func afterALostSnapshot(t *testing.T) string {
+	c, _ := copying(t)
+	op := c.log.last() + 100
+	for _, name := range []string{"a", "b"} {
+		c.guests.contacts = append(c.guests.contacts, &contact{name: name, heard: c.now, notice: notice{Source: true, Established: name == "a", Formation: c.formation}})
+	}
+	c.copyChosen(c.pickSource(0))
+	c.guests.find("a").Established, c.guests.find("b").Established = false, true
+	for _, want := range []string{"a", "b"} {
+		op++
+		c.stepChosenSnapshot(&Message{From: "a", Frame: frame(wire.KindSnapshot, c.promised, op, op, nil)}, &SnapshotChunk{Purpose: Learn, Data: []byte{1}})
+		if got := c.pickSource(0).name; got != want {
+			return fmt.Sprintf("a learner copies from %s, not from %s", got, want)
+		}
+	}
+	return ""
+}

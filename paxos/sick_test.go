@@ -81,6 +81,20 @@ var sickScenarios = map[string]func(*group) string{
 		}
 		return g.ledBy(0, 0)
 	},
+	"stall-is-a-cut": func(g *group) string {
+		for range 12 { // the signs of several stalls do not add up
+			g.lose = func(p packet) bool { return p.from == 1 || p.to == 1 }
+			g.passAll(1200 * wire.Millisecond)
+			g.lose = func(p packet) bool { return p.from == 0 && p.to == 1 } // heartbeats wait in a queue
+			g.passAll(100 * wire.Millisecond)
+			if g.hosts[0].core.Presence().Members[1].State == MemberCutOff || g.hosts[1].core.Presence().CutOff {
+				return "the first requests after a silence count as a cut link"
+			}
+			g.lose = nil
+			g.passAll(100 * wire.Millisecond)
+		}
+		return ""
+	},
 	"slow-disk-awaited": func(*group) string {
 		g := onDisks(3)
 		g.await(g.hosts[0], "vote", true)

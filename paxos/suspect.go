@@ -16,6 +16,8 @@ type failureDetector struct {
 	nonce    uint64
 	askAt    Time
 	noLeader [wire.MaxReplicas]bool // replicas that have answered that they have no leader either
+	// othersLed has the answers of those that have one.
+	othersLed cutSigns
 }
 
 // reset starts a new timeout. It is random, so that usually one replica asks first. If several do,
@@ -69,7 +71,7 @@ func (c *Core) stepAsk(m *Message, a *Ask) {
 	}
 	c.stopping.turns[m.Sender] = a.Stops
 	if a.Nonce%2 == 1 && a.Stops == 0 {
-		c.presence.askedAt[m.Sender] = c.now
+		c.presence.asks[m.Sender].add(c.now, &c.cfg.Timing)
 	}
 	c.noticeView(m.View)
 	c.sendAnswer(m.Sender, a.Nonce)
@@ -96,7 +98,7 @@ func (c *Core) stepAnswer(m *Message, a *Answer) {
 	case a.HasLeader:
 		c.ignore(IgnoredHasLeader)
 		h.noLeader[m.Sender] = false
-		c.presence.othersLedAt = c.now
+		h.othersLed.add(c.now, &c.cfg.Timing)
 	case h.noLeader[m.Sender]:
 		c.ignore(IgnoredDuplicate)
 	default:
