@@ -12,7 +12,7 @@ import (
 //
 //   - a copy frees what its foremost receiver has, and the others wait for the next snapshot;
 //   - a checkpoint stops resting;
-//   - a leader lets writers wait, and gives up a copy that is too slow for that;
+//   - a leader lets writers wait, and gives up a copy that is stuck;
 //   - any replica gives up a copy, and takes no entries until its checkpoint has gone on. To the
 //     others that is a slow disk, so a majority goes on without it.
 const (
@@ -24,8 +24,9 @@ const (
 	// when a leader begins to brake.
 	leastBudget, overshoot = 256 << 10, 2 << 20
 	// Writers wait for a copy for brakeGrace, and for as long as its bytes take at brakeSpeed,
-	// which is per millisecond.
-	brakeGrace, brakeSpeed = 2 * wire.Second, 4 << 10
+	// which is per millisecond. That is the least speed for which the log slows down, too: a slower
+	// receiver is broken, and must not stop its shard.
+	brakeGrace, brakeSpeed = 2 * wire.Second, 512
 	// tidyEvery is the time between two steps of tidying the store.
 	tidyEvery = 4 * wire.Millisecond
 )

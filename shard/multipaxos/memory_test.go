@@ -1,22 +1,30 @@
 package multipaxos_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn"
 )
 
 const fullKeys = 8000
 
 // fullGroup returns a group whose leader holds its data once, and has no room for more.
-func fullGroup(t *testing.T) (*group, *writer, *member) {
+func fullGroup(t *testing.T) (*group, *writer, *member) { return fullGroupWith(t, 0) }
+
+// fullGroupWith adds values of 50 kB, which a copy passes before the keys of the writer.
+func fullGroupWith(t *testing.T, values int) (*group, *writer, *member) {
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 64 << 10
 	g := newGroupWithin(strict{t}, bothKeys, limits)
 	w, leader := newWriter(g), g.leader()
+	for i := range values {
+		g.put(txn.ClientID(100+i), fmt.Sprint("first-", i), string(make([]byte, 50_000)))
+	}
 	w.write(fullKeys/100, 100, fullKeys)
 	g.settled()
 	leader.engine.SetJournal(func() bool { return true })
@@ -71,6 +79,8 @@ var budgetStories = map[string]func(*testing.T){
 	},
 	"slow-copy-stops-writes": slowCopyIsGivenUp,
 	"slow-copy-unreported":   slowCopyIsGivenUp,
+	"slow-copy-never-ends":   slowCopyEnds,
+	"stuck-copy-has-credit":  stuckCopyHasNoCredit,
 	"copy-frees-nothing":     copyFreesItsPast,
 	"passed-part-read":       copyFreesItsPast,
 }
@@ -101,4 +111,37 @@ func slowCopyIsGivenUp(t *testing.T) {
 	g.tap = nil
 	g.settled()
 	see(!leader.engine.Presence().Outrun, "the warning ends with the copy")
+}
+
+// slowCopyEnds overwrites the keys that a receiver with 0.7 MB/s gets last.
+func slowCopyEnds(t *testing.T) {
+	g, w, leader := fullGroupWith(t, 60)
+	g.copying(0)
+	back, began, waited := g.members[2], g.now, false
+	g.tap = func(to *member, _ transport.Datagram) {
+		if to == back && back.engine.State().Snapshots.BytesIn > 700*uint64(g.now.Sub(began)/wire.Millisecond) {
+			to.inbox = nil
+		}
+	}
+	for back.engine.State().Snapshots.Restored == 0 {
+		waited = !w.goesOn() || waited
+		g.run(20 * turn)
+		see(leader.engine.State().Snapshots.Taken == 1 && g.now.Sub(began) < 10*wire.Second, "the first copy ends")
+		state := leader.engine.Participant()
+		see(state.Kept() < state.Footprint()/8, "the budget holds")
+	}
+	see(waited, "writers have waited")
+	g.tap = nil
+	g.settled()
+	see(w.goesOn(), "writes go on")
+}
+
+func stuckCopyHasNoCredit(t *testing.T) {
+	g, w, _ := fullGroupWith(t, 60)
+	g.copying(2 << 20)
+	for n := 0; w.goesOn(); n++ {
+		see(n < 16, "writers wait")
+	}
+	g.run(3500 * wire.Millisecond)
+	see(w.goesOn(), "writes go on")
 }
