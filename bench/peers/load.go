@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"time"
 
 	"github.com/anodekv/anode/bench/runner"
@@ -25,15 +26,15 @@ type load struct {
 
 // printRun prints a line about a run of a system.
 func printRun(w io.Writer, system string, r *runner.Report) error {
-	_, err := fmt.Fprintf(w, "%-15s %-6s %4d clients %9.0f op/s   p50 %7.0f us   p99 %7.0f us   cpu %6.1f us/op   %5.2f retries   steal %4.1f %%\n",
-		system, r.Workload, r.Clients, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.CPUMicrosPerOp, r.RetriesPerCommit, r.StealPercent)
+	_, err := fmt.Fprintf(w, "%-23s %-12s %4d clients %9.0f op/s   p50 %7.0f us   p99 %7.0f us   max %7.0f us   cpu %6.1f us/op   %5.2f retries   steal %4.1f %%   %d missing   seed %d\n",
+		system, r.Workload, r.Clients, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.MaxMicros, r.CPUMicrosPerOp, r.RetriesPerCommit, r.StealPercent, r.Missing, r.Seed)
 	return err
 }
 
 // make returns the workload. Keys have 16 bytes.
 func (l *load) make() (*workload.Workload, error) {
 	cfg := l.workload
-	cfg.Ordered = true
+	cfg.Ordered, cfg.Seed = true, uint64(rand.Uint32())
 	return workload.New(cfg)
 }
 

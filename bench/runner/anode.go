@@ -98,13 +98,25 @@ func (a *Anode) attempt(ctx context.Context, tx *client.Txn) error {
 	return nil
 }
 
+// endOfRecords follows all keys that consist of "user" and a number. A scan ends there, because
+// later keys belong to others, and its user may have no right to them.
+const endOfRecords = "user:"
+
 func (a *Anode) scan(ctx context.Context, op *workload.Op) (out Outcome) {
 	out.Retries = -1
+	keys := client.ScanOptions{Start: op.Reads[0], Limit: op.ScanKeys}
+	if keys.Start < endOfRecords {
+		keys.End = endOfRecords
+	}
 	out.Err = a.DB.View(ctx, func(ctx context.Context, tx *client.Txn) error {
 		out.Retries++
-		for _, err := range tx.Scan(ctx, client.ScanOptions{Start: op.Reads[0], Limit: op.ScanKeys}) {
+		out.Missing = 1
+		for pair, err := range tx.Scan(ctx, keys) {
 			if err != nil {
 				return err
+			}
+			if pair.Key == keys.Start {
+				out.Missing = 0
 			}
 		}
 		return nil

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/anodekv/anode/bench/workload"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 	// maximum.
 	minLatency = time.Microsecond
 	maxLatency = 5 * time.Minute
-	// recorders is the number of histograms, which clients share. One needs about 200 kB.
+	// recorders is the number of recorders that clients share. Each needs 200 kB for each kind.
 	recorders = 16
 	// unstartedSteps is the resolution of the waiting times of operations that were not started.
 	unstartedSteps = 1000
@@ -29,17 +31,31 @@ type recorder struct {
 	aborted, errors           int64
 	waiting                   int64 // not started
 	first                     error
+
+	// kinds has the operations by their kind, until they are summed up.
+	kinds map[workload.Kind]*recorder
 }
 
 func newRecorder() *recorder {
-	return &recorder{latencies: hdrhistogram.New(int64(minLatency), int64(maxLatency), 3)}
+	return &recorder{latencies: hdrhistogram.New(int64(minLatency), int64(maxLatency), 3), kinds: map[workload.Kind]*recorder{}}
+}
+
+func (r *recorder) of(kind workload.Kind) *recorder {
+	if r.kinds[kind] == nil {
+		r.kinds[kind] = newRecorder()
+	}
+	return r.kinds[kind]
 }
 
 // take records an operation. The latency of a failed one is not recorded, because it is that of a
 // timeout.
-func (r *recorder) take(took time.Duration, out *Outcome) {
+func (r *recorder) take(kind workload.Kind, took time.Duration, out *Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.of(kind).count(took, out)
+}
+
+func (r *recorder) count(took time.Duration, out *Outcome) {
 	r.retries += int64(out.Retries)
 	r.missing += int64(out.Missing)
 	switch {

@@ -6,14 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/internal/test/csvrow"
 )
 
-// Report is the result of a run. JSON and CSV have the same fields in the same order.
+// Report is the result of a run. CSV has the fields of JSON in the same order, except for Kinds.
 type Report struct {
 	Workload string `json:"workload"`
 	Clients  int    `json:"clients"`
@@ -49,9 +51,52 @@ type Report struct {
 	Rate float64 `json:"rate"`
 	// Seconds is the duration of the measurement.
 	Seconds float64 `json:"seconds"`
+	// MaxMicros is the longest latency. It shows a stall that delays too few operations for p99.9.
+	MaxMicros float64 `json:"max_us"`
+	Seed      uint64  `json:"seed"`
+	// Kinds describes each kind of operation. It is a pointer, so that reports are comparable.
+	Kinds *[]KindReport `json:"kinds,omitempty"`
 
 	// FirstError is the first error of an aborted or failed operation, or nil.
 	FirstError error `json:"-"`
+}
+
+// KindReport describes the operations of one kind that were started.
+type KindReport struct {
+	Kind string `json:"kind"`
+	// Percent is their share of all operations.
+	Percent   float64 `json:"percent"`
+	Done      int64   `json:"done"`
+	Failed    int64   `json:"failed"`
+	Missing   int64   `json:"missing"`
+	P50Micros float64 `json:"p50_us"`
+	P99Micros float64 `json:"p99_us"`
+	MaxMicros float64 `json:"max_us"`
+
+	first error
+}
+
+func (r *Report) kinds() []KindReport {
+	if r.Kinds == nil {
+		return nil
+	}
+	return *r.Kinds
+}
+
+// Err returns an error if all operations of a kind have failed. The figures are then those of
+// another workload.
+func (r *Report) Err() error {
+	for _, k := range r.kinds() {
+		if k.Done == 0 && k.Failed > 0 {
+			return fmt.Errorf("all %d operations of the kind %s have failed; the first one: %w", k.Failed, k.Kind, k.first)
+		}
+	}
+	return nil
+}
+
+// quantile returns a latency in microseconds.
+func (r *recorder) quantile(percent float64) float64 {
+	return round(float64(r.latencies.ValueAtQuantile(percent)) / float64(time.Microsecond))
 }
 
 func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
@@ -59,18 +104,24 @@ func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
 		return nil, fmt.Errorf("%w: %d aborted, %d errors, the first: %w", errNothing, r.aborted, r.errors, cmp.Or(r.first, errors.New("none")))
 	}
 	commits, w := float64(r.commits), cfg.Workload.Config()
-	quantile := func(q float64) float64 {
-		return round(float64(r.latencies.ValueAtQuantile(q)) / float64(time.Microsecond))
+	var kinds []KindReport
+	for _, kind := range slices.Sorted(maps.Keys(r.kinds)) {
+		k := r.kinds[kind]
+		kinds = append(kinds, KindReport{
+			Kind: kind.String(), Percent: round(100 * float64(k.commits+k.aborted+k.errors) / float64(r.commits+r.aborted+r.errors)),
+			Done: k.commits, Failed: k.aborted + k.errors, Missing: k.missing,
+			P50Micros: k.quantile(50), P99Micros: k.quantile(99), MaxMicros: k.quantile(100), first: k.first,
+		})
 	}
 	return &Report{
 		Workload: w.Name, Clients: len(cfg.Stores), OpsPerSecond: round(commits / cfg.For.Seconds()),
-		P50Micros: quantile(50), P99Micros: quantile(99), P999Micros: quantile(99.9),
+		P50Micros: r.quantile(50), P99Micros: r.quantile(99), P999Micros: r.quantile(99.9), MaxMicros: r.quantile(100),
 		RetriesPerCommit: math.Round(1e4*float64(r.retries)/commits) / 1e4, Aborted: r.aborted, Errors: r.errors,
 		CPUMicrosPerOp: round(float64(cpu.busy.Microseconds()) / commits),
 		StealPercent:   cpu.stealPercent(),
 		Unstarted:      r.waiting, Missing: r.missing,
 		Distribution: w.Distribution, Keys: w.Keys, ValueBytes: w.ValueBytes,
-		Rate: cfg.Rate, Seconds: cfg.For.Seconds(), FirstError: r.first,
+		Rate: cfg.Rate, Seconds: cfg.For.Seconds(), Seed: w.Seed, Kinds: &kinds, FirstError: r.first,
 	}, nil
 }
 
@@ -90,7 +141,7 @@ func (r *Report) CSV(w io.Writer, header bool) error {
 	return csvrow.Write(w, r)
 }
 
-// Text writes the report as a line of text.
+// Text writes the report as a line of text, and a table if there are several kinds.
 func (r *Report) Text(w io.Writer) error {
 	loop := "closed loop"
 	if r.Rate > 0 {
@@ -100,8 +151,16 @@ func (r *Report) Text(w io.Writer) error {
 	if r.EarlyPercent > 0 {
 		early = fmt.Sprintf(", %.1f %% early", r.EarlyPercent)
 	}
-	_, err := fmt.Fprintf(w, "%s, %s, %d clients, %s: %.0f op/s, p50 %.0f us, p99 %.0f us, p99.9 %.0f us%s, %.3f retries per commit, %d aborted, %d errors, cpu %.1f us/op, steal %.1f %%\n",
+	_, err := fmt.Fprintf(w, "%s, %s, %d clients, %s: %.0f op/s, p50 %.0f us, p99 %.0f us, p99.9 %.0f us%s, %.3f retries per commit, %d aborted, %d errors, cpu %.1f us/op, steal %.1f %%, max %.0f us, %d missing, seed %d\n",
 		r.Workload, r.Distribution, r.Clients, loop, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.P999Micros, early,
-		r.RetriesPerCommit, r.Aborted, r.Errors, r.CPUMicrosPerOp, r.StealPercent)
+		r.RetriesPerCommit, r.Aborted, r.Errors, r.CPUMicrosPerOp, r.StealPercent, r.MaxMicros, r.Missing, r.Seed)
+	if err != nil || len(r.kinds()) < 2 {
+		return err
+	}
+	table := "kind                share      done  failed   missing    p50 us    p99 us    max us\n"
+	for _, k := range r.kinds() {
+		table += fmt.Sprintf("%-17s %5.1f %% %9d %7d %9d %9.0f %9.0f %9.0f\n", k.Kind, k.Percent, k.Done, k.Failed, k.Missing, k.P50Micros, k.P99Micros, k.MaxMicros)
+	}
+	_, err = io.WriteString(w, table)
 	return err
 }

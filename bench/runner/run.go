@@ -98,7 +98,10 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	whole := newRecorder()
 	for _, rec := range records {
-		whole.add(rec)
+		for kind, part := range rec.kinds {
+			whole.add(part)
+			whole.of(kind).add(part)
+		}
 	}
 	if p != nil {
 		whole.unstarted(p, r, begun.Load())
@@ -136,6 +139,7 @@ func (l *loop) turns(ctx context.Context) {
 			return
 		}
 		op := l.generator.Next()
+		op.Due = due
 		now := time.Now()
 		counts := !now.Before(l.from)
 		l.begun.Add(1)
@@ -144,7 +148,7 @@ func (l *loop) turns(ctx context.Context) {
 		l.ended.Add(1)
 		l.generator.Done(&op)
 		if counts && ctx.Err() == nil {
-			l.record.take(took, &out)
+			l.record.take(op.Kind, took, &out)
 		}
 		if out.Err != nil && l.due == nil {
 			wait.Sleep(ctx, pauseAfterError)

@@ -327,3 +327,40 @@ func TestLimit(t *testing.T) {
 		t.Error(ctx.Err())
 	}
 }
+
+// One read stalls, every read misses, and every update fails.
+func misreportedKind(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		denied, stall := errors.New("denied"), 4*time.Second
+		cfg := config(t, 1, func(_ context.Context, op *workload.Op) Outcome {
+			if op.Kind != workload.Read || !op.Due.Equal(time.Now()) {
+				return Outcome{Err: denied}
+			}
+			time.Sleep(stall)
+			stall = time.Millisecond
+			return Outcome{Missing: 1}
+		})
+		cfg.Workload, _ = workload.New(workload.Config{Name: "ycsb-b", Keys: 100, Seed: 77})
+		cfg.For = 20 * time.Second
+		r := mustRun(t, cfg)
+		reads, updates := r.kinds()[0], r.kinds()[1]
+		if r.P999Micros > 1100 || r.MaxMicros < 4e6 || reads.MaxMicros != r.MaxMicros || reads.Missing != reads.Done ||
+			reads.Percent < 94 || reads.Percent > 96 || updates.Failed != r.Errors || updates.Done != 0 {
+			wrong = fmt.Sprintf("%+v, %+v", r, r.kinds())
+		}
+		if err := r.Err(); !errors.Is(err, denied) || !strings.Contains(err.Error(), "update_field") {
+			wrong = fmt.Sprint(err)
+		}
+		var out strings.Builder
+		if err := r.Text(&out); err != nil || !strings.Contains(out.String(), fmt.Sprintf("%d missing, seed 77\nkind", reads.Done)) {
+			wrong = fmt.Sprint(&out, err)
+		}
+	})
+	return wrong
+}
+
+func TestEachKindIsReported(t *testing.T) {
+	if wrong := misreportedKind(t); wrong != "" {
+		t.Error(wrong)
+	}
+}

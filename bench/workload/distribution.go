@@ -74,8 +74,12 @@ type scrambled struct{ zipf *Zipf }
 
 func newScrambled() scrambled { return scrambled{newZipfWith(scrambledItems+1, scrambledZetan)} }
 
-func (s scrambled) next(rng *rand.Rand, items uint64) uint64 {
-	return fnv64(s.zipf.Next(rng)) % items
+func (s scrambled) next(rng *rand.Rand, initial, all uint64) uint64 {
+	rank := s.zipf.Next(rng)
+	if rank < initial {
+		return fnv64(rank) % initial
+	}
+	return fnv64(rank) % all
 }
 
 // fnv64 is YCSB's hash of a number: FNV of its eight bytes, lowest first, followed by Java's

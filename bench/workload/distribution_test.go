@@ -95,7 +95,7 @@ func TestHashIsYCSBs(t *testing.T) {
 func TestScrambledHasYCSBsShares(t *testing.T) {
 	const items = 1000
 	s := newScrambled()
-	n := count(items, func(rng *rand.Rand) uint64 { return s.next(rng, items) })
+	n := count(items, func(rng *rand.Rand) uint64 { return s.next(rng, items, items) })
 	// What remains is scattered evenly: each key has a thousandth of it, too.
 	first, second := 1/scrambledZetan, math.Pow(0.5, 0.99)/scrambledZetan
 	for rank, share := range []float64{first, second} {

@@ -82,19 +82,8 @@ func (w *Workload) newChooser() chooser {
 			return newest - 1 - z.Next(rng)
 		}
 	}
-	// If keys will be inserted, YCSB draws from more keys than exist, and draws again if a key does
-	// not exist yet. So the popular keys stay the same. YCSB derives the number from the number of
-	// operations, which is unknown here. Twice the initial keys leave enough room.
-	items := keys
-	if w.inserts() {
-		items *= 2
-	}
+	// The popular ranks stay at the same initial keys. The others, each of which is rare, spread
+	// over the inserted keys, too. YCSB has the same effect because it knows the number of inserts.
 	s := newScrambled()
-	return func(rng *rand.Rand) uint64 {
-		for {
-			if n := s.next(rng, items); n < space.done.Load() {
-				return n
-			}
-		}
-	}
+	return func(rng *rand.Rand) uint64 { return s.next(rng, keys, space.done.Load()) }
 }

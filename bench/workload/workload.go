@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Kind is the kind of an operation.
@@ -42,6 +43,8 @@ type Op struct {
 	ScanKeys int
 	// Value is written to each key. For an UpdateField it is only the new field, see [Op.Record].
 	Value []byte
+	// Due is the time from which the latency counts. Whoever runs the operation sets it.
+	Due time.Time
 
 	offset   int    // of the field that an UpdateField changes
 	inserted uint64 // number of the key that an Insert adds
@@ -96,6 +99,8 @@ const (
 	minKeys        = 10  // the maximum of Retwis
 	maxTimeline    = 10
 	maxWrites      = 32
+	// A run inserts into one of so many ranges of numbers, which all have at most 12 digits.
+	insertRanges, insertRange = 90_001, 10_000_000
 
 	// MaxKeys limits the number of keys.
 	MaxKeys = 1 << 31
@@ -169,8 +174,12 @@ func (w *Workload) Config() Config { return w.cfg }
 
 // Key returns the name of key n. YCSB hashes the number unless keys are ordered. Ordered names are
 // padded, so that their order is that of the numbers. Workloads that add have keys of their own,
-// because those of the others do not hold numbers.
+// because those of the others do not hold numbers. The names of inserted keys depend on the seed,
+// so that they are new in each run.
 func (w *Workload) Key(n uint64) string {
+	if n >= uint64(w.cfg.Keys) {
+		n += w.cfg.Seed % insertRanges * insertRange
+	}
 	if w.adds() {
 		return "usersum" + strconv.FormatUint(fnv64(n), 10)
 	}
@@ -189,8 +198,7 @@ func (w *Workload) Key(n uint64) string {
 	return string(name[:])
 }
 
-func (w *Workload) inserts() bool { return w.does(Insert) }
-func (w *Workload) adds() bool    { return w.does(Add) }
+func (w *Workload) adds() bool { return w.does(Add) }
 
 func (w *Workload) does(kind Kind) bool {
 	return slices.ContainsFunc(w.shape.mix, func(s share) bool { return s.kind == kind })

@@ -320,3 +320,37 @@ func TestOneAccountIsInEachTransfer(t *testing.T) {
 		near(t, fmt.Sprint("account ", n+1), seen[w.Key(n+1)], 0.1)
 	}
 }
+
+func TestInsertsLeaveThePopularKeyItsShare(t *testing.T) {
+	d, seen, top := make1(t, Config{Name: "ycsb-e", Keys: 100_000}).Generator(0), map[string]float64{}, 0.0
+	for range draws {
+		key := d.newOp(Scan).Reads[0]
+		seen[key]++
+		top = max(top, seen[key])
+	}
+	near(t, "the most popular key", top, 1/scrambledZetan)
+}
+
+func repeatedInsert(t *testing.T) (wrong string) {
+	for _, cfg := range []Config{{Name: "ycsb-d"}, {Name: "ycsb-d", Ordered: true}, {Name: "put32"}} {
+		seen := map[string]bool{}
+		for _, cfg.Seed = range []uint64{1, 2, insertRanges - 1, math.MaxUint64} {
+			d := make1(t, cfg).Generator(0)
+			for range 500 {
+				for _, key := range d.Next().Writes {
+					if seen[key] {
+						wrong = fmt.Sprintf("%+v: %s is not new", cfg, key)
+					}
+					seen[key] = true
+				}
+			}
+		}
+	}
+	return wrong
+}
+
+func TestAnotherSeedInsertsOtherKeys(t *testing.T) {
+	if wrong := repeatedInsert(t); wrong != "" {
+		t.Error(wrong)
+	}
+}

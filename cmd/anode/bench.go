@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ import (
 
 const (
 	maxBenchTime    = 24 * time.Hour
+	logInterval     = 30 * time.Second
 	maxBenchClients = 10_000
 	// loaders is how many goroutines insert the keys before the measurement.
 	loaders = 64
@@ -49,7 +51,9 @@ func benchCommand() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure a cluster under load",
 		Long: `Insert keys, run a workload for a while, and print throughput and latencies on
-one line. The keys begin with "user" and are not deleted.
+one line, and for each kind of operation if there are several. The keys begin
+with "user" and are not deleted. Standard error shows the progress: each second
+on a terminal, and otherwise every 30 s.
 
 Workloads:
 
@@ -87,10 +91,13 @@ Fields of -o json and -o csv:
   early_percent       commits that took one round trip, among those that were
                       sent to all replicas at once; 0 without commit: tapir
   missing             keys that should exist and do not
+  max_us              the longest latency, which shows a stall
+  seed                repeats the operations of this run, with --seed
+  kinds               only in JSON: share, counts and latencies of each kind
 
 Exit codes:
   0  the cluster was measured, even if some operations have failed
-  1  failure, or the books of TPC-C are wrong`,
+  1  failure, all operations of one kind failed, or the books of TPC-C are wrong`,
 		Example: `  anode bench --workload ycsb-a --clients 64 --for 30s
   anode bench --workload rmw2 --distribution zipfian --keys 1000 -o json
   anode bench --workload get --rate 5000 --clients 128 -o csv
@@ -99,6 +106,9 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := cmp.Or(b.check(), b.checkTPCC(cmd)); err != nil {
 				return err
+			}
+			if !cmd.Flags().Changed("seed") {
+				b.workload.Seed = uint64(rand.Uint32())
 			}
 			var w *workload.Workload
 			if !b.isTPCC() {
@@ -144,7 +154,7 @@ func (b *bench) flags(cmd *cobra.Command) {
 	f.DurationVar(&b.warmup, "warmup", 2*time.Second, "load before the measurement")
 	f.DurationVar(&b.time, "for", 10*time.Second, "duration of the measurement")
 	f.UintVar(&b.attempts, "attempts", 0, attemptsUsage)
-	f.Uint64Var(&b.workload.Seed, "seed", 1, "random seed")
+	f.Uint64Var(&b.workload.Seed, "seed", 0, "seed of the operations; by default each run draws one")
 	f.BoolVar(&b.noLoad, "no-load", false, "do not insert the keys, because an earlier run has done it")
 	f.BoolVar(&b.noHeader, "no-header", false, "with -o csv: omit the line with the names of the fields")
 }
@@ -168,7 +178,10 @@ func (b *bench) check() error {
 }
 
 func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client) error {
-	progress := progressWriter()
+	var progress io.Writer = os.Stderr
+	if !isTerminal(os.Stderr) {
+		progress = &progressLog{os.Stderr, time.Now()}
+	}
 	dbs := make([]*client.Client, b.connections)
 	for i := range dbs {
 		db, err := openClient(ctx, c)
@@ -194,7 +207,24 @@ func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client)
 		return err
 	}
 	report.EarlyPercent = early()
-	return b.print(report, report)
+	if report.Missing > 0 {
+		fmt.Fprintf(os.Stderr, "warning: %d reads found no key; --no-load needs an earlier run with the same --keys and --insert-order\n", report.Missing)
+	}
+	return cmp.Or(b.print(report, report), report.Err())
+}
+
+// progressLog turns the progress for a terminal into a line for a log, every logInterval.
+type progressLog struct {
+	to   io.Writer
+	last time.Time
+}
+
+func (p *progressLog) Write(b []byte) (int, error) {
+	if line := strings.TrimSpace(strings.TrimPrefix(string(b), "\r\x1b[K")); line != "" && time.Since(p.last) >= logInterval {
+		p.last = time.Now()
+		fmt.Fprintln(p.to, line)
+	}
+	return len(b), nil
 }
 
 // earlyPercent returns a function that returns the share of early commits since this call.

@@ -82,6 +82,15 @@ func TestBench(t *testing.T) {
 	if out := bench("--workload", "put", "--insert-order", "ordered"); !strings.HasPrefix(out, "put, uniform, 4 clients, closed loop: ") {
 		t.Errorf("%q", out)
 	}
+	seeds := map[string]bool{}
+	for range 2 {
+		out, errs, exit := run(t, slices.Concat(shortRun, []string{"--servers", servers, "-w", "get", "--no-load", "--keys", "2000000000", "--warmup", "0s"})...)
+		_, seed, _ := strings.Cut(out, " missing, seed ")
+		if exit != 0 || !strings.Contains(errs, "reads found no key") || seeds[seed] {
+			t.Errorf("%d, %q, %q", exit, out, errs)
+		}
+		seeds[seed] = true
+	}
 	if out, _, exit := run(t, "get", "user000000000007", "--servers", servers); exit != 0 || len(out) != 101 {
 		t.Errorf("what it loaded is not there: %d bytes, %d", len(out), exit)
 	}

@@ -64,5 +64,5 @@ func (b *bench) runTPCC(ctx context.Context, dbs []*client.Client, times runner.
 	if report.Missing > 0 {
 		fmt.Fprintf(os.Stderr, "warning: %d acknowledged transactions are missing, which only a power cut or a loss of data explains\n", report.Missing)
 	}
-	return cmp.Or(err, b.print(report.Report, report))
+	return cmp.Or(err, b.print(report.Report, report), report.Err())
 }

@@ -63,6 +63,8 @@ func TestManualOfAccess(t *testing.T) {
 		{"scan --key-file shop.key", 1, "name a prefix"},
 		{"watch cart --key-file shop.key", 1, "name a prefix"},
 		{"bench --keys 10 --key-file shop.key", 1, "needs a user with --write user"},
+		{"user add load --write user", 0, "load.key"},
+		{"bench -w ycsb-e --keys 10 --clients 8 --warmup 0s --for 300ms --key-file load.key", 0, " 0 errors"},
 		{"user add ops --admin -o json", 0, `"admin":true,"version":1,"revoked":false,"file":"ops.key"}`},
 		{"user revoke ops --key-file ops.key", 1, "would lose its rights half way"},
 		{"user add glob --read a/* --key-file ops.key", 0, "there are no wildcards"},

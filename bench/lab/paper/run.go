@@ -59,16 +59,18 @@ func Read(r io.Reader) (runs []Run, err error) {
 		return nil, err
 	}
 	header, _ := csvrow.Columns(&Run{})
-	earlier := header[:len(header)-1] // without the leader's core
-	if len(lines) == 0 || !slices.Equal(lines[0], header) && !slices.Equal(lines[0], earlier) {
+	required := func(columns []string) []string { // earlier versions wrote fewer
+		return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return c == "leader_us" || c == "max_us" || c == "seed" })
+	}
+	if len(lines) == 0 || !slices.Equal(required(lines[0]), required(header)) {
 		return nil, fmt.Errorf("the first line has not the columns %v", header)
 	}
 	for i, cells := range lines[1:] {
 		var run Run
 		_, fields := csvrow.Columns(&run)
-		for k, field := range fields[:len(cells)] {
-			if err := set(field, cells[k]); err != nil {
-				return nil, fmt.Errorf("run %d, %s: %w", i+1, header[k], err)
+		for k, column := range lines[0] {
+			if err := set(fields[slices.Index(header, column)], cells[k]); err != nil {
+				return nil, fmt.Errorf("run %d, %s: %w", i+1, column, err)
 			}
 		}
 		runs = append(runs, run)
@@ -81,6 +83,10 @@ func set(value reflect.Value, cell string) error {
 	case reflect.Float64:
 		x, err := strconv.ParseFloat(cell, 64)
 		value.SetFloat(x)
+		return err
+	case reflect.Uint64:
+		n, err := strconv.ParseUint(cell, 10, 64)
+		value.SetUint(n)
 		return err
 	case reflect.Int, reflect.Int64:
 		n, err := strconv.ParseInt(cell, 10, 64)

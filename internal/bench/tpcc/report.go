@@ -55,6 +55,7 @@ type tally struct {
 	// For the figures:
 	from          time.Time
 	failed        int64
+	first         error
 	runs, maxRuns int
 	micros        *hdrhistogram.Histogram
 }
@@ -63,7 +64,7 @@ func (t *tally) begin(from time.Time) {
 	t.from, t.micros = from, hdrhistogram.New(1, time.Hour.Microseconds(), 3)
 }
 
-func (t *tally) record(began time.Time, runs int, err error) {
+func (t *tally) record(due, began time.Time, runs int, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var unvalidated *client.Error
@@ -79,10 +80,10 @@ func (t *tally) record(began time.Time, runs int, err error) {
 		return
 	}
 	if err != nil && !errors.Is(err, errNoSuchItem) {
-		t.failed++
+		t.failed, t.first = t.failed+1, cmp.Or(t.first, err)
 	}
 	t.runs, t.maxRuns = t.runs+runs, max(t.maxRuns, runs)
-	_ = t.micros.RecordValue(min(time.Since(began), time.Hour).Microseconds()) // within its bounds
+	_ = t.micros.RecordValue(min(time.Since(due), time.Hour).Microseconds()) // within its bounds
 }
 
 func (t *tally) figures(kind string, measured time.Duration) Figures {
@@ -121,16 +122,30 @@ func (r *Report) Check(ctx context.Context, db *client.Client, timeout time.Dura
 	return err
 }
 
+// Err returns an error if all transactions of a kind have failed.
+func (r *Report) Err() error {
+	for i, k := range r.Kinds {
+		if k.Done == 0 && k.Failed > 0 {
+			return fmt.Errorf("all %d transactions of the kind %s have failed; the first one: %w", k.Failed, k.Kind, r.tallies[i].first)
+		}
+	}
+	return nil
+}
+
 // JSON writes the report as one line.
 func (r *Report) JSON(w io.Writer) error { return json.NewEncoder(w).Encode(r) }
 
 // CSV writes a line for each kind, optionally after a header.
 func (r *Report) CSV(w io.Writer, header bool) (err error) {
+	type row struct {
+		Figures
+		Seed uint64 `json:"seed"`
+	}
 	if header {
-		err = csvrow.WriteHeader(w, &Figures{})
+		err = csvrow.WriteHeader(w, &row{})
 	}
 	for i := range r.Kinds {
-		err = cmp.Or(err, csvrow.Write(w, &r.Kinds[i]))
+		err = cmp.Or(err, csvrow.Write(w, &row{r.Kinds[i], r.Seed}))
 	}
 	return err
 }

@@ -61,21 +61,21 @@ type terminal struct {
 }
 
 // Do runs one transaction of the mix.
-func (t *terminal) Do(ctx context.Context, _ *workload.Op) runner.Outcome {
+func (t *terminal) Do(ctx context.Context, op *workload.Op) runner.Outcome {
 	kind := 0
 	for n := t.random.IntN(100); n >= kinds[kind].percent; kind++ {
 		n -= kinds[kind].percent
 	}
-	return t.transact(ctx, kind)
+	return t.transact(ctx, kind, op.Due)
 }
 
-func (t *terminal) transact(ctx context.Context, kind int) runner.Outcome {
+func (t *terminal) transact(ctx context.Context, kind int, due time.Time) runner.Outcome {
 	call, body, runs, began := t.db.View, kinds[kind].draw(&t.input), 0, time.Now()
 	if kinds[kind].writes {
 		call = t.db.Update
 	}
 	err := call(ctx, t.function(func(t *tables) { runs++; body(t) }), t.options...)
-	t.tallies[kind].record(began, runs, err)
+	t.tallies[kind].record(due, began, runs, err)
 	switch {
 	case err == nil, errors.Is(err, errNoSuchItem):
 		return runner.Outcome{Retries: runs - 1}
@@ -89,7 +89,7 @@ func (t *terminal) transact(ctx context.Context, kind int) runner.Outcome {
 func (t *terminal) readStock(ctx context.Context, until time.Time, timeout time.Duration) (first error) {
 	for more := true; more; more = time.Until(until) > stockPause && wait.Sleep(ctx, stockPause) {
 		ctx, cancel := context.WithTimeout(ctx, timeout*time.Duration(stockTimeouts*t.Warehouses))
-		first = cmp.Or(first, t.transact(ctx, wholeStockKind).Err)
+		first = cmp.Or(first, t.transact(ctx, wholeStockKind, time.Now()).Err)
 		cancel()
 	}
 	return first
@@ -131,6 +131,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, err
 	}
 	r.Workload, r.Distribution, r.ValueBytes = "tpcc", "nurand", 0
+	r.Seed, r.Report.Kinds = cfg.Seed, nil
 	if !cfg.Tagged {
 		r.Workload = "tpcc-untagged"
 	}

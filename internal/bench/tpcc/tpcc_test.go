@@ -1,13 +1,16 @@
 package tpcc
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
 )
@@ -28,7 +31,7 @@ func trade(t *testing.T, db *client.Client, c Company, times int) (*Report, *ter
 	for kind := range kinds {
 		r.tallies[kind].begin(time.Time{})
 		for range times {
-			must(t, term.transact(t.Context(), kind).Err)
+			must(t, term.transact(t.Context(), kind, time.Now()).Err)
 		}
 	}
 	must(t, r.Check(t.Context(), db, time.Minute))
@@ -102,9 +105,37 @@ func TestWrongBooksAreFound(t *testing.T) {
 	// What a reader has seen counts, although the books are right again at the end.
 	for _, delta := range []int64{1, -1} {
 		must(t, db.Update(ctx, c.function(func(t *tables) { change(func(s *stock) { s.Sold += delta })(t, c.key(stocks, 1, 5)) })))
-		term.transact(ctx, wholeStockKind)
+		term.transact(ctx, wholeStockKind, time.Now())
 	}
 	if err := r.Check(ctx, db, time.Minute); !errors.Is(err, ErrBooks) || !strings.Contains(err.Error(), "a reader has seen") {
 		t.Error(err)
+	}
+}
+
+func hiddenTransaction(t *testing.T) (wrong string) {
+	db := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Open(t)
+	r, term := trade(t, db, Company{Warehouses: 1, Items: 100, Tagged: true}, 0)
+	must(t, term.Do(t.Context(), &workload.Op{Due: time.Now().Add(-time.Minute)}).Err)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	term.transact(ended, wholeStockKind, time.Now())
+	longest := int64(0)
+	for i, k := range kinds {
+		must(t, r.Err())
+		r.Kinds = append(r.Kinds, r.tallies[i].figures(k.name, time.Second))
+		longest = max(longest, r.Kinds[i].P50Micros)
+	}
+	if longest < time.Minute.Microseconds() {
+		wrong = fmt.Sprintf("a transaction that was due a minute ago took %d us", longest)
+	}
+	if err := r.Err(); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "whole-stock") {
+		wrong = fmt.Sprint(err)
+	}
+	return wrong
+}
+
+func TestLateAndFailedTransactionsShow(t *testing.T) {
+	if wrong := hiddenTransaction(t); wrong != "" {
+		t.Error(wrong)
 	}
 }

@@ -10,12 +10,12 @@ import (
 )
 
 // Columns returns the names and the fields of the struct that row points to. A range, which is an
-// array of two, takes two columns.
+// array of two, takes two columns. A pointer takes none.
 func Columns(row any) (names []string, fields []reflect.Value) {
 	v := reflect.ValueOf(row).Elem()
 	for _, f := range reflect.VisibleFields(v.Type()) {
 		switch name, field := f.Tag.Get("json"), v.FieldByIndex(f.Index); {
-		case name == "" || name == "-":
+		case name == "" || name == "-" || field.Kind() == reflect.Pointer:
 		case field.Kind() == reflect.Array:
 			names, fields = append(names, name+"_min", name+"_max"), append(fields, field.Index(0), field.Index(1))
 		default:

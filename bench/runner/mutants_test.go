@@ -1,0 +1,13 @@
+//go:build mutants
+
+package runner
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	mutant.Catch(t, "failed-kind-passes", "a test of bench/runner", func() string { return misreportedKind(t) })
+}
