@@ -104,11 +104,8 @@ Exit codes:
   anode bench --workload tpcc --warehouses 4 --clients 40`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if err := cmp.Or(b.check(), b.checkTPCC(cmd)); err != nil {
+			if err := cmp.Or(b.check(cmd), b.checkTPCC(cmd)); err != nil {
 				return err
-			}
-			if !cmd.Flags().Changed("seed") {
-				b.workload.Seed = uint64(rand.Uint32())
 			}
 			var w *workload.Workload
 			if !b.isTPCC() {
@@ -159,8 +156,11 @@ func (b *bench) flags(cmd *cobra.Command) {
 	f.BoolVar(&b.noHeader, "no-header", false, "with -o csv: omit the line with the names of the fields")
 }
 
-// check checks the flags that workload.New does not check.
-func (b *bench) check() error {
+// check checks the flags that workload.New does not check, and completes the workload.
+func (b *bench) check(cmd *cobra.Command) error {
+	if !cmd.Flags().Changed("seed") {
+		b.workload.Seed = uint64(rand.Uint32())
+	}
 	b.workload.Distribution, b.workload.Ordered = workload.Distribution(b.distribution), b.order == "ordered"
 	switch {
 	case b.clients < 1 || b.clients > maxBenchClients:
