@@ -1,5 +1,6 @@
-// Peers compares the performance of anode with that of hashicorp/raft, etcd and Redis, on the same
-// machine and in the same run. "peers table" measures all of them for the table in the README.
+// Peers compares the performance of anode with that of hashicorp/raft, etcd, PostgreSQL and Redis,
+// on the same machine and in the same run. "peers table" measures all of them for the table in the
+// README, and "peers latency" for its picture.
 //
 // Absolute figures differ by a factor of two between machines and between hours. Only comparisons
 // within one run are meaningful. "peers compare" alternates short runs of two systems and prints
@@ -21,6 +22,7 @@
 //
 // The system "raft" keeps its log in memory. "raft-wal" and "etcd" sync each write to a disk, like
 // anode with durability sync. "redis" is a primary with two replicas, and each write waits for one.
+// "postgres" is a primary with two standbys, and each commit waits for its disk and that of one.
 //
 // This is a separate Go module, so that the other systems do not become dependencies of anode.
 package main

@@ -26,6 +26,9 @@ func main() {
 	}
 }
 
+// linuxCommands make the commands that other systems lack.
+var linuxCommands []func() *cobra.Command
+
 func command() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "peers",
@@ -35,6 +38,9 @@ func command() *cobra.Command {
 	}
 	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), protocolCommand(), queuesCommand(),
 		raftNodeCommand(), etcdNodeCommand())
+	for _, more := range linuxCommands {
+		root.AddCommand(more())
+	}
 	return root
 }
 
@@ -49,10 +55,10 @@ func measureCommand() *cobra.Command {
 	l, opts := load{}, options{}
 	clients, asJSON := 0, false
 	cmd := &cobra.Command{
-		Use:       "measure raft|raft-wal|etcd|redis|anode",
+		Use:       "measure raft|raft-wal|etcd|redis|postgres|anode",
 		Short:     "Measure one system: three processes on loopback",
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"raft", "raft-wal", "etcd", "redis", "anode"},
+		ValidArgs: []string{"raft", "raft-wal", "etcd", "redis", "postgres", "anode"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := pick(systems(opts, args[0]), args[0])
 			if err != nil {

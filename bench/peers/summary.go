@@ -23,6 +23,7 @@ type summary struct {
 	load
 	workloads       []string
 	clients, rounds int
+	dir, program    string
 }
 
 // summaryRow is one system in the table.
@@ -39,55 +40,76 @@ type summaryCell struct {
 	workload string
 }
 
+// summaryRuns has the runs of each figure.
+type summaryRuns = map[summaryCell][]*runner.Report
+
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
-	anode := func(shards, port int) system {
-		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: "async", Parent: dir, Program: anodeProgram,
+	dir, port := cmp.Or(dir, os.TempDir()), launch.DefaultPort-100
+	anode := func(shards int, durability string) system {
+		port += 100
+		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: durability, Parent: dir, Program: anodeProgram,
 			Key: launch.NewKey()}, 1)
 	}
 	return []summaryRow{
-		{anode(4, launch.DefaultPort), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
-		{anode(1, launch.DefaultPort+100), "anode, 1 shard", "the same in one shard"},
+		{anode(4, "async"), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
+		{anode(1, "async"), "anode, 1 shard", "the same in one shard"},
 		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
-		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
 		{newRedisSystem(dir, 1), "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
+		{anode(4, "sync"), "anode, 4 shards, `sync`", "strictly serializable across shards; a power cut loses nothing"},
+		{anode(1, "sync"), "anode, 1 shard, `sync`", "the same in one shard"},
+		{&postgresSystem{parent: dir}, "PostgreSQL", "one shard, with row locks; a power cut loses nothing; failover needs another program"},
+		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
 	}
 }
 
 func tableCommand() *cobra.Command {
-	s, dir, program := summary{}, "", ""
+	var s summary
 	cmd := &cobra.Command{
 		Use:   "table",
-		Short: "Compare anode with hashicorp/raft, etcd and Redis, and print the table of the README",
-		Long: "Compare anode with hashicorp/raft, etcd and Redis, and print the table of the README.\n" +
+		Short: "Compare anode with hashicorp/raft, etcd, PostgreSQL and Redis, and print the table of the README",
+		Long: "Compare anode with hashicorp/raft, etcd, PostgreSQL and Redis, and print the table of the README.\n" +
 			"In each round, all systems run each workload, in random order. The table has the medians\n" +
-			"of the rounds. Standard error shows each run. The program redis-server must be installed.",
+			"of the rounds. Standard error shows each run. Redis and PostgreSQL must be installed.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), summaryRows(cmp.Or(dir, os.TempDir()), program))
+			return s.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), summaryRows(s.dir, s.program))
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "retwis"}, "workloads, one column each")
+	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "hot-transfer", "retwis"}, "workloads, one column each")
 	f.IntVar(&s.clients, "clients", 64, "clients in a closed loop")
-	f.IntVar(&s.rounds, "rounds", 5, "runs of each system with each workload")
-	f.DurationVar(&s.length, "for", time.Second, "how long to measure")
-	f.DurationVar(&s.warm, "warm", 200*time.Millisecond, "how long to run before measuring")
-	f.IntVar(&s.workload.Keys, "keys", 100_000, "different keys, each of 16 bytes")
-	f.IntVar(&s.workload.ValueBytes, "value-bytes", 100, "size of a value")
-	f.StringVar(&dir, "dir", "", "existing directory on a disk for the files of all systems; by default the temporary directory")
-	f.StringVar(&program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
+	s.flags(cmd, 100_000)
 	return cmd
 }
 
+func (s *summary) flags(cmd *cobra.Command, keys int) {
+	f := cmd.Flags()
+	f.IntVar(&s.rounds, "rounds", 5, "runs of each system with each workload")
+	f.DurationVar(&s.length, "for", time.Second, "how long to measure")
+	f.DurationVar(&s.warm, "warm", 200*time.Millisecond, "how long to run before measuring")
+	f.IntVar(&s.workload.Keys, "keys", keys, "different keys, each of 16 bytes")
+	f.IntVar(&s.workload.ValueBytes, "value-bytes", 100, "size of a value")
+	f.StringVar(&s.dir, "dir", "", "existing directory on a disk for the files of all systems; by default the temporary directory")
+	f.StringVar(&s.program, "anode-program", "", "path of the anode binary; it is built from this tree if none is given")
+}
+
 func (s *summary) run(ctx context.Context, out, progress io.Writer, rows []summaryRow) error {
+	runs, err := s.measure(ctx, progress, rows)
+	if err == nil {
+		_, err = io.WriteString(out, s.markdown(rows, runs))
+	}
+	return err
+}
+
+func (s *summary) measure(ctx context.Context, progress io.Writer, rows []summaryRow) (runs summaryRuns, err error) {
 	if s.rounds < 1 || len(s.workloads) == 0 {
-		return errors.New("there is nothing to compare: ask for at least one round and one workload")
+		return nil, errors.New("there is nothing to compare: ask for at least one round and one workload")
 	}
 	var groups [][]summaryCell
 	for _, s.workload.Name = range s.workloads {
 		if _, err := s.make(); err != nil {
-			return err
+			return nil, err
 		}
 		var column []summaryCell
 		for _, row := range rows {
@@ -99,23 +121,24 @@ func (s *summary) run(ctx context.Context, out, progress io.Writer, rows []summa
 	for _, row := range rows {
 		systems = append(systems, row)
 	}
-	return s.on(ctx, systems, func() error {
-		runs, err := rounds.Run(rounds.Plan{Rounds: s.rounds, Shuffle: true}, func(c summaryCell) (*runner.Report, error) {
+	err = s.on(ctx, systems, func() error {
+		runs, err = rounds.Run(rounds.Plan{Rounds: s.rounds, Shuffle: true}, func(c summaryCell) (*runner.Report, error) {
 			s.workload.Name = c.workload
 			r, err := s.load.run(ctx, c.row, s.clients)
-			if err != nil {
+			if errors.Is(err, runner.ErrStalled) { // a result, too
+				least := float64(s.length.Microseconds())
+				r = &runner.Report{Workload: c.workload, Clients: s.clients, P50Micros: least, P99Micros: least, MaxMicros: least}
+			} else if err != nil {
 				return nil, err
 			}
 			return r, printRun(progress, c.row.title, r)
 		}, groups...)
-		if err == nil {
-			_, err = io.WriteString(out, s.markdown(rows, runs))
-		}
 		return err
 	})
+	return runs, err
 }
 
-func (s *summary) markdown(rows []summaryRow, runs map[summaryCell][]*runner.Report) string {
+func (s *summary) markdown(rows []summaryRow, runs summaryRuns) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| per second, %d clients | %s | promises |\n", s.clients, strings.Join(s.workloads, " | "))
 	fmt.Fprintf(&b, "|---|%s---|\n", strings.Repeat("--:|", len(s.workloads)))

@@ -11,7 +11,9 @@ import (
 
 func TestSummary(t *testing.T) {
 	s := summary{load: loadOf("", 100*time.Millisecond), workloads: []string{"put", "rmw2"}, clients: 2, rounds: 3}
-	rows := []summaryRow{{&sleeper{"a", time.Millisecond}, "fast", "little"}, {&sleeper{"a", 4 * time.Millisecond}, "slow", "much"}}
+	rows := []summaryRow{{&sleeper{"a", time.Millisecond}, "fast", "little"}, {&sleeper{"a", 4 * time.Millisecond}, "slow", "much"},
+		{&sleeper{"a", time.Second}, "stalled", "all"}}
+	s.warm = 20 * time.Millisecond
 	var out strings.Builder
 	synctest.Test(t, func(t *testing.T) {
 		if err := s.run(t.Context(), &out, io.Discard, rows); err != nil {
@@ -22,6 +24,7 @@ func TestSummary(t *testing.T) {
 |---|--:|--:|---|
 | fast | 2,000 | 2,000 | little |
 | slow | 500 | 500 | much |
+| stalled | 0 | 0 | all |
 `
 	if !strings.HasPrefix(out.String(), want) {
 		t.Errorf("got\n%s", &out)

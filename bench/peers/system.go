@@ -131,11 +131,12 @@ func systems(o options, measured ...string) []system {
 	disk := cmp.Or(o.dir, os.TempDir())
 	o.anode.Parent = cmp.Or(o.dir, memoryDir())
 	if o.anode.Durability == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") ||
-		slices.Contains(measured, "etcd-tls") {
+		slices.Contains(measured, "etcd-tls") || slices.Contains(measured, "postgres") {
 		o.anode.Parent = disk
 	}
 	return []system{newRaftSystem(o.raft), newRaftWALSystem(o.raft, disk), newEtcdSystem(disk),
-		&etcdSystem{parent: disk, tls: true}, newRedisSystem(o.anode.Parent, o.redisConns), newAnodeSystem(o.anode, o.anodeClients)}
+		&etcdSystem{parent: disk, tls: true}, newRedisSystem(o.anode.Parent, o.redisConns), newAnodeSystem(o.anode, o.anodeClients),
+		&postgresSystem{parent: disk}}
 }
 
 // options has the options of all systems.

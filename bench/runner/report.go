@@ -3,7 +3,6 @@ package runner
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -101,7 +100,7 @@ func (r *recorder) quantile(percent float64) float64 {
 
 func (r *recorder) report(cfg *Config, cpu cpuTimes) (*Report, error) {
 	if r.commits == 0 {
-		return nil, fmt.Errorf("%w: %d aborted, %d errors, the first: %w", errNothing, r.aborted, r.errors, cmp.Or(r.first, errors.New("none")))
+		return nil, fmt.Errorf("%w: %d aborted, %d errors, the first: %w", errNothing, r.aborted, r.errors, cmp.Or(r.first, ErrStalled))
 	}
 	commits, w := float64(r.commits), cfg.Workload.Config()
 	var kinds []KindReport

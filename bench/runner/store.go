@@ -27,3 +27,6 @@ type Outcome struct {
 
 // ErrAborted says that a transaction was given up after conflicts and had no effect.
 var ErrAborted = errors.New("given up after conflicts")
+
+// ErrStalled says that a run has no result because no operation began in the time measured.
+var ErrStalled = errors.New("none, because no operation began")

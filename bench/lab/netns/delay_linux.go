@@ -1,6 +1,7 @@
 package netns
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -69,6 +70,37 @@ type delayedPacket struct {
 
 // Delay delays all packets until the Delay is closed.
 func (l *Lab) Delay(by time.Duration) (*Delay, error) {
+	return newDelay(by, func(d *Delay) error {
+		err := inside(l.hub(), func() error {
+			for _, member := range l.members() {
+				if err := d.redirect(member); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return inside(l.state.Config.space(Clients), d.redirectLoopback)
+	})
+}
+
+// DelayLoopback starts the loopback of a process from [Isolate], with the MTU of Ethernet, and
+// delays its packets.
+func DelayLoopback(ctx context.Context, by time.Duration) (*Delay, error) {
+	if err := alone(); err != nil {
+		return nil, err
+	}
+	if err := ip(ctx, "", "link set lo mtu 1500 up\n"); err != nil {
+		return nil, err
+	}
+	return newDelay(by, (*Delay).redirectLoopback)
+}
+
+func (d *Delay) redirectLoopback() error { return errors.Join(acceptLoopback(), d.redirect("lo")) }
+
+func newDelay(by time.Duration, redirect func(*Delay) error) (*Delay, error) {
 	if by <= detour || by > MaxDelay {
 		return nil, fmt.Errorf("%w: a delay of %v: choose more than %v, and up to %v", ErrConfig, by, detour, MaxDelay)
 	}
@@ -78,17 +110,7 @@ func (l *Lab) Delay(by time.Duration) (*Delay, error) {
 		return nil, err
 	}
 	d.closers, d.end = append(d.closers, wake), end
-	err = inside(l.hub(), func() error {
-		for _, member := range l.members() {
-			if err := d.redirect(member); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err == nil {
-		err = inside(l.state.Config.space(Clients), func() error { return errors.Join(acceptLoopback(), d.redirect("lo")) })
-	}
+	err = redirect(d)
 	d.polls = append(d.polls, unix.PollFd{Fd: int32(wake.Fd()), Events: unix.POLLIN})
 	started := make(chan error)
 	go d.run(started)

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/bench/lab/paper"
 )
 
-// figure is two plots side by side.
+// figure is one plot, or two side by side.
 type figure struct {
 	Name, Caption string
 	plots         [2]*plot.Plot

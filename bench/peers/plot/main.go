@@ -1,7 +1,8 @@
-// Plot draws the figures of "anode-lab paper" and "anode-lab scale", which run it:
+// Plot draws the figures of "anode-lab paper", "anode-lab scale" and "peers latency":
 //
 //	go run ./plot DIR
 //	go run ./plot DIR/scale.json
+//	go run ./plot DIR/latency.json
 //
 // It writes an SVG and a PNG for each figure to DIR. The first form reads DIR/runs.csv, and also
 // writes a page with all figures. The drawing library is not a dependency of anode, so the program
@@ -17,16 +18,19 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/paper"
 	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/peers/internal/latency"
 )
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: plot DIR, or plot DIR/"+scale.File)
+		fmt.Fprintln(os.Stderr, "usage: plot DIR, plot DIR/"+scale.File+", or plot DIR/"+latency.File)
 		os.Exit(2)
 	}
 	var err error
 	if name := os.Args[1]; filepath.Base(name) == scale.File {
 		err = drawScale(name)
+	} else if filepath.Base(name) == latency.File {
+		err = drawLatency(name)
 	} else if err = drawAll(name); err == nil {
 		fmt.Println(filepath.Join(name, pageFile))
 	}

@@ -49,7 +49,10 @@ func (f *figure) save(dir string) error {
 func (f *figure) draw(c vg.CanvasSizer) {
 	tiles := draw.Tiles{Rows: 1, Cols: 2, PadX: vg.Points(18), PadTop: vg.Points(6),
 		PadBottom: vg.Points(4), PadLeft: vg.Points(4), PadRight: vg.Points(10)}
-	for i, part := range f.plots {
+	if f.plots[1] == nil {
+		tiles.Cols = 1
+	}
+	for i, part := range f.plots[:tiles.Cols] {
 		part.Draw(tiles.At(draw.New(c), i, 0))
 	}
 }
