@@ -189,8 +189,16 @@ var scenarios = map[string]func(*group){
 		g.expect(10, 0, "0 disk")
 	},
 	"disk-hides-fault": func(g *group) {
-		g.atLeader(1, func(m *Member, log *Log) { stall(m, log); log.Lags = true })
+		g.atLeader(1, func(m *Member, log *Log) { m.Late(3*ms, 0); log.Lags = true })
 		g.expect(3, 1, "0 processor")
+	},
+	"stalls-blame-disk": func(g *group) {
+		g.each = func(m *Member, log *Log) {
+			if log.Lags = m.Self == 1; log.Lags {
+				stall(m, log)
+			}
+		}
+		g.expect(8, 0, "1 processor")
 	},
 	"work-is-a-stall": func(g *group) {
 		g.atLeader(1, func(m *Member, _ *Log) { m.Late(9*ms, 5*ms) })

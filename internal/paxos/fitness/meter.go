@@ -83,9 +83,9 @@ type meter struct {
 
 	// These describe the present period. stalls sums up what requests would have waited, if one had
 	// come in each nanosecond.
-	stalls           float64
-	worked, diskLate wire.Duration
-	busyUntil        wire.Time
+	stalls                  float64
+	worked, stood, diskLate wire.Duration
+	busyUntil               wire.Time
 
 	// pausedUntil is until when a pause for the disk counts as recent.
 	pausedUntil wire.Time
@@ -126,6 +126,7 @@ func (m *meter) Answered(now wire.Time, from wire.ReplicaID, probe uint64) {
 func (m *meter) Late(by, used wire.Duration) {
 	stalled := max(0, by-2*used)
 	m.worked += min(by, used)
+	m.stood += stalled
 	m.stalls += float64(stalled) * float64(stalled+m.Heartbeat)
 }
 
@@ -137,11 +138,14 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	length := now.Sub(m.began)
 	busy := m.began < m.busyUntil || m.worked > length/busyDivisor
 	m.processor.add(wire.Duration(m.stalls / float64(length)))
+	if m.stood > length/3 { // a process that does not run does not write, either
+		m.diskLate = 0
+	}
 	m.disk.add(wire.Duration(float64(m.Election) * float64(m.diskLate) / float64(length)))
 	if m.clients.add(0); unreached && !busy {
 		m.clients[0] = m.Election
 	}
-	m.began, m.stalls, m.worked, m.diskLate = now, 0, 0, 0
+	m.began, m.stalls, m.worked, m.stood, m.diskLate = now, 0, 0, 0, 0
 	if m.probed++; !probes {
 		m.probed = 0
 		clear(m.links[:])
