@@ -141,3 +141,14 @@ func (l *leases) held(now Time, m *members, t *Timing) bool {
 		return l.from[r] != 0 && length > 0 && now < l.from[r].Add(t.usable(length))
 	})
 }
+
+// confirmedAt returns when the latest message was first sent that f followers have answered, or 0.
+// It is known without leases, too.
+func (l *leases) confirmedAt(m *members) (at Time) {
+	for _, sent := range l.from[:m.size()] {
+		if sent > at && m.majorityWithSelf(func(r ReplicaID) bool { return l.from[r] >= sent }) {
+			at = sent
+		}
+	}
+	return at
+}

@@ -25,8 +25,10 @@ const (
 // ReadCounts counts the reads that a leader has confirmed.
 type ReadCounts struct {
 	// ByLease were confirmed at once, ByRound by a round of heartbeats.
-	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Reads that the leader confirmed."`
+	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Reads that the leader confirmed, or left to their clients to confirm. Only a round takes a second round trip."`
 	ByRound uint64 `json:"by_round" metric:"reads_confirmed_total,by=round"`
+	// ByClient were answered at once, for clients that ask the followers. The owner counts them.
+	ByClient uint64 `json:"by_client" metric:"reads_confirmed_total,by=client"`
 }
 
 // readIndex has the reads that a leader has not confirmed yet.
@@ -189,4 +191,19 @@ func (c *Core) stepReadIndexReply(m *Message) {
 	default:
 		c.out.Confirmed = c.reads.confirm(c.out.Confirmed, &c.members)
 	}
+}
+
+// Confirms reports whether this replica would answer a read-index probe of the view that
+// [Core.Standing] returns. It may then tell a client so, after the duties of the next Ready.
+func (c *Core) Confirms() bool {
+	return c.follows() && c.promised == c.lastNormal && !c.ended && !c.copiesChosen() && !c.recovery.newDisk()
+}
+
+// Followed returns the view in which this replica serves, the incarnations of its members, and a
+// time after which f followers have confirmed the view, or 0. Without followers all are zero.
+func (c *Core) Followed() (v View, incarnations []Incarnation, at Time) {
+	if !c.serving() || c.members.alone() {
+		return 0, nil, 0
+	}
+	return c.lastNormal, c.vector, c.leases.confirmedAt(&c.members)
 }

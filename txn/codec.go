@@ -98,7 +98,7 @@ func (s *Submit) fields(c coder.Coder) []byte {
 }
 
 func (r *TxnReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked)
+	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0)
 	c.Nested(r.ID.fields)
 	coder.Uint(&c, &r.Status)
 	coder.Int(&c, &r.Time)
@@ -115,11 +115,14 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 	if optional > 1 {
 		c.Bool(&r.Blocked)
 	}
+	if optional > 2 {
+		coder.Int(&c, &r.Saves)
+	}
 	return c.End()
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0)
+	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -143,6 +146,9 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	if optional > 4 {
 		coder.List(&c, &r.Written, (*Range).fields)
 	}
+	if optional > 5 {
+		c.Bool(&r.Asks)
+	}
 	return c.End()
 }
 
@@ -156,7 +162,7 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
@@ -168,6 +174,20 @@ func (r *ReadReply) fields(c coder.Coder) []byte {
 	}
 	if optional > 1 {
 		coder.List(&c, &r.Stable, (*Range).fields)
+	}
+	if optional > 2 {
+		c.Bytes(&r.Terms)
+	}
+	return c.End()
+}
+
+func (r *ValidateReply) fields(c coder.Coder) []byte {
+	optional := c.StructWithOptional(3, len(r.Terms) > 0)
+	coder.Uint(&c, &r.Nonce)
+	c.Bool(&r.Valid)
+	c.Bytes(&r.Key)
+	if optional > 0 {
+		c.Bytes(&r.Terms)
 	}
 	return c.End()
 }

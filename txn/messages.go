@@ -43,6 +43,9 @@ type ReadRequest struct {
 	Purpose         uint8
 	Turn            uint64
 	Stable, Written []Range
+	// Asks: the client asks the followers itself, so the leader may answer without a read-index
+	// round. It says in the Terms of its reply whether it has done so.
+	Asks bool
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -69,6 +72,9 @@ type ReadReply struct {
 	// not read all keys, Stable has those of the request that it may read.
 	Granted bool
 	Stable  []Range
+	// Terms say which followers can confirm the leader's answers, and whether they still have to
+	// confirm this one. A client that never sets Asks can ignore them.
+	Terms []byte
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still
@@ -78,8 +84,9 @@ type ReadReply struct {
 type ValidateRequest struct {
 	Nonce uint64
 	Work  Work // without writes
-	// Ownership is that of [ReadRequest].
+	// Ownership and Asks are those of [ReadRequest].
 	Ownership wire.Op
+	Asks      bool
 }
 
 // ValidateReply answers a [ValidateRequest]. If Valid is false, Key is a key that has changed.
@@ -87,6 +94,7 @@ type ValidateReply struct {
 	Nonce uint64
 	Valid bool
 	Key   []byte
+	Terms []byte // see [ReadReply]
 }
 
 // OpenSession is a command that opens a session of the client at a shard. First is above every
@@ -230,6 +238,8 @@ type TxnReply struct {
 	// Blocked: only a lock or a turn on Key was in the way (StatusNo and StatusRefused). The same
 	// work may succeed later, under a new ID.
 	Blocked bool
+	// Saves is the time that an early reply saves if nothing waits in a queue, or 0 if it is unknown.
+	Saves wire.Duration
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -318,8 +328,8 @@ var (
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
 	ReadRequestBody     = coder.Define(wire.KindRead, (*ReadRequest).fields)
 	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
-	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 1)
-	ValidateReplyBody   = wire.Define[ValidateReply](wire.KindValidateReply)
+	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 2)
+	ValidateReplyBody   = coder.Define(wire.KindValidateReply, (*ValidateReply).fields)
 	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)
 	EndSessionBody      = wire.DefineWithTail[EndSession](wire.KindEndSession, 1)

@@ -45,6 +45,8 @@ type ScanRequest struct {
 	Ownership wire.Op
 	// KeysOnly leaves out the values. Older servers send them all the same.
 	KeysOnly bool
+	// Asks is that of [ReadRequest].
+	Asks bool
 }
 
 // Pair is a key with its value.
@@ -76,6 +78,8 @@ type ScanReply struct {
 	Changed      wire.Op
 	// Bytes is the size of the counted keys and their values. Older servers leave it 0.
 	Bytes uint64
+	// Terms are those of [ReadReply].
+	Terms []byte
 }
 
 // Covered returns the part of the requested range that the page covers, for validation.
@@ -115,7 +119,7 @@ func (p *Pair) fields(c coder.Coder) []byte {
 }
 
 func (r *ScanReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(9, r.Bytes != 0)
+	optional := c.StructWithOptional(9, r.Bytes != 0, len(r.Terms) > 0)
 	coder.Uint(&c, &r.Nonce)
 	c.Nested(r.At.fields)
 	coder.List(&c, &r.Pairs, (*Pair).fields)
@@ -128,11 +132,14 @@ func (r *ScanReply) fields(c coder.Coder) []byte {
 	if optional > 0 {
 		coder.Uint(&c, &r.Bytes)
 	}
+	if optional > 1 {
+		c.Bytes(&r.Terms)
+	}
 	return c.End()
 }
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 2)
+	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 3)
 	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
 )

@@ -163,7 +163,7 @@ func (o *Outbox) admit(f *outgoing, tos ...wire.Addr) (err error) {
 		return err
 	}
 	f.size = f.sender.Size(f.Frame)
-	f.alone = f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.Kind == wire.KindUnreadable || f.size > o.limit
+	f.alone = f.Kind == wire.KindAccept || f.Kind == wire.KindPropose || f.Kind == wire.KindConfirm || f.Kind == wire.KindUnreadable || f.size > o.limit
 	if o.bytes+f.cost(len(tos)) > maxOutboxBytes {
 		return fmt.Errorf("%w: %d bytes wait, limit %d", ErrFull, o.bytes, maxOutboxBytes)
 	}

@@ -58,10 +58,10 @@ func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	for last := v.NumField() - 1; last >= 0; last-- {
 		switch name, f := v.Type().Field(last).Name, v.Field(last); {
-		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes"}, name) && f.IsZero(),
+		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves"}, name) && f.IsZero(),
 			(name == "Stable" || name == "Written") && f.Len() == 0:
 			b = b[:len(b)-1]
-		case (name == "Parts" || name == "Reconfigure" || name == "Denial") && f.Len() == 0:
+		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms") && f.Len() == 0:
 			b = b[:len(b)-len(wire.AppendBytes(nil, f.Bytes()))]
 		default:
 			return b

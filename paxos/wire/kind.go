@@ -129,6 +129,8 @@ const (
 	// KindDirectory is an admin's [KindFounding]. The reply has the founding number in Header.View,
 	// and no body if the user lacks the right.
 	KindDirectory Kind = 81
+	// KindConfirm asks a follower which view it follows. The body is a [Confirmation].
+	KindConfirm Kind = 82
 )
 
 // Messages from replicas to clients.
@@ -159,6 +161,7 @@ const (
 	KindUnreadable Kind = 110
 
 	KindDirectoryReply Kind = 111
+	KindConfirmed      Kind = 112
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -195,6 +198,7 @@ var kindNames = [256]string{
 	KindRecover: "Recover", KindRecoverReply: "RecoverReply", KindForm: "Form", KindFormReply: "FormReply",
 	KindSnapshot: "Snapshot", KindReadIndexProbe: "ReadIndexProbe", KindReadIndexReply: "ReadIndexReply",
 	KindForward: "Forward", KindNotice: "Notice", KindPropose: "Propose", KindEarly: "Early", KindNoted: "Noted",
+	KindConfirm: "Confirm", KindConfirmed: "Confirmed",
 	KindInquiry: "Inquiry", KindInquiryReply: "InquiryReply",
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
 	KindLoad: "Load", KindLoadReply: "LoadReply", KindSurvey: "Survey", KindSurveyReply: "SurveyReply",

@@ -18,7 +18,7 @@ func (r *Replica) servesClear(from wire.Addr, f *wire.Frame) bool {
 		return true
 	}
 	r.counters.ClearRefused++
-	if engine, ok := r.engine.(refusing); ok && f.Kind != wire.KindPropose { // the command follows
+	if engine, ok := r.engine.(refusing); ok && f.Kind != wire.KindPropose && f.Kind != wire.KindConfirm { // the leader gets a request, too
 		engine.RefuseClear(from, *f)
 	}
 	return false

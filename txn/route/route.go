@@ -108,6 +108,12 @@ func (s *Sender) Send(now wire.Time, r *Request) {
 	s.transmit(now, r, r.Group.leader)
 }
 
+// SendFirst is like Send, but the first copy has another body.
+func (s *Sender) SendFirst(now wire.Time, r *Request, first []byte) {
+	s.Send(now, r)
+	(*s.cfg.Out)[len(*s.cfg.Out)-1].Body = first
+}
+
 // Propose is like Send, but the first copy goes to all replicas, as a [wire.KindPropose] with the
 // given body. Replicas that do not lead do not refuse it.
 func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
@@ -313,6 +319,14 @@ func (s *Sender) findLeader(now wire.Time, r *Request, by wire.ReplicaID, why *t
 	}
 	g.refuses = true
 	s.unanswered(g, now)
+}
+
+// Follows takes a view that a replica follows. A leader that was deposed may go on answering reads
+// on the short way, so its silence cannot show that.
+func (s *Sender) Follows(now wire.Time, g *Group, v wire.View) {
+	if !s.sawLater(now, g, v) {
+		s.newView(now, g, v)
+	}
 }
 
 // newView records a view. If it is new, it sends all unanswered requests to its leader, except

@@ -25,3 +25,12 @@ func (s *Sender) TellAll(g *Group, kind wire.Kind, body []byte) {
 		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body, View: g.complaint()})
 	}
 }
+
+// TellSome sends a message once, to those of some replicas that are known.
+func (s *Sender) TellSome(g *Group, some []wire.ReplicaID, kind wire.Kind, body []byte) {
+	for _, to := range some {
+		if g.has(to) {
+			*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: kind, Proof: s.proofFor(g, to), Body: body, View: g.complaint()})
+		}
+	}
+}

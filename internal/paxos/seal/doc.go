@@ -19,6 +19,7 @@
 //	from and to clients  header |        ticket 16 | salt 12 | counter 4 | ciphertext | tag 16
 //	Propose              header | head | ticket 16 | salt 12 | counter 4 | ciphertext | tag 16
 //	Noted, handshakes    header | body | ticket 16
+//	Confirm, Confirmed   the same
 //
 // The cipher is AES-256-GCM. Its nonce is the 12 bytes before the ciphertext. Everything before the
 // ciphertext is associated data, with the MAC field and the broadcast flag zero.

@@ -27,7 +27,7 @@ const (
 // signed reports whether frames of a kind have a MAC under the note key in place of encryption.
 // They contain no keys and no values.
 func signed(kind wire.Kind) bool {
-	return kind == wire.KindNoted || kind.OfTransport() && !kind.FromReplica()
+	return kind == wire.KindNoted || kind == wire.KindConfirm || kind == wire.KindConfirmed || kind.OfTransport() && !kind.FromReplica()
 }
 
 // clearBytes returns how much of a body stays readable.

@@ -3,6 +3,7 @@ package share
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -97,6 +98,7 @@ func (c *Coordinator) sendReads(now wire.Time) {
 		}
 		k.values = slices.Grow(k.values, len(k.keys))[:len(k.keys)]
 		k.consistent = k.linearizable
+		k.span = short.Always()
 		for i, key := range k.keys {
 			g, _ := k.layout.Of(key)
 			c.readBatch(g, k.linearizable, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
@@ -165,6 +167,7 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 	for i := first; i < first+n; i++ {
 		v := &done.Values[i]
 		k.values[b.members[i].key] = *v
+		k.span = k.span.And(c.SpanOf(done, b.groups[0], i))
 		// Each answer shows another moment, also two of one shard. Then a value counts only if it
 		// was current when the read began.
 		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.keys) && !unchanged {
@@ -179,7 +182,7 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 	}
 	c.load.skips.add(false)
 	c.reader.measure(k.values)
-	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, Values: k.values, Consistent: k.consistent, Cause: done.Cause})
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, Values: k.values, Consistent: k.consistent, Span: k.span, Cause: done.Cause})
 }
 
 // separateRead lets a read begin again, alone. It will probably wait, so it no longer counts.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/pathmtu"
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -94,6 +95,7 @@ type call struct {
 	age                     wire.Duration
 	values                  []txn.Value
 	consistent, shared      bool // so far
+	span                    short.Span
 
 	// Of a commit:
 	commits bool

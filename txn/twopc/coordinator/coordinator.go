@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -37,8 +38,12 @@ type Config struct {
 	// Secret must be 32 random bytes that nobody else knows. The secrets of transactions are
 	// derived from it.
 	Secret [32]byte
-	// LogOnly, if set, reports whether new transactions must do without early decisions.
+	// LogOnly, if set, reports whether new transactions must do without early decisions, and new
+	// reads without questions to followers.
 	LogOnly func() bool
+	// QueuedTrips is after how many round trips of its leader a call counts as one that has waited in
+	// queues. While most do, only leaders get requests.
+	QueuedTrips int
 	// ProposalKeys, if set, returns the keys of the login under which the next [Ready] is sent.
 	ProposalKeys func() tapir.Keys
 
@@ -120,6 +125,11 @@ type Coordinator struct {
 	paceOfOne, paceOfMany tapir.Pace
 	unqueued              unqueuedTime
 	failed                failedKeys
+	// readRule chooses the way of reads. readies counts the calls of Ready.
+	readRule short.Rule
+	readies  uint64
+	// tick is the present one, and layoutAt that of the last change of the layout.
+	tick, layoutAt short.Tick
 
 	outcomes outcomes
 	stats    Stats
@@ -143,6 +153,8 @@ func New(cfg Config) *Coordinator {
 		cfg:        cfg,
 		layout:     slots.NewLayout(cfg.Map, 0, nil),
 		salt:       salt,
+		tick:       1,
+		readRule:   short.Rule{Trips: cfg.QueuedTrips},
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),
@@ -265,6 +277,7 @@ func (c *Coordinator) Ready() Ready {
 	clear(c.last.Send)
 	c.ready = Ready{Send: c.last.Send[:0], Done: c.last.Done[:0]}
 	c.last = r
+	c.readies++
 	c.pool.requests.age()
 	return r
 }

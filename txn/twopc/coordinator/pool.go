@@ -67,6 +67,9 @@ func (o *requests) age() {
 			wire.PutBuffer(req.Body)
 			req.Body = nil
 		}
+		if cap(req.short.first)+cap(req.short.answer) > maxPooledBody {
+			req.short = shortRead{}
+		}
 	}
 	n := max(0, min(len(o.older), maxPooled-len(o.free)))
 	o.free = append(o.free, o.older[:n]...)
@@ -80,7 +83,7 @@ func (p *pool) getRequest() *request {
 	if body == nil {
 		body = make([]byte, 0, newBody)
 	}
-	*req = request{Request: route.Request{Body: body}, slots: slots}
+	*req = request{Request: route.Request{Body: body}, slots: slots, short: shortRead{first: req.short.first[:0], answer: req.short.answer[:0]}}
 	return req
 }
 

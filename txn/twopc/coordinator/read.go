@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -16,8 +17,9 @@ type read struct {
 	round    *Watched        // of a watch
 	turn     *openTurn       // of a request for one
 	requests []*request      // unanswered, in the order in which they were sent
-	// consistent is [Completion.Consistent] for the answers so far.
+	// consistent and span are those of the [Completion], for the answers so far.
 	consistent bool
+	span       short.Span
 	// shared is for [Coordinator.ReadShared]. skipped and known are for its completion.
 	shared  bool
 	skipped uint64
@@ -67,6 +69,9 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	}
 	body.ForUpdate = body.ForUpdate && len(parts) == 1
 	rd.shared = body.Shared
+	if body.Time == 0 {
+		rd.span = short.Span{From: 1, To: c.tick}
+	}
 	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
 	if len(keys) != 1 {
 		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
@@ -82,6 +87,10 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 		req := c.addRequest(rd, wire.KindRead, part.group)
 		body.Nonce, body.Keys, body.Ownership = req.nonce, part.keys, req.version
 		req.Body = txn.ReadRequestBody.Append(req.Body, body)
+		if body.Asks = body.Time == 0 && c.asks(now, req, body.Linearizable); body.Asks {
+			req.short.first = txn.ReadRequestBody.Append(req.short.first, body)
+			body.Asks = false
+		}
 		req.slots = append(req.slots, part.slots...)
 		if !rd.shared { // it waits for no lock
 			c.sendBeforeRead(now, c.group(part.group), part.keys)
@@ -99,6 +108,9 @@ func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
 		req := c.addRequest(rd, wire.KindValidate, parts[i].Group)
 		body := txn.ValidateRequest{Nonce: req.nonce, Work: parts[i].Work, Ownership: req.version}
 		req.Body = txn.ValidateRequestBody.Append(req.Body, &body)
+		if body.Asks = c.asks(now, req, true); body.Asks {
+			req.short.first = txn.ValidateRequestBody.Append(req.short.first, &body)
+		}
 	}
 	c.sendRead(now, rd, ResultCommitted)
 }
@@ -133,7 +145,11 @@ func (c *Coordinator) sendRead(now wire.Time, rd *read, empty Result) {
 	c.operations[rd.token] = operation{read: rd}
 	for _, req := range rd.requests {
 		c.requests[req.nonce] = req
-		c.sender.Send(now, &req.Request)
+		if req.short.question != 0 {
+			c.sender.SendFirst(now, &req.Request, req.short.first)
+		} else {
+			c.sender.Send(now, &req.Request)
+		}
 	}
 }
 
@@ -171,7 +187,7 @@ func (c *Coordinator) answered(now wire.Time, req *request, from Target, result 
 		rd.requests = slices.Delete(rd.requests, i, i+1)
 	}
 	if len(rd.requests) == 0 {
-		c.completeRead(rd, Completion{Result: result, Values: rd.values, Consistent: rd.consistent, Pages: rd.pages, Cause: cause})
+		c.completeRead(rd, Completion{Result: result, Values: rd.values, Consistent: rd.consistent, Span: rd.span, Pages: rd.pages, Cause: cause})
 	}
 }
 
@@ -199,6 +215,10 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
+	ok, confirmed := c.accepts(now, req, from, wire.KindReadReply, body, r.Terms)
+	if !ok {
+		return
+	}
 	for i, slot := range req.slots {
 		v := &req.read.values[slot]
 		*v = r.Values[i]
@@ -217,7 +237,7 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 		req.onTurn(now, r)
 	}
 	g.skips, req.read.reserved = r.Skips, r.Granted
-	g.applied = max(g.applied, r.Applied)
+	c.learn(req.read, g, confirmed, r.Applied, r.Changed)
 	c.answered(now, req, from, ResultValues)
 }
 
@@ -237,6 +257,9 @@ func (c *Coordinator) onValidated(now wire.Time, from Target, body []byte) {
 	}
 	req := c.requestOf(wire.KindValidate, r.Nonce, from)
 	if req == nil {
+		return
+	}
+	if ok, _ := c.accepts(now, req, from, wire.KindValidateReply, body, r.Terms); !ok {
 		return
 	}
 	if !r.Valid {

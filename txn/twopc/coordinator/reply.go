@@ -27,6 +27,8 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 		c.onEarly(now, from, body)
 	case wire.KindNoted:
 		c.onNoted(now, from, body)
+	case wire.KindConfirmed:
+		c.onConfirmed(now, from, body)
 	case wire.KindRefusal:
 		c.onRefusal(now, from, body)
 	case wire.KindChallenge: // see Proved

@@ -17,6 +17,9 @@ type request struct {
 	known wire.Op
 	// version is the ownership version that the request names.
 	version wire.Op
+	short   shortRead
+	// questionBody is memory for a question to followers that leaves with this request.
+	questionBody [40]byte
 
 	read        *read
 	slots       []int              // indices in the read's values, for each key of this request
@@ -42,6 +45,7 @@ func (c *Coordinator) release(req *request) {
 	if req.nonce != 0 {
 		delete(c.requests, req.nonce)
 	}
+	c.dropHeld(req)
 	c.pool.putRequest(req)
 }
 

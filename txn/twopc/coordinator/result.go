@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -91,6 +92,9 @@ type Completion struct {
 	// Consistent means that all Values or Pages were current at one moment during a linearizable
 	// read. A transaction that does nothing else needs no validation.
 	Consistent bool
+	// Span says when the Values or Pages were current. A transaction that only reads needs no
+	// validation if its spans have a moment in common.
+	Span short.Span
 	// Skipped and Known are for [Coordinator.ReadShared]. Skipped has the bit 1<<i if value i is
 	// missing. A version of the op Known or an earlier one was current when the read began.
 	Skipped uint64
@@ -150,6 +154,9 @@ type Stats struct {
 	// Proposed counts the transactions that were sent to all replicas, and Early those of them that
 	// were reported as committed before the logs had decided.
 	Proposed, Early uint64
+	// ShortReads counts the reads that followers have confirmed to this client, and LongReads those
+	// that their leaders have confirmed: one for each request, or for each key of a shared one.
+	ShortReads, LongReads uint64
 	// Delayed counts the transactions whose Commits could wait for later requests.
 	Delayed uint64
 	// Ignored counts ignored messages by reason. Its index is an [Ignored].

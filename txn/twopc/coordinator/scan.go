@@ -3,12 +3,13 @@ package coordinator
 import (
 	"bytes"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
 )
 
-// Page requests one page of a scan from one group. The coordinator sets the nonce and the version.
+// Page requests one page of a scan from one group. The coordinator sets Nonce, Ownership and Asks.
 type Page struct {
 	Group wire.GroupID
 	// Replica is the replica whose copy is read, if Copy is set. Otherwise the leader answers.
@@ -27,7 +28,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token, consistent: true}
+	rd := &read{token: token, consistent: true, span: short.Span{From: 1, To: c.tick}}
 	rd.pages = make([]txn.ScanReply, len(pages))
 	for i := range pages {
 		req := c.addRequest(rd, wire.KindScan, pages[i].Group)
@@ -35,8 +36,14 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 			req.Group = route.OnlyReplica(Target{Group: pages[i].Group, Replica: pages[i].Replica})
 		}
 		body := pages[i].ScanRequest
-		body.Nonce, body.Ownership = req.nonce, req.version
+		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
 		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
+		if body.Time != 0 || body.Copy {
+			rd.span = short.Span{}
+		} else if body.Asks = c.asks(now, req, body.Linearizable); body.Asks {
+			req.short.first = txn.ScanRequestBody.Append(req.short.first, &body)
+		}
+		rd.consistent = rd.consistent && body.Linearizable // callers rely on it only for a first read
 		req.slots = append(req.slots, i)
 	}
 	c.sendRead(now, rd, ResultValues)
@@ -52,6 +59,10 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	if req == nil {
 		return
 	}
+	ok, confirmed := c.accepts(now, req, from, wire.KindScanReply, body, r.Terms)
+	if !ok {
+		return
+	}
 	rd := req.read
 	if rd.pages == nil {
 		c.onFormerValue(now, from, req, &r)
@@ -60,7 +71,7 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	rd.pages[req.slots[0]] = r
 	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
 	if g := c.group(from.Group); req.Group == g.route { // a copy may still await a rollback
-		g.applied = max(g.applied, r.At.Op)
+		c.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
 	}
 	c.answered(now, req, from, ResultValues)
 }

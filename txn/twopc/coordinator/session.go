@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -15,7 +16,9 @@ type group struct {
 	id    wire.GroupID
 	route *route.Group
 	// applied is the highest op that an answer to a read has reported as applied.
-	applied wire.Op
+	applied    wire.Op
+	heard      short.Heard
+	confirming confirming
 
 	// session is the op that opened the session, or 0 if there is none.
 	session    wire.Op

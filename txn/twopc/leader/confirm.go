@@ -22,8 +22,9 @@ const maxSearched = 128
 // Ticket asks for a read-index round. It stands for the reads that have arrived since the last
 // ticket.
 type Ticket struct {
+	// Number is 0 if there is no ticket.
 	Number uint64
-	// Reads is the number of reads. If it is 0, there is no ticket.
+	// Reads is the number of reads. After [Leader.Followed], a ticket may have none.
 	Reads int
 }
 
@@ -124,9 +125,11 @@ func (l *Leader) Confirmed(ticket uint64) {
 	confirmed := func(b *readBatch) bool { return b.ticket != 0 && b.ticket <= ticket }
 	for _, b := range l.confirm.batches {
 		if confirmed(b) {
+			l.short.rounds.Add(l.now, l.now.Sub(b.since))
 			l.state.Prefetch(b.keys)
 			l.users.confirmedUntil = b.since.Add(rights.ConfirmedFor) // the round began later
 		}
 	}
+	l.short.confirmed(l.now, ticket)
 	l.confirm.take(confirmed, l.answerInTurn)
 }

@@ -98,6 +98,7 @@ type Leader struct {
 	early     bool                 // this leader replies early, see [Leader.Logged]
 	order     *concurrency.Manager // who waits for whom
 	confirm   confirmQueue
+	short     shortWay
 	garbage   garbageCollection
 	recovery  *recovery.Recovery
 	rollback  rollback.Search
@@ -226,7 +227,7 @@ func (l *Leader) Ready() Ready {
 	}
 	l.wake()
 	l.sendHeld()
-	l.ready.Confirm = l.confirm.issueTicket()
+	l.ready.Confirm = l.short.ticket(l.now, &l.confirm)
 	r, old := l.ready, l.last
 	clear(old.Propose)
 	clear(old.Replies)

@@ -34,6 +34,8 @@ type read struct {
 	// transactions.
 	shared, mayWrite bool
 	ownership        wire.Op // see [txn.ReadRequest]
+	// asks means that the client asks the followers, and short that the leader relies on it.
+	asks, short bool
 }
 
 // readID is equal for the copies of one read.
@@ -98,7 +100,7 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 		l.readWithPurpose(r, m)
 		return
 	}
-	r.keys, r.time, r.ofDay = m.Keys, m.Time, m.TimeOfDay
+	r.keys, r.time, r.ofDay, r.asks = m.Keys, m.Time, m.TimeOfDay, m.Asks
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
@@ -112,7 +114,7 @@ func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ValidateRequest
 	err := txn.ValidateRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindValidate, from, m.Nonce)
-	r.work, r.ownership = &m.Work, m.Ownership
+	r.work, r.ownership, r.asks = &m.Work, m.Ownership, m.Asks
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
@@ -142,7 +144,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case bad != nil:
 		l.refuseRead(r, bad)
 	case l.order.Has(r.name()): // a copy of a read that waits
-	case !confirm && !l.users.doubtsRights(l.now, r):
+	case l.takesShortWay(r), !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
@@ -229,6 +231,7 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 		l.keepLast(0)
 	}
 	reply.Skips = true
+	reply.Terms = l.short.terms(r)
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(reply))
 	l.reply(r.from, wire.KindReadReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, reply) }))
 }
@@ -254,7 +257,7 @@ func (l *Leader) answerValidation(r *read) {
 		}
 		l.countConflict(key)
 	}
-	l.reply(r.from, wire.KindValidateReply, txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key}))
+	l.reply(r.from, wire.KindValidateReply, txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.short.terms(r)}))
 }
 
 // cloneKeys returns copies of keys in memory of their own.

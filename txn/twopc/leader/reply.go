@@ -34,6 +34,9 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
+		if m.Early {
+			m.Saves = l.short.commits.Least()
+		}
 		r.explain(m)
 		l.replyStatus(to.Caller, r, m)
 	}

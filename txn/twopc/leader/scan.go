@@ -24,7 +24,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	var m txn.ScanRequest
 	err := txn.ScanRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindScan, from, m.Nonce)
-	r.scan, r.time, r.ofDay, r.ownership = &m, m.Time, m.TimeOfDay, m.Ownership
+	r.scan, r.time, r.ofDay, r.ownership, r.asks = &m, m.Time, m.TimeOfDay, m.Ownership, m.Asks
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
@@ -55,6 +55,7 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 		return
 	}
 	l.keepLast(0)
+	page.Terms = l.short.terms(r)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))
 }

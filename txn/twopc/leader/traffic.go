@@ -64,6 +64,8 @@ type Traffic struct {
 	// [Leader.CountProposal].
 	Recorded    uint64 `json:"recorded" metric:"proposals_total,result=recorded" help:"Transactions that clients have sent to this replica as a follower. If a follower does not record one, its commit takes two round trips."`
 	NotRecorded uint64 `json:"not_recorded" metric:"proposals_total,result=not_recorded"`
+	// ShortReads counts the reads whose clients ask the followers.
+	ShortReads uint64 `json:"-"`
 	// Conflicts counts transactions that were voted down.
 	Conflicts uint64 `json:"conflicts" metric:"transactions_conflicted_total" help:"Transactions voted down, and reads found stale, because another transaction was faster."`
 }
@@ -71,9 +73,9 @@ type Traffic struct {
 // RequestKinds returns the kinds of requests that [Traffic] counts.
 func RequestKinds() (kinds []wire.Kind) {
 	for k := wire.KindTopology + 1; k < wire.KindTopologyReply; k++ {
-		// A Propose counts as what it carries.
+		// A Propose counts as what it carries, and a Confirm is for followers.
 		atBasePort := k == wire.KindStatus || k == wire.KindLogin || k == wire.KindDirectory
-		if k.Known() && k.FromClient() && !atBasePort && k != wire.KindPropose {
+		if k.Known() && k.FromClient() && !atBasePort && k != wire.KindPropose && k != wire.KindConfirm {
 			kinds = append(kinds, k)
 		}
 	}
@@ -91,6 +93,7 @@ func (l *Leader) countResult(r *request, result *participant.Result) {
 		return
 	}
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(result))
+	l.short.commits.Add(l.now, l.now.Sub(r.since))
 	if r.work() != nil && result.Status == txn.StatusNo && result.Failure == 0 {
 		l.countConflict(result.Key)
 	}

@@ -1,0 +1,85 @@
+package short
+
+import (
+	"cmp"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// The choice of the way. The short way saves one round trip between a leader and its followers.
+// Under load the long way takes fewer messages, because all clients share that round trip. So calls
+// take the short way while their time is spent on the network, and the long one while it is spent
+// in queues: of the client, of a host, of the leader, or for a key.
+//
+// The leader measures the round trip without queues ([Trip]), and names it in its answers. A client
+// on a full machine could not, because all of its calls are slow.
+
+const (
+	// defaultTrips is the default of [Rule.Trips]. The long way itself takes two.
+	defaultTrips = 5
+	// A Rule counts the calls that have waited, less the others, up to maxQueued. From longFrom on
+	// it chooses the long way. So a few lost packets or lucky calls change nothing.
+	longFrom, maxQueued = 4, 12
+	// tripWindow is for how long a Trip remembers a sample at least.
+	tripWindow = 2 * wire.Second
+)
+
+// Rule chooses the way for one kind of calls of one client. It begins with the short way.
+type Rule struct {
+	// Trips is after how many round trips a call counts as one that has waited. 0 is the default.
+	Trips  int
+	queued int
+}
+
+// Short reports whether the next call should take the short way.
+func (r *Rule) Short() bool { return r.queued < longFrom }
+
+// Limit returns how long a call may take for which the short way saves some time.
+func (r *Rule) Limit(saves wire.Duration) wire.Duration {
+	return wire.Duration(cmp.Or(r.Trips, defaultTrips)) * saves
+}
+
+// Took records a call, on either way.
+func (r *Rule) Took(d, saves wire.Duration) {
+	if d > r.Limit(saves) {
+		r.queued = min(r.queued+1, maxQueued)
+	} else {
+		r.queued = max(r.queued-1, 0)
+	}
+}
+
+// Failed records a commit that was voted down, which shows a queue for a key. On the short way a
+// failure is reported only when the disks have it.
+func (r *Rule) Failed() { r.queued = maxQueued }
+
+// MaxAhead is how many unapplied commands a leader searches before an early reply.
+const MaxAhead = 64
+
+// Full reports whether a leader has no room for early replies, and so offers none. They are a second
+// packet for each command. Only if the leader is busy do a few unapplied commands show a queue.
+func Full(unapplied int, busy bool) bool {
+	return unapplied >= MaxAhead || busy && unapplied >= MaxAhead/8
+}
+
+// Trip is the shortest recent round trip of a leader to a majority.
+type Trip struct {
+	before, least wire.Duration // in the last window that had samples, and in this one
+	endsAt        wire.Time
+}
+
+// Add adds a sample.
+func (t *Trip) Add(now wire.Time, d wire.Duration) {
+	if t.endsAt == 0 {
+		t.least = d
+	}
+	if t.Outdated(now) {
+		t.before, t.least, t.endsAt = t.least, d, now.Add(tripWindow)
+	}
+	t.least = min(t.least, d)
+}
+
+// Outdated reports whether the Trip needs a new sample.
+func (t *Trip) Outdated(now wire.Time) bool { return now >= t.endsAt }
+
+// Least returns the round trip, or 0 without a sample.
+func (t *Trip) Least() wire.Duration { return min(t.before, t.least) }

@@ -1,0 +1,174 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// Reads on the short way, see package short. Only the first copy of a request takes it. So whatever
+// goes wrong, the next copy lets the leader ask its followers.
+//
+// Reads that need not be linearizable take it, too. It costs them no time, and their transaction
+// may then need no validation.
+
+// maxShortBytes bounds a request on the short way, because it is encoded twice.
+const maxShortBytes = 64 << 10
+
+// confirming is the short way of reads at one group.
+type confirming struct {
+	followers short.Followers
+	saves     wire.Duration // by the leader's last answer; 0 if that had no offer
+	// The reads before one Ready share a question, because it leaves after all of them have begun.
+	// ready is the number of that Ready, and question is 0 if they take the long way.
+	ready, question uint64
+	held            []*request // whose answers wait for followers
+}
+
+// shortRead is the short way of one request.
+type shortRead struct {
+	// present means that it reads the present, and linearizable that its answer must be confirmed.
+	present, linearizable bool
+	question              uint64 // 0 on the long way
+	first                 []byte // the body of the first copy
+	// answer is the body of an answer that is held, with its kind, sender and members.
+	answer  []byte
+	kind    wire.Kind
+	from    Target
+	members short.Members
+}
+
+// asks reports whether a request for the present takes the short way. It then sends the question,
+// and the caller must append the first copy to req.short.first.
+func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool {
+	s, g := &req.short, &c.group(req.Group.ID).confirming
+	s.present, s.linearizable = true, linearizable
+	if g.saves == 0 || len(req.Body) > maxShortBytes || !c.takesShortWay(&c.readRule) {
+		return false
+	}
+	if g.ready != c.readies+1 {
+		g.ready, g.question = c.readies+1, 0
+		if g.followers.Tag == 0 {
+			g.followers.Tag = c.cfg.Rand.Uint64() | 1
+		}
+		var buffer [wire.MaxReplicas]wire.ReplicaID
+		q, to, enough := g.followers.Ask(now, c.readRule.Limit(g.saves)+short.Patience, buffer[:0])
+		if enough {
+			g.question = q.Number
+		}
+		c.sender.TellSome(req.Group, to, wire.KindConfirm, q.Append(req.questionBody[:0]))
+	}
+	s.question = g.question
+	return s.question != 0
+}
+
+// takesShortWay applies a rule, unless the owner's connection has no short way.
+func (c *Coordinator) takesShortWay(rule *short.Rule) bool {
+	return rule.Short() && (c.cfg.LogOnly == nil || !c.cfg.LogOnly())
+}
+
+// accepts reports whether an answer may be used now, and whether followers have confirmed it, to
+// the leader or to this client. If it has to wait for them, it is handled again later.
+func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wire.Kind, body, terms []byte) (ok, confirmed bool) {
+	s := &req.short
+	t, ok := short.ParseTerms(terms)
+	if !ok || t.Unconfirmed && s.question == 0 {
+		c.ignore(IgnoredMalformed)
+		return false, false
+	}
+	if !s.present {
+		return true, false
+	}
+	g := &c.group(from.Group).confirming
+	g.saves = t.Saves
+	g.followers.SetMembers(&t.Members)
+	if t.Unconfirmed && !g.followers.Confirm(s.question, &t.Members) {
+		if len(s.answer) == 0 {
+			g.held = append(g.held, req)
+			req.Answered(now, from.Replica)
+			c.sender.Postpone(now, &req.Request, t.Saves+short.Patience)
+		}
+		s.answer, s.kind, s.from, s.members = append(s.answer[:0], body...), kind, from, t.Members
+		return false, false
+	}
+	if t.Saves > 0 {
+		c.readRule.Took(now.Sub(req.Begun()), t.Saves)
+	}
+	if t.Unconfirmed {
+		c.stats.ShortReads += req.calls()
+	} else if s.linearizable {
+		c.stats.LongReads += req.calls()
+	}
+	return true, t.Unconfirmed || s.linearizable
+}
+
+// calls returns for how many reads a request counts. Each key of a shared one may be another's.
+func (req *request) calls() uint64 {
+	if req.read.shared {
+		return uint64(len(req.slots))
+	}
+	return 1
+}
+
+// onConfirmed handles the answer of a follower.
+func (c *Coordinator) onConfirmed(now wire.Time, from Target, body []byte) {
+	a, ok := wire.ParseConfirmation(body)
+	group := c.groups[from.Group]
+	if !ok || group == nil {
+		c.ignore(IgnoredMalformed)
+		return
+	}
+	g := &group.confirming
+	if !g.followers.Answered(now, from.Replica, &a) {
+		c.ignore(IgnoredLate)
+		return
+	}
+	for i := len(g.held) - 1; i >= 0; i = min(i, len(g.held)) - 1 { // an answer can release several
+		if s := &g.held[i].short; g.followers.Confirm(s.question, &s.members) {
+			c.Step(now, s.from, s.kind, s.answer)
+		}
+	}
+	c.sender.Follows(now, group.route, a.View)
+}
+
+// dropHeld forgets the held answer of a request that has ended.
+func (c *Coordinator) dropHeld(req *request) {
+	if len(req.short.answer) > 0 {
+		g := &c.group(req.Group.ID).confirming
+		g.held = slices.DeleteFunc(g.held, func(other *request) bool { return other == req })
+	}
+}
+
+// learn takes what an accepted answer says: its shard has applied an op, and its keys have not
+// changed after another one.
+func (c *Coordinator) learn(rd *read, g *group, confirmed bool, applied, changed wire.Op) {
+	if applied > g.applied {
+		c.tick++
+		g.applied = applied
+		g.heard.Add(applied, c.tick)
+	}
+	if !confirmed || applied == 0 || applied.Generation() != g.applied.Generation() {
+		rd.span = short.Span{}
+	} else if rd.span.From != 0 {
+		rd.span.From = max(rd.span.From, c.since(g, changed))
+	}
+}
+
+// since returns from when on a value was true that is still there, and has not changed after an op.
+// A move carries no tombstones, so nothing is known about the time before the present layout.
+func (c *Coordinator) since(g *group, changed wire.Op) short.Tick {
+	if at := g.heard.Since(changed); at != 0 {
+		return max(at, c.layoutAt)
+	}
+	return c.tick + 1
+}
+
+// SpanOf is [Completion.Span] for one value of a shared read at a group.
+func (c *Coordinator) SpanOf(done *Completion, g wire.GroupID, value int) short.Span {
+	span, v := done.Span, &done.Values[value]
+	if span.From != 0 && v.Found {
+		span.From = c.since(c.group(g), v.At.Op)
+	}
+	return span
+}

@@ -1,0 +1,92 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// The short way of reads, see package short. The client asks the followers, so the read needs no
+// read-index round. It waits for everything else like any other read.
+
+// crowdReads reads on the short way within one turn have waited in a queue. The last sample of the
+// round trip may have, too, so the leader takes another one.
+const crowdReads = 4
+
+// shortWay is what a leader tells clients about the short way.
+type shortWay struct {
+	// members are those of the present term while open is set.
+	members short.Members
+	open    bool
+	// rounds and commits are the times of read-index rounds and of the log.
+	rounds, commits short.Trip
+	// reads counts those on the short way in this turn. sample means that a round is wanted for its
+	// time alone. The last such round has the ticket sampling, and began at sampledAt.
+	reads     int
+	sample    bool
+	sampling  uint64
+	sampledAt wire.Time
+	encoded   []byte
+}
+
+// Followed sets what answers to reads name. The zero Terms mean that the leader confirms all reads
+// itself. A majority has followed it after the time at, and it has applied all that is chosen.
+func (l *Leader) Followed(terms Terms, at wire.Time) {
+	s, leads := &l.short, l.role == leading && l.view == terms.View
+	if s.open = leads && len(terms.Incarnations) > 0; s.open {
+		s.members = short.Members{View: terms.View, Size: len(terms.Incarnations)}
+		copy(s.members.Incarnations[:], terms.Incarnations)
+	}
+	if leads && at != 0 {
+		l.users.confirmedUntil = max(l.users.confirmedUntil, at.Add(rights.ConfirmedFor))
+	}
+}
+
+// takesShortWay decides whether the leader leaves the confirmation of a new read to its client. A
+// read that reserves keys stays unconfirmed, so that its validation ends the reservation.
+func (l *Leader) takesShortWay(r *read) bool {
+	s := &l.short
+	if !s.open || r.time != 0 || r.watch != nil {
+		return false
+	}
+	reserves := r.forUpdate && slices.ContainsFunc(r.keys, l.order.Contended)
+	if r.short = r.asks && !reserves && !l.users.doubtsRights(l.now, r); r.short {
+		l.traffic.ShortReads++
+		if s.reads++; r.scan != nil {
+			r.scan.Linearizable = true
+		}
+	}
+	s.sample = s.reads >= crowdReads || s.rounds.Outdated(l.now)
+	return r.short
+}
+
+// terms returns the terms for the answer to a read. They are good until the next call.
+func (s *shortWay) terms(r *read) []byte {
+	t := short.Terms{Unconfirmed: r.short, Saves: s.rounds.Least(), Members: s.members}
+	if !r.short && (!s.open || t.Saves == 0) { // with a lease there is nothing to save
+		return nil
+	}
+	s.encoded = t.Append(s.encoded[:0])
+	return s.encoded
+}
+
+// ticket ends a turn, and returns the ticket of its reads, or one for a sample.
+func (s *shortWay) ticket(now wire.Time, q *confirmQueue) Ticket {
+	t := q.issueTicket()
+	if t.Number == 0 && s.sample && (s.sampling == 0 || now.Sub(s.sampledAt) > wire.Second) {
+		q.tickets++
+		t.Number, s.sampling, s.sampledAt = q.tickets, q.tickets, now
+	}
+	s.reads, s.sample = 0, false
+	return t
+}
+
+// confirmed takes the sample of a ticket without reads.
+func (s *shortWay) confirmed(now wire.Time, ticket uint64) {
+	if ticket != 0 && ticket == s.sampling {
+		s.rounds.Add(now, now.Sub(s.sampledAt))
+		s.sampling = 0
+	}
+}
