@@ -4,8 +4,7 @@
 // The client sends a transaction to all replicas of its participants. The leader of each group says
 // early what its log will say. The followers say that they have recorded the transaction. If enough
 // of them have, a new leader would put it into its log, and the result cannot change any more. A
-// [Tally] counts these replies for one participant. [Pace] finds out whether all this is faster
-// than to wait for the logs.
+// [Tally] counts these replies for one participant.
 //
 // The package is pure. Package paxos/ir has the half of the replicas.
 package tapir

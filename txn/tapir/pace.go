@@ -30,6 +30,8 @@ const (
 // All commits under way share the machines. So a single commit on the other path would not show
 // what that path costs, and a trial has many more commits than are under way. The results of the
 // last eight trials count, because latencies on a busy machine vary a lot.
+//
+// Deprecated: the coordinator does not use it.
 type Pace struct {
 	lost   uint8 // a bit for each of the latest trials: early decisions were slower
 	trial  bool  // the slower path is tried

@@ -156,9 +156,9 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 		p.put("v", c.key(g, "first"))
 		p.settle()
 	}
-	p.load.roundTrip, p.load.commitTrip = roundTrip{}, roundTrip{}
-	p.took(false, trip)
-	p.took(true, trip)
+	p.load.roundTrip = roundTrip{}
+	p.load.roundTrip.add(trip)
+	p.load.roundTrip.add(trip)
 	p.forget()
 	return p
 }

@@ -6,15 +6,11 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// The load of a client: its callers, round trips and conflicts. They decide whether sharing pays,
-// and whether early decisions do.
+// The load of a client: its callers, round trips and conflicts. They decide whether sharing pays.
 
 const (
 	// busyCallers is the number of callers from which on a client is busy.
 	busyCallers = 8
-	// congestedFactor is how many times slower than without queues commits are in a congestion.
-	// Distance alone makes a commit through the log at most three times as slow as an early one.
-	congestedFactor = 3
 	// minPeriod is the shortest period of a load.
 	minPeriod = 100 * wire.Microsecond
 	// defaultMaxConflicts is the default of [Config.MaxConflicts].
@@ -42,10 +38,9 @@ type load struct {
 	// number of calls that were under way or in a queue at once.
 	underway, callers [2]int
 
-	roundTrip  roundTrip // of all calls
-	commitTrip roundTrip // of commits
-	conflicts  conflictRate
-	skips      skipRate
+	roundTrip roundTrip // of all calls
+	conflicts conflictRate
+	skips     skipRate
 	// maxConflicts is that of the Config.
 	maxConflicts float64
 }
@@ -124,14 +119,6 @@ func (l *load) end(k *call) {
 
 func (l *load) active() int { return l.underway[0] + l.underway[1] }
 
-// took records the round trip of a read or of a commit.
-func (c *Coordinator) took(commits bool, d wire.Duration) {
-	c.load.roundTrip.add(d)
-	if commits {
-		c.load.commitTrip.add(d)
-	}
-}
-
 // callers returns the recent number of callers.
 func (c *Coordinator) callers() int {
 	l := &c.load
@@ -140,14 +127,6 @@ func (c *Coordinator) callers() int {
 }
 
 func (c *Coordinator) busy() bool { return c.callers() >= busyCallers && !c.load.contended() }
-
-// congested reports whether the commits of several callers spend most of their time in queues. Then
-// the client does not try early decisions. They shorten only the way, and they lengthen the queues,
-// because they take more messages and are not merged.
-func (c *Coordinator) congested() bool {
-	unqueued := c.Unqueued()
-	return c.callers() > 1 && unqueued > 0 && c.load.commitTrip.Smoothed() > congestedFactor*unqueued
-}
 
 // Busy reports whether there have been many callers lately. Then a new call is probably one of
 // many, even if it is the only one now.

@@ -92,42 +92,6 @@ func contentionIsForgotten() {
 	expect(len(p.flying) == 1, "10 puts still take %d requests", len(p.flying))
 }
 
-// A client asks for early decisions where commits are slow because of the distance, and not where
-// they wait in queues. A single caller causes no queue.
-func congestionEndsEarlyDecisions() {
-	for _, s := range []struct {
-		callers   int
-		usual     wire.Duration
-		congested bool
-	}{{20, 2 * trip, false}, {20, 4 * trip, true}, {2, 4 * trip, true}, {1, 4 * trip, false}} {
-		c, p := start()
-		for i := range 100 {
-			p.put("v", c.key(0, i))
-			p.turn()
-			if i == 0 {
-				c.now = c.now.Add(trip)
-			} else {
-				c.now = c.now.Add(s.usual)
-			}
-			p.settle()
-		}
-		p.reading(s.callers)
-		expect(p.congested() == s.congested, "%+v: the client sees it otherwise", s)
-	}
-}
-
-func aFarShardIsNoCongestion() {
-	c, p := start()
-	for i := range 100 {
-		p.put("v", c.key(i%2, i))
-		p.turn()
-		c.now = c.now.Add([]wire.Duration{trip, 20 * trip}[i%2])
-		p.settle()
-	}
-	p.reading(20)
-	expect(!p.congested(), "the commits of a far shard are compared with those of a near one")
-}
-
 // Neither a watch nor a call to a shard that is down makes a client busy for long.
 func slowCallsAreNotUnderWay() {
 	c, p := start()

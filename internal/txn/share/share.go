@@ -152,9 +152,7 @@ func New(cfg Config) *Coordinator {
 		calls: map[uint64]*call{}, batches: map[uint64]*batch{},
 		merger: merger{used: map[uint64]*call{}}, load: load{period: 2, maxConflicts: cmp.Or(cfg.MaxConflicts, defaultMaxConflicts)},
 	}
-	inner := cfg.Config
-	inner.LogOnly = func() bool { return c.congested() || cfg.LogOnly != nil && cfg.LogOnly() }
-	c.Coordinator = coordinator.New(inner)
+	c.Coordinator = coordinator.New(cfg.Config)
 	return c
 }
 
@@ -273,13 +271,12 @@ func (c *Coordinator) Tick(now wire.Time) {
 	c.now = now
 	c.load.advance(now)
 	c.separateOverdue(now)
-	callers := c.callers()
+	c.callers() // it counts those in the queues
 	c.sendReads(now)
 	c.sendCommits(now)
 	c.sendLone(now)
 	c.sendCounters(now)
 	c.due = false
-	c.SetCallers(callers)
 	c.Coordinator.Tick(now)
 }
 
@@ -374,7 +371,7 @@ func (c *Coordinator) distribute(done *coordinator.Completion) {
 	b := c.batches[done.Token]
 	delete(c.batches, done.Token)
 	if succeeded(done) {
-		c.took(b.commits, c.now.Sub(b.sent))
+		c.load.roundTrip.add(c.now.Sub(b.sent))
 	}
 	switch {
 	case b.counted != nil:
@@ -397,7 +394,7 @@ func (c *Coordinator) endAlone(k *call, done *coordinator.Completion) {
 		c.load.conflicts.add(done.Result == coordinator.ResultConflict)
 	}
 	if k.sent != 0 && succeeded(done) {
-		c.took(k.commits, c.now.Sub(k.sent))
+		c.load.roundTrip.add(c.now.Sub(k.sent))
 	}
 	c.reader.measure(done.Values)
 	c.complete(k, done)

@@ -49,8 +49,9 @@ func (r *Rule) Took(d, saves wire.Duration) {
 }
 
 // Failed records a commit that was voted down, which shows a queue for a key. On the short way a
-// failure is reported only when the disks have it.
-func (r *Rule) Failed() { r.queued = maxQueued }
+// failure is reported only when the disks have it. So at least the next commit, which is
+// probably the retry, takes the long way.
+func (r *Rule) Failed() { r.queued = min(r.queued+longFrom, maxQueued) }
 
 // MaxAhead is how many unapplied commands a leader searches before an early reply.
 const MaxAhead = 64

@@ -198,7 +198,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	t.seq = c.nextSeq
 	c.nextSeq++
-	early := c.wantsEarly(now, t)
+	early := c.wantsEarly(t)
 	requests := c.encode(t, early)
 	for i, req := range requests {
 		if len(req.Body) > c.maxBody(t.participants[i].group) {

@@ -116,18 +116,13 @@ type Coordinator struct {
 	across acrossShards
 	// delaying are the groups with delayed Commits, in the order of their deadlines.
 	delaying []*group
-	// ownersCallers is that of [Coordinator.SetCallers].
-	ownersCallers int
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	turns    turns
-	// Whether transactions at one group are decided early, and those at several.
-	paceOfOne, paceOfMany tapir.Pace
-	unqueued              unqueuedTime
-	failed                failedKeys
-	// readRule chooses the way of reads. readies counts the calls of Ready.
-	readRule short.Rule
-	readies  uint64
+	// The rules choose between the short and the long way. Commits may wait for disks, too.
+	readRule, commitRule short.Rule
+	unqueued             unqueuedTime
+	readies              uint64 // counts the calls of Ready
 	// tick is the present one, and layoutAt that of the last change of the layout.
 	tick, layoutAt short.Tick
 
@@ -155,6 +150,7 @@ func New(cfg Config) *Coordinator {
 		salt:       salt,
 		tick:       1,
 		readRule:   short.Rule{Trips: cfg.QueuedTrips},
+		commitRule: short.Rule{Trips: cfg.QueuedTrips},
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),

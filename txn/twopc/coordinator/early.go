@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"cmp"
+
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -11,13 +13,10 @@ import (
 // Everything else depends on the logs alone: the votes, the commit time, the outcome that
 // participants learn, and the low-water mark.
 
-// overloaded is the congestion above which the further messages of a proposal only lengthen queues.
-const overloaded = 400 * wire.Millisecond
-
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
-func (c *Coordinator) wantsEarly(now wire.Time, t *transaction) bool {
-	if t.stamped || t.merged || t.rank != 0 || c.Congestion() > overloaded || c.cfg.LogOnly != nil && c.cfg.LogOnly() {
+func (c *Coordinator) wantsEarly(t *transaction) bool {
+	if t.stamped || t.merged || t.rank != 0 || !c.takesShortWay(&c.commitRule) {
 		return false
 	}
 	for i := range t.participants {
@@ -28,36 +27,8 @@ func (c *Coordinator) wantsEarly(now wire.Time, t *transaction) bool {
 		if p.cells, ok = c.proposalKeys().Cells(c.id(t), &p.work); !ok || p.work.Additions() > 0 {
 			return false
 		}
-		if c.failed.lately(now, p.cells[:]) {
-			return false
-		}
 	}
-	return c.paceAt(len(t.participants)).Propose(c.underway())
-}
-
-// failedKeys has the cells of the keys on which transactions have failed lately. The failure of a
-// proposal is reported only when the disks have it. So transactions on these keys, and retries
-// above all, go to the leaders alone.
-type failedKeys [128]struct {
-	cell  wire.Cell
-	until wire.Time
-}
-
-const failedFor = wire.Second
-
-func (f *failedKeys) note(now wire.Time, keys tapir.Keys, key []byte) {
-	cell := wire.Cell(keys.Cell.Hash(key)) & wire.CellMask
-	e := &f[int(cell)%len(f)]
-	e.cell, e.until = cell, now.Add(failedFor)
-}
-
-func (f *failedKeys) lately(now wire.Time, cells []wire.Cell) bool {
-	for _, cell := range cells {
-		if e := &f[int(cell)%len(f)]; e.cell == cell && now < e.until {
-			return true
-		}
-	}
-	return false
+	return true
 }
 
 func (c *Coordinator) proposalKeys() tapir.Keys {
@@ -65,14 +36,6 @@ func (c *Coordinator) proposalKeys() tapir.Keys {
 		return tapir.Keys{}
 	}
 	return c.cfg.ProposalKeys()
-}
-
-// paceAt returns what is known about transactions at one group, or at several.
-func (c *Coordinator) paceAt(groups int) *tapir.Pace {
-	if groups > 1 {
-		return &c.paceOfMany
-	}
-	return &c.paceOfOne
 }
 
 // propose sends a Submit or Prepare to all replicas of a participant.
@@ -131,10 +94,18 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 	}
 }
 
-// countTime records how long the caller of a transaction has waited for the outcome.
+// countTime records how long the caller of a transaction has waited for the outcome. Older
+// leaders do not say what an early decision saves, so the fastest commit stands for that.
 func (c *Coordinator) countTime(now wire.Time, t *transaction) {
 	took := now.Sub(t.begun)
-	c.paceAt(len(t.participants)).TookQueued(t.participants[0].tally != nil, took, c.unqueued.add(now, t, took))
+	var saves wire.Duration
+	for i := range t.participants {
+		saves = max(saves, t.participants[i].group.earlySaves)
+	}
+	c.commitRule.Took(took, cmp.Or(saves, c.unqueued.add(now, t, took)))
+	if t.stage == stageAborting {
+		c.commitRule.Failed()
+	}
 }
 
 // decideEarly reports a transaction as committed if each participant has decided early or has voted

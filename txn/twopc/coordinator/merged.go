@@ -54,7 +54,6 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 		return
 	}
 	t.merged, t.rank = true, rank
-	c.countMerged(t, len(works))
 	for i := range t.participants {
 		t.participants[i].parts = numbers[i]
 	}

@@ -85,14 +85,14 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		p.request.Answered(now, from.Replica)
 	}
 	g.repliesEarly = r.Early
+	if r.Saves > 0 {
+		g.earlySaves = r.Saves
+	}
 	if p.session == g.session {
 		g.usedAt = now // onMissing drops the session if it has expired
 		// A late reply may have a lower level. The level of another session means nothing, because
 		// a group that has lost its data begins at the first level again.
 		g.level = max(g.level, r.Level)
-	}
-	if r.Status == txn.StatusNo {
-		c.failed.note(now, c.proposalKeys(), r.Key)
 	}
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
 		c.turns.used(t.rank, g.id)

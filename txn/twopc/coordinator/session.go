@@ -33,8 +33,9 @@ type group struct {
 	opening, ending *request       // the unanswered OpenSession and EndSession
 	waiting         []*transaction // for the session
 
-	repliesEarly bool // the leader's last answer has said so
-	skips        bool // see [Coordinator.Skips]
+	repliesEarly bool          // the leader's last answer has said so
+	earlySaves   wire.Duration // see [txn.TxnReply]
+	skips        bool          // see [Coordinator.Skips]
 
 	remindedAt wire.Time // see remind
 

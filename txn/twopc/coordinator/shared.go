@@ -68,7 +68,7 @@ func (c *Coordinator) Skips(g wire.GroupID) bool { return c.group(g).skips }
 // All groups must take merged transactions, and have a session, so that it is sent at once. Work
 // that would be decided early stays alone: a merged transaction always waits for the logs.
 func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.Work) bool {
-	early := c.cfg.LogOnly == nil || !c.cfg.LogOnly()
+	early := c.takesShortWay(&c.commitRule)
 	for _, id := range groups {
 		if c.unusable(id) {
 			return false
@@ -79,7 +79,7 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 		}
 		early = early && g.repliesEarly
 	}
-	if !early || !c.paceAt(len(groups)).Proposes() {
+	if !early {
 		return true
 	}
 	return slices.ContainsFunc(c.split(work), func(p Part) bool {
@@ -88,23 +88,10 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 	})
 }
 
-// countMerged counts the parts of a merged transaction as commits that wait for the logs. So the
-// client tries early decisions again after as many commits as without merging.
-func (c *Coordinator) countMerged(t *transaction, parts int) {
-	if slices.ContainsFunc(t.participants, func(p participant) bool { return !p.group.repliesEarly }) {
-		return
-	}
-	for pace, left := c.paceAt(len(t.participants)), parts; left > 0 && !pace.Proposes(); left-- {
-		pace.Propose(c.underway())
-	}
-}
-
-// SetCallers says how many callers the owner has had lately. The operations under way do not show
-// that, because one stands for many calls.
-func (c *Coordinator) SetCallers(n int) { c.ownersCallers = n }
-
-// underway returns the number of commits that are usually under way at once.
-func (c *Coordinator) underway() int { return max(c.callers(), c.ownersCallers) }
+// SetCallers has no effect.
+//
+// Deprecated: the times of calls decide about early decisions, and not their number.
+func (*Coordinator) SetCallers(int) {}
 
 // SetCommitDelay has no effect.
 //

@@ -46,3 +46,20 @@ func TestTheFastestCommitIsForgotten(t *testing.T) {
 		t.Errorf("a minute after the leader has moved away: %v", f.took)
 	}
 }
+
+// On a full machine no commit of a client is fast. Only the leader knows that this is no distance.
+func TestTheLeaderTellsQueuesFromDistance(t *testing.T) {
+	const took = 20 * wire.Millisecond
+	for saves, want := range map[wire.Duration]uint64{took / 2: 20, took / 100: 4} {
+		c, keys := early(t)
+		for i := range uint64(20) {
+			now := wire.Time(i) * wire.Time(took)
+			c.Commit(now, 1+i, putWork(keys[0]))
+			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: saves}
+			c.Step(now.Add(took), Target{}, wire.KindTxnReply, enc(&reply))
+		}
+		if got := c.Stats().Proposed; got != want {
+			t.Errorf("to save %v: %d proposals, want %d", saves, got, want)
+		}
+	}
+}

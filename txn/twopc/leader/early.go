@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -18,18 +19,8 @@ import (
 // The client may report the result to its caller at once. Therefore reads that arrive later wait
 // until the entry is applied.
 
-// maxAhead is how many commands may be unapplied before the one that gets an early reply. Under
-// load there are more. Early replies would then cost everybody time, and the log is fast enough.
-const maxAhead = 16
-
-// With busyAhead unapplied commands, a leader's replies tell clients for busyFor that it does not
-// reply early. Their proposals would gain nothing, and followers search the log for each.
-// crowdAhead are enough if its core is busy, because an early reply is a second packet for each.
-const (
-	crowdAhead = maxAhead / 2
-	busyAhead  = 4 * maxAhead
-	busyFor    = 100 * wire.Millisecond
-)
+// busyFor is how long the replies of a leader that was [short.Full] ask for no proposals.
+const busyFor = 100 * wire.Millisecond
 
 // Terms are what an early reply names: the leader's view, and the incarnations of all members of
 // the group. The zero Terms mean that there are no early replies.
@@ -124,7 +115,7 @@ func (l *Leader) Leads() bool { return l.role == leading }
 // next replies are sent.
 func (l *Leader) Logged(n uint64, terms Terms) {
 	u := &l.unapplied
-	if n := len(u.list) - u.removed; n >= busyAhead || n >= crowdAhead && l.Load == Busy {
+	if short.Full(len(u.list)-u.removed, l.Load == Busy) {
 		u.busyUntil = l.now.Add(busyFor)
 	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()
@@ -170,7 +161,7 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 	switch {
 	case !l.early, !r.countsRight(len(terms.Incarnations)):
 		return &count.EarlyOff
-	case number-u.applied > maxAhead:
+	case number-u.applied > short.MaxAhead:
 		return &count.EarlyBusy
 	}
 	for i := u.applied; i < number; i++ {

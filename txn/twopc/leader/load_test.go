@@ -3,8 +3,11 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 )
+
+const maxAhead, busyAhead, crowdAhead = short.MaxAhead, short.MaxAhead, short.MaxAhead / 8
 
 func TestAFullCoreWantsNoProposalsFromACrowd(t *testing.T) {
 	for load, spare := range map[Load]bool{Idle: true, Busy: false} {
