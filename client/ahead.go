@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -58,7 +59,7 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 		if !ok {
 			break
 		}
-		if err := t.charge(t.setRead(keys[0], &v, t.ahead.layout)); err != nil {
+		if err := t.charge(t.setRead(keys[0], &v, t.ahead.layout, short.Span{})); err != nil {
 			return nil, err
 		}
 		t.valid = false

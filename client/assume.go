@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -17,7 +18,7 @@ func (t linkedTxn) Known(key string) bool {
 
 func (t linkedTxn) Assume(key string, value []byte) {
 	e := t.entry(key)
-	e.read, e.found, e.value = true, value != nil, value
+	e.read, e.found, e.value, e.span = true, value != nil, value, short.Span{}
 }
 
 func (t linkedTxn) Holds(key string, value []byte) bool {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/txn"
@@ -53,8 +54,9 @@ type cursor struct {
 	// its pages show one moment within it.
 	rounds     int
 	consistent bool
-	count      int64    // of the keys in pages that are CountOnly
-	counted    []string // the single keys that it counts in place of a range
+	span       short.Span // that all pages have in common
+	count      int64      // of the keys in pages that are CountOnly
+	counted    []string   // the single keys that it counts in place of a range
 	// bytes is the size of what it has counted. unsized means that some server has not told that.
 	bytes   int64
 	unsized bool
@@ -173,7 +175,7 @@ func (c *cursor) fetch(ctx context.Context) error {
 			return nil
 		}
 		paused := c.turn.pause()
-		replies, consistent, err := c.c.pages(ctx, c.layout, pages)
+		replies, shown, err := c.c.pages(ctx, c.layout, pages)
 		c.turn.resume(paused)
 		if hasKind(err, errMoved) {
 			continue
@@ -181,8 +183,10 @@ func (c *cursor) fetch(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.rounds++
-		c.consistent = consistent
+		if c.rounds++; c.rounds == 1 {
+			c.span = short.Always()
+		}
+		c.consistent, c.span = shown.consistent, c.span.And(shown.span)
 		for i, s := range of {
 			if err := s.checkCopy(&replies[i]); err != nil {
 				return err
@@ -327,8 +331,14 @@ func (c *cursor) close() {
 	}
 }
 
-// pages requests pages of a scan. consistent is [coordinator.Completion.Consistent].
-func (c *Client) pages(ctx context.Context, l *slots.Layout, pages []coordinator.Page) (replies []txn.ScanReply, consistent bool, err error) {
+// shown says which moments pages show, see [coordinator.Completion].
+type shown struct {
+	consistent bool
+	span       short.Span
+}
+
+// pages requests pages of a scan.
+func (c *Client) pages(ctx context.Context, l *slots.Layout, pages []coordinator.Page) (replies []txn.ScanReply, when shown, err error) {
 	replies, err = observe(ctx, c, Op{Name: "page"}, func(ctx context.Context, _ *Result) ([]txn.ScanReply, error) {
 		k := c.pool.getCall(callScan)
 		k.layout, k.pages = l, pages
@@ -342,8 +352,8 @@ func (c *Client) pages(ctx context.Context, l *slots.Layout, pages []coordinator
 		if len(k.result.Pages) != len(pages) {
 			return nil, newError("scan", "", ErrInternal, errors.New("a page is missing"))
 		}
-		consistent = k.result.Consistent
+		when = shown{k.result.Consistent, k.result.Span}
 		return k.result.Pages, nil
 	})
-	return replies, consistent, err
+	return replies, when, err
 }

@@ -71,7 +71,7 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 		return nil
 	}
 	defer t.turn.resume(t.turn.pause())
-	replies, _, err := t.c.pages(ctx, layout, pages)
+	replies, shown, err := t.c.pages(ctx, layout, pages)
 	if err != nil {
 		return err
 	}
@@ -87,6 +87,7 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 			cur.shards[j].add(&replies[j])
 		}
 		cur.rounds, replies = 1, replies[len(cur.shards):]
+		cur.span = shown.span
 		t.firstPages[unlimited(scans[i])] = cur
 	}
 	t.fetched += bytes

@@ -17,6 +17,11 @@ type Stats struct {
 	UnknownOutcomes uint64
 	// Merged counts transactions that were committed together with those of other callers.
 	Merged uint64
+	// ShortReads counts the reads, pages and validations for which the client has asked the followers
+	// itself, in one round trip. LongReads counts those that a leader has confirmed, which takes two,
+	// unless it has a lease or no followers. A read counts once for each shard, or for each key if
+	// it shares its request with others.
+	ShortReads, LongReads uint64
 }
 
 // Stats returns the counters of the client.
@@ -26,6 +31,8 @@ func (c *Client) Stats() Stats {
 	s := c.loop.stats
 	s.InFlight, s.Retries = c.loop.incomplete(), c.retries.Load()
 	s.Merged = c.loop.coord.Shared().Commits
+	all := c.loop.coord.Stats()
+	s.ShortReads, s.LongReads = all.ShortReads, all.LongReads
 	return s
 }
 

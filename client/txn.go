@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
 )
@@ -79,6 +80,7 @@ type entry struct {
 	found   bool // by the read
 	at      txn.Position
 	layout  *slots.Layout // of the read
+	span    short.Span    // of the read, or zero
 	value   []byte        // that was read
 	expires txn.Timestamp // of that value
 	written bool
@@ -183,7 +185,7 @@ func (t *Txn) finish(ctx context.Context) error {
 	if err := cmp.Or(t.failed, t.writeFailed); err != nil {
 		return err
 	}
-	if t.valid {
+	if t.valid || t.stamp == nil && !t.hasWritten() && t.showsOneMoment() {
 		return nil
 	}
 	_, err := observe(ctx, t.c, Op{Name: "commit"},
@@ -299,7 +301,7 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 	}
 	bytes := 0
 	for i, key := range keys {
-		bytes += t.setRead(key, &k.values[i], k.layout)
+		bytes += t.setRead(key, &k.values[i], k.layout, k.result.Span)
 	}
 	if t.keeps || t.at != 0 || slices.ContainsFunc(k.values, func(v txn.Value) bool { return !v.Found }) {
 		t.keepVersions()
@@ -311,10 +313,10 @@ func (t *Txn) readChunk(ctx context.Context, op string, how readOptions, keys []
 }
 
 // setRead records the result of a read, and returns its memory.
-func (t *Txn) setRead(key string, v *txn.Value, l *slots.Layout) (bytes int) {
+func (t *Txn) setRead(key string, v *txn.Value, l *slots.Layout, span short.Span) (bytes int) {
 	e := t.entry(key)
 	e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
-	e.layout = l
+	e.layout, e.span = l, span
 	t.fetched += len(v.Value)
 	return entryBytes + len(key) + len(v.Value)
 }
@@ -354,6 +356,24 @@ func (t *Txn) entry(key string) *entry {
 		}
 	}
 	return &t.entries[len(t.entries)-1]
+}
+
+// showsOneMoment reports whether all that the transaction has read was true when its first read
+// began, so that it needs no validation. A run after a conflict may hold keys until it validates.
+func (t *Txn) showsOneMoment() bool {
+	if t.run == nil || t.turn != nil || !t.hasRead() {
+		return false
+	}
+	span := short.Always()
+	for i := range t.entries {
+		if e := &t.entries[i]; e.read {
+			span = span.And(e.span)
+		}
+	}
+	for _, cur := range t.cursors {
+		span = span.And(cur.span)
+	}
+	return span.Holds()
 }
 
 // hasRead reports whether the commit validates what the transaction has read.

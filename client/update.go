@@ -24,8 +24,8 @@ import (
 // Update does not repeat a transaction with an unknown outcome.
 //
 // Use tx for everything that belongs to the transaction. Writes that fn makes with the Client take
-// effect at once, in each run. If they change what tx has read, fn runs again. If tx writes, too,
-// every run ends with a conflict.
+// effect at once, in each run. If they change what tx has read, fn may run again. If tx writes,
+// too, every run ends with a conflict.
 //
 // A run that will be repeated can see a mix of older and newer values. Nothing that follows from it
 // gets out: if fn returns an error or panics, Update validates what fn has read, and runs fn again
@@ -41,9 +41,8 @@ func (c *Client) Update(ctx context.Context, fn func(ctx context.Context, tx *Tx
 // View ends within a few runs beside any writers, however long fn takes. After a conflict it locks
 // the keys for an instant, and fn reads what they held then.
 //
-// If fn reads all its keys in one call, View usually takes a single round trip. It needs a second
-// one if the keys are in several shards, and one of them has changed since this client last read
-// from its shard.
+// View usually takes one round trip for each read of fn. It needs one more if it has asked several
+// times or several shards, and a key has changed since this client last read from its shard.
 func (c *Client) View(ctx context.Context, fn func(ctx context.Context, tx *Txn) error, opts ...Option) error {
 	return c.run(ctx, "view", true, fn, opts)
 }
@@ -142,7 +141,7 @@ func (t *Txn) validate(ctx context.Context) error {
 	switch {
 	case t.lostMoment():
 		return newError("commit", "", ErrConflict, t.failed)
-	case t.done || t.valid || !t.validates() || !t.hasRead():
+	case t.done || t.valid || !t.validates() || !t.hasRead() || !t.hasWritten() && t.showsOneMoment():
 		return nil
 	}
 	return t.send(ctx, false)

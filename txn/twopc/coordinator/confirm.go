@@ -53,7 +53,8 @@ func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool 
 			g.followers.Tag = c.cfg.Rand.Uint64() | 1
 		}
 		var buffer [wire.MaxReplicas]wire.ReplicaID
-		q, to, enough := g.followers.Ask(now, c.readRule.Limit(g.saves)+short.Patience, buffer[:0])
+		within := c.readRule.Limit(g.saves)/2 + short.Patience // less than a read takes that falls back
+		q, to, enough := g.followers.Ask(now, within, buffer[:0])
 		if enough {
 			g.question = q.Number
 		}
