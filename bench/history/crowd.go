@@ -56,7 +56,7 @@ func (l *Load) crowd(ctx context.Context) {
 		})
 	}
 	all.Wait()
-	l.count(Tally{Merged: int64(db.Stats().Merged)})
+	l.count(tallyOf(db))
 }
 
 // stepOfCrowd reads a pair of keys, and usually writes them.

@@ -73,6 +73,9 @@ type Tally struct {
 	Queried int64 `json:"queried"`
 	// Merged counts the transactions that were committed together with those of other workers.
 	Merged int64 `json:"merged"`
+	// ShortReads and LongReads are those of [client.Stats].
+	ShortReads int64 `json:"short_reads"`
+	LongReads  int64 `json:"long_reads"`
 	// Crashed counts crashed clients by crash point.
 	Crashed map[string]int `json:"crashed,omitempty"`
 	// Done counts committed transactions by workload, successful YCSB operations, and as "crowd"
@@ -80,10 +83,16 @@ type Tally struct {
 	Done map[string]int64 `json:"done"`
 }
 
+// tallyOf returns what a client counts itself.
+func tallyOf(db *client.Client) Tally {
+	s := db.Stats()
+	return Tally{Merged: int64(s.Merged), ShortReads: int64(s.ShortReads), LongReads: int64(s.LongReads)}
+}
+
 // Add adds another tally.
 func (t *Tally) Add(o Tally) {
 	t.Committed, t.Aborted, t.Unknown, t.Queried = t.Committed+o.Committed, t.Aborted+o.Aborted, t.Unknown+o.Unknown, t.Queried+o.Queried
-	t.Merged += o.Merged
+	t.Merged, t.ShortReads, t.LongReads = t.Merged+o.Merged, t.ShortReads+o.ShortReads, t.LongReads+o.LongReads
 	if t.Crashed == nil {
 		t.Crashed = map[string]int{}
 	}
@@ -297,7 +306,7 @@ func (l *Load) Tally() (t Tally) {
 	defer l.mu.Unlock()
 	t.Add(l.tally) // copies the maps
 	for _, db := range l.dbs {
-		t.Merged += int64(db.Stats().Merged)
+		t.Add(tallyOf(db))
 	}
 	return t
 }

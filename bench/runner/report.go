@@ -53,6 +53,8 @@ type Report struct {
 	// MaxMicros is the longest latency. It shows a stall that delays too few operations for p99.9.
 	MaxMicros float64 `json:"max_us"`
 	Seed      uint64  `json:"seed"`
+	// ShortPercent is the share of reads that took the short way, among those that were confirmed.
+	ShortPercent float64 `json:"short_percent"`
 	// Kinds describes each kind of operation. It is a pointer, so that reports are comparable.
 	Kinds *[]KindReport `json:"kinds,omitempty"`
 
@@ -149,6 +151,9 @@ func (r *Report) Text(w io.Writer) error {
 	early := ""
 	if r.EarlyPercent > 0 {
 		early = fmt.Sprintf(", %.1f %% early", r.EarlyPercent)
+	}
+	if r.ShortPercent > 0 {
+		early += fmt.Sprintf(", %.1f %% short reads", r.ShortPercent)
 	}
 	_, err := fmt.Fprintf(w, "%s, %s, %d clients, %s: %.0f op/s, p50 %.0f us, p99 %.0f us, p99.9 %.0f us%s, %.3f retries per commit, %d aborted, %d errors, cpu %.1f us/op, steal %.1f %%, max %.0f us, %d missing, seed %d\n",
 		r.Workload, r.Distribution, r.Clients, loop, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.P999Micros, early,

@@ -90,6 +90,8 @@ Fields of -o json and -o csv:
   steal_percent       processor time that the hypervisor gave to other guests
   early_percent       commits that took one round trip, among those that were
                       sent to all replicas at once; 0 without commit: tapir
+  short_percent       reads that followers confirmed to the client, in one
+                      round trip, among all that were confirmed
   missing             keys that should exist and do not
   max_us              the longest latency, which shows a stall
   seed                repeats the operations of this run, with --seed
@@ -200,13 +202,13 @@ func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client)
 			return err
 		}
 	}
-	early := earlyPercent(dbs)
+	early, short := percent(dbs, (*client.Client).EarlyCommits), percent(dbs, shortReads)
 	cfg.Workload, cfg.Stores = w, b.stores(dbs, b.clients)
 	report, err := runner.Run(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	report.EarlyPercent = early()
+	report.EarlyPercent, report.ShortPercent = early(), short()
 	if report.Missing > 0 {
 		fmt.Fprintf(os.Stderr, "warning: %d reads found no key; --no-load needs an earlier run with the same --keys and --insert-order\n", report.Missing)
 	}
@@ -227,22 +229,25 @@ func (p *progressLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// earlyPercent returns a function that returns the share of early commits since this call.
-func earlyPercent(dbs []*client.Client) func() float64 {
-	early, sent := earlyCommits(dbs)
+// percent returns a function that returns a share among what clients have counted since this call.
+func percent(dbs []*client.Client, count func(*client.Client) (some, all uint64)) func() float64 {
+	sum := func() (some, all uint64) {
+		for _, db := range dbs {
+			s, a := count(db)
+			some, all = some+s, all+a
+		}
+		return some, all
+	}
+	some, all := sum()
 	return func() float64 {
-		e, s := earlyCommits(dbs)
-		return math.Round(1000*float64(e-early)/float64(max(1, s-sent))) / 10
+		s, a := sum()
+		return math.Round(1000*float64(s-some)/float64(max(1, a-all))) / 10
 	}
 }
 
-// earlyCommits returns the sums of [client.Client.EarlyCommits].
-func earlyCommits(dbs []*client.Client) (early, sent uint64) {
-	for _, db := range dbs {
-		e, s := db.EarlyCommits()
-		early, sent = early+e, sent+s
-	}
-	return early, sent
+func shortReads(db *client.Client) (short, all uint64) {
+	s := db.Stats()
+	return s.ShortReads, s.ShortReads + s.LongReads
 }
 
 // stores returns n stores that share the clients.

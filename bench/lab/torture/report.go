@@ -184,6 +184,9 @@ func (r *Report) String() string {
 	s := fmt.Sprintf("%s: seed %d, %d replicas of %d shards, commit by %s, offload %s, network %v: %.0f s, %d rounds, %d faults (%s), %d committed (%d merged), %d aborted, %d unknown, %d judged, %d leader changes",
 		word, r.Plan.Seed, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, r.Plan.Network, r.Seconds, r.Rounds, r.injected(), strings.Join(r.faultCounts(), ", "),
 		r.Committed, r.Merged, r.Aborted, r.Unknown, r.Checked, r.LeaderChanges)
+	if all := r.ShortReads + r.LongReads; all > 0 {
+		s += fmt.Sprintf(", %d of %d reads on the short way", r.ShortReads, all)
+	}
 	if r.Plan.nodes() > r.Plan.Replicas {
 		s += fmt.Sprintf(", %d nodes", r.Plan.nodes())
 	}
