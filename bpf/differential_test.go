@@ -372,6 +372,9 @@ func (w *twins) packet(p *pair) []byte {
 		if c.Key = c.ClientKey; (c.NoteMaster != [wire.KeySize]byte{}) != (w.rng.IntN(10) == 0) {
 			c.Key = w.addTicket(&f, c)
 		}
+		if w.rng.IntN(4) == 0 {
+			w.makeQuestion(&f)
+		}
 		in = packet(clientAddr, p.key.Addr, seal(c, w.mistake(f, c)))
 	case w.rng.IntN(6) == 0:
 		f := w.mistake(w.probeFrame(p), p.follow)
@@ -443,6 +446,18 @@ func (w *twins) proposeFrame(p *pair) wire.Frame {
 	body[25] |= byte(w.rng.IntN(4) << 6) // a cell has 14 bits
 	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: p.follow.Cluster, Group: p.key.Group,
 		Chosen: wire.Op(w.rng.Uint64()), Sender: wire.ClientSender}, Body: body[:len(body)-w.rng.IntN(2)]}
+}
+
+// makeQuestion cuts a proposal to the size of a client's question for the view, or nearly so.
+func (w *twins) makeQuestion(f *wire.Frame) {
+	size := ticketAt - wire.HeaderSize
+	if f.Flags == wire.FlagEncrypted {
+		size += sealing.SignedOverhead
+	}
+	if w.rng.IntN(6) == 0 {
+		size += w.rng.IntN(33) - 16
+	}
+	f.Kind, f.Body = wire.KindConfirm, f.Body[:min(size, len(f.Body))]
 }
 
 // addTicket gives a proposal the form of an encrypted one, and returns the key for its MAC.

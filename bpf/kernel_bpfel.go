@@ -96,7 +96,9 @@ const (
 	kernelKindKIND_READ_INDEX_REPLY kernelKind = 21
 	kernelKindKIND_PIECE            kernelKind = 28
 	kernelKindKIND_PROPOSE          kernelKind = 76
+	kernelKindKIND_CONFIRM          kernelKind = 82
 	kernelKindKIND_NOTED            kernelKind = 106
+	kernelKindKIND_CONFIRMED        kernelKind = 112
 )
 
 type kernelLimit uint32

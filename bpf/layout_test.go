@@ -57,6 +57,8 @@ func TestNumbersAreTheSameInC(t *testing.T) {
 		{"ReadIndexProbe", uint64(kernelKindKIND_READ_INDEX_PROBE), uint64(wire.KindReadIndexProbe)},
 		{"ReadIndexReply", uint64(kernelKindKIND_READ_INDEX_REPLY), uint64(wire.KindReadIndexReply)},
 		{"Propose", uint64(kernelKindKIND_PROPOSE), uint64(wire.KindPropose)},
+		{"Confirm", uint64(kernelKindKIND_CONFIRM), uint64(wire.KindConfirm)},
+		{"Confirmed", uint64(kernelKindKIND_CONFIRMED), uint64(wire.KindConfirmed)},
 		{"Noted", uint64(kernelKindKIND_NOTED), uint64(wire.KindNoted)},
 		{"cells", 64 * uint64(len(kernelTaken{}.Bits)), uint64(wire.CellMask) + 1},
 		{"members", uint64(kernelLimitLIMIT_MEMBERS), wire.MaxReplicas},

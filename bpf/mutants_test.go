@@ -92,6 +92,9 @@ var noticing = map[string]string{
 	"c-proposals-raced":    proposedInBurst,
 	"c-any-client":         twinned,
 
+	"c-fenced-confirms": twinned,
+	"c-any-question":    twinned,
+
 	"take-loses-proposals": "TestAProcessEndsWhileItTakesCells",
 
 	"c-both-forms":         "TestEncryptedProposals",

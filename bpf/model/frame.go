@@ -39,6 +39,7 @@ type header struct {
 const (
 	accept, accepted = uint8(wire.KindAccept), uint8(wire.KindAccepted)
 	probe, propose   = uint8(wire.KindReadIndexProbe), uint8(wire.KindPropose)
+	question         = uint8(wire.KindConfirm)
 )
 
 const broadcast, silent, encrypted = uint16(wire.FlagBroadcast), uint16(wire.FlagSilent), uint16(wire.FlagEncrypted)
@@ -51,7 +52,7 @@ func (h *header) handledFlags() uint16 {
 	switch h.kind {
 	case accept:
 		return silent | encrypted
-	case propose:
+	case propose, question:
 		return encrypted
 	}
 	return 0
@@ -122,6 +123,8 @@ func (s *Slot) decide(d *datagram) (Reason, []byte) {
 		return s.led(d), nil
 	case d.kind == probe:
 		return s.probed(d)
+	case d.kind == question:
+		return s.asked(d)
 	case d.kind == propose:
 		return s.proposed(d)
 	}

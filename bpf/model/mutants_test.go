@@ -28,6 +28,8 @@ var mistakes = []struct {
 	{"absolute-ops", aLaterGenerationHasItsOwnOps},
 	{"late-answer", answersAreOfTheirGeneration},
 	{"fenced-signs", aFencedReplicaConfirmsNothing},
+	{"fenced-confirms", noClientIsAnsweredBehindAFence},
+	{"confirmed-behind-fence", noClientIsAnsweredBehindAFence},
 	{"global-scratch", answersCarryTheirOwnOp},
 	{"conflicts-recorded", whatIsRecordedIsRead},
 	{"recorded-behind-fence", whatIsRecordedIsRead},

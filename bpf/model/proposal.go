@@ -22,7 +22,7 @@ func (s *Slot) proposed(d *datagram) (Reason, []byte) {
 		return reason, nil
 	}
 	p, _ := wire.ParseProposal(d.frame[wire.HeaderSize:])
-	answer := c.notedFrame(s.key, d, p.ProposalID)
+	answer := c.notedFrame(wire.KindNoted, s.key, d, p.ProposalID)
 	s.machine.between()
 	if s.Proposals != w {
 		return ReasonRaced, nil
@@ -77,10 +77,10 @@ func (c *Config) proposalKey(d *datagram) wire.Key {
 	return seal.NoteKey(seal.TicketKey(c.NoteMaster, d.ticket()), c.Founding)
 }
 
-// notedFrame returns the reply to a proposal.
-func (c *Config) notedFrame(key Key, d *datagram, id wire.ProposalID) []byte {
+// notedFrame returns the reply to a proposal or to a question.
+func (c *Config) notedFrame(kind wire.Kind, key Key, d *datagram, id wire.ProposalID) []byte {
 	noted := wire.Noted{ProposalID: id, View: c.View, Incarnation: c.Members[c.Self].Incarnation}
-	h, body := wire.Header{Kind: wire.KindNoted, View: c.View}, noted.Append(nil)
+	h, body := wire.Header{Kind: kind, View: c.View}, noted.Append(nil)
 	if d.flags == encrypted {
 		h.Flags = wire.FlagEncrypted
 		body = append(body, d.frame[wire.HeaderSize+proposalHead:][:seal.SignedOverhead]...)

@@ -25,6 +25,7 @@ func TestScenarios(t *testing.T) {
 		"a later generation has its own ops":        aLaterGenerationHasItsOwnOps,
 		"answers are of the generation that claims": answersAreOfTheirGeneration,
 		"a fenced replica confirms nothing":         aFencedReplicaConfirmsNothing,
+		"no client is answered behind a fence":      noClientIsAnsweredBehindAFence,
 		"what is recorded is read before a vote":    whatIsRecordedIsRead,
 	} {
 		if err := scenario(); err != nil {
@@ -390,6 +391,23 @@ func whatIsRecordedIsRead() error {
 	})
 	if !slices.Equal(drained, want) {
 		return fmt.Errorf("answered %d, drained %d", answered, drained)
+	}
+	return nil
+}
+
+func noClientIsAnsweredBehindAFence() error {
+	m, s, c := follower(16)
+	want := wire.Confirmation{Tag: 1, Number: 2, Asked: 3}
+	question := sealed(Config{Cluster: c.Cluster}, wire.Frame{Header: wire.Header{Kind: wire.KindConfirm, Sender: wire.ClientSender}, Body: want.Append(nil)})
+	want.View, want.Incarnation = c.View, 2
+	if _, answer := m.Datagram(addr(99), addr(1), question); len(answer) != len(question) || !bytes.HasSuffix(answer, want.Append(nil)) {
+		return fmt.Errorf("the answer is %x", answer)
+	}
+	m.Between = func() { s.Fence() }
+	for _, when := range []string{"during", "after"} {
+		if v, _ := m.Datagram(addr(99), addr(1), question); v != Pass {
+			return fmt.Errorf("a question %s the fence is answered", when)
+		}
 	}
 	return nil
 }

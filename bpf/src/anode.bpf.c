@@ -9,6 +9,7 @@
 #include "follower.h"
 #include "packet.h"
 #include "proposal.h"
+#include "question.h"
 #include "quorum.h"
 #include "reasons.h"
 #include "train.h"
@@ -46,6 +47,8 @@ static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 lengt
 		return lead(s, *slot, control);
 	case KIND_READ_INDEX_PROBE:
 		return sign(ctx, hook, length, s, *slot, control);
+	case KIND_CONFIRM:
+		return answer_question(ctx, hook, length, s, *slot, control);
 	case KIND_PROPOSE:
 		return propose(ctx, hook, length, s, *slot, control);
 	}

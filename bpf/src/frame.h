@@ -27,7 +27,9 @@ enum kind {
 	KIND_READ_INDEX_REPLY = 21,
 	KIND_PIECE = 28,
 	KIND_PROPOSE = 76,
+	KIND_CONFIRM = 82,
 	KIND_NOTED = 106,
+	KIND_CONFIRMED = 112,
 };
 
 #define CLIENT_SENDER 0xffff /* the sender in the frames of clients */

@@ -241,7 +241,7 @@ static __always_inline enum reason check_form(const struct frame *f)
 
 	if (f->kind == KIND_ACCEPT)
 		handled = FLAG_SILENT | FLAG_ENCRYPTED;
-	else if (f->kind == KIND_PROPOSE)
+	else if (f->kind == KIND_PROPOSE || f->kind == KIND_CONFIRM)
 		handled = FLAG_ENCRYPTED;
 	if (f->version != FRAME_VERSION || f->reserved != 0 || f->flags & ~(handled | valid))
 		return REASON_MALFORMED;

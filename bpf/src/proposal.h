@@ -86,6 +86,42 @@ static __always_inline enum reason find_key(struct scratch *s, struct control *c
 	return REASON_NONE;
 }
 
+/* Reads the body of a client's frame, and verifies it. *key becomes the key of the reply. */
+static __always_inline enum reason read_request(void *ctx, enum hook hook, struct scratch *s, struct control *control,
+						int encrypted, struct key *key)
+{
+	enum reason reason = read_body(ctx, hook, s, MAX_BODY);
+
+	if (reason == REASON_NONE)
+		reason = find_key(s, control, encrypted, key);
+	if (reason == REASON_NONE)
+		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, key->k);
+	if (reason == REASON_NONE && s->in.frame.op != 0)
+		reason = REASON_OP_RANGE;
+	return reason;
+}
+
+/* Builds a reply that repeats the head of a client's frame, and names view and incarnation. */
+static __always_inline void make_noted(struct scratch *s, enum kind kind, const struct config *config, int encrypted,
+				       const struct key *key)
+{
+	s->noted.id = s->proposal.id;
+	s->noted.view = config->view;
+	s->noted.incarnation = config->incarnation;
+	s->noted_ticket = s->ticket;
+	if (encrypted)
+		make_answer(s, kind, NOTED_TICKET, config, key->k);
+	else
+		make_answer(s, kind, NOTED, config, key->k);
+}
+
+static __always_inline long send_noted(void *ctx, enum hook hook, __u32 length, struct scratch *s, int encrypted)
+{
+	if (encrypted)
+		return send_answer(ctx, hook, length, s, NOTED_TICKET);
+	return send_answer(ctx, hook, length, s, NOTED);
+}
+
 static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 slot,
 					   struct control *control)
 {
@@ -96,7 +132,6 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 	int encrypted = !!(s->in.frame.flags & FLAG_ENCRYPTED);
 	struct key key = {};
 	enum reason reason;
-	long failed;
 
 	if (!state_armed(state) || !config)
 		return REASON_FENCED;
@@ -106,13 +141,7 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 	if (reason == REASON_NONE && s->in.frame.length <= sizeof(struct proposal) + encrypted * CLIENT_OVERHEAD)
 		reason = REASON_LENGTH;
 	if (reason == REASON_NONE)
-		reason = read_body(ctx, hook, s, MAX_BODY);
-	if (reason == REASON_NONE)
-		reason = find_key(s, control, encrypted, &key);
-	if (reason == REASON_NONE)
-		reason = check_mac(&s->in, FRAME_BYTES + s->in.frame.length, key.k);
-	if (reason == REASON_NONE && s->in.frame.op != 0)
-		reason = REASON_OP_RANGE;
+		reason = read_request(ctx, hook, s, control, encrypted, &key);
 	if (reason == REASON_NONE)
 		reason = check_number(state, control, proposal_record(slot, state_op(state)));
 	if (reason == REASON_NONE)
@@ -121,21 +150,10 @@ static __always_inline enum reason propose(void *ctx, enum hook hook, __u32 leng
 		reason = REASON_FENCED;
 	if (reason != REASON_NONE)
 		return reason;
-	s->noted.id = s->proposal.id;
-	s->noted.view = config->view;
-	s->noted.incarnation = config->incarnation;
-	s->noted_ticket = s->ticket;
-	if (encrypted)
-		make_answer(s, KIND_NOTED, NOTED_TICKET, config, key.k);
-	else
-		make_answer(s, KIND_NOTED, NOTED, config, key.k);
+	make_noted(s, KIND_NOTED, config, encrypted, &key);
 
 	reason = record(control, next, taken, s, state);
 	if (reason != REASON_RECORDED)
 		return reason;
-	if (encrypted)
-		failed = send_answer(ctx, hook, length, s, NOTED_TICKET);
-	else
-		failed = send_answer(ctx, hook, length, s, NOTED);
-	return failed ? REASON_UNANSWERED : reason;
+	return send_noted(ctx, hook, length, s, encrypted) ? REASON_UNANSWERED : reason;
 }

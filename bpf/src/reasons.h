@@ -40,7 +40,7 @@ enum reason {
 	/* A follower replied, or tried to. */
 	REASON_ACKED,      /* stored; the reply to a later entry stands for that to a silent one */
 	REASON_REACKED,    /* the op was stored before */
-	REASON_READ_INDEX, /* a read-index probe */
+	REASON_READ_INDEX, /* a read-index probe, or a client's question for the view */
 	REASON_RECORDED,   /* a proposal */
 	REASON_UNANSWERED, /* no memory for the reply; the packet is passed up, and the process answers it */
 

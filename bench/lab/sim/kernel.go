@@ -118,11 +118,16 @@ func (k *kernel) run(s *hosted, d transport.Datagram) model.Verdict {
 			k.machine.Between = rival
 		}
 	}
+	slot := s.offload.slot
 	v, answer := k.machine.Datagram(d.Addr, s.port.addr, bytes.Clone(d.Data))
 	k.machine.Between, k.machine.Behind = nil, nil
 	if v == model.Answer {
 		k.c.net.send(s.port, d.Addr, answer)
-		if idle := k.c.w.now.Sub(s.turnedAt); k.c.plan.async() && idle > 2*lossWindow && wire.KindOf(d.Data) != wire.KindReadIndexProbe {
+		asked := wire.KindOf(answer) == wire.KindConfirmed
+		if asked && slot.State.Fenced() {
+			k.c.w.fail("%v: the kernel confirms a view behind its fence", s)
+		}
+		if idle := k.c.w.now.Sub(s.turnedAt); k.c.plan.async() && idle > 2*lossWindow && !asked && wire.KindOf(d.Data) != wire.KindReadIndexProbe {
 			k.c.w.fail("%v: the kernel acknowledges, and the replica has not run for %v", s, idle)
 		}
 	}
