@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/internal/txn/share"
+	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -114,6 +115,9 @@ func (c *client) turn() {
 	}()
 	for _, d := range c.inbox {
 		c.login.each(d.Data, func(f wire.Frame) {
+			if c.s.nemesis.deposal.hides(c, d.Addr, &f) {
+				return
+			}
 			c.countDenial(&f)
 			from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 			if c.layout.follows {
@@ -161,6 +165,7 @@ func (c *client) flush() {
 				c.s.c.situations[clientOutdated]++
 			}
 			c.s.stranger.overhear(&m)
+			c.s.nemesis.deposal.sent(c, &m)
 			c.noteMerged(&m)
 			f := wire.Frame{Header: wire.Header{Kind: m.Kind, Cluster: c.s.c.clusterID(), Group: m.To.Group, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender}, Body: m.Body}
 			if err := c.login.put(c.out, c.layout.addrs[m.To.Group][m.To.Replica], &f); err != nil {
@@ -224,6 +229,8 @@ type attempt struct {
 	forbidden string
 	// consistent is what the coordinator has said about the last read.
 	consistent bool
+	// span is common to all its reads of keys.
+	span short.Span
 	// entry is that of the ledger, or nil.
 	entry *entry
 	// layout is that of its reads, and later that of its commit.
@@ -233,7 +240,7 @@ type attempt struct {
 func (c *client) begin() *attempt {
 	c.busy = true
 	c.attempt = &attempt{c: c, txn: check.Txn{Client: c.id, Start: int64(c.s.w.now)}, value: map[string]check.Value{}}
-	c.attempt.layout = c.coord.Layout()
+	c.attempt.layout, c.attempt.span = c.coord.Layout(), short.Always()
 	if c.update.moment() != 0 {
 		c.attempt.txn.Start = int64(c.update.heldSince)
 	}
@@ -265,7 +272,7 @@ func (a *attempt) read(linearizable bool, then func(), keys ...string) {
 				a.txn.Ops = append(a.txn.Ops, check.Read(keys[i], value))
 			}
 		}
-		a.consistent = done.Consistent
+		a.consistent, a.span = done.Consistent, a.span.And(done.Span)
 		then()
 	})
 	if u := a.c.update; u.moment() != 0 {

@@ -199,6 +199,9 @@ func (p *process) newShared(cfg coordinator.Config) *share.Coordinator {
 	if p.s.plan().Access {
 		room -= seal.ClientOverhead
 	}
+	if len(p.callers) == 1 { // the jitter of the network would mostly count as queues
+		cfg.QueuedTrips = 40
+	}
 	return share.New(share.Config{Config: cfg, DatagramBytes: room, MaxConflicts: p.s.plan().maxConflicts()})
 }
 

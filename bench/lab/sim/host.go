@@ -306,7 +306,7 @@ func (s *hosted) turn() {
 	}()
 	s.replica.AfterWait()
 	t := s.host.clock.read(s.c.w.now)
-	if err := s.replica.Step(t, in, sender{s.c.net, s.port}); errors.Is(err, replica.ErrReload) {
+	if err := s.replica.Step(t, in, confirmer{sender{s.c.net, s.port}, s}); errors.Is(err, replica.ErrReload) {
 		s.reload()
 		return
 	} else if err != nil {

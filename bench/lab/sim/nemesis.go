@@ -6,13 +6,14 @@ import (
 
 // nemesis injects one fault after another, and repairs each after some time.
 type nemesis struct {
-	c     *cluster
-	hosts int // servers and clients
-	count map[string]int
-	over  bool
-	mix   []fault // faults of this run
-	cut   Cut
-	gap   wire.Duration // added to the time between two faults
+	c       *cluster
+	hosts   int // servers and clients
+	count   map[string]int
+	over    bool
+	mix     []fault // faults of this run
+	cut     Cut
+	gap     wire.Duration // added to the time between two faults
+	deposal *deposal      // in progress, or nil
 }
 
 // longestFault is the time after which a fault is repaired at the latest.
@@ -36,6 +37,7 @@ var faults = []fault{
 	{"loss burst", (*nemesis).lossBurst},
 	{"clock jump", (*nemesis).clockJump},
 	{"broken disks", (*nemesis).breakDisks},
+	{"depose", (*nemesis).depose},
 }
 
 func (n *nemesis) start() {

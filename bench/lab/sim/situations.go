@@ -51,7 +51,7 @@ func Situations(loss bool) (all []Situation) {
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		turnUsed, turnResent, turnHeld, turnDied,
-		readOnlyOneRound, readOnlyValidated, scanOneRound,
+		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,

@@ -38,7 +38,7 @@ func bytesOf(keys []string) (raw [][]byte) {
 
 // next starts the client's next transaction.
 func (c *client) next() {
-	if c.s.stopping || c.busy || c.trespass() {
+	if c.s.stopping || c.busy || c.s.nemesis.deposal.directs(c) || c.trespass() {
 		return
 	}
 	r := c.s.w.rand
@@ -124,11 +124,19 @@ func parseBalance(v check.Value) (int64, error) {
 }
 
 // audit reads all accounts in one read-only transaction.
-func (c *client) audit() { c.view(keysOf(c.s.plan().Accounts, account)...) }
+func (c *client) audit() {
+	keys := keysOf(c.s.plan().Accounts, account)
+	if c.s.w.chance(0.5) {
+		c.view(keys...)
+	} else {
+		c.viewInSteps(keys[:len(keys)/2], keys[len(keys)/2:])
+	}
+}
 
 // Situations of read-only transactions.
 const (
 	readOnlyOneRound  = "read-only transaction over several shards in one round"
+	readOnlyInSteps   = "read-only transaction of several steps without validation"
 	readOnlyValidated = "read-only transaction validated"
 )
 
@@ -146,6 +154,25 @@ func (c *client) view(keys ...string) {
 		}
 		a.end(check.Committed)
 	}, keys...)
+}
+
+// viewInSteps reads some keys after others, like an Update of the SDK that writes nothing.
+func (c *client) viewInSteps(steps ...[]string) {
+	a, done := c.begin(), 0
+	var next func()
+	next = func() {
+		switch {
+		case done < len(steps):
+			done++
+			a.read(false, next, steps[done-1]...)
+		case a.span.Holds():
+			c.s.c.situations[readOnlyInSteps] += done - 1
+			a.end(check.Committed)
+		default:
+			a.commit()
+		}
+	}
+	next()
 }
 
 func (c *client) sameShard(keys []string) bool {
