@@ -117,6 +117,18 @@ var rightsScenarios = []struct {
 		o.takeReady()
 		o.expect("the others", o.heard(), strings.Repeat(notReady+", ", 3)+notReady)
 	}},
+	{"heartbeats vouch for the rights on the short way", "short-read-trusts-rights followed-from-arrival", func(o *guarded) {
+		sent, get := o.now+1, o.get("bill/1")
+		get.Linearizable, get.Asks = true, true
+		o.now = sent.Add(rights.ConfirmedFor - 1)
+		o.Tick(o.now)
+		o.Followed(terms, sent)
+		o.ask(billing, wire.KindRead, get)
+		o.expect("without a round", o.heard(), "ReadReply")
+		o.now++
+		o.ask(billing, wire.KindRead, get)
+		o.expect("later", o.heard(), "")
+	}},
 	{"a deposed leader denies only the revoked", "denied-unconfirmed", func(o *guarded) {
 		o.warm()
 		o.set(revoked(everyKey))

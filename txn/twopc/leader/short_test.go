@@ -1,0 +1,60 @@
+package leader
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// termsOf sends a read of a key, and returns the terms of the answer if that comes at once.
+func (o *one) termsOf(key string, q txn.ReadRequest) (t short.Terms, answered bool) {
+	o.replies, q.Keys = nil, [][]byte{[]byte(key)}
+	o.send(wire.KindRead, enc(&q))
+	var r txn.ReadReply
+	if len(o.replies) != 1 || txn.ReadReplyBody.Decode(o.replies[0].Body, &r) != nil {
+		return t, false
+	}
+	return short.ParseTerms(r.Terms)
+}
+
+func TestOnlyAServingLeaderLeavesItToTheClient(t *testing.T) {
+	for name, c := range map[string]struct {
+		terms      Terms
+		asks, want bool
+	}{
+		"a new client":  {terms, true, true},
+		"an old client": {terms, false, false},
+		"old followers": {Terms{View: terms.View}, true, false},
+		"another view":  {Terms{terms.View + 3, terms.Incarnations}, true, false},
+	} {
+		o := newOne(t)
+		o.Followed(terms, 0)
+		o.Followed(c.terms, 0)
+		if got, answered := o.termsOf("k", txn.ReadRequest{Linearizable: true, Asks: c.asks}); answered != c.want || got.Unconfirmed != c.want {
+			t.Errorf("%s: answered %v, %+v", name, answered, got)
+		}
+	}
+}
+
+func confirmsAReservation(t *testing.T) string {
+	o := newOne(t)
+	o.Followed(terms, 0)
+	lost := writes("k")
+	lost.Reads = []txn.Read{{Key: []byte("k"), At: txn.After(o.s.Applied())}}
+	o.want(o.status(wire.KindSubmit, submit(2, writes("k"))), txn.StatusCommitted, "the winner")
+	o.want(o.status(wire.KindSubmit, submit(3, lost)), txn.StatusNo, "the loser")
+	for key, contended := range map[string]bool{"k": true, "other": false} {
+		if got, answered := o.termsOf(key, txn.ReadRequest{ForUpdate: true, Asks: true}); !answered || got.Unconfirmed == contended {
+			return "the wrong way for the key " + key
+		}
+	}
+	return ""
+}
+
+func TestAReadThatReservesIsValidated(t *testing.T) {
+	if wrong := confirmsAReservation(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
