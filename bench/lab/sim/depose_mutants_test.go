@@ -40,9 +40,9 @@ func TestMutantsOfShortReads(t *testing.T) {
 			"any-incarnation-confirms confirmation-counts-twice leader-confirms-itself strangers-confirm unconfirmed-span": deposals(Mode{}),
 		"any-epoch-confirms":                            deposals(Mode{Changes: true}),
 		"note-key-of-any-user short-read-trusts-rights": deposals(Mode{Access: true}),
-		"span-across-layouts":                           func(seed int64) error { _, err := runHiddenDeletion(seed); return err },
+		"span-across-layouts span-of-last-read":         func(seed int64) error { _, err := runHiddenDeletion(seed); return err },
 		"any-status-confirms fenced-confirms confirmed-behind-fence confirmation-grows short-read-ignores-locks " +
-			"short-read-ignores-promises span-of-last-read": runRaces,
+			"short-read-ignores-promises": runRaces,
 	} {
 		for _, name := range strings.Fields(names) {
 			mutant.Catch(t, name, "the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
