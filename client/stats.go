@@ -18,9 +18,8 @@ type Stats struct {
 	// Merged counts transactions that were committed together with those of other callers.
 	Merged uint64
 	// ShortReads counts the reads, pages and validations for which the client has asked the followers
-	// itself, in one round trip. LongReads counts those that a leader has confirmed, which takes two,
-	// unless it has a lease or no followers. A read counts once for each shard, or for each key if
-	// it shares its request with others.
+	// itself, which saves a round trip. LongReads counts the other ones, except those of the past. A
+	// read counts once for each shard, or for each key if it shares its request with others.
 	ShortReads, LongReads uint64
 }
 

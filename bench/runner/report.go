@@ -53,7 +53,7 @@ type Report struct {
 	// MaxMicros is the longest latency. It shows a stall that delays too few operations for p99.9.
 	MaxMicros float64 `json:"max_us"`
 	Seed      uint64  `json:"seed"`
-	// ShortPercent is the share of reads that took the short way, among those that were confirmed.
+	// ShortPercent is the share of reads that took the short way.
 	ShortPercent float64 `json:"short_percent"`
 	// Kinds describes each kind of operation. It is a pointer, so that reports are comparable.
 	Kinds *[]KindReport `json:"kinds,omitempty"`

@@ -209,7 +209,7 @@ func (s *Sums) rows() [][]string {
 		{"transactions committed; aborted; with an unknown outcome", n(s.Committed) + "; " + n(s.Aborted) + "; " + n(s.Unknown)},
 		{"transactions committed together with those of other callers", count(int(s.Merged))},
 		{"reads that followers confirmed to the client, on the short way", count(int(s.ShortReads))},
-		{"reads that the leader confirmed", count(int(s.LongReads))},
+		{"other reads of the present", count(int(s.LongReads))},
 		{"transactions checked; operations of the committed ones", n(s.Checked) + "; " + n(s.Operations)},
 		{"anomalies", n(s.Anomalies)},
 		{"leader changes", n(s.LeaderChanges)},

@@ -98,7 +98,7 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 	}
 	if t.Unconfirmed {
 		c.stats.ShortReads += req.calls()
-	} else if s.linearizable {
+	} else {
 		c.stats.LongReads += req.calls()
 	}
 	return true, t.Unconfirmed || s.linearizable

@@ -154,8 +154,8 @@ type Stats struct {
 	// Proposed counts the transactions that were sent to all replicas, and Early those of them that
 	// were reported as committed before the logs had decided.
 	Proposed, Early uint64
-	// ShortReads counts the reads that followers have confirmed to this client, and LongReads those
-	// that their leaders have confirmed: one for each request, or for each key of a shared one.
+	// ShortReads counts the reads that followers have confirmed to this client, and LongReads the
+	// other reads of the present: one for each request, or for each key of a shared one.
 	ShortReads, LongReads uint64
 	// Delayed counts the transactions whose Commits could wait for later requests.
 	Delayed uint64
