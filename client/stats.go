@@ -17,9 +17,10 @@ type Stats struct {
 	UnknownOutcomes uint64
 	// Merged counts transactions that were committed together with those of other callers.
 	Merged uint64
-	// ShortReads counts the reads, pages and validations for which the client has asked the followers
-	// itself, which saves a round trip. LongReads counts the other ones, except those of the past. A
-	// read counts once for each shard, or for each key if it shares its request with others.
+	// ShortReads counts the reads, pages and validations for which the client has asked the
+	// followers itself, which saves a round trip. LongReads counts the other ones, except those of
+	// the past. A read counts once for each shard, or for each key if it shares its request with
+	// others.
 	ShortReads, LongReads uint64
 }
 

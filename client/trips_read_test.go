@@ -83,7 +83,8 @@ func TestRoundTripsOfCalls(t *testing.T) {
 	}
 }
 
-// gets reads a key of shard 0 n times, and returns how many of them took more than some round trips.
+// gets reads a key of shard 0 n times, and returns how many of them took more than some round
+// trips.
 func (d *distant) gets(c *client.Client, n int, trips time.Duration) (late int) {
 	for range n {
 		began := time.Now()
@@ -206,6 +207,32 @@ func mixesMoments(t *testing.T) (wrong string) {
 
 func TestStepsShowOneMoment(t *testing.T) {
 	if wrong := mixesMoments(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// keepsAReservation lets Updates without a write read a contended key, one after the other.
+func keepsAReservation(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 1, 3, 200*time.Microsecond)
+		c, other, ctx, key := d.open(), d.open(), t.Context(), d.keyAt(0, "~")
+		tx := other.Begin()
+		d.must(errors.Join(inSteps(key)(ctx, tx), tx.Put(ctx, key, nil), c.Put(ctx, key, nil)))
+		if d.gets(c, 2, 1); !errors.Is(tx.Commit(ctx), client.ErrConflict) {
+			t.Fatal("the key is not contended")
+		}
+		time.Sleep(2 * d.trip)
+		began := time.Now()
+		d.must(errors.Join(c.Update(ctx, inSteps(key)), c.Update(ctx, inSteps(key))))
+		if took := time.Since(began); took > 4*d.trip {
+			wrong = fmt.Sprint("two readers take ", took)
+		}
+	})
+	return wrong
+}
+
+func TestAReaderEndsItsReservation(t *testing.T) {
+	if wrong := keepsAReservation(t); wrong != "" {
 		t.Error(wrong)
 	}
 }

@@ -359,9 +359,9 @@ func (t *Txn) entry(key string) *entry {
 }
 
 // showsOneMoment reports whether all that the transaction has read was true when its first read
-// began, so that it needs no validation. A run after a conflict may hold keys until it validates.
+// began, so that it needs no validation. A turn or a reservation needs one to end.
 func (t *Txn) showsOneMoment() bool {
-	if t.run == nil || t.turn != nil || !t.hasRead() {
+	if t.run == nil || t.turn.isOpen() || t.hasReserved || !t.hasRead() {
 		return false
 	}
 	span := short.Always()

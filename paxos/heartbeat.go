@@ -176,7 +176,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 // echo answers the heartbeat with a nonce.
 func (c *Core) echo(nonce uint64) {
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
-		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.offeredLevel(),
+		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.cfg.Levels.offered(),
 		Async: c.cfg.async(), OnDisk: c.heldOnDisk(), Behind: !c.presence.lag.inStep,
 		Applied: c.digests.last.op, Digest: c.digests.last.sum, Report: c.fitness.Report(c.now),
 	}))

@@ -30,8 +30,8 @@ func (c *Core) SetLevel(l wire.Level) { c.level.applied = l }
 // KnowsLevel reports whether this replica may take part in a group of that feature level.
 func (c *Core) KnowsLevel(l wire.Level) bool { return l <= c.cfg.Levels.Known }
 
-// offeredLevel returns the newest feature level that this replica knows and allows.
-func (c *Core) offeredLevel() wire.Level { return min(c.cfg.Levels.Known, c.cfg.Levels.Allowed) }
+// offered returns the newest feature level that this replica knows and allows.
+func (l Levels) offered() wire.Level { return min(l.Known, l.Allowed) }
 
 // CommonLevel returns the newest feature level that all members know and allow. It returns 0 if
 // this replica does not lead, or if a member is away: the member may come back with an older
@@ -40,18 +40,11 @@ func (c *Core) CommonLevel() wire.Level {
 	if !c.serving() || !c.followers.allReachable(c.now) {
 		return 0
 	}
-	common := c.offeredLevel()
+	common := c.cfg.Levels.offered()
 	for _, r := range c.members.others() {
 		common = min(common, c.followers.level(r))
 	}
 	return common
-}
-
-// stayOut ends the recovery of a replica that does not know the feature level of its group.
-func (c *Core) stayOut(l wire.Level) {
-	c.level.unknown = l
-	c.xfer.abort()
-	c.ignore(IgnoredUnknownLevel)
 }
 
 // Leave gives up the state of this replica, because the log or a snapshot has a feature level that

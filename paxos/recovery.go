@@ -129,7 +129,9 @@ func (c *Core) stepRecoverReply(m *Message, r *RecoverReply) {
 		return
 	}
 	if !c.KnowsLevel(r.Level) {
-		c.stayOut(r.Level)
+		c.level.unknown = r.Level // this replica stays out
+		c.xfer.abort()
+		c.ignore(IgnoredUnknownLevel)
 		return
 	}
 	if c.recovery.record(m.Sender, recoverAnswer{m.View, m.Op}) {

@@ -238,7 +238,8 @@ type TxnReply struct {
 	// Blocked: only a lock or a turn on Key was in the way (StatusNo and StatusRefused). The same
 	// work may succeed later, under a new ID.
 	Blocked bool
-	// Saves is the time that an early reply saves if nothing waits in a queue, or 0 if it is unknown.
+	// Saves is the time that an early reply saves if nothing waits in a queue, or 0 if it is
+	// unknown.
 	Saves wire.Duration
 }
 

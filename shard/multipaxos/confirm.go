@@ -1,6 +1,7 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/twopc/leader"
@@ -9,29 +10,31 @@ import (
 // Reads for which the client asks the followers, see package short.
 
 // confirmLevel is the feature level from which on all members answer the questions of clients.
-const confirmLevel wire.Level = 14
+const confirmLevel wire.Level = 15
 
-// confirm tells a client which view this replica follows. If it follows none, it stays silent.
-func (e *Engine) confirm(from wire.Caller, body []byte) {
+// confirmations is the memory of a follower's answers until the next Ready.
+type confirmations []byte
+
+// answer appends a reply that tells a client which view the replica follows, if it follows one.
+func (c *confirmations) answer(to []replica.Reply, core *paxos.Core, from wire.Caller, body []byte) []replica.Reply {
 	a, ok := wire.ParseConfirmation(body)
-	if !ok || !e.core.Confirms() {
-		return
+	if !ok || !core.Confirms() {
+		return to
 	}
-	a.View, a.Incarnation = e.core.Standing()
-	if len(e.noted) == 0 {
-		e.confirmations = e.confirmations[:0]
+	a.View, a.Incarnation = core.Standing()
+	if len(to) == 0 {
+		*c = (*c)[:0]
 	}
-	start := len(e.confirmations)
-	e.confirmations = a.Append(e.confirmations)
-	e.noted = append(e.noted, replica.Reply{To: from.Addr, Kind: wire.KindConfirmed, Body: e.confirmations[start:], Ticket: from.Ticket})
+	start := len(*c)
+	*c = a.Append(*c)
+	return append(to, replica.Reply{To: from.Addr, Kind: wire.KindConfirmed, Body: (*c)[start:], Ticket: from.Ticket})
 }
 
-// reportFollowed tells the leader what its answers to reads name. It is called in each Ready, so
-// the leader has stopped answering before a vote of this replica leaves.
-func (e *Engine) reportFollowed() {
-	view, incarnations, at := e.core.Followed()
-	if e.state.Level() < confirmLevel {
+// followed returns the arguments of [leader.Leader.Followed].
+func followed(core *paxos.Core, level wire.Level) (leader.Terms, wire.Time) {
+	view, incarnations, at := core.Followed()
+	if level < confirmLevel {
 		incarnations = nil
 	}
-	e.leader.Followed(leader.Terms{View: view, Incarnations: incarnations}, at)
+	return leader.Terms{View: view, Incarnations: incarnations}, at
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// Patience is by how much a follower may be later than its distance explains. A leader gives its
-	// followers as much.
+	// Patience is by how much a follower may be later than its distance explains. A leader gives
+	// its followers as much.
 	Patience = 4 * wire.Millisecond
 	// allEvery is how often a question goes to all followers, to learn which are the fastest.
 	allEvery = 100 * wire.Millisecond
@@ -52,8 +52,9 @@ func (fs *Followers) SetMembers(m *Members) {
 	}
 }
 
-// Ask makes a question, and appends its receivers to a list: usually the f fastest followers. enough
-// reports whether f are expected to confirm within a time. Otherwise reads take the long way.
+// Ask makes a question, and appends its receivers to a list: usually the f fastest followers.
+// enough reports whether f are expected to confirm within a time. Otherwise reads take the long
+// way.
 func (fs *Followers) Ask(now wire.Time, within wire.Duration, to []wire.ReplicaID) (q wire.Confirmation, _ []wire.ReplicaID, enough bool) {
 	m, all, fit := &fs.members, now >= fs.allAt, 0
 	for r := range m.Size {

@@ -57,8 +57,9 @@ func (r *Rule) Failed() { r.queued = min(r.queued+1-minQueued, maxQueued) }
 // MaxAhead is how many unapplied commands a leader searches before an early reply.
 const MaxAhead = 64
 
-// Full reports whether a leader has no room for early replies, and so offers none. They are a second
-// packet for each command. Only if the leader is busy do a few unapplied commands show a queue.
+// Full reports whether a leader has no room for early replies, and so offers none. They are a
+// second packet for each command. Only if the leader is busy do a few unapplied commands show a
+// queue.
 func Full(unapplied int, busy bool) bool {
 	return unapplied >= MaxAhead || busy && unapplied >= MaxAhead/8
 }

@@ -7,12 +7,12 @@ import "github.com/anodekv/anode/paxos/wire"
 type Tick uint64
 
 // Span says when the result of a confirmed read was true: from the time at which the client knew
-// of an op after which the keys have not changed, to the beginning of the read. The zero Span proves
-// nothing.
+// of an op after which the keys have not changed, to the beginning of the read. The zero Span
+// proves nothing.
 //
-// If all reads of a transaction were true when the first one began, it needs no validation. No other
-// transaction is seen in part then. If one answer shows it, it had voted at all of its shards before
-// that moment. Each of them has either applied it, or holds its locks, for which reads wait.
+// If all reads of a transaction were true when the first one began, it needs no validation. No
+// other transaction is seen in part then. If one answer shows it, it had voted at all of its shards
+// before that moment. Each of them has either applied it, or holds its locks, for which reads wait.
 type Span struct{ From, To Tick }
 
 // Always returns the span of no reads at all.

@@ -44,7 +44,7 @@ type shortRead struct {
 func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool {
 	s, g := &req.short, &c.group(req.Group.ID).confirming
 	s.present, s.linearizable = true, linearizable
-	if g.saves == 0 || len(req.Body) > maxShortBytes || !c.takesShortWay(&c.readRule) {
+	if g.saves == 0 || len(req.Body) > maxShortBytes || !c.cfg.takesShortWay(&c.ways.reads) {
 		return false
 	}
 	if g.ready != c.readies+1 {
@@ -53,7 +53,7 @@ func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool 
 			g.followers.Tag = c.cfg.Rand.Uint64() | 1
 		}
 		var buffer [wire.MaxReplicas]wire.ReplicaID
-		within := c.readRule.Limit(g.saves)/2 + short.Patience // less than a read takes that falls back
+		within := c.ways.reads.Limit(g.saves)/2 + short.Patience // less than a read takes that falls back
 		q, to, enough := g.followers.Ask(now, within, buffer[:0])
 		if enough {
 			g.question = q.Number
@@ -62,11 +62,6 @@ func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool 
 	}
 	s.question = g.question
 	return s.question != 0
-}
-
-// takesShortWay applies a rule, unless the owner's connection has no short way.
-func (c *Coordinator) takesShortWay(rule *short.Rule) bool {
-	return rule.Short() && (c.cfg.LogOnly == nil || !c.cfg.LogOnly())
 }
 
 // accepts reports whether an answer may be used now, and whether followers have confirmed it, to
@@ -94,7 +89,7 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 		return false, false
 	}
 	if t.Saves > 0 {
-		c.readRule.Took(now.Sub(req.Begun()), t.Saves)
+		c.ways.reads.Took(now.Sub(req.Begun()), t.Saves)
 	}
 	if t.Unconfirmed {
 		c.stats.ShortReads += req.calls()
@@ -133,43 +128,7 @@ func (c *Coordinator) onConfirmed(now wire.Time, from Target, body []byte) {
 	c.sender.Follows(now, group.route, a.View)
 }
 
-// dropHeld forgets the held answer of a request that has ended.
-func (c *Coordinator) dropHeld(req *request) {
-	if len(req.short.answer) > 0 {
-		g := &c.group(req.Group.ID).confirming
-		g.held = slices.DeleteFunc(g.held, func(other *request) bool { return other == req })
-	}
-}
-
-// learn takes what an accepted answer says: its shard has applied an op, and its keys have not
-// changed after another one.
-func (c *Coordinator) learn(rd *read, g *group, confirmed bool, applied, changed wire.Op) {
-	if applied > g.applied {
-		c.tick++
-		g.applied = applied
-		g.heard.Add(applied, c.tick)
-	}
-	if !confirmed || applied == 0 || applied.Generation() != g.applied.Generation() {
-		rd.span = short.Span{}
-	} else if rd.span.From != 0 {
-		rd.span.From = max(rd.span.From, c.since(g, changed))
-	}
-}
-
-// since returns from when on a value was true that is still there, and has not changed after an op.
-// A move carries no tombstones, so nothing is known about the time before the present layout.
-func (c *Coordinator) since(g *group, changed wire.Op) short.Tick {
-	if at := g.heard.Since(changed); at != 0 {
-		return max(at, c.layoutAt)
-	}
-	return c.tick + 1
-}
-
-// SpanOf is [Completion.Span] for one value of a shared read at a group.
-func (c *Coordinator) SpanOf(done *Completion, g wire.GroupID, value int) short.Span {
-	span, v := done.Span, &done.Values[value]
-	if span.From != 0 && v.Found {
-		span.From = c.since(c.group(g), v.At.Op)
-	}
-	return span
+// drop forgets the held answer of a request that has ended.
+func (g *confirming) drop(req *request) {
+	g.held = slices.DeleteFunc(g.held, func(other *request) bool { return other == req })
 }

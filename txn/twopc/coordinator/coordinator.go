@@ -41,8 +41,8 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without early decisions, and new
 	// reads without questions to followers.
 	LogOnly func() bool
-	// QueuedTrips is after how many round trips of its leader a call counts as one that has waited in
-	// queues. While most do, only leaders get requests.
+	// QueuedTrips is after how many round trips of its leader a call counts as one that has waited
+	// in queues. While most do, only leaders get requests.
 	QueuedTrips int
 	// ProposalKeys, if set, returns the keys of the login under which the next [Ready] is sent.
 	ProposalKeys func() tapir.Keys
@@ -119,12 +119,9 @@ type Coordinator struct {
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	turns    turns
-	// The rules choose between the short and the long way. Commits may wait for disks, too.
-	readRule, commitRule short.Rule
-	unqueued             unqueuedTime
-	readies              uint64 // counts the calls of Ready
-	// tick is the present one, and layoutAt that of the last change of the layout.
-	tick, layoutAt short.Tick
+	ways     ways
+	ticks    ticks
+	readies  uint64 // counts the calls of Ready
 
 	outcomes outcomes
 	stats    Stats
@@ -148,9 +145,8 @@ func New(cfg Config) *Coordinator {
 		cfg:        cfg,
 		layout:     slots.NewLayout(cfg.Map, 0, nil),
 		salt:       salt,
-		tick:       1,
-		readRule:   short.Rule{Trips: cfg.QueuedTrips},
-		commitRule: short.Rule{Trips: cfg.QueuedTrips},
+		ticks:      ticks{now: 1},
+		ways:       ways{reads: short.Rule{Trips: cfg.QueuedTrips}, commits: short.Rule{Trips: cfg.QueuedTrips}},
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),

@@ -1,8 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
-
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -16,7 +14,7 @@ import (
 // wantsEarly reports whether a transaction is to be decided early. All participants must be able
 // to.
 func (c *Coordinator) wantsEarly(t *transaction) bool {
-	if t.stamped || t.merged || t.rank != 0 || !c.takesShortWay(&c.commitRule) {
+	if t.stamped || t.merged || t.rank != 0 || !c.cfg.takesShortWay(&c.ways.commits) {
 		return false
 	}
 	for i := range t.participants {
@@ -94,20 +92,6 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 	}
 }
 
-// countTime records how long the caller of a transaction has waited for the outcome. Older
-// leaders do not say what an early decision saves, so the fastest commit stands for that.
-func (c *Coordinator) countTime(now wire.Time, t *transaction) {
-	took := now.Sub(t.begun)
-	var saves wire.Duration
-	for i := range t.participants {
-		saves = max(saves, t.participants[i].group.earlySaves)
-	}
-	c.commitRule.Took(took, cmp.Or(saves, c.unqueued.add(now, t, took)))
-	if t.stage == stageAborting {
-		c.commitRule.Failed()
-	}
-}
-
 // decideEarly reports a transaction as committed if each participant has decided early or has voted
 // yes in its log.
 func (c *Coordinator) decideEarly(now wire.Time, t *transaction) {
@@ -137,7 +121,7 @@ func (c *Coordinator) reportEarly(now wire.Time, t *transaction, done Completion
 	if len(t.participants) > 1 {
 		c.across.reported++
 	}
-	c.countTime(now, t)
+	c.ways.countTime(now, t)
 	done.Token, done.ID = t.token, c.id(t)
 	c.complete(done)
 	return true

@@ -60,8 +60,8 @@ func (c *Coordinator) SetLayout(now wire.Time, l *slots.Layout) {
 	defer c.check()
 	m, before := &c.moves, c.layout
 	c.layout, m.followed, m.pause, m.askAt = l, true, 0, now
-	c.tick++
-	c.layoutAt = c.tick
+	c.ticks.now++
+	c.ticks.layoutAt = c.ticks.now
 	c.resume()
 	for _, id := range slices.Sorted(maps.Keys(c.groups)) {
 		g := c.groups[id]

@@ -70,7 +70,7 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	body.ForUpdate = body.ForUpdate && len(parts) == 1
 	rd.shared = body.Shared
 	if body.Time == 0 {
-		rd.span = short.Span{From: 1, To: c.tick}
+		rd.span = short.Span{From: 1, To: c.ticks.now}
 	}
 	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
 	if len(keys) != 1 {
@@ -237,7 +237,7 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 		req.onTurn(now, r)
 	}
 	g.skips, req.read.reserved = r.Skips, r.Granted
-	c.learn(req.read, g, confirmed, r.Applied, r.Changed)
+	c.ticks.learn(req.read, g, confirmed, r.Applied, r.Changed)
 	c.answered(now, req, from, ResultValues)
 }
 

@@ -45,7 +45,9 @@ func (c *Coordinator) release(req *request) {
 	if req.nonce != 0 {
 		delete(c.requests, req.nonce)
 	}
-	c.dropHeld(req)
+	if len(req.short.answer) > 0 {
+		c.group(req.Group.ID).confirming.drop(req)
+	}
 	c.pool.putRequest(req)
 }
 

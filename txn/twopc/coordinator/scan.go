@@ -28,7 +28,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token, consistent: true, span: short.Span{From: 1, To: c.tick}}
+	rd := &read{token: token, consistent: true, span: short.Span{From: 1, To: c.ticks.now}}
 	rd.pages = make([]txn.ScanReply, len(pages))
 	for i := range pages {
 		req := c.addRequest(rd, wire.KindScan, pages[i].Group)
@@ -71,7 +71,7 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	rd.pages[req.slots[0]] = r
 	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
 	if g := c.group(from.Group); req.Group == g.route { // a copy may still await a rollback
-		c.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
+		c.ticks.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
 	}
 	c.answered(now, req, from, ResultValues)
 }

@@ -68,7 +68,7 @@ func (c *Coordinator) Skips(g wire.GroupID) bool { return c.group(g).skips }
 // All groups must take merged transactions, and have a session, so that it is sent at once. Work
 // that would be decided early stays alone: a merged transaction always waits for the logs.
 func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.Work) bool {
-	early := c.takesShortWay(&c.commitRule)
+	early := c.cfg.takesShortWay(&c.ways.commits)
 	for _, id := range groups {
 		if c.unusable(id) {
 			return false

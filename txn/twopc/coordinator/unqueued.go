@@ -43,4 +43,4 @@ func (u *unqueuedTime) add(now wire.Time, t *transaction, took wire.Duration) (u
 
 // Unqueued returns how long the recent commits would have taken on average without queues, or 0 if
 // there were none.
-func (c *Coordinator) Unqueued() wire.Duration { return c.unqueued.recent.Smoothed() }
+func (c *Coordinator) Unqueued() wire.Duration { return c.ways.unqueued.recent.Smoothed() }

@@ -144,7 +144,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case bad != nil:
 		l.refuseRead(r, bad)
 	case l.order.Has(r.name()): // a copy of a read that waits
-	case l.takesShortWay(r), !confirm && !l.users.doubtsRights(l.now, r):
+	case l.short.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):

@@ -1,8 +1,6 @@
 package leader
 
 import (
-	"slices"
-
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
@@ -44,21 +42,18 @@ func (l *Leader) Followed(terms Terms, at wire.Time) {
 	}
 }
 
-// takesShortWay decides whether the leader leaves the confirmation of a new read to its client. A
-// read that reserves keys stays unconfirmed, so that its validation ends the reservation.
-func (l *Leader) takesShortWay(r *read) bool {
-	s := &l.short
+// admit decides whether the leader leaves the confirmation of a new read to its client.
+func (s *shortWay) admit(r *read, u *users, count *Traffic) bool {
 	if !s.open || r.time != 0 || r.watch != nil {
 		return false
 	}
-	reserves := r.forUpdate && slices.ContainsFunc(r.keys, l.order.Contended)
-	if r.short = r.asks && !reserves && !l.users.doubtsRights(l.now, r); r.short {
-		l.traffic.ShortReads++
+	if r.short = r.asks && !u.doubtsRights(r.since, r); r.short {
+		count.ShortReads++
 		if s.reads++; r.scan != nil {
 			r.scan.Linearizable = true
 		}
 	}
-	s.sample = s.reads >= crowdReads || s.rounds.Outdated(l.now)
+	s.sample = s.reads >= crowdReads || s.rounds.Outdated(r.since)
 	return r.short
 }
 

@@ -37,24 +37,3 @@ func TestOnlyAServingLeaderLeavesItToTheClient(t *testing.T) {
 		}
 	}
 }
-
-func confirmsAReservation(t *testing.T) string {
-	o := newOne(t)
-	o.Followed(terms, 0)
-	lost := writes("k")
-	lost.Reads = []txn.Read{{Key: []byte("k"), At: txn.After(o.s.Applied())}}
-	o.want(o.status(wire.KindSubmit, submit(2, writes("k"))), txn.StatusCommitted, "the winner")
-	o.want(o.status(wire.KindSubmit, submit(3, lost)), txn.StatusNo, "the loser")
-	for key, contended := range map[string]bool{"k": true, "other": false} {
-		if got, answered := o.termsOf(key, txn.ReadRequest{ForUpdate: true, Asks: true}); !answered || got.Unconfirmed == contended {
-			return "the wrong way for the key " + key
-		}
-	}
-	return ""
-}
-
-func TestAReadThatReservesIsValidated(t *testing.T) {
-	if wrong := confirmsAReservation(t); wrong != "" {
-		t.Error(wrong)
-	}
-}

@@ -1,0 +1,34 @@
+package coordinator
+
+import (
+	"cmp"
+
+	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// ways chooses between the short and the long way. Reads and commits are counted apart, because
+// commits may also wait for disks.
+type ways struct {
+	reads, commits short.Rule
+	unqueued       unqueuedTime
+}
+
+// takesShortWay applies a rule, unless the owner's connection has no short way.
+func (cfg *Config) takesShortWay(rule *short.Rule) bool {
+	return rule.Short() && (cfg.LogOnly == nil || !cfg.LogOnly())
+}
+
+// countTime records how long the caller of a transaction has waited for the outcome. Older
+// leaders do not say what an early decision saves, so the fastest commit stands for that.
+func (w *ways) countTime(now wire.Time, t *transaction) {
+	took := now.Sub(t.begun)
+	var saves wire.Duration
+	for i := range t.participants {
+		saves = max(saves, t.participants[i].group.earlySaves)
+	}
+	w.commits.Took(took, cmp.Or(saves, w.unqueued.add(now, t, took)))
+	if t.stage == stageAborting {
+		w.commits.Failed()
+	}
+}
