@@ -49,10 +49,10 @@ func (e *expiry) lockedIn(work *txn.Work) (key []byte, found bool) {
 // log. awaited means that others wait for that call, even if no key is due.
 func (m *Manager) NextSweep() (at wire.Time, awaited, ok bool) {
 	e := &m.expiry
-	if at, awaited = e.rested, e.freed || slices.ContainsFunc(m.turns.granted, expires); !awaited {
-		at = at.Add(SweepInterval)
+	if e.freed || slices.ContainsFunc(m.turns.granted, expires) {
+		return e.rested.Add(-SweepInterval), true, !e.sweeping // a short pause can come later
 	}
-	return at, awaited, !e.sweeping
+	return e.rested.Add(SweepInterval), false, !e.sweeping
 }
 
 func expires(p *Turn) bool { return p.Purpose == forExpiry }
@@ -63,7 +63,7 @@ func expires(p *Turn) bool { return p.Purpose == forExpiry }
 func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (work *txn.Work, spared turn.Spans) {
 	e := &m.expiry
 	m.waiting.wakeCommands(&txn.Work{Ranges: e.locked})
-	*e = expiry{rested: now}
+	*e = expiry{rested: max(e.rested, now)}
 	spares := canSpare || !slices.ContainsFunc(m.turns.granted, expires)
 	deletes, more := m.state.Sweepable(until, func(key []byte, locked bool) bool {
 		if span, held := m.heldByRun(now, key); held && spares {

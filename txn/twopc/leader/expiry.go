@@ -18,7 +18,7 @@ func (l *Leader) sweepDeadline() (wire.Time, bool) {
 		return 0, false
 	}
 	if awaited {
-		return at, true
+		return max(at, l.now), true
 	}
 	first, ok := l.state.NextExpiry()
 	return max(at, l.now.Add(min(wire.Duration(first-l.wall()), longestSweepWait))), ok
