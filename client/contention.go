@@ -41,8 +41,7 @@ func (w *contender) lost(t *Txn, conflict *Error, took time.Duration) (atOnce bo
 	run.Wrote = run.Wrote || errors.Is(t.failed, ErrTooOld)
 	e := t.find(conflict.Key)
 	rewrote := e != nil && e.read && e.written && run.Small
-	if rewrote && !t.inOneShard() { // no reservation can help it
-		w.c.hot.add(conflict.Key)
+	if rewrote && !t.inOneShard() && w.c.hot.lost(conflict.Key) { // no reservation can help it
 		run.Small = false
 	}
 	run.Small = run.Small && (!run.Wrote || !w.open) // it keeps the turn that it has

@@ -33,6 +33,17 @@ func (h *hotKeys) add(keys ...string) {
 	}
 }
 
+// lost records a conflict, and reports whether its key is hot now. That takes two, because most
+// conflicts are accidents.
+func (h *hotKeys) lost(key string) (hot bool) {
+	once := key + "\x00lost"
+	if hot = h.has(once) || h.has(key); hot {
+		h.add(key)
+	}
+	h.add(once)
+	return hot
+}
+
 func (h *hotKeys) has(key string) bool {
 	cell, tag := h.cell(key)
 	v := cell.Load()

@@ -156,18 +156,18 @@ func wrongTurnLength(t *testing.T) (wrong string) {
 		db, rival, key, runs := f.open(), f.open(), f.keyAt(0, "a"), 0
 		free := func() bool { return rival.Put(within(t, 20*time.Millisecond), key, nil) == nil }
 		_ = db.Update(t.Context(), func(ctx context.Context, tx *client.Txn) error {
-			until := time.Now().Add(time.Duration(runs) * 130 * time.Millisecond)
+			until := time.Now().Add(time.Duration(runs/2) * 130 * time.Millisecond)
 			f.on(0, func(g *fakeGroup) {
 				g.mute = func(k wire.Kind) bool { return k == wire.KindReadReply && time.Now().Before(until) }
 			})
 			err := readAndWrite(ctx, tx, key, f.keyAt(1, "b"))
-			if runs++; free() != (runs == 1) {
+			if runs++; free() != (runs < 3) {
 				wrong = "the wait of a read counts as the turn"
-			} else if time.Sleep(time.Duration(runs-1) * 150 * time.Millisecond); !free() {
+			} else if time.Sleep(time.Duration(runs/3) * 150 * time.Millisecond); !free() {
 				wrong = "a function that hangs keeps its turn"
 			}
 			return err
-		}, client.Attempts(2))
+		}, client.Attempts(3))
 	})
 	return wrong
 }

@@ -80,11 +80,16 @@ func (m *Manager) Logged(now wire.Time, c *Command, mayClaim bool) {
 		c.Urgent = false
 		return
 	}
-	c.Urgent = c.Urgent || c.Rank != 0 || c.arrival != 0 || m.contended.writtenBy(c.Work)
+	c.Urgent = c.Urgent || c.Rank != 0 || m.wantedNext(c)
 	m.holders[c.ID] = holder{c.From, now, c.Rank, c.Urgent}
 	if c.claimed = !c.doomed && c.BarredAt == nil; c.claimed {
 		m.claims.Lock(c.ID, c.Work)
 	}
+}
+
+// wantedNext reports whether other requests already wait for keys of a Prepare that may succeed.
+func (m *Manager) wantedNext(c *Command) bool {
+	return !c.doomed && (c.arrival != 0 && m.Count(woken) > 0 || len(m.turns.places) > 1 && m.contended.writtenBy(c.Work))
 }
 
 // Applied says that a command is applied. If it is not valid, lostAt is the key of its conflict, or
