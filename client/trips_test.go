@@ -82,3 +82,23 @@ func TestRoundTripsAtACommonKey(t *testing.T) {
 		}
 	}
 }
+
+func TestWritersStopAskingFollowers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 1, 3, time.Millisecond)
+		db := d.open()
+		asked := func(body func(context.Context, *client.Txn, ...string) error) uint64 {
+			before := db.Stats().ShortReads
+			for i := range 40 {
+				d.must(inUpdate(body)(t.Context(), db, fmt.Sprint("a", i), fmt.Sprint("b", i)))
+			}
+			return db.Stats().ShortReads - before
+		}
+		reads := func(ctx context.Context, tx *client.Txn, keys ...string) error {
+			return second(tx.GetAll(ctx, keys...))
+		}
+		if first, later, readers := asked(readAndWrite), asked(readAndWrite), asked(reads); first == 0 || later != 0 || readers != 40 {
+			t.Errorf("short reads: %d, then %d, and %d without writes", first, later, readers)
+		}
+	})
+}

@@ -198,6 +198,9 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	t.seq = c.nextSeq
 	c.nextSeq++
+	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads) > 0 }) {
+		c.ways.writers++
+	}
 	early := c.wantsEarly(t)
 	requests := c.encode(t, early)
 	for i, req := range requests {

@@ -11,7 +11,10 @@ import (
 // goes wrong, the next copy lets the leader ask its followers.
 //
 // Reads that need not be linearizable take it, too. It costs them no time, and their transaction
-// may then need no validation.
+// may then need no validation. That is of no use to a client whose transactions all write.
+
+// onlyWriters is after how many such commits in a row those reads stop asking.
+const onlyWriters = 32
 
 // maxShortBytes bounds a request on the short way, because it is encoded twice.
 const maxShortBytes = 64 << 10
@@ -44,6 +47,11 @@ type shortRead struct {
 func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool) bool {
 	s, g := &req.short, &c.group(req.Group.ID).confirming
 	s.present, s.linearizable = true, linearizable
+	if linearizable {
+		c.ways.writers = 0
+	} else if c.ways.writers >= onlyWriters {
+		return false
+	}
 	if g.saves == 0 || len(req.Body) > maxShortBytes || !c.cfg.takesShortWay(&c.ways.reads) {
 		return false
 	}

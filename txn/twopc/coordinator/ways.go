@@ -12,6 +12,8 @@ import (
 type ways struct {
 	reads, commits short.Rule
 	unqueued       unqueuedTime
+	// writers counts the commits with reads since the last linearizable read or validation.
+	writers int
 }
 
 // takesShortWay applies a rule, unless the owner's connection has no short way.
