@@ -107,6 +107,8 @@ func (c *Core) writeDue() (Time, bool) {
 		return 0, false
 	case w.urgent > held:
 		return c.now, true
+	case w.atOnce != 0 && w.atOnce == w.asked: // the next such write probably comes before
+		return w.askedAt.Add(writeEvery), true
 	}
 	return w.askedAt - w.askedAt%Time(writeEvery) + Time(writeEvery), true
 }
@@ -156,9 +158,9 @@ func (c *Core) noteWrite(hb *Heartbeat) bool {
 func (c *Core) requestWrite() {
 	w := &c.lead.disks
 	if at, ok := c.writeDue(); ok && at <= c.now || w.atOnce > w.asked && c.serving() {
-		var before Op
+		before := min(w.asked, c.DiskOp())
 		if c.unwritten() == 0 { // otherwise the earlier write decides when all followers are asked
-			before, w.askedAt = w.asked, c.now
+			w.askedAt = c.now
 		}
 		w.asked, c.disk.asked = c.log.last(), c.log.last()
 		c.askWriters(before)

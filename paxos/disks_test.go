@@ -18,6 +18,7 @@ var diskScenarios = []struct {
 	{"a disk counts only in its view", countDisksInNewView, []string{"old-view-on-disk"}},
 	{"members that do not lag behind their acknowledgements", countWithoutJournals, nil},
 	{"writes are asked for with pauses, unless they are urgent", paceWrites, []string{"writes-unpaced", "urgent-paced"}},
+	{"writes of the whole log overlap, and pass a slow disk", overlapWrites, []string{"overlap-hides-slow-disk"}},
 	{"a write that takes long is asked of all followers", repeatWrite, nil},
 	{"damaged copies do not start cold", startColdDamaged, []string{"damaged-copies-count"}},
 	{"a group that has just formed starts cold", startColdBlank, []string{"blank-never-counts"}},
@@ -99,6 +100,24 @@ func countDisks() string {
 	}
 	if got := leader.core.DiskOp(); got != op {
 		return fmt.Sprintf("three disks have op %d, and the disk op is %d", op, got)
+	}
+	return ""
+}
+
+func overlapWrites() string {
+	g := onDisks(3)
+	leader := g.hosts[0]
+	for i := range 20 {
+		g.exchange(leader, func() { _ = g.propose(leader, "vote") })
+		g.exchange(leader, leader.core.WriteLog)
+		if n := g.writesAsked(); i == 1 && !slices.Equal(n, []int{2, 2, 0}) {
+			return fmt.Sprintf("writes were asked for: %v", n)
+		}
+		g.now = g.now.Add(wire.Millisecond)
+		g.exchange(leader, func() { g.tick(leader) })
+	}
+	if g.hosts[2].writes == 0 {
+		return "the other follower is never asked"
 	}
 	return ""
 }
