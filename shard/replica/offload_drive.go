@@ -376,7 +376,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 		return wire.Second
 	}
 	o := &r.offload
-	// A turn that follows at once can be late, too. The kernel counts while the process stands still.
+	// A turn that follows at once can be late, too. The kernel counts during a stall.
 	r.dueAt = r.tickAt
 	if !r.lags { // nobody reports that the disk has caught up
 		r.dueAt = max(r.dueAt, min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.due))

@@ -28,8 +28,8 @@ type judge struct {
 	// surveyed has the delays for which the survey began, age periods ago.
 	surveyed [wire.MaxReplicas]wire.Duration
 	age      int
-	// stalled counts the periods in a row in which the leader's stalls alone were much worse than the
-	// least delay of each member.
+	// stalled counts the periods in a row in which the leader's stalls alone were much worse than
+	// the least delay of each member.
 	stalled [wire.MaxReplicas]int
 	// well counts the periods in a row in which the leader had no delay but its distance.
 	well   int

@@ -5,8 +5,8 @@ import "runtime/metrics"
 const (
 	// growingPercent is GOGC at most while the data grows.
 	growingPercent = 100
-	// Each live object costs a collection a cache miss, and allows for objectGarbage bytes of garbage,
-	// up to objectsPercent. Long values are objects of their own.
+	// Each live object costs a collection a cache miss, and allows for objectGarbage bytes of
+	// garbage, up to objectsPercent. Long values are objects of their own.
 	objectGarbage, objectsPercent = 700, 70
 )
 
