@@ -130,7 +130,7 @@ func (m *Manager) yield(now wire.Time, c *Command, p *Turn) Verdict {
 // blocker returns a key of work that will be locked when the log reaches a command.
 func (m *Manager) blocker(c *Command, work *txn.Work) (key []byte, blocked bool) {
 	ending := m.log.commits
-	if c.locks() && len(ending) > m.log.sealed && slices.ContainsFunc(m.waiting.at(c.Work), isRead) {
+	if c.locks() && len(ending) > m.log.sealed && slices.ContainsFunc(c.Work.Writes, m.waiting.readsWait) {
 		ending = ending[:m.log.sealed] // reads are answered only between two entries
 	}
 	if key, blocked = m.state.BlockerAfter(ending, c.ID, work); blocked {

@@ -76,8 +76,9 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (
 		}
 		return locked
 	})
+	work = &txn.Work{Writes: deletes}
 	for _, p := range slices.Backward(m.turns.granted) {
-		if expires(p) && more && len(deletes) > 0 {
+		if expires(p) && more && p.behind.spoiledBy(work) {
 			m.Heard(now, p)
 		} else if expires(p) {
 			m.Remove(p)
@@ -86,7 +87,7 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (
 	if e.sweeping = len(deletes) > 0 && (canSpare || len(spared) == 0); !e.sweeping {
 		return nil, nil
 	}
-	return &txn.Work{Writes: deletes}, turn.Join(spared).Coarsen(turn.MaxSpans)
+	return work, turn.Join(spared).Coarsen(turn.MaxSpans)
 }
 
 // heldByRun returns the span in which a run has a key that is due. At its first such key, the Sweep
@@ -98,7 +99,7 @@ func (m *Manager) heldByRun(now wire.Time, key []byte) (span txn.Range, held boo
 		}
 		if p.sparesUntil == 0 {
 			p.sparesUntil = now.Add(turn.MaxLength)
-			m.turns.add(now, &Turn{Purpose: forExpiry, Keys: turn.Keys{Written: turn.Spans{turn.Key(key)}}})
+			m.turns.add(now, &Turn{Purpose: forExpiry, behind: p, Keys: turn.Keys{Written: turn.Spans{turn.Key(key)}}})
 		}
 		if now < p.sparesUntil {
 			return span, true

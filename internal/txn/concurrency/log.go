@@ -95,7 +95,7 @@ func (m *Manager) wantedNext(c *Command) bool {
 // Applied says that a command is applied. If it is not valid, lostAt is the key of its conflict, or
 // nil.
 func (m *Manager) Applied(now wire.Time, c *Command, valid bool, lostAt []byte) {
-	m.Drop(c)
+	m.leave(c)
 	m.Validated(c.Work, valid)
 	if c.BarredAt != nil {
 		lostAt = c.BarredAt
@@ -106,8 +106,15 @@ func (m *Manager) Applied(now wire.Time, c *Command, valid bool, lostAt []byte) 
 	}
 }
 
-// Drop forgets a command that waits or is logged. It ends no turn.
+// Drop forgets a command that waits or is logged. It ends no turn. If the log has no room for a
+// Sweep, time must pass before the next one.
 func (m *Manager) Drop(c *Command) {
+	if m.leave(c); c.Kind == wire.KindSweep {
+		m.expiry.rested = m.expiry.rested.Add(2 * SweepInterval)
+	}
+}
+
+func (m *Manager) leave(c *Command) {
 	if m.Cancel(&c.Waiter); c.number == 0 {
 		return
 	}

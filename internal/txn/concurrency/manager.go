@@ -50,6 +50,7 @@ func (t *Timeouts) brief() wire.Duration { return max(t.Lock, t.handOver()) }
 type Manager struct {
 	Timeouts
 	state   State
+	began   wire.Time
 	waiting waitQueue
 	log     log
 	// claims are the locks that the Prepares in the log will take if they are valid. Commands wait
@@ -71,9 +72,9 @@ type holder struct {
 }
 
 // New returns a manager without requests.
-func New(state State, timeouts Timeouts) *Manager {
+func New(now wire.Time, state State, timeouts Timeouts) *Manager {
 	return &Manager{
-		Timeouts: timeouts, state: state, waiting: newWaitQueue(), claims: occ.NewSet(),
+		Timeouts: timeouts, began: now, state: state, waiting: newWaitQueue(), claims: occ.NewSet(),
 		holders: map[txn.ID]holder{}, contended: contended{keys: map[string]*contention{}},
 	}
 }
@@ -150,6 +151,9 @@ func (m *Manager) Delayer(i int) (wire.Caller, bool) {
 	}
 	return wire.Caller{}, false
 }
+
+// lockedAt returns since when a transaction has its locks in this term.
+func (m *Manager) lockedAt(id txn.ID) wire.Time { return max(m.began, m.holders[id].since) }
 
 // holdersOf returns the transactions that have locked or claimed a key.
 func (m *Manager) holdersOf(key []byte) []txn.ID {

@@ -123,7 +123,7 @@ func (m *Manager) runReservation(now wire.Time, w *Waiter) {
 func (m *Manager) pauseReservation(w *Waiter) {
 	if p := w.reservation(); p != nil && w.Cause == Key {
 		writer, _ := m.state.Writer(w.Key)
-		m.turns.grant(p, max(p.endsAt, m.holders[writer].since.Add(m.Silence/2)))
+		m.turns.grant(p, max(p.endsAt, m.lockedAt(writer).Add(m.Silence/2)))
 	}
 }
 

@@ -51,7 +51,7 @@ type readOf struct {
 
 func newShard() *shard {
 	s := &shard{Set: occ.NewSet(), now: wire.Time(wire.Second), entries: make([][]*Command, 1), nonce: 1000}
-	s.m = New(s, Timeouts{Lock: 10 * wire.Millisecond, Read: 500 * wire.Millisecond, Silence: 250 * wire.Millisecond})
+	s.m = New(s.now, s, Timeouts{Lock: 10 * wire.Millisecond, Read: 500 * wire.Millisecond, Silence: 250 * wire.Millisecond})
 	return s
 }
 

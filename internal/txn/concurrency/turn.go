@@ -37,9 +37,15 @@ type Turn struct {
 	yielded bool
 	// sparesUntil is until when none of its keys expires. It is 0 before the first one is due.
 	sparesUntil wire.Time
+	behind      *Turn // of a Sweep: the run for whose keys it has queued
 }
 
 func (p *Turn) local() bool { return p.Purpose == forReservation || p.Purpose == forExpiry }
+
+func (p *Turn) spoiledBy(work *txn.Work) bool {
+	_, spoiled := p.Spoils(work)
+	return spoiled
+}
 
 // Queued reports whether the turn waits for other turns.
 func (p *Turn) Queued() bool { return p.queued }
@@ -176,7 +182,7 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 	if !p.Granted() {
 		return Event{}, false
 	}
-	if n := m.log.lastOf(func(c *Command) bool { _, writes := p.Spoils(c.Work); return writes && c.BarredAt == nil }); n != 0 {
+	if n := m.log.lastOf(func(c *Command) bool { return p.spoiledBy(c.Work) && c.BarredAt == nil }); n != 0 {
 		return Event{Cause: Log, Value: n}, true
 	}
 	key, since, locked := m.oldestWriter(p)
@@ -197,7 +203,7 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 // letPass lets the Submits that wait for a locked key go before a turn, once. Otherwise they would
 // never find the key free while one turn follows the other. It reports whether there are any.
 func (m *Manager) letPass(p *Turn, key []byte) (some bool) {
-	for _, w := range m.waiting.appendAt(nil, key, nil) {
+	for _, w := range m.waiting.at(&txn.Work{Reads: []txn.Read{{Key: key}}}) {
 		if w.Kind == wire.KindSubmit && !p.yielded {
 			w.command.passes, some = p, true
 		}
@@ -209,7 +215,7 @@ func (m *Manager) letPass(p *Turn, key []byte) (some bool) {
 // oldestWriter returns the key of a turn that a prepared transaction has been writing for longest.
 func (m *Manager) oldestWriter(p *Turn) (key []byte, since wire.Time, found bool) {
 	consider := func(locked []byte, id txn.ID) bool {
-		if at := m.holders[id].since; !found || at < since {
+		if at := m.lockedAt(id); !found || at < since {
 			key, since, found = locked, at, true
 		}
 		return true

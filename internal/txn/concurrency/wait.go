@@ -59,6 +59,14 @@ type Waiter struct {
 // Waits reports whether the request waits for an event.
 func (w *Waiter) Waits() bool { return w.waits }
 
+// class puts the reads at a key before its commands, so that a search for them ends early.
+func (w *Waiter) class() int {
+	if isRead(w) {
+		return 0
+	}
+	return 1
+}
+
 // waitQueue has the requests that wait for events.
 type waitQueue struct {
 	arrivals uint64
@@ -77,7 +85,7 @@ func newWaitQueue() waitQueue {
 	}
 	byArrival := func(*Waiter, *Waiter) int { return 0 }
 	byValue := func(a, b *Waiter) int { return cmp.Compare(a.Value, b.Value) }
-	byKey := func(a, b *Waiter) int { return bytes.Compare(a.Key, b.Key) }
+	byKey := func(a, b *Waiter) int { return cmp.Or(bytes.Compare(a.Key, b.Key), a.class()-b.class()) }
 	return waitQueue{
 		by:     [...]*btree.BTreeG[*Waiter]{woken: tree(byArrival), Key: tree(byKey), Log: tree(byValue), Clock: tree(byValue), Room: tree(byArrival)},
 		byTime: tree(func(a, b *Waiter) int { return cmp.Compare(a.Until, b.Until) }),
@@ -134,29 +142,37 @@ func (q *waitQueue) wakeCommands(work *txn.Work) {
 
 // at returns those that wait for a key of some work, some of them twice.
 func (q *waitQueue) at(work *txn.Work) (found []*Waiter) {
-	if q.by[Key].Len() == 0 {
-		return nil
-	}
-	for i := range work.Writes {
-		found = q.appendAt(found, work.Writes[i].Key, nil)
-	}
-	for i := range work.Reads {
-		found = q.appendAt(found, work.Reads[i].Key, nil)
-	}
-	for i := range work.Ranges {
-		found = q.appendAt(found, work.Ranges[i].Start, &work.Ranges[i])
-	}
+	q.some(work, func(w *Waiter) bool {
+		found = append(found, w)
+		return false
+	})
 	return found
 }
 
-// appendAt appends those that wait for a key, or for any key in a range that starts with it.
-func (q *waitQueue) appendAt(found []*Waiter, key []byte, r *txn.Range) []*Waiter {
+// some reports whether one of those that wait for a key of some work matches.
+func (q *waitQueue) some(work *txn.Work, matches func(*Waiter) bool) bool {
+	return q.by[Key].Len() > 0 && (slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return q.someAt(w.Key, nil, matches) }) ||
+		slices.ContainsFunc(work.Reads, func(r txn.Read) bool { return q.someAt(r.Key, nil, matches) }) ||
+		slices.ContainsFunc(work.Ranges, func(r txn.Range) bool { return q.someAt(r.Start, &r, matches) }))
+}
+
+// someAt does so for one key, or for a range that starts with it.
+func (q *waitQueue) someAt(key []byte, r *txn.Range, matches func(*Waiter) bool) (found bool) {
 	q.pivot.Key = key
 	q.by[Key].Ascend(&q.pivot, func(w *Waiter) bool {
 		if r == nil && !bytes.Equal(w.Key, key) || r != nil && !r.Covers(w.Key) {
 			return false
 		}
-		found = append(found, w)
+		found = matches(w)
+		return !found
+	})
+	return found
+}
+
+// readsWait reports whether a read waits for the key of a write.
+func (q *waitQueue) readsWait(at txn.Write) (found bool) {
+	q.someAt(at.Key, nil, func(first *Waiter) bool {
+		found = isRead(first)
 		return true
 	})
 	return found
@@ -180,7 +196,9 @@ func (m *Manager) Cancel(w *Waiter) {
 func (m *Manager) Has(n Name) bool { return len(m.waiting.byName) > 0 && m.waiting.byName[n] != nil }
 
 // Awaited reports whether a request waits for a key of some work.
-func (m *Manager) Awaited(work *txn.Work) bool { return len(m.waiting.at(work)) > 0 }
+func (m *Manager) Awaited(work *txn.Work) bool {
+	return m.waiting.some(work, func(*Waiter) bool { return true })
+}
 
 // Count returns the number of requests that wait for a cause.
 func (m *Manager) Count(c Cause) int { return m.waiting.by[c].Len() }

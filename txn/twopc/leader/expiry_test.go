@@ -137,12 +137,13 @@ func TestOverlappingReadersDoNotKeepAKey(t *testing.T) {
 	o.status(wire.KindPrepare, prepare(2, o.saw("k")))
 	seq := uint64(3)
 	for at := due; at < 2*due && o.has("k"); at, seq = at+txn.Timestamp(2*wire.Millisecond), seq+1 {
-		if locked := len(o.s.Prepared()) > 0; o.sweepsAt(at) == locked {
-			t.Fatalf("locked: %v, proposed: %q", locked, o.pending)
+		if o.sweepsAt(at) {
+			t.Fatalf("the key is locked, but %q is proposed", o.pending)
 		}
 		o.send(wire.KindPrepare, prepare(seq, o.saw("k")))
 		o.send(wire.KindAbort, abort(seq-1))
 		o.flushNow()
+		o.flushNow() // the Sweep follows the last lock at once
 	}
 	if o.has("k") {
 		t.Error("k does not expire")

@@ -145,7 +145,7 @@ func New(state *participant.Reader, cfg Config) *Leader {
 // reset forgets everything that belongs to a term.
 func (l *Leader) reset() {
 	l.inFlight, l.unapplied = newInFlight(), unapplied{}
-	l.order = concurrency.New(participant.Locks{Reader: l.state},
+	l.order = concurrency.New(l.now, participant.Locks{Reader: l.state},
 		concurrency.Timeouts{Lock: l.cfg.LockTimeout, Read: l.cfg.ReadTimeout, Silence: l.recovery.Silence()})
 	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, readers: &l.readers}
 	l.memory.wanted, l.memory.wantedUntil = 0, 0

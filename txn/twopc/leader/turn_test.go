@@ -168,6 +168,29 @@ var turnStories = []story{
 		o.flush()
 		o.says(11, txn.StatusNo, false)
 	}},
+	{"the locks of the last leader are not old", "inherited-lock-is-old", func(t *testing.T) {
+		o := newOne(t)
+		o.now = wire.Time(wire.Second)
+		o.prepareIn(0, 1, writes("a"))
+		o.Lead(o.now, 6)
+		o.take(1, turn.ForCommit, "a", "a")
+		o.grants(1)
+	}},
+	{"a Sweep for which the log has no room pauses", "refused-sweep-spins", func(t *testing.T) {
+		o := newExpiring(t)
+		var keys []string
+		for i := range 5000 {
+			keys = append(keys, fmt.Sprint("a", i))
+		}
+		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), keys...))
+		o.take(1, turn.ForRun, "a", "")
+		o.pass(2 * concurrency.SweepInterval)
+		o.now = o.now.Add(25 * wire.Millisecond)
+		o.take(1, turn.End, "", "")
+		o.NotProposed(o.pending[0])
+		o.takeReady()
+		see(len(o.pending) == 1, "no time has passed")
+	}},
 	{"no command follows a forged Commit", "follows-forged-commit", func(t *testing.T) {
 		o := newOne(t)
 		o.prepareIn(0, 1, writes("a"))
