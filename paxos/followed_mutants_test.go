@@ -1,0 +1,13 @@
+//go:build mutants
+
+package paxos
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantOfFollowed(t *testing.T) {
+	mutant.Catch(t, "minority-vouches", "a unit test of paxos", followedByAMinority)
+}
