@@ -20,11 +20,13 @@ func TestEarlyCommits(t *testing.T) {
 			cluster := anodetest.Start(t, func(cfg *local.Config) { cfg.EarlyCommits, cfg.Durability = true, durability })
 			db := cluster.Open(t)
 			ctx := within(t, time.Minute)
-			for early, i := uint64(0), 0; early < 50; i++ {
-				writeAndRead(ctx, t, db, i)
-				if early, _ = db.EarlyCommits(); ctx.Err() != nil {
-					t.Fatalf("%d early commits", early)
-				}
+			for early, i := uint64(0), 0; early < 20; i++ {
+				fresh := cluster.Open(t) // its second commit is a proposal, however busy the machine is
+				must(t, fresh.Put(ctx, "{a}first", nil))
+				writeAndRead(ctx, t, fresh, i)
+				n, _ := fresh.EarlyCommits()
+				early += n
+				must(t, fresh.Close())
 			}
 			cluster.Kill(t, 0)
 			for i := range 20 {

@@ -2,6 +2,7 @@ package offload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,13 @@ func TestSlowAllOffloadsWorkOnIPv6(t *testing.T) {
 		for until := time.Now().Add(patience); len(missing) > 0; {
 			if time.Now().After(until) {
 				return fmt.Errorf("the programs have counted no packet as %s", missing)
+			}
+			fresh, err := dial(ctx, l) // its second commit is a proposal
+			if err != nil {
+				return err
+			}
+			if err := errors.Join(fresh.Put(ctx, "{a}1", nil), fresh.Put(ctx, "{a}2", nil), fresh.Close()); err != nil {
+				return err
 			}
 			// Around the largest entry that fits an MTU of 1,500, and beyond. Processes
 			// acknowledge the last one, late enough to find the leader asleep.

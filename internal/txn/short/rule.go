@@ -17,10 +17,10 @@ import (
 const (
 	// defaultTrips is the default of [Rule.Trips]. The long way itself takes two.
 	defaultTrips = 5
-	// A Rule counts the calls that have waited, less the others, within these bounds. Above 0 it
-	// chooses the long way. So the first call decides alone, and later a few lost packets or lucky
+	// A Rule counts the calls that have waited, less the others, within these bounds. Above 1 it
+	// chooses the long way. So the first two calls decide, and later a few lost packets or lucky
 	// calls change nothing.
-	minQueued, maxQueued = -3, 9
+	minQueued, maxQueued = -2, 10
 	// tripWindow is for how long a Trip remembers a sample at least.
 	tripWindow = 2 * wire.Second
 )
@@ -33,7 +33,7 @@ type Rule struct {
 }
 
 // Short reports whether the next call should take the short way.
-func (r *Rule) Short() bool { return r.queued <= 0 }
+func (r *Rule) Short() bool { return r.queued <= 1 }
 
 // Limit returns how long a call may take for which the short way saves some time.
 func (r *Rule) Limit(saves wire.Duration) wire.Duration {
@@ -52,7 +52,7 @@ func (r *Rule) Took(d, saves wire.Duration) {
 // Failed records a commit that was voted down, which shows a queue for a key. On the short way a
 // failure is reported only when the disks have it. So at least the next commit, which is
 // probably the retry, takes the long way.
-func (r *Rule) Failed() { r.queued = min(r.queued+1-minQueued, maxQueued) }
+func (r *Rule) Failed() { r.queued = min(r.queued+2-minQueued, maxQueued) }
 
 // MaxAhead is how many unapplied commands a leader searches before an early reply.
 const MaxAhead = 64

@@ -80,13 +80,13 @@ func proposalFails(t *testing.T) string {
 	if _, done := hears(c, 0, no); len(done) != 1 || done[0].Result != ResultConflict {
 		return fmt.Sprintf("after the final no: %+v", done)
 	}
-	for i := range uint64(3) { // the next ones go to the leader alone
+	for i := range uint64(3) { // the retry goes to the leader alone
 		c.Commit(0, 2+i, putWork(keys[0]))
 		m, s := c.Ready().Send[0], txn.Submit{}
 		if m.Kind == wire.KindPropose {
 			m.Body = proposed(m.Body)[1:]
 		}
-		if txn.SubmitBody.Decode(m.Body, &s) != nil || (m.Kind == wire.KindPropose) != s.FullQuorum || s.FullQuorum != (i > 1) {
+		if txn.SubmitBody.Decode(m.Body, &s) != nil || (m.Kind == wire.KindPropose) != s.FullQuorum || s.FullQuorum != (i > 0) {
 			return fmt.Sprintf("commit %d: %v, %+v", i, m.Kind, s)
 		}
 		answerAll(c, s.ID.Seq, txn.StatusCommitted)

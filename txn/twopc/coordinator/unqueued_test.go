@@ -50,7 +50,7 @@ func TestTheFastestCommitIsForgotten(t *testing.T) {
 // On a full machine no commit of a client is fast. Only the leader knows that this is no distance.
 func TestTheLeaderTellsQueuesFromDistance(t *testing.T) {
 	const took = 20 * wire.Millisecond
-	for saves, want := range map[wire.Duration]uint64{took / 2: 20, took / 100: 2} {
+	for saves, want := range map[wire.Duration]uint64{took / 2: 20, took / 100: 3} {
 		c, keys := early(t)
 		for i := range uint64(20) {
 			now := wire.Time(i) * wire.Time(took)
