@@ -110,6 +110,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
 	f.Var(&t.network, "network", "network between the hosts; by default the seed chooses")
+	f.DurationVar(&t.cfg.Delay, "delay", 0, "time that is added to each packet, with leases off; with 3ms most reads take the short way")
 	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames(torture.Kinds()))
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")
 	f.StringVar(&t.cfg.Folder, "folder", "torture-failed", "directory for the folders of failed runs")
@@ -137,7 +138,7 @@ func kindNames(kinds []torture.Kind) string {
 // given are the flags that were, but for those that [tortureFlags.repeat] sets.
 func given(cmd *cobra.Command) string {
 	var b strings.Builder
-	for _, name := range []string{"replicas", "nodes", "shards", "ballast", "offload", "commit", "durability", "network", "only", "env"} {
+	for _, name := range []string{"replicas", "nodes", "shards", "ballast", "offload", "commit", "durability", "network", "delay", "only", "env"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			fmt.Fprintf(&b, " --%s '%s'", name, strings.Trim(f.Value.String(), "[]"))
 		}
@@ -154,6 +155,8 @@ func (t *tortureFlags) check() error {
 	switch {
 	case t.output != "text" && t.output != "json":
 		return fmt.Errorf("--output is %q: must be text or json", t.output)
+	case t.cfg.Delay < 0:
+		return errors.New("--delay must not be negative")
 	case t.seeds < 1 || t.cfg.For < time.Second:
 		return errors.New("--seeds must be at least 1, and --for at least 1s")
 	case !slices.Contains([]string{"", string(torture.KernelOn), string(torture.KernelOff), string(torture.KernelToggled)}, t.offload):
@@ -262,6 +265,9 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	}
 	p.Changes, p.Moves, p.Access, p.Ballast = t.changes, t.moves, t.access, t.ballast
 	p.Lasting = t.lasting
+	if t.cfg.Delay > 0 {
+		p.Lease = 0
+	}
 	p.Replicas = cmp.Or(t.replicas, p.Replicas)
 	if !t.power && t.replicas+t.shards > 0 {
 		p.Nodes = 0 // the seed has drawn them for another cluster

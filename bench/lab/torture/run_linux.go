@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Config struct {
 	Folder string
 	// Env is added to the nodes' environment.
 	Env []string
+	// Delay, if set, is the one-way delay between hosts, however transactions commit.
+	Delay time.Duration
 	// Log receives the progress.
 	Log io.Writer
 }
@@ -45,7 +48,7 @@ const farApart = 250 * time.Microsecond
 type run struct {
 	*Config
 	lab   *netns.Lab
-	delay *netns.Delay // nil without early decisions
+	delay *netns.Delay // or nil
 	// cluster has the credential of the load, and admin that of the user "default".
 	cluster, admin history.Cluster
 	nemesis        *nemesis
@@ -115,8 +118,8 @@ func (r *run) up(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.Plan.Commit == admin.CommitTapir {
-		if r.delay, err = r.lab.Delay(farApart); err != nil {
+	if r.Plan.Commit == admin.CommitTapir || r.Delay > 0 {
+		if r.delay, err = r.lab.Delay(cmp.Or(r.Delay, farApart)); err != nil {
 			return err
 		}
 	}
