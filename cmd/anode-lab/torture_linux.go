@@ -119,12 +119,17 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.StringVar(&t.report, "report", "", "write a Markdown page about all seeds to this file")
 	f.StringVarP(&t.output, "output", "o", "text", "output format: text or json")
 	flagvalue.Phrases(f, "only", "env")
+	excludeEachOther(cmd)
+	return cmd
+}
+
+// excludeEachOther marks the flags of the torture that cannot be combined.
+func excludeEachOther(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("power", "only")
 	cmd.MarkFlagsMutuallyExclusive("power", "durability")
 	for _, name := range []string{"power", "changes", "moves", "access"} {
 		cmd.MarkFlagsMutuallyExclusive("lasting", name)
 	}
-	return cmd
 }
 
 func kindNames(kinds []torture.Kind) string {

@@ -90,8 +90,7 @@ Fields of -o json and -o csv:
   steal_percent       processor time that the hypervisor gave to other guests
   early_percent       commits that took one round trip, among those that were
                       sent to all replicas at once; 0 without commit: tapir
-  short_percent       reads that followers confirmed to the client, which saves
-                      a round trip
+  short_percent       reads that followers confirmed straight to the client
   missing             keys that should exist and do not
   max_us              the longest latency, which shows a stall
   seed                repeats the operations of this run, with --seed
