@@ -52,7 +52,21 @@ func (r *Rule) Took(d, saves wire.Duration) {
 // Failed records a commit that was voted down, which shows a queue for a key. On the short way a
 // failure is reported only when the disks have it. So at least the next commit, which is
 // probably the retry, takes the long way.
-func (r *Rule) Failed() { r.queued = min(r.queued+2-minQueued, maxQueued) }
+func (r *Rule) Failed() {
+	if r.queued == minQueued {
+		r.queued = 2
+	} else { // it is no exception
+		r.queued = maxQueued
+	}
+}
+
+// Proposed records after which times the caller of a proposal had its answer, and the logs gave
+// theirs. If they were nearly as fast, the time went to processors, or a follower is silent.
+func (r *Rule) Proposed(answered, logged wire.Duration) {
+	if 4*logged < 5*answered {
+		r.Failed()
+	}
+}
 
 // MaxAhead is how many unapplied commands a leader searches before an early reply.
 const MaxAhead = 64

@@ -18,7 +18,7 @@ var rules = []struct {
 	{"earlier-question-confirms any-tag-confirms any-view-confirms any-epoch-confirms any-incarnation-confirms " +
 		"confirmation-counts-twice leader-confirms-itself strangers-confirm", onlyTrueFollowersConfirm},
 	{"silent-follower-asked", theFastestAreAsked},
-	{"queues-ignored", queuesChooseTheLongWay},
+	{"queues-ignored useless-proposals", queuesChooseTheLongWay},
 	{"span-of-last-read span-across-generations", spansEndAtChanges},
 }
 
@@ -106,6 +106,12 @@ func queuesChooseTheLongWay() string {
 		if r.Short() != step.short {
 			return fmt.Sprintf("step %d, %+v: the other way", i, step)
 		}
+	}
+	if r.Proposed(ms, 2*ms); !r.Short() {
+		return "a proposal that has saved half of the time ends the short way"
+	}
+	if r.Proposed(ms, ms+ms/10); r.Short() {
+		return "proposals go on although the logs are as fast"
 	}
 	return ""
 }

@@ -85,6 +85,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		p.request.Answered(now, from.Replica)
 	}
 	g.repliesEarly = r.Early
+	c.ways.countVote(now, p, r.Status)
 	if r.Saves > 0 {
 		g.earlySaves = r.Saves
 	}

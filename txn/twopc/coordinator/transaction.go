@@ -89,6 +89,8 @@ type participant struct {
 	tally *tapir.Tally
 	hash  uint64
 	cells [wire.ProposalCells]wire.Cell // of the work, if it was proposed
+	// logged means that its log has answered the proposal.
+	logged bool
 }
 
 // transaction is a transaction with writes. It lives from the caller's Commit until no participant
@@ -100,6 +102,8 @@ type transaction struct {
 	single       [1]participant // memory of participants if there is one
 	stage        stage
 	begun        wire.Time     // when it was sent
+	took         wire.Duration // until its caller had the answer, or 0
+	logged       int           // participants, see there
 	reported     Result        // what was reported before the logs had answered, or 0
 	yes          int           // participants that have voted yes; each counts once
 	time         txn.Timestamp // the largest of their timestamps, then that of the commit

@@ -22,6 +22,7 @@ func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
 			seq := c.nextSeq - 1
 			if c.unfinished[seq].participants[0].tally != nil {
 				proposed++
+				c.unfinished[seq].took = took / 2 // it was decided early
 			} else {
 				took *= 2
 			}
@@ -56,10 +57,24 @@ func TestTheLeaderTellsQueuesFromDistance(t *testing.T) {
 			now := wire.Time(i) * wire.Time(took)
 			c.Commit(now, 1+i, putWork(keys[0]))
 			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: saves}
+			c.unfinished[reply.ID.Seq].took = took / 2 // as if it was decided early
 			c.Step(now.Add(took), Target{}, wire.KindTxnReply, enc(&reply))
 		}
 		if got := c.Stats().Proposed; got != want {
 			t.Errorf("to save %v: %d proposals, want %d", saves, got, want)
 		}
+	}
+}
+
+func TestProposalsThatGainNothingBecomeRare(t *testing.T) {
+	c, keys := early(t)
+	for i := range uint64(100) {
+		now := wire.Time(i) * wire.Time(wire.Millisecond)
+		c.Commit(now, 1+i, putWork(keys[0]))
+		reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: wire.Millisecond / 2}
+		c.Step(now.Add(wire.Millisecond), Target{}, wire.KindTxnReply, enc(&reply))
+	}
+	if got := c.Stats().Proposed; got < 2 || got > 15 {
+		t.Errorf("%d of 100 commits are proposed, and no follower answers", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 )
 
 // ways chooses between the short and the long way. Reads and commits are counted apart, because
@@ -24,13 +25,26 @@ func (cfg *Config) takesShortWay(rule *short.Rule) bool {
 // countTime records how long the caller of a transaction has waited for the outcome. Older
 // leaders do not say what an early decision saves, so the fastest commit stands for that.
 func (w *ways) countTime(now wire.Time, t *transaction) {
-	took := now.Sub(t.begun)
+	t.took = now.Sub(t.begun)
 	var saves wire.Duration
 	for i := range t.participants {
 		saves = max(saves, t.participants[i].group.earlySaves)
 	}
-	w.commits.Took(took, cmp.Or(saves, w.unqueued.add(now, t, took)))
+	w.commits.Took(t.took, cmp.Or(saves, w.unqueued.add(now, t, t.took)))
 	if t.stage == stageAborting {
 		w.commits.Failed()
+	}
+}
+
+// countVote records that the log of a participant has answered a proposal.
+func (w *ways) countVote(now wire.Time, p *participant, status txn.Status) {
+	if p.tally == nil || p.logged || status != txn.StatusYes && status != txn.StatusCommitted {
+		return
+	}
+	t := p.transaction
+	p.logged = true
+	if t.logged++; t.logged == len(t.participants) {
+		took := now.Sub(t.begun)
+		w.commits.Proposed(cmp.Or(t.took, took), took)
 	}
 }
