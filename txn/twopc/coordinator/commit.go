@@ -279,14 +279,14 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	members := make([]twopc.Member, len(t.participants))
 	for i := range t.participants {
 		p := &t.participants[i]
-		p.session = p.group.session
+		p.session, p.written = p.group.session, filterOfWrites(p.work.Writes)
 		members[i] = twopc.Member{Group: p.group.id, Generation: p.group.generation, Session: p.session}
 	}
 	t.secrets = c.newSecrets()
 	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
-		p.additions, p.written = p.work.Additions(), filterOfWrites(p.work.Writes)
+		p.additions = p.work.Additions()
 		p.omitReadKeys()
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: rank}
 		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()

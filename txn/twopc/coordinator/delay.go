@@ -70,7 +70,8 @@ func (c *Coordinator) sendDue(now wire.Time) {
 // onAwaited handles the report that a request waits for the locks of a participant.
 func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 	if p.awaited = true; !p.transaction.merged {
-		p.group.awaited |= p.written
+		copy(p.group.awaited[1:], p.group.awaited[:])
+		p.group.awaited[0] = p.written
 	}
 	c.hurry(p.transaction)
 	if p.transaction.stage == stageCommitting && p.request == nil {
@@ -79,15 +80,13 @@ func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 }
 
 // expectWaiters decides whether a new transaction over several shards is urgent, and returns the
-// rank for its Prepares. If a request has waited for the last transaction with one of its keys,
-// another one will probably wait for this one.
+// rank for its Prepares. If a request has waited for the last transaction with its keys at a
+// shard, another one will probably wait for this one.
 func (t *transaction) expectWaiters() (rank uint64) {
 	for i := 0; i < len(t.participants) && !t.merged; i++ {
 		p := &t.participants[i]
-		for j := 0; j < len(p.work.Writes) && p.group.awaited != 0; j++ {
-			if bits := filterOf(p.work.Writes[j].Key); p.group.awaited&bits == bits {
-				p.group.awaited, rank = p.group.awaited&^bits, turn.Urgent
-			}
+		if j := slices.Index(p.group.awaited[:], p.written); j >= 0 && p.written != 0 {
+			p.group.awaited[j], rank = 0, turn.Urgent
 		}
 	}
 	rank = cmp.Or(t.rank, rank)

@@ -45,8 +45,8 @@ type group struct {
 	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
 	delayed      []*participant
 	delayedUntil wire.Time
-	// awaited has keys for whose locks requests have waited, see expectWaiters.
-	awaited keyFilter
+	// awaited has the last writes for whose locks requests have waited, see expectWaiters.
+	awaited [8]keyFilter
 
 	unfinished int // transactions that the group may still hold open
 	// records counts the transactions above the low-water mark, because the group keeps a record of
