@@ -176,7 +176,7 @@ func (r *run) labConfig(clocks string) netns.Config {
 	if r.Plan.Moves {
 		c.Settings["session-timeout"] = sessionTimeout.String()
 	}
-	if r.Plan.operated() || r.Plan.Access { // the lab would keep nodes with one command per entry at an earlier level
+	if r.Plan.operated() || r.Plan.Access || r.Delay > 0 { // the lab would keep nodes with one command per entry at an earlier level
 		c.Settings["feature-level"] = fmt.Sprint(participant.NewestLevel)
 	}
 	return c
