@@ -198,7 +198,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	}
 	t.seq = c.nextSeq
 	c.nextSeq++
-	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads) > 0 }) {
+	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads)+len(p.work.Ranges) > 0 }) {
 		c.ways.writers++
 	}
 	early := c.wantsEarly(t)
