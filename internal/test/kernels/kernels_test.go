@@ -55,6 +55,7 @@ func (s scene) card(t *testing.T) {
 	c := &cluster{t: t, guest: s.guest, device: "eth1", mode: nativeXDP}
 	c.start(s.program, ipv4, 3)
 	c.usesAllOffloads()
+	c.confirms()
 	c.carriesCrowds()
 }
 
@@ -76,6 +77,7 @@ func (s scene) vlan(t *testing.T) {
 	c := &cluster{t: t, guest: s.guest, device: vlanDevice, mode: s.tcMode()}
 	c.start(s.program, ipv4, 4)
 	c.usesAllOffloads()
+	c.confirms()
 	c.carriesCrowds()
 
 	t.Log("the VLAN is deleted, and created again")
@@ -286,6 +288,22 @@ func (c *cluster) acknowledges() {
 			return fmt.Errorf("%v; n3 has counted %v, and n1 %v", err, own, leader)
 		}
 		return nil
+	})
+}
+
+// confirms checks that the guest's kernel answers the questions of a client. Nobody else can.
+func (c *cluster) confirms() {
+	c.t.Helper()
+	await(c.t, "the guest's kernel confirms a read", func() error {
+		key, err := c.put(followed, attempt)
+		defer c.unplug()()
+		defer c.pause()()
+		ctx, cancel := context.WithTimeout(c.t.Context(), attempt)
+		defer cancel()
+		for before := c.db.Stats().ShortReads; err == nil && c.db.Stats().ShortReads == before; {
+			_, err = c.db.Get(ctx, key)
+		}
+		return err
 	})
 }
 
