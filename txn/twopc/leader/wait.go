@@ -95,9 +95,10 @@ func (l *Leader) endWaits(now wire.Time) {
 			continue
 		}
 		why := txn.Refusal{Reason: txn.ReasonWaited}
-		if w.Cause == concurrency.Room {
+		switch w.Cause {
+		case concurrency.Room:
 			why.Detail = fmt.Sprintf("earlier answers to this client are not delivered yet, and this one takes %d bytes more", w.Value)
-		} else if w.Cause == concurrency.Clock {
+		case concurrency.Clock:
 			why.Detail = "the shard's clock has not reached the requested time"
 		}
 		l.refuseRead(w.Request.(*read), &why)
