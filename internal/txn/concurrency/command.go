@@ -29,6 +29,8 @@ type Command struct {
 	BarredAt []byte
 	Blocked  bool
 
+	// own is its turn when it arrived. Its client may ask for the next one before it is applied.
+	own     *Turn
 	passes  *Turn // lets it go first
 	awaited bool  // a request waits for its locks at another shard
 	doomed  bool  // it will fail, so it claims nothing
@@ -53,7 +55,7 @@ const (
 // again after each wait. If c.Until is 0, the time for its waits begins.
 func (m *Manager) Sequence(now wire.Time, c *Command) (Verdict, []byte) {
 	if c.command, c.doomed, c.Blocked = c, false, false; c.Until == 0 {
-		c.Until = now.Add(m.patience(c))
+		c.Until, c.own = now.Add(m.patience(c)), m.turnOf(c)
 	}
 	p, barredAt := m.barrier(c)
 	key, locked := m.blocker(c, c.Work)

@@ -101,7 +101,7 @@ func (m *Manager) Applied(now wire.Time, c *Command, valid bool, lostAt []byte) 
 		lostAt = c.BarredAt
 	}
 	m.contended.lost(now, c.Work, lostAt)
-	if p := m.turnOf(c); p != nil && valid {
+	if p := c.own; p != nil && !p.ended && !p.queued && valid {
 		m.End(p)
 	}
 }
