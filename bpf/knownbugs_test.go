@@ -130,6 +130,16 @@ func TestALostQuorumPacketLosesNothing(t *testing.T) {
 	}
 }
 
+// The process counts acknowledgements, too. So the programs can find more than f at once.
+func TestMoreThanAQuorumChooses(t *testing.T) {
+	k, s, c := leader(t, 5, 100)
+	s.Acknowledge(1, 7)
+	s.Acknowledge(2, 7)
+	if hooks[0].run(t, k, toLeader(c, 3, 7)); s.Chosen() != 7 {
+		t.Errorf("chosen %d", s.Chosen())
+	}
+}
+
 // Bug 6: a stale acknowledgement was passed up and counted as a quorum. Here it is passed up like
 // any other packet, and changes neither cells nor the chosen op. Bug 7: a replica index above n was
 // not checked, and with f = 1 one forged acknowledgement made an op chosen.

@@ -56,7 +56,7 @@ var noticing = map[string]string{
 	"c-answer-lost":     fences,
 	"c-unfenced":        fences,
 	"c-any-label":       "TestLabelsKeepFoundingsApart",
-	"c-exactly-f":       twinned,
+	"c-exactly-f":       "TestMoreThanAQuorumChooses",
 	"c-no-limit":        twinned,
 	"c-absolute-ops":    twinned,
 	"c-stale-counts":    forgedAck,
