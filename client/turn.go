@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -189,12 +190,18 @@ func (o *ownTurn) take(ctx context.Context) error {
 }
 
 // rankAt returns the rank of a transaction that began at a time of the loop: that time by the
-// clocks of a shard. A random part keeps ranks apart where clocks count only microseconds.
+// clocks of a shard. The nanoseconds keep the ranks of one process apart, and those of different
+// ones by chance.
 func (l *loop) rankAt(g wire.GroupID, began wire.Time) uint64 {
-	const spread = 1000
+	const spread, step = 1000, 7 // nested calls take the ranks between two steps
 	at, _ := l.placement.Load().clocks[g].at(began, 0)
-	return uint64(max(at, spread)) + rand.Uint64N(spread)
+	return uint64(max(at-at%spread, spread)) + (firstRank+ranks.Add(step))%spread
 }
+
+var (
+	firstRank = uint64(rand.Uint32())
+	ranks     atomic.Uint64
+)
 
 // end ends the turn if it is open.
 func (o *ownTurn) end() {

@@ -119,10 +119,11 @@ func (m *Manager) barrier(c *Command) (*Turn, []byte) {
 
 // yield returns the verdict on a command that would spoil a turn. It cannot wait for long, so its
 // client must ask for a turn itself. A Prepare may hold locks at other shards that the turn needs.
-// And each open transaction holds back the low-water mark of its client.
+// The same goes for a reservation here, behind which the turn's own blocker may wait. And each open
+// transaction holds back the low-water mark of its client.
 func (m *Manager) yield(now wire.Time, c *Command, p *Turn) Verdict {
 	_, outdated := p.Outdates(c.Work)
-	if c.Until = min(c.Until, c.Since.Add(m.brief())); !c.locks() && !outdated && now < c.Until {
+	if c.Until = min(c.Until, c.Since.Add(m.brief())); !c.locks() && !m.hasReservation(c) && !outdated && now < c.Until {
 		return Wait
 	}
 	c.Blocked = !outdated

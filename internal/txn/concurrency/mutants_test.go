@@ -21,7 +21,7 @@ func TestScenarioMutants(t *testing.T) {
 		"next-run":               "vote-ends-next-turn",
 		"deadlock":               "deadlock-stays older-turn-fails",
 		"reservations":           "reservation-counts-from-grant",
-		"reservation-and-turn":   "reservation-overtakes-turn",
+		"reservation-and-turn":   "reservation-overtakes-turn reservation-waits-for-turn",
 		"expiry-and-turns":       "sweep-takes-no-turn one-sweep-for-each-turn",
 		"expiry-at-an-old-level": "old-sweep-waits-for-all",
 		"expiry-and-locks":       "readers-keep-due-key",

@@ -112,6 +112,13 @@ func (w *Waiter) reservation() *Turn {
 	return nil
 }
 
+// hasReservation reports whether a command seems to belong to a running reservation.
+func (m *Manager) hasReservation(c *Command) bool {
+	return slices.ContainsFunc(m.turns.granted, func(p *Turn) bool {
+		return p.Purpose == forReservation && p.From == c.From && m.reservedRead(p, c.Work, true) != nil
+	})
+}
+
 // runReservation lets the time of a reservation begin, because its read is about to be answered.
 func (m *Manager) runReservation(now wire.Time, w *Waiter) {
 	if p := w.reservation(); p != nil {

@@ -39,12 +39,17 @@ func (l *Leader) repeatVote(id txn.ID) {
 	if vote.Status != txn.StatusYes {
 		return
 	}
-	tell := h.Coordinator.Addr.IsValid() && (final || h.Provisional)
+	tell := h.Coordinator.Addr.IsValid()
 	l.recovery.Awaited(id, tell)
 	if !tell {
 		return
 	}
 	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.Level, Awaited: true}
+	if !final && !h.Provisional {
+		l.replyFromDisk(h.Coordinator, wire.KindTxnReply, func(to []byte) []byte { return txn.TxnReplyBody.Append(to, &m) })
+		l.hurry(l.state.Applied())
+		return
+	}
 	m.Provisional = !final
 	l.reply(h.Coordinator, wire.KindTxnReply, txn.TxnReplyBody.Append(nil, &m))
 }

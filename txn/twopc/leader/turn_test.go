@@ -191,6 +191,16 @@ var turnStories = []story{
 		o.takeReady()
 		see(len(o.pending) == 1, "no time has passed")
 	}},
+	{"a coordinator that takes only final votes learns of a waiter, too", "", func(t *testing.T) {
+		o := newOne(t)
+		o.SetDiskOp(o.s.Applied())
+		o.prepareIn(0, 1, writes("a"))
+		o.prepareIn(0, 2, writes("a"))
+		see(len(o.awaited) == 0, "no vote leaves before the disks have it")
+		o.SetDiskOp(o.s.Applied())
+		o.takeReady()
+		see(len(o.awaited) == 1, "it is told")
+	}},
 	{"no command follows a forged Commit", "follows-forged-commit", func(t *testing.T) {
 		o := newOne(t)
 		o.prepareIn(0, 1, writes("a"))
