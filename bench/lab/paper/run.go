@@ -60,7 +60,9 @@ func Read(r io.Reader) (runs []Run, err error) {
 	}
 	header, _ := csvrow.Columns(&Run{})
 	required := func(columns []string) []string { // earlier versions wrote fewer
-		return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return c == "leader_us" || c == "max_us" || c == "seed" })
+		return slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
+			return c == "leader_us" || c == "max_us" || c == "seed" || c == "short_percent"
+		})
 	}
 	if len(lines) == 0 || !slices.Equal(required(lines[0]), required(header)) {
 		return nil, fmt.Errorf("the first line has not the columns %v", header)

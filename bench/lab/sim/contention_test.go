@@ -108,7 +108,7 @@ func contend(t *testing.T, groups int, oneWay wire.Duration) *tally {
 		Hosts: 3, Replicas: 3, Groups: groups, Clients: rivals, Window: 64, Batch: 1336,
 		Retention: wire.Second, Garbage: 4 << 20,
 	}
-	s := &simulation{w: w, c: newCluster(w, plan), healed: true}
+	s := &simulation{w: w, c: newCluster(w, plan), healed: true, nemesis: &nemesis{}}
 	n := s.c.net
 	n.base, n.jitter, n.loss, n.duplicate, n.late = oneWay, 0, 0, 0, 0
 	tally := newTally()
