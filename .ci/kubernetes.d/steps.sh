@@ -20,6 +20,19 @@ redis() { redis-cli -h anode-redis.default.svc.cluster.local --tls --cacert ~/ca
 # pods prints a field of the pods of all nodes.
 pods() { kubectl get pods -l "$nodes" -o jsonpath="{.items[*]$1}"; }
 
+# delete_pods deletes the pods of all nodes. kubectl must not wait for that: it can take a successor
+# with the same name for the deleted pod, and then waits for ever.
+delete_pods() {
+  local old
+  old=$(pods .metadata.uid)
+  kubectl delete pods -l "$nodes" --wait=false >/dev/null
+  eventually are_gone "$old"
+}
+are_gone() {
+  local present
+  present=$(pods .metadata.uid) && [[ ! $present =~ ${1// /|} ]]
+}
+
 # spread prints how many replicas the ready nodes have, in ascending order, and ? for other nodes.
 spread() { anode node list -o json | sed -E 's/.*"ready":true.*"replicas":([0-9]+).*/\1/; t; s/.*/?/' | sort | xargs; }
 
@@ -114,7 +127,7 @@ close_bank
 
 say "replace all pods at once, which changes all addresses"
 open_bank outage
-kubectl delete pods -l "$nodes" >/dev/null
+delete_pods
 settled 4 4 4
 close_bank
 
@@ -210,7 +223,7 @@ anode scan >~/before
 
 say "start all pods while the backup's storage is down"
 mv /var/lib/backup /var/lib/backup.away
-kubectl delete pods -l "$nodes" >/dev/null
+delete_pods
 eventually prints /var/lib/backup kubectl get events --field-selector reason=FailedMount
 eventually prints '^Pending Pending Pending$' pods .status.phase
 sed -n "/^### If the backup's storage/,/^## /s/^\\$ //p" docs/kubernetes.md | sed 's|\./anode-.*\.tgz|deploy/chart|' | bash -e >/dev/null
