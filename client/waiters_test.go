@@ -88,11 +88,9 @@ func playMix(t *testing.T, seed uint64) (wrong string) {
 	return wrong
 }
 
-// A seed does not fix the order of goroutines, and in a rare one many runs in a row lose. So a
-// pause counts if it comes in each of three plays.
 func TestNoWaiterDependsOnATimeout(t *testing.T) {
 	for seed := range uint64(60) {
-		if wrong := playMix(t, seed); wrong != "" && playMix(t, seed) != "" && playMix(t, seed) != "" {
+		if wrong := playMix(t, seed); wrong != "" {
 			t.Error(wrong)
 		}
 	}

@@ -1,6 +1,7 @@
 package concurrency
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -34,6 +35,8 @@ type Command struct {
 	passes  *Turn // lets it go first
 	awaited bool  // a request waits for its locks at another shard
 	doomed  bool  // it will fail, so it claims nothing
+	// lateFrom is the first number in the log since it waits for the readers of its key, or 0.
+	lateFrom uint64
 	logEntry
 }
 
@@ -72,7 +75,7 @@ func (m *Manager) Sequence(now wire.Time, c *Command) (Verdict, []byte) {
 		c.doomed = true
 	case p != nil:
 		return m.yield(now, c, p), barredAt
-	case m.mayWait(now, c, key):
+	case m.mayWait(now, c, key) && !m.overtaken(c, key):
 		return Wait, key
 	default: // the log votes it down
 		_, outdated := m.blocker(c, &txn.Work{Reads: c.Work.Reads, Ranges: c.Work.Ranges})
@@ -167,6 +170,22 @@ func (m *Manager) mayWait(now wire.Time, c *Command, key []byte) bool {
 		c.Until = now.Add(m.brief())
 	}
 	return now < c.Until
+}
+
+// overtaken reports whether a further reader has locked a key while a writer was waiting for the
+// earlier ones. Readers share their locks, so that could go on for ever. The writer needs a turn.
+func (m *Manager) overtaken(c *Command, key []byte) bool {
+	_, written := m.state.Writer(key)
+	_, claimed := m.claims.Writer(key)
+	if written || claimed || c.own != nil && c.own.Granted() && c.own.Written.Has(key) {
+		c.lateFrom = 0
+		return false
+	}
+	if c.lateFrom == 0 || !bytes.Equal(c.Key, key) {
+		c.lateFrom = m.log.count + 1
+		return false
+	}
+	return slices.ContainsFunc(m.holdersOf(key), func(id txn.ID) bool { return m.holders[id].number >= c.lateFrom })
 }
 
 // AwaitedElsewhere says that a request waits for the locks of a Prepare at another shard. If the

@@ -81,7 +81,7 @@ func (m *Manager) Logged(now wire.Time, c *Command, mayClaim bool) {
 		return
 	}
 	c.Urgent = c.Urgent || c.Rank != 0 || m.wantedNext(c)
-	m.holders[c.ID] = holder{c.From, now, c.Rank, c.Urgent}
+	m.holders[c.ID] = holder{c.From, now, c.number, c.Rank, c.Urgent}
 	if c.claimed = !c.doomed && c.BarredAt == nil; c.claimed {
 		m.claims.Lock(c.ID, c.Work)
 	}

@@ -67,6 +67,7 @@ type Manager struct {
 type holder struct {
 	from   wire.Caller
 	since  wire.Time
+	number uint64 // in the log
 	rank   uint64
 	urgent bool
 }

@@ -18,6 +18,7 @@ func TestScenarioMutants(t *testing.T) {
 		"behind-a-lock":          "moment-behind-lock turn-behind-old-lock",
 		"behind-a-commit":        "commands-wait-for-apply locks-starve-reads loser-claims",
 		"put-between-turns":      "turns-starve-puts",
+		"overtaken":              "readers-starve-writer",
 		"next-run":               "vote-ends-next-turn",
 		"deadlock":               "deadlock-stays older-turn-fails",
 		"reservations":           "reservation-counts-from-grant",
