@@ -305,6 +305,15 @@ var scenarios = map[string]func(*group){
 			panic("the leader stays after the others have got well")
 		}
 	},
+	"queues-are-surveyed": func(g *group) {
+		g.link = func(id, id) (wire.Duration, float64) { return ms/10 + wire.Duration(g.now)%(20*ms), 0 }
+		g.pass(2)
+		g.probes = 0
+		g.expect(40, 0)
+		demand(g.probes == 0, "members that only have queues send %d probes", g.probes)
+		g.spoil(0, 5*ms, 0)
+		g.expect(3, 1, "0 latency")
+	},
 	"old-findings-cut-link": func(g *group) {
 		g.all[1].Learn(g.now, Findings{Unheard: 1 << 1})
 		g.spoil(0, 0, 1)

@@ -49,7 +49,10 @@ func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 			seen, j.reports[r] = 0, Report{}
 			f.Unheard |= 1 << r
 		}
-		if j.recent[r].add(seen); seen > m.floor() {
+		if j.recent[r].add(seen); m.links[r].within(m.floor() - j.reports[r].Least) {
+			seen = 0
+		}
+		if seen > m.floor() {
 			f.Survey = true
 			j.compare(now, m, r)
 		} else {
