@@ -59,7 +59,7 @@ func TestMutantsOfALongRun(t *testing.T) {
 }
 
 func TestMutantsOfMemory(t *testing.T) {
-	for _, name := range []string{"passed-frees-nothing", "kept-not-counted", "pages-stay-frozen"} {
+	for _, name := range []string{"passed-frees-nothing", "kept-not-counted", "pages-stay-frozen", "passed-at-once"} {
 		mutant.Catch(t, name, "the heap of txn/mvcc", miscounted)
 	}
 	mutant.Catch(t, "gaps-stay", "the heap of txn/mvcc", gapsLeft)

@@ -22,9 +22,15 @@ type tidying struct {
 // no use to values of another size.
 func (s *Store) Compact() { s.tidying.compact = len(s.index.leaves) }
 
-// Tidy frees a little of what released snapshots have left, or compacts a little. It changes no
+// Tidy frees a little of what snapshots no longer need, or compacts a little. It changes no
 // result, and reports whether there is more to do.
 func (s *Store) Tidy() (more bool) {
+	for i := range s.held {
+		if h := &s.held[i]; h.passed != nil {
+			s.pass(h)
+			return true
+		}
+	}
 	t := &s.tidying
 	for work := 0; work < tidyBytes && t.thaw+t.compact > 0; work += lookBytes {
 		t.at = (t.at + 1) % len(s.index.leaves)
