@@ -253,10 +253,14 @@ func (d *Delay) receive(tap int, buffer []byte) {
 		if last := len(d.free) - 1; last >= 0 {
 			data, d.free = d.free[last], d.free[:last]
 		}
-		d.waiting[(d.first+d.held)%len(d.waiting)] = delayedPacket{now - age + d.by - detour, tap, append(data[:0], packet[4:]...)}
+		d.waiting[(d.first+d.held)%len(d.waiting)] = delayedPacket{now - age + d.by - detour + d.slack()/2, tap, append(data[:0], packet[4:]...)}
 		d.held++
 	}
 }
+
+// slack returns by how much the delays of packets may differ. For less than wakeTime the thread must
+// spin, and takes a processor from the nodes.
+func (d *Delay) slack() time.Duration { return min(wakeTime, d.by/16) }
 
 // send writes the packets that are due, or will be before a sleep could end.
 func (d *Delay) send() {
@@ -266,7 +270,7 @@ func (d *Delay) send() {
 		if wait > wakeTime {
 			return
 		}
-		if wait > 0 {
+		if wait > d.slack() {
 			continue
 		}
 		_, _ = unix.Write(p.tap, p.data) // a full queue loses it, as on any network

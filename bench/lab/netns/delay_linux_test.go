@@ -22,7 +22,7 @@ func TestDelay(t *testing.T) {
 	for place, roundTrip := range places {
 		c.eventually("little is added to the delay to "+place, func() bool {
 			took := roundTrip()
-			if took < 2*(by-detour) {
+			if took < 2*(by-detour)-d.slack() {
 				t.Fatalf("a round trip to %s took %v", place, took)
 			}
 			return took < 3*by
