@@ -53,10 +53,10 @@ type link struct {
 
 func (l *link) least() wire.Duration { return l.trip.lasting() + l.loss.lasting() }
 
-// within reports whether the link was measured in each period, and has at most some delay but for
-// queues. No survey could then find a fault in it.
+// within reports whether the link was measured, and has at most some delay but for queues.
+// No survey could then find a fault in it.
 func (l *link) within(delay wire.Duration) bool {
-	return slices.Min(l.trip[:]) > 0 && l.least() <= delay
+	return l.trip.lasting() > 0 && l.least() <= delay
 }
 
 // endPeriod counts an election timeout for each lost probe, about what a loss costs a client.
