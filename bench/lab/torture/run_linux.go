@@ -42,7 +42,7 @@ type Config struct {
 
 // farApart is the one-way delay between hosts if transactions may be decided early. Between near
 // hosts that would not pay, and clients would rarely ask for it.
-const farApart = 250 * time.Microsecond
+const farApart = 2 * time.Millisecond
 
 // run is the state of a run.
 type run struct {
