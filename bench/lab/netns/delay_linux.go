@@ -73,7 +73,7 @@ func (l *Lab) Delay(by time.Duration) (*Delay, error) {
 	return newDelay(by, func(d *Delay) error {
 		err := inside(l.hub(), func() error {
 			for _, member := range l.members() {
-				if err := d.redirect(member); err != nil {
+				if err := d.redirect(member, ebpf.AttachTCXIngress, returned); err != nil {
 					return err
 				}
 			}
@@ -98,7 +98,11 @@ func DelayLoopback(ctx context.Context, by time.Duration) (*Delay, error) {
 	return newDelay(by, (*Delay).redirectLoopback)
 }
 
-func (d *Delay) redirectLoopback() error { return errors.Join(acceptLoopback(), d.redirect("lo")) }
+// redirectLoopback delays packets as they leave. Nodes put their programs before all others, so
+// they would see an arriving packet twice: at once, and after its delay.
+func (d *Delay) redirectLoopback() error {
+	return errors.Join(acceptLoopback(), d.redirect("lo", ebpf.AttachTCXEgress, 0))
+}
 
 func newDelay(by time.Duration, redirect func(*Delay) error) (*Delay, error) {
 	if by <= detour || by > MaxDelay {
@@ -140,8 +144,9 @@ func acceptLoopback() error {
 	return nil
 }
 
-// redirect sends what arrives at an interface in this thread's namespace through a tap.
-func (d *Delay) redirect(name string) error {
+// redirect sends what passes a hook of an interface in this thread's namespace through a tap. It
+// then arrives at the interface with a mark.
+func (d *Delay) redirect(name string, hook ebpf.AttachType, mark int64) error {
 	port, err := net.InterfaceByName(name)
 	if err != nil {
 		return err
@@ -152,10 +157,10 @@ func (d *Delay) redirect(name string) error {
 	}
 	d.closers = append(d.closers, file)
 	d.polls = append(d.polls, unix.PollFd{Fd: int32(file.Fd()), Events: unix.POLLIN})
-	if err := d.attach(tap, returnTo(port.Index)); err != nil {
+	if err := d.attach(tap, ebpf.AttachTCXIngress, returnTo(port.Index, mark)); err != nil {
 		return err
 	}
-	return d.attach(port.Index, sendTo(tap))
+	return d.attach(port.Index, hook, sendTo(tap))
 }
 
 // sendTo redirects packets to a tap, unless they return from there, or are copies that [Faults] has
@@ -184,9 +189,9 @@ func sendTo(tap int) asm.Instructions {
 }
 
 // returnTo lets packets continue at a port.
-func returnTo(port int) asm.Instructions {
+func returnTo(port int, mark int64) asm.Instructions {
 	return asm.Instructions{
-		asm.StoreImm(asm.R1, markAt, returned, asm.Word),
+		asm.StoreImm(asm.R1, markAt, mark, asm.Word),
 		asm.Mov.Imm(asm.R1, int32(port)),
 		asm.Mov.Imm(asm.R2, unix.BPF_F_INGRESS),
 		asm.FnRedirect.Call(),
@@ -194,13 +199,13 @@ func returnTo(port int) asm.Instructions {
 	}
 }
 
-// attach lets a program handle what arrives at an interface, before all other programs.
-func (d *Delay) attach(device int, code asm.Instructions) error {
+// attach lets a program handle what passes a hook of an interface, before all other programs.
+func (d *Delay) attach(device int, hook ebpf.AttachType, code asm.Instructions) error {
 	p, err := ebpf.NewProgram(&ebpf.ProgramSpec{Type: ebpf.SchedCLS, License: "Dual BSD/GPL", Instructions: code})
 	if err != nil {
 		return err
 	}
-	l, err := link.AttachTCX(link.TCXOptions{Program: p, Interface: device, Attach: ebpf.AttachTCXIngress, Anchor: link.Head()})
+	l, err := link.AttachTCX(link.TCXOptions{Program: p, Interface: device, Attach: hook, Anchor: link.Head()})
 	if err != nil {
 		return errors.Join(fmt.Errorf("attach: %w", err), p.Close())
 	}

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cilium/ebpf"
+	"github.com/cilium/ebpf/asm"
+
 	"github.com/anodekv/anode/shard/offload"
 )
 
@@ -19,6 +22,10 @@ func TestDelay(t *testing.T) {
 	}
 	d, err := c.Delay(by)
 	c.must(err)
+	// Like a node on the loopback, this program is the first to see what arrives, and may be the last.
+	c.must(inside(c.state.Config.space(Clients), func() error {
+		return d.attach(1, ebpf.AttachTCXIngress, asm.Instructions{asm.Mov.Imm(asm.R0, 0), asm.Return()})
+	}))
 	for place, roundTrip := range places {
 		c.eventually("little is added to the delay to "+place, func() bool {
 			took := roundTrip()
