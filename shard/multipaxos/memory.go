@@ -66,9 +66,14 @@ func (m *memory) exceeds(bytes, percent int64) bool {
 func (e *Engine) SetJournal(saved func() bool) { e.memory.saved = saved }
 
 // Pressure reports whether snapshots keep so much that a checkpoint must hurry, and that the
-// journal must take no entries while one is written.
+// journal must take no entries while one is written. A replica that pauses gets no ticks, so before
+// that it frees what the snapshots have passed.
 func (e *Engine) Pressure() (hurry, pause bool) {
 	kept := e.state.Kept()
+	for before := kept + 1; kept < before && e.memory.exceeds(kept-overshoot, pauseAt); {
+		e.state.Tidy(false)
+		before, kept = kept, e.state.Kept()
+	}
 	return e.memory.exceeds(kept, hurryAt), e.memory.exceeds(kept-overshoot, pauseAt)
 }
 

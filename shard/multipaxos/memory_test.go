@@ -77,6 +77,23 @@ var budgetStories = map[string]func(*testing.T){
 		g.run(turn)
 		see(w.goesOn(), "writes go on")
 	},
+	"pause-for-passed-keys": func(t *testing.T) {
+		const keys = 45_000
+		g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
+		w, e := newWriter(g), g.leader().engine
+		w.write(keys/1000, 1000, keys)
+		checkpoint := e.Snapshot()
+		w.write(keys/1000, 1000, keys)
+		e.SetJournal(func() bool { return true })
+		e.SetMemory(func(taken int64) int64 { return taken }, list("abc"))
+		g.run(turn)
+		_, pause := e.Pressure()
+		see(pause, "the checkpoint keeps too much")
+		_, cursor, _, _ := checkpoint.Piece(nil, keys*60)
+		checkpoint.Passed(cursor)
+		_, pause = e.Pressure()
+		see(!pause, "the pause ends without a tick")
+	},
 	"slow-copy-stops-writes": slowCopyIsGivenUp,
 	"slow-copy-unreported":   slowCopyIsGivenUp,
 	"slow-copy-never-ends":   slowCopyEnds,
