@@ -1,7 +1,6 @@
 package concurrency
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -35,7 +34,7 @@ type Command struct {
 	passes  *Turn // lets it go first
 	awaited bool  // a request waits for its locks at another shard
 	doomed  bool  // it will fail, so it claims nothing
-	// lateFrom is the first number in the log since it waits for the readers of its key, or 0.
+	// lateFrom is the first number in the log since it waits for readers, or 0.
 	lateFrom uint64
 	logEntry
 }
@@ -181,11 +180,12 @@ func (m *Manager) overtaken(c *Command, key []byte) bool {
 		c.lateFrom = 0
 		return false
 	}
-	if c.lateFrom == 0 || !bytes.Equal(c.Key, key) {
+	if c.lateFrom == 0 {
 		c.lateFrom = m.log.count + 1
 		return false
 	}
-	return slices.ContainsFunc(m.holdersOf(key), func(id txn.ID) bool { return m.holders[id].number >= c.lateFrom })
+	readers := m.holdersOf(key) // large ones can be missing
+	return len(readers) == 0 || slices.ContainsFunc(readers, func(id txn.ID) bool { return m.holders[id].number >= c.lateFrom })
 }
 
 // AwaitedElsewhere says that a request waits for the locks of a Prepare at another shard. If the
