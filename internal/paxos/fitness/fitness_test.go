@@ -314,6 +314,17 @@ var scenarios = map[string]func(*group){
 		g.spoil(0, 5*ms, 0)
 		g.expect(3, 1, "0 latency")
 	},
+	"busy-periods-hide-delay": func(g *group) {
+		g.atLeader(1, func(m *Member, _ *Log) {
+			if wire.Duration(m.began)%(400*ms) == 0 {
+				m.Late(5*ms, 5*ms)
+			}
+		})
+		g.pass(2)
+		g.spoil(1, 7*ms, 0)
+		g.expect(2, 0)
+		demand(g.probes > 0, "there is no survey")
+	},
 	"old-findings-cut-link": func(g *group) {
 		g.all[1].Learn(g.now, Findings{Unheard: 1 << 1})
 		g.spoil(0, 0, 1)

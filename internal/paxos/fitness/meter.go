@@ -53,10 +53,14 @@ type link struct {
 
 func (l *link) least() wire.Duration { return l.trip.lasting() + l.loss.lasting() }
 
-// within reports whether the link was measured, and has at most some delay but for queues.
-// No survey could then find a fault in it.
+// within reports whether the link was measured, and has at most some delay but for queues. No
+// survey could then find a fault in it. Busy periods count as zeros in its least delay.
 func (l *link) within(delay wire.Duration) bool {
-	return l.trip.lasting() > 0 && l.least() <= delay
+	measured := wire.Duration(-worst)
+	for _, trip := range l.trip {
+		measured += min(trip, 1)
+	}
+	return measured > 0 && l.least()*(window-worst) <= delay*measured
 }
 
 // endPeriod counts an election timeout for each lost probe, about what a loss costs a client.
