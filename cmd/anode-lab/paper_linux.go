@@ -68,7 +68,7 @@ the source tree.`,
 	f := cmd.Flags()
 	f.IntVar(&p.plan.Runs, "runs", 5, "number of runs of each point")
 	f.DurationVar(&p.plan.For, "for", 1500*time.Millisecond, "duration of each run")
-	f.BoolVar(&p.defaults, "defaults", false, "measure a cluster with the default settings, as for the README")
+	f.BoolVar(&p.defaults, "defaults", false, "measure a cluster with the default settings")
 	f.StringVar(&p.cfg.Name, "name", "paper", "name of the clusters")
 	f.StringVar(&p.cfg.Program, "program", "",
 		"path of the anode binary; the default is to build it from this tree")

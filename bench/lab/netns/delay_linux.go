@@ -263,8 +263,8 @@ func (d *Delay) receive(tap int, buffer []byte) {
 	}
 }
 
-// slack returns by how much the delays of packets may differ. For less than wakeTime the thread must
-// spin, and takes a processor from the nodes.
+// slack returns by how much the delays of packets may differ. For less than wakeTime the thread
+// must spin, and takes a processor from the nodes.
 func (d *Delay) slack() time.Duration { return min(wakeTime, d.by/16) }
 
 // send writes the packets that are due, or will be before a sleep could end.

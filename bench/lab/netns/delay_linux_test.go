@@ -22,7 +22,7 @@ func TestDelay(t *testing.T) {
 	}
 	d, err := c.Delay(by)
 	c.must(err)
-	// Like a node on the loopback, this program is the first to see what arrives, and may be the last.
+	// Like a node on the loopback, this program sees what arrives before all others.
 	c.must(inside(c.state.Config.space(Clients), func() error {
 		return d.attach(1, ebpf.AttachTCXIngress, asm.Instructions{asm.Mov.Imm(asm.R0, 0), asm.Return()})
 	}))
