@@ -10,4 +10,5 @@ import (
 
 func TestMutantDetours(t *testing.T) {
 	mutant.Catch(t, "same-detour", "minorities of replicas", askMinorities)
+	mutant.Catch(t, "refusal-undoes-detour", "minorities of replicas", askMinorities)
 }

@@ -10,20 +10,35 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// findsLeader lets each replica but the leader refuse a request, and name its own view.
-func findsLeader(views []wire.View, leader wire.ReplicaID) bool {
+// findsLeader lets each replica but the leader refuse some requests, and name its own view. Those
+// with an earlier view may also be silent, or wait in vain to lead it.
+func findsLeader(random *rand.Rand, views []wire.View, leader wire.ReplicaID) bool {
+	answers := make([]*txn.Refusal, len(views))
+	for r, view := range views {
+		switch {
+		case view == views[leader] || random.IntN(2) == 0:
+			answers[r] = refusal(txn.ReasonNotLeader, view)
+		case int(view)%len(views) == r && random.IntN(2) == 0:
+			answers[r] = refusal(txn.ReasonNotReady, view)
+		}
+	}
 	var sent []Outgoing
-	s := New(Config{Replicas: func(wire.GroupID) int { return len(views) }, Rand: rand.New(rand.NewPCG(1, 0)), Out: &sent})
-	r := &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
-	s.Send(0, r)
-	for now := wire.Time(0); now < wire.Time(wire.Second); now = now.Add(wire.Millisecond) {
+	s := New(Config{Replicas: func(wire.GroupID) int { return len(views) }, Rand: random, Out: &sent})
+	requests := make([]*Request, 1+random.IntN(8))
+	for i := range requests {
+		requests[i] = &Request{Kind: wire.KindSubmit, Group: s.Group(0), Body: make([]byte, i)}
+		s.Send(0, requests[i])
+	}
+	for now := wire.Time(0); now < wire.Time(5*wire.Second); now = now.Add(wire.Millisecond) {
 		s.Tick(now)
 		for ; len(sent) > 0; sent = sent[1:] {
 			to := sent[0].To.Replica
 			if to == leader {
 				return true
 			}
-			s.Refused(now, r, to, refusal(txn.ReasonNotLeader, views[to]))
+			if answers[to] != nil {
+				s.Refused(now, requests[len(sent[0].Body)], to, answers[to])
+			}
 		}
 	}
 	return false
@@ -47,7 +62,7 @@ func askMinorities() string {
 						views[r] = wire.View(random.IntN(earlier))
 					}
 				}
-				if !findsLeader(views, wire.ReplicaID(leader)) {
+				if !findsLeader(random, views, wire.ReplicaID(leader)) {
 					return fmt.Sprintf("with the views %d, replica %d is never asked", views, leader)
 				}
 			}

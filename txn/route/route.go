@@ -362,7 +362,10 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 		return // another copy is on its way to another replica
 	}
 	if hinted := g.leaderOf(g.view); !g.suspect && hinted != from {
-		if g.leader = hinted; g.doubtful() {
+		if g.leader == from { // otherwise this refusal would undo the detour after an earlier one
+			g.leader = hinted
+		}
+		if g.doubtful() {
 			s.delay(now, r, s.backoff(0))
 		} else {
 			s.resend(now, r)
