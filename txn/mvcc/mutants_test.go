@@ -105,3 +105,9 @@ func TestMutantsOfSlots(t *testing.T) {
 		}
 	}
 }
+
+func TestMutantsOfMarks(t *testing.T) {
+	for _, name := range []string{"merge-drops-mark", "shown-keys-unmarked"} {
+		mutant.Catch(t, name, "a comparison in txn/mvcc", missesAChange)
+	}
+}

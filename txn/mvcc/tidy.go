@@ -42,6 +42,10 @@ func (s *Store) Tidy() (more bool) {
 			return true
 		}
 	}
+	if s.hidden.reviewing {
+		s.reviewOverdue()
+		return true
+	}
 	if s.thawing.left > 0 {
 		s.thawing.step(s.index.leaves, s.thaw)
 		return true

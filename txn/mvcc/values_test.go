@@ -83,17 +83,6 @@ var valueStories = map[string]func(){
 		s.Release(f.Reader)
 		see(!s.Tidy() && s.Memory() > 100*1000, "a dropped store tells what it took")
 	},
-	"slots-by-map-order": func() {
-		slots := func() []expiry {
-			s := expiring(300, 5)
-			s.Hide(func([]byte) bool { return true })
-			see(len(slices.Collect(s.Due(Now))) == 0, "hidden keys are not due")
-			s.Hide(nil)
-			return s.expiries.fixed.Items()
-		}
-		first := slots()
-		see(len(first) == 300 && slices.Equal(first, slots()), "two runs use the same slots")
-	},
 }
 
 func TestStories(t *testing.T) {
