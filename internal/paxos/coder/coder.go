@@ -32,6 +32,7 @@ type Coder struct {
 const (
 	maxShortUint = 0x7f
 	shortArray   = 0x90 // plus the number of elements
+	longArray    = 0xdc // followed by that number, in two bytes
 	null         = 0xc0
 	no, yes      = 0xc2, 0xc3
 )
@@ -49,12 +50,15 @@ func Define[T any](kind wire.Kind, fields func(*T, Coder) []byte) wire.Codec[T] 
 		func(d *wire.Decoder, v *T) { fields(v, From(d)) })
 }
 
-// Struct begins a struct of n fields, at most 15.
+// Struct begins a struct of n fields.
 func (c *Coder) Struct(n int) {
-	if c.in == nil {
-		c.out = append(c.out, shortArray+byte(n))
-	} else {
+	switch {
+	case c.in != nil:
 		c.left = c.in.Struct()
+	case n < 16:
+		c.out = append(c.out, shortArray+byte(n))
+	default:
+		c.out = append(c.out, longArray, byte(n>>8), byte(n))
 	}
 }
 
