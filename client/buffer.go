@@ -51,6 +51,8 @@ type entry struct {
 	write   txn.Write // without its key
 	// needsVersion means that the transaction relies on more than the value that it has read.
 	needsVersion bool
+	// tentative means that the value was only announced. The commit compares it, see canCompare.
+	tentative bool
 }
 
 // known reports whether the transaction knows what the key holds.
@@ -66,6 +68,17 @@ func (e *entry) now() (value []byte, exists bool, why txn.Failure) {
 	}
 	set, why := e.write.Evaluate(e.value, e.found, e.expiry())
 	return set.Value, why == 0, why
+}
+
+// comparingWrite returns the plain write of a key, on the condition that the key holds what was
+// read.
+func (e *entry) comparingWrite() txn.Write {
+	w := e.write
+	w.Op = txn.OpIfAbsent
+	if e.found {
+		w.Op, w.Old = txn.OpIfEqual, e.value
+	}
+	return w
 }
 
 // find returns the entry of a key, or nil. It is valid until the next call of entry.
@@ -185,6 +198,19 @@ func (b *buffer) inOneShard(c *Client) bool {
 		!slices.ContainsFunc(b.scanned(), func(p coordinator.Part) bool { return differs(uint32(p.Group)) })
 }
 
+// locks returns a function that reports whether the commit would lock a key. It locks none in its
+// only shard, or in the one that votes last.
+func (b *buffer) locks(c *Client) func(key string) bool {
+	if b.inOneShard(c) {
+		return func(string) bool { return false }
+	}
+	k := c.conn.NewCall(conn.Commit)
+	defer c.conn.Release(k)
+	b.addWork(k, true)
+	last, ok := k.LastShard(c.conn)
+	return func(key string) bool { return !ok || c.ShardOf(key) != uint32(last) }
+}
+
 // scanned returns the ranges that the transaction has read, by group.
 func (b *buffer) scanned() []coordinator.Part {
 	var parts []coordinator.Part
@@ -205,7 +231,7 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 	}
 	for i := range b.entries {
 		e := &b.entries[i]
-		reads := e.read && b.at == 0
+		reads := e.read && b.at == 0 && !e.tentative
 		if !reads && !(writes && e.written) {
 			continue
 		}
@@ -215,6 +241,9 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 		}
 		if writes && e.written {
 			w := e.write
+			if e.tentative {
+				w = e.comparingWrite()
+			}
 			w.Key = key
 			k.Work.Writes = append(k.Work.Writes, w)
 		}
@@ -241,7 +270,7 @@ func (b *buffer) makeRoom(k *conn.Call, writes bool) {
 func (b *buffer) setSums(l *slots.Layout, sums []int64) {
 	var added []*entry
 	for i := range b.entries {
-		if e := &b.entries[i]; e.written && e.write.Op == txn.OpAdd {
+		if e := &b.entries[i]; e.written && e.write.HasSum() {
 			added = append(added, e)
 		}
 	}

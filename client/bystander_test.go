@@ -171,14 +171,6 @@ var bystanders = []struct {
 	{"a busy shard beside a large transaction with a dead one", "deferred-prepare-blocks", func(s *service) error {
 		s.cut(1)
 		s.crowd(1, s.writeUnequalParts)
-		time.Sleep(3 * time.Second)
-		return s.keepBusy()
-	}},
-	{"the same transaction in the middle of an outage", "deferred-despite-outage", func(s *service) error {
-		s.cut(1)
-		s.crowd(1, func(string) error { return s.write(s.ctx, "early", 1, 1) })
-		time.Sleep(3 * time.Second)
-		s.crowd(1, s.writeUnequalParts)
 		return s.keepBusy()
 	}},
 	{"commits that cannot end lock no more keys", "doomed-commits-lock", func(s *service) error {
@@ -208,6 +200,20 @@ var bystanders = []struct {
 			}
 		}
 		return nil
+	}},
+	{"bulk reads on a full link", "read-size-unlearned", func(s *service) error {
+		const readers = 4*client.WindowCalls + 100
+		must(s.t, s.write(s.ctx, "large", 17_000, 0))
+		s.on(0, func(g *fakeGroup) { g.SetCanSend(func(wire.Addr, int) bool { return false }) })
+		read := s.crowd(readers, func(string) error { return s.read(s.ctx, "large", 0) })
+		time.Sleep(1100 * time.Millisecond)
+		err := s.bystander(400 * time.Millisecond)
+		s.on(0, func(g *fakeGroup) { g.SetCanSend(nil) })
+		time.Sleep(5 * time.Second)
+		if read.Load() != readers {
+			return fmt.Errorf("only %d large values are read", read.Load())
+		}
+		return err
 	}},
 	{"many watches", "", func(s *service) error {
 		const watches = 1500

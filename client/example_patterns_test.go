@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strconv"
 
 	"github.com/anodekv/anode/client"
 )
 
-// Transactions over several shards pass a counter one at a time. With 16 parts, 16 pass at once.
+// The parts of a counter spread its additions over all shards.
 func Example_dividedCounter() {
 	db, stop := exampleCluster()
 	defer stop()
@@ -45,4 +46,46 @@ func ExampleClient_DeletePrefix() {
 	// Output:
 	// <nil> <nil>
 	// 2 <nil>
+}
+
+// A transfer that must not overdraw needs no read.
+func ExampleTxn_AddWithin() {
+	db, stop := exampleCluster()
+	defer stop()
+	ctx := context.Background()
+
+	fmt.Println(db.Add(ctx, "bank", 150))
+	for range 2 {
+		err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return errors.Join(tx.AddWithin(ctx, "bank", -100, 0, math.MaxInt64), tx.Add(ctx, "bob", 100))
+		})
+		fmt.Println("too little:", errors.Is(err, client.ErrConditionFailed))
+	}
+	// Output:
+	// 150 <nil>
+	// too little: false
+	// too little: true
+}
+
+// Each transaction needs the next number for the name of a key.
+func ExamplePipelined() {
+	db, stop := exampleCluster()
+	defer stop()
+	ctx := context.Background()
+
+	fmt.Println(db.Put(ctx, "last-ticket", []byte("41")))
+	err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		last, err := tx.Get(ctx, "last-ticket")
+		if err != nil {
+			return err
+		}
+		n, _ := strconv.Atoi(string(last))
+		next := strconv.Itoa(n + 1)
+		return errors.Join(tx.Put(ctx, "last-ticket", []byte(next)), tx.Put(ctx, "ticket/"+next, nil))
+	}, client.Pipelined())
+	tickets, _ := db.Scan(ctx, client.ScanOptions{Prefix: "ticket/"})
+	fmt.Println(tickets[0].Key, err)
+	// Output:
+	// <nil>
+	// ticket/42 <nil>
 }

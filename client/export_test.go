@@ -7,3 +7,6 @@ const WindowCalls = conn.WindowCalls
 
 // Controls returns those of the client's connection.
 func (c *Client) Controls() conn.Controls { return conn.Controls{Conn: c.conn} }
+
+// Heat lets the next transactions ask for a turn at a key.
+func (c *Client) Heat(key string) { c.hot.add(key) }

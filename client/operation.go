@@ -90,8 +90,8 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 }
 
 // Add adds to the number at a key at the commit, like [Client.Add]. The transaction does not depend
-// on what the key holds, so others can add to it meanwhile. Transactions over several shards still
-// pass the key one at a time, without further runs. If the transaction also reads the key,
+// on what the key holds, so others can add to it meanwhile. That holds over several shards, too,
+// unless the transaction has hot keys in two of them. If the transaction also reads the key,
 // the value that it gets includes the sum, and is validated like every other.
 //
 // [Txn.Sum] returns the result after the commit. If the key does not hold a number, the commit
@@ -141,6 +141,10 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 	return t.write(ctx, op, key, w)
 }
 
+func (t linkedTxn) Operate(ctx context.Context, key string, w txn.Write) error {
+	return t.operate(ctx, "put", key, w)
+}
+
 // write adds a write. If the key has one already, it combines them. For that it reads the key if
 // the result depends on it.
 func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
@@ -157,6 +161,8 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 		if err := t.fetch(ctx, "get", key); err != nil {
 			return err
 		}
+		e = t.find(key)
+		e.needsVersion = true // the result keeps the expiry
 		var now []byte
 		var exists bool
 		if now, exists, why = e.now(); why == 0 {
@@ -229,6 +235,9 @@ func (t *Txn) Sum(key string) int64 {
 func (t *Txn) evaluate(ctx context.Context) error {
 	var keys []string
 	for i := range t.entries {
+		if e := &t.entries[i]; e.write.IsStrict() { // its sum would be unknown
+			return newError("commit", e.key, ErrUnsupported, errUnsupported)
+		}
 		if e := &t.entries[i]; e.written && e.write.Op != txn.OpSet && !e.read {
 			keys = append(keys, e.key)
 		}

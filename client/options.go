@@ -14,6 +14,7 @@ type options struct {
 	priority  Urgency
 	staleness time.Duration
 	stamp     *Stamp
+	pipelined bool
 }
 
 // Attempts limits how often the function runs. It must be at least 1. Without this option, only the
@@ -90,6 +91,8 @@ func applyOptions(op string, readOnly bool, opts []Option) (options, error) {
 		why = fmt.Errorf("the staleness is %v: only View can read the past", o.staleness)
 	case o.stamp != nil && readOnly:
 		why = errors.New("a transaction that only reads has no stamp: use Client.Stamp")
+	case o.pipelined && readOnly:
+		why = errors.New("a transaction that only reads cannot be pipelined: leave the option out")
 	default:
 		return o, nil
 	}

@@ -67,6 +67,7 @@ func callsWithin(ctx context.Context, db *client.Client, began client.Stamp) []c
 		{"Delete", needsWrite, func(p string) error { return db.Delete(ctx, p+"gone") }},
 		{"Add", needsWrite, func(p string) error { return errorOf(db.Add(ctx, p+"n", 1)) }},
 		{"AddExpiring", needsWrite, func(p string) error { return errorOf(db.AddExpiring(ctx, p+"rate", 1, client.WithTTL(time.Hour))) }},
+		{"AddWithin", needsWrite, func(p string) error { return errorOf(db.AddWithin(ctx, p+"stock", 1, 0, 100)) }},
 		{"Append", needsWrite, func(p string) error { return db.Append(ctx, p+"log", v) }},
 		{"PutIfAbsent", needsWrite, func(p string) error { return errorOf(db.PutIfAbsent(ctx, p+"a", v)) }},
 		{"CompareAndSwap", needsWrite, func(p string) error { return errorOf(db.CompareAndSwap(ctx, p+"a", v, v)) }},

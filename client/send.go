@@ -93,9 +93,7 @@ func (s sender) sendCompared(ctx context.Context, b *buffer, tooLarge error) err
 		if room -= len(e.value); room < 0 {
 			break
 		}
-		if e.read, e.write.Op = false, txn.OpIfAbsent; e.found {
-			e.write.Op, e.write.Old = txn.OpIfEqual, e.value
-		}
+		e.read, e.write = false, e.comparingWrite()
 	}
 	once := sender{c: s.c, stamp: s.stamp, turn: s.turn}
 	err := once.send(ctx, &compared, true)

@@ -15,6 +15,9 @@ type Stats struct {
 	UnknownOutcomes uint64
 	// Merged counts transactions that were committed together with those of other callers.
 	Merged uint64
+	// HotCommits counts the commits over several shards that went to the shard of a hot key last,
+	// to take no lock there. Pipelined counts the committed runs that began with a tentative value.
+	HotCommits, Pipelined uint64
 	// ShortReads counts the reads, pages and validations for which the client has asked the
 	// followers itself, which saves a round trip. LongReads counts the other ones, except those of
 	// the past. A read counts once for each shard, or for each key if it shares its request with
@@ -29,5 +32,6 @@ func (c *Client) Stats() Stats {
 		Operations: s.Operations, InFlight: s.InFlight,
 		Conflicts: s.Conflicts, Retries: c.retries.Load(), UnknownOutcomes: s.UnknownOutcomes,
 		Merged: s.Shared.Commits, ShortReads: s.Coordinator.ShortReads, LongReads: s.Coordinator.LongReads,
+		HotCommits: s.Coordinator.Last, Pipelined: c.pipelined.Load(),
 	}
 }

@@ -49,8 +49,7 @@ var handOvers = []handOver{
 	{"two shards, two clients", 2, 1, readAndWrite, 1, false, 4, 1.5},
 	{"two shards, one client", 1, 32, readAndWrite, 1, false, 4, 1.5},
 	{"two common keys", 8, 1, readAndWrite, 1, true, 4, 1.5},
-	{"additions", 8, 1, addToFirst, 1, false, 2, 1},
-	{"writes without a read", 8, 1, overwrite, 1, false, 2, 1},
+	{"writes without a read, two common keys", 8, 1, overwrite, 1, true, 2, 1},
 }
 
 func (h handOver) play(t *testing.T, trip time.Duration) (wrong string) {
@@ -80,6 +79,63 @@ func TestRoundTripsAtACommonKey(t *testing.T) {
 				t.Error(wrong)
 			}
 		}
+	}
+}
+
+// appendToFirst appends to the first key, and writes the others.
+func appendToFirst(ctx context.Context, tx *client.Txn, keys ...string) error {
+	return errors.Join(tx.Append(ctx, keys[0], []byte(".")), overwrite(ctx, tx, keys[1:]...))
+}
+
+// Without a read, nobody waits for another: each commit takes two round trips at each shard.
+func TestRoundTripsOfWritesToAHotKey(t *testing.T) {
+	for i, body := range []func(context.Context, *client.Txn, ...string) error{addToFirst, appendToFirst, overwrite} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistant(t, 4, 3, 3*time.Millisecond)
+			took := d.run(d.callers(16, 1), 320, func(ctx context.Context, c *client.Client, i int) error {
+				return inUpdate(body)(ctx, c, d.keyAt(0, "common"), d.keyAt(i%4, fmt.Sprint(i, "/")))
+			})
+			if trips := mostly(took.calls); trips > 4 {
+				t.Errorf("kind %d: %.1f round trips for a commit", i, trips)
+			}
+		})
+	}
+}
+
+// drawTicket raises the first key, and writes one that is named by its number.
+func drawTicket(ctx context.Context, tx *client.Txn, keys ...string) error {
+	err := raise(ctx, tx, keys[0])
+	number, _ := tx.Get(ctx, keys[0]) // it has just been written
+	return errors.Join(err, tx.Put(ctx, "ticket/"+string(number), nil))
+}
+
+// A pipeline passes its key on in one round trip, however long the disks take.
+func TestRoundTripsOfAPipeline(t *testing.T) {
+	const trip = time.Millisecond
+	slow := sites{disks: []time.Duration{3 * trip, 3 * trip, 3 * trip}}
+	for name, row := range map[string]struct {
+		shards int
+		at     sites
+		body   func(context.Context, *client.Txn, ...string) error
+	}{
+		"transfer": {4, sites{}, raise}, "transfer with sync": {4, slow, raise},
+		"ticket with sync": {4, slow, drawTicket}, "one shard with sync": {1, slow, raise},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistantAt(t, row.shards, 3, trip, row.at)
+			took := d.run(d.callers(16, 1), 320, func(ctx context.Context, c *client.Client, i int) error {
+				return c.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+					return row.body(ctx, tx, d.keyAt(0, "common"), d.keyAt(i%row.shards, fmt.Sprint(i, "/")))
+				}, client.Pipelined())
+			})
+			sum := 0.0 // commits with one shard and with two end in groups
+			for _, gap := range took.gaps {
+				sum += gap
+			}
+			if trips := sum / float64(len(took.gaps)); trips > 1.05 {
+				t.Errorf("%s: %.2f round trips for a commit", name, trips)
+			}
+		})
 	}
 }
 

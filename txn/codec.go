@@ -98,7 +98,7 @@ func (s *Submit) fields(c coder.Coder) []byte {
 }
 
 func (r *TxnReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0)
+	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0)
 	c.Nested(r.ID.fields)
 	coder.Uint(&c, &r.Status)
 	coder.Int(&c, &r.Time)
@@ -118,11 +118,14 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 	if optional > 2 {
 		coder.Int(&c, &r.Saves)
 	}
+	if optional > 3 {
+		c.Bytes(&r.Hot)
+	}
 	return c.End()
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks)
+	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -149,6 +152,12 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	if optional > 5 {
 		c.Bool(&r.Asks)
 	}
+	if optional > 6 {
+		c.Bool(&r.Small)
+	}
+	if optional > 7 {
+		coder.List(&c, &r.Announced, (*Write).fields)
+	}
 	return c.End()
 }
 
@@ -162,7 +171,7 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Tentative != 0)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
@@ -177,6 +186,9 @@ func (r *ReadReply) fields(c coder.Coder) []byte {
 	}
 	if optional > 2 {
 		c.Bytes(&r.Terms)
+	}
+	if optional > 3 {
+		coder.Uint(&c, &r.Tentative)
 	}
 	return c.End()
 }

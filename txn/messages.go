@@ -39,13 +39,19 @@ type ReadRequest struct {
 	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
 	// Turn is the rank of the turn, and Stable and Written are its keys. Older servers answer as
 	// for any read without keys. With ForUpdate, the turn may begin while a key is locked.
-	// docs/design/concurrency.md describes turns.
+	// docs/design/concurrency.md describes turns. A request with Keys and a Turn takes tentative
+	// values, see docs/design/hot-keys.md.
 	Purpose         uint8
 	Turn            uint64
 	Stable, Written []Range
 	// Asks: the client asks the followers itself, so the leader may answer without a read-index
 	// round. It says in the Terms of its reply whether it has done so.
 	Asks bool
+	// Small means that the client counts the read among its small calls, which must not wait behind
+	// it. So a leader that has no room for a large answer refuses it, with [Refusal.AnswerBytes].
+	Small bool
+	// Announced is what the transaction of a turn is about to write, for the purpose that says so.
+	Announced []Write
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -62,7 +68,8 @@ type ReadReply struct {
 	Nonce  uint64
 	Values []Value
 	// Applied is the last op that the leader has applied. No op after Changed has written or
-	// deleted one of the keys. Both are 0 for reads of the past, and from older servers.
+	// deleted one of the keys. Both are 0 for reads of the past, and from older servers. Applied is
+	// also 0 if a power cut could take a value without the other shards' part of its transaction.
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
@@ -75,6 +82,8 @@ type ReadReply struct {
 	// Terms say which followers can confirm the leader's answers, and whether they still have to
 	// confirm this one. A client that never sets Asks can ignore them.
 	Terms []byte
+	// Tentative has the bit 1<<i if value i is only announced. It has no position.
+	Tentative uint64
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still
@@ -230,8 +239,9 @@ type TxnReply struct {
 	Sums []int64
 	// Awaited: a request waits for the outcome of the transaction (StatusYes).
 	Awaited bool
-	// Provisional: a power cut can still take this vote (StatusYes and StatusNo). The caller may
-	// learn what follows from it, and other shards may not. The final vote follows.
+	// Provisional: a power cut can still take this vote (StatusYes, StatusNo, and StatusCommitted
+	// of the last participant). The caller may learn what follows from it, and other shards may
+	// not. The final vote follows.
 	Provisional bool
 	// Denial is a text that names the user and what it may not do ([FailureDenied]).
 	Denial []byte
@@ -241,6 +251,8 @@ type TxnReply struct {
 	// Saves is the time that an early reply saves if nothing waits in a queue, or 0 if it is
 	// unknown.
 	Saves wire.Duration
+	// Hot is a key that a Prepare writes, and that several transactions want to write at a time.
+	Hot []byte
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -321,6 +333,8 @@ type Refusal struct {
 	View   wire.View
 	Shard  uint32
 	Detail string
+	// AnswerBytes is the size of the answer to a read that was wrongly called small, or 0.
+	AnswerBytes uint32
 }
 
 // Message bodies.
@@ -336,6 +350,6 @@ var (
 	EndSessionBody      = wire.DefineWithTail[EndSession](wire.KindEndSession, 1)
 	SubmitBody          = coder.Define(wire.KindSubmit, (*Submit).fields)
 	TxnReplyBody        = coder.Define(wire.KindTxnReply, (*TxnReply).fields)
-	RefusalBody         = wire.Define[Refusal](wire.KindRefusal)
+	RefusalBody         = wire.DefineWithTail[Refusal](wire.KindRefusal, 1)
 	EarlyReplyBody      = wire.Define[EarlyReply](wire.KindEarly)
 )

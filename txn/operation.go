@@ -28,13 +28,22 @@ const (
 	OpIfAbsent
 	// OpIfEqual is OpSet on the condition that the key exists and its value is Old.
 	OpIfEqual
+	// OpAddWithin is OpAdd on the condition that the sum is within the bounds in Old. See
+	// [AddWithin].
+	OpAddWithin
+	// OpAddStrict is OpAddWithin for numbers in their shortest form only, unlike "+1" or "007".
+	OpAddStrict
+	// OpAppendStrict is OpAppend on the condition that the new value does not begin with Old. Its
+	// sum is the length of that value.
+	OpAppendStrict
 )
 
 // Failure is why an operation cannot be executed. The transaction then has no effect.
 type Failure uint8
 
 const (
-	// FailureCondition: the key exists, or has another value than the expected one.
+	// FailureCondition: the key exists, or has another value than the expected one, or a sum is
+	// out of its bounds.
 	FailureCondition Failure = iota + 1
 	// FailureNumber: the key does not hold a number.
 	FailureNumber
@@ -83,7 +92,16 @@ func sum(a, b int64) (int64, bool) {
 
 // Relative reports whether the new value depends on the old one. Otherwise it is known if the
 // transaction commits.
-func (w *Write) Relative() bool { return w.Op == OpAdd || w.Op == OpAppend }
+func (w *Write) Relative() bool { return w.Adds() || w.Appends() }
+
+// Adds reports whether the write is an addition, with or without bounds.
+func (w *Write) Adds() bool { return w.Op == OpAdd || w.Op == OpAddWithin || w.Op == OpAddStrict }
+
+// Appends reports whether the write appends to the value.
+func (w *Write) Appends() bool { return w.Op == OpAppend || w.Op == OpAppendStrict }
+
+// HasSum reports whether the shard returns a sum for the write.
+func (w *Write) HasSum() bool { return w.Adds() || w.Op == OpAppendStrict }
 
 // Evaluate returns the [OpSet] that has the same effect as w on a key that holds now, with an
 // expiry. If w cannot be executed, the Failure is not 0. The result may share memory with w, but
@@ -94,6 +112,12 @@ func (w *Write) Evaluate(now []byte, found bool, expiry Expiry) (Write, Failure)
 	case OpSet:
 	case OpAdd:
 		return w.evaluateAdd(now, found, expiry)
+	case OpAddWithin:
+		return w.evaluateWithin(now, found, expiry)
+	case OpAddStrict:
+		return w.evaluateStrictAdd(now, found, expiry)
+	case OpAppendStrict:
+		return w.evaluateStrictAppend(now, found, expiry)
 	case OpAppend:
 		if len(now)+len(w.Value) > MaxValueBytes {
 			return Write{}, FailureTooLarge
@@ -137,11 +161,18 @@ func (w *Write) evaluateAdd(now []byte, found bool, expiry Expiry) (Write, Failu
 // false if there is none, so that the effect depends on what the key holds.
 func (w *Write) Then(next *Write) (both Write, why Failure, ok bool) {
 	switch {
+	case w.IsStrict() || next.IsStrict():
+		return Write{}, 0, false
 	case w.Op == OpAdd && next.Op == OpAdd:
 		a, _ := ParseNumber(w.Value)
 		b, _ := ParseNumber(next.Value)
 		n, fits := sum(a, b)
 		return Write{Key: w.Key, Op: OpAdd, Value: Number(n), Expiry: w.Expiry}, 0, fits
+	case w.Adds() && next.Adds():
+		both, ok = w.thenWithin(next)
+		return both, 0, ok
+	case w.Op == OpAddWithin: // no later write lifts its condition
+		return Write{}, 0, false
 	case w.Op == OpAppend && next.Op == OpAppend:
 		return Write{Key: w.Key, Op: OpAppend, Value: slices.Concat(w.Value, next.Value)}, 0, true
 	case w.Relative():
@@ -165,10 +196,10 @@ func (w *Work) HasOperations() bool {
 	return false
 }
 
-// Additions returns the number of additions, and so of the sums that the shard returns.
+// Additions returns the number of the sums that the shard returns.
 func (w *Work) Additions() (n int) {
 	for i := range w.Writes {
-		if w.Writes[i].Op == OpAdd {
+		if w.Writes[i].HasSum() {
 			n++
 		}
 	}

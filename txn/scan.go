@@ -45,8 +45,9 @@ type ScanRequest struct {
 	Ownership wire.Op
 	// KeysOnly leaves out the values. Older servers send them all the same.
 	KeysOnly bool
-	// Asks is that of [ReadRequest].
-	Asks bool
+	// Asks and Small are those of [ReadRequest].
+	Asks  bool
+	Small bool
 }
 
 // Pair is a key with its value.
@@ -140,6 +141,6 @@ func (r *ScanReply) fields(c coder.Coder) []byte {
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 3)
+	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 4)
 	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
 )

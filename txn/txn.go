@@ -86,7 +86,7 @@ type Write struct {
 	Value  []byte
 	Delete bool
 	Op     Operation
-	Old    []byte // see [OpIfEqual]
+	Old    []byte // see [OpIfEqual] and [OpAddWithin]
 	// Expiry is that of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead, but
 	// OpAdd gives this one to a key that it creates.
 	Expiry Expiry

@@ -58,17 +58,30 @@ func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	for last := v.NumField() - 1; last >= 0; last-- {
 		switch name, f := v.Type().Field(last).Name, v.Field(last); {
-		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves"}, name) && f.IsZero(),
-			(name == "Stable" || name == "Written") && f.Len() == 0:
+		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves", "Small", "Tentative", "Last"}, name) && f.IsZero(),
+			name == "Awaited" && f.IsZero() && v.Type().Name() == "Prepare",
+			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0:
 			b = b[:len(b)-1]
-		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms") && f.Len() == 0:
+		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms" || name == "Hot") && f.Len() == 0:
 			b = b[:len(b)-len(wire.AppendBytes(nil, f.Bytes()))]
 		default:
 			return b
 		}
-		b[0]-- // the number of fields
+		b = withFields(b, last)
 	}
 	return b
+}
+
+// withFields changes the number of fields that a struct claims to have.
+func withFields(b []byte, n int) []byte {
+	fields := b[1:]
+	if b[0] == 0xdc {
+		fields = b[3:]
+	}
+	if n < 16 {
+		return append([]byte{0x90 + byte(n)}, fields...)
+	}
+	return append([]byte{0xdc, 0, byte(n)}, fields...)
 }
 
 // TestSlowHandKnowsTheLibrarysBytes compares the codecs for many inputs that are almost valid.
@@ -96,11 +109,8 @@ func TestSlowHandKnowsTheLibrarysBytes(t *testing.T) {
 // unknown fields.
 func TestHandNestsAsDeepAsTheLibrary(t *testing.T) {
 	for _, kind := range wire.HandKinds() {
-		b := wire.AppendValue(nil, blank(t, kind))
-		if b[0]&0xf0 != 0x90 || b[0] == 0x9f {
-			t.Fatalf("%v begins with %#x, not with room for a field more", kind, b[0])
-		}
-		b[0]++
+		body := blank(t, kind)
+		b := withFields(wire.AppendValue(nil, body), reflect.TypeOf(body).Elem().NumField()+1)
 		for levels := range 40 {
 			newer := append(bytes.Clone(b), repeat(0x91, levels)...)
 			alike(t, kind, append(newer, 1))

@@ -24,7 +24,7 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0, p.Unfinished != 0)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0, p.Unfinished != 0, p.Last != 0, p.Awaited)
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -47,6 +47,12 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	}
 	if optional > 4 {
 		coder.Uint(&c, &p.Unfinished)
+	}
+	if optional > 5 {
+		coder.Int(&c, &p.Last)
+	}
+	if optional > 6 {
+		c.Bool(&p.Awaited)
 	}
 	return c.End()
 }

@@ -14,6 +14,9 @@
 // There is no decision log. A yes-vote is never withdrawn, so whoever knows all votes knows the
 // outcome.
 //
+// The shard of a hot key gets its Prepare after all others have voted. Its vote is then the
+// decision, so it commits at once and takes no locks. See docs/design/hot-keys.md.
+//
 // # Power cuts
 //
 // A group can lose the end of its log while others keep running. So a leader gives a vote, an

@@ -39,6 +39,11 @@ type Prepare struct {
 	Ownership  wire.Op
 	Turn       uint64
 	Unfinished uint64
+	// Last, if not 0, says that all other participants have a yes on disk, and is the time of the
+	// latest one. The shard then commits at once, if it can do so at a later time.
+	Last txn.Timestamp
+	// Awaited says that a request waits for the locks of those others. The log ignores it.
+	Awaited bool
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.
@@ -148,6 +153,8 @@ type Sweep struct {
 	// Spared is empty, or an encoded list of [txn.Range] in ascending order. From [TurnsLevel] on,
 	// their keys stay.
 	Spared string
+	// Only is empty, or an encoded list of keys. From feature level 16 on, all others stay.
+	Only string
 }
 
 // Advance is a command of leaders. It advances the clock of the log.
@@ -156,6 +163,8 @@ type Advance struct {
 	To txn.Timestamp
 	// Watched means that a client watches the shard. Replicas keep their full history from then on.
 	Watched bool
+	// Sure, if not 0, says that each [Prepare] with Last up to that time is on f+1 disks.
+	Sure txn.Timestamp
 }
 
 // Level is a command of leaders. It raises the feature level of the group to To.
@@ -229,8 +238,8 @@ var (
 	InquiryBody      = wire.DefineWithTail[Inquiry](wire.KindInquiry, 1)
 	InquiryReplyBody = wire.Define[InquiryReply](wire.KindInquiryReply)
 	CollectBody      = wire.Define[Collect](wire.KindCollect)
-	SweepBody        = wire.Define[Sweep](wire.KindSweep)
-	AdvanceBody      = wire.Define[Advance](wire.KindAdvance)
+	SweepBody        = wire.DefineWithTail[Sweep](wire.KindSweep, 1)
+	AdvanceBody      = wire.DefineWithTail[Advance](wire.KindAdvance, 1)
 	LevelBody        = wire.Define[Level](wire.KindLevel)
 
 	RollbackInquiryBody = wire.Define[RollbackInquiry](wire.KindRollbackInquiry)

@@ -87,6 +87,7 @@ type ReadOptions struct {
 	ForUpdate bool
 	Age       wire.Duration
 	Alone     bool          // it shares no request, because it may wait for a lock
+	Turn      uint64        // the rank of a pipelined turn whose tentative values it takes, or 0
 	At        txn.Timestamp // 0 is the present
 	// TimeOfDay means that At was read from a clock. Otherwise it is the time of a commit.
 	TimeOfDay bool

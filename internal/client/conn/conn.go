@@ -101,7 +101,7 @@ func Start(d *Discovery) *Conn {
 		follower: newFollower(d), probe: probe{nonce: d.Nonce}, base: d.Base,
 		needs: needs{readers: map[need]readers{}},
 	}
-	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys)
+	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, c.pending)
 	c.admission = admission{coord: c.coord, lanes: map[laneID]*lane{}}
 	c.setLayout(0)
 	c.useLogin()
@@ -113,7 +113,7 @@ func Start(d *Discovery) *Conn {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1. It takes the present members from known.
-func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys) *share.Coordinator {
+func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, pending map[uint64]*Call) *share.Coordinator {
 	e := d.Env()
 	build := share.New
 	if conn, ok := d.Socket.(link.Simulated); ok {
@@ -131,7 +131,8 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 		Secret:     env.Secret(e),
 		LogOnly:    func() bool { return tunneled(d.Socket) },
 
-		ProposalKeys: proposalKeys,
+		CountsAsSmall: func(token uint64) bool { return pending[token].countsAsSmall() },
+		ProposalKeys:  proposalKeys,
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,
 		// The lanes bound the calls. One shard could use up a common limit.

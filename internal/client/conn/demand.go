@@ -65,7 +65,7 @@ const (
 // measure sets the demand of a call, except for its class. If slots move before the call starts, it
 // counts at their former owners.
 func (k *Call) measure(ctx context.Context, l *slots.Layout) {
-	bytes := k.findShards(l)
+	bytes := k.findShards(l) + k.Done.AnswerBytes
 	k.cost = 1 + bytes/unit
 	k.several = len(k.shards) > 1
 	k.purpose = k.findPurpose(ctx)
@@ -82,6 +82,13 @@ func (k *Call) measure(ctx context.Context, l *slots.Layout) {
 	default:
 		k.size = small
 	}
+}
+
+// countsAsSmall reports whether a running call, or nil, shares a lane of small calls with others.
+// The size of a read is unknown until a leader has told it.
+func (k *Call) countsAsSmall() bool {
+	isShared := func(c claim) bool { return c.used > k.cost }
+	return k != nil && k.size < large && k.Done.AnswerBytes == 0 && slices.ContainsFunc(k.claims, isShared)
 }
 
 func (k *Call) findPurpose(ctx context.Context) purpose {

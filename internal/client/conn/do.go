@@ -17,6 +17,14 @@ var (
 // connection uses nothing that the call refers to. If Do fails, the call has no result, and nothing
 // was sent.
 func (c *Conn) Do(ctx context.Context, k *Call) error {
+	err := c.do(ctx, k)
+	if err == nil && k.Done.AnswerBytes > 0 { // a read belongs in a lane of larger calls
+		return c.do(ctx, k)
+	}
+	return err
+}
+
+func (c *Conn) do(ctx context.Context, k *Call) error {
 	if err := c.submit(ctx, k); err != nil {
 		return err
 	}

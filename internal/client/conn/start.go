@@ -58,6 +58,8 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	case Read:
 		if how := k.How; how.At != 0 {
 			c.coord.ReadAt(now, k.token, k.Keys, how.At, how.TimeOfDay)
+		} else if how.Turn != 0 {
+			c.coord.ReadInTurn(now, k.token, k.Keys, how.Turn)
 		} else if how.ForUpdate {
 			c.coord.ReadForUpdate(now, k.token, k.Keys, how.Age)
 		} else if how.Alone {
@@ -83,7 +85,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	case Watch:
 		c.coord.Watch(now, k.token, k.Round)
 	case Users:
-		c.startUsers(now, k.token, k.Users)
+		k.Users.start(now, k.token, c.coord.Coordinator)
 	case Moment:
 		if k.Turn != nil {
 			c.coord.MomentInTurn(now, k.token, k.Scanned, k.Turn.Rank)
@@ -104,11 +106,11 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	}
 }
 
-func (c *Conn) startUsers(now wire.Time, token uint64, u *UsersCall) {
+func (u *UsersCall) start(now wire.Time, token uint64, coord *coordinator.Coordinator) {
 	if u.Set != nil {
-		c.coord.SetUsers(now, token, u.Group, u.Set)
+		coord.SetUsers(now, token, u.Group, u.Set)
 	} else {
-		c.coord.Users(now, token, u.Group, u.Page, &u.Reply)
+		coord.Users(now, token, u.Group, u.Page, &u.Reply)
 	}
 }
 

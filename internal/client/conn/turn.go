@@ -45,3 +45,10 @@ func (c *Conn) EndTurn(rank uint64) {
 	c.turnDue = true
 	c.wake()
 }
+
+// LastShard returns the shard that would vote last on the work of a commit, and so need no locks.
+func (k *Call) LastShard(c *Conn) (wire.GroupID, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.coord.LastShard(&k.Work)
+}

@@ -1,11 +1,17 @@
 package link
 
-import "context"
+import (
+	"context"
+
+	"github.com/anodekv/anode/txn"
+)
 
 // Transaction has the further calls of a transaction.
 type Transaction interface {
 	Large
 	Assumptions
+	// Operate adds a write with any operation.
+	Operate(ctx context.Context, key string, w txn.Write) error
 }
 
 // Large is what the Redis server needs for large commands.
@@ -36,6 +42,8 @@ type Large interface {
 	SetRelated(prefixOf func(key string) string)
 	// Held reports whether the run reads at a held moment.
 	Held() bool
+	// Tentative reports whether the run has read a value that was only announced.
+	Tentative() bool
 }
 
 // Assumptions let a transaction go on with assumed values, and read the keys later, all in one

@@ -50,7 +50,10 @@ const (
 	// Turns lets a Sweep spare the keys of turns, and a turn have more than 128 ranges. Followers
 	// answer the questions of clients, so that reads take one round trip.
 	Turns wire.Level = 15
+	// HotKeys lets the last participant of a transaction commit at once, an addition have bounds,
+	// and a Sweep name its keys. Leaders hand announced values on.
+	HotKeys wire.Level = 16
 
 	// Newest is the newest level that this version of the program knows.
-	Newest = Turns
+	Newest = HotKeys
 )

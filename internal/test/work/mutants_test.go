@@ -16,6 +16,9 @@ func TestMutants(t *testing.T) {
 		"hot-key-purged-at-once":    "versions-moved",
 		"hot-key-collected-at-once": "versions-aged",
 		"sessions-searched-at-once": "sessions-aged",
+		"range-visits-all-keys":     "one-expiry-moved",
+		"rollback-visits-all-keys":  "one-expiry-moved",
+		"sweep-passes-all-foreign":  "one-expiry-moved",
 	} {
 		mutant.Catch(t, name, "the work of an iteration", func() string {
 			output, _ := runCounting(binary, subtest, name)

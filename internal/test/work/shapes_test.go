@@ -15,6 +15,7 @@ type shape struct {
 	versions, plain, deleted, expiring int
 	sessions                           int
 	keyBytes, valueBytes               int
+	together                           bool // all keys expire at the same moment
 }
 
 // drawShapes returns each kind of data alone, and a mix. Each is large enough to fill the steps of
@@ -26,6 +27,7 @@ func drawShapes(seed uint64) []shape {
 		{name: "versions", versions: about(6000), keyBytes: about(12), valueBytes: about(80)},
 		{name: "tombstones", deleted: about(12_000), keyBytes: about(12), valueBytes: about(8)},
 		{name: "expiries", expiring: about(6000), keyBytes: about(12), valueBytes: about(40)},
+		{name: "one-expiry", expiring: 5000, together: true, keyBytes: 12, valueBytes: 8},
 		{name: "long-keys", plain: about(1000), keyBytes: about(txn.MaxKeyBytes * 2 / 3), valueBytes: about(8)},
 		{name: "long-values", plain: about(5000), keyBytes: about(12), valueBytes: about(256)},
 		{name: "sessions", sessions: about(4200), keyBytes: about(12), valueBytes: about(8)},
@@ -74,7 +76,11 @@ func load(c *cluster, s shape, size int) *loaded {
 	value := make([]byte, s.valueBytes)
 	l.writeKeys('p', s.plain, txn.Write{Value: value})
 	l.writeKeys('d', s.deleted, txn.Write{Delete: true})
-	l.writeKeys('e', s.expiring, txn.Write{Value: value, Expiry: txn.Expiry(-retention)})
+	expiry := txn.Expiry(-retention)
+	if s.together {
+		expiry = txn.Expiry(expiry.Time(l.began))
+	}
+	l.writeKeys('e', s.expiring, txn.Write{Value: value, Expiry: expiry})
 	return l
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -39,6 +40,8 @@ type phase struct {
 var stories = map[string][]phase{
 	"moved": {
 		{"read of the past", (*loaded).readPast},
+		{"validation", (*loaded).validateAll},
+		{"rollback", (*loaded).rollBack},
 		{"copy", (*loaded).copyToMember},
 		{"checkpoint", (*loaded).writeCheckpoint},
 		{"start", (*loaded).start},
@@ -99,6 +102,27 @@ func (l *loaded) readPast() {
 	if v := read.Values[0]; !v.Found || v.At.Op != l.session+1 || len(scan.Pairs) != 1 {
 		l.t.Fatalf("read %+v, scanned %+v", read, scan)
 	}
+}
+
+// validateAll validates a scan of all keys.
+func (l *loaded) validateAll() {
+	var reply txn.ValidateReply
+	all := txn.Work{Ranges: []txn.Range{{At: txn.After(l.state().Applied())}}}
+	request := txn.ValidateRequestBody.Append(nil, &txn.ValidateRequest{Nonce: 3, Work: all})
+	must(l.t, txn.ValidateReplyBody.Decode(l.ask(0, wire.KindValidate, wire.KindValidateReply, request)[0].Body, &reply))
+	if !reply.Valid {
+		l.t.Fatalf("%q has changed", reply.Key)
+	}
+}
+
+// rollBack takes the last write from a copy of the newest versions.
+func (l *loaded) rollBack() {
+	store, at := mvcc.New(), txn.After(l.state().Applied())
+	for key := range l.state().Store().Ascend(nil, nil, at) {
+		store.Put(key, nil, at, 1)
+	}
+	store.Put([]byte("late"), nil, at, 2)
+	l.cost.count(func() { store.Rollback(2) })
 }
 
 // copyToMember starts a follower without its data.

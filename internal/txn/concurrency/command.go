@@ -23,6 +23,11 @@ type Command struct {
 	Follows bool
 	// Urgent means that somebody will wait for its locks. Its client or [Manager.Logged] says so.
 	Urgent bool
+	// Last means that it is a Prepare which commits at once. It has locks at other shards, and
+	// takes none here.
+	Last bool
+	// Awaited means that a request waits for its locks at another shard.
+	Awaited bool
 
 	// BarredAt is the key at which it has given way. Blocked means that it fails only because
 	// others are in its way, so that it can be sent again.
@@ -30,16 +35,15 @@ type Command struct {
 	Blocked  bool
 
 	// own is its turn when it arrived. Its client may ask for the next one before it is applied.
-	own     *Turn
-	passes  *Turn // lets it go first
-	awaited bool  // a request waits for its locks at another shard
-	doomed  bool  // it will fail, so it claims nothing
+	own    *Turn
+	passes *Turn // lets it go first
+	doomed bool  // it will fail, so it claims nothing
 	// lateFrom is the first number in the log since it waits for readers, or 0.
 	lateFrom uint64
 	logEntry
 }
 
-func (c *Command) locks() bool { return c.Kind == wire.KindPrepare }
+func (c *Command) locks() bool { return c.Kind == wire.KindPrepare && !c.Last }
 
 // Verdict says what becomes of a command.
 type Verdict uint8
@@ -58,6 +62,9 @@ const (
 func (m *Manager) Sequence(now wire.Time, c *Command) (Verdict, []byte) {
 	if c.command, c.doomed, c.Blocked = c, false, false; c.Until == 0 {
 		c.Until, c.own = now.Add(m.patience(c)), m.turnOf(c)
+	}
+	if verdict, key := m.awaitAnnouncers(now, c); verdict != Go {
+		return verdict, key
 	}
 	p, barredAt := m.barrier(c)
 	key, locked := m.blocker(c, c.Work)
@@ -109,7 +116,7 @@ func (m *Manager) barrier(c *Command) (*Turn, []byte) {
 		return nil, nil
 	}
 	for _, p := range m.turns.granted {
-		if p.local() || p == c.passes || c.Rank != 0 && c.Rank <= p.Rank {
+		if p.local() || p == c.passes || c.ignores(p) {
 			continue
 		}
 		if key, barred := p.Bars(c.Work, c.locks()); barred {
@@ -119,13 +126,25 @@ func (m *Manager) barrier(c *Command) (*Turn, []byte) {
 	return nil, nil
 }
 
+// ignores reports whether a command need not respect a turn, because it is older. In a pipeline the
+// announcements decide the order, and the age does not count.
+func (c *Command) ignores(p *Turn) bool {
+	if p.holdsBack(c.Rank) {
+		return p.logged || c.own.inPipeline() && c.own.Excludes(&p.Keys)
+	}
+	return c.Rank != 0 && c.Rank <= p.Rank
+}
+
 // yield returns the verdict on a command that would spoil a turn. It cannot wait for long, so its
 // client must ask for a turn itself. A Prepare may hold locks at other shards that the turn needs.
 // The same goes for a reservation here, behind which the turn's own blocker may wait. And each open
 // transaction holds back the low-water mark of its client.
 func (m *Manager) yield(now wire.Time, c *Command, p *Turn) Verdict {
 	_, outdated := p.Outdates(c.Work)
-	if c.Until = min(c.Until, c.Since.Add(m.brief())); !c.locks() && !m.hasReservation(c) && !outdated && now < c.Until {
+	if p.Pipelined { // the next turn begins before this one ends
+		c.Until = now
+	}
+	if c.Until = min(c.Until, c.Since.Add(m.brief())); c.Kind == wire.KindSubmit && !m.hasReservation(c) && !outdated && now < c.Until {
 		return Wait
 	}
 	c.Blocked = !outdated
@@ -162,7 +181,7 @@ func (m *Manager) canSucceed(c *Command) bool {
 // earlier transaction of its own client.
 func (m *Manager) mayWait(now wire.Time, c *Command, key []byte) bool {
 	older := func(id txn.ID) bool { return m.holders[id].rank != 0 && m.holders[id].rank < c.Rank }
-	if c.awaited && (c.Rank == 0 || slices.ContainsFunc(m.holdersOf(key), older)) {
+	if c.Awaited && (c.Rank == 0 || slices.ContainsFunc(m.holdersOf(key), older)) {
 		return false
 	}
 	if now >= c.Until && c.Follows && now.Sub(c.Since) < m.Silence && m.state.BlockedByOwn(c.ID, c.Work) {
@@ -193,7 +212,7 @@ func (m *Manager) overtaken(c *Command, key []byte) bool {
 // holders have no older one. No cycle consists of such waits alone.
 func (m *Manager) AwaitedElsewhere(from wire.Caller, seq uint64) {
 	if w := m.waiting.byName[Name{wire.KindPrepare, from, seq}]; w != nil {
-		w.command.awaited = true
+		w.command.Awaited = true
 		m.waiting.wake(w)
 	}
 }

@@ -76,6 +76,11 @@ func (l *log) lastOf(matches func(*Command) bool) uint64 {
 // or [Manager.Drop]. If mayClaim is false, nobody waits for it.
 func (m *Manager) Logged(now wire.Time, c *Command, mayClaim bool) {
 	m.log.add(c)
+	m.announcerLogged(now, c)
+	if c.Last { // its other locks last until the disks have it
+		c.Urgent = true
+		return
+	}
 	if !c.locks() || !mayClaim || m.claims.Work(c.ID) != nil {
 		c.Urgent = false
 		return
@@ -101,7 +106,8 @@ func (m *Manager) Applied(now wire.Time, c *Command, valid bool, lostAt []byte) 
 		lostAt = c.BarredAt
 	}
 	m.contended.lost(now, c.Work, lostAt)
-	if p := c.own; p != nil && !p.ended && !p.queued && valid {
+	if p := c.own; p != nil && !p.ended && !p.queued && (valid || p.Pipelined) {
+		p.fulfilled = valid
 		m.End(p)
 	}
 }

@@ -60,6 +60,7 @@ type Manager struct {
 	holders   map[txn.ID]holder
 	turns     turnQueue
 	contended contended
+	hot       hotKeys
 	expiry    expiry
 }
 
@@ -76,7 +77,7 @@ type holder struct {
 func New(now wire.Time, state State, timeouts Timeouts) *Manager {
 	return &Manager{
 		Timeouts: timeouts, began: now, state: state, waiting: newWaitQueue(), claims: occ.NewSet(),
-		holders: map[txn.ID]holder{}, contended: contended{keys: map[string]*contention{}},
+		holders: map[txn.ID]holder{}, contended: contended{keys: map[string]*contention{}}, hot: hotKeys{},
 	}
 }
 

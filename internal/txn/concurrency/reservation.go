@@ -185,4 +185,5 @@ func (m *Manager) forgetCalmKeys(now wire.Time) {
 		}
 	}
 	maps.DeleteFunc(s.keys, func(_ string, k *contention) bool { return now.Sub(k.last) >= max(ContendedTime, 2*m.handOver()) })
+	m.forgetCoolKeys(now)
 }

@@ -25,6 +25,9 @@ type Turn struct {
 	Purpose turn.Purpose
 	// Eager means that its run may begin while a key is locked, because its reads can wait.
 	Eager bool
+	// Pipelined means that its run takes tentative values, and may announce its own.
+	Pipelined bool
+	announcement
 
 	// queued means that its request is not answered before the turn comes. blocker is the turn for
 	// which it has waited last.
@@ -85,7 +88,7 @@ func (m *Manager) Ask(now wire.Time, p *Turn) bool {
 		m.Remove(old)
 	}
 	added := m.turns.add(now, p)
-	if added && old != nil && old.endsAt != 0 { // what the run has read so far stays stable
+	if added && old != nil && old.endsAt != 0 && !old.Pipelined { // what the run has read so far stays stable
 		p.sparesUntil, p.yielded = old.sparesUntil, true
 		m.turns.grant(p, now.Add(m.Silence))
 	}
@@ -94,7 +97,7 @@ func (m *Manager) Ask(now wire.Time, p *Turn) bool {
 
 // Heard says that the client of a turn is alive.
 func (m *Manager) Heard(now wire.Time, p *Turn) {
-	if p.heard = now; p.Granted() {
+	if p.heard = now; p.Granted() && !p.announced() {
 		m.turns.grant(p, now.Add(m.Silence))
 	}
 }
@@ -109,10 +112,14 @@ func (m *Manager) End(p *Turn) {
 
 // Remove ends a turn. A copy of its request can get it again.
 func (m *Manager) Remove(p *Turn) {
+	if p.ended {
+		return
+	}
 	m.turns.remove(p)
 	if p.endsAt == 0 || p.local() {
 		return
 	}
+	m.voidFollowers(p)
 	for _, spans := range [...]turn.Spans{p.Stable, p.Written} {
 		m.waiting.wakeCommands(&txn.Work{Ranges: spans})
 	}
@@ -132,6 +139,8 @@ func (m *Manager) passTurns(now wire.Time) {
 		case !q.blocked(i):
 			q.grant(p, now.Add(m.Silence))
 			m.callUp(now, p)
+		case p.Purpose == turn.ForCommit && p.blocker != nil && !p.blocker.queued:
+			m.hot.addCommon(now, p, p.blocker)
 		}
 		if p.endsAt != 0 {
 			q.due = min(q.due, p.endsAt)
@@ -155,9 +164,15 @@ func (m *Manager) callUp(now wire.Time, p *Turn) {
 // gets its place back with its next copy.
 func (m *Manager) endSilentTurns(now wire.Time) {
 	q, silent := &m.turns, false
+	var over []*Turn // the end of one can end others
 	for _, p := range slices.Backward(q.granted) {
+		if p.endsAt <= now {
+			over = append(over, p)
+		}
+	}
+	for _, p := range over {
 		switch {
-		case p.endsAt > now:
+		case p.ended:
 		case p.local():
 			m.contended.forget(p)
 			m.End(p)
@@ -182,12 +197,12 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 	if !p.Granted() {
 		return Event{}, false
 	}
-	if n := m.log.lastOf(func(c *Command) bool { return p.spoiledBy(c.Work) && c.BarredAt == nil }); n != 0 {
+	if n := m.log.lastOf(func(c *Command) bool { return p.spoiledBy(c.Work) && c.BarredAt == nil && !p.follows(c.own) }); n != 0 {
 		return Event{Cause: Log, Value: n}, true
 	}
 	key, since, locked := m.oldestWriter(p)
 	passed := locked && m.letPass(p, key)
-	goesAhead := p.Purpose == turn.ForCommit || p.Purpose == turn.ForRun && p.Eager && !passed
+	goesAhead := p.Purpose == turn.ForCommit || p.Purpose == turn.ForRun && p.Eager && !p.Pipelined && !passed
 	switch age := now.Sub(since); {
 	case !locked, goesAhead && age < m.Silence/2:
 		p.yielded = true

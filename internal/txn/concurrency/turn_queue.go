@@ -53,14 +53,17 @@ func (q *turnQueue) add(now wire.Time, p *Turn) bool {
 // blocked reports whether the place with an index has to wait.
 //
 // It waits for all older places that it excludes, also for those that wait themselves. Otherwise
-// their keys might never be free at once. It waits for a younger one only if that is local and
-// granted, and so waits in no queue any more. Therefore turns never wait in a cycle.
+// their keys might never be free at once. It waits for a younger one only if that is granted, and
+// local or pipelined, and so waits in no queue any more. Therefore turns never wait in a cycle.
 func (q *turnQueue) blocked(i int) bool {
 	p := q.places[i]
-	if p.blocker != nil && !p.blocker.ended {
+	if p.blocker != nil && !p.blocker.ended && !p.follows(p.blocker) {
 		return true
 	}
 	for _, older := range slices.Backward(q.places[:i]) {
+		if p.follows(older) {
+			continue
+		}
 		// A moment makes no run fail. It would keep all writers of its keys waiting for a slow one.
 		if (p.Purpose != turn.ForMoment || older.Purpose == turn.ForCommit && !older.queued) && older.Excludes(&p.Keys) {
 			p.blocker = older
@@ -68,13 +71,13 @@ func (q *turnQueue) blocked(i int) bool {
 		}
 	}
 	for _, other := range q.granted {
-		if other.local() && p.Purpose != turn.ForMoment && other.Excludes(&p.Keys) {
+		if (other.local() || other.holdsBack(p.Rank) && !p.follows(other)) && p.Purpose != turn.ForMoment && other.Excludes(&p.Keys) {
 			p.blocker = other
 			return true
 		}
 	}
 	p.blocker = nil
-	return false
+	return p.Pipelined && q.openAnnouncements(p) >= maxOpenAnnouncements
 }
 
 // grant lets a turn begin, or go on.

@@ -181,6 +181,7 @@ func (q *waitQueue) readsWait(at txn.Write) (found bool) {
 // Wait lets a request wait for an event.
 func (m *Manager) Wait(w *Waiter, e Event) {
 	e.Key = bytes.Clone(e.Key)
+	m.noteWaitingWriter(w, e)
 	m.waiting.add(w, e)
 	m.pauseReservation(w)
 }

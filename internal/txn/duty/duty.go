@@ -17,6 +17,7 @@ import (
 type Shard struct {
 	State  *participant.Reader
 	Disk   DiskOp
+	Unsure Unsure
 	Others Others
 	// InFlight reports whether a command is proposed and not applied.
 	InFlight func(command []byte) bool

@@ -12,7 +12,8 @@ import (
 
 // Merged transactions. The commits of a turn that have the same participants become one
 // transaction, whose parts they are. All their callers wait during the whole commit, and no two
-// have a key in common. So every order among them is serial, and fits real time.
+// have a key in common, unless both only add to it. So the order of the parts is serial, and fits
+// real time.
 //
 // With different participants, a shard that is down would block callers that do not need it.
 
@@ -57,10 +58,10 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 }
 
 // mergeable reports whether a transaction is of a kind that is merged, and finds its participants.
-// Operations can fail and have results, and deletes may use a reserve that is not for others.
+// Operations can fail, and deletes may use a reserve that is not for others.
 func (c *Coordinator) mergeable(k *call) bool {
 	w := &k.work
-	if len(w.Reads)+len(w.Writes) > maxMergedEntries || len(w.Ranges) > 0 || w.HasOperations() ||
+	if len(w.Reads)+len(w.Writes) > maxMergedEntries || len(w.Ranges) > 0 || w.HasOperations() && !c.addsLast(w) ||
 		c.ClassOf(w, nil) != coordinator.ClassWrite {
 		return false
 	}
@@ -158,7 +159,7 @@ func (m *merger) claimKeys(k *call) bool {
 	claim := func(key []byte) bool {
 		hash := xxhash.Sum64(key)
 		if other := m.used[hash]; other != nil {
-			return other == k
+			return other == k || k.onlyAddsTo(key) && other.onlyAddsTo(key)
 		}
 		m.used[hash] = k
 		return true
@@ -212,6 +213,10 @@ func (c *Coordinator) commitBatch(k *call, limit int) *batch {
 func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
 	m, first := &c.merger, b.members[0].call
 	single := len(b.members) == 1 && len(first.failed) == 0
+	adds := slices.ContainsFunc(b.members, func(m member) bool { return m.call.work.Additions() > 0 })
+	if adds && !c.MayMergeSums(now, &first.work) { // a participant has a lower level
+		single = true
+	}
 	if single || !c.hasRoomFor(now, first) || !c.MayMerge(now, b.groups, &first.work) {
 		for _, member := range b.members {
 			member.call.batches, member.call.sent = member.call.batches[:0], now
@@ -223,6 +228,7 @@ func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
 	for _, member := range b.members {
 		m.works = append(m.works, member.call.work)
 	}
+	b.adders = c.adders(m.works)
 	c.register(now, b)
 	c.CommitMerged(now, b.token, m.works)
 	clear(m.works)
@@ -248,6 +254,7 @@ func (c *Coordinator) leaveCommit(now wire.Time, k *call) {
 
 // endCommits gives the members of a merged transaction their results, or sends them again.
 func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
+	sums := done.Sums
 	for part, m := range b.members {
 		k := m.call
 		if k == nil {
@@ -260,6 +267,7 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 				c.stats.Commits++
 			}
 			c.load.conflicts.add(false)
+			done.Sums = b.sumsOf(part, sums)
 			c.complete(k, done)
 		case coordinator.ResultConflict, coordinator.ResultRejected, coordinator.ResultFailed, coordinator.ResultOverloaded,
 			coordinator.ResultUnsupported, coordinator.ResultNoExpiry, coordinator.ResultCancelled:
@@ -282,7 +290,7 @@ func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 	named := done.Result == coordinator.ResultConflict && len(done.Key) > 0 && len(k.failed) == 0
 	reads := k.reads(done.Key)
 	own := named && (reads || k.writes(done.Key))
-	if own {
+	if own || done.Result == coordinator.ResultFailed && k.writes(done.Key) {
 		c.load.conflicts.add(true)
 	}
 	k.cause = done.Cause

@@ -1,7 +1,6 @@
 package share
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -10,9 +9,9 @@ import (
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// Transactions over several shards that add to one key pass one at a time, each with a write to the
-// disks. So those of one client wait for a turn together, and become the parts of one transaction.
-// Each part adds to the sum of the one before.
+// Transactions that add to hot keys in several shards must lock them. They pass one at a time, each
+// with a write to the disks. So those of one client wait for a turn together, and become the parts
+// of one transaction. The same goes for one hot key below feature level 16.
 //
 // They may have different participants. Alone, one that waits for a shard would keep the counter
 // locked for the others, too.
@@ -36,7 +35,7 @@ func FitsCounter(work *txn.Work, key string) bool {
 	var size txn.Size
 	size.Add(work)
 	return size.Entries == len(work.Writes) && size.Entries <= maxMergedEntries && size.KeyBytes+size.ValueBytes <= maxMergedBytes &&
-		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return w.Op == txn.OpAdd && string(w.Key) == key })
+		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return w.Adds() && string(w.Key) == key })
 }
 
 // CommitAtCounter commits work over several shards that adds to a contended key, in a turn of about
@@ -96,7 +95,7 @@ func (c *Coordinator) sendCounted(now wire.Time, q *counter) {
 	var works []txn.Work
 	clashes := func(w txn.Write) bool {
 		add, used := adds[string(w.Key)]
-		return used && (!add || w.Op != txn.OpAdd)
+		return used && (!add || !w.Adds())
 	}
 	q.calls = slices.DeleteFunc(q.calls, func(k *call) bool {
 		if len(works) == maxCounterParts || slices.ContainsFunc(k.work.Writes, clashes) {
@@ -107,7 +106,7 @@ func (c *Coordinator) sendCounted(now wire.Time, q *counter) {
 			return true
 		}
 		for _, w := range k.work.Writes {
-			adds[string(w.Key)] = w.Op == txn.OpAdd
+			adds[string(w.Key)] = w.Adds()
 		}
 		b.join(k, 0)
 		works = append(works, k.work)
@@ -118,7 +117,8 @@ func (c *Coordinator) sendCounted(now wire.Time, q *counter) {
 		c.pool.putBatch(b)
 		return
 	}
-	b.commits, b.counted = true, &counted{rank: q.turn.Rank, contended: q.queued || len(works) > 1, adders: c.adders(works)}
+	b.commits, b.counted = true, &counted{rank: q.turn.Rank, contended: q.queued || len(works) > 1}
+	b.adders = c.adders(works)
 	c.register(now, b)
 	c.CommitMergedInTurn(now, b.token, works, q.turn.Rank)
 }
@@ -127,26 +127,6 @@ func (c *Coordinator) sendCounted(now wire.Time, q *counter) {
 type counted struct {
 	rank      uint64
 	contended bool
-	adders    []adder // in the order of the sums
-}
-
-// adder is the part to which an addition belongs, and its shard.
-type adder struct {
-	part  int
-	group wire.GroupID
-}
-
-func (c *Coordinator) adders(works []txn.Work) (all []adder) {
-	for part := range works {
-		for _, w := range works[part].Writes {
-			if w.Op == txn.OpAdd {
-				g, _ := c.Layout().Of(w.Key)
-				all = append(all, adder{part, g})
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b adder) int { return cmp.Compare(a.group, b.group) })
-	return all
 }
 
 // endCounted gives each member its own sums. After a failure each goes alone, because it is not
@@ -162,11 +142,7 @@ func (c *Coordinator) endCounted(b *batch, all *coordinator.Completion) {
 		k.batches, done.Part, done.Sums = k.batches[:0], part, nil
 		switch done.Result {
 		case coordinator.ResultCommitted:
-			for i, a := range b.counted.adders {
-				if a.part == part {
-					done.Sums = append(done.Sums, all.Sums[i])
-				}
-			}
+			done.Sums = b.sumsOf(part, all.Sums)
 			if len(b.members) > 1 {
 				c.stats.Commits++
 			}

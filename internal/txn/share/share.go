@@ -141,6 +141,7 @@ type batch struct {
 	linearizable bool
 	doubts       *short.Doubts // of all its members
 	counted      *counted      // or nil
+	adders       []adder       // in the order of the sums
 }
 
 // member is a transaction in a batch, or one key of a read.

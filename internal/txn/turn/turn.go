@@ -46,7 +46,21 @@ const (
 	// Awaited says that a request at another shard waits for the sender's transaction with the
 	// sequence number Turn.
 	Awaited
+	// Announce says what the transaction of a pipelined turn is about to write.
+	Announce
 )
+
+// An announcement has at most maxAnnounced writes, with maxAnnouncedBytes of keys and values.
+const maxAnnounced, maxAnnouncedBytes = 256, 32 << 10
+
+// CanAnnounce reports whether writes are few and small enough for an announcement.
+func CanAnnounce(writes []txn.Write) bool {
+	bytes := 0
+	for i := range writes {
+		bytes += len(writes[i].Key) + len(writes[i].Value)
+	}
+	return len(writes) <= maxAnnounced && bytes <= maxAnnouncedBytes
+}
 
 // Urgent is the rank of a Prepare without a turn, for whose locks its own client will soon wait.
 const Urgent uint64 = math.MaxUint64
@@ -113,6 +127,9 @@ type Request struct {
 	Length wire.Duration
 	// Coarse bounds its lists by FewSpans.
 	Coarse bool
+	// Reads, if there are any, are keys of the only part that are read when the turn has come. They
+	// make it pipelined: it may get tentative values, and its commit announces its own.
+	Reads [][]byte
 }
 
 // At returns the part of a shard, and adds it if it is missing. It is valid until the next call.

@@ -59,6 +59,8 @@ type Set struct {
 	left           int
 	lookedAt       wire.Op
 	LookAfter, due wire.Time
+	// sure is the result of [duty.Unsure.SureThrough] when the last pass began.
+	sure txn.Timestamp
 	// settled is the settled time after the op settledAt.
 	settled   txn.Timestamp
 	settledAt wire.Op
@@ -139,12 +141,12 @@ func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.Watch
 	return reply, true, nil
 }
 
-// settledTime returns the shard's settled time.
+// settledTime returns the shard's settled time. It is before all that is unsure.
 func (s *Set) settledTime() txn.Timestamp {
 	if op := s.shard.State.Applied(); s.settledAt != op {
 		s.settled, s.settledAt = s.shard.State.Settled(), op
 	}
-	return s.settled
+	return min(s.settled, s.shard.Unsure.SureThrough())
 }
 
 // Advance moves the clock for the requests that need it.
@@ -168,6 +170,7 @@ func (s *Set) Due(now wire.Time) []*Watch {
 	}
 	if s.left == 0 {
 		s.lookedAt, s.due, s.left = s.shard.State.Applied(), now.Add(txn.WatchWait), len(s.list)
+		s.sure = s.shard.Unsure.SureThrough()
 	}
 	s.left = min(s.left, len(s.list))
 	n := min(s.left, PerTurn)
@@ -194,7 +197,7 @@ func (s *Set) needsAdvance() bool {
 
 // nextLook returns when to look at the waiting requests.
 func (s *Set) nextLook() wire.Time {
-	if s.left > 0 || s.lookedAt != s.shard.State.Applied() {
+	if s.left > 0 || s.lookedAt != s.shard.State.Applied() || s.sure != s.shard.Unsure.SureThrough() {
 		return s.LookAfter
 	}
 	return max(s.LookAfter, s.due)

@@ -38,7 +38,7 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 	for c.launched.stuck(now, after) {
 		first := c.launched.first()
 		if i := slices.IndexFunc(first.participants, blocks); i >= 0 {
-			if first.participants[i].unasked() {
+			if first.participants[i].unasked(now) {
 				for _, stuck := range c.launched.all() {
 					stuck.resolveAll(now, c)
 				}
@@ -75,18 +75,14 @@ func (a *asideAt) blocker() *participant {
 	return nil
 }
 
-// stopDeferring sends the participant's Prepare if that has long waited for a large one, or if the
-// shard of that was silent before. It may be down, and the mark passes no participant that has not
-// answered.
+// stopDeferring asks a participant whose Prepare waits for others, because the mark passes none
+// that has not answered. The last one must refuse, or its hot key would be locked for an outage.
 func (p *participant) stopDeferring(now wire.Time, c *Coordinator) {
-	if p.deferred == nil {
-		return
-	}
-	waited := now.Sub(p.transaction.begun)
-	for i := range p.transaction.participants {
-		waited = max(waited, p.transaction.participants[i].group.route.Stuck(now))
-	}
-	if waited >= stuckAfter {
+	switch {
+	case p.deferred == nil:
+	case p == p.transaction.last:
+		p.transaction.resolveAll(now, c)
+	default:
 		c.ask(now, p, p.deferred)
 	}
 }
@@ -102,15 +98,19 @@ func (p *participant) hopeless(now wire.Time) bool {
 	return now.Sub(p.transaction.begun) >= stuckAfter
 }
 
-// unasked reports whether the participant waits for its turn in resolveNext.
-func (p *participant) unasked() bool {
+// unasked reports whether the participant waits for its turn in resolveNext, or is the last one
+// and has waited too long for the others.
+func (p *participant) unasked(now wire.Time) bool {
+	if p == p.transaction.last && p.deferred != nil {
+		return p.transaction.isLate(now)
+	}
 	return p.transaction.cancelled && p.transaction.stage == stageVoting && p.vote == voteNone && p.request == nil
 }
 
 // resolveAll asks those participants at once, because the one before them may be down.
 func (t *transaction) resolveAll(now wire.Time, c *Coordinator) {
 	for i := range t.participants {
-		if p := &t.participants[i]; p.unasked() {
+		if p := &t.participants[i]; p.unasked(now) {
 			c.askOutcome(now, p, wire.KindResolve)
 		}
 	}

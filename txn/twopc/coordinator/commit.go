@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -170,9 +171,14 @@ func (t *transaction) unsupported() bool {
 		if p.group.level < twopc.CounterExpiryLevel && p.work.HasExpiringAddition() {
 			return true
 		}
+		if p.group.level < feature.HotKeys && slices.ContainsFunc(p.work.Writes, hasBoundsOrIsStrict) {
+			return true
+		}
 		return p.group.level < twopc.OperationsLevel && p.work.HasOperations()
 	})
 }
+
+func hasBoundsOrIsStrict(w txn.Write) bool { return w.Op == txn.OpAddWithin || w.IsStrict() }
 
 // withoutExpiry returns a group that is too old for an expiry or a reserved key of t, or nil.
 func (t *transaction) withoutExpiry() *group {
@@ -202,13 +208,17 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads)+len(p.work.Ranges) > 0 }) {
 		c.ways.writers++
 	}
-	early := c.wantsEarly(t)
+	t.chooseLast(c)
+	early := t.last == nil && c.wantsEarly(t)
 	requests := c.encode(t, early)
 	for i, req := range requests {
-		if len(req.Body) > c.maxBody(t.participants[i].group) {
+		if len(req.Body) > c.cfg.maxBody(t.participants[i].group) {
 			t.seq = 0 // it was not sent, and its number is not used again
 			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].group.id, len(req.Body)))
 			return
+		}
+		if req.large() { // it must go first
+			t.last = nil
 		}
 	}
 	t.enter(stageVoting)
@@ -230,7 +240,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 		switch {
 		case early:
 			c.propose(now, p, requests[i])
-		case len(requests[i].Body) < small && !requests[i].large():
+		case p == t.last, len(requests[i].Body) < small && !requests[i].large():
 			p.deferred = requests[i]
 		default:
 			c.ask(now, p, requests[i])
@@ -247,7 +257,7 @@ func (c *Coordinator) tooFarAhead(t *transaction) bool {
 }
 
 func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
-	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.maxBody(c.group(g)))}
+	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.maxBody(c.group(g)))}
 }
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of
@@ -305,7 +315,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 // only if the first attempt certainly had no effect. Otherwise it returns false.
 func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	t := p.transaction
-	if len(t.participants) > 1 || p.tally != nil || t.resubmitted || t.cancelled || c.operations[t.token].transaction != t || !c.hadNoEffect(now, p.request) {
+	if len(t.participants) > 1 || p.tally != nil || t.resubmitted || t.cancelled || c.operations[t.token].transaction != t || !c.cfg.hadNoEffect(now, p.request) {
 		return false
 	}
 	if t.merged { // a caller may have left with this ID, so the owner decides what is sent again
@@ -333,8 +343,8 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 // the session expired. That is so if all copies but the answered one were refused. The network may
 // have duplicated a copy that was both refused and applied. But then the session would still exist:
 // it lasts longer after its last use than a client uses it.
-func (c *Coordinator) hadNoEffect(now wire.Time, req *request) bool {
-	return req != nil && req.Kind == wire.KindSubmit && req.Outstanding() <= 1 && now.Sub(req.Begun()) < c.cfg.SessionIdle
+func (cfg *Config) hadNoEffect(now wire.Time, req *request) bool {
+	return req != nil && req.Kind == wire.KindSubmit && req.Outstanding() <= 1 && now.Sub(req.Begun()) < cfg.SessionIdle
 }
 
 // abandon completes a transaction that was not sent.

@@ -41,6 +41,9 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without early decisions, and new
 	// reads without questions to followers.
 	LogOnly func() bool
+	// CountsAsSmall, if set, reports whether a read or a scan should end with
+	// [Completion.AnswerBytes] rather than wait at a leader for room for a large answer.
+	CountsAsSmall func(token uint64) bool
 	// QueuedTrips is after how many round trips of its leader a call counts as one that has waited
 	// in queues. While most do, only leaders get requests.
 	QueuedTrips int
@@ -119,6 +122,7 @@ type Coordinator struct {
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	turns    turns
+	hot      hotKeys
 	ways     ways
 	ticks    ticks
 	readies  uint64 // counts the calls of Ready

@@ -89,6 +89,9 @@ func (t *transaction) expectWaiters() (rank uint64) {
 			p.group.awaited[j], rank = 0, turn.Urgent
 		}
 	}
+	if t.last != nil { // its own caller waits for the disks
+		rank = turn.Urgent
+	}
 	rank = cmp.Or(t.rank, rank)
 	t.urgent = rank != 0
 	return rank

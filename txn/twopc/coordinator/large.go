@@ -32,7 +32,7 @@ func (c *Coordinator) sendDeferred(now wire.Time, t *transaction) {
 		return
 	}
 	for i := range t.participants {
-		if p := &t.participants[i]; p.deferred != nil {
+		if p := &t.participants[i]; p.deferred != nil && p != t.last {
 			c.ask(now, p, p.deferred)
 		}
 	}

@@ -190,11 +190,11 @@ func (q *txnQueue) stuck(now wire.Time, after wire.Duration) bool {
 const LargeLevel = twopc.LargeLevel
 
 // maxBody bounds a request to a group. Nodes of older versions cannot receive the largest ones.
-func (c *Coordinator) maxBody(g *group) int {
+func (cfg *Config) maxBody(g *group) int {
 	if g.level < LargeLevel {
-		return min(c.cfg.MaxBody, txn.BasicCommandBytes-1)
+		return min(cfg.MaxBody, txn.BasicCommandBytes-1)
 	}
-	return c.cfg.MaxBody
+	return cfg.MaxBody
 }
 
 // Congestion is that of [route.Sender].

@@ -206,6 +206,10 @@ func (c *Coordinator) resolveNext(now wire.Time, t *transaction) {
 	if slices.ContainsFunc(t.participants, func(p participant) bool { return p.request != nil }) {
 		return
 	}
+	if t.last != nil && t.last.vote == voteNone { // one of the others may be down
+		c.askOutcome(now, t.last, wire.KindResolve)
+		return
+	}
 	for i := range t.participants {
 		if p := &t.participants[i]; p.vote == voteNone {
 			c.askOutcome(now, p, wire.KindResolve)

@@ -52,7 +52,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 	case r.Status == txn.StatusNo && p.tally != nil: // a cold start may merge the proposal, and vote yes
 	case r.Status == txn.StatusNo:
 		c.reportEarly(now, t, conflict(p, r))
-	case r.Status != txn.StatusYes:
+	case r.Status != txn.StatusYes && (p != t.last || r.Status != txn.StatusCommitted):
 		c.ignore(IgnoredMalformed)
 	case !p.provisional:
 		p.provisional, p.sums, p.voteTime = true, r.Sums, r.Time

@@ -98,6 +98,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
 		c.turns.used(t.rank, g.id)
 	}
+	c.hot.learn(p, r)
 	if r.Awaited {
 		c.onAwaited(now, p)
 	}
@@ -166,6 +167,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 			c.decideEarly(now, t)
 			c.abortIfOverloaded(now, t)
 			c.sendDeferred(now, t)
+			t.sendLast(now, c)
 		}
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the

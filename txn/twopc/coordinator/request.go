@@ -65,6 +65,9 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 		return
 	}
 	switch {
+	case r.AnswerBytes > 0 && req.read != nil:
+		req.Answered(now, from.Replica)
+		c.endRead(req.read, Completion{Result: ResultOverloaded, Group: from.Group, AnswerBytes: int(r.AnswerBytes)})
 	case !c.sender.Refused(now, &req.Request, from.Replica, &r):
 		c.rejected(now, req)
 	case r.Reason == txn.ReasonDataLoss:

@@ -89,6 +89,11 @@ type Completion struct {
 	// Values is the result of a read, one per key, in the order of the keys. The list is reused
 	// after the next call of Ready.
 	Values []txn.Value
+	// Tentative has the indices of the Values that are only announced, and may never be committed.
+	// Only reads in a pipelined turn get those.
+	Tentative []int
+	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
+	AnswerBytes int
 	// Consistent means that all Values or Pages were current at one moment during a linearizable
 	// read. A transaction that does nothing else needs no validation.
 	Consistent bool
@@ -159,6 +164,8 @@ type Stats struct {
 	// ShortReads counts the reads that followers have confirmed to this client, and LongReads the
 	// other reads of the present: one for each request, or for each key of a shared one.
 	ShortReads, LongReads uint64
+	// Last counts the transactions that their last participant was asked to commit at once.
+	Last uint64
 	// Delayed counts the transactions whose Commits could wait for later requests.
 	Delayed uint64
 	// Ignored counts ignored messages by reason. Its index is an [Ignored].

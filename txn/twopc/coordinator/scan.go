@@ -9,7 +9,8 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// Page requests one page of a scan from one group. The coordinator sets Nonce, Ownership and Asks.
+// Page requests one page of a scan from one group. The coordinator sets Nonce, Ownership, Asks and
+// Small.
 type Page struct {
 	Group wire.GroupID
 	// Replica is the replica whose copy is read, if Copy is set. Otherwise the leader answers.
@@ -37,6 +38,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 		}
 		body := pages[i].ScanRequest
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
+		body.Small = c.cfg.countsAsSmall(token)
 		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
 		if body.Time != 0 || body.Copy {
 			rd.span = short.Span{}

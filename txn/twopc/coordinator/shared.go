@@ -79,7 +79,7 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 		}
 		early = early && g.repliesEarly
 	}
-	if !early {
+	if !early || work.Additions() > 0 {
 		return true
 	}
 	return slices.ContainsFunc(c.split(work), func(p Part) bool {

@@ -73,7 +73,8 @@ type participant struct {
 	additions   int      // in the work
 	sums        []int64  // their results, see [txn.TxnReply]
 	request     *request // the unanswered one, if any
-	deferred    *request // a Prepare that waits for the votes on large ones
+	deferred    *request // a Prepare that waits for the votes of others
+	hot         keyHash  // of a key in its work that was hot when it was sent, or 0
 	// provisional means that it has voted yes at voteTime, and that a power cut may take the vote.
 	provisional bool
 	voteTime    txn.Timestamp
@@ -119,6 +120,8 @@ type transaction struct {
 	stamped bool
 	// rank is that of its turn, or 0.
 	rank uint64
+	// last is the participant that votes after all others, or nil. See last.go.
+	last *participant
 	// hurried means that a request waits for its locks at some participant. urgent means that
 	// the leaders expect that.
 	hurried, urgent bool

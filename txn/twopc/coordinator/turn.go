@@ -18,6 +18,8 @@ type openTurn struct {
 	asking *read
 	length wire.Duration
 	until  wire.Time
+	// pipelined means that its commit announces its writes at the only group.
+	pipelined bool
 }
 
 // turns are the open turns, by rank. dueAt is when to look after them.
@@ -51,6 +53,8 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 	t.groups = slices.DeleteFunc(t.groups, func(g wire.GroupID) bool { return r.Find(g) != nil })
 	c.tellTurn(t, turn.End)
 	t.groups, t.length, t.asking = t.groups[:0], r.Length, &read{token: token, turn: t}
+	t.pipelined = len(r.Reads) > 0
+	t.asking.values = make([]txn.Value, len(r.Reads))
 	for i := range r.Parts {
 		p := &r.Parts[i]
 		if t.groups = append(t.groups, p.Group); p.Granted && found {
@@ -61,9 +65,19 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		if body.ForUpdate = true; c.group(p.Group).level < twopc.TurnsLevel {
 			body.Stable, body.Written = p.Stable.Coarsen(turn.FewSpans), p.Written.Coarsen(turn.FewSpans)
 		}
+		body.Keys = r.Reads
+		for slot := range r.Reads {
+			req.slots = append(req.slots, slot)
+		}
 		req.part, req.Body = p, txn.ReadRequestBody.Append(req.Body, &body)
 	}
 	c.sendRead(now, t.asking, ResultValues)
+}
+
+// ReadInTurn is [Coordinator.Read] in a pipelined turn. See [Completion.Tentative].
+func (c *Coordinator) ReadInTurn(now wire.Time, token uint64, keys [][]byte, rank uint64) {
+	c.pool.readRequest = txn.ReadRequest{Turn: rank}
+	c.read(now, token, keys)
 }
 
 // onTurn handles the answer of one shard.

@@ -26,6 +26,10 @@ func (cfg *Config) takesShortWay(rule *short.Rule) bool {
 // leaders do not say what an early decision saves, so the fastest commit stands for that.
 func (w *ways) countTime(now wire.Time, t *transaction) {
 	t.took = now.Sub(t.begun)
+	if t.last != nil { // its further round trips are no queue
+		w.unqueued.add(now, t, t.took)
+		return
+	}
 	var saves wire.Duration
 	for i := range t.participants {
 		saves = max(saves, t.participants[i].group.earlySaves)

@@ -50,6 +50,7 @@ func (l *Leader) command(now wire.Time, from sender, kind wire.Kind, body []byte
 	}
 	l.inFlight.add(r)
 	r.describe(l.inFlight.bytes > maxInFlightBytes/2)
+	l.useHotKeys(r)
 	if l.proposeOrWait(r); kind == wire.KindCommit {
 		l.wake()
 	}
@@ -98,7 +99,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	if result, ok := l.state.Known(command); ok {
 		l.traffic.Repeated++
 		l.answer(from, r, &result)
-		if r.acrossShards() && !r.takesProvisional() || l.revivable(r, result.Status) {
+		if r.acrossShards() && !r.votesProvisionally(&l.shard, result.Status) || l.revivable(r, result.Status) {
 			l.explainDelay(from, r)
 		}
 		return false

@@ -70,8 +70,12 @@ func (l *Leader) admitAnswer(r *read, w *waiter, bytes int) bool {
 	return true
 }
 
-// postpone lets a read wait until its answer fits.
+// postpone lets a read wait until its answer fits, here or in its client.
 func (l *Leader) postpone(r *read, w *waiter, bytes int) {
+	if r.small && bytes > largeAnswer {
+		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, AnswerBytes: uint32(bytes)})
+		return
+	}
 	if l.order.Count(concurrency.Room) >= maxPostponed || l.tooManyWait(&usualLimits) {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads of large values wait for their answers"})
 		return

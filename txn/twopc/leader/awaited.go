@@ -45,7 +45,8 @@ func (l *Leader) repeatVote(id txn.ID) {
 		return
 	}
 	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.Level, Awaited: true}
-	if !final && !h.Provisional {
+	locks, _ := participant.Locks{Reader: l.state}.Vote(id)
+	if !final && (!h.Provisional || l.shard.TouchesUnsure(locks)) {
 		l.replyFromDisk(h.Coordinator, wire.KindTxnReply, func(to []byte) []byte { return txn.TxnReplyBody.Append(to, &m) })
 		l.hurry(l.state.Applied())
 		return

@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Expiry. When a key is due by the wall clocks of the group, the leader proposes a Sweep. The key
@@ -34,7 +35,13 @@ func (l *Leader) sweep() bool {
 		return true
 	}
 	m := twopc.Sweep{Until: l.wall(), Shift: l.state.Store().Shift()}
-	if len(spared) > 0 {
+	if (participant.Locks{Reader: l.state}).NamesSwept() {
+		var keys [][]byte
+		for i := range work.Writes {
+			keys = append(keys, work.Writes[i].Key)
+		}
+		m.Only = string(wire.AppendValue(nil, &keys))
+	} else if len(spared) > 0 {
 		m.Spared = string(wire.AppendValue(nil, &spared))
 	}
 	r := l.proposeOwn(wire.KindSweep, twopc.SweepBody.Append(nil, &m)) // no other one is in flight

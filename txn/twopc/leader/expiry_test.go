@@ -87,7 +87,7 @@ func TestAKeyExpiresOnlyByTheLog(t *testing.T) {
 	if next.flushNow(); next.has("k") {
 		t.Error("k has survived")
 	}
-	if v := next.s.Value([]byte("k")); next.lastChange([]byte("k"), &v) != next.s.Applied() {
+	if v := next.s.Value([]byte("k")); next.shard.LastChange([]byte("k"), &v) != next.s.Applied() {
 		t.Error("a read-only transaction would not notice the change")
 	}
 }

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -41,7 +40,7 @@ type heldAnswer struct {
 }
 
 // SetDiskOp sets the highest op that f+1 disks hold. It must be called before entries are applied.
-func (l *Leader) SetDiskOp(op wire.Op) { l.shard.Disk = duty.DiskOp{Set: true, Op: op} }
+func (l *Leader) SetDiskOp(op wire.Op) { l.shard.SetDiskOp(op) }
 
 // AwaitedOps returns the op that the disks must reach for all answers to leave, and the one for
 // which requests wait. Zero means none.
@@ -49,7 +48,8 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 	if n := len(l.held.list); n > 0 {
 		all, urgent = l.held.list[n-1].op, l.held.urgent
 	}
-	return max(all, l.mover.Awaited()), max(urgent, l.mover.Awaited())
+	others := max(l.mover.Awaited(), l.shard.Unsure.LastOp())
+	return max(all, others), max(urgent, others)
 }
 
 // onDisk reports whether no power cut can take a part of the applied state.
@@ -104,7 +104,13 @@ func (l *Leader) sendHeld() {
 // explainDelay tells the sender of a repeated request that its answer waits for slow disks.
 // Otherwise the sender would take this leader for dead.
 func (l *Leader) explainDelay(to sender, r *request) {
-	if h := &l.held; len(h.list) > 0 && l.now.Sub(h.list[0].since) >= slowDisks {
-		l.refuse(to, r, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"})
+	if l.held.areLate(l.now) {
+		l.refuse(to, r, &waitsForDisks)
 	}
+}
+
+var waitsForDisks = txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"}
+
+func (h *heldAnswers) areLate(now wire.Time) bool {
+	return len(h.list) > 0 && now.Sub(h.list[0].since) >= slowDisks
 }

@@ -19,6 +19,9 @@ import (
 // advanceInterval is how often a leader writes an entry that moves the clock.
 const advanceInterval = 10 * wire.Millisecond
 
+// proofDelay is added to that if the entry only tells which commits are sure. Nobody waits for it.
+const proofDelay = 90 * wire.Millisecond
+
 // canReadAt reports whether the shard can answer a read of the past now. If not, the read waits for
 // the clock or is refused.
 func (l *Leader) canReadAt(r *read, w *waiter) bool {
@@ -28,7 +31,7 @@ func (l *Leader) canReadAt(r *read, w *waiter) bool {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonClock, Detail: "the shard's clock was ahead, so the shard cannot tell what it held at that time of day"})
 	case r.time < horizon:
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf("the shard no longer has versions that are older than %.1f s", float64(clock-horizon)/1e9)})
-	case r.time > clock:
+	case r.time > min(clock, l.shard.Unsure.SureThrough()):
 		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(r.time)})
 	default:
 		l.readers.need(l.now, r.time)
@@ -45,11 +48,20 @@ func (l *Leader) firstTimeOfDay() txn.Timestamp {
 	return l.state.Undated()
 }
 
-// advanceClock proposes an entry that moves the clock if a read waits for it.
+// advanceClock proposes an entry that moves the clock if a read waits for it. The same entry
+// tells the log which commits are sure.
 func (l *Leader) advanceClock(now wire.Time) {
-	if l.order.Count(concurrency.Clock) == 0 || now < l.advanceAt {
+	at, wanted := l.nextAdvance()
+	if !wanted || now < at {
 		return
 	}
 	l.advanceAt = now.Add(advanceInterval)
-	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{}))
+	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: l.shard.Proof()}))
+}
+
+func (l *Leader) nextAdvance() (at wire.Time, wanted bool) {
+	if l.order.Count(concurrency.Clock) > 0 {
+		return l.advanceAt, true
+	}
+	return l.advanceAt.Add(proofDelay), l.role == leading && l.shard.Proof() != 0
 }

@@ -134,6 +134,7 @@ func (l *Leader) Applied(results []participant.Result) {
 	if l.role != leading {
 		return
 	}
+	l.shard.NoteCommits(results)
 	l.mover.NoteWrites()
 	requests := l.pool.entry.requests
 	for i := range results {
@@ -172,7 +173,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	if r.then != nil {
 		l.carryOut(l.mover.Applied(l.moment(), r.then))
 	}
-	if result.Voted {
+	if result.Voted && result.Status != txn.StatusCommitted {
 		l.reportIfAwaited(r)
 	}
 	l.release(r)

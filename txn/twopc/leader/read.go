@@ -30,12 +30,14 @@ type read struct {
 	forUpdate   bool
 	began       wire.Time
 	reservation *concurrency.Turn // or nil
+	pipelined   *concurrency.Turn // in which it takes tentative values, or nil
 	// shared means that the keys belong to several callers, and mayWrite that they are in
 	// transactions.
 	shared, mayWrite bool
 	ownership        wire.Op // see [txn.ReadRequest]
 	// asks means that the client asks the followers, and short that the leader relies on it.
 	asks, short bool
+	small       bool // see [txn.ReadRequest]
 }
 
 // readID is equal for the copies of one read.
@@ -100,10 +102,14 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 		l.readWithPurpose(r, m)
 		return
 	}
+	r.small = m.Small
 	r.keys, r.time, r.ofDay, r.asks = m.Keys, m.Time, m.TimeOfDay, m.Asks
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
+	if m.Turn != 0 {
+		r.pipelined = l.order.Turn(m.Turn, from.Ticket.Credential)
+	}
 	l.admitRead(r, l.decoder.CheckKeysAt(r.keys, r.ownership), m.Linearizable && m.Time == 0)
 }
 
@@ -204,11 +210,15 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 	reply, size := l.pool.getReadReply(), 0
 	defer l.pool.putReadReply()
 	reply.Nonce, reply.Granted = r.nonce, r.reservation != nil && r.reservation.Granted()
+	if r.place != nil {
+		reply.Granted = r.place.Granted()
+	}
 	for _, key := range r.keys {
 		var v txn.Value
 		if r.time == 0 {
 			v = l.state.Value(key)
-			reply.Applied, reply.Changed = l.state.Applied(), max(reply.Changed, l.lastChange(key, &v))
+			reply.Applied, reply.Changed = l.state.Applied(), max(reply.Changed, l.shard.LastChange(key, &v))
+			r.takeTentative(l.order, reply, key, &v)
 		} else {
 			v = l.state.ValueAt(key, r.time)
 		}
@@ -230,21 +240,13 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 	if r.time == 0 && slices.ContainsFunc(reply.Values, func(v txn.Value) bool { return !v.Found && v.At.Op != 0 }) {
 		l.keepLast(0)
 	}
+	if reply.Tentative != 0 || l.shard.Unsure.Has(reply.Changed) {
+		reply.Applied = 0 // so the answer saves no validation
+	}
 	reply.Skips = true
 	reply.Terms = l.short.terms(r)
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(reply))
 	l.reply(r.from, wire.KindReadReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, reply) }))
-}
-
-// lastChange returns an op after which a key has not changed. v is its present value.
-func (l *Leader) lastChange(key []byte, v *txn.Value) wire.Op {
-	if v.Found {
-		return v.At.Op
-	}
-	if tombstone, ok := l.state.Store().Latest(key); ok {
-		return tombstone.At.Op
-	}
-	return l.state.Store().Floor().Op // its tombstone may have been removed
 }
 
 func (l *Leader) answerValidation(r *read) {
@@ -257,7 +259,16 @@ func (l *Leader) answerValidation(r *read) {
 		}
 		l.countConflict(key)
 	}
-	l.reply(r.from, wire.KindValidateReply, txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.short.terms(r)}))
+	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.short.terms(r)})
+	if !ok || !l.shard.TouchesUnsure(r.work) {
+		l.reply(r.from, wire.KindValidateReply, body)
+		return
+	}
+	l.replyFromDisk(r.from, wire.KindValidateReply, func(to []byte) []byte { return append(to, body...) })
+	l.hurry(l.state.Applied())
+	if l.held.areLate(l.now) {
+		l.refuseRead(r, &waitsForDisks)
+	}
 }
 
 // cloneKeys returns copies of keys in memory of their own.

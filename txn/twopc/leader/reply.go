@@ -37,6 +37,9 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 		if m.Early {
 			m.Saves = l.cfg.earlySaves(l.short.commits.Least())
 		}
+		if r.kind == wire.KindPrepare {
+			m.Hot = l.order.HotKey(r.work())
+		}
 		r.explain(m)
 		l.replyStatus(to.Caller, r, m)
 	}
@@ -58,7 +61,7 @@ func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	if l.onDisk() {
 		return
 	}
-	if r.takesProvisional() && (m.Status == txn.StatusYes || m.Status == txn.StatusNo) {
+	if r.votesProvisionally(&l.shard, m.Status) {
 		m.Provisional = true
 		l.reply(to, wire.KindTxnReply, l.replies.append(write))
 	}

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/concurrency"
@@ -25,6 +26,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	err := txn.ScanRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindScan, from, m.Nonce)
 	r.scan, r.time, r.ofDay, r.ownership, r.asks = &m, m.Time, m.TimeOfDay, m.Ownership, m.Asks
+	r.small = m.Small
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
@@ -55,6 +57,9 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 		return
 	}
 	l.keepLast(0)
+	if l.shard.Unsure.Has(page.Changed) {
+		page.Changed = math.MaxUint64 // so the page saves no validation
+	}
 	page.Terms = l.short.terms(r)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))

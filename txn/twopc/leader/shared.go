@@ -31,7 +31,7 @@ func (l *Leader) answerShared(r *read, w *waiter) {
 			v = txn.Value{}
 			reply.Skipped |= 1 << i
 		} else {
-			reply.Changed = max(reply.Changed, l.lastChange(key, &v))
+			reply.Changed = max(reply.Changed, l.shard.LastChange(key, &v))
 		}
 		reply.Values = append(reply.Values, v)
 		size += bytesPerValue + len(v.Value)

@@ -30,6 +30,8 @@ func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 		l.order.AwaitedElsewhere(r.from, m.Turn)
 	case m.Purpose == turn.Alive && p != nil:
 		l.order.Heard(l.now, p)
+	case m.Purpose == turn.Announce && l.users.mayWrite(r.from, m.Announced):
+		l.order.Announce(l.now, p, m.Announced)
 	case m.Purpose == turn.End && p != nil:
 		l.order.End(p)
 	}
@@ -38,8 +40,10 @@ func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 
 // askForTurn admits a request for a turn. old is the one with the same rank, or nil.
 func (l *Leader) askForTurn(r *read, m *txn.ReadRequest, old *concurrency.Turn) {
+	r.keys = m.Keys
 	switch {
 	case old != nil && old.Nonce == r.nonce: // a copy
+		r.keys = old.Request.(*read).keys
 		if r.place = old; old.Queued() {
 			r.copyTo(&old.Waiter) // the client may have logged in again
 		}
@@ -48,10 +52,10 @@ func (l *Leader) askForTurn(r *read, m *txn.ReadRequest, old *concurrency.Turn) 
 		l.refuseRead(r, participant.Malformed("a turn needs a rank, and has at most %d ranges in each list", turn.MaxSpans))
 		return
 	default:
-		r.place = &concurrency.Turn{Rank: m.Turn, Purpose: m.Purpose, Eager: m.ForUpdate}
+		r.place = &concurrency.Turn{Rank: m.Turn, Purpose: m.Purpose, Eager: m.ForUpdate, Pipelined: len(r.keys) > 0}
 		r.place.Name, r.place.Keys = r.name(), turn.Keys{Stable: turn.Clone(m.Stable), Written: turn.Clone(m.Written)}
 	}
-	l.admitRead(r, nil, false)
+	l.admitRead(r, l.decoder.CheckKeysAt(r.keys, r.ownership), false)
 }
 
 // enqueue lets a request for a turn wait for it. If it returns false, the request must be answered.
@@ -113,6 +117,11 @@ func (l *Leader) readable(from wire.Caller) (keys turn.Spans, limited bool) {
 func (l *Leader) answerTurn(r *read, w *waiter) {
 	if e, waits := l.order.Begin(l.now, r.place); waits {
 		l.waitRead(r, w, e)
+		return
+	}
+	if len(r.keys) > 0 {
+		r.pipelined = r.place
+		l.answerKeys(r, w)
 		return
 	}
 	m := txn.ReadReply{Nonce: r.nonce, Applied: l.state.Applied(), Skips: true, Granted: r.place.Granted()}

@@ -100,6 +100,9 @@ func (l *Leader) endWaits(now wire.Time) {
 			why.Detail = fmt.Sprintf("earlier answers to this client are not delivered yet, and this one takes %d bytes more", w.Value)
 		case concurrency.Clock:
 			why.Detail = "the shard's clock has not reached the requested time"
+			if w.Value <= uint64(l.state.Clock()) {
+				why = waitsForDisks
+			}
 		}
 		l.refuseRead(w.Request.(*read), &why)
 	}
@@ -119,7 +122,8 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	if due, waits := l.order.NextDeadline(); waits {
 		consider(max(due, l.now), true)
 	}
-	consider(l.advanceAt, l.order.Count(concurrency.Clock) > 0)
+	advanceAt, advances := l.nextAdvance()
+	consider(max(advanceAt, l.now), advances)
 	consider(l.sweepDeadline())
 	consider(l.watches.Deadline(l.now))
 	consider(l.mover.Deadline(l.now))

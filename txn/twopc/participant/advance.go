@@ -13,6 +13,7 @@ type Advance struct {
 
 func (c *Advance) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	s.follow(c.Message.To)
+	s.unproven.prove(c.Message.Sure)
 	if c.Message.Watched {
 		s.history.SetWatched()
 	}

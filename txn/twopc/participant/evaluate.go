@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -57,9 +58,12 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 		if w.Op == txn.OpAdd && r.level < twopc.CounterExpiryLevel {
 			w.Expiry = 0
 		}
+		if w.Op >= txn.OpAddWithin && r.level < feature.HotKeys {
+			return evaluated{key: w.Key, why: txn.FailureMalformed} // as in versions without it
+		}
 		now, found := r.store.Latest(w.Key)
 		expiry := txn.Expiry(now.Expires)
-		if sum, added := sums[string(w.Key)]; added && w.Op == txn.OpAdd {
+		if sum, added := sums[string(w.Key)]; added && w.Adds() {
 			now.Value, now.Deleted, found = sum.Value, false, true
 			expiry = sum.Expiry
 		}
@@ -70,11 +74,14 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 		if why != 0 {
 			return evaluated{key: w.Key, why: why}
 		}
-		if w.Op == txn.OpAdd {
+		if w.Adds() {
 			n, _ := txn.ParseNumber(set.Value)
 			if e.sums = append(e.sums, n); sums != nil {
 				sums[string(w.Key)] = w
 			}
+		}
+		if w.Op == txn.OpAppendStrict {
+			e.sums = append(e.sums, int64(len(set.Value)))
 		}
 		*w = set
 	}

@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -49,7 +50,14 @@ func (c *Prepare) known(r *Reader) (Result, bool) {
 	return r.repeated(c.Message.ID, c.hash, &c.Message.Secrets)
 }
 
-func (c *Prepare) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
+func (c *Prepare) apply(s *State, at txn.Position, time txn.Timestamp) Result {
+	if c.Message.Last != 0 && s.level >= feature.HotKeys {
+		return c.applyLast(s, at, time)
+	}
+	return c.vote(s)
+}
+
+func (c *Prepare) vote(s *State) Result {
 	if r, ok := c.known(&s.Reader); ok {
 		if r.Status == txn.StatusRefused {
 			s.counts.RefusedLate++

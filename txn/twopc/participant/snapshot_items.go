@@ -79,6 +79,7 @@ type snapshotHead struct {
 	Steps      steps
 	Users      int
 	Ownership  *move.Ownership // nil below twopc.SlotsLevel
+	Unproven   unproven
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -88,7 +89,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
 		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(), Steps: r.steps,
-		Users: r.users.Len(), Ownership: r.ownershipItem(),
+		Users: r.users.Len(), Ownership: r.ownershipItem(), Unproven: r.unproven,
 	}
 }
 

@@ -94,6 +94,7 @@ func (g *Staging) addHead(body []byte) error {
 	s.unreadable, s.alarms, s.counts = h.Unreadable, h.Alarms, h.Counts
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
 	s.steps = h.Steps
+	s.unproven = h.Unproven
 	s.store.SetShift(h.Steps.Shift)
 	if g.discard == nil {
 		s.store.Reserve(h.Versions)

@@ -68,8 +68,9 @@ type Reader struct {
 	// ask for. The participants agree when to forget them.
 	orphans *btree.BTreeG[txn.ID]
 	// recent are the newest commits over several shards.
-	recent  recentCommits
-	endings endings
+	recent   recentCommits
+	endings  endings
+	unproven unproven
 	// digest is the sum of the digests of all sessions and records. A sum does not depend on the
 	// order of its terms, so that each change can update it.
 	digest uint64
@@ -147,7 +148,7 @@ type Result struct {
 	// denied command has no status.
 	Denial   string
 	Released *txn.Work // locks that the command released
-	Voted    bool      // the command is a Prepare, and this was the vote
+	Voted    bool      // the command is a Prepare, and this was the vote; the last one can commit
 	Frozen   bool      // see [twopc.Resolve]
 }
 
@@ -241,5 +242,5 @@ func (r *Reader) Hash() uint64 {
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.applied))
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.undated))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.level))
-	return xxhash.Sum64(b[:]) + r.steps.digest() + r.ownershipDigest()
+	return xxhash.Sum64(b[:]) + r.steps.digest() + r.ownershipDigest() + r.unproven.digest()
 }

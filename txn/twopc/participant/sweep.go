@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -30,11 +31,31 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 	if s.level >= twopc.TurnsLevel && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
 		return Result{Status: txn.StatusNone}
 	}
-	deletes, _ := Locks{&s.Reader}.Sweepable(min(c.Message.Until, time), func(key []byte, locked bool) bool { return locked || turn.Spans(spared).Has(key) })
+	due := c.due(&s.Reader, min(c.Message.Until, time))
+	deletes, _ := Locks{&s.Reader}.sweepable(due, func(key []byte, locked bool) bool { return locked || turn.Spans(spared).Has(key) })
 	s.write(deletes, nil, at, time, txn.StampOf(txn.ID{Seq: uint64(s.group)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
 }
+
+// due returns the keys that the Sweep may delete.
+func (c *Sweep) due(r *Reader, until txn.Timestamp) iter.Seq[[]byte] {
+	if c.Message.Only == "" || r.level < feature.HotKeys {
+		return r.store.Due(until)
+	}
+	var named [][]byte
+	if wire.DecodeValue([]byte(c.Message.Only), &named) != nil {
+		named = nil
+	}
+	return slices.Values(slices.DeleteFunc(named, func(key []byte) bool {
+		v, _ := r.store.Latest(key)
+		return v.Expires == 0 || v.Expires > until || r.own.Foreign.HasKey(key)
+	}))
+}
+
+// NamesSwept reports whether the next Sweep should name its keys. During a move, any number of
+// foreign keys can be due. The leader then passes over them in steps, and followers not at all.
+func (r Locks) NamesSwept() bool { return r.level >= feature.HotKeys && r.store.Hides() }
 
 // NextExpiry returns the earliest time at which a key expires, and false if none does.
 func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry() }
@@ -43,13 +64,20 @@ func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry(
 // Together they are within the basic limits of a transaction. From sweepLevel on, locked keys do
 // not count, so that they cannot keep the others from expiring. The keys remain valid.
 func (r *Reader) Due(until txn.Timestamp) iter.Seq2[[]byte, bool] {
-	return func(yield func([]byte, bool) bool) { Locks{r}.walkDue(until, r.locks.Locked, yield) }
+	return func(yield func([]byte, bool) bool) { Locks{r}.walkDue(r.store.Due(until), r.locks.Locked, yield) }
 }
 
 // Sweepable returns what one Sweep until a time deletes, and whether its limits leave further keys.
 // stays is called for each key that is due, and must be true for a locked one.
 func (r Locks) Sweepable(until txn.Timestamp, stays func(key []byte, locked bool) bool) (deletes []txn.Write, more bool) {
-	more = r.walkDue(until, func(key []byte) bool { return stays(key, r.locks.Locked(key)) }, func(key []byte, kept bool) bool {
+	if r.NamesSwept() {
+		return r.sweepable(r.store.SomeDue(until), stays)
+	}
+	return r.sweepable(r.store.Due(until), stays)
+}
+
+func (r Locks) sweepable(due iter.Seq[[]byte], stays func(key []byte, locked bool) bool) (deletes []txn.Write, more bool) {
+	more = r.walkDue(due, func(key []byte) bool { return stays(key, r.locks.Locked(key)) }, func(key []byte, kept bool) bool {
 		if !kept {
 			deletes = append(deletes, txn.Write{Key: key, Delete: true})
 		}
@@ -58,9 +86,9 @@ func (r Locks) Sweepable(until txn.Timestamp, stays func(key []byte, locked bool
 	return deletes, more
 }
 
-func (r Locks) walkDue(until txn.Timestamp, stays func([]byte) bool, yield func([]byte, bool) bool) (more bool) {
+func (r Locks) walkDue(due iter.Seq[[]byte], stays func([]byte) bool, yield func([]byte, bool) bool) (more bool) {
 	n, size := 0, 0
-	for key := range r.store.Due(until) {
+	for key := range due {
 		locked := stays(key)
 		if !locked || r.level < sweepLevel {
 			n, size = n+1, size+len(key)

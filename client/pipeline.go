@@ -1,0 +1,143 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
+
+// Pipelined lets [Client.Update] begin at a hot key before the transaction in front has committed.
+// The function then reads the value that this one is about to write. So a key that many
+// transactions read and write passes on in one round trip, and waits for no disk.
+//
+// Such a tentative value may never be committed. Nothing that follows from it gets out of Update: a
+// run that has read one commits only if the key has that value by then. If the run ends in any
+// other way, also with an error or a panic, the function runs again with committed values. That
+// does not count for [Attempts]. So the function must have no effects outside of tx, not even
+// harmless ones such as to fill a cache.
+//
+// It helps if the hot keys lie in one shard, and each transaction sets them with [Txn.Put], without
+// an expiry. Read other keys before them, or in the same [Txn.GetAll].
+func Pipelined() Option { return func(o *options) { o.pipelined = true } }
+
+// errTentative is the cause of a conflict that costs no attempt.
+var errTentative = errors.New("the run has read a value that was not committed yet")
+
+func tentativeConflict() *Error { return newError("commit", "", ErrConflict, errTentative) }
+
+// isPipelined reports whether there is an open turn that takes tentative values. o may be nil.
+func (o *ownTurn) isPipelined() bool { return o.isOpen() && len(o.Reads) > 0 }
+
+// joinPipeline waits for a pipelined turn if some keys are hot. The answer has the values of that
+// shard. joinPipeline returns the keys that are still to be read.
+func (t *Txn) joinPipeline(ctx context.Context, op string, keys []string) (rest []string, err error) {
+	n, c := &t.contention, t.c
+	hot := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !c.hot.has(key) })
+	if len(hot) == 0 || n.hasReserved || len(t.entries)+len(keys) > txn.MaxQueuedKeys {
+		return keys, nil
+	}
+	shard := c.ShardOf(hot[0])
+	if n.turn.isPipelined() {
+		shard = uint32(n.turn.Parts[0].Group)
+	}
+	here := func(key string) bool { return c.ShardOf(key) == shard }
+	elsewhere := func(key string) bool { return !here(key) }
+	switch {
+	case slices.ContainsFunc(hot, elsewhere) || c.conn.Level(wire.GroupID(shard)) < feature.HotKeys:
+		n.leavePipeline()
+		return keys, nil
+	case n.turn.isPipelined():
+		return keys, nil
+	}
+	n.hasQueued = true
+	if others := slices.DeleteFunc(slices.Clone(keys), here); len(others) > 0 {
+		if err := t.readAll(ctx, op, others); err != nil { // nobody waits for this run yet
+			return nil, err
+		}
+		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return slices.Contains(others, key) })
+	}
+	if answered, err := t.readInNewTurn(ctx, op, hot, slices.Clone(keys)); answered || err != nil {
+		return nil, err
+	}
+	n.leavePipeline()
+	return keys, nil
+}
+
+// readInNewTurn asks for a pipelined turn at the hot keys, and for the values of all keys.
+func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) (answered bool, err error) {
+	r := t.contention.run
+	w := r.contend()
+	t.contention.turn = &w.ownTurn
+	w.plan(turn.ForRun, w.policy.Length())
+	for _, key := range hot {
+		w.addKey(key, true, true)
+	}
+	if len(w.Parts) != 1 || slices.ContainsFunc(keys, func(key string) bool { return w.partOf(key) == nil }) {
+		return false, nil // slots have moved
+	}
+	for _, key := range keys {
+		w.Reads = append(w.Reads, []byte(key))
+	}
+	r.hot = append(r.hot, hot...)
+	_, err = observe(ctx, t.c, opOf(op, keys), func(ctx context.Context, _ *Result) (struct{}, error) {
+		return struct{}{}, w.takeAndRead(ctx, func(k *conn.Call) {
+			answered = true
+			t.recordValues(k, keys, shown{})
+		})
+	})
+	if w.open {
+		r.rank.Store(w.Rank)
+	}
+	if w.queued || t.contention.tentative {
+		t.c.hot.add(hot...)
+	}
+	return answered, err
+}
+
+// leavePipeline lets a run go on with ordinary turns. Others wait for a pipelined one whatever its
+// age, so that one must not wait at a further shard.
+func (n *contention) leavePipeline() {
+	n.run.mayPipeline = false
+	if n.turn.isPipelined() {
+		n.turn.Reads = nil
+		n.turn.Parts[0].Granted = false
+	}
+}
+
+// finishTentative ends a run that has read tentative values. err is the result of its function.
+func (t *Txn) finishTentative(ctx context.Context, err error) (again bool, _ error) {
+	failure := t.failed
+	if cmp.Or(err, t.failed, t.writeFailed) == nil && !t.done && t.canCompare() {
+		_, failure = observe(ctx, t.c, Op{Name: "commit"},
+			func(ctx context.Context, _ *Result) (struct{}, error) { return struct{}{}, t.send(ctx, true) })
+		if failure == nil {
+			t.committed = true
+			t.c.pipelined.Add(1)
+		}
+		if t.committed || hasKind(failure, ErrOutcomeUnknown, ErrInternal) {
+			return false, failure
+		}
+	}
+	if e, ok := asError(failure); ok && ctx.Err() != nil && hasKind(e, ErrUnavailable, ErrOverloaded) {
+		e.Key = "" // it may follow from the value
+		return false, e
+	}
+	return true, tentativeConflict()
+}
+
+// canCompare reports whether a conditional write can stand for each tentative read. If the key has
+// that value at the commit, a read at the commit would have returned the same.
+func (b *buffer) canCompare() bool {
+	return !slices.ContainsFunc(b.entries, func(e entry) bool {
+		return e.tentative && (!e.written || e.write.Op != txn.OpSet || e.needsVersion)
+	})
+}
+
+func (t linkedTxn) Tentative() bool { return t.contention.tentative }

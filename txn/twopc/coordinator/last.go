@@ -1,0 +1,99 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// The shard of a hot key gets its Prepare last, when all others have a yes on disk. Its vote is
+// then the decision, so it commits at once and locks nothing. This is the last-agent optimization
+// of two-phase commit. docs/design/hot-keys.md has the rules.
+
+// LastShard returns the participant that would vote last on some work, and false if none would.
+func (c *Coordinator) LastShard(work *txn.Work) (wire.GroupID, bool) {
+	if c.hot.writtenBy(work) == 0 {
+		return 0, false
+	}
+	parts := c.split(work)
+	last := c.hot.onlyWriter(len(parts), func(i int) *txn.Work { return &parts[i].Work })
+	if last < 0 || len(parts) == 1 || parts[last].Group == nobody {
+		return 0, false
+	}
+	return parts[last].Group, c.Level(parts[last].Group) >= feature.HotKeys
+}
+
+// chooseLast decides whether a participant of a new transaction votes last. In a pipelined turn it
+// is the shard of that turn, and learns the writes ahead.
+func (t *transaction) chooseLast(c *Coordinator) {
+	if len(t.participants) == 1 {
+		c.turns.commitsInPipeline(t) // the Submit is its own announcement
+		return
+	}
+	for i := range t.participants {
+		p := &t.participants[i]
+		p.hot = c.hot.writtenBy(&p.work)
+	}
+	if p := c.turns.commitsInPipeline(t); p != nil {
+		t.last = p
+		writes := slices.Clone(p.work.Writes)
+		for i := range writes {
+			writes[i].Old = nil
+		}
+		m := txn.ReadRequest{Purpose: turn.Announce, Turn: t.rank, Announced: writes}
+		c.sender.TellLeader(p.group.route, wire.KindRead, txn.ReadRequestBody.Append(nil, &m))
+		return
+	}
+	last := c.hot.onlyWriter(len(t.participants), func(i int) *txn.Work { return &t.participants[i].work })
+	if last >= 0 && t.participants[last].group.level >= feature.HotKeys {
+		t.last = &t.participants[last]
+	}
+}
+
+// commitsInPipeline returns the participant at which a new transaction can announce its writes, or
+// nil. From then on the leader bounds the time of its turn.
+func (all *turns) commitsInPipeline(t *transaction) *participant {
+	i, found := all.search(t.rank)
+	if !found || !all.open[i].pipelined || len(all.open[i].groups) == 0 {
+		return nil
+	}
+	own := all.open[i]
+	p := t.participant(own.groups[0])
+	if p == nil || len(p.work.Writes) == 0 || !turn.CanAnnounce(p.work.Writes) {
+		return nil
+	}
+	own.until = own.until.Add(turn.MaxLength)
+	return p
+}
+
+// sendLast sends the last Prepare if all other votes are final.
+func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
+	p := t.last
+	if p == nil || p.deferred == nil || t.yes < len(t.participants)-1 {
+		return
+	}
+	var m twopc.Prepare
+	if err := twopc.PrepareBody.DecodeShared(p.deferred.Body, &m); err != nil {
+		panic("coordinator: cannot decode its own request: " + err.Error())
+	}
+	m.Last, m.Awaited = t.time, t.hurried
+	req := c.pool.getRequest()
+	req.Kind, req.Held, req.version = wire.KindPrepare, p.deferred.Held, p.version
+	req.Body = twopc.PrepareBody.Append(req.Body, &m)
+	c.pool.putRequest(p.deferred)
+	c.stats.Last++
+	c.ask(now, p, req)
+}
+
+// isLate reports whether a transaction takes much longer than the distance of its shards explains.
+func (t *transaction) isLate(now wire.Time) bool {
+	var usual wire.Duration
+	for i := range t.participants {
+		usual = max(usual, t.participants[i].group.fastestAcross.took)
+	}
+	return now.Sub(t.begun) >= lateAfter+2*usual
+}
