@@ -33,6 +33,10 @@
 // last possible time is just before the vote. A shard settles its transactions within a second, so
 // a backup can be used up to a moment before its end.
 //
+// The shard of a hot key commits at once, as the last participant. The other shards abort if a
+// power cut takes that commit, and the backup may be of the only disk that has it. So it counts
+// when the leader has logged that f+1 disks have it, or when the next generation has it.
+//
 // # Moves of slots
 //
 // Each slot comes from the shard that owned it at T by its own log. Between the source's release

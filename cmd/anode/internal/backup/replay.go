@@ -38,13 +38,15 @@ type replay struct {
 	waiting map[txn.ID]txn.Timestamp
 	// late are the writes of those that committed at the time or earlier.
 	late []txn.Write
+	// survived means that a later generation has all that belongs to the time.
+	survived bool
 	// claim and users are those of the time, once it is reached.
 	claim claim
 	users rights.Table
 }
 
 func (r *replay) done() bool {
-	return r.early || r.ended || r.err != nil || r.reached && len(r.waiting) == 0
+	return r.early || r.ended || r.err != nil || r.reached && r.undecided() == 0
 }
 
 // Empty begins a generation.
@@ -111,8 +113,12 @@ func (r *replay) settle() {
 	}
 }
 
-// undecided returns the time of the first vote whose outcome is not in the log, or 0.
+// undecided returns the time of the first vote whose outcome is not in the log, or 0. The
+// commit of a last participant is no outcome until the log shows that it was on f+1 disks.
 func (r *replay) undecided() (first txn.Timestamp) {
+	if unproven := (participant.Locks{Reader: r.State()}).Unproven(); unproven <= r.at && !r.survived {
+		first = unproven
+	}
 	for _, vote := range r.waiting {
 		if first == 0 || vote < first {
 			first = vote
@@ -137,7 +143,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 				continue
 			}
 			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, participant.NewestLevel),
-				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0}
+				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0, survived: lost.follow(s.generation)}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {
 				return part{}, isNewer(from.dir)

@@ -48,6 +48,12 @@ func (all losses) affect(state wire.Generation, at txn.Timestamp) bool {
 	return false
 }
 
+// follow reports whether the next generation has begun with a copy of this one.
+func (all losses) follow(state wire.Generation) bool {
+	_, found := all[state+1]
+	return found
+}
+
 // limit returns the last usable time of an archive that ends at a time. If that is between a power
 // cut and the rollback of a shard, the others may have had to roll back, too. No rollback reaches
 // further back than the first entry that any shard has lost.

@@ -126,7 +126,14 @@ func (n *runner) command(message any) {
 		}
 	case *twopc.Prepare:
 		n.Votes.pass(m.ID.Client, m.LowWater)
-		n.Votes[m.ID.Client] = append(n.Votes[m.ID.Client], vote{Seq: m.ID.Seq, Time: n.least, Moment: m.Work.Empty()})
+		if m.Last == 0 || m.Last >= n.clock { // otherwise it needs no outcome
+			n.Votes[m.ID.Client] = append(n.Votes[m.ID.Client], vote{Seq: m.ID.Seq, Time: n.least, Moment: m.Work.Empty()})
+		}
+		if m.Last != 0 {
+			n.Votes.addLast(n.least, n.clock)
+		}
+	case *twopc.Advance:
+		n.Votes.prove(m.Sure)
 	case *txn.EndSession:
 		n.Votes.pass(m.Client, m.LowWater)
 	case *twopc.Commit:

@@ -99,6 +99,7 @@ func (s *span) command(kind wire.Kind, body []byte) (writes bool) {
 		s.follow(m.After)
 		writes = len(m.Work.Writes) > 0
 	case *twopc.Prepare:
+		s.follow(m.Last)
 		s.follow(m.After)
 		writes = !m.Work.Empty()
 	case *twopc.Advance:

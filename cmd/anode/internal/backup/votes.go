@@ -48,6 +48,26 @@ func (all votes) decide(id txn.ID) bool {
 	return moment
 }
 
+// lastVotes is the place of one vote that stands for all last Prepares that the log does not show
+// to be on disk. Time is that of the first, and Seq that of the latest. No client has this ID.
+const lastVotes txn.ClientID = 0
+
+// addLast adds a last Prepare whose time lies between two others.
+func (all votes) addLast(from, to txn.Timestamp) {
+	if open := all[lastVotes]; len(open) > 0 {
+		from = open[0].Time
+	}
+	all[lastVotes] = []vote{{Seq: uint64(to), Time: from}}
+}
+
+// prove ends the last Prepares up to a time.
+func (all votes) prove(sure txn.Timestamp) {
+	all.pass(lastVotes, uint64(sure)+1)
+	if open := all[lastVotes]; len(open) > 0 {
+		open[0].Time = max(open[0].Time, sure+1)
+	}
+}
+
 // serve notes that all shards have served at a time of day.
 func (all votes) serve(wall txn.Timestamp) {
 	for client, open := range all {
