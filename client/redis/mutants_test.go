@@ -46,6 +46,9 @@ func TestMutants(t *testing.T) {
 	for name, play := range rightsScenarios {
 		catch(t, name, play.run)
 	}
+	for _, name := range []string{"strict-add-lenient", "strict-append-to-root", "unread-key-used", "steps-overflow"} {
+		catch(t, name, playSteps)
+	}
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}

@@ -180,6 +180,12 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 		r.mark, r.stopped = len(r.w.Buf), false
 	}
 	reads, writes := plan(requests)
+	journal := s.newJournal(requests, writes)
+	var unread unread
+	if writes {
+		unread.keys = s.contended.unreadOf(requests)
+		reads = slices.DeleteFunc(reads, unread.has)
+	}
 	memory := &requests[0].memory
 	*memory = s.budget.Account()
 	defer memory.Release()
@@ -188,23 +194,34 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 		link.Txn(tx).SetMeter(memory)
 		link.Txn(tx).SetRelated(encoding.ElementsOf)
 		takeBack(requests)
+		unread.begin(tx, &s.contended, requests)
 		return s.guard(func() error {
-			err := s.prefetch(ctx, tx, requests, reads)
+			err := s.prefetch(ctx, tx, requests, reads, &unread)
 			for i := 0; err == nil && i < len(requests); i++ {
-				err = s.run(ctx, tx, requests[i])
+				err = s.run(ctx, tx, requests[i], &unread)
 				requests[i].stopped = err != nil
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return unread.steps.Write(ctx, tx)
 		})
 	}
-	journal := s.newJournal(requests, writes)
 	attempt = journal.record(attempt)
 	err = s.repeatDraining(ctx, requests, writes, attempt, mayQueue)
-	if journal.finish(requests, err); err != nil {
-		takeBack(requests)
-		for _, r := range requests {
-			r.dropRoom()
-		}
+	journal.finish(requests, err)
+	if err == nil {
+		unread.steps.Reply(unread.tx)
+		return nil
+	}
+	takeBack(requests)
+	for _, r := range requests {
+		r.dropRoom()
+	}
+	if unread.mustRead(ctx, err) {
+		memory.Release()
+		s.contended.forget(unread.keys)
+		return s.transact(ctx, requests, mayQueue)
 	}
 	return err
 }
@@ -238,13 +255,13 @@ func (s *server) viewOrQueue(ctx context.Context, attempt func(context.Context, 
 }
 
 // prefetch makes the first reads of an attempt.
-func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*request, reads []string) error {
+func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*request, reads []string, unread *unread) error {
 	var pops command.Pops
 	var rehearsal command.Rehearsal
 	for _, r := range requests {
 		calls := r.calls()
 		for i := range calls {
-			if cl := &calls[i]; cl.data != nil {
+			if cl := &calls[i]; cl.data != nil && !unread.takes(cl) {
 				pops = pops.Add(cl.data, cl.args, cl.keys)
 				if len(reads) > 0 && r.waiter == nil {
 					rehearsal.Add(r.user, cl.db, cl.data, cl.args)
@@ -285,7 +302,7 @@ func plan(requests []*request) (reads []string, writes bool) {
 }
 
 // run runs a request inside a transaction.
-func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error) {
+func (s *server) run(ctx context.Context, tx *client.Txn, r *request, unread *unread) (err error) {
 	if r.postponed = r.previous != nil && len(r.w.Buf) > s.budget.Limit()/batchShare; r.postponed {
 		return nil
 	}
@@ -303,6 +320,8 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request) (err error
 	for _, cl := range r.calls() {
 		r.journal.begin(r, &cl)
 		switch {
+		case unread.takes(&cl):
+			unread.run(r, &cl)
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 		case cl.eval != nil:

@@ -75,22 +75,23 @@ type server struct {
 	ctx   context.Context
 	tasks sync.WaitGroup
 
-	budget   *budget.Budget
-	shares   shares
-	silences silences
-	batches  batches
-	blocked  blocked
-	pubsub   pubsub
-	tracking tracking
-	settings settings
-	scripts  script.Cache
-	hints    *command.Hints
-	users    userTable
-	guesses  guesses
-	audit    *audit.Log
-	denials  acl.Denials
-	stats    statistics
-	keys     keyCounter
+	budget    *budget.Budget
+	shares    shares
+	silences  silences
+	batches   batches
+	contended contendedKeys
+	blocked   blocked
+	pubsub    pubsub
+	tracking  tracking
+	settings  settings
+	scripts   script.Cache
+	hints     *command.Hints
+	users     userTable
+	guesses   guesses
+	audit     *audit.Log
+	denials   acl.Denials
+	stats     statistics
+	keys      keyCounter
 
 	transactions, rejected        atomic.Int64
 	warnedAt                      atomic.Int64 // see warnOfScripts

@@ -82,7 +82,7 @@ var trackingScenarios = map[string]func(s *testServer){
 		j := s.newJournal(requests, true)
 		j.finish(requests, client.ErrOutcomeUnknown)
 		c.do("GET k", "nil")
-		commit := j.record(func(ctx context.Context, tx *client.Txn) error { return s.run(ctx, tx, requests[0]) })
+		commit := j.record(func(ctx context.Context, tx *client.Txn) error { return s.run(ctx, tx, requests[0], new(unread)) })
 		if err := s.db.Update(s.t.Context(), commit); err != nil {
 			s.t.Fatal(err)
 		}

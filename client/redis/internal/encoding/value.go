@@ -57,6 +57,9 @@ import (
 // magic begins every root and every escaped string. The letter of a [Type] follows it.
 const magic = "\x00\xffA"
 
+// Magic returns the beginning of all values that are not stored as plain strings.
+func Magic() []byte { return []byte(magic) }
+
 // Type is the type of a value.
 type Type byte
 
