@@ -35,7 +35,7 @@ func (f focus) run(seed int64) error {
 				f.plan(p)
 			}
 		})
-		s.mortality = 0
+		s.mortality, s.rushes = 0, nil
 		s.mix = slices.DeleteFunc(s.mix, func(w workload) bool { return !strings.Contains(f.workloads, w.name) })
 		s.nemesis.mix = slices.DeleteFunc(slices.Clone(s.nemesis.mix), func(k fault) bool { return f.faults != "" && !strings.Contains(f.faults, k.name) })
 		if f.adapt != nil {

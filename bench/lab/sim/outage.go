@@ -9,9 +9,14 @@ import (
 
 // outages is the script of [RunPowerLoss].
 func (p *powerLoss) outages() {
+	p.startRushes()
 	p.work(busyFor)
 	p.await(healing, p.ledger.hasCommit)
-	p.outage()
+	if p.plan().canPlayHalf() && p.w.chance(halfShare) {
+		p.playHalf(audits[p.w.rand.Intn(len(audits))])
+	} else {
+		p.outage()
+	}
 	for range []int{0, 0, 1, 1, 1, 2}[p.w.rand.Intn(6)] {
 		switch p.w.rand.Intn(4) {
 		case 0:

@@ -80,7 +80,7 @@ func (p *process) overhearRequest(f *wire.Frame) {
 		}
 		if len(m.Parts) > 0 && !p.overheard.merged[m.ID] {
 			s.c.situations[mergedAcross]++
-			if slices.ContainsFunc(m.Work.Writes, func(w txn.Write) bool { return w.Op == txn.OpAdd }) {
+			if slices.ContainsFunc(m.Work.Writes, func(w txn.Write) bool { return w.Adds() }) {
 				s.c.situations[mergedSum]++
 			}
 		}
@@ -153,7 +153,7 @@ func (p *process) countCoordinator() {
 	s.checkEarly(p.coord.Coordinator)
 	all, shared := p.coord.Stats(), p.coord.Shared()
 	for name, n := range map[string]uint64{
-		earlyCommit: all.Early, commitDelayed: all.Delayed,
+		earlyCommit: all.Early, commitDelayed: all.Delayed, lastCommit: all.Last,
 		sharedRead: shared.Reads, sharedSkipped: shared.Skipped, sharedOverdue: shared.Overdue,
 		mergedCommit: shared.Commits, mergedResent: shared.Resent, mergedLeft: shared.Left,
 	} {

@@ -135,6 +135,7 @@ func (p *powerLoss) await(most wire.Duration, holds func() bool) bool {
 func (p *powerLoss) work(d wire.Duration) {
 	p.wait(max(0, d-busyFor))
 	p.hurry()
+	p.rushes.begin()
 	if p.plan().Crowd > 0 {
 		p.w.after(max(0, min(d, busyFor)-p.w.between(0, 15*wire.Millisecond)), p.burst)
 	}

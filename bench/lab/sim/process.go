@@ -110,7 +110,7 @@ func (p *process) LookUp(_ context.Context, _, name string) ([]netip.Addr, error
 }
 
 func (p *process) receive(d transport.Datagram) {
-	if !p.closed && len(p.inbox) < inboxLimit {
+	if !p.closed && len(p.inbox) < inboxLimit && !p.program.hidden[d.Addr] {
 		p.overhearAnswers(d.Data)
 		p.inbox = append(p.inbox, d)
 		p.wake(p.receiver)
@@ -138,7 +138,7 @@ func (p *process) Send(batch []transport.Datagram) error {
 		switch {
 		case p.closed:
 			return net.ErrClosed
-		case !d.Addr.IsValid():
+		case !d.Addr.IsValid(), p.program.hidden[d.Addr]:
 		case d.Addr.Port() == basePort:
 			p.askBasePort(d)
 		case p.crashesNow():

@@ -22,6 +22,8 @@ type program struct {
 	callers []*caller
 	// crowded means that it has many callers. Only a mortal one crashes.
 	crowded, mortal bool
+	// hidden has the replicas that it neither reaches nor hears.
+	hidden map[wire.Addr]bool
 }
 
 // The hosts with a special task follow those of the workload's clients, in this order.
@@ -32,6 +34,8 @@ const (
 	adminHost
 	oldClientHost
 	historianHost
+	auditorHost
+	sellerHost
 )
 
 // newProgram starts a program, and returns its first caller.

@@ -59,6 +59,7 @@ type attempt struct {
 	// early is the number of early decisions of its client before the commit.
 	early        uint64
 	held, inTurn bool
+	tentative    bool
 	entry        *entry // of the ledger, or nil
 }
 
@@ -78,6 +79,9 @@ func (r *record) Options(readOnly bool) (all []client.Option) {
 	}
 	if w.chance(0.1) {
 		all = append(all, client.Priority(client.Urgency(w.rand.Intn(3)-1)))
+	}
+	if !readOnly && r.s.rushes != nil && w.chance(0.5) {
+		all = append(all, client.Pipelined())
 	}
 	if !readOnly && w.chance(stampShare) {
 		all = append(all, client.StampTo(&r.stamp))
@@ -140,6 +144,7 @@ func (r *record) Used(u workloads.Use) {
 
 func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
 	r.held = tx != nil && link.Txn(tx).Held()
+	r.tentative = tx != nil && link.Txn(tx).Tentative()
 	r.afterSeq = r.process.overheard.seq
 	r.early = r.process.coord.Stats().Early
 	for _, receipt := range r.seal() {
@@ -298,6 +303,8 @@ func (r *record) checkConflict(err error) {
 func (r *record) countCommit() {
 	switch count := r.s.c.situations; {
 	case !r.sealed || len(r.uses) == 0:
+	case r.tentative:
+		count[pipelinedCommit]++
 	case r.held && len(r.written) > 0:
 		count[heldWrote]++
 	case r.held:

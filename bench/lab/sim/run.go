@@ -62,6 +62,7 @@ type simulation struct {
 	// their own pace, and crowd those that do so in bursts.
 	clients, workers, crowd []*caller
 	old                     *oldClient // or nil
+	rushes                  *rushes    // or nil
 	stranger                *stranger
 	watcher                 *watcher // nil in scenarios
 	nemesis                 *nemesis
@@ -163,6 +164,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	s.memory.seen = map[txn.Timestamp][]check.Value{}
 	s.attempts = map[int]*attempt{}
 	s.drawMix()
+	s.drawRushes(seed)
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)
 	for i := range plan.Clients {
@@ -189,6 +191,7 @@ func (s *simulation) startLoad() {
 	if !s.steady {
 		s.startHistorian()
 		s.startOldClient()
+		s.startRushes()
 	}
 	if first := s.clients[0]; s.w.chance(filledRuns) {
 		first.do(first.fillSet, first.rest)
@@ -314,7 +317,7 @@ func (s *simulation) readFinal() (final map[string]check.Value, err error) {
 
 // judge reads all keys and checks the history.
 func (s *simulation) judge() error {
-	if err := s.judgeExpiry(); err != nil {
+	if err := inOrder(s.judgeExpiry, s.judgeShops); err != nil {
 		return err
 	}
 	final, err := s.readFinal()

@@ -55,6 +55,7 @@ func Situations(loss bool) (all []Situation) {
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
+		lastCommit, pipelinedCommit,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
@@ -66,7 +67,7 @@ func PowerSituations() []Situation {
 	return slices.Concat(within(always, sawLoss, coldStart, wholeKept), within(100, powerPartial, powerApart, writeLost),
 		within(soon, coldWithout, servedAlone, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
 			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored,
-			sharedRead, mergedCommit, mergedAcross, mergedResent))
+			sharedRead, mergedCommit, mergedAcross, mergedResent, lastCommit, pipelinedCommit, halfLost))
 }
 
 // accessSituations lists the situations of runs with access control.

@@ -135,6 +135,10 @@ func (w *watcher) apply(commit *client.Commit) {
 		}
 	}
 	w.checkAccounts()
+	isSale := func(c client.Change) bool { return strings.HasPrefix(c.Key, w.Keys.Key(workloads.Sales)) }
+	if slices.ContainsFunc(commit.Changes, isSale) && w.Recorder.Damage() <= workloads.Cut {
+		w.Expect(w.Keys.CheckShops(w.keys))
+	}
 }
 
 // reset forgets the copy, which a snapshot replaces.
@@ -208,7 +212,8 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 // missing last part shows at the next change of the key, or at the end.
 func (w *watcher) amongAdditions(c *txn.Change, stored []byte) (follows, precedes bool) {
 	key := string(c.Key)
-	isSum := slices.Contains(sums, key) || strings.HasPrefix(key, w.Keys.Key(workloads.CalmSum))
+	isSum := slices.Contains(sums, key) || strings.HasPrefix(key, w.Keys.Key(workloads.CalmSum)) ||
+		strings.HasPrefix(key, w.Keys.Key(workloads.Sales)) || strings.HasPrefix(key, halfPrefix)
 	old, _ := txn.ParseNumber([]byte(w.keys[key]))
 	shown, _ := txn.ParseNumber(c.Value)
 	last, _ := txn.ParseNumber(stored)

@@ -39,7 +39,7 @@ type ledgerTask struct {
 	Seed    uint64        `json:"seed"`
 	Workers int           `json:"workers"`
 	Pause   time.Duration `json:"pause"`
-	// Puts adds a worker for each shard that writes only there.
+	// Puts adds a worker for each shard that writes only there, and sales at hot keys.
 	Puts bool `json:"puts"`
 	// Crowd is the number of additional workers whose transactions are merged.
 	Crowd int `json:"crowd"`
@@ -51,6 +51,8 @@ type ledgerTask struct {
 type ledgerResult struct {
 	Entries []entry `json:"entries"`
 	Merged  int64   `json:"merged"`
+	// Stats are those of the client of the transfers and sales.
+	Stats client.Stats `json:"stats"`
 	// Fast and Proposed count the commits of the calm workers.
 	Fast     int64 `json:"fast"`
 	Proposed int64 `json:"proposed"`
@@ -116,13 +118,17 @@ func (t *ledgerTask) load(ctx context.Context) (done ledgerResult, err error) {
 		done.Merged, err = l.crowd(ctx)
 		return err
 	})
+	if t.Puts {
+		all.Go(func() error { return l.sell(ctx) })
+	}
 	for i := range t.Calm {
 		r := rand.New(rand.NewPCG(t.Seed, uint64(workers+i)))
 		all.Go(func() error { return l.calm(ctx, r, &done) })
 	}
 	err = all.Wait()
 	done.Entries = l.entries
-	done.Merged += int64(db.Stats().Merged)
+	done.Stats = db.Stats()
+	done.Merged += int64(done.Stats.Merged)
 	return done, err
 }
 

@@ -63,6 +63,8 @@ func (o *outages) round(ctx context.Context, round Round) (err error) {
 	o.report.Merged += done.Merged
 	o.report.FastCommits += done.Fast
 	o.report.Proposed += done.Proposed
+	o.report.HotCommits += int64(done.Stats.HotCommits)
+	o.report.Pipelined += int64(done.Stats.Pipelined)
 	l := &ledger{Entries: done.Entries, Cuts: o.cuts, Window: server.DefaultLossWindow}
 	if o.report.Rounds++; ctx.Err() != nil || o.failed() {
 		return ctx.Err()

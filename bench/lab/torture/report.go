@@ -190,6 +190,9 @@ func (r *Report) String() string {
 	if r.Proposed > 0 {
 		s += fmt.Sprintf(", %d of %d proposed commits on the fast path", r.FastCommits, r.Proposed)
 	}
+	if r.HotCommits+r.Pipelined > 0 {
+		s += fmt.Sprintf(", %d commits with a last shard, %d pipelined", r.HotCommits, r.Pipelined)
+	}
 	if r.Plan.nodes() > r.Plan.Replicas {
 		s += fmt.Sprintf(", %d nodes", r.Plan.nodes())
 	}

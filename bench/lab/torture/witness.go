@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/bench/workloads"
 )
 
 // In a run with an operator, one writer counts. Each of its transactions adds one to the count, and
@@ -33,6 +34,9 @@ func bulkValue(i int) string { return strings.Repeat(fmt.Sprintf("%8d", i), 250)
 
 // checkState checks the count, all marks and the bulk of a state with quoted values.
 func checkState(state map[string]string, count, bulk int) error {
+	if err := workloads.CheckShops(state); err != nil {
+		return err
+	}
 	want := map[string]string{countKey: strconv.Quote(strconv.Itoa(count))}
 	for n := count + 1; n <= count+marks; n++ {
 		if want[markKey(n)] = ""; n > marks {

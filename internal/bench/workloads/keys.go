@@ -27,6 +27,8 @@ const (
 	CalmSum = "q"
 	// Own keys belong to one worker of a crowd at a time.
 	Own = "w"
+	// Sales are the totals and tills of shops. Histories omit them.
+	Sales = "v"
 )
 
 // Numbers of keys that are the same in all loads.
