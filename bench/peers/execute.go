@@ -26,6 +26,12 @@ func execute(ctx context.Context, op *workload.Op, try attempt) (out runner.Outc
 	if op.Kind == workload.Add {
 		return runner.Outcome{Err: errNotOffered}
 	}
+	if op.Kind == workload.Fee { // they have no additions within a transaction
+		keys := []string{op.Reads[0], workload.FeeKey}
+		out = execute(ctx, &workload.Op{Kind: workload.Transfer, Reads: keys, Writes: keys, Value: op.Value}, try)
+		out.Missing = 0 // nobody has loaded the fees
+		return out
+	}
 	if op.Kind == workload.Scan {
 		op = &workload.Op{Kind: workload.Read, Reads: keysFrom(op.Reads[0], op.ScanKeys)}
 	}

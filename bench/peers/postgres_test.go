@@ -30,7 +30,7 @@ func TestPostgresSystem(t *testing.T) {
 			t.Errorf("%+v, want %d absent keys", out, missing)
 		}
 	}
-	for _, name := range []string{"ycsb-a-blind", "hot-transfer", "retwis", "ycsb-e", "put32"} {
+	for _, name := range []string{"ycsb-a-blind", "hot-transfer", "hot-add", "retwis", "ycsb-e", "put32"} {
 		l := loadOf(name, 100*time.Millisecond)
 		if err := l.fill(t.Context(), s); err != nil {
 			t.Fatal(err)

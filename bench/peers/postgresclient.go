@@ -33,6 +33,8 @@ const (
 	sqlUpdate = "UPDATE kv SET v = $2 WHERE k = ANY($1)"
 	sqlPut    = "INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2"
 	sqlPutAll = "INSERT INTO kv SELECT unnest($1::text[]), $2 ON CONFLICT (k) DO UPDATE SET v = $2"
+	sqlChange = "UPDATE kv SET v = $2 WHERE k = $1 RETURNING v"
+	sqlAdd    = "INSERT INTO kv VALUES ($1, '1') ON CONFLICT (k) DO UPDATE SET v = (encode(kv.v, 'escape')::bigint + 1)::text::bytea"
 )
 
 // postgresClient executes the operations of all callers. Reads and puts share pipelines, and the
@@ -83,6 +85,8 @@ func (c *postgresClient) Do(ctx context.Context, op *workload.Op) runner.Outcome
 	switch {
 	case op.Kind == workload.Add:
 		return runner.Outcome{Err: errNotOffered}
+	case op.Kind == workload.Transfer, op.Kind == workload.Fee:
+		return c.changeHot(ctx, op)
 	case op.Kind == workload.Scan:
 		s.sql, s.args = sqlScan, []any{op.Reads[0], op.ScanKeys}
 	case len(op.Writes) == 0 && len(op.Reads) == 1:
@@ -141,6 +145,19 @@ func (c *postgresClient) pipeline(ctx context.Context, queue <-chan *statement) 
 			s.done <- err
 		}
 	}
+}
+
+// changeHot is the best form of a transaction with a hot row: the server computes, all takes one
+// round trip, and that row comes last. So it is locked only for the commit.
+func (c *postgresClient) changeHot(ctx context.Context, op *workload.Op) runner.Outcome {
+	var batch pgx.Batch // one transaction
+	for _, key := range slices.Backward(op.Writes) {
+		batch.Queue(sqlChange, key, op.Value)
+	}
+	if op.Kind == workload.Fee {
+		batch.Queue(sqlAdd, workload.FeeKey)
+	}
+	return runner.Outcome{Err: c.pool.SendBatch(ctx, &batch).Close()}
 }
 
 // transact takes two round trips: one begins, locks and reads, and the other writes and commits.

@@ -43,21 +43,25 @@ type summaryCell struct {
 // summaryRuns has the runs of each figure.
 type summaryRuns = map[summaryCell][]*runner.Report
 
+// separateClients gives each caller of the default table a client of its own.
+const separateClients = 64
+
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
 	dir, port := cmp.Or(dir, os.TempDir()), launch.DefaultPort-100
-	anode := func(shards int, durability string) system {
+	anode := func(shards int, durability string, connections int) system {
 		port += 100
 		return newAnodeSystem(launch.Cluster{Shards: shards, Port: port, Durability: durability, Parent: dir, Program: anodeProgram,
-			Key: launch.NewKey()}, 1)
+			Key: launch.NewKey()}, connections)
 	}
 	return []summaryRow{
-		{anode(4, "async"), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
-		{anode(1, "async"), "anode, 1 shard", "the same in one shard"},
+		{anode(4, "async", 1), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
+		{anode(1, "async", 1), "anode, 1 shard", "the same in one shard"},
+		{anode(1, "async", separateClients), "anode, 1 shard, separate clients", "the same"},
 		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
 		{newRedisSystem(dir, 1), "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
-		{anode(4, "sync"), "anode, 4 shards, `sync`", "strictly serializable across shards; a power cut loses nothing"},
-		{anode(1, "sync"), "anode, 1 shard, `sync`", "the same in one shard"},
+		{anode(4, "sync", 1), "anode, 4 shards, `sync`", "strictly serializable across shards; a power cut loses nothing"},
+		{anode(1, "sync", 1), "anode, 1 shard, `sync`", "the same in one shard"},
 		{&postgresSystem{parent: dir}, "PostgreSQL", "one shard, with row locks; a power cut loses nothing; failover needs another program"},
 		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
 	}
@@ -77,7 +81,7 @@ func tableCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "hot-transfer", "retwis"}, "workloads, one column each")
+	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "hot-transfer", "hot-add", "retwis"}, "workloads, one column each")
 	f.IntVar(&s.clients, "clients", 64, "clients in a closed loop")
 	s.flags(cmd, 100_000)
 	return cmd

@@ -56,9 +56,12 @@ func (a *Anode) transaction(ctx context.Context, op *workload.Op) Outcome {
 	}
 	a.op, a.retries, a.missing = op, -1, 0
 	var err error
-	if len(op.Writes) == 0 {
+	switch {
+	case len(op.Writes) == 0:
 		err = a.DB.View(ctx, a.body, a.options()...)
-	} else {
+	case op.Kind == workload.Transfer:
+		err = a.DB.Update(ctx, a.body, append(a.options(), client.Pipelined())...)
+	default:
 		err = a.DB.Update(ctx, a.body, a.options()...)
 	}
 	a.op = nil
@@ -94,6 +97,9 @@ func (a *Anode) attempt(ctx context.Context, tx *client.Txn) error {
 		if err != nil {
 			return err
 		}
+	}
+	if a.op.Kind == workload.Fee {
+		return tx.Add(ctx, workload.FeeKey, 1)
 	}
 	return nil
 }

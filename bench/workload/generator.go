@@ -86,7 +86,7 @@ func (d *Generator) newOp(kind Kind) Op {
 		return op
 	case Scan:
 		op.Reads, op.ScanKeys = d.draw(1), 1+d.rng.IntN(maxScanKeys)
-	case ReadModifyWrite:
+	case ReadModifyWrite, Fee:
 		op.Reads = d.draw(d.w.shape.keys)
 		op.Writes = op.Reads
 	case Transfer:

@@ -26,13 +26,17 @@ const (
 	PostTweet
 	Timeline
 	Transfer // read and write the popular key and one other
+	Fee      // read and write a key, and add to [FeeKey]
 	kinds
 )
 
 func (k Kind) String() string {
 	return [...]string{"read", "update", "insert", "scan", "read_modify_write", "update_field", "add",
-		"add_user", "follow", "post_tweet", "timeline", "transfer"}[k]
+		"add_user", "follow", "post_tweet", "timeline", "transfer", "fee"}[k]
 }
+
+// FeeKey is the popular number to which each [Fee] adds.
+const FeeKey = "userfees"
 
 // Op is one operation: a transaction that reads some keys and then writes some, or a scan.
 type Op struct {
@@ -115,6 +119,7 @@ var shapes = []shape{
 	{"get", Uniform, valueBytes, []share{{100, Read}}, 1},
 	{"rmw2", Uniform, valueBytes, []share{{100, ReadModifyWrite}}, 2},
 	{"hot-transfer", Uniform, valueBytes, []share{{100, Transfer}}, 2},
+	{"hot-add", Uniform, valueBytes, []share{{100, Fee}}, 1},
 	{"add2", Uniform, valueBytes, []share{{100, Add}}, 2},
 	{"put32", Uniform, valueBytes, []share{{100, Update}}, maxWrites},
 	{"retwis", Uniform, valueBytes, []share{{5, AddUser}, {15, Follow}, {30, PostTweet}, {50, Timeline}}, 0},

@@ -33,6 +33,7 @@ func TestMixes(t *testing.T) {
 		"get":          {Read: {100, keys{1, 0}}},
 		"rmw2":         {ReadModifyWrite: {100, keys{2, 2}}},
 		"hot-transfer": {Transfer: {100, keys{2, 2}}},
+		"hot-add":      {Fee: {100, keys{1, 1}}},
 		"add2":         {Add: {100, keys{0, 2}}},
 		"ycsb-a":       {Read: {50, keys{1, 0}}, UpdateField: {50, keys{1, 1}}},
 		"ycsb-a-blind": {Read: {50, keys{1, 0}}, Update: {50, keys{0, 1}}},
@@ -76,7 +77,7 @@ func TestMixes(t *testing.T) {
 			}
 		})
 	}
-	if len(Names()) != 14 {
+	if len(Names()) != 15 {
 		t.Errorf("a workload is not tested: %v", Names())
 	}
 }

@@ -46,12 +46,7 @@ type bench struct {
 	stockReader  bool
 }
 
-func benchCommand() *cobra.Command {
-	var b bench
-	cmd := &cobra.Command{
-		Use:   "bench",
-		Short: "Measure a cluster under load",
-		Long: `Insert keys, run a workload for a while, and print throughput and latencies on
+const benchHelp = `Insert keys, run a workload for a while, and print throughput and latencies on
 one line, and for each kind of operation if there are several. The keys begin
 with "user" and are not deleted. Standard error shows the progress: each second
 on a terminal, and otherwise every 30 s.
@@ -60,7 +55,8 @@ Workloads:
 
   put, get            one key
   rmw2                read two keys and write both, in one transaction
-  hot-transfer        rmw2, but one popular account is in each transaction
+  hot-transfer        pipelined rmw2, with one hot account in each transaction
+  hot-add             read and write one key, and add to one popular number
   add2                add to two numbers in one transaction, without reading
   put32               write 32 new keys in one transaction
   ycsb-a ... ycsb-f   the core workloads of YCSB, with records of 1,000 bytes
@@ -99,7 +95,14 @@ Fields of -o json and -o csv:
 
 Exit codes:
   0  the cluster was measured, even if some operations have failed
-  1  failure, all operations of one kind failed, or the books of TPC-C are wrong`,
+  1  failure, all operations of one kind failed, or the books of TPC-C are wrong`
+
+func benchCommand() *cobra.Command {
+	var b bench
+	cmd := &cobra.Command{
+		Use:   "bench",
+		Short: "Measure a cluster under load",
+		Long:  benchHelp,
 		Example: `  anode bench --workload ycsb-a --clients 64 --for 30s
   anode bench --workload rmw2 --distribution zipfian --keys 1000 -o json
   anode bench --workload get --rate 5000 --clients 128 -o csv
