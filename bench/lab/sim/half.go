@@ -149,7 +149,8 @@ func (h *half) heat() {
 // sellOnce makes the last sale. The mirror then gets a value that follows from it.
 func (h *half) sellOnce(ctx context.Context) {
 	db := h.seller.DB
-	h.seller.Run(ctx, func(ctx context.Context, _ workloads.Record) error {
+	h.seller.Run(ctx, func(ctx context.Context, r workloads.Record) error {
+		r.Used(workloads.Use{Kind: workloads.UseWrite, Keys: []string{h.total, h.mirror, h.tills[0]}})
 		err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 			return cmp.Or(tx.Add(ctx, h.total, 1), tx.Add(ctx, h.tills[0], 1))
 		}, client.StampTo(&h.stamp))
