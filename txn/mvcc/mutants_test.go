@@ -110,4 +110,5 @@ func TestMutantsOfMarks(t *testing.T) {
 	for _, name := range []string{"merge-drops-mark", "shown-keys-unmarked"} {
 		mutant.Catch(t, name, "a comparison in txn/mvcc", missesAChange)
 	}
+	mutant.Catch(t, "range-sees-foreign-keys", "a story in txn/mvcc", seesAHiddenKey)
 }

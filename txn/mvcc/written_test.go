@@ -51,8 +51,20 @@ func missesAChange() string {
 	return ""
 }
 
+// seesAHiddenKey validates a range in a leaf that another key has marked.
+func seesAHiddenKey() string {
+	s := New()
+	s.Hide(func(key []byte) bool { return key[0] == 'a' })
+	s.Put([]byte("a"), nil, txn.Position{Op: 2}, 2)
+	s.Put([]byte("c"), nil, txn.Position{Op: 3}, 3)
+	if _, changed := s.ChangedIn(nil, []byte("b"), txn.After(1)); changed {
+		return "a hidden key conflicts with a scan"
+	}
+	return ""
+}
+
 func TestMarksHideNoChange(t *testing.T) {
-	if wrong := missesAChange(); wrong != "" {
+	if wrong := missesAChange() + seesAHiddenKey(); wrong != "" {
 		t.Error(wrong)
 	}
 }

@@ -54,7 +54,7 @@ var versionScenarios = []moveScenario{
 		w.a.open()
 		must(statusOf(w.a.request(wire.KindSubmit, put)) == txn.StatusExpired, "without its record it counts as refused")
 	}},
-	{"both shards hold the keys", "scan-shows-foreign-keys range-sees-foreign-keys", func(w *moving) {
+	{"both shards hold the keys", "scan-shows-foreign-keys", func(w *moving) {
 		w.a.write("a=1")
 		scanned := txn.Work{Ranges: []txn.Range{{At: txn.After(w.b.s.Applied())}}}
 		w.releaseTo(w.b)

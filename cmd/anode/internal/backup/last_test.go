@@ -64,6 +64,9 @@ var lastScenarios = []struct {
 }{
 	{"only the node of the backup has it", "restore-trusts-last times-trust-last", func(w *lastCommit) string {
 		w.end(false)
+		if _, err := dumpTo(w.open(), timeOf(w.time), w.dumpPath()); err == nil {
+			return "the time of the commit is restored"
+		}
 		return w.restores(time.Time{}, 0)
 	}},
 	{"and has it in a checkpoint", "", func(w *lastCommit) string {
