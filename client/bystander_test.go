@@ -215,6 +215,29 @@ var bystanders = []struct {
 		}
 		return err
 	}},
+	{"additions to a hot key, some with a dead shard", "", func(s *service) error {
+		order := func(ctx context.Context, name string, shard int) error {
+			return inUpdate(addToFirst)(ctx, s.db, s.keyAt(0, "orders"), s.keyAt(shard, name))
+		}
+		var next, failed atomic.Int32
+		s.link.byteTime.Store(100)
+		time.AfterFunc(100*time.Millisecond, func() { s.cut(1) })
+		until := time.Now().Add(120 * time.Millisecond)
+		s.crowd(12, func(name string) error {
+			shard := 1 + int(next.Add(1)%2)
+			for i := 0; time.Now().Before(until); i++ {
+				if order(within(s.t, 2*time.Second), fmt.Sprint(name, i), shard) != nil && shard == 2 {
+					failed.Add(1)
+				}
+			}
+			return nil
+		})
+		s.callers.Wait()
+		if stats := s.db.Stats(); failed.Load() > 0 || stats.HotCommits == 0 || stats.Merged == 0 {
+			return fmt.Errorf("%d additions have failed at healthy shards: %+v", failed.Load(), stats)
+		}
+		return nil
+	}},
 	{"many watches", "", func(s *service) error {
 		const watches = 1500
 		key := "{" + s.keyAt(0, "watched") + "}"

@@ -195,7 +195,7 @@ var hotScenarios = []struct {
 		callers := h.callers(1, 16)
 		h.run(callers, stock+20, func(ctx context.Context, c *client.Client, _ int) error {
 			tx := c.Begin()
-			err := cmp.Or(tx.AddWithin(ctx, h.key, 1, 0, stock), tx.Put(ctx, h.otherKey(), nil), tx.Commit(ctx))
+			err := cmp.Or(tx.AddWithin(ctx, h.key, 1, 0, stock), tx.PutIfAbsent(ctx, h.otherKey(), nil), tx.Commit(ctx))
 			if errors.Is(err, client.ErrConditionFailed) {
 				return nil
 			}

@@ -58,7 +58,8 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 }
 
 // mergeable reports whether a transaction is of a kind that is merged, and finds its participants.
-// Operations can fail, and deletes may use a reserve that is not for others.
+// Operations can fail, so only a hot key makes them worth it. Deletes may use a reserve that is not
+// for others.
 func (c *Coordinator) mergeable(k *call) bool {
 	w := &k.work
 	if len(w.Reads)+len(w.Writes) > maxMergedEntries || len(w.Ranges) > 0 || w.HasOperations() && !c.addsLast(w) ||
@@ -84,7 +85,7 @@ func (c *Coordinator) mergeable(k *call) bool {
 		if len(x.Key) == 0 { // it would stand for the key of a read
 			return false
 		}
-		size := writeOverhead + len(x.Value)
+		size := writeOverhead + len(x.Value) + len(x.Old)
 		if !k.reads(x.Key) {
 			size += len(x.Key) + 1
 		}

@@ -12,14 +12,10 @@ import (
 // Additions in merged transactions. Each part adds to the sum of the one before, checks its own
 // bounds, and gets its own sum.
 
-// addsLast reports whether all operations of work are additions, and the shard of a hot key votes
-// last on it.
+// addsLast reports whether work adds, and the shard of a hot key votes last on it.
 func (c *Coordinator) addsLast(work *txn.Work) bool {
-	if slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return w.Op != txn.OpSet && !w.Adds() }) {
-		return false
-	}
 	_, last := c.LastShard(work)
-	return last
+	return last && work.Additions() > 0
 }
 
 func (k *call) onlyAddsTo(key []byte) bool {
