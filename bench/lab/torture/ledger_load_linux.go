@@ -118,7 +118,7 @@ func (t *ledgerTask) load(ctx context.Context) (done ledgerResult, err error) {
 		done.Merged, err = l.crowd(ctx)
 		return err
 	})
-	if t.Puts {
+	if t.Puts && t.Calm == 0 { // sales cannot take the fast path
 		all.Go(func() error { return l.sell(ctx) })
 	}
 	for i := range t.Calm {
