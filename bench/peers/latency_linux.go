@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,6 +50,7 @@ func latencyCommand() *cobra.Command {
 			}
 			defer network.Close()
 			rows := summaryRows(s.dir, cmp.Or(s.program, filepath.Join(programs, "anode")))
+			rows = slices.DeleteFunc(rows, func(r summaryRow) bool { return r.title == separateTitle }) // there is one caller
 			runs, err := s.measure(cmd.Context(), cmd.ErrOrStderr(), rows)
 			if err != nil {
 				return err

@@ -44,7 +44,7 @@ type summaryCell struct {
 type summaryRuns = map[summaryCell][]*runner.Report
 
 // separateClients gives each caller of the default table a client of its own.
-const separateClients = 64
+const separateClients, separateTitle = 64, "anode, 1 shard, separate clients"
 
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
@@ -57,7 +57,7 @@ func summaryRows(dir, anodeProgram string) []summaryRow {
 	return []summaryRow{
 		{anode(4, "async", 1), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
 		{anode(1, "async", 1), "anode, 1 shard", "the same in one shard"},
-		{anode(1, "async", separateClients), "anode, 1 shard, separate clients", "the same"},
+		{anode(1, "async", separateClients), separateTitle, "the same"},
 		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
 		{newRedisSystem(dir, 1), "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
 		{anode(4, "sync", 1), "anode, 4 shards, `sync`", "strictly serializable across shards; a power cut loses nothing"},
