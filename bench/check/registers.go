@@ -114,7 +114,7 @@ func (c *checker) registerOps(k *keyHistory) (ops []registerOp, blind int) {
 		ops = append(ops, op)
 	}
 	slices.SortStableFunc(ops, func(a, b registerOp) int { return cmp.Compare(a.start, b.start) })
-	return boundUnknown(ops), blind
+	return dropOverwritten(boundUnknown(ops)), blind
 }
 
 // boundUnknown gives operations with an unknown outcome an end. Without it, each of them is
@@ -143,6 +143,29 @@ func boundUnknown(ops []registerOp) []registerOp {
 			op.end = max(op.start, first)
 		}
 		kept = append(kept, op)
+	}
+	return kept
+}
+
+// dropOverwritten drops a blind write that nobody has read, if another one lies within its time. It
+// fits right before that one in any order of the rest. A hot key can have so many concurrent writes
+// that the search would not end.
+func dropOverwritten(ops []registerOp) (kept []registerOp) {
+	read := make(map[int32]bool)
+	for _, op := range ops {
+		read[op.seen] = read[op.seen] || op.reads
+	}
+	isBlind := func(op registerOp) bool { return op.writes && !op.reads && !op.unknown }
+	for i, op := range ops {
+		needless := false
+		if isBlind(op) && !read[op.leaves] {
+			for j := i + 1; j < len(ops) && ops[j].start <= op.end && !needless; j++ {
+				needless = isBlind(ops[j]) && ops[j].end <= op.end
+			}
+		}
+		if !needless {
+			kept = append(kept, op)
+		}
 	}
 	return kept
 }

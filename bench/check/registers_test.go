@@ -92,3 +92,18 @@ func TestRegistersLeavesBlindAppendsOut(t *testing.T) {
 		t.Fatal(v)
 	}
 }
+
+func TestManyConcurrentBlindWritesAreDecided(t *testing.T) {
+	var h History
+	for _, value := range "abcdefghijklmnopqrstuvwxyz0123456789" {
+		h = append(h, did(0, 100, Write("x", string(value))))
+	}
+	h = append(h, did(101, 102, Read("x", Of("a"))))
+	if v := Registers(h); len(v.Anomalies) > 0 {
+		t.Errorf("any of them can be the last: %v", v)
+	}
+	v := Registers(append(h, did(103, 104, Read("x", Of("b")))))
+	if len(v.Anomalies) == 0 || v.Anomalies[0].Kind == Undecided {
+		t.Errorf("only one can be the last: %v", v)
+	}
+}
