@@ -15,16 +15,18 @@ import (
 // regionLeaves bounds the leaves of a region.
 const regionLeaves = 256
 
-// written is at least the highest op and time of some versions. The op leaves out hidden keys,
-// because a move writes those all over the store.
+// written is at least the highest op and time of some versions.
 type written struct {
 	op   wire.Op
 	time txn.Timestamp
+	// visible is op without the keys that were hidden, which a move writes all over the store.
+	visible wire.Op
 }
 
 func (w *written) add(other written) {
 	w.op = max(w.op, other.op)
 	w.time = max(w.time, other.time)
+	w.visible = max(w.visible, other.visible)
 }
 
 // region is a row of leaves. Only its leaves refer to it, and no snapshot reads it.
@@ -36,10 +38,10 @@ type region struct {
 
 // noteWrite marks the leaf of a new version.
 func (s *Store) noteWrite(l *leaf, key []byte, v *Version) {
-	w := written{v.At.Op, v.Time}
+	w := written{op: v.At.Op, time: v.Time, visible: v.At.Op}
 	if s.hidden.has(key) {
-		s.hidden.unmarked = max(s.hidden.unmarked, w.op)
-		w.op = 0
+		s.hidden.written = max(s.hidden.written, w.op)
+		w.visible = 0
 	}
 	l.written.add(w)
 	l.region.written.add(w)

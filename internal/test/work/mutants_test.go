@@ -17,6 +17,7 @@ func TestMutants(t *testing.T) {
 		"hot-key-collected-at-once": "versions-aged",
 		"sessions-searched-at-once": "sessions-aged",
 		"range-visits-all-keys":     "one-expiry-moved",
+		"new-slots-visit-all-keys":  "one-expiry-moved",
 		"rollback-visits-all-keys":  "one-expiry-moved",
 		"sweep-passes-all-foreign":  "one-expiry-moved",
 	} {

@@ -41,6 +41,7 @@ var stories = map[string][]phase{
 	"moved": {
 		{"read of the past", (*loaded).readPast},
 		{"validation", (*loaded).validateAll},
+		{"new slots", (*loaded).validateAfterNewSlots},
 		{"rollback", (*loaded).rollBack},
 		{"copy", (*loaded).copyToMember},
 		{"checkpoint", (*loaded).writeCheckpoint},
@@ -115,12 +116,33 @@ func (l *loaded) validateAll() {
 	}
 }
 
-// rollBack takes the last write from a copy of the newest versions.
-func (l *loaded) rollBack() {
+// newestVersions returns a store with the keys of the shard, all written at time 1 and one position.
+func (l *loaded) newestVersions() (*mvcc.Store, txn.Position) {
 	store, at := mvcc.New(), txn.After(l.state().Applied())
 	for key := range l.state().Store().Ascend(nil, nil, at) {
 		store.Put(key, nil, at, 1)
 	}
+	return store, at
+}
+
+// validateAfterNewSlots validates a scan of all keys, after which a move has brought one more.
+func (l *loaded) validateAfterNewSlots() {
+	const arrival = "\xff arrival"
+	store, scanned := l.newestVersions()
+	store.Hide(func(key []byte) bool { return string(key) == arrival })
+	store.Put([]byte(arrival), nil, txn.After(scanned.Op+1), 2)
+	store.Hide(nil)
+
+	var changed []byte
+	l.cost.count(func() { changed, _ = store.ChangedIn(nil, nil, scanned) })
+	if string(changed) != arrival {
+		l.t.Fatalf("the first change is %q", changed)
+	}
+}
+
+// rollBack takes the last write from a copy of the newest versions.
+func (l *loaded) rollBack() {
+	store, at := l.newestVersions()
 	store.Put([]byte("late"), nil, at, 2)
 	l.cost.count(func() { store.Rollback(2) })
 }
