@@ -72,8 +72,10 @@ func (p *powerLoss) playHalf(read audit) {
 		ctx, cancel := h.auditor.Env.WithTimeout(ctx, auditTime)
 		defer cancel()
 		_, _ = h.auditor.DB.Snapshot(ctx) // it opens the sessions; a later call fails if this does
-		if excess, err := read(h, ctx); err == nil && excess > 0 {
-			p.w.fail("a reader got half of a transaction: %q exceeds the tills by %d", h.shown, excess)
+		excess, err := read(h, ctx)
+		lags := excess < 0 && h.shown == h.mirror // it is written after the sales
+		if err == nil && excess != 0 && !lags {
+			p.w.fail("a reader got half of a transaction: %q differs from the tills by %d", h.shown, excess)
 		}
 	}, func() { audited = true })
 	p.wait(100 * wire.Millisecond)

@@ -27,7 +27,7 @@ func withRushes(kind int) func(int64) error {
 
 func TestMutantsOfHotKeys(t *testing.T) {
 	catch(t, "unsure-validated only-last-is-unsure", withAudit((*half).validate))
-	catch(t, "unsure-read-is-proof", withAudit((*half).view))
+	catch(t, "unsure-read-is-proof commit-before-last-on-disk", withAudit((*half).view))
 	catch(t, "unsure-page-is-proof", withAudit((*half).scan))
 	catch(t, "unsure-vote-is-provisional", withAudit((*half).sum))
 	catch(t, "unsure-past-is-read", withAudit((*half).snapshot))
