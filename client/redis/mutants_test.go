@@ -49,6 +49,8 @@ func TestMutants(t *testing.T) {
 	for _, name := range []string{"strict-add-lenient", "strict-append-to-root", "unread-key-used", "steps-overflow"} {
 		catch(t, name, playSteps)
 	}
+	catch(t, "late-refusal-answers-all", playLateRefusal)
+	catch(t, "steps-below-level", playOldConflict)
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}

@@ -218,7 +218,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	for _, r := range requests {
 		r.dropRoom()
 	}
-	if unread.mustRead(ctx, err) {
+	if unread.mustRead(err) {
 		memory.Release()
 		s.contended.forget(unread.keys)
 		return s.transact(ctx, requests, mayQueue)
@@ -319,9 +319,9 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request, unread *un
 	}
 	for _, cl := range r.calls() {
 		r.journal.begin(r, &cl)
+		isStep := unread.run(r, &cl)
 		switch {
-		case unread.takes(&cl):
-			unread.run(r, &cl)
+		case isStep:
 		case cl.data != nil:
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 		case cl.eval != nil:

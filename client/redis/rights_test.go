@@ -203,6 +203,15 @@ var rightsScenarios = map[string]rightsScenario{
 		ann.expect(noWrite + "w/q' key")
 		other.expect("[w/q job]")
 	},
+	"redis-step-unchecked": func(s *usersServer, root, ann *testClient) {
+		s.contended.add(stepKeys{"w/n": true})
+		ann.do("MULTI", "OK", "INCR w/n", "QUEUED", "GET r/a", "QUEUED")
+		resume := s.pause("get", ann, "EXEC")
+		s.grant("ann", rights.Rights{Read: []string{""}})
+		resume()
+		ann.read()
+		root.do("EXISTS w/n", "0")
+	},
 	"redis-group-unchecked": func(s *usersServer, root, ann *testClient) {
 		root.all("XADD w/s 1-1 a b", "XGROUP CREATE w/s g 0")
 		ann.do("MULTI", "OK", "XREADGROUP GROUP g c STREAMS w/s >", "QUEUED")

@@ -1,10 +1,11 @@
 package redis
 
 import (
-	"context"
 	"maps"
 	"sync/atomic"
 
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/client"
@@ -93,7 +94,9 @@ func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
 // begin begins a run. Any but the first follows a conflict.
 func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*request) {
 	if u.tx != nil {
-		contended.add(stepKeysOf(requests))
+		keys := stepKeysOf(requests)
+		maps.DeleteFunc(keys, func(key string, _ bool) bool { return link.Txn(tx).LevelAt(key) < feature.HotKeys })
+		contended.add(keys)
 	}
 	u.tx = tx
 	u.steps = command.Unread{}
@@ -103,12 +106,21 @@ func (u *unread) has(key string) bool { return u.keys[key] }
 
 func (u *unread) takes(cl *call) bool { return len(cl.keys) == 1 && u.has(cl.keys[0]) }
 
-func (u *unread) run(r *request, cl *call) {
-	step, _ := cl.data.StepOf(r.user, cl.args)
+// run takes a command as a step, and reports whether it has. Its user may have lost a right since
+// the keys were chosen.
+func (u *unread) run(r *request, cl *call) bool {
+	if !u.takes(cl) {
+		return false
+	}
+	step, allowed := cl.data.StepOf(r.user, cl.args)
+	if !allowed {
+		return false
+	}
 	u.steps.Add(cl.keys[0], step, r.w)
+	return true
 }
 
 // mustRead reports whether a transaction may have failed only because it has not read its keys.
-func (u *unread) mustRead(ctx context.Context, err error) bool {
-	return len(u.keys) > 0 && !mayHaveCommitted(err) && !isTemporary(err) && ctx.Err() == nil
+func (u *unread) mustRead(err error) bool {
+	return len(u.keys) > 0 && !mayHaveCommitted(err) && !isTemporary(err)
 }

@@ -1,12 +1,15 @@
 package redis
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/client/redis/internal/resp"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/feature"
 )
@@ -74,3 +77,43 @@ func playSteps(t testing.TB) {
 }
 
 func TestStepsReplyLikeReads(t *testing.T) { playSteps(t) }
+
+// playLateRefusal ends the time of a batch while a shard refuses one of its steps.
+func playLateRefusal(t testing.TB) {
+	s := startWithSteps(t)
+	s.dial().do("SET text abc", "OK")
+	s.contended.add(stepKeys{"text": true})
+	var batch []*request
+	for _, line := range []string{"SET other 1", "INCR text"} {
+		cl, _ := newCall(bytes.Fields([]byte(line)))
+		cl.keys = []string{string(cl.args[1])}
+		batch = append(batch, &request{w: new(resp.Writer), single: [1]call{cl}})
+	}
+	ctx, end := context.WithCancel(s.ctx)
+	defer end()
+	s.hook.Store(&hook{"commit", func(ctx context.Context) context.Context {
+		end()
+		return context.WithoutCancel(ctx)
+	}})
+	s.execute(ctx, batch)
+	if reply := string(batch[0].w.Buf); !strings.HasPrefix(reply, "-UNAVAILABLE") {
+		t.Fatalf("SET gets %q", reply)
+	}
+}
+
+func TestALateRefusalIsNotTheErrorOfOthers(t *testing.T) { playLateRefusal(t) }
+
+// playOldConflict causes a conflict at a shard that takes no steps.
+func playOldConflict(t testing.TB) {
+	s := startBasic(t)
+	c, other := s.dial(), startAt(t, s.cluster, Config{}).dial()
+	resume := s.pause("commit", c, "INCR n")
+	other.do("SET n 10", "OK")
+	resume()
+	c.expect("11")
+	if s.contended.has("n") {
+		t.Fatal("the next INCR would try a step")
+	}
+}
+
+func TestOldShardsGetNoSteps(t *testing.T) { playOldConflict(t) }

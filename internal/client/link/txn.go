@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -44,6 +45,8 @@ type Large interface {
 	Held() bool
 	// Tentative reports whether the run has read a value that was only announced.
 	Tentative() bool
+	// LevelAt returns the last known feature level of the shard of a key.
+	LevelAt(key string) wire.Level
 }
 
 // Assumptions let a transaction go on with assumed values, and read the keys later, all in one
