@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand"
@@ -40,6 +41,8 @@ type sites struct {
 	between func(a, b int) time.Duration
 	// disks has the time of a write at each node. With it, the durability is sync.
 	disks []time.Duration
+	// levels has the shards that stay below the newest feature level.
+	levels map[wire.GroupID]wire.Level
 }
 
 const clientHost = 255
@@ -93,7 +96,8 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 	core, err := paxos.New(paxos.Config{
 		Cluster: 77, Group: g, Self: self, Replicas: n, Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Journal: true,
 		AwaitSync: d.disks != nil, HoldsReplies: true,
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: participant.NewestLevel}, Rand: rand.New(rand.NewSource(int64(self))),
+		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: cmp.Or(d.levels[g], participant.NewestLevel)},
+		Rand:   rand.New(rand.NewSource(int64(self))),
 	}, promise, clock())
 	d.must(err)
 	engine := multipaxos.New(core, participant.Config{Group: g, Map: d.topology.Map},
@@ -116,8 +120,14 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 }
 
 // open returns a client that has sessions at all shards.
-func (d *distant) open() *client.Client {
-	c, err := client.Open(d.t.Context(), client.Config{Servers: []string{discoveryAddr}, Key: testKey[:], Conn: d.listen(netip.MustParseAddrPort("10.0.1.1:0"))})
+func (d *distant) open() *client.Client { return d.openOn(d.listenAsClient()) }
+
+func (d *distant) listenAsClient() transport.Conn {
+	return d.listen(netip.MustParseAddrPort("10.0.1.1:0"))
+}
+
+func (d *distant) openOn(socket transport.Conn) *client.Client {
+	c, err := client.Open(d.t.Context(), client.Config{Servers: []string{discoveryAddr}, Key: testKey[:], Conn: socket})
 	d.must(err)
 	d.t.Cleanup(func() { _ = c.Close() })
 	for g := range d.topology.Groups {

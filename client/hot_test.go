@@ -137,6 +137,25 @@ var hotScenarios = []struct {
 				return errors.Join(second(tx.Expires(ctx, h.key)), h.put(ctx, tx))
 			})
 	}},
+	{"the client evaluates for an older shard with committed values", "commit-reads-tentative", func(h *hotCluster) error {
+		h.distant = newDistantAt(h.t.(*testing.T), 2, 3, h.trip, sites{levels: map[wire.GroupID]wire.Level{1: feature.HotKeys - 1}})
+		db := h.open()
+		var failures error
+		h.run(append(h.callers(3, 1), db), 100, func(ctx context.Context, c *client.Client, _ int) error {
+			c.Heat(h.key)
+			err := c.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+				if c != db { // these announce 1 or more, and fail
+					return cmp.Or(raise(ctx, tx, h.key), h.failElsewhere(ctx, tx))
+				}
+				return cmp.Or(tx.AddWithin(ctx, h.key, 0, 0, 0), tx.AddWithin(ctx, h.otherKey(), 1, 0, 1))
+			}, client.Pipelined())
+			if c == db {
+				failures = cmp.Or(failures, err)
+			}
+			return nil
+		})
+		return failures
+	}},
 	{"all calls end beside a pipeline with failures, and none is lost", "every-run-pipelined", func(h *hotCluster) error {
 		var raised, longest atomic.Int64
 		callers := h.callers(8, 1)

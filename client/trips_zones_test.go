@@ -43,7 +43,7 @@ func (z zoning) between(a, b int) time.Duration {
 // wrongWay compares each kind of call with the better of its two ways.
 func (z zoning) wrongWay(t *testing.T, disks []time.Duration) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDistantAt(t, 1, 3, far, sites{z.between, disks})
+		d := newDistantAt(t, 1, 3, far, sites{between: z.between, disks: disks})
 		leader, one, other := z.between(clientHost, 0), z.between(clientHost, 1), z.between(clientHost, 2)
 		long := leader + min(z.between(0, 1), z.between(0, 2))
 		read, commit := min(long, max(leader, min(one, other))), min(long, max(leader, one, other))

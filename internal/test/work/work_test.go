@@ -116,7 +116,7 @@ func (l *loaded) validateAll() {
 	}
 }
 
-// newestVersions returns a store with the keys of the shard, all written at time 1 and one position.
+// newestVersions returns a store with the keys of the shard, all of time 1 and one position.
 func (l *loaded) newestVersions() (*mvcc.Store, txn.Position) {
 	store, at := mvcc.New(), txn.After(l.state().Applied())
 	for key := range l.state().Store().Ascend(nil, nil, at) {
