@@ -87,3 +87,40 @@ func TestTheLoopReceivesTheLastVotes(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+// wakeCounter counts how often a client wakes its loop.
+type wakeCounter struct {
+	transport.Conn
+	wakes atomic.Int64
+}
+
+func (c *wakeCounter) Wake() {
+	c.wakes.Add(1)
+	c.Conn.Wake()
+}
+
+// wakesTheLoop lets one caller commit over two shards without a pause. However long a round trip
+// is, it receives all answers and votes itself.
+func wakesTheLoop(t *testing.T) (wrong string) {
+	for _, trip := range []time.Duration{70 * time.Microsecond, 730 * time.Microsecond} {
+		synctest.Test(t, func(t *testing.T) {
+			const calls = 100
+			d := newDistant(t, 2, 3, trip)
+			socket := &wakeCounter{Conn: d.listenAsClient()}
+			db := d.openOn(socket)
+			for i := range calls {
+				d.must(inUpdate(readAndWrite)(t.Context(), db, d.keyAt(0, fmt.Sprint(i, "a")), d.keyAt(1, fmt.Sprint(i, "b"))))
+			}
+			if n := socket.wakes.Load(); n > calls/4 {
+				wrong = fmt.Sprintf("%d calls wake the loop %d times, at a round trip of %v", calls, n, trip)
+			}
+		})
+	}
+	return wrong
+}
+
+func TestOneCallerLetsTheLoopSleep(t *testing.T) {
+	if wrong := wakesTheLoop(t); wrong != "" {
+		t.Error(wrong)
+	}
+}

@@ -14,5 +14,8 @@ func TestHandOverMutants(t *testing.T) {
 		mutant.Catch(t, name, "the round trips of client", func() string { return handOvers[row].play(t, time.Millisecond) })
 	}
 	mutant.Catch(t, "votes-left-to-nobody", "a scenario of client", func() string { return leavesLocks(t) })
+	for _, name := range []string{"loop-interrupts-caller", "caller-never-eager"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return wakesTheLoop(t) })
+	}
 	mutant.Catch(t, "turn-counts-from-grant", "a scenario of client", func() string { return wrongTurnLength(t) })
 }

@@ -29,8 +29,7 @@ func (c *Conn) tryDirect(k *Call) bool {
 	}
 	c.batcher = batcher{}
 	c.single.Add(1)
-	c.eager = now.Sub(c.calledAt) < eagerGap
-	c.calledAt = now
+	c.eager = now.Sub(c.answeredAt) < eagerGap
 	c.begin(now, k)
 	c.coord.Tick(now)
 	c.flush(now)
@@ -82,7 +81,7 @@ func (c *Conn) votesDue() wire.Time {
 	if !c.eager {
 		return 0
 	}
-	return c.calledAt.Add(wire.Duration(voteWait))
+	return c.answeredAt.Add(wire.Duration(voteWait))
 }
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true
@@ -95,27 +94,39 @@ func (c *Conn) park() bool {
 	// or its goroutine sees that the loop is parked.
 	c.parked.Store(true)
 	defer c.parked.Store(false)
-	longest := c.parkTime()
+	longest := c.parkTime(false)
 	if longest == 0 {
 		return false
 	}
 	c.receiver.Unlock()
-	c.env.Wait(context.Background(), c.resume, longest)
+	for longest > 0 {
+		calls := c.single.Load()
+		if c.env.Wait(context.Background(), c.resume, longest) || c.single.Load() == calls {
+			break
+		}
+		longest = c.parkTime(true) // callers have made the turns meanwhile
+	}
 	env.Await(c.env, c.receiver)
 	return true
 }
 
 // parkTime returns for how long the loop may be parked, or 0 if it must receive. Keys stay locked
-// until the final votes are received.
-func (c *Conn) parkTime() time.Duration {
+// until the final votes are received. If the loop is parked already, a call that is under way has
+// its own receiver, or wakes the loop.
+func (c *Conn) parkTime(already bool) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.Now()
-	if c.incomplete() > 0 || c.queue.len() > 0 || c.closing.Load() || c.probe.answered != nil || c.follower.listens(now) {
+	calling := c.incomplete() > 0
+	if calling && !already || c.queue.len() > 0 || c.closing.Load() || c.probe.answered != nil || c.follower.listens(now) {
 		return 0
 	}
 	longest := c.sleepTime(now, false)
-	if c.coord.AwaitsVotes() {
+	switch {
+	case !c.coord.AwaitsVotes():
+	case calling:
+		longest = min(longest, voteWait)
+	default:
 		longest = min(longest, time.Duration(c.votesDue().Sub(now)))
 	}
 	if longest <= 0 {
