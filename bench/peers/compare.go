@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/internal/rounds"
@@ -34,6 +35,7 @@ func compareCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			opts.anode.Port = launch.DefaultPort + 1000 // the base may be anode, too
 			b, err := pick(systems(opts, base, other), other)
 			if err != nil {
 				return err
