@@ -168,7 +168,8 @@ func runCommand() *cobra.Command {
 		Use:   "run -- COMMAND",
 		Short: "Run a command in the clients' namespace",
 		Long: `Run a command in the clients' namespace of a cluster that "up" has started. ANODE_SERVERS and
-ANODE_KEY_FILE are set. The exit code is that of the command.`,
+ANODE_KEY_FILE are set. If anode is not installed, it is the binary of the nodes. The exit code is
+that of the command.`,
 		Example: "  anode-lab run -- anode bench --workload put --clients 32\n  anode-lab run -- curl -s 10.77.0.10:7070/status",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -129,7 +129,7 @@ func TestUpRunDown(t *testing.T) {
 	if code, out := run(t, "run", "--name", n, "--", p, "put", "a", "b"); code != 0 {
 		t.Errorf("put: %d, %s", code, out)
 	}
-	if code, out := run(t, "run", "--name", n, "--", p, "get", "a"); code != 0 || out != "b\n" {
+	if code, out := run(t, "run", "--name", n, "--", "anode", "get", "a"); code != 0 || out != "b\n" {
 		t.Errorf("get: %d, %q", code, out)
 	}
 	if code, _ := run(t, "run", "--name", n, "--", "sh", "-c", "exit 7"); code != 7 {

@@ -55,7 +55,8 @@ programs counted.
 
 --leader measures the leader's machine alone, in the fields that begin with leader_. The leader gets
 core 0 with its packets, and everything else gets the other cores. The cluster then has one shard,
-encryption and "durability: async". Counts are per operation, and 0 if the machine lacks them.
+encryption and "durability: async". Counts are per operation, and 0 if the machine lacks them. A
+single client has priority over the followers, as if it had a machine of its own.
 
 --loopback runs all nodes and clients in one namespace, as "anode demo" does. --batch off puts one
 command in each log entry. --ablate also measures each offload alone. Run it on an idle machine, and

@@ -100,6 +100,23 @@ func pin(pid int, cores *unix.CPUSet) error {
 	return nil
 }
 
+// setRealTime lets this process take its core from all others, or ends that. Its threads take
+// turns, because one may spin until another has run.
+func setRealTime(on bool) error {
+	attr := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_NORMAL}
+	if on {
+		attr.Policy, attr.Priority = unix.SCHED_RR, 1
+	}
+	for _, thread := range threadsOf(os.Getpid()) {
+		id, _ := strconv.Atoi(filepath.Base(thread))
+		err := unix.SchedSetAttr(id, &attr, 0)
+		if err != nil && !errors.Is(err, unix.ESRCH) {
+			return err
+		}
+	}
+	return nil
+}
+
 // steer lets one core handle all packets that a device receives.
 func steer(ctx context.Context, space, device string, core int) error {
 	script := fmt.Sprintf("echo %x | tee /sys/class/net/%s/queues/rx-*/rps_cpus", 1<<core, device)

@@ -276,7 +276,8 @@ func (l *Lab) Command(ctx context.Context, name string, args ...string) *exec.Cm
 	l.mu.Lock()
 	cmd := exec.CommandContext(ctx, "ip", append(l.execIn(Clients, name), args...)...)
 	l.mu.Unlock()
-	cmd.Env = append(plainEnviron(), "ANODE_SERVERS="+strings.Join(l.Servers(), ","), "ANODE_KEY_FILE="+l.KeyFile())
+	cmd.Env = append(plainEnviron(), "ANODE_SERVERS="+strings.Join(l.Servers(), ","), "ANODE_KEY_FILE="+l.KeyFile(),
+		"PATH="+os.Getenv("PATH")+":"+l.Dir())
 	return cmd
 }
 

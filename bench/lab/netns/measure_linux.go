@@ -116,6 +116,13 @@ func Measure(ctx context.Context, spec Spec, log io.Writer) (rows []Row, err err
 }
 
 func (m *measurement) row(ctx context.Context, clients int, offload string) (Row, error) {
+	if m.Leader {
+		// A single caller must not wait while followers apply what their kernels have acknowledged.
+		// Many callers would leave them no time at all.
+		if err := setRealTime(clients == 1); err != nil {
+			fmt.Fprintf(m.log, "the p99 includes waits for the followers' processes: no real-time priority: %v\n", err)
+		}
+	}
 	var sum counts // of the runs with offloads
 	runs, err := rounds.Run(rounds.Plan{Rounds: m.Pairs}, func(way string) (*runner.Report, error) {
 		report, spent, err := m.measure(ctx, Load{Clients: clients, Offloads: way, For: m.For})
