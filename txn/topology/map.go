@@ -47,6 +47,9 @@ func NewMap(shards uint32) Map { return Map{Version: MapVersion, Shards: shards}
 
 // Of returns the shard that owns key. The map must have at least one shard.
 func (m Map) Of(key []byte) ID {
+	if m.Shards == 1 {
+		return 0
+	}
 	tag, _ := hashTag(key)
 	return m.owner(slotOf(tag))
 }

@@ -28,6 +28,11 @@ func (System) Since(t time.Time) time.Duration { return time.Since(t) }
 
 // Wait implements [Env].
 func (System) Wait(ctx context.Context, signal <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-signal: // this is much cheaper than a choice among several channels
+		return true
+	default:
+	}
 	var over <-chan time.Time
 	if limit != Forever {
 		timer := time.NewTimer(limit)
