@@ -82,8 +82,25 @@ func leavesLocks(t *testing.T) (wrong string) {
 	return wrong
 }
 
+// keepsLocksInPauses has a caller whose commits follow its reads at once, and which then pauses.
+func keepsLocksInPauses(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 2, 3, 40*time.Microsecond)
+		db, other := d.open(), d.open()
+		for i := range 30 {
+			time.Sleep(3 * time.Millisecond)
+			key := d.keyAt(0, fmt.Sprint(i, "a"))
+			d.must(inUpdate(readAndWrite)(t.Context(), db, key, d.keyAt(1, fmt.Sprint(i, "b"))))
+			if _, err := other.Get(within(t, 20*d.trip), key); err != nil {
+				wrong = fmt.Sprint("a key stays locked during a pause: ", err)
+			}
+		}
+	})
+	return wrong
+}
+
 func TestTheLoopReceivesTheLastVotes(t *testing.T) {
-	if wrong := leavesLocks(t); wrong != "" {
+	if wrong := leavesLocks(t) + keepsLocksInPauses(t); wrong != "" {
 		t.Error(wrong)
 	}
 }

@@ -83,8 +83,7 @@ type Conn struct {
 	idle          time.Duration // idleSleep, except in tests
 	sleepsUntil   wire.Time     // if nothing arrives
 	turnDue       bool          // there is work for another turn at once
-	answeredAt    wire.Time     // when a call has last got its result
-	eager         bool          // see eagerGap
+	pace          pace
 	closeWait     time.Duration
 	closeDeadline time.Time // 0 until the loop sees that Close was called
 	over          bool      // there is no further turn

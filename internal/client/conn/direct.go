@@ -29,7 +29,7 @@ func (c *Conn) tryDirect(k *Call) bool {
 	}
 	c.batcher = batcher{}
 	c.single.Add(1)
-	c.eager = now.Sub(c.answeredAt) < eagerGap
+	c.pace.called(now)
 	c.begin(now, k)
 	c.coord.Tick(now)
 	c.flush(now)
@@ -73,15 +73,7 @@ func (c *Conn) dueEarly() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	due, ok := c.coord.NextDeadline()
-	return ok && due < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.votesDue() || c.turnDue
-}
-
-// votesDue returns from when on the loop must receive final votes.
-func (c *Conn) votesDue() wire.Time {
-	if !c.eager {
-		return 0
-	}
-	return c.answeredAt.Add(wire.Duration(voteWait))
+	return ok && due < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
 }
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true
@@ -127,7 +119,7 @@ func (c *Conn) parkTime(already bool) time.Duration {
 	case calling:
 		longest = min(longest, voteWait)
 	default:
-		longest = min(longest, time.Duration(c.votesDue().Sub(now)))
+		longest = min(longest, time.Duration(c.pace.votesDue().Sub(now)))
 	}
 	if longest <= 0 {
 		return 0

@@ -21,9 +21,6 @@ const (
 	// directWait is how long a caller receives its own answer. Most answers need a tenth of it. The
 	// loop takes over after that, because only it notices that the caller's context has ended.
 	directWait = 5 * time.Millisecond
-	// A caller is eager if it calls within eagerGap of its last answer. The next call will probably
-	// receive the final votes of its last commit, so the loop leaves them to it for voteWait.
-	eagerGap, voteWait = 250 * wire.Microsecond, time.Millisecond
 	// parkAfter is the number of calls, one after the other, after which the loop leaves the
 	// receiving to the callers.
 	parkAfter = 4

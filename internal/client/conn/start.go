@@ -156,7 +156,7 @@ func (c *Conn) complete(now wire.Time, all []coordinator.Completion) {
 		delete(c.pending, done.Token)
 		c.admission.remove(now, k, done.Result == coordinator.ResultCommitted || done.Result == coordinator.ResultValues)
 		c.deliver(k, done)
-		c.answeredAt = now
+		c.pace.answered(now, k.kind)
 	}
 }
 
