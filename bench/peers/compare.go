@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/internal/rounds"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // comparison alternates short runs of two systems.

@@ -4,12 +4,12 @@ import (
 	"maps"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // Batches of several servers that read one counter pass one at a time. So after a conflict, a
