@@ -36,7 +36,7 @@ type Rule struct {
 	Reads bool
 
 	queued  int
-	fastest wire.Duration // of all calls, or 0
+	fastest fastest
 	nearby  nearby
 }
 
@@ -46,8 +46,8 @@ func (r *Rule) Short() bool { return r.queued <= 1 && r.nearby.left == 0 }
 // Limit returns how long a call may take for which the short way saves some time.
 func (r *Rule) Limit(saves wire.Duration) wire.Duration {
 	limit := wire.Duration(cmp.Or(r.Trips, defaultTrips)) * saves
-	if r.Trips == 0 && r.fastest >= farTrip { // a far client takes longer without any queue
-		unqueued := r.fastest + r.fastest/farTrips + 2*saves
+	if r.Trips == 0 && r.fastest.isFar() {
+		unqueued := aboutAsFast(r.fastest.took, saves)
 		if !r.Reads {
 			unqueued = min(unqueued, farTrips*saves)
 		}
@@ -58,7 +58,7 @@ func (r *Rule) Limit(saves wire.Duration) wire.Duration {
 
 // Within returns how long a follower may take: less than a read takes that falls back.
 func (r *Rule) Within(saves wire.Duration) wire.Duration {
-	return max(r.Limit(saves)/2, r.fastest) + Patience
+	return max(r.Limit(saves)/2, r.fastest.took) + Patience
 }
 
 // Took records a call, on either way.
@@ -66,7 +66,11 @@ func (r *Rule) Took(d, saves wire.Duration) {
 	if !r.Short() {
 		r.nearby.tookLongWay(d)
 	}
-	r.fastest = min(cmp.Or(r.fastest, d), d)
+	wasFar := r.fastest.isFar()
+	r.fastest.add(d, saves)
+	if r.fastest.isFar() && !wasFar && d <= r.Limit(saves) { // the last calls have not waited
+		r.queued = min(r.queued, 0)
+	}
 	if d > r.Limit(saves) {
 		r.queued = min(r.queued+1, maxQueued)
 	} else {

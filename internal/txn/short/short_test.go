@@ -19,6 +19,7 @@ var rules = []struct {
 		"confirmation-counts-twice leader-confirms-itself strangers-confirm", onlyTrueFollowersConfirm},
 	{"silent-follower-asked", theFastestAreAsked},
 	{"queues-ignored useless-proposals", queuesChooseTheLongWay},
+	{"distance-stays-a-queue queue-is-distance chance-is-distance shrinking-queue-is-distance", onlySteadyTimesAreDistance},
 	{"proposal-slows-its-rival", nearProposalsMustGain},
 	{"span-of-last-read span-across-generations", spansEndAtChanges},
 }
@@ -114,6 +115,27 @@ func queuesChooseTheLongWay() string {
 	}
 	if r.Proposed(ms, ms+ms/10); r.Short() {
 		return "proposals go on although the logs are as fast"
+	}
+	return ""
+}
+
+func onlySteadyTimesAreDistance() string {
+	for _, row := range []struct {
+		millis []wire.Duration
+		ways   string // after each read of a new client: short or long
+	}{
+		{[]wire.Duration{100, 104, 99, 101, 300, 100}, "sllsss"},
+		{[]wire.Duration{400, 300, 200, 150, 100, 70}, "slllll"},
+		{[]wire.Duration{100, 101, 200, 100, 102, 150, 100}, "sllllll"},
+	} {
+		r, ways := Rule{Reads: true}, ""
+		for _, took := range row.millis {
+			r.Took(took*ms, ms/10)
+			ways += map[bool]string{true: "s", false: "l"}[r.Short()]
+		}
+		if ways != row.ways {
+			return fmt.Sprintf("after reads of %d ms the ways are %s, want %s", row.millis, ways, row.ways)
+		}
 	}
 	return ""
 }
