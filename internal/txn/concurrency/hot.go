@@ -3,7 +3,6 @@ package concurrency
 import (
 	"bytes"
 	"maps"
-	"slices"
 
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -55,15 +54,38 @@ func (m *Manager) HotKey(work *txn.Work) []byte {
 	return nil
 }
 
-// KeepHot takes a key of a last Prepare that has arrived. The key stays hot if a lock would have
-// delayed a writer: one that is in the log, or has overtaken the Prepare since the other votes.
-func (m *Manager) KeepHot(now wire.Time, key []byte, overtaken bool) {
-	writesKey := func(c *Command) bool {
-		return slices.ContainsFunc(c.Work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, key) })
+// maxSearched is among how many writes [Manager.KeepHot] searches for a key that has cooled.
+const maxSearched = 32
+
+// KeepHot takes the work of a last Prepare that has arrived. Its key stays hot if a lock would have
+// delayed a writer: one that is in the log or in another part of the work, or has overtaken the
+// Prepare since the other votes.
+//
+// The same makes a key hot again that has cooled in a pause. Otherwise clients would forget it, and
+// each burst of writers would begin with a queue for its lock.
+func (m *Manager) KeepHot(now wire.Time, work *txn.Work, overtaken func(key []byte) bool) {
+	keep := func(key []byte) {
+		writesKey := func(c *Command) bool { return countWrites(c.Work, key) > 0 }
+		if countWrites(work, key) > 1 || overtaken(key) || m.log.lastOf(writesKey) != 0 {
+			m.hot.add(now, key)
+		}
 	}
-	if overtaken || m.log.lastOf(writesKey) != 0 {
-		m.hot.add(now, key)
+	if key := m.HotKey(work); key != nil {
+		keep(key)
+		return
 	}
+	for i := range min(len(work.Writes), maxSearched) {
+		keep(work.Writes[i].Key)
+	}
+}
+
+func countWrites(work *txn.Work, key []byte) (n int) {
+	for i := range work.Writes {
+		if bytes.Equal(work.Writes[i].Key, key) {
+			n++
+		}
+	}
+	return n
 }
 
 func (m *Manager) forgetCoolKeys(now wire.Time) {

@@ -27,10 +27,10 @@ func (l *Leader) useHotKeys(r *request) {
 		m := &r.command.(*participant.Prepare).Message
 		c.Last = m.Last < max(l.state.Clock(), l.state.Reach(l.wall()))
 		c.Awaited = m.Awaited
-		if key := l.order.HotKey(c.Work); key != nil {
+		l.order.KeepHot(l.now, c.Work, func(key []byte) bool {
 			v, _ := l.state.Store().Latest(key)
-			l.order.KeepHot(l.now, key, v.Time > m.Last)
-		}
+			return v.Time > m.Last
+		})
 	}
 	p := l.order.Turn(c.Rank, c.User)
 	if p != nil && p.Pipelined && l.state.ReadsHold(c.Work) {
