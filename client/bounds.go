@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/anodekv/anode/txn"
@@ -36,4 +37,22 @@ func checkBounds(key string, least, most int64) error {
 		return newError("add", key, ErrInvalid, fmt.Errorf("the lower bound %d is above the upper bound %d", least, most))
 	}
 	return nil
+}
+
+var errOutOfBounds = errors.New("the sum would not be within the bounds of AddWithin")
+
+// withBounds gives its cause to the error of an operation, if that has exceeded its bounds.
+func withBounds(err *Error, failed txn.Write) *Error {
+	if failed.Op == txn.OpAddWithin && errors.Is(err, ErrConditionFailed) {
+		err.Cause = errOutOfBounds
+	}
+	return err
+}
+
+// explainBounds is withBounds for the buffered write of the error's key.
+func (b *buffer) explainBounds(err *Error) *Error {
+	if e := b.find(err.Key); e != nil {
+		return withBounds(err, e.write)
+	}
+	return err
 }

@@ -157,6 +157,7 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 		return nil
 	}
 	both, why, ok := e.write.Then(&w)
+	failed := w
 	if !ok {
 		if err := t.fetch(ctx, "get", key); err != nil {
 			return err
@@ -167,10 +168,12 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 		var exists bool
 		if now, exists, why = e.now(); why == 0 {
 			both, why = w.Evaluate(now, exists, e.expiry())
+		} else {
+			failed = e.write
 		}
 	}
 	if why != 0 {
-		return t.failWrite(operationError(op, key, why))
+		return t.failWrite(withBounds(operationError(op, key, why), failed))
 	}
 	e.write = both
 	return nil
@@ -189,6 +192,9 @@ func (t *Txn) commit(ctx context.Context) error {
 		if failed := t.validateAborted(ctx); failed != nil && !hasKind(failed, ErrTooLarge, ErrDenied) {
 			return unvalidated(failed, err.Error())
 		}
+	}
+	if e, ok := asError(err); ok {
+		_ = t.explainBounds(e) // it is a part of err
 	}
 	t.committed = err == nil
 	return err
