@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
@@ -207,6 +209,51 @@ var hotScenarios = []struct {
 			}
 			return nil
 		}},
+	{"a burst of one client does not make it forget the key", "bursts-begin-cold parts-do-not-overlap", func(h *hotCluster) error {
+		const callers = 6 // they fit into one transaction
+		db := h.open()
+		h.run(slices.Repeat([]*client.Client{db}, 16), 1000, h.add)
+		for burst := range 3 {
+			time.Sleep(2 * time.Second)
+			var adds errgroup.Group
+			db.Controls().WhileInTurn(callers, func() {
+				for i := range callers {
+					adds.Go(func() error { return h.add(h.ctx, db, i) })
+				}
+			})
+			began := time.Now()
+			if err := adds.Wait(); err != nil || time.Since(began) > 5*h.trip {
+				return fmt.Errorf("burst %d takes %v: %v", burst, time.Since(began), err)
+			}
+		}
+		return nil
+	}},
+	{"nor does a burst of many clients", "bursts-begin-cold", func(h *hotCluster) error {
+		callers := h.callers(12, 1)
+		h.run(callers, 120, h.add)
+		time.Sleep(2 * time.Second)
+		if longest := slices.Max(h.run(callers, 36, h.add).calls); longest > 5 {
+			return fmt.Errorf("an addition takes %v round trips", longest)
+		}
+		return nil
+	}},
+	{"a writer that loses in spite of its turn joins the queue of the winner", "two-queues-stay-apart", func(h *hotCluster) error {
+		keys, callers := []string{h.key, h.otherKey()}, h.callers(2, 1)
+		for range 2 {
+			var writes errgroup.Group
+			for i, c := range callers {
+				c.Heat(keys[i])
+				writes.Go(func() error { return inUpdate(overwrite)(h.ctx, c, keys[0], keys[1]) })
+				time.Sleep(h.trip / 16)
+			}
+			h.must(writes.Wait())
+			time.Sleep(10 * h.trip)
+		}
+		if !callers[1].IsHot(keys[0]) {
+			return errors.New("it will not ask for a turn at the key that it has lost twice")
+		}
+		return nil
+	}},
 	{"merged additions each check their own sum", "parts-add-to-one-value merged-sums-mixed", func(h *hotCluster) error {
 		const stock = 200
 		var sums sync.Map
@@ -249,9 +296,14 @@ func checkBounds(t testing.TB, level wire.Level) error {
 	reset := func(ctx context.Context, tx *client.Txn) error { return tx.Put(ctx, from, nil) }
 	for i, err := range []error{
 		second(db.AddWithin(ctx, from, 1, 0, 10)), second(db.AddWithin(ctx, from, math.MaxInt64, 0, math.MaxInt64)),
-		withdraw(11, refund), withdraw(11, reset),
+		withdraw(11, refund), withdraw(11, reset), withdraw(11, inSteps(from)),
+		withdraw(11, func(ctx context.Context, tx *client.Txn) error { return scanPrefix(ctx, tx, from) }),
+		withdraw(0, func(ctx context.Context, tx *client.Txn) error {
+			return cmp.Or(tx.Delete(ctx, from), tx.AddWithin(ctx, from, -1, 0, 10))
+		}),
 	} {
-		if e, ok := errors.AsType[*client.Error](err); !ok || !errors.Is(err, client.ErrConditionFailed) || e.Key != from {
+		if e, ok := errors.AsType[*client.Error](err); !ok || !errors.Is(err, client.ErrConditionFailed) || e.Key != from ||
+			!strings.Contains(err.Error(), "the sum would not be") {
 			return fmt.Errorf("excess %d at level %d: %v", i, level, err)
 		}
 	}
