@@ -118,7 +118,9 @@ func (c *Core) recordLog() {
 	if !c.cfg.Journal || !c.status.journals() || !grown && !p.unsaved() {
 		return
 	}
-	assert(claimed || j.last <= c.log.last(), "op %d is in the journal, and the log ends at op %d", j.last, c.log.last())
+	if !claimed && j.last > c.log.last() {
+		violated("op %d is in the journal, and the log ends at op %d", j.last, c.log.last())
+	}
 	r := c.newRecords()
 	p.saved()
 	if j.enter {

@@ -42,7 +42,9 @@ func (c *Core) SetClaim(claim func(op Op, entry []byte) bool) { c.offload.claim 
 // its entry is the same.
 func (c *Core) RecordClaimed(write func(*JournalRecords) error) error {
 	j := &c.journal
-	assert(!j.enter, "op %d is claimed before view %d is in the journal", c.journal.claiming.Op, c.lastNormal)
+	if j.enter {
+		violated("op %d is claimed before view %d is in the journal", c.journal.claiming.Op, c.lastNormal)
+	}
 	if j.last >= c.journal.claiming.Op {
 		return nil
 	}
