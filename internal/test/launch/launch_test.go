@@ -56,3 +56,17 @@ func TestGroup(t *testing.T) {
 		t.Error("the directory is left")
 	}
 }
+
+func TestServersIgnoreTheVariablesOfAnotherCluster(t *testing.T) {
+	t.Setenv("ANODE_KEY_FILE", "keys")
+	t.Setenv("ANODE_DATA_DIR", "data")
+	t.Setenv("ANODE_COMMIT", "log")
+	var g Group
+	defer g.Remove()
+	if err := g.Spawn("shell", "/bin/sh", "-c", "echo has $ANODE_KEY_FILE $ANODE_DATA_DIR $ANODE_COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := g.Processes[0].Hear(t.Context(), "has"); err != nil || got != "log" {
+		t.Errorf("the server has %q, want only its tuning: %v", got, err)
+	}
+}

@@ -111,7 +111,7 @@ func (p *Process) reap() {
 // stopped. On Linux the kernel kills it when this program ends.
 func (g *Group) Spawn(name, program string, args ...string) (err error) {
 	p := &Process{name: name, Cmd: exec.Command(program, args...), lines: make(chan string, 16)}
-	p.Cmd.Env, p.Cmd.SysProcAttr = append(os.Environ(), g.env...), endWithParent()
+	p.Cmd.Env, p.Cmd.SysProcAttr = append(inherited(), g.env...), endWithParent()
 	if p.stdin, err = p.Cmd.StdinPipe(); err != nil {
 		return err
 	}
