@@ -31,12 +31,7 @@ func compareCommand() *cobra.Command {
 			"A system compared with itself shows how much of a difference is noise.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, err := pick(systems(opts, base, other), base)
-			if err != nil {
-				return err
-			}
-			opts.anode.Port = launch.DefaultPort + 1000 // the base may be anode, too
-			b, err := pick(systems(opts, base, other), other)
+			a, b, err := pickTwo(opts, base, other)
 			if err != nil {
 				return err
 			}
@@ -50,6 +45,17 @@ func compareCommand() *cobra.Command {
 	c.load.flags(cmd, 3*time.Second)
 	opts.flags(cmd)
 	return cmd
+}
+
+// pickTwo returns two systems that can run side by side, even if both are anode.
+func pickTwo(opts options, base, other string) (a, b system, err error) {
+	a, err = pick(systems(opts, base, other), base)
+	if err != nil {
+		return nil, nil, err
+	}
+	opts.anode.Port = launch.DefaultPort + 1000
+	b, err = pick(systems(opts, base, other), other)
+	return a, b, err
 }
 
 func pick(all []system, name string) (system, error) {

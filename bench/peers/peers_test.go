@@ -350,6 +350,16 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+func TestAnodeIsComparedWithItselfAtOtherPorts(t *testing.T) {
+	a, b, err := pickTwo(options{anode: launch.Cluster{Shards: 1}}, "anode", "anode")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := a.(*anodeSystem).Servers()[0]; first == b.(*anodeSystem).Servers()[0] {
+		t.Errorf("both clusters listen at %s", first)
+	}
+}
+
 // sleeper is a system whose writes take a known time.
 type sleeper struct {
 	name string
