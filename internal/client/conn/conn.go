@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/baseport"
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/base/serial"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/seal"
@@ -72,9 +73,9 @@ type Conn struct {
 	base      *baseport.Client
 	cipher    *seal.Cipher // for replicas; nil while the client works in clear
 	token     uint64
-	pending   map[uint64]*Call // passed to the coordinator and not complete, by token
-	stats     Stats            // those that the loop counts itself
-	answered  callList         // the calls at that stage
+	pending   serial.Table[Call] // passed to the coordinator and not complete, by token
+	stats     Stats              // those that the loop counts itself
+	answered  callList           // the calls at that stage
 	admission admission
 	doubts    doubts
 	follower  follower
@@ -95,12 +96,12 @@ func Start(d *Discovery) *Conn {
 	c := &Conn{
 		env: d.Env(), socket: d.Socket, keys: d.frameKeys(), cluster: wire.ClusterID(d.Known.Topology.Cluster), addrs: d.addrs,
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: d.Env().Now(),
-		pending: map[uint64]*Call{}, in: make([]transport.Datagram, RecvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
+		in: make([]transport.Datagram, RecvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
 		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.Nonce}, base: d.Base,
 		needs: needs{readers: map[need]readers{}},
 	}
-	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, c.pending)
+	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, &c.pending)
 	c.admission = admission{coord: c.coord, lanes: map[laneID]*lane{}}
 	c.setLayout(0)
 	c.useLogin()
@@ -112,7 +113,7 @@ func Start(d *Discovery) *Conn {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1. It takes the present members from known.
-func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, pending map[uint64]*Call) *share.Coordinator {
+func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, pending *serial.Table[Call]) *share.Coordinator {
 	e := d.Env()
 	build := share.New
 	if conn, ok := d.Socket.(link.Simulated); ok {
@@ -130,7 +131,7 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 		Secret:     env.Secret(e),
 		LogOnly:    func() bool { return tunneled(d.Socket) },
 
-		CountsAsSmall: func(token uint64) bool { return pending[token].countsAsSmall() },
+		CountsAsSmall: func(token uint64) bool { return pending.Get(token).countsAsSmall() },
 		ProposalKeys:  proposalKeys,
 		// A script or a one-shot tool may exit without Close.
 		FinalFirst: 8,

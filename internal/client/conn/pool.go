@@ -1,6 +1,9 @@
 package conn
 
-import "github.com/anodekv/anode/txn"
+import (
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+)
 
 // The calls of operations are reused.
 
@@ -15,11 +18,32 @@ const (
 func (c *Conn) NewCall(kind Kind) *Call {
 	k, ok := c.calls.Get().(*Call)
 	if !ok {
-		// Nil and empty lists are encoded differently, so a new call must equal a reused one.
-		k = &Call{completed: make(chan struct{}, 1), Keys: [][]byte{}, text: []byte{}, Work: txn.Work{Reads: []txn.Read{}, Writes: []txn.Write{}}}
+		k = newCall()
 	}
 	k.kind = kind
 	return k
+}
+
+// newCall allocates a call together with the lists of a small one. Apart, those of many calls would
+// share cache lines, to which callers on all cores write.
+func newCall() *Call {
+	m := new(struct {
+		call   Call
+		shards [2]wire.GroupID
+		claims [2]claim
+		keys   [2][]byte
+		text   [64]byte
+	})
+	m.call = Call{
+		completed: make(chan struct{}, 1),
+		// Nil and empty lists are encoded differently, so a new call must equal a reused one.
+		Work:   txn.Work{Reads: []txn.Read{}, Writes: []txn.Write{}},
+		Keys:   m.keys[:0],
+		text:   m.text[:0],
+		demand: demand{shards: m.shards[:0]},
+		place:  place{claims: m.claims[:0]},
+	}
+	return &m.call
 }
 
 // Release takes back a call that is complete or was never submitted.

@@ -122,7 +122,7 @@ func (p *probe) endRound(f *follower) bool {
 func (c *Conn) tickProbe(now wire.Time) {
 	p := &c.probe
 	slow := p.cancelled || p.answered != nil || p.alone > 0
-	for token := range c.pending {
+	for _, token := range c.pending.Numbers() {
 		if slow = slow || token <= p.token; slow {
 			break
 		}

@@ -3,8 +3,6 @@ package conn
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -26,7 +24,7 @@ func (c *Conn) takeQueue(now wire.Time) {
 func (c *Conn) begin(now wire.Time, k *Call) {
 	c.token++
 	k.token = c.token
-	if c.incomplete() > 0 {
+	if c.incomplete() > 0 && c.single.Load() != 0 { // a store waits for all earlier ones
 		c.single.Store(0)
 	}
 	k.class = c.classOf(k)
@@ -53,7 +51,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		c.deliver(k, &coordinator.Completion{Token: k.token, Result: coordinator.ResultMoved})
 		return
 	}
-	c.pending[k.token] = k
+	c.pending.Add(k.token, k)
 	switch k.kind {
 	case Read:
 		if how := k.How; how.At != 0 {
@@ -152,8 +150,7 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 func (c *Conn) complete(now wire.Time, all []coordinator.Completion) {
 	for i := range all {
 		done := &all[i]
-		k := c.pending[done.Token]
-		delete(c.pending, done.Token)
+		k := c.pending.Take(done.Token)
 		c.admission.remove(now, k, done.Result == coordinator.ResultCommitted || done.Result == coordinator.ResultValues)
 		c.deliver(k, done)
 		c.pace.answered(now, k.kind)
@@ -182,11 +179,14 @@ func (c *Conn) wakeCallers() int {
 }
 
 // incomplete returns the number of calls that wait or are under way.
-func (c *Conn) incomplete() int { return len(c.pending) + c.admission.waiting }
+func (c *Conn) incomplete() int { return c.pending.Len() + c.admission.waiting }
 
 // incompleteCalls returns the calls that wait or are under way.
 func (c *Conn) incompleteCalls() []*Call {
-	calls := slices.SortedFunc(maps.Values(c.pending), func(a, b *Call) int { return cmp.Compare(a.token, b.token) })
+	var calls []*Call
+	for _, token := range c.pending.Numbers() {
+		calls = append(calls, c.pending.Get(token))
+	}
 	for _, l := range c.admission.crowded {
 		for k := l.waiting.first; k != nil; k = k.next {
 			calls = append(calls, k)

@@ -181,17 +181,17 @@ func partsLearnOfAShardThatIsGone() {
 		p.deliver(to(0))
 		c.wait(15 * wire.Millisecond)
 		p.deliver(to(0))
-		expect(p.calls[token].state == lone, "the part does not wait")
+		expect(p.calls.Get(token).state == lone, "the part does not wait")
 		if !lost {
 			p.Cancel(c.now, token)
 			p.turn()
 			expect(p.done[token].Cause.Silent && p.done[token].Group == 1, "the result is %+v", p.done[token])
 			continue
 		}
-		refusal := txn.Refusal{Kind: wire.KindAbort, ID: p.calls[token].failed[0], Reason: txn.ReasonDataLoss}
+		refusal := txn.Refusal{Kind: wire.KindAbort, ID: p.calls.Get(token).failed[0], Reason: txn.ReasonDataLoss}
 		p.Step(c.now, coordinator.Target{Group: 1}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
 		p.turn()
-		expect(p.calls[token] == nil || p.calls[token].state != lone, "the part waits for a shard that has lost its data")
+		expect(p.calls.Get(token) == nil || p.calls.Get(token).state != lone, "the part waits for a shard that has lost its data")
 	}
 }
 

@@ -64,7 +64,7 @@ func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, 
 
 // ConfirmLater is [coordinator.Coordinator.ConfirmLater]. It must come before the next Tick.
 func (c *Coordinator) ConfirmLater(token uint64, doubts *short.Doubts) {
-	if k := c.calls[token]; k != nil && k.state != alone {
+	if k := c.calls.Get(token); k != nil && k.state != alone {
 		k.doubts = doubts
 	} else {
 		c.Coordinator.ConfirmLater(token, doubts)

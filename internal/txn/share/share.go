@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/base/serial"
 	"github.com/anodekv/anode/internal/paxos/pathmtu"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -54,9 +55,9 @@ type Coordinator struct {
 	cfg       Config
 	now       wire.Time // of the last Tick
 
-	calls   map[uint64]*call  // incomplete, by token
-	batches map[uint64]*batch // under way, by token
-	token   uint64            // of the next batch
+	calls   serial.Table[call] // incomplete, by token
+	batches map[uint64]*batch  // under way, by token
+	token   uint64             // of the next batch
 	// reads and commits wait for the end of the turn. lone are the calls that will be sent alone.
 	reads, commits []*call
 	lone           []*call
@@ -154,8 +155,8 @@ type member struct {
 func New(cfg Config) *Coordinator {
 	c := &Coordinator{
 		cfg: cfg, token: firstBatchToken,
-		calls: map[uint64]*call{}, batches: map[uint64]*batch{},
-		merger: merger{used: map[uint64]*call{}}, load: load{period: 2, maxConflicts: cmp.Or(cfg.MaxConflicts, defaultMaxConflicts)},
+		batches: map[uint64]*batch{},
+		merger:  merger{used: map[uint64]*call{}}, load: load{period: 2, maxConflicts: cmp.Or(cfg.MaxConflicts, defaultMaxConflicts)},
 	}
 	c.Coordinator = coordinator.New(cfg.Config)
 	return c
@@ -189,12 +190,13 @@ func (c *Coordinator) Shared() Stats { return c.stats }
 
 // newCall adds a call.
 func (c *Coordinator) newCall(now wire.Time, token uint64) *call {
-	if token >= firstBatchToken || c.calls[token] != nil {
+	if token >= firstBatchToken || c.calls.Get(token) != nil {
 		panic(fmt.Sprintf("share: token %d is in use", token))
 	}
 	c.load.advance(now)
 	k := c.pool.getCall()
-	k.token, k.layout, c.calls[token] = token, c.Layout(), k
+	k.token, k.layout = token, c.Layout()
+	c.calls.Add(token, k)
 	return k
 }
 
@@ -323,7 +325,7 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 // Cancel completes an operation at once, or with the next call of [Coordinator.Ready]. The other
 // members of its batch go on.
 func (c *Coordinator) Cancel(now wire.Time, token uint64) {
-	k := c.calls[token]
+	k := c.calls.Get(token)
 	if k == nil || k.state == alone {
 		c.Coordinator.Cancel(now, token)
 		return
@@ -360,7 +362,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 
 // complete ends a call.
 func (c *Coordinator) complete(k *call, done *coordinator.Completion) {
-	delete(c.calls, k.token)
+	c.calls.Take(k.token)
 	c.load.end(k)
 	c.out.done = append(c.out.done, *done)
 	c.out.done[len(c.out.done)-1].Token = k.token
@@ -398,7 +400,7 @@ func (c *Coordinator) distributeAll(done []coordinator.Completion) []coordinator
 // distribute passes the result of an operation on to the calls that it has served.
 func (c *Coordinator) distribute(done *coordinator.Completion) {
 	if done.Token < firstBatchToken {
-		if k := c.calls[done.Token]; k != nil {
+		if k := c.calls.Get(done.Token); k != nil {
 			c.endAlone(k, done)
 		} else {
 			c.out.done = append(c.out.done, *done)
