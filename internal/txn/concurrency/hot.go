@@ -3,6 +3,7 @@ package concurrency
 import (
 	"bytes"
 	"maps"
+	"slices"
 
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -54,8 +55,9 @@ func (m *Manager) HotKey(work *txn.Work) []byte {
 	return nil
 }
 
-// maxSearched is among how many writes [Manager.KeepHot] searches for a key that has cooled.
-const maxSearched = 32
+// The search for a key that has cooled looks at the first searchedWrites of a transaction, and
+// compares them with those of the last searchedCommands in the log.
+const searchedWrites, searchedCommands = 16, 8
 
 // KeepHot takes the work of a last Prepare that has arrived. Its key stays hot if a lock would have
 // delayed a writer: one that is in the log or in another part of the work, or has overtaken the
@@ -64,28 +66,52 @@ const maxSearched = 32
 // The same makes a key hot again that has cooled in a pause. Otherwise clients would forget it, and
 // each burst of writers would begin with a queue for its lock.
 func (m *Manager) KeepHot(now wire.Time, work *txn.Work, overtaken func(key []byte) bool) {
-	keep := func(key []byte) {
-		writesKey := func(c *Command) bool { return countWrites(c.Work, key) > 0 }
-		if countWrites(work, key) > 1 || overtaken(key) || m.log.lastOf(writesKey) != 0 {
-			m.hot.add(now, key)
-		}
-	}
-	if key := m.HotKey(work); key != nil {
-		keep(key)
+	key := m.HotKey(work)
+	if key == nil {
+		m.reheat(now, work, overtaken)
 		return
 	}
-	for i := range min(len(work.Writes), maxSearched) {
-		keep(work.Writes[i].Key)
+	writesKey := func(c *Command) bool { return indexOfKey(c.Work.Writes, key) >= 0 }
+	if writesTwice(work.Writes, key) || overtaken(key) || m.log.lastOf(writesKey) != 0 {
+		m.hot.add(now, key)
 	}
 }
 
-func countWrites(work *txn.Work, key []byte) (n int) {
-	for i := range work.Writes {
-		if bytes.Equal(work.Writes[i].Key, key) {
-			n++
+// reheat is [Manager.KeepHot] for work without a hot key. Its time is bounded, because it must
+// try several keys.
+func (m *Manager) reheat(now wire.Time, work *txn.Work, overtaken func(key []byte) bool) {
+	writes := firstWrites(work)
+	for i := range writes {
+		key := writes[i].Key
+		if writesTwice(writes, key) || overtaken(key) || m.log.endsWithWriterOf(key) {
+			m.hot.add(now, key)
+			return
 		}
 	}
-	return n
+}
+
+func (l *log) endsWithWriterOf(key []byte) bool {
+	c := l.last
+	for n := 0; c != nil && n < searchedCommands; n++ {
+		if indexOfKey(firstWrites(c.Work), key) >= 0 {
+			return true
+		}
+		c = c.prev
+	}
+	return false
+}
+
+func firstWrites(work *txn.Work) []txn.Write {
+	return work.Writes[:min(len(work.Writes), searchedWrites)]
+}
+
+func indexOfKey(writes []txn.Write, key []byte) int {
+	return slices.IndexFunc(writes, func(w txn.Write) bool { return bytes.Equal(w.Key, key) })
+}
+
+func writesTwice(writes []txn.Write, key []byte) bool {
+	later := writes[indexOfKey(writes, key)+1:]
+	return indexOfKey(later, key) >= 0
 }
 
 func (m *Manager) forgetCoolKeys(now wire.Time) {
