@@ -2,15 +2,16 @@ package short
 
 import "github.com/anodekv/anode/paxos/wire"
 
-// steadyCalls is how many calls in a row must be about as fast as the fastest one, before its time
-// counts as distance. A new client of a full cluster has seen nothing but queues, whose times vary.
+// The time of the fastest call counts as distance when the calls that were about as fast outnumber
+// the slower ones by steadyCalls. A new client of a full cluster has seen nothing but queues, whose
+// times vary.
 const steadyCalls = 4
 
 // fastest is the shortest of all calls.
 type fastest struct {
 	took wire.Duration // or 0
-	// alike counts the calls in a row that were about as fast. It stays at steadyCalls until one is
-	// clearly faster.
+	// alike counts the calls that were about as fast, less the slower ones. It stays at
+	// steadyCalls until one is clearly faster.
 	alike int
 }
 
@@ -23,7 +24,7 @@ func (f *fastest) add(took, saves wire.Duration) {
 		f.took = min(f.took, took)
 		f.alike = min(f.alike+1, steadyCalls)
 	case f.alike < steadyCalls:
-		f.alike = 0
+		f.alike = max(f.alike-1, 0)
 	}
 }
 

@@ -125,6 +125,7 @@ func onlySteadyTimesAreDistance() string {
 		ways   string // after each read of a new client: short or long
 	}{
 		{[]wire.Duration{100, 104, 99, 101, 300, 100}, "sllsss"},
+		{[]wire.Duration{100, 100, 100, 130, 100, 100, 100, 130}, "sllllsss"},
 		{[]wire.Duration{400, 300, 200, 150, 100, 70}, "slllll"},
 		{[]wire.Duration{100, 101, 200, 100, 102, 150, 100}, "sllllll"},
 	} {
