@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The caller's goroutine can run on any thread. Without the right, the error must say so.
+// The caller's goroutine can run on any thread. A process without the right keeps its priority.
 func TestRealTimeIsForAllThreads(t *testing.T) {
 	t.Cleanup(func() { _ = setRealTime(false) }) // the test reports its errors
 	for _, want := range []uint32{unix.SCHED_RR, unix.SCHED_NORMAL} {
