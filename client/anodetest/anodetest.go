@@ -1,6 +1,7 @@
 package anodetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -52,8 +54,8 @@ type Cluster struct {
 // losses has the shards whose data has gone with killed nodes.
 type losses struct{ shards map[topology.ID]bool }
 
-// Start starts a cluster and waits until it serves. It stops the cluster when the test and its
-// subtests end. If the cluster cannot be started, the test fails.
+// Start starts a cluster and waits until it serves, with all features. It stops the cluster when
+// the test and its subtests end. If the cluster cannot be started, the test fails.
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}, cuts: &cuts{open: map[cut]int{}}}
@@ -75,6 +77,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	for i := range c.nodes {
 		c.await(t, i)
 	}
+	c.awaitLevel(ctx, t, cmp.Or(cfg.FeatureLevel, feature.Newest))
 	return c
 }
 

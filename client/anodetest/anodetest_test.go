@@ -12,6 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -94,6 +96,17 @@ func TestMistakes(t *testing.T) {
 		}()
 		if !strings.Contains(f.said, want) {
 			t.Errorf("%q, want %q", f.said, want)
+		}
+	}
+}
+
+// A new shard rises in steps, the last of them after it has asked all others.
+func TestAClusterBeginsWithAllFeatures(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		db := anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(16)).Open(t)
+		level, err := link.Client(db).Level(within(t, time.Minute))
+		if err != nil || level != feature.Newest {
+			t.Errorf("%d nodes begin at level %d: %v", nodes, level, err)
 		}
 	}
 }

@@ -16,9 +16,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/test/mutant"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,11 +36,7 @@ func play(t *testing.T, patience time.Duration, story func(*scene)) string {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	s.ctx = ctx
-	return mutant.Complaint(func() {
-		// Below that level the client adds by itself, with more requests.
-		s.eventually("the level rises", func() bool { return must(link.Client(s.db).Level(ctx)) >= twopc.CounterExpiryLevel })
-		story(s)
-	})
+	return mutant.Complaint(func() { story(s) })
 }
 
 func see(holds bool, what ...any) {

@@ -209,7 +209,7 @@ var rightsScenarios = map[string]rightsScenario{
 		resume := s.pause("get", ann, "EXEC")
 		s.grant("ann", rights.Rights{Read: []string{""}})
 		resume()
-		ann.read()
+		ann.expect("[" + noWrite + "w/n' key nil]")
 		root.do("EXISTS w/n", "0")
 	},
 	"redis-group-unchecked": func(s *usersServer, root, ann *testClient) {

@@ -10,22 +10,11 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
-
-func startWithSteps(t testing.TB) *testServer {
-	s := start(t, Config{})
-	s.await("the feature level", func() bool {
-		level, _ := link.Client(s.db).Level(t.Context())
-		return level >= feature.HotKeys
-	})
-	return s
-}
 
 // Another server writes the keys between the commands of a transaction and its commit.
 func TestStepsOfTwoServersDoNotConflict(t *testing.T) {
-	s := startWithSteps(t)
+	s := start(t, Config{})
 	c, other := s.dial(), startAt(t, s.cluster, Config{}).dial()
 	count, text := s.keyAt(0), s.keyAt(1)
 	for round, want := range []string{"[11 3 9]", "[20 6 18]", "[29 9 27]"} {
@@ -44,7 +33,7 @@ func TestStepsOfTwoServersDoNotConflict(t *testing.T) {
 
 // playSteps gives the same commands to a key that is read, and to one that is not.
 func playSteps(t testing.TB) {
-	s := startWithSteps(t)
+	s := start(t, Config{})
 	c, r := s.dial(), rand.New(rand.NewPCG(1, 0))
 	steps := []string{"INCR #", "DECR #", "INCRBY # 7", "DECRBY # -3", "APPEND # 1", "APPEND # Ah", "INCRBY # x", "GET #", "SET other 1"}
 	scripts := [][]string{
@@ -80,7 +69,7 @@ func TestStepsReplyLikeReads(t *testing.T) { playSteps(t) }
 
 // playLateRefusal ends the time of a batch while a shard refuses one of its steps.
 func playLateRefusal(t testing.TB) {
-	s := startWithSteps(t)
+	s := start(t, Config{})
 	s.dial().do("SET text abc", "OK")
 	s.contended.add(stepKeys{"text": true})
 	var batch []*request
