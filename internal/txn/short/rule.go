@@ -24,7 +24,7 @@ const (
 	// A time of farTrip or more is distance, unless it varies. A difference matters if it is one of
 	// farTrips in the time of a call.
 	farTrip, farTrips = 500 * wire.Microsecond, 11
-	// tripWindow is for how long a Trip remembers a sample at least.
+	// tripWindow is for how long a Trip or a Distance remembers a sample at least.
 	tripWindow = 2 * wire.Second
 )
 
@@ -36,18 +36,18 @@ type Rule struct {
 	Reads bool
 
 	queued  int
-	fastest fastest
+	nearest Distance // of all shards
 	nearby  nearby
 }
 
 // Short reports whether the next call should take the short way.
 func (r *Rule) Short() bool { return r.queued <= 1 && r.nearby.left == 0 }
 
-// Limit returns how long a call may take for which the short way saves some time.
-func (r *Rule) Limit(saves wire.Duration) wire.Duration {
+// limit returns how long a call may take for which the short way saves some time.
+func (r *Rule) limit(to *Distance, saves wire.Duration) wire.Duration {
 	limit := wire.Duration(cmp.Or(r.Trips, defaultTrips)) * saves
-	if r.Trips == 0 && r.fastest.isFar() {
-		unqueued := aboutAsFast(r.fastest.took, saves)
+	if r.Trips == 0 && to.known.isFar() {
+		unqueued := aboutAsFast(to.known.took, saves)
 		if !r.Reads {
 			unqueued = min(unqueued, farTrips*saves)
 		}
@@ -56,26 +56,45 @@ func (r *Rule) Limit(saves wire.Duration) wire.Duration {
 	return limit
 }
 
-// Within returns how long a follower may take: less than a read takes that falls back.
-func (r *Rule) Within(saves wire.Duration) wire.Duration {
-	return max(r.Limit(saves)/2, r.fastest.took) + Patience
+// distanceTo returns the distance of a shard that is known to be far, or else that of the nearest
+// one. So a far client need not learn it for each of many shards.
+func (r *Rule) distanceTo(shard *Distance) *Distance {
+	if shard.known.isFar() {
+		return shard
+	}
+	return &r.nearest
 }
 
-// Took records a call, on either way.
-func (r *Rule) Took(d, saves wire.Duration) {
+// Within returns how long a follower of a shard may take: less than a read takes that falls back.
+func (r *Rule) Within(shard *Distance, saves wire.Duration) wire.Duration {
+	to := r.distanceTo(shard)
+	return max(r.limit(to, saves)/2, to.known.took) + Patience
+}
+
+// Took records a commit, on either way.
+func (r *Rule) Took(now wire.Time, d, saves wire.Duration) { r.count(now, &r.nearest, d, saves) }
+
+// TookAt records a read, on either way. The caller keeps a Distance for each shard.
+func (r *Rule) TookAt(now wire.Time, shard *Distance, d, saves wire.Duration) {
+	shard.add(now, d, saves)
+	r.count(now, r.distanceTo(shard), d, saves)
+}
+
+// count counts a call as queued if a distance does not explain its time.
+func (r *Rule) count(now wire.Time, to *Distance, d, saves wire.Duration) {
 	if !r.Short() {
 		r.nearby.tookLongWay(d)
 	}
-	wasFar := r.fastest.isFar()
-	r.fastest.add(d, saves)
-	if r.fastest.isFar() && !wasFar && d <= r.Limit(saves) { // the last calls have not waited
+	wasFar := r.nearest.known.isFar()
+	r.nearest.add(now, d, saves)
+	if d > r.limit(to, saves) {
+		r.queued = min(r.queued+1, maxQueued)
+		return
+	}
+	if r.nearest.known.isFar() && !wasFar { // the last calls have not waited
 		r.queued = min(r.queued, 0)
 	}
-	if d > r.Limit(saves) {
-		r.queued = min(r.queued+1, maxQueued)
-	} else {
-		r.queued = max(r.queued-1, minQueued)
-	}
+	r.queued = max(r.queued-1, minQueued)
 }
 
 // Failed records a commit that was voted down, which shows a queue for a key. On the short way a

@@ -20,6 +20,8 @@ var rules = []struct {
 	{"silent-follower-asked", theFastestAreAsked},
 	{"queues-ignored useless-proposals", queuesChooseTheLongWay},
 	{"distance-stays-a-queue queue-is-distance chance-is-distance shrinking-queue-is-distance", onlySteadyTimesAreDistance},
+	{"distance-never-grows queues-end-distance burst-is-distance rare-calls-show-nothing", distanceFollowsTheNetwork},
+	{"far-shard-is-a-queue each-shard-learns-alone", shardsHaveTheirOwnDistance},
 	{"proposal-slows-its-rival", nearProposalsMustGain},
 	{"span-of-last-read span-across-generations", spansEndAtChanges},
 }
@@ -104,7 +106,7 @@ func queuesChooseTheLongWay() string {
 	}{{100, 60 * ms, 30 * ms, true}, {2, 500 * ms, ms, true}, {100, 12 * ms, ms, false}, {2, 2 * ms, ms, false}, {10, 2 * ms, ms, true},
 		{100, 10 * ms, ms, false}, {10, 2 * ms, ms, true}} {
 		for range step.calls {
-			r.Took(step.took, step.saves)
+			r.Took(0, step.took, step.saves)
 		}
 		if r.Short() != step.short {
 			return fmt.Sprintf("step %d, %+v: the other way", i, step)
@@ -129,9 +131,10 @@ func onlySteadyTimesAreDistance() string {
 		{[]wire.Duration{400, 300, 200, 150, 100, 70}, "slllll"},
 		{[]wire.Duration{100, 101, 200, 100, 102, 150, 100}, "sllllll"},
 	} {
+		var shard Distance
 		r, ways := Rule{Reads: true}, ""
 		for _, took := range row.millis {
-			r.Took(took*ms, ms/10)
+			r.TookAt(0, &shard, took*ms, ms/10)
 			ways += map[bool]string{true: "s", false: "l"}[r.Short()]
 		}
 		if ways != row.ways {
@@ -153,11 +156,11 @@ func nearProposalsMustGain() string {
 		proposals := 0
 		for range 1000 {
 			if !r.Short() {
-				r.Took(80*us, 40*us)
+				r.Took(0, 80*us, 40*us)
 				continue
 			}
 			proposals++
-			r.Took(step.answered, 40*us)
+			r.Took(0, step.answered, 40*us)
 			r.Proposed(step.answered, 120*us)
 		}
 		if proposals < step.least || proposals > step.most {

@@ -34,7 +34,7 @@ func (w *ways) countTime(now wire.Time, t *transaction) {
 	for i := range t.participants {
 		saves = max(saves, t.participants[i].group.earlySaves)
 	}
-	w.commits.Took(t.took, cmp.Or(saves, w.unqueued.add(now, t, t.took)))
+	w.commits.Took(now, t.took, cmp.Or(saves, w.unqueued.add(now, t, t.took)))
 	if t.stage == stageAborting {
 		w.commits.Failed()
 	}

@@ -2,12 +2,42 @@ package short
 
 import "github.com/anodekv/anode/paxos/wire"
 
+// windowCalls is how many calls a window of a [Distance] has at least, so that a client with few
+// calls can show steady times, too.
+const windowCalls = 4 * steadyCalls
+
+// Distance is how long calls take that wait in no queue. A faster call lowers it at once. It rises
+// when a whole window has shown a longer, steady time: leaders move, and routes change.
+type Distance struct {
+	known  fastest
+	window fastest
+	calls  int // in the window
+	endsAt wire.Time
+}
+
+// add records a call. The short way saves some of its time.
+func (d *Distance) add(now wire.Time, took, saves wire.Duration) {
+	if d.calls == 0 {
+		d.endsAt = now.Add(tripWindow)
+	}
+	d.calls++
+	d.known.add(took, saves)
+	d.window.add(took, saves)
+	if now < d.endsAt || d.calls < windowCalls {
+		return
+	}
+	if d.window.isSteady() {
+		d.known = d.window
+	}
+	d.window, d.calls = fastest{}, 0
+}
+
 // The time of the fastest call counts as distance when the calls that were about as fast outnumber
 // the slower ones by steadyCalls. A new client of a full cluster has seen nothing but queues, whose
 // times vary.
 const steadyCalls = 4
 
-// fastest is the shortest of all calls.
+// fastest is the shortest of some calls.
 type fastest struct {
 	took wire.Duration // or 0
 	// alike counts the calls that were about as fast, less the slower ones. It stays at
@@ -28,8 +58,10 @@ func (f *fastest) add(took, saves wire.Duration) {
 	}
 }
 
+func (f *fastest) isSteady() bool { return f.alike == steadyCalls }
+
 // isFar reports whether calls take long without any queue.
-func (f *fastest) isFar() bool { return f.alike == steadyCalls && f.took >= farTrip }
+func (f *fastest) isFar() bool { return f.isSteady() && f.took >= farTrip }
 
 // aboutAsFast returns how long a call may take, on either way, that waits no more than another one.
 func aboutAsFast(other, saves wire.Duration) wire.Duration {

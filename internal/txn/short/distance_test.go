@@ -1,0 +1,61 @@
+package short
+
+import (
+	"fmt"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+func distanceFollowsTheNetwork() string {
+	type times = []wire.Duration
+	var shard Distance
+	var now wire.Time
+	r := Rule{Reads: true}
+	for _, step := range []struct {
+		name  string
+		calls int
+		every wire.Duration
+		took  times // in turn
+		want  wire.Duration
+		short bool
+	}{
+		{"a near leader", 10, ms, times{ms}, ms, true},
+		{"a burst", 1000, 0, times{20 * ms}, ms, false},
+		{"a queue", 1000, 20 * ms, times{10 * ms, 20 * ms, 30 * ms}, ms, false},
+		{"a far leader", 100, 50 * ms, times{50 * ms}, 50 * ms, true},
+		{"one fast call", 1, 50 * ms, times{ms}, ms, true},
+		{"the far leader again", 100, 50 * ms, times{50 * ms}, 50 * ms, true},
+		{"rare calls on a longer route", 50, 60 * wire.Second, times{90 * ms}, 90 * ms, true},
+	} {
+		for i := range step.calls {
+			now = now.Add(step.every)
+			r.TookAt(now, &shard, step.took[i%len(step.took)], ms/10)
+		}
+		if shard.known.took != step.want || r.Short() != step.short {
+			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.known.took/ms, r.Short())
+		}
+	}
+	return ""
+}
+
+func shardsHaveTheirOwnDistance() string {
+	var shards [3]Distance
+	r := Rule{Reads: true}
+	for range 20 {
+		for i, took := range []wire.Duration{ms / 10, 20 * ms, 50 * ms} {
+			r.TookAt(0, &shards[i], took, ms/10)
+		}
+	}
+	if !r.Short() || r.Within(&shards[2], ms/10) < 50*ms {
+		return "far shards beside a near one take the long way"
+	}
+
+	r = Rule{Reads: true}
+	for range steadyCalls {
+		r.TookAt(0, new(Distance), 20*ms, ms/10)
+	}
+	if !r.Short() {
+		return "one read at each of several shards shows no distance"
+	}
+	return ""
+}
