@@ -7,7 +7,8 @@ import "github.com/anodekv/anode/paxos/wire"
 const windowCalls = 4 * steadyCalls
 
 // Distance is how long calls take that wait in no queue. A faster call lowers it at once. It rises
-// when a whole window has shown a longer, steady time: leaders move, and routes change.
+// when most calls of a window were about as fast as its fastest one, because leaders move and
+// routes change. A few would prove nothing: calls that share a packet have the same time.
 type Distance struct {
 	known  fastest
 	window fastest
@@ -26,7 +27,7 @@ func (d *Distance) add(now wire.Time, took, saves wire.Duration) {
 	if now < d.endsAt || d.calls < windowCalls {
 		return
 	}
-	if d.window.isSteady() {
+	if 2*d.window.alike > d.calls {
 		d.known = d.window
 	}
 	d.window, d.calls = fastest{}, 0
@@ -39,29 +40,29 @@ const steadyCalls = 4
 
 // fastest is the shortest of some calls.
 type fastest struct {
-	took wire.Duration // or 0
-	// alike counts the calls that were about as fast, less the slower ones. It stays at
-	// steadyCalls until one is clearly faster.
-	alike int
+	took  wire.Duration // or 0
+	alike int           // how many were about as fast
+	// lead is by how many those outnumber the slower ones. It stays at steadyCalls until a call is
+	// clearly faster.
+	lead int
 }
 
 // add records a call. The short way saves some of its time.
 func (f *fastest) add(took, saves wire.Duration) {
 	switch {
 	case f.took == 0, f.took > aboutAsFast(took, saves):
-		*f = fastest{took: took, alike: 1}
+		*f = fastest{took: took, alike: 1, lead: 1}
 	case took <= aboutAsFast(f.took, saves):
 		f.took = min(f.took, took)
-		f.alike = min(f.alike+1, steadyCalls)
-	case f.alike < steadyCalls:
-		f.alike = max(f.alike-1, 0)
+		f.alike++
+		f.lead = min(f.lead+1, steadyCalls)
+	case f.lead < steadyCalls:
+		f.lead = max(f.lead-1, 0)
 	}
 }
 
-func (f *fastest) isSteady() bool { return f.alike == steadyCalls }
-
 // isFar reports whether calls take long without any queue.
-func (f *fastest) isFar() bool { return f.isSteady() && f.took >= farTrip }
+func (f *fastest) isFar() bool { return f.lead == steadyCalls && f.took >= farTrip }
 
 // aboutAsFast returns how long a call may take, on either way, that waits no more than another one.
 func aboutAsFast(other, saves wire.Duration) wire.Duration {

@@ -15,7 +15,7 @@ func distanceFollowsTheNetwork() string {
 		name  string
 		calls int
 		every wire.Duration
-		took  times // in turn
+		took  times // in turn, each for several calls
 		want  wire.Duration
 		short bool
 	}{
@@ -29,7 +29,7 @@ func distanceFollowsTheNetwork() string {
 	} {
 		for i := range step.calls {
 			now = now.Add(step.every)
-			r.TookAt(now, &shard, step.took[i%len(step.took)], ms/10)
+			r.TookAt(now, &shard, step.took[i/steadyCalls%len(step.took)], ms/10)
 		}
 		if shard.known.took != step.want || r.Short() != step.short {
 			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.known.took/ms, r.Short())
