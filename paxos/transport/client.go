@@ -20,6 +20,7 @@ type ClientConn struct {
 	woken    chan struct{} // has room for one signal; it is used if udp is nil
 	direct   []Datagram    // in use during one Send
 	fallen   atomic.Int32  // the number of nodes with fallback set
+	nextRecv nextRecv
 
 	// The other fields are guarded by mu.
 	ports   map[wire.Addr]*remotePort
@@ -194,6 +195,10 @@ func (c *ClientConn) Recv(into []Datagram, wait time.Duration) (n int, err error
 	a.large.release()
 	if a.some.Load() > 0 || a.large.some.Load() > 0 {
 		room, wait = into[:len(into)/2], 0
+	}
+	if done := c.nextRecv.begin(); done != nil {
+		defer close(done)
+		wait = 0
 	}
 	if c.udp != nil {
 		n, err = c.udp.Recv(room, wait)

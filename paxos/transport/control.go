@@ -32,29 +32,35 @@ type answer struct {
 
 // request sends a request by UDP, and repeats it until the answer arrives.
 func (s *streams) request(to wire.Addr, f *wire.Frame, patience time.Duration) (a answer, ok bool) {
+	answers, forget := s.expect(to, f)
+	defer forget()
+	return repeat(s, to, f, answers, patience)
+}
+
+// expect gives a request its number. The channel takes its answer until forget is called.
+func (s *streams) expect(to wire.Addr, f *wire.Frame) (answers <-chan answer, forget func()) {
 	f.Op = wire.Op(drawNumber())
 	q := request{to, make(chan answer, 1)}
 	s.mu.Lock()
 	s.requests[f.Op] = q
 	s.mu.Unlock()
-	defer func() {
+	return q.answer, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.requests, f.Op)
-	}()
-	return repeat(s, to, f, q.answer, patience)
+	}
 }
 
-// repeat sends a frame by UDP, with growing pauses, until there is a value on a channel.
+// repeat sends a frame by UDP, with growing pauses, until there is a value on a channel. It sends
+// one copy even if the process is held up for all of its patience.
 func repeat[T any](s *streams, to wire.Addr, f *wire.Frame, until <-chan T, patience time.Duration) (v T, ok bool) {
 	raw, limit := s.seal(f), time.Now().Add(patience)
-	for wait := s.timeouts.resend; time.Now().Before(limit); wait = s.timeouts.nextResend(wait, f.Kind) {
+	for wait := s.timeouts.resend; ; wait = s.timeouts.nextResend(wait, f.Kind) {
 		s.socket.sendConcurrent(to, raw)
-		if v, ok = await(s.ctx, until, wait); ok || s.ctx.Err() != nil {
-			break
+		if v, ok = await(s.ctx, until, wait); ok || s.ctx.Err() != nil || !time.Now().Before(limit) {
+			return v, ok
 		}
 	}
-	return v, ok
 }
 
 // nextResend returns the pause that follows another one. Those for clients grow faster and further,

@@ -184,10 +184,14 @@ func (s *streams) pathChanged(to wire.Addr, now Path) {
 	}
 }
 
+// newConnect returns a request for an invitation.
+func newConnect() *wire.Frame {
+	return &wire.Frame{Header: wire.Header{Kind: wire.KindConnect}, Body: make([]byte, identityBytes)}
+}
+
 // ask asks a node for an invitation.
 func (s *streams) ask(node wire.Addr, patience time.Duration) (identity, error) {
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindConnect}, Body: make([]byte, identityBytes)}
-	a, ok := s.request(node, &f, patience)
+	a, ok := s.request(node, newConnect(), patience)
 	if !ok {
 		return identity{}, errNoAnswer
 	}

@@ -1,6 +1,9 @@
 package transport
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // The fallback from UDP to tunnels. Silence alone does not show that UDP is blocked: the node may
 // be down, or a request may wait for a lock. So a client falls back only if a replica does not
@@ -105,8 +108,45 @@ func (c *ClientConn) nextProbe(p *remotePort, over bool) *remotePort {
 // probe reports whether a replica answers by UDP. It asks for an invitation, which all versions
 // give at once, whatever the state of the shard.
 func (c *ClientConn) probe(p *remotePort) bool {
-	_, err := c.udp.streams.ask(p.addr, c.timeouts.silent)
-	return err == nil
+	question := newConnect()
+	answers, forget := c.udp.streams.expect(p.addr, question)
+	defer forget()
+	if _, ok := repeat(c.udp.streams, p.addr, question, answers, c.timeouts.silent); ok {
+		return true
+	}
+
+	// On a full host the answer may lie unread in the socket. A tunnel would add to the load.
+	received := c.nextRecv.await()
+	c.Wake()
+	select {
+	case <-received:
+	case <-c.ctx.Done():
+	}
+	return len(answers) > 0
+}
+
+// nextRecv lets probes wait until the socket has been read.
+type nextRecv struct {
+	mu   sync.Mutex
+	done chan struct{} // or nil if nobody waits
+}
+
+// await returns a channel that is closed at the end of the next Recv that begins.
+func (r *nextRecv) await() <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.done == nil {
+		r.done = make(chan struct{})
+	}
+	return r.done
+}
+
+// begin returns the channel that this Recv must close, or nil.
+func (r *nextRecv) begin() (done chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	done, r.done = r.done, nil
+	return done
 }
 
 // opens reports whether a node accepts a tunnel.

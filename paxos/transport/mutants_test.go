@@ -12,4 +12,5 @@ func TestMutants(t *testing.T) {
 	for name, wrong := range encryptionRules {
 		mutant.Catch(t, name, "encrypted datagrams", func() string { return wrong(t) })
 	}
+	mutant.Catch(t, "unread-probe-is-lost", "a starved client", func() string { return unreadAnswerIsLost(t) })
 }
