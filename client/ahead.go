@@ -58,6 +58,7 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 		if !ok {
 			break
 		}
+		t.keepVersionsFor(keys[:1], []txn.Value{v}, t.bulk.ahead.layout)
 		if err := t.bulk.charge(t.recordRead(keys[0], &v, t.bulk.ahead.layout, shown{})); err != nil {
 			return nil, err
 		}

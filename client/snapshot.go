@@ -170,7 +170,7 @@ func (s *Snapshot) GetAll(ctx context.Context, keys ...string) ([][]byte, error)
 // used keeps the versions of the snapshot until it counts as forgotten.
 func (s *Snapshot) used() {
 	if !s.brief {
-		s.c.conn.KeepVersions(&conn.Reader{}, s.at)
+		s.c.conn.KeepVersions(&conn.Reader{}, s.at, conn.AllShards)
 	}
 }
 

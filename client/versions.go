@@ -6,14 +6,33 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// keepVersions records that the transaction reads the past, or has read an absent key or a range.
-// Those can be validated only while the shard has all later tombstones.
-func (t *Txn) keepVersions() { t.c.conn.KeepVersions(&t.versions, t.at) }
+// keepVersions records that the transaction reads the past, or has read a range. That can be
+// validated only while the shards have all later tombstones.
+func (t *Txn) keepVersions() { t.c.conn.KeepVersions(&t.versions, t.at, conn.AllShards) }
+
+// keepVersionsFor records a read of keys. An absent one needs the later tombstones of its shard.
+func (t *Txn) keepVersionsFor(keys []string, values []txn.Value, l *slots.Layout) {
+	if t.at != 0 {
+		t.keepVersions()
+		return
+	}
+	var shards conn.Shards
+	for i, key := range keys {
+		if !values[i].Found {
+			g, _ := l.Of([]byte(key)) // it has answered
+			shards = shards.With(g)
+		}
+	}
+	if shards != 0 || t.versions.Counted() {
+		t.c.conn.KeepVersions(&t.versions, 0, shards)
+	}
+}
 
 // releaseVersions undoes keepVersions.
 func (t *Txn) releaseVersions() { t.c.conn.ReleaseVersions(&t.versions) }

@@ -16,3 +16,9 @@ func TestWindowMutants(t *testing.T) {
 		mutant.Catch(t, name, "the window of client", play)
 	}
 }
+
+func TestReminderMutants(t *testing.T) {
+	for _, name := range []string{"reminders-ignore-load", "snapshot-reminded-late"} {
+		mutant.Catch(t, name, "the reminders of client", wrongReminders)
+	}
+}

@@ -1,6 +1,7 @@
 package conn
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -9,6 +10,9 @@ import (
 
 // Shards keep old versions for a few seconds after a read. A client reminds them of the snapshots
 // and transactions that last longer.
+//
+// Under overload all transactions last longer, and their reminders would prolong them further. So
+// those go only to the shards that need them, and less often while answers are late.
 
 const (
 	// remindEvery is the time between two reminders, or more if the loop sleeps.
@@ -20,6 +24,17 @@ const (
 	needStep = 100 * wire.Millisecond
 )
 
+// Shards is a set of shards. With more than 64 it may include others, which costs only messages.
+type Shards uint64
+
+// AllShards includes each shard.
+const AllShards = ^Shards(0)
+
+// With returns a set that also has a shard.
+func (s Shards) With(g wire.GroupID) Shards { return s | 1<<(g%64) }
+
+func (s Shards) has(g wire.GroupID) bool { return s.With(g) == s }
+
 // need says which versions a reader needs: those since a commit time, or since a time of the loop.
 type need struct {
 	at    txn.Timestamp
@@ -30,18 +45,21 @@ type need struct {
 
 // needs counts the readers of old versions. It is safe for concurrent use.
 type needs struct {
-	mu       sync.Mutex
-	readers  map[need]readers
-	remindAt wire.Time // belongs to the loop
+	mu      sync.Mutex
+	readers map[need]readers
+	// The times of the next look, and of the last reminder, belong to the loop.
+	remindAt, remindedAt wire.Time
 }
 
 type readers struct {
 	n           int
 	first, last wire.Time // of their reads
+	shards      Shards
 }
 
-// count adds to the readers with a need, and records a read.
-func (all *needs) count(now wire.Time, of need, add int) {
+// count adds to the readers with the need of one, and records its read.
+func (all *needs) count(now wire.Time, one *Reader, add int) {
+	of := one.need
 	if step := txn.Timestamp(needStep); of.at > step {
 		of.at -= of.at % step
 	}
@@ -51,6 +69,7 @@ func (all *needs) count(now wire.Time, of need, add int) {
 	if r.n, r.last = r.n+add, now; !found {
 		r.first = now
 	}
+	r.shards |= one.shards
 	if add < 0 && r.n <= 0 {
 		delete(all.readers, of)
 	} else {
@@ -58,8 +77,18 @@ func (all *needs) count(now wire.Time, of need, add int) {
 	}
 }
 
-// oldest returns the arguments of a reminder, or zeros. It drops the forgotten readers.
-func (all *needs) oldest(now wire.Time) (at txn.Timestamp, age wire.Duration) {
+// reminder has the oldest time that is read, and the age of the oldest transaction. Zero is none.
+type reminder struct {
+	at  txn.Timestamp
+	age wire.Duration
+	to  Shards
+}
+
+// due returns the reminder that is due, or one to no shard. It drops the forgotten readers.
+//
+// Congestion is at most 2 s, and a leader keeps versions for at least 3 s. If a reminder is late
+// nevertheless, a transaction runs again at worst. A snapshot would fail, so it does not wait.
+func (all *needs) due(now wire.Time, congestion wire.Duration) (m reminder) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for of, r := range all.readers {
@@ -67,13 +96,20 @@ func (all *needs) oldest(now wire.Time) (at txn.Timestamp, age wire.Duration) {
 		case !of.bounded && now.Sub(r.last) >= forgottenAfter:
 			delete(all.readers, of)
 		case now.Sub(r.first) < remindEvery:
-		case of.at == 0:
-			age = max(age, now.Sub(of.since))
-		case at == 0 || of.at < at:
-			at = of.at
+		case of.at != 0:
+			m.at = min(cmp.Or(m.at, of.at), of.at)
+			m.to |= r.shards
+		default:
+			m.age = max(m.age, now.Sub(of.since))
+			m.to |= r.shards
 		}
 	}
-	return at, age
+	unreminded := min(m.age, now.Sub(all.remindedAt))
+	if m.at == 0 && unreminded < remindEvery+congestion/2 {
+		return reminder{}
+	}
+	all.remindedAt = now
+	return m
 }
 
 // remindOfReaders sends a reminder if one is due.
@@ -82,8 +118,8 @@ func (c *Conn) remindOfReaders(now wire.Time) {
 		return
 	}
 	c.needs.remindAt = now.Add(remindEvery)
-	if at, age := c.needs.oldest(now); at != 0 || age != 0 {
-		c.coord.KeepVersions(at, age)
+	if m := c.needs.due(now, c.coord.Congestion()); m.to != 0 {
+		c.coord.KeepVersionsAt(m.to.has, m.at, m.age)
 	}
 }
 
@@ -93,14 +129,17 @@ type Reader struct {
 	Bounded bool
 	counted bool
 	need    need
+	shards  Shards
 }
 
 // Counted reports whether the connection keeps versions for the reader.
 func (r *Reader) Counted() bool { return r.counted }
 
 // KeepVersions records a read at a time, where 0 is the present. The first one of a reader decides
-// which versions it needs.
-func (c *Conn) KeepVersions(r *Reader, at txn.Timestamp) {
+// which versions it needs. Each can add shards that must keep them.
+func (c *Conn) KeepVersions(r *Reader, at txn.Timestamp, shards Shards) {
+	grows := shards&^r.shards != 0
+	r.shards |= shards
 	switch {
 	case !r.counted:
 		now := c.Now()
@@ -109,16 +148,16 @@ func (c *Conn) KeepVersions(r *Reader, at txn.Timestamp) {
 		if at == 0 {
 			r.need.since = now - now%wire.Time(needStep)
 		}
-		c.needs.count(now, r.need, 1)
-	case !r.Bounded:
-		c.needs.count(c.Now(), r.need, 0)
+		c.needs.count(now, r, 1)
+	case !r.Bounded, grows:
+		c.needs.count(c.Now(), r, 0)
 	}
 }
 
 // ReleaseVersions undoes [Conn.KeepVersions].
 func (c *Conn) ReleaseVersions(r *Reader) {
 	if r.counted {
-		r.counted = false
-		c.needs.count(c.Now(), r.need, -1)
+		c.needs.count(c.Now(), r, -1)
+		r.counted, r.shards = false, 0
 	}
 }

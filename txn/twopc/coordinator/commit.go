@@ -293,7 +293,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		p.session, p.written = p.group.session, filterOfWrites(p.work.Writes)
 		members[i] = twopc.Member{Group: p.group.id, Generation: p.group.generation, Session: p.session}
 	}
-	t.secrets = c.newSecrets()
+	t.secrets = newSecrets(c.secrets)
 	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]

@@ -66,7 +66,7 @@ func TestSecretsAreDrawnForEachTransaction(t *testing.T) {
 		cfg.Secret = [32]byte{client + 1}
 		c := New(cfg)
 		for range 100 {
-			s := c.newSecrets()
+			s := newSecrets(c.secrets)
 			seen[s.commit], seen[s.abort] = true, true
 		}
 	}

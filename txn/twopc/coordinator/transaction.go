@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -244,8 +245,8 @@ func (s *secrets) hashes() twopc.SecretHashes {
 	return twopc.SecretHashes{Commit: s.commit.Hash(), Abort: s.abort.Hash()}
 }
 
-func (c *Coordinator) newSecrets() (s secrets) {
-	_, _ = c.secrets.Read(s.commit[:]) // it never fails
-	_, _ = c.secrets.Read(s.abort[:])
+func newSecrets(random *rand.ChaCha8) (s secrets) {
+	_, _ = random.Read(s.commit[:]) // it never fails
+	_, _ = random.Read(s.abort[:])
 	return s
 }

@@ -147,9 +147,14 @@ func (c *Coordinator) CommitInTurn(now wire.Time, token uint64, work txn.Work, s
 // KeepVersions tells all replicas that this client still reads at a time, and that a transaction
 // of some age is open. Zero means none. Replicas remember that for some seconds.
 func (c *Coordinator) KeepVersions(time txn.Timestamp, age wire.Duration) {
+	c.KeepVersionsAt(func(wire.GroupID) bool { return true }, time, age)
+}
+
+// KeepVersionsAt is [Coordinator.KeepVersions] for the replicas of some groups.
+func (c *Coordinator) KeepVersionsAt(wanted func(wire.GroupID) bool, time txn.Timestamp, age wire.Duration) {
 	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.KeepVersions, Time: time, Age: age})
 	for g := range wire.GroupID(c.layout.Shards()) {
-		if !c.removed(g) {
+		if wanted(g) && !c.removed(g) {
 			c.sender.TellAll(c.group(g).route, wire.KindRead, body)
 		}
 	}

@@ -1,0 +1,81 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/txn"
+)
+
+// reminderCase has the reads of a slow transaction, and the shards that must keep tombstones.
+type reminderCase struct {
+	name, mutant string
+	want         []int
+	read         func(s *scene, tx *client.Txn)
+}
+
+type endlessMemory struct{}
+
+func (endlessMemory) Add(int) error { return nil }
+
+var reminderCases = []reminderCase{
+	{"an absent key and a present one", "all-shards-reminded", []int{1}, func(s *scene, tx *client.Txn) {
+		s.set(s.ctx, s.keyAt(0, "k"))
+		valuesOf(s.ctx, tx, s.keyAt(0, "k"), s.keyAt(1, "k"))
+	}},
+	{"absent keys in two steps", "later-shard-unreminded", []int{0, 2}, func(s *scene, tx *client.Txn) {
+		valuesOf(s.ctx, tx, s.keyAt(0, "k"))
+		valuesOf(s.ctx, tx, s.keyAt(2, "k"))
+	}},
+	{"a range", "range-unreminded", []int{0, 1, 2}, func(s *scene, tx *client.Txn) {
+		expect(scanPrefix(s.ctx, tx, "k") == nil)
+	}},
+	{"a key that is absent in a page", "read-ahead-unreminded", []int{0, 1}, func(s *scene, tx *client.Txn) {
+		link.Txn(tx).SetMeter(endlessMemory{})
+		for i := range 1100 { // after that it reads ahead
+			valuesOf(s.ctx, tx, s.keyAt(0, fmt.Sprintf("k%04d.", i)))
+		}
+		valuesOf(s.ctx, tx, s.keyAt(1, "k"))
+	}},
+}
+
+func (c reminderCase) wrong(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 3)
+		s := &scene{fake: f, ctx: t.Context(), db: f.open(), rival: f.open()}
+		var reminders []func() []txn.ReadRequest
+		for g := range 3 {
+			reminders = append(reminders, s.requests(g, turn.KeepVersions))
+		}
+		must(t, s.update(func(_ context.Context, tx *client.Txn) error {
+			c.read(s, tx)
+			time.Sleep(2 * time.Second)
+			return nil
+		}))
+		var got []int
+		for g, seen := range reminders {
+			if len(seen()) > 0 {
+				got = append(got, g)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			wrong = fmt.Sprintf("after %s the shards %v are reminded, want %v", c.name, got, c.want)
+		}
+	})
+	return wrong
+}
+
+func TestOnlyShardsWithNeededTombstonesAreReminded(t *testing.T) {
+	for _, c := range reminderCases {
+		if wrong := c.wrong(t); wrong != "" {
+			t.Error(wrong)
+		}
+	}
+}
