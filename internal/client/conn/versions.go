@@ -12,7 +12,7 @@ import (
 // and transactions that last longer.
 //
 // Under overload all transactions last longer, and their reminders would prolong them further. So
-// those go only to the shards that need them, and less often while answers are late.
+// those go only to the shards that need them, and begin later while answers are late.
 
 const (
 	// remindEvery is the time between two reminders, or more if the loop sleeps.
@@ -45,10 +45,9 @@ type need struct {
 
 // needs counts the readers of old versions. It is safe for concurrent use.
 type needs struct {
-	mu      sync.Mutex
-	readers map[need]readers
-	// The times of the next look, and of the last reminder, belong to the loop.
-	remindAt, remindedAt wire.Time
+	mu       sync.Mutex
+	readers  map[need]readers
+	remindAt wire.Time // belongs to the loop
 }
 
 type readers struct {
@@ -86,8 +85,9 @@ type reminder struct {
 
 // due returns the reminder that is due, or one to no shard. It drops the forgotten readers.
 //
-// Congestion is at most 2 s, and a leader keeps versions for at least 3 s. If a reminder is late
-// nevertheless, a transaction runs again at worst. A snapshot would fail, so it does not wait.
+// A leader keeps what a read needs for at least 3 s. Congestion is at most 2 s, and the next look
+// can be 1.5 s away, so a transaction can wait for a quarter of it. A snapshot cannot, because it
+// also needs shards that it has not read yet.
 func (all *needs) due(now wire.Time, congestion wire.Duration) (m reminder) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -104,11 +104,9 @@ func (all *needs) due(now wire.Time, congestion wire.Duration) (m reminder) {
 			m.to |= r.shards
 		}
 	}
-	unreminded := min(m.age, now.Sub(all.remindedAt))
-	if m.at == 0 && unreminded < remindEvery+congestion/2 {
+	if m.at == 0 && m.age < remindEvery+congestion/4 {
 		return reminder{}
 	}
-	all.remindedAt = now
 	return m
 }
 

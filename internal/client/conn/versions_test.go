@@ -17,7 +17,7 @@ func wrongReminders() string {
 		want       string // for each look: a reminder, or none
 	}{
 		{"a transaction", need{since: began}, 0, "-rrrrrrr"},
-		{"a transaction under load", need{since: began}, 2 * wire.Second, "---r--r-"},
+		{"a transaction under load", need{since: began}, 2 * wire.Second, "--rrrrrr"},
 		{"a snapshot under load", need{at: 7}, 2 * wire.Second, "-rrrrrrr"},
 	} {
 		all, got := needs{readers: map[need]readers{}}, ""
@@ -36,7 +36,7 @@ func wrongReminders() string {
 	return ""
 }
 
-func TestRemindersSlowDownUnderLoad(t *testing.T) {
+func TestRemindersBeginLaterUnderLoad(t *testing.T) {
 	if wrong := wrongReminders(); wrong != "" {
 		t.Error(wrong)
 	}
