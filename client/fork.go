@@ -1,10 +1,6 @@
 package client
 
-import (
-	"slices"
-
-	"github.com/anodekv/anode/internal/client/conn"
-)
+import "slices"
 
 // Fork returns a new transaction that has read and written the same as t. From then on the two are
 // independent. The commit of the fork validates what t had read, so forks can try several times to
@@ -14,7 +10,7 @@ func (t *Txn) Fork() *Txn {
 	f.buffer = t.fork()
 	f.contention = t.contention.fork(&f.buffer)
 	f.bulk.ahead, f.bulk.smallReads = nil, 0
-	f.versions = conn.Reader{}
+	f.versions = t.versions.Fork(t.c.conn)
 	return &f
 }
 

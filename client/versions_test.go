@@ -34,6 +34,20 @@ var reminderCases = []reminderCase{
 		valuesOf(s.ctx, tx, s.keyAt(0, "k"))
 		valuesOf(s.ctx, tx, s.keyAt(2, "k"))
 	}},
+	{"a fork of a transaction that has ended", "fork-unreminded", []int{2}, func(s *scene, _ *client.Txn) {
+		origin := s.db.Begin()
+		valuesOf(s.ctx, origin, s.keyAt(2, "k"))
+		origin.Fork()
+		origin.Rollback()
+	}},
+	{"a fork that was dropped long ago", "fork-never-forgotten", nil, func(s *scene, _ *client.Txn) {
+		expect(s.update(func(ctx context.Context, origin *client.Txn) error {
+			valuesOf(ctx, origin, s.keyAt(2, "k"))
+			origin.Fork()
+			return nil
+		}) == nil)
+		time.Sleep(31 * time.Second)
+	}},
 	{"a range", "range-unreminded", []int{0, 1, 2}, func(s *scene, tx *client.Txn) {
 		expect(scanPrefix(s.ctx, tx, "k") == nil)
 	}},
@@ -51,11 +65,11 @@ func (c reminderCase) wrong(t *testing.T) (wrong string) {
 		f := newFake(t, 3)
 		s := &scene{fake: f, ctx: t.Context(), db: f.open(), rival: f.open()}
 		var reminders []func() []txn.ReadRequest
-		for g := range 3 {
-			reminders = append(reminders, s.requests(g, turn.KeepVersions))
-		}
 		must(t, s.update(func(_ context.Context, tx *client.Txn) error {
 			c.read(s, tx)
+			for g := range 3 {
+				reminders = append(reminders, s.requests(g, turn.KeepVersions))
+			}
 			time.Sleep(2 * time.Second)
 			return nil
 		}))

@@ -216,6 +216,7 @@ func (c *conn) unwatch() {
 // checks that they had not changed until then. Its commit checks the rest of the time.
 func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(context.Context, *client.Txn) error) error {
 	tx := m.watched.Fork()
+	defer tx.Rollback()
 	err := fn(ctx, tx)
 	if err == nil {
 		err = tx.Commit(ctx)

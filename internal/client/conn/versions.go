@@ -56,8 +56,8 @@ type readers struct {
 	shards      Shards
 }
 
-// count adds to the readers with the need of one, and records its read.
-func (all *needs) count(now wire.Time, one *Reader, add int) {
+// count adds to the readers with the need of one, and records its last read.
+func (all *needs) count(one *Reader, add int) {
 	of := one.need
 	if step := txn.Timestamp(needStep); of.at > step {
 		of.at -= of.at % step
@@ -65,9 +65,11 @@ func (all *needs) count(now wire.Time, one *Reader, add int) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	r, found := all.readers[of]
-	if r.n, r.last = r.n+add, now; !found {
-		r.first = now
+	if !found {
+		r.first, r.last = one.readAt, one.readAt
 	}
+	r.n += add
+	r.last = max(r.last, one.readAt)
 	r.shards |= one.shards
 	if add < 0 && r.n <= 0 {
 		delete(all.readers, of)
@@ -128,6 +130,7 @@ type Reader struct {
 	counted bool
 	need    need
 	shards  Shards
+	readAt  wire.Time // of the last read that was counted
 }
 
 // Counted reports whether the connection keeps versions for the reader.
@@ -141,21 +144,36 @@ func (c *Conn) KeepVersions(r *Reader, at txn.Timestamp, shards Shards) {
 	switch {
 	case !r.counted:
 		now := c.Now()
-		r.counted = true
+		r.counted, r.readAt = true, now
 		r.need = need{at: at, bounded: r.Bounded}
 		if at == 0 {
 			r.need.since = now - now%wire.Time(needStep)
 		}
-		c.needs.count(now, r, 1)
+		c.needs.count(r, 1)
 	case !r.Bounded, grows:
-		c.needs.count(c.Now(), r, 0)
+		r.readAt = c.Now()
+		c.needs.count(r, 0)
 	}
+}
+
+// Fork returns a reader that needs the same versions, also after r has ended. It can be forgotten.
+func (r *Reader) Fork(c *Conn) Reader {
+	if !r.counted {
+		return Reader{}
+	}
+	fork := *r
+	if r.Bounded {
+		fork.Bounded, fork.need.bounded = false, false
+		fork.readAt = c.Now()
+	}
+	c.needs.count(&fork, 1)
+	return fork
 }
 
 // ReleaseVersions undoes [Conn.KeepVersions].
 func (c *Conn) ReleaseVersions(r *Reader) {
 	if r.counted {
-		c.needs.count(c.Now(), r, -1)
+		c.needs.count(r, -1)
 		r.counted, r.shards = false, 0
 	}
 }

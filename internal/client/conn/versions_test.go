@@ -21,7 +21,7 @@ func wrongReminders() string {
 		{"a snapshot under load", need{at: 7}, 2 * wire.Second, "-rrrrrrr"},
 	} {
 		all, got := needs{readers: map[need]readers{}}, ""
-		all.count(began, &Reader{need: row.need, shards: AllShards}, 1)
+		all.count(&Reader{need: row.need, readAt: began, shards: AllShards}, 1)
 		for look := range wire.Duration(len(row.want)) {
 			if all.due(began.Add(look*remindEvery), row.congestion).to == 0 {
 				got += "-"
