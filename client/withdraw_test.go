@@ -70,6 +70,7 @@ func returnsLate(t *testing.T) (wrong string) {
 		if outcome, err := db.Outcome(t.Context(), unknown.Txn); outcome != client.Committed {
 			t.Errorf("the write that was sent: %v, %v", outcome, err)
 		}
+		time.Sleep(time.Second) // or the read could overtake a write that is still on its way
 		values, err := db.Begin().GetAll(t.Context(), sent, unsent)
 		if err != nil || string(values[0]) != "value" || values[1] != nil {
 			wrong = fmt.Sprintf("the keys have %q: %v", values, err)
