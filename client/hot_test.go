@@ -141,21 +141,26 @@ var hotScenarios = []struct {
 	}},
 	{"the client evaluates for an older shard with committed values", "commit-reads-tentative", func(h *hotCluster) error {
 		h.distant = newDistantAt(h.t.(*testing.T), 2, 3, h.trip, sites{levels: map[wire.GroupID]wire.Level{1: feature.HotKeys - 1}})
-		db := h.open()
+		db, rival := h.open(), h.open()
 		var failures error
-		h.run(append(h.callers(3, 1), db), 100, func(ctx context.Context, c *client.Client, _ int) error {
-			c.Heat(h.key)
-			err := c.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-				if c != db { // these announce 1 or more, and fail
+		for lag := h.trip / 8; lag < 8*h.trip; lag += h.trip / 4 { // so it meets each step of the commit
+			db.Heat(h.key)
+			rival.Heat(h.key)
+			var front sync.WaitGroup
+			front.Go(func() {
+				time.Sleep(lag)
+				_ = rival.Update(h.ctx, func(ctx context.Context, tx *client.Txn) error { // it announces 1, and fails
 					return cmp.Or(raise(ctx, tx, h.key), h.failElsewhere(ctx, tx))
-				}
+				}, client.Pipelined())
+			})
+			time.Sleep(2 * h.trip)
+			err := db.Update(h.ctx, func(ctx context.Context, tx *client.Txn) error {
 				return cmp.Or(tx.AddWithin(ctx, h.key, 0, 0, 0), tx.AddWithin(ctx, h.otherKey(), 1, 0, 1))
 			}, client.Pipelined())
-			if c == db {
-				failures = cmp.Or(failures, err)
-			}
-			return nil
-		})
+			failures = cmp.Or(failures, err)
+			front.Wait()
+			time.Sleep(10 * h.trip)
+		}
 		return failures
 	}},
 	{"all calls end beside a pipeline with failures, and none is lost", "every-run-pipelined", func(h *hotCluster) error {
