@@ -237,7 +237,9 @@ var storiesOfServices = []story{
 		conflicts := func(change func() error) bool {
 			tx := s.db.Begin()
 			see(errors.Join(scan(s.ctx, tx), tx.Put(s.ctx, "result", nil), change()) == nil, "it scans")
-			return errors.Is(tx.Commit(s.ctx), client.ErrConflict)
+			err := tx.Commit(s.ctx)
+			see(err == nil || errors.Is(err, client.ErrConflict), "it commits or has a conflict: ", err)
+			return err != nil
 		}
 		see(conflicts(func() error { return waiter.join(s.ctx, "") }), "a new waiter is a conflict")
 		see(conflicts(func() error { return s.db.Put(s.ctx, "m", nil) }), "a key behind the lock is one")
