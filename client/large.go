@@ -140,12 +140,12 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	if err := cmp.Or(t.bulk.charge(bytes), t.contention.beforeRead(ctx, &t.buffer, keys)); err != nil {
 		return err
 	}
-	t.keepVersions()
 	var pages []coordinator.Page
 	var replies []txn.ScanReply
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
 		if pages, err = t.countingPages(l, keys); err == nil {
 			cur.layout = l
+			t.keepVersions(shardsOf(pages))
 			replies, _, err = t.c.pages(ctx, l, pages, true)
 		}
 		return err

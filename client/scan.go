@@ -113,7 +113,7 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		}
 		if cur.rounds > rounds { // otherwise the loop may have read something else since
 			t.recordPages(cur)
-			t.keepVersions()
+			t.keepVersions(cur.asked())
 		}
 		own, hasOwn := t.sorted.next(t.entries, cur)
 		switch {

@@ -185,7 +185,7 @@ func (s *Snapshot) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, e
 	return func(yield func(Pair, error) bool) {
 		t := s.begin()
 		defer t.releaseVersions()
-		t.keepVersions()
+		t.keepVersions(conn.AllShards)
 		if err := t.scan(ctx, &opts, s.copies, yield); err != nil {
 			yield(Pair{}, err)
 			return

@@ -12,26 +12,44 @@ import (
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// keepVersions records that the transaction reads the past, or has read a range. That can be
-// validated only while the shards have all later tombstones.
-func (t *Txn) keepVersions() { t.c.conn.KeepVersions(&t.versions, t.at, conn.AllShards) }
+// keepVersions records a read that can be validated only while some shards have all later
+// tombstones. A transaction that reads the past needs all shards, because it may ask any of them
+// next.
+func (t *Txn) keepVersions(shards conn.Shards) {
+	if t.at != 0 {
+		shards = conn.AllShards
+	}
+	if shards != 0 || t.versions.Counted() {
+		t.c.conn.KeepVersions(&t.versions, t.at, shards)
+	}
+}
 
 // keepVersionsFor records a read of keys. An absent one needs the later tombstones of its shard.
 func (t *Txn) keepVersionsFor(keys []string, values []txn.Value, l *slots.Layout) {
-	if t.at != 0 {
-		t.keepVersions()
-		return
-	}
 	var shards conn.Shards
 	for i, key := range keys {
 		if !values[i].Found {
-			g, _ := l.Of([]byte(key)) // it has answered
+			g, _ := l.Of([]byte(key)) // in the present, it has answered
 			shards = shards.With(g)
 		}
 	}
-	if shards != 0 || t.versions.Counted() {
-		t.c.conn.KeepVersions(&t.versions, 0, shards)
+	t.keepVersions(shards)
+}
+
+// asked returns the shards from which the cursor gets its pages.
+func (c *cursor) asked() (shards conn.Shards) {
+	for i := range c.shards {
+		shards = shards.With(c.shards[i].next.Group)
 	}
+	return shards
+}
+
+// shardsOf returns the shards that are asked for some pages.
+func shardsOf(pages []coordinator.Page) (shards conn.Shards) {
+	for i := range pages {
+		shards = shards.With(pages[i].Group)
+	}
+	return shards
 }
 
 // releaseVersions undoes keepVersions.

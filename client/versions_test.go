@@ -21,6 +21,10 @@ type reminderCase struct {
 	read         func(s *scene, tx *client.Txn)
 }
 
+// firstReminder is the time within which a reminder follows a read. It is no multiple of the loop's
+// sleeps, because the order of events at one moment is open.
+const firstReminder = 1750 * time.Millisecond
+
 type endlessMemory struct{}
 
 func (endlessMemory) Add(int) error { return nil }
@@ -33,6 +37,12 @@ var reminderCases = []reminderCase{
 	{"absent keys in two steps", "later-shard-unreminded", []int{0, 2}, func(s *scene, tx *client.Txn) {
 		valuesOf(s.ctx, tx, s.keyAt(0, "k"))
 		valuesOf(s.ctx, tx, s.keyAt(2, "k"))
+	}},
+	{"many steps, which park the loop", "parked-loop-reminds-late", []int{1}, func(s *scene, tx *client.Txn) {
+		for i := range 20 {
+			valuesOf(s.ctx, tx, s.keyAt(1, fmt.Sprintf("k%d.", i)))
+			synctest.Wait()
+		}
 	}},
 	{"a fork of a transaction that has ended", "fork-unreminded", []int{2}, func(s *scene, _ *client.Txn) {
 		origin := s.db.Begin()
@@ -50,6 +60,35 @@ var reminderCases = []reminderCase{
 	}},
 	{"a range", "range-unreminded", []int{0, 1, 2}, func(s *scene, tx *client.Txn) {
 		expect(scanPrefix(s.ctx, tx, "k") == nil)
+	}},
+	{"a range in one shard", "range-reminds-all", []int{1}, func(s *scene, tx *client.Txn) {
+		expect(scanPrefix(s.ctx, tx, "{"+s.keyAt(1, "k")+"}") == nil)
+	}},
+	{"a range that was prefetched", "first-page-unreminded", []int{2}, func(s *scene, tx *client.Txn) {
+		prefix := "{" + s.keyAt(2, "k") + "}"
+		expect(link.Txn(tx).PrefetchPages(s.ctx, []link.Scan{{Prefix: prefix}}, txn.MaxReplyBytes) == nil)
+		expect(scanPrefix(s.ctx, tx, prefix) == nil)
+	}},
+	{"a key that a shard has counted", "counted-key-unreminded", []int{1}, func(s *scene, tx *client.Txn) {
+		const size = 1 << 19
+		for i := range txn.MaxReplyBytes/size + 1 { // after that it reads no more values
+			key := s.keyAt(0, fmt.Sprintf("large%d.", i))
+			expect(s.db.Put(s.ctx, key, make([]byte, size)) == nil)
+			valuesOf(s.ctx, tx, key)
+		}
+		_, err := link.Txn(tx).Exist(s.ctx, []string{s.keyAt(1, "k")})
+		expect(err == nil)
+	}},
+	{"a read of the past", "past-reminds-few", []int{0, 1, 2}, func(s *scene, _ *client.Txn) {
+		s.set(s.ctx, s.keyAt(0, "k"), s.keyAt(1, "k"), s.keyAt(2, "k"))
+		time.Sleep(time.Second)
+		go func() {
+			_ = s.db.View(s.ctx, func(ctx context.Context, past *client.Txn) error {
+				valuesOf(ctx, past, s.keyAt(1, "k"))
+				time.Sleep(firstReminder - time.Millisecond)
+				return nil
+			}, client.Staleness(time.Millisecond))
+		}()
 	}},
 	{"a key that is absent in a page", "read-ahead-unreminded", []int{0, 1}, func(s *scene, tx *client.Txn) {
 		link.Txn(tx).SetMeter(endlessMemory{})
@@ -70,7 +109,7 @@ func (c reminderCase) wrong(t *testing.T) (wrong string) {
 			for g := range 3 {
 				reminders = append(reminders, s.requests(g, turn.KeepVersions))
 			}
-			time.Sleep(2 * time.Second)
+			time.Sleep(firstReminder)
 			return nil
 		}))
 		var got []int
