@@ -90,7 +90,8 @@ SEQUENTIAL := $(SEQUENTIAL)|internal/(txn/.*|paxos/(fitness|pathmtu|rtt)|access/
 SEQUENTIAL := $(SEQUENTIAL)|client/redis/internal/(command|script)|bench/workload
 # These tests of client only count round trips in virtual time, which takes minutes with the detector.
 COUNTING   := '^Test(RoundTrips.+|CallsTakeTheBetterWay|NoWaiterDependsOnATimeout)'
-RACE        = CGO_ENABLED=1 $(GO) test -race -count=1 -vet=off -timeout 20m
+# Without huge pages, the detector spends half of a test with large values on page faults.
+RACE        = CGO_ENABLED=1 GORACE="no_huge_pages_for_shadow=0 $(GORACE)" $(GO) test -race -count=1 -vet=off -timeout 20m
 
 .PHONY: race
 race: ## test the packages with goroutines under the race detector, and the slow tests of nodes; needs root and a C compiler
