@@ -16,7 +16,7 @@ import (
 )
 
 // patience is for what happens within milliseconds on a machine that has nothing else to do.
-const patience = 60 * time.Second
+var patience = 60 * time.Second
 
 var loopbackUp = sync.OnceValue(func() error {
 	out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput()

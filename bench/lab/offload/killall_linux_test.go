@@ -46,13 +46,20 @@ func allKilled(ctx context.Context, l *netns.Lab) error {
 			}
 			time.Sleep(10 * election)
 			err = errors.Join(err, l.Start(leader))
-			if err := errors.Join(err, l.Await(ctx)); err != nil {
+			if err := errors.Join(err, served(ctx, l)); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
 	return err
+}
+
+// served waits until all nodes are ready again.
+func served(ctx context.Context, l *netns.Lab) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+	defer cancel()
+	return l.Await(ctx)
 }
 
 // stored waits until the kernel acknowledges entries.

@@ -35,6 +35,8 @@ var mistakes = []struct {
 const tries = 3
 
 func TestMutants(t *testing.T) {
+	defer func(before time.Duration) { patience = before }(patience)
+	patience = 15 * time.Second // some are noticed by waiting in vain, under load
 	for _, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			mutant.Catch(t, m.name, m.by, func() string {
