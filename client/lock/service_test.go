@@ -44,29 +44,34 @@ func scan(ctx context.Context, tx *client.Txn) error {
 }
 
 // inATurn runs a transaction that scans all keys. It loses runs to a writer until it has a turn at
-// them, and then calls fn. It returns how many further runs it has needed.
-func (s *scene) inATurn(lost int, fn func()) (more int) {
+// them, and then calls fn with a time before that turn. It returns how many further runs it has
+// needed.
+func (s *scene) inATurn(lost int, fn func(before time.Time)) (more int) {
 	runs := 0
+	var before time.Time
 	see(s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error {
 		runs++
 		err := errors.Join(scan(ctx, tx), tx.Put(ctx, "result", nil))
 		switch {
 		case runs <= lost:
 			env.Sleep(ctx, env.System{}, 100*time.Millisecond) // the turn lasts twice as long
-			return errors.Join(err, s.db.Put(ctx, s.keyAt(true), nil))
+			err = errors.Join(err, s.db.Put(ctx, s.keyAt(true), nil))
+			before = time.Now()
 		case runs == lost+1:
-			fn()
+			fn(before)
 		}
 		return err
 	}) == nil, "the transaction commits")
 	return runs - lost - 1
 }
 
-// renewsAtOnce reports whether a renewal succeeds before the turn of inATurn can have ended.
-func renewsAtOnce(ctx context.Context, p *place) bool {
-	ctx, cancel := context.WithTimeout(ctx, 150*time.Millisecond)
+// renewsAtOnce reports whether a renewal succeeds before the turn of inATurn can have ended. It
+// counts from a time before the turn, because a busy machine may delay each later step.
+func renewsAtOnce(ctx context.Context, p *place, before time.Time) bool {
+	deadline := before.Add(190 * time.Millisecond)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return p.db.Update(ctx, p.renew) == nil
+	return p.db.Update(ctx, p.renew) == nil && time.Now().Before(deadline)
 }
 
 var storiesOfServices = []story{
@@ -251,7 +256,7 @@ var storiesOfServices = []story{
 		l := s.acquire(time.Hour)
 		for lost := 1; lost <= 2; lost++ {
 			s.eventually("both succeed", func() (renewed bool) {
-				more := s.inATurn(lost, func() { renewed = renewsAtOnce(s.ctx, l.place) })
+				more := s.inATurn(lost, func(before time.Time) { renewed = renewsAtOnce(s.ctx, l.place, before) })
 				return more == 0 && renewed
 			})
 		}
@@ -260,6 +265,7 @@ var storiesOfServices = []story{
 		l := s.acquire(time.Hour)
 		s.eventually("it is renewed", func() (renewed bool) {
 			runs := 0
+			var before time.Time
 			_ = s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error {
 				runs++
 				_, err := tx.Get(ctx, l.place.key()) // so its turn has the key
@@ -267,8 +273,9 @@ var storiesOfServices = []story{
 				case 1:
 					env.Sleep(ctx, env.System{}, 100*time.Millisecond)
 					err = s.db.Update(ctx, l.place.renew)
+					before = time.Now()
 				case 2:
-					renewed = renewsAtOnce(l.place.background, l.place)
+					renewed = renewsAtOnce(l.place.background, l.place, before)
 				}
 				return errors.Join(err, scan(ctx, tx), tx.Put(ctx, "result", nil))
 			})
