@@ -58,7 +58,6 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 		if !ok {
 			break
 		}
-		t.keepVersionsFor(keys[:1], []txn.Value{v}, t.bulk.ahead.layout)
 		if err := t.bulk.charge(t.recordRead(keys[0], &v, t.bulk.ahead.layout, shown{})); err != nil {
 			return nil, err
 		}
@@ -101,6 +100,7 @@ func (a *readAhead) fetch(ctx context.Context, t *Txn, page *coordinator.Page) (
 	if err != nil {
 		return none, err
 	}
+	t.keepVersions(shardsOf(*page)) // it may later say that a key is absent
 	keys, covered := make([]string, len(replies[0].Pairs)), replies[0].Covered(&page.ScanRequest)
 	for i, pair := range replies[0].Pairs {
 		keys[i] = string(pair.Key)

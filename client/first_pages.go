@@ -75,7 +75,7 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 	if err != nil {
 		return err
 	}
-	t.keepVersions(shardsOf(pages))
+	t.keepVersions(shardsOf(pages...))
 	if t.bulk.firstPages == nil {
 		t.bulk.firstPages = firstPages{}
 	}

@@ -1,6 +1,9 @@
 package client
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Fork returns a new transaction that has read and written the same as t. From then on the two are
 // independent. The commit of the fork validates what t had read, so forks can try several times to
@@ -10,6 +13,7 @@ func (t *Txn) Fork() *Txn {
 	f.buffer = t.fork()
 	f.contention = t.contention.fork(&f.buffer)
 	f.bulk.ahead, f.bulk.smallReads = nil, 0
+	f.bulk.firstPages = maps.Clone(t.bulk.firstPages)
 	f.versions = t.versions.Fork(t.c.conn)
 	return &f
 }

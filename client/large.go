@@ -145,7 +145,6 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
 		if pages, err = t.countingPages(l, keys); err == nil {
 			cur.layout = l
-			t.keepVersions(shardsOf(pages))
 			replies, _, err = t.c.pages(ctx, l, pages, true)
 		}
 		return err
@@ -153,6 +152,7 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	if err != nil {
 		return err
 	}
+	t.keepVersions(shardsOf(pages...))
 	for i := range replies {
 		key := string(pages[i].Start)
 		if replies[i].More {

@@ -25,3 +25,5 @@ func (c linkedClient) Env() env.Env { return c.env }
 func (c linkedClient) Port() uint16 { return c.conn.Port() }
 
 func (c linkedClient) CommitApart() { conn.Controls{Conn: c.conn}.CommitApart() }
+
+func (c linkedClient) Readers() int { return conn.Controls{Conn: c.conn}.Readers() }

@@ -73,7 +73,7 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		return err
 	}
 	defer cur.close()
-	cur.copies = copies
+	cur.reader, cur.copies = t, copies
 	if t.contention.turn != nil {
 		if t.failed = t.contention.beforeScan(ctx, &t.buffer, cur); t.failed != nil {
 			return t.failed
@@ -113,7 +113,6 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		}
 		if cur.rounds > rounds { // otherwise the loop may have read something else since
 			t.recordPages(cur)
-			t.keepVersions(cur.asked())
 		}
 		own, hasOwn := t.sorted.next(t.entries, cur)
 		switch {

@@ -36,16 +36,8 @@ func (t *Txn) keepVersionsFor(keys []string, values []txn.Value, l *slots.Layout
 	t.keepVersions(shards)
 }
 
-// asked returns the shards from which the cursor gets its pages.
-func (c *cursor) asked() (shards conn.Shards) {
-	for i := range c.shards {
-		shards = shards.With(c.shards[i].next.Group)
-	}
-	return shards
-}
-
 // shardsOf returns the shards that are asked for some pages.
-func shardsOf(pages []coordinator.Page) (shards conn.Shards) {
+func shardsOf(pages ...coordinator.Page) (shards conn.Shards) {
 	for i := range pages {
 		shards = shards.With(pages[i].Group)
 	}

@@ -29,6 +29,13 @@ type endlessMemory struct{}
 
 func (endlessMemory) Add(int) error { return nil }
 
+// prefetchAt fetches the first page of a range in one shard, and returns its prefix.
+func (s *scene) prefetchAt(g int, tx *client.Txn) string {
+	prefix := "{" + s.keyAt(g, "k") + "}"
+	expect(link.Txn(tx).PrefetchPages(s.ctx, []link.Scan{{Prefix: prefix}}, txn.MaxReplyBytes) == nil)
+	return prefix
+}
+
 var reminderCases = []reminderCase{
 	{"an absent key and a present one", "all-shards-reminded", []int{1}, func(s *scene, tx *client.Txn) {
 		s.set(s.ctx, s.keyAt(0, "k"))
@@ -39,9 +46,13 @@ var reminderCases = []reminderCase{
 		valuesOf(s.ctx, tx, s.keyAt(2, "k"))
 	}},
 	{"many steps, which park the loop", "parked-loop-reminds-late", []int{1}, func(s *scene, tx *client.Txn) {
-		for i := range 20 {
+		loop := s.db.Controls()
+		for i, undisturbed := 0, false; !undisturbed; i++ {
+			time.Sleep(time.Millisecond)
 			valuesOf(s.ctx, tx, s.keyAt(1, fmt.Sprintf("k%d.", i)))
 			synctest.Wait()
+			// Its sleep of a second has begun before this read.
+			undisturbed = loop.Parked() && loop.Sleeps(900*time.Millisecond) && !loop.Sleeps(999*time.Millisecond)
 		}
 	}},
 	{"a fork of a transaction that has ended", "fork-unreminded", []int{2}, func(s *scene, _ *client.Txn) {
@@ -58,6 +69,13 @@ var reminderCases = []reminderCase{
 		}) == nil)
 		time.Sleep(31 * time.Second)
 	}},
+	{"a fork of a transaction that was forgotten", "forgotten-reader-uncounted", []int{2}, func(s *scene, _ *client.Txn) {
+		origin := s.db.Begin()
+		valuesOf(s.ctx, origin, s.keyAt(2, "k"))
+		time.Sleep(33 * time.Second)
+		valuesOf(s.ctx, origin, s.keyAt(2, "l"))
+		origin.Fork().Rollback()
+	}},
 	{"a range", "range-unreminded", []int{0, 1, 2}, func(s *scene, tx *client.Txn) {
 		expect(scanPrefix(s.ctx, tx, "k") == nil)
 	}},
@@ -65,9 +83,13 @@ var reminderCases = []reminderCase{
 		expect(scanPrefix(s.ctx, tx, "{"+s.keyAt(1, "k")+"}") == nil)
 	}},
 	{"a range that was prefetched", "first-page-unreminded", []int{2}, func(s *scene, tx *client.Txn) {
-		prefix := "{" + s.keyAt(2, "k") + "}"
-		expect(link.Txn(tx).PrefetchPages(s.ctx, []link.Scan{{Prefix: prefix}}, txn.MaxReplyBytes) == nil)
-		expect(scanPrefix(s.ctx, tx, prefix) == nil)
+		expect(scanPrefix(s.ctx, tx, s.prefetchAt(2, tx)) == nil)
+	}},
+	{"a range that a fork has prefetched", "fork-shares-pages", []int{0, 2}, func(s *scene, tx *client.Txn) {
+		s.prefetchAt(0, tx)
+		fork := tx.Fork()
+		defer fork.Rollback()
+		expect(scanPrefix(s.ctx, tx, s.prefetchAt(2, fork)) == nil)
 	}},
 	{"a key that a shard has counted", "counted-key-unreminded", []int{1}, func(s *scene, tx *client.Txn) {
 		const size = 1 << 19
@@ -80,17 +102,34 @@ var reminderCases = []reminderCase{
 		expect(err == nil)
 	}},
 	{"a read of the past", "past-reminds-few", []int{0, 1, 2}, func(s *scene, _ *client.Txn) {
-		s.set(s.ctx, s.keyAt(0, "k"), s.keyAt(1, "k"), s.keyAt(2, "k"))
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // so that there is a past
 		go func() {
 			_ = s.db.View(s.ctx, func(ctx context.Context, past *client.Txn) error {
 				valuesOf(ctx, past, s.keyAt(1, "k"))
-				time.Sleep(firstReminder - time.Millisecond)
+				<-s.ctx.Done()
 				return nil
 			}, client.Staleness(time.Millisecond))
 		}()
 	}},
-	{"a key that is absent in a page", "read-ahead-unreminded", []int{0, 1}, func(s *scene, tx *client.Txn) {
+	{"a held moment without a read", "held-moment-unreminded", []int{0, 1, 2}, func(s *scene, _ *client.Txn) {
+		held, runs := make(chan struct{}), 0
+		go func() {
+			_ = s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error {
+				runs++
+				if runs == 3 {
+					close(held)
+					<-s.ctx.Done()
+					return s.ctx.Err()
+				}
+				valuesOf(ctx, tx, "k")
+				s.set(ctx, "k")
+				return nil
+			})
+		}()
+		<-held
+	}},
+	{"a page that was read ahead", "read-ahead-unreminded", []int{0, 1}, func(s *scene, tx *client.Txn) {
+		s.set(s.ctx, s.keyAt(1, "k"))
 		link.Txn(tx).SetMeter(endlessMemory{})
 		for i := range 1100 { // after that it reads ahead
 			valuesOf(s.ctx, tx, s.keyAt(0, fmt.Sprintf("k%04d.", i)))
@@ -104,20 +143,20 @@ func (c reminderCase) wrong(t *testing.T) (wrong string) {
 		f := newFake(t, 3)
 		s := &scene{fake: f, ctx: t.Context(), db: f.open(), rival: f.open()}
 		var reminders []func() []txn.ReadRequest
+		var got []int
 		must(t, s.update(func(_ context.Context, tx *client.Txn) error {
 			c.read(s, tx)
 			for g := range 3 {
 				reminders = append(reminders, s.requests(g, turn.KeepVersions))
 			}
 			time.Sleep(firstReminder)
+			for g, seen := range reminders { // before the commit, whose turn can send one, too
+				if len(seen()) > 0 {
+					got = append(got, g)
+				}
+			}
 			return nil
 		}))
-		var got []int
-		for g, seen := range reminders {
-			if len(seen()) > 0 {
-				got = append(got, g)
-			}
-		}
 		if !slices.Equal(got, c.want) {
 			wrong = fmt.Sprintf("after %s the shards %v are reminded, want %v", c.name, got, c.want)
 		}

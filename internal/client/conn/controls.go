@@ -59,3 +59,13 @@ func (t Controls) CommitApart() {
 	defer t.Conn.mu.Unlock()
 	t.Conn.coord.CommitApart()
 }
+
+// Readers returns the number of transactions and snapshots for which old versions are kept.
+func (t Controls) Readers() (n int) {
+	t.Conn.needs.mu.Lock()
+	defer t.Conn.needs.mu.Unlock()
+	for _, r := range t.Conn.needs.readers {
+		n += r.n
+	}
+	return n
+}

@@ -113,7 +113,7 @@ func (c *Conn) parkTime(already bool) time.Duration {
 	if calling && !already || c.queue.len() > 0 || c.closing.Load() || c.probe.answered != nil || c.follower.listens(now) {
 		return 0
 	}
-	// The callers' last turn may be long ago, and a reminder must not wait for a second whole sleep.
+	// The callers' last turn may be long ago, and a reminder must not wait for two sleeps.
 	longest := min(c.sleepTime(now, false), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
 	switch {
 	case !c.coord.AwaitsVotes():

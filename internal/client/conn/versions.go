@@ -12,7 +12,9 @@ import (
 // and transactions that last longer.
 //
 // Under overload all transactions last longer, and their reminders would prolong them further. So
-// those go only to the shards that need them, and begin later while answers are late.
+// those go only to the shards that need them, and begin later while answers are late. And a
+// transaction sends none while its first read is under way: if that takes seconds, it may run
+// again.
 
 const (
 	// remindEvery is the time between two reminders, or more if the loop sleeps.
@@ -47,7 +49,7 @@ type need struct {
 type needs struct {
 	mu       sync.Mutex
 	readers  map[need]readers
-	remindAt wire.Time // belongs to the loop
+	remindAt wire.Time // guarded by the mutex of the connection
 }
 
 type readers struct {
@@ -67,6 +69,7 @@ func (all *needs) count(one *Reader, add int) {
 	r, found := all.readers[of]
 	if !found {
 		r.first, r.last = one.readAt, one.readAt
+		add = cmp.Or(add, 1) // a forgotten reader counts again
 	}
 	r.n += add
 	r.last = max(r.last, one.readAt)

@@ -43,6 +43,8 @@ type Cluster interface {
 	Port() uint16
 	// CommitApart makes each transaction a command of its own, for measurements without batches.
 	CommitApart()
+	// Readers returns the number of transactions and snapshots for which shards keep old versions.
+	Readers() int
 	// AwaitOwner returns when the client knows an owner of a key.
 	AwaitOwner(ctx context.Context, key string) error
 	// DeleteInSteps is DeletePrefix with a timeout for each request, or none if that is 0. It calls
