@@ -103,7 +103,7 @@ func (c *conn) exec([][]byte) {
 	}
 	m.watched, m.watchedKeys, c.multi = c.watched, c.watchedKeys, nil
 	denial := c.watchDenial()
-	c.unwatch()
+	defer c.unwatch()
 	if denial != "" {
 		c.w.Error("EXECABORT Transaction discarded because of: " + denial)
 		return
@@ -206,6 +206,9 @@ func (c *conn) readWatched(names [][]byte) error {
 }
 
 func (c *conn) unwatch() {
+	if c.watched != nil {
+		c.watched.Rollback() // or the shards would keep old versions for it
+	}
 	c.watched, c.watchedKeys, c.watchFailed = nil, nil, false
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/acl"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -28,13 +29,17 @@ type listed struct {
 	value     []byte
 }
 
-// scanner returns the function with which the command scans. Outside a transaction that is a
-// snapshot read, which never conflicts.
-func (c *call) scanner() func(context.Context, client.ScanOptions) iter.Seq2[client.Pair, error] {
+// scanner returns the function with which the command scans some ranges. Outside a transaction that
+// is a snapshot read, which never conflicts.
+func (c *call) scanner(ranges int) func(context.Context, client.ScanOptions) iter.Seq2[client.Pair, error] {
 	if c.tx != nil {
 		return c.tx.Scan
 	}
-	snapshot, err := c.store.db.Snapshot(c.ctx)
+	ctx := c.ctx
+	if ranges <= 1 { // a later range may need a shard that the earlier ones have not asked
+		ctx = link.Brief(ctx)
+	}
+	snapshot, err := c.store.db.Snapshot(ctx)
 	check(err)
 	return snapshot.Scan
 }
@@ -53,7 +58,7 @@ func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] 
 		case !c.user.May(acl.Read, ""):
 			opts.Limit = 0
 		}
-		scan := c.scanner()
+		scan := c.scanner(len(prefixes))
 		for _, opts.Prefix = range prefixes {
 			for pair, err := range scan(c.ctx, opts) {
 				check(err)
@@ -217,7 +222,7 @@ func keysOf(pairs iter.Seq2[client.Pair, error]) (keys []string, err error) {
 // the whole time.
 func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(keys []string) error) error {
 	for opts.Limit = pageKeys + 1; ; {
-		snapshot, err := s.db.Snapshot(ctx)
+		snapshot, err := s.db.Snapshot(link.Brief(ctx))
 		if err != nil {
 			return err
 		}

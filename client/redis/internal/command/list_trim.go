@@ -39,6 +39,7 @@ func (l list) canCut() bool {
 // Unlike an abandoned range, it can be in use again.
 func (cl *cleaner) freeCut(ctx context.Context, key string, id encoding.ID, start, end string) error {
 	last := cl.db.Begin() // fails if the same range is cut off again
+	defer last.Rollback()
 	values, err := last.GetAll(ctx, key)
 	if err != nil || len(values[0]) == 0 {
 		return err
@@ -72,6 +73,7 @@ func (cl *cleaner) deleteOutside(ctx context.Context, id encoding.ID, name strin
 	defer cancel()
 	tx, memory := cl.db.Begin(), cl.Budget.Account()
 	defer memory.Release()
+	defer tx.Rollback()
 	link.Txn(tx).SetMeter(&memory)
 	if _, err := link.Txn(tx).Exist(ctx, keys); err != nil {
 		return err

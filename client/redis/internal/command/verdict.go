@@ -31,13 +31,22 @@ type verdict struct {
 func (cl *cleaner) beginVerdict(ctx context.Context, generations string, id encoding.ID, key string) (verdict, error) {
 	v := verdict{key: key, generations: generations, decided: cl.db.Begin(), absent: id.Elements()}
 	if values, err := v.decided.GetAll(ctx, key); err != nil || values[0] == nil {
+		v.decided.Rollback()
 		return verdict{}, err
 	}
 	err := v.readAbsent(ctx)
 	return v, err
 }
 
+// release lets the shard drop the old versions that the read of the absent key needs.
+func (v *verdict) release() {
+	if v.current != nil {
+		v.current.Rollback()
+	}
+}
+
 func (v *verdict) readAbsent(ctx context.Context) error {
+	v.release()
 	v.current = v.decided.Fork()
 	_, err := v.current.GetAll(ctx, v.absent)
 	return err
@@ -87,9 +96,14 @@ func (cl *cleaner) condemn(ctx context.Context, suspects []encoding.ID) (map[enc
 			for i, id := range suspects {
 				if begun[i].decided != nil && !disputed(id) && slices.Contains(orphans, id) {
 					verdicts[id] = begun[i]
+				} else {
+					begun[i].release()
 				}
 			}
 			return verdicts, nil
+		}
+		for i := range begun {
+			begun[i].release()
 		}
 		if err := cl.repair(ctx, history); err != nil {
 			return nil, err
@@ -101,6 +115,7 @@ func (cl *cleaner) condemn(ctx context.Context, suspects []encoding.ID) (map[enc
 // free deletes a range of elements while a verdict holds. Its key goes last, so that the next pass
 // can go on. It asks only the collection's shard, whereas a snapshot read needs all.
 func (cl *cleaner) free(ctx context.Context, v verdict, opts client.ScanOptions) error {
+	defer v.release()
 	for opts.Limit = pageKeys; v.decided != nil; {
 		keys, err := client.ViewValue(ctx, cl.db, func(ctx context.Context, tx *client.Txn) ([]string, error) {
 			return keysOf(tx.Scan(ctx, opts))
