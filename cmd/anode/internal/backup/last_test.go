@@ -70,6 +70,8 @@ var lastScenarios = []struct {
 		return w.restores(time.Time{}, 0)
 	}},
 	{"and has it in a checkpoint", "", func(w *lastCommit) string {
+		w.sync()
+		w.backUp(w.into) // the checkpoint removes the log with the times before the commit
 		w.checkpoint(w.shards[1])
 		w.end(false)
 		return w.restores(time.Time{}, 0)
