@@ -114,6 +114,5 @@ func (c *cut) incomplete(known info, times Times) error {
 	case gaps == nil:
 		gaps = errors.New("they had moved to a shard that was added after the last backup")
 	}
-	return fmt.Errorf("the backup has no owner of the slots %v at %s: %w\n"+
-		"Hint: add the backups of other nodes, or choose another time with --at; it has %v", c.orphans, formatTime(c.at), gaps, times)
+	return fmt.Errorf("the backup has no owner of the slots %v at %s: %w\n%s", c.orphans, formatTime(c.at), gaps, times.hint())
 }

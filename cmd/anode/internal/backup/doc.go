@@ -12,7 +12,8 @@
 //
 // [Archive.Times] answers that for all commands. Each journal consists of runs without a gap, and
 // each run of pieces in which the shard's slots stay the same. A time can be restored if the pieces
-// that cover it give all slots an owner.
+// that cover it give all slots an owner, and no earlier vote lacks its outcome. A run that begins
+// with a checkpoint inherits the open votes in it.
 //
 // # Times of day
 //

@@ -39,6 +39,7 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 	if out == nil {
 		parts.blank = make([]byte, txn.MaxValueBytes)
 	}
+	var later error // why no later time is restored
 	for {
 		c, err := a.cutAt(parts, t, then, progress)
 		switch {
@@ -49,9 +50,10 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 		case c.undecided() > 0 && !at.IsZero():
 			return s, fmt.Errorf("%w; it lacks the outcome of a transaction of %s", a.outside(t), formatTime(c.undecided()))
 		case c.undecided() > 0:
+			later = fmt.Errorf("the backup lacks the outcome of a transaction of %s, so only an earlier time could be restored", formatTime(c.undecided()))
 			t = c.undecided() - 1
 		default:
-			return s, c.incomplete(a.info, a.Times())
+			return s, errors.Join(later, c.incomplete(a.info, a.Times()))
 		}
 	}
 }
@@ -94,8 +96,7 @@ func (a *Archive) cutShort(end txn.Timestamp) (why error) {
 	if why == nil {
 		return nil
 	}
-	return fmt.Errorf("the backup has no owner of the slots of a shard after %s: %w\n"+
-		"Hint: add the backups of other nodes, or choose a time with --at; it has %v", formatTime(end), why, a.Times())
+	return fmt.Errorf("the backup has no owner of the slots of a shard after %s: %w\n%s", formatTime(end), why, a.Times().hint())
 }
 
 // extents says where the backup of each shard begins and ends.

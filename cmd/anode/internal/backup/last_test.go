@@ -71,7 +71,7 @@ var lastScenarios = []struct {
 	}},
 	{"and has it in a checkpoint", "", func(w *lastCommit) string {
 		w.sync()
-		w.backUp(w.into) // the checkpoint removes the log with the times before the commit
+		w.backUp(w.into) // a first backup would begin with the checkpoint
 		w.checkpoint(w.shards[1])
 		w.end(false)
 		return w.restores(time.Time{}, 0)

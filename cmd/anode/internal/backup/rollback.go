@@ -85,6 +85,7 @@ func (r *replica) addLosses(s *start, endings []participant.Ending) (bool, error
 				return false, nil
 			}
 			s.clock, resumed = min(s.clock, e.FirstLost()), found.least
+			s.rolledBack = e.Cuts[len(e.Cuts)-1]
 		}
 		r.losses.add(e.Generation, loss{from: e.FirstLost(), end: e.Time, resumed: resumed})
 	}

@@ -65,7 +65,7 @@ func newRunner(r *run, s *start, founding topology.Map) *runner {
 	n := &runner{run: r, founding: founding, held: s.holding, op: s.generation.Base()}
 	n.span = span{clocks: s.clocks, least: s.clocks.clock, end: s.clock, see: n.command}
 	for client := range r.Votes {
-		r.Votes.remove(client, func(v vote) bool { return v.Time > s.clock })
+		r.Votes.remove(client, func(v vote) bool { return v.Time > s.clocks.clock })
 	}
 	if s.checkpoint == 0 {
 		r.Pieces = nil
@@ -174,7 +174,7 @@ func (n *runner) moment() {
 // covered returns the pieces that a replay can reach from some starts. With certain it leaves out
 // the end of which only a replay can tell.
 func (r *run) covered(starts []start, certain bool) []piece {
-	first := slices.IndexFunc(starts, r.has)
+	first := slices.IndexFunc(starts, func(s start) bool { return r.has(s) && s.damage == nil })
 	if first < 0 || len(r.Pieces) == 0 {
 		return nil
 	}

@@ -57,6 +57,14 @@ func (t Times) String() string {
 	return "all times " + strings.Join(all, ", and ")
 }
 
+// hint says what to do after a restore has failed.
+func (t Times) hint() string {
+	if len(t) == 0 {
+		return "Hint: it has no time that can be restored; add the backups of other nodes, or repeat the backups"
+	}
+	return fmt.Sprintf("Hint: add the backups of other nodes, or choose another time with --at; it has %v", t)
+}
+
 // end returns the last time, or 0.
 func (t Times) end() txn.Timestamp {
 	if len(t) == 0 {

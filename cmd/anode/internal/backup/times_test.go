@@ -225,6 +225,12 @@ var timeScenarios = map[string]struct {
 	"merged additions":           {restoresMergedAdditions, "first-part-restored"},
 	"a long copy":                {savesTheLogBesideACheckpoint, ""},
 	"a vote without its outcome": {outlivesANo, ""},
+
+	"a first checkpoint with a vote": {beginsWithAVote, "checkpoint-hides-vote"},
+	"one with a last commit":         {beginsWithALastCommit, "checkpoint-hides-last"},
+	"one with a rolled back vote":    {beginsWithARolledBackVote, "rolled-back-vote-counts"},
+	"one that is damaged":            {beginsWithDamage, "damaged-start-offered"},
+	"one that is damaged later":      {isDamagedLater, "hint-ignores-damage"},
 }
 
 func TestABackupRestoresWhatItReports(t *testing.T) {
