@@ -1,9 +1,12 @@
 package client
 
 import (
+	"time"
+
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/client/conn"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/txn"
 )
 
 // These types have the methods that package link describes. Each holds only a pointer, so that it
@@ -25,5 +28,11 @@ func (c linkedClient) Env() env.Env { return c.env }
 func (c linkedClient) Port() uint16 { return c.conn.Port() }
 
 func (c linkedClient) CommitApart() { conn.Controls{Conn: c.conn}.CommitApart() }
+
+func (c linkedClient) KeepVersions(snapshot time.Time) (release func()) {
+	reader := &conn.Reader{Bounded: true}
+	c.conn.KeepVersions(reader, txn.Timestamp(snapshot.UnixNano()), conn.AllShards)
+	return func() { c.conn.ReleaseVersions(reader) }
+}
 
 func (c linkedClient) Readers() int { return conn.Controls{Conn: c.conn}.Readers() }

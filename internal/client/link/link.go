@@ -43,6 +43,8 @@ type Cluster interface {
 	Port() uint16
 	// CommitApart makes each transaction a command of its own, for measurements without batches.
 	CommitApart()
+	// KeepVersions lets all shards keep the versions of a [Brief] snapshot between its reads, too.
+	KeepVersions(snapshot time.Time) (release func())
 	// Readers returns the number of transactions and snapshots for which shards keep old versions.
 	Readers() int
 	// AwaitOwner returns when the client knows an owner of a key.

@@ -29,19 +29,17 @@ type listed struct {
 	value     []byte
 }
 
-// scanner returns the function with which the command scans some ranges. Outside a transaction that
-// is a snapshot read, which never conflicts.
-func (c *call) scanner(ranges int) func(context.Context, client.ScanOptions) iter.Seq2[client.Pair, error] {
+type scanFunc func(context.Context, client.ScanOptions) iter.Seq2[client.Pair, error]
+
+// scanner returns the function with which the command scans its ranges, and one to call after the
+// last. Outside a transaction that is a snapshot read, which never conflicts.
+func (c *call) scanner() (scan scanFunc, done func()) {
 	if c.tx != nil {
-		return c.tx.Scan
+		return c.tx.Scan, func() {}
 	}
-	ctx := c.ctx
-	if ranges <= 1 { // a later range may need a shard that the earlier ones have not asked
-		ctx = link.Brief(ctx)
-	}
-	snapshot, err := c.store.db.Snapshot(ctx)
+	snapshot, err := c.store.db.Snapshot(link.Brief(c.ctx))
 	check(err)
-	return snapshot.Scan
+	return snapshot.Scan, link.Client(c.store.db).KeepVersions(snapshot.Time())
 }
 
 // keyspace returns the keys in a range of the database that the user may read. Only these count
@@ -58,7 +56,8 @@ func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] 
 		case !c.user.May(acl.Read, ""):
 			opts.Limit = 0
 		}
-		scan := c.scanner(len(prefixes))
+		scan, done := c.scanner()
+		defer done()
 		for _, opts.Prefix = range prefixes {
 			for pair, err := range scan(c.ctx, opts) {
 				check(err)

@@ -10,9 +10,12 @@ import (
 
 func TestMutants(t *testing.T) {
 	h := start(t)
-	for _, name := range []string{"verdict-keeps-versions", "pages-keep-versions", "redis-scan-keeps-versions"} {
-		mutant.Catch(t, name, "a clean-up", func() string { return versionsAfterACleanUp(h) })
+	for _, s := range versionScenarios {
+		for _, name := range s.mutants {
+			mutant.Catch(t, name, s.name, func() string { return s.run(h) })
+		}
 	}
+	mutant.Catch(t, "ranges-lose-versions", "a scan", func() string { return versionsBetweenRanges(h) })
 	for name, play := range lossScenarios {
 		mutant.Catch(t, name, "a clean-up after a loss", func() string { return play.run(h) })
 	}

@@ -34,14 +34,23 @@ func (cl *cleaner) beginVerdict(ctx context.Context, generations string, id enco
 		v.decided.Rollback()
 		return verdict{}, err
 	}
-	err := v.readAbsent(ctx)
-	return v, err
+	if err := v.readAbsent(ctx); err != nil {
+		v.release()
+		return verdict{}, err
+	}
+	return v, nil
 }
 
 // release lets the shard drop the old versions that the read of the absent key needs.
 func (v *verdict) release() {
 	if v.current != nil {
 		v.current.Rollback()
+	}
+}
+
+func releaseAll(verdicts []verdict) {
+	for i := range verdicts {
+		verdicts[i].release()
 	}
 }
 
@@ -63,12 +72,14 @@ func (cl *cleaner) renew(ctx context.Context, v *verdict) (bool, error) {
 
 // condemn returns verdicts for those of some suspected collections that certainly have no root.
 func (cl *cleaner) condemn(ctx context.Context, suspects []encoding.ID) (map[encoding.ID]verdict, error) {
+	begun := make([]verdict, len(suspects)) // those that the caller does not get
+	defer releaseAll(begun)
 	for fresh := false; len(suspects) > 0; fresh = true {
 		generations, err := cl.repairs.generations(ctx)
 		if err != nil {
 			return nil, err
 		}
-		begun, owners := make([]verdict, len(suspects)), make([]string, len(suspects))
+		owners := make([]string, len(suspects))
 		var readers errgroup.Group
 		readers.SetLimit(cleanWorkers)
 		for i, id := range suspects {
@@ -96,15 +107,12 @@ func (cl *cleaner) condemn(ctx context.Context, suspects []encoding.ID) (map[enc
 			for i, id := range suspects {
 				if begun[i].decided != nil && !disputed(id) && slices.Contains(orphans, id) {
 					verdicts[id] = begun[i]
-				} else {
-					begun[i].release()
+					begun[i] = verdict{}
 				}
 			}
 			return verdicts, nil
 		}
-		for i := range begun {
-			begun[i].release()
-		}
+		releaseAll(begun)
 		if err := cl.repair(ctx, history); err != nil {
 			return nil, err
 		}

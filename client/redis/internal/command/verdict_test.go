@@ -7,7 +7,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
-	"github.com/anodekv/anode/internal/client/link"
 )
 
 // lossScenario begins with the set "old" and a cleaner that has worked before. It returns the key
@@ -112,25 +111,6 @@ func TestTheCleanUpSparesLiveCollectionsAfterALoss(t *testing.T) {
 			t.Errorf("%s: %s", name, wrong)
 		}
 	}
-}
-
-func TestACleanUpKeepsNoVersions(t *testing.T) {
-	if wrong := versionsAfterACleanUp(start(t)); wrong != "" {
-		t.Error(wrong)
-	}
-}
-
-func versionsAfterACleanUp(h *harness) (wrong string) {
-	before := link.Client(h.db).Readers()
-	h.must(h.db.Delete(h.t.Context(), electionKey))
-	h.run("sadd s a", "del s")
-	h.do("scan 0")
-	h.must(newCleaner(h.Store).pass(h.t.Context()))
-	h.wantStored(0, 0)
-	if link.Client(h.db).Readers() > before {
-		return "a reader has outlived the scan or the clean-up"
-	}
-	return ""
 }
 
 func TestOneRepairServesAllCleaners(t *testing.T) {
