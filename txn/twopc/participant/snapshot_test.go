@@ -357,7 +357,11 @@ func FuzzStaging(f *testing.F) {
 	f.Add(whole)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		g := newState().Stage()
+		_, err := ReadUndecided(bytes.NewReader(b))
 		if g.Add(b) == nil && g.Complete() == nil {
+			if err != nil {
+				t.Errorf("a backup cannot read a valid snapshot: %v", err)
+			}
 			newState().Restore(g)
 		}
 	})

@@ -61,14 +61,17 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 // choose returns the commit time to restore. A replay can succeed a little beyond [Archive.Times],
 // so it may try any time that the logs reach.
 func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
-	end := a.times(false, nil).end()
+	logged := a.times(false, nil)
+	end, reported := logged.end(), a.Times().end()
 	switch {
 	case end == 0:
 		return 0, fmt.Errorf("the backup is not complete yet: at no time has it all shards%w%w\n"+
 			"Hint: repeat the backups of all nodes", also(a.extents()), also(a.Damaged))
-	case at.IsZero() && a.confirmed():
-		return cmp.Or(a.Times().end(), end), a.cutShort(end)
-	case at.IsZero(): // the backup has failed, and the last no in its log can be hours old
+	case at.IsZero() && a.confirmed() && logged.nearEnd(reported):
+		return reported, a.cutShort(end)
+	case at.IsZero():
+		// The reported end can be hours old, because of a no in the log of a backup that has
+		// failed, or because of a checkpoint. The replay gets further, or says why not.
 		return end, a.cutShort(end)
 	}
 	t, err := a.commitTime(txn.Timestamp(at.UnixNano()), end, then)

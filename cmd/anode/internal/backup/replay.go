@@ -138,7 +138,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 	slices.SortStableFunc(replicas, func(x, y *replica) int { return cmp.Compare(y.end, x.end) })
 	bad, lost := slices.Clone(a.Damaged), lossesOf(replicas)
 	for _, from := range replicas {
-		for i, s := range slices.Backward(from.starts) {
+		for _, s := range slices.Backward(from.starts) {
 			if s.clock > at || lost.affect(s.generation, at) {
 				continue
 			}
@@ -162,7 +162,9 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			case r.reached:
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state
-				from.starts[i].damage = err
+				if err != nil {
+					from.failedToLoad(s.checkpoint, err)
+				}
 				continue
 			case err == nil && !r.done() && at <= from.end && from.end-r.State().Clock() <= participant.MaxAhead:
 				undecided = max(undecided, r.State().Clock()+1) // the end was a moment too late, see span

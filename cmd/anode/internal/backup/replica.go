@@ -45,7 +45,7 @@ func (r *replica) refresh(busy bool) error {
 	if grown && (busy || r.tail == nil) {
 		stored := readIndex(r.dir)
 		ok, more := stored.compare(sizes)
-		if ok {
+		if ok && (busy || stored.inherited()) {
 			r.index, r.tail, valid, grown = stored, nil, true, more
 		}
 		busy = busy && ok // an earlier version writes no index
@@ -63,6 +63,11 @@ func (r *replica) refresh(busy bool) error {
 		}
 		r.Sizes = sizes
 	}
+	for _, s := range r.starts {
+		if r.unloadable(s) {
+			r.damaged = append(r.damaged, errors.New(r.Unloadable[s.checkpoint]))
+		}
+	}
 	last := r.last()
 	r.end, r.wall, r.undated = last.End, last.Wall, max(last.Undated, r.starts[len(r.starts)-1].clocks.undated)
 	return nil
@@ -77,42 +82,27 @@ func (r *replica) extend(grown bool) error {
 			return err
 		}
 	}
-	for i, s := range r.starts {
+	for _, s := range r.starts {
 		if len(r.Runs) > 0 && (s.checkpoint < r.last().First || r.last().has(s)) {
 			continue
 		}
-		if err := r.beginRun(&r.starts[i]); err != nil {
+		r.Runs, r.tail = append(r.Runs, r.newRun(&s)), nil
+		if err := r.readLast(); err != nil {
 			return err
 		}
-	}
-	if len(r.Runs) == 0 {
-		return r.noStart()
 	}
 	return nil
 }
 
-// beginRun adds the run that follows a start, unless its checkpoint is damaged.
-func (r *replica) beginRun(s *start) error {
-	if s.damage != nil {
-		return nil
-	}
+// newRun begins a run at a start. It does so also if the checkpoint cannot be loaded: the end of
+// the journal decides what may be deleted, and whether a restore would have old data.
+func (r *replica) newRun(s *start) *run {
 	open, err := r.votesAt(s)
-	if unread(err) {
-		return err
-	}
 	if err != nil {
-		s.damage = err
-		r.damaged = append(r.damaged, err)
-		return nil
+		r.failedToLoad(s.checkpoint, err)
+		return &run{First: s.checkpoint, Votes: votes{}}
 	}
-	r.Runs, r.tail = append(r.Runs, &run{First: s.checkpoint, Votes: open}), nil
-	return r.readLast()
-}
-
-// unread reports whether an error says nothing about the content of a file.
-func unread(err error) bool {
-	_, failed := errors.AsType[*fs.PathError](err)
-	return failed || errors.Is(err, journal.ErrNewer)
+	return &run{First: s.checkpoint, Votes: open, Inherited: true}
 }
 
 // readLast reads the last run to its end.
@@ -124,7 +114,7 @@ func (r *replica) readLast() error {
 		}
 	}
 	position, err := r.tail(func() bool { return false })
-	if unread(err) {
+	if _, unread := errors.AsType[*fs.PathError](err); unread || errors.Is(err, journal.ErrNewer) {
 		r.index, r.tail = index{}, nil // the file says nothing about a gap
 		return err
 	}

@@ -21,6 +21,9 @@ type run struct {
 	// Pieces are in the order of time. Their times are never too late.
 	Pieces []piece
 	Votes  votes
+	// Inherited means that Votes began with those of the first checkpoint. It is not set if that
+	// could not be loaded, or in the index of an earlier version.
+	Inherited bool
 	// End, Wall and Undated are those of [span]. Moment is the time of day of the last moment.
 	End, Wall, Undated, Moment txn.Timestamp
 }
@@ -174,7 +177,7 @@ func (n *runner) moment() {
 // covered returns the pieces that a replay can reach from some starts. With certain it leaves out
 // the end of which only a replay can tell.
 func (r *run) covered(starts []start, certain bool) []piece {
-	first := slices.IndexFunc(starts, func(s start) bool { return r.has(s) && s.damage == nil })
+	first := slices.IndexFunc(starts, r.has)
 	if first < 0 || len(r.Pieces) == 0 {
 		return nil
 	}

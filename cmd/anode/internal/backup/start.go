@@ -30,8 +30,6 @@ type start struct {
 	holding holding
 	// rolledBack is the time from which on a rollback after the checkpoint removes all, or 0.
 	rolledBack txn.Timestamp
-	// damage is set when the checkpoint has turned out to be damaged behind its head.
-	damage error
 }
 
 // findStarts finds the starts that some segments continue. It reads each of them once.
@@ -51,9 +49,6 @@ func (r *replica) findStarts(sizes map[uint64]int64) error {
 		}
 		if i := slices.IndexFunc(known, func(s start) bool { return s.checkpoint == n }); i >= 0 {
 			r.starts = append(r.starts, known[i])
-			if known[i].damage != nil {
-				r.damaged = append(r.damaged, known[i].damage)
-			}
 			continue
 		}
 		switch s, err := r.startAt(n); {
@@ -66,13 +61,9 @@ func (r *replica) findStarts(sizes map[uint64]int64) error {
 		}
 	}
 	if len(r.starts) == 0 {
-		return r.noStart()
+		return fmt.Errorf("%s has no usable checkpoint yet, and no beginning of the log", r.dir)
 	}
 	return nil
-}
-
-func (r *replica) noStart() error {
-	return fmt.Errorf("%s has no usable checkpoint yet, and no beginning of the log", r.dir)
 }
 
 // startAt returns the start at a checkpoint or at 0. It returns nil if no replay can begin there.

@@ -1,9 +1,10 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,10 @@ func beginsWithAVote(t *testing.T) string {
 	if why := w.offersNothing(w.open(), "lacks the outcome"); why != "" {
 		return why
 	}
+	w.saveIndex()
+	if why := w.offersNothing(w.open(), "lacks the outcome"); why != "" {
+		return "with an index, " + why
+	}
 	w.shards[1].add(wire.KindSettle, twopc.SettleBody.Append(nil, &twopc.Settle{ID: vote.ID}), ignore)
 	at := w.now
 	return w.offersUntil(w.open(), at)
@@ -86,54 +91,125 @@ func beginsWithALastCommit(t *testing.T) string {
 	return w.offersUntil(w.open(), at)
 }
 
+// rollBack cuts the power of shard 1, which writes a checkpoint before it rolls back.
+func (w *world) rollBack(cut txn.Timestamp) {
+	m := w.shards[1]
+	w.cutPower(m)
+	w.checkpoint(m)
+	rollback := &twopc.Rollback{Cuts: []txn.Timestamp{twopc.Never, cut}}
+	m.add(wire.KindRollback, twopc.RollbackBody.Append(nil, rollback), ignore)
+	w.settle()
+}
+
 // A vote that is rolled back gets no other outcome.
 func beginsWithARolledBackVote(t *testing.T) string {
 	w := newStepping(t, true)
-	m, vote := w.shards[1], w.voteAlone()
-	w.cutPower(m)
-	w.checkpoint(m)
-	rollback := &twopc.Rollback{Cuts: []txn.Timestamp{twopc.Never, vote.Time}}
-	m.add(wire.KindRollback, twopc.RollbackBody.Append(nil, rollback), ignore)
-	w.settle()
+	w.rollBack(w.voteAlone().Time)
 	at := w.now
 	return w.offersUntil(w.open(), at)
 }
 
-// damageCheckpoint changes the checksum of the first checkpoint of shard 1 in the backup.
-func (w *stepping) damageCheckpoint() (path string) {
-	path = opendir.Glob(w.into, "a/shard-1/*/checkpoint-*")[0]
+// A last commit needs its proof even then.
+func beginsWithARolledBackCommit(t *testing.T) string {
+	w := newLastCommit(t)
+	w.end(false)
+	w.rollBack(w.time - second/2)
+	if a := w.open(); a.Times().has(w.time) {
+		return fmt.Sprint("the backup has ", a.Times())
+	}
+	return ""
+}
+
+// flipCheckpoint damages the last checkpoint of shard 1 in the backup of node a, or repairs it.
+func (w *stepping) flipCheckpoint() (path string) {
+	path = slices.Max(opendir.Glob(w.into, "a/shard-1/*/checkpoint-*"))
 	data, err := os.ReadFile(path)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	data[len(data)-1]++
+	data[len(data)-1] ^= 1
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		w.t.Fatal(err)
 	}
 	return path
 }
 
+// saveIndex returns the second report of a backup. The first one saves the indexes.
+func (w *stepping) saveIndex() *Report {
+	b, err := Begin(&w.node, w.into)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer b.Close()
+	report(w.t, b)
+	return report(w.t, b)
+}
+
 func beginsWithDamage(t *testing.T) string {
 	w := newStepping(t, true)
 	w.lateCheckpoint(1)
 	w.open()
-	path := w.damageCheckpoint()
-	if _, err := Open(w.into); err == nil || !strings.Contains(err.Error(), path) {
-		return fmt.Sprint("the only checkpoint is damaged, and Open says: ", err)
+	path := w.flipCheckpoint()
+	if r := w.saveIndex(); len(r.Times) > 0 || len(r.Damaged) != 1 || !strings.Contains(r.Damaged[0].Error(), path) {
+		return fmt.Sprintf("the backup reports %v, and as damaged %v", r.Times, r.Damaged)
 	}
 	w.lateCheckpoint(1)
 	at := w.now
-	a := w.open()
-	if err := a.refresh(); err != nil || len(a.Damaged) != 1 {
-		return fmt.Sprint("a second look reports: ", errors.Join(append(a.Damaged, err)...))
-	}
-	return w.offersUntil(a, at)
+	return w.offersUntil(w.open(), at)
+}
+
+func isRepaired(t *testing.T) string {
+	w := newStepping(t, true)
+	w.lateCheckpoint(1)
+	at := w.now
+	w.open()
+	w.flipCheckpoint()
+	w.saveIndex()
+	w.flipCheckpoint()
+	return w.offersUntil(w.open(), at)
 }
 
 // With an index, only the restore reads the whole checkpoint.
 func isDamagedLater(t *testing.T) string {
 	w := newStepping(t, true)
 	w.lateCheckpoint(1)
+	w.open()
+	w.saveIndex()
+	path := w.flipCheckpoint()
+	return w.offersNothing(w.open(), path)
+}
+
+// needsATime damages the last checkpoint. An earlier time must then be restored only on request.
+func (w *stepping) needsATime(earlier txn.Timestamp) string {
+	w.open()
+	path := w.flipCheckpoint()
 	a := w.open()
-	return w.offersNothing(a, w.damageCheckpoint())
+	if _, err := dumpTo(a, time.Time{}, w.dumpPath()); err == nil || !strings.Contains(err.Error(), path) {
+		return fmt.Sprint("a restore without a time says: ", err)
+	}
+	return w.offersUntil(a, earlier)
+}
+
+func isDamagedAfterAGap(t *testing.T) string {
+	w := newStepping(t, true)
+	w.work(1)
+	at := w.now
+	w.open()
+	w.now += second
+	m := w.shards[1]
+	w.cutPower(m)
+	m.add(wire.KindRollback, twopc.RollbackBody.Append(nil, &twopc.Rollback{Cuts: []txn.Timestamp{twopc.Never}}), ignore)
+	w.log(m)
+	w.checkpoint(m)
+	return w.needsATime(at)
+}
+
+func isDamagedBesideAnOldBackup(t *testing.T) string {
+	w := newStepping(t, true)
+	w.lateCheckpoint(1)
+	at := w.now
+	w.open()
+	copyTree(t, filepath.Join(w.into, "a"), filepath.Join(w.into, "b"))
+	w.now += hour
+	return w.needsATime(at)
 }

@@ -73,6 +73,11 @@ func (t Times) end() txn.Timestamp {
 	return txn.Timestamp(t.Last().To.UnixNano())
 }
 
+// nearEnd reports whether neither a gap nor a long time follows a time.
+func (t Times) nearEnd(at txn.Timestamp) bool {
+	return !timeOf(at).Before(t.Last().From) && t.end()-at <= lagTime
+}
+
 // Times returns the times that the archive can restore.
 func (a *Archive) Times() Times { return a.times(true, nil) }
 
@@ -112,8 +117,12 @@ func (a *Archive) times(certain bool, excused slots.Set) Times {
 // covered returns the pieces that the journals of a shard have, without what power cuts have taken.
 func covered(replicas []*replica, certain bool) (pieces []piece) {
 	for _, r := range replicas {
+		starts := r.starts
+		if certain {
+			starts = slices.DeleteFunc(slices.Clone(starts), r.unloadable)
+		}
 		for _, run := range r.Runs {
-			pieces = append(pieces, run.covered(r.starts, certain)...)
+			pieces = append(pieces, run.covered(starts, certain)...)
 		}
 	}
 	for g, l := range lossesOf(replicas) {

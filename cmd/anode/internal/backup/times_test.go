@@ -231,6 +231,10 @@ var timeScenarios = map[string]struct {
 	"one with a rolled back vote":    {beginsWithARolledBackVote, "rolled-back-vote-counts"},
 	"one that is damaged":            {beginsWithDamage, "damaged-start-offered"},
 	"one that is damaged later":      {isDamagedLater, "hint-ignores-damage"},
+	"one that is repaired":           {isRepaired, "damage-outlives-repair"},
+	"one with a rolled back commit":  {beginsWithARolledBackCommit, "rollback-hides-last"},
+	"one damaged after a gap":        {isDamagedAfterAGap, "end-before-gap-restored"},
+	"one damaged beside an old one":  {isDamagedBesideAnOldBackup, "end-of-old-copy-restored"},
 }
 
 func TestABackupRestoresWhatItReports(t *testing.T) {
