@@ -268,6 +268,9 @@ func (r *backupRun) catchUp(ctx context.Context) error {
 		if err != nil || !report.Saved.Before(begun) {
 			return err
 		}
+		if report.CutOff != nil {
+			return errCutOff
+		}
 		if waited >= r.reach.Timeout {
 			return fmt.Errorf("the backup lacks the last writes of node %s\nHint: is the node running, and is this its data-dir? See `anode status --admin`", r.node.Name)
 		}
@@ -287,6 +290,8 @@ func (r *backupRun) update(ctx context.Context) error {
 
 // writeTime is how long a node usually needs at most to write an entry to its disk.
 const writeTime = 100 * time.Millisecond
+
+var errCutOff = errors.New("the last writes cannot be restored, because a checkpoint in the backup is damaged")
 
 var errBackupInterrupted = errors.New("interrupted; the backup may lack the last writes")
 
@@ -345,6 +350,8 @@ func explainBackup(err error) error {
 	switch {
 	case isFull(err):
 		return fmt.Errorf("%w\nHint: make room, or delete old parts with a shorter --keep, which spares the last checkpoint and its log; what is saved stays usable", err)
+	case errors.Is(err, errCutOff):
+		return fmt.Errorf("%w\nHint: start a backup into a new directory; if that fails too, back up another node of the shard", err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w\nHint: run the command as root or as the user of the node, who must be allowed to write to the backup, "+
 			"as after: mkdir -p DIR && chown -R anode: DIR", err)

@@ -137,6 +137,8 @@ func (f *follower) stalled(report *backup.Report) error {
 		return fmt.Errorf("the backup has ended, because node %s has no journal any more: it has left the cluster, or has lost its files", f.node.Name)
 	case time.Since(written) > silence:
 		return fmt.Errorf("the backup ends at %s, because node %s has written nothing since then: is it running?", written.Format(time.RFC3339), f.node.Name)
+	case report.CutOff != nil:
+		return errors.Join(errCutOff, report.CutOff)
 	case !f.printed || time.Since(report.Times.Last().To) < silence: // the backup of a new member needs a moment
 		return nil
 	case len(report.Stranded) == 0 && len(report.Behind) > 0:

@@ -84,6 +84,13 @@ func TestSlowTheLifeOfABackupService(t *testing.T) {
 	}
 	says("backed up: 4 of 4 shards")
 
+	journals, err := filepath.Glob(filepath.Join(into, "n1", "shard-0", "journal-*"))
+	succeeds(t, err)
+	empty := filepath.Join(journals[0], "checkpoint-00000000ffffffff")
+	succeeds(t, os.WriteFile(empty, nil, 0o600))
+	says("a checkpoint in the backup is damaged\n" + empty)
+	succeeds(t, os.Remove(empty))
+
 	succeeds(t, f.end("n1", syscall.SIGTERM))
 	f.write("keys", strings.ReplaceAll(keyFile, clientHex, clientHex[2:]+"5a"))
 	restartBackedUp(t, f)

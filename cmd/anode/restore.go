@@ -232,7 +232,7 @@ func (r *restoreRun) replay(from *backup.Archive, at time.Time, out io.Writer) (
 		if len(has.Behind) > 0 {
 			fmt.Fprintln(os.Stderr, "warning:", describeBehind(has.Behind, times))
 		}
-		if early := times.Last().To.Sub(end); early > 0 {
+		if early := from.End().Sub(end); early > 0 {
 			fmt.Fprintf(os.Stderr, "warning: the last %v of the backup cannot be restored, because it lacks the outcome of a transaction\n", early)
 		}
 		if lacks := from.Lacks(end); lacks != nil && r.incomplete {

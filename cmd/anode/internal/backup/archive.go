@@ -33,6 +33,8 @@ type Archive struct {
 	replicas [][]*replica
 	// Damaged says what cannot be read. Other replicas may have it.
 	Damaged []error
+	// cutOff has the results of [replica.cutOff], by directory.
+	cutOff map[string]error
 }
 
 // Open finds the backups in a directory, or in its direct sub-directories.
@@ -58,7 +60,7 @@ func (a *Archive) refresh() error {
 	for _, r := range slices.Concat(a.replicas...) {
 		known[r.dir] = r
 	}
-	a.Damaged = nil
+	a.Damaged, a.cutOff = nil, map[string]error{}
 	nodes, err := a.findNodes()
 	if err != nil {
 		return err
@@ -82,6 +84,7 @@ func (a *Archive) refresh() error {
 	clear(a.replicas)
 	for i, r := range all {
 		a.Damaged = append(a.Damaged, r.damaged...)
+		a.cutOff[r.dir] = r.cutOff()
 		switch newer := errors.Is(errs[i], journal.ErrNewer); {
 		case newer && (a.own == "" || a.own == r.node):
 			return isNewer(r.dir)

@@ -61,17 +61,14 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 // choose returns the commit time to restore. A replay can succeed a little beyond [Archive.Times],
 // so it may try any time that the logs reach.
 func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
-	logged := a.times(false, nil)
-	end, reported := logged.end(), a.Times().end()
+	end := a.times(false, nil).end()
 	switch {
 	case end == 0:
 		return 0, fmt.Errorf("the backup is not complete yet: at no time has it all shards%w%w\n"+
 			"Hint: repeat the backups of all nodes", also(a.extents()), also(a.Damaged))
-	case at.IsZero() && a.confirmed() && logged.nearEnd(reported):
-		return reported, a.cutShort(end)
-	case at.IsZero():
-		// The reported end can be hours old, because of a no in the log of a backup that has
-		// failed, or because of a checkpoint. The replay gets further, or says why not.
+	case at.IsZero() && a.confirmed():
+		return txn.Timestamp(a.End().UnixNano()), a.cutShort(end)
+	case at.IsZero(): // the backup has failed, and the last no in its log can be hours old
 		return end, a.cutShort(end)
 	}
 	t, err := a.commitTime(txn.Timestamp(at.UnixNano()), end, then)
@@ -94,6 +91,8 @@ func (a *Archive) cutShort(end txn.Timestamp) (why error) {
 			}
 		case lastEnd(replicas) <= end && longest(replicas).last().Damage != "":
 			why = errors.Join(why, errors.New(longest(replicas).last().Damage))
+		case lastEnd(replicas) <= end:
+			why = errors.Join(why, longest(replicas).hiddenEnd())
 		}
 	}
 	if why == nil {
@@ -140,7 +139,9 @@ func formatTime(t txn.Timestamp) string { return timeOf(t).Format(timeFormat) }
 func also(reasons []error) error {
 	var b strings.Builder
 	for _, err := range reasons {
-		fmt.Fprintf(&b, "\nNote: %v", err)
+		if note := "\nNote: " + err.Error(); !strings.Contains(b.String(), note) {
+			b.WriteString(note)
+		}
 	}
 	return errors.New(b.String())
 }

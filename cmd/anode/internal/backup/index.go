@@ -26,21 +26,6 @@ type index struct {
 	Unloadable map[uint64]string
 }
 
-func (x *index) failedToLoad(checkpoint uint64, err error) {
-	if x.Unloadable == nil {
-		x.Unloadable = map[uint64]string{}
-	}
-	x.Unloadable[checkpoint] = err.Error()
-}
-
-func (x *index) unloadable(s start) bool { return x.Unloadable[s.checkpoint] != "" }
-
-// inherited reports whether all runs know the votes of their first checkpoints. If not, the next
-// command reads the files again, because they may have been repaired.
-func (x *index) inherited() bool {
-	return !slices.ContainsFunc(x.Runs, func(r *run) bool { return !r.Inherited })
-}
-
 func readIndex(dir string) (x index) {
 	b, err := os.ReadFile(filepath.Join(dir, indexFile))
 	if err != nil || len(b) < crc32.Size {

@@ -24,8 +24,7 @@ type replica struct {
 	// wall is the time of day of the last entry. Times after undated are times of day.
 	wall, undated txn.Timestamp
 	losses        losses
-	// damaged has the errors of checkpoints.
-	damaged []error
+	damage
 	// tail extends the last run, or is nil. unsaved: the index is newer than its file.
 	tail    func(done func() bool) (uint64, error)
 	unsaved bool
@@ -45,12 +44,12 @@ func (r *replica) refresh(busy bool) error {
 	if grown && (busy || r.tail == nil) {
 		stored := readIndex(r.dir)
 		ok, more := stored.compare(sizes)
-		if ok && (busy || stored.inherited()) {
+		if ok {
 			r.index, r.tail, valid, grown = stored, nil, true, more
 		}
 		busy = busy && ok // an earlier version writes no index
 	}
-	if !valid {
+	if !valid || !busy && r.outdated() {
 		r.index, r.tail = index{}, nil
 	}
 	if n := len(r.Runs); n > 0 && !slices.ContainsFunc(r.starts, r.last().has) {
@@ -75,7 +74,8 @@ func (r *replica) refresh(busy bool) error {
 
 func (r *replica) last() *run { return r.Runs[len(r.Runs)-1] }
 
-// extend continues the last run if the log has grown, and begins one at each start behind a gap.
+// extend continues the last run if the log has grown, and begins one at each start behind a gap
+// or behind a damaged checkpoint.
 func (r *replica) extend(grown bool) error {
 	if grown && len(r.Runs) > 0 {
 		if err := r.readLast(); err != nil {
@@ -83,7 +83,7 @@ func (r *replica) extend(grown bool) error {
 		}
 	}
 	for _, s := range r.starts {
-		if len(r.Runs) > 0 && (s.checkpoint < r.last().First || r.last().has(s)) {
+		if len(r.Runs) > 0 && (s.checkpoint <= r.last().First || r.last().has(s) && !r.unusable(r.last())) {
 			continue
 		}
 		r.Runs, r.tail = append(r.Runs, r.newRun(&s)), nil
@@ -94,8 +94,7 @@ func (r *replica) extend(grown bool) error {
 	return nil
 }
 
-// newRun begins a run at a start. It does so also if the checkpoint cannot be loaded: the end of
-// the journal decides what may be deleted, and whether a restore would have old data.
+// newRun begins a run at a start, also if its checkpoint cannot be loaded.
 func (r *replica) newRun(s *start) *run {
 	open, err := r.votesAt(s)
 	if err != nil {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"time"
@@ -30,6 +31,8 @@ type Report struct {
 	Shards, Of int
 	// Saved is the time up to which the shards of this node are saved.
 	Saved time.Time
+	// CutOff names the damaged checkpoints because of which Saved stands still.
+	CutOff error
 
 	journals []string // that still grow
 }
@@ -54,6 +57,7 @@ func (b *Backup) Report() (*Report, error) {
 		if !a.info.vacant(s.id) {
 			r.Shards++
 			saved = min(saved, a.savedUntil(s.id, s.Dir()))
+			r.CutOff = errors.Join(r.CutOff, a.cutOff[s.Dir()])
 		}
 	}
 	var excused slots.Set

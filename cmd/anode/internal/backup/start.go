@@ -39,7 +39,7 @@ func (r *replica) findStarts(sizes map[uint64]int64) error {
 		oldest = min(oldest, position)
 	}
 	known := r.starts
-	r.starts, r.damaged = nil, nil
+	r.starts, r.damaged, r.lastHead = nil, nil, nil
 	if oldest > 0 {
 		r.first = 0
 	}
@@ -56,6 +56,7 @@ func (r *replica) findStarts(sizes map[uint64]int64) error {
 			return err
 		case err != nil:
 			r.damaged = append(r.damaged, err)
+			r.lastHead, r.lastHeadAt = err, n
 		case s != nil:
 			r.starts = append(r.starts, *s)
 		}

@@ -2,9 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,6 +76,35 @@ func beginsWithAVote(t *testing.T) string {
 	return w.offersUntil(w.open(), at)
 }
 
+func hasAnOldIndex(t *testing.T) string {
+	w := newStepping(t, true)
+	w.voteAlone()
+	w.lateCheckpoint(1)
+	w.open()
+	w.saveIndex()
+	dir := opendir.Glob(w.into, "a/shard-1/*")[0]
+	old := readIndex(dir)
+	old.Runs[0].Votes, old.Runs[0].Inherited = votes{}, false
+	if err := old.write(dir); err != nil {
+		t.Fatal(err)
+	}
+	return w.offersNothing(w.open(), "lacks the outcome")
+}
+
+// The command warns if a restore ends before [Archive.End].
+func staysUndecidedForAnHour(t *testing.T) string {
+	w := newStepping(t, true)
+	w.work(1)
+	w.voteAlone()
+	w.now += hour
+	a := w.open()
+	restored, err := dumpTo(a, time.Time{}, w.dumpPath())
+	if lost := a.End().Sub(time.Unix(0, restored.Time)); err != nil || lost < time.Hour {
+		return fmt.Sprintf("the restore seems to lack %v, and says: %v", lost, err)
+	}
+	return ""
+}
+
 func beginsWithALastCommit(t *testing.T) string {
 	w := newLastCommit(t)
 	w.lateCheckpoint(1)
@@ -117,99 +143,6 @@ func beginsWithARolledBackCommit(t *testing.T) string {
 	if a := w.open(); a.Times().has(w.time) {
 		return fmt.Sprint("the backup has ", a.Times())
 	}
-	return ""
-}
-
-// flipCheckpoint damages the last checkpoint of shard 1 in the backup of node a, or repairs it.
-func (w *stepping) flipCheckpoint() (path string) {
-	path = slices.Max(opendir.Glob(w.into, "a/shard-1/*/checkpoint-*"))
-	data, err := os.ReadFile(path)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	data[len(data)-1] ^= 1
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		w.t.Fatal(err)
-	}
-	return path
-}
-
-// saveIndex returns the second report of a backup. The first one saves the indexes.
-func (w *stepping) saveIndex() *Report {
-	b, err := Begin(&w.node, w.into)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer b.Close()
-	report(w.t, b)
-	return report(w.t, b)
-}
-
-func beginsWithDamage(t *testing.T) string {
-	w := newStepping(t, true)
-	w.lateCheckpoint(1)
-	w.open()
-	path := w.flipCheckpoint()
-	if r := w.saveIndex(); len(r.Times) > 0 || len(r.Damaged) != 1 || !strings.Contains(r.Damaged[0].Error(), path) {
-		return fmt.Sprintf("the backup reports %v, and as damaged %v", r.Times, r.Damaged)
-	}
-	w.lateCheckpoint(1)
-	at := w.now
-	return w.offersUntil(w.open(), at)
-}
-
-func isRepaired(t *testing.T) string {
-	w := newStepping(t, true)
-	w.lateCheckpoint(1)
-	at := w.now
-	w.open()
-	w.flipCheckpoint()
-	w.saveIndex()
-	w.flipCheckpoint()
-	return w.offersUntil(w.open(), at)
-}
-
-// With an index, only the restore reads the whole checkpoint.
-func isDamagedLater(t *testing.T) string {
-	w := newStepping(t, true)
-	w.lateCheckpoint(1)
-	w.open()
-	w.saveIndex()
-	path := w.flipCheckpoint()
-	return w.offersNothing(w.open(), path)
-}
-
-// needsATime damages the last checkpoint. An earlier time must then be restored only on request.
-func (w *stepping) needsATime(earlier txn.Timestamp) string {
-	w.open()
-	path := w.flipCheckpoint()
-	a := w.open()
-	if _, err := dumpTo(a, time.Time{}, w.dumpPath()); err == nil || !strings.Contains(err.Error(), path) {
-		return fmt.Sprint("a restore without a time says: ", err)
-	}
-	return w.offersUntil(a, earlier)
-}
-
-func isDamagedAfterAGap(t *testing.T) string {
-	w := newStepping(t, true)
-	w.work(1)
-	at := w.now
-	w.open()
-	w.now += second
-	m := w.shards[1]
-	w.cutPower(m)
-	m.add(wire.KindRollback, twopc.RollbackBody.Append(nil, &twopc.Rollback{Cuts: []txn.Timestamp{twopc.Never}}), ignore)
-	w.log(m)
-	w.checkpoint(m)
-	return w.needsATime(at)
-}
-
-func isDamagedBesideAnOldBackup(t *testing.T) string {
-	w := newStepping(t, true)
-	w.lateCheckpoint(1)
-	at := w.now
-	w.open()
-	copyTree(t, filepath.Join(w.into, "a"), filepath.Join(w.into, "b"))
-	w.now += hour
-	return w.needsATime(at)
+	w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: w.time}), ignore)
+	return w.offersUntil(w.open(), w.time)
 }

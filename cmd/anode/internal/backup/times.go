@@ -81,6 +81,16 @@ func (t Times) nearEnd(at txn.Timestamp) bool {
 // Times returns the times that the archive can restore.
 func (a *Archive) Times() Times { return a.times(true, nil) }
 
+// End returns the time that a restore is expected to reach. That is the end of [Archive.Times],
+// unless the logs go on for long.
+func (a *Archive) End() time.Time {
+	logged, reported := a.times(false, nil), a.Times().end()
+	if logged.nearEnd(reported) {
+		return timeOf(reported)
+	}
+	return logged.Last().To
+}
+
 // times returns the times at which all slots but the excused ones have an owner. It decides that as
 // a restore does. certain is that of [run.covered].
 func (a *Archive) times(certain bool, excused slots.Set) Times {
@@ -122,7 +132,9 @@ func covered(replicas []*replica, certain bool) (pieces []piece) {
 			starts = slices.DeleteFunc(slices.Clone(starts), r.unloadable)
 		}
 		for _, run := range r.Runs {
-			pieces = append(pieces, run.covered(starts, certain)...)
+			if !certain || !r.unusable(run) {
+				pieces = append(pieces, run.covered(starts, certain)...)
+			}
 		}
 	}
 	for g, l := range lossesOf(replicas) {

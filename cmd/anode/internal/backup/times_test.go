@@ -225,6 +225,7 @@ var timeScenarios = map[string]struct {
 	"merged additions":           {restoresMergedAdditions, "first-part-restored"},
 	"a long copy":                {savesTheLogBesideACheckpoint, ""},
 	"a vote without its outcome": {outlivesANo, ""},
+	"a vote that is an hour old": {staysUndecidedForAnHour, ""},
 
 	"a first checkpoint with a vote": {beginsWithAVote, "checkpoint-hides-vote"},
 	"one with a last commit":         {beginsWithALastCommit, "checkpoint-hides-last"},
@@ -235,6 +236,10 @@ var timeScenarios = map[string]struct {
 	"one with a rolled back commit":  {beginsWithARolledBackCommit, "rollback-hides-last"},
 	"one damaged after a gap":        {isDamagedAfterAGap, "end-before-gap-restored"},
 	"one damaged beside an old one":  {isDamagedBesideAnOldBackup, "end-of-old-copy-restored"},
+	"one damaged with a vote":        {beginsWithDamageAndAVote, "damage-hides-vote"},
+	"one that is empty":              {beginsWithoutAHead, ""},
+	"one that is empty after a gap":  {isEmptyAfterAGap, "hidden-end-ignored"},
+	"one with an old index":          {hasAnOldIndex, "old-index-trusted"},
 }
 
 func TestABackupRestoresWhatItReports(t *testing.T) {
