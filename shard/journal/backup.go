@@ -236,16 +236,10 @@ func (b *Backup) findGap(from, to uint64) error {
 			from = min(at.position, s.end)
 			continue
 		}
-		f, err := os.Open(numbered(b.to, segmentPrefix, s.Segment))
+		from, err = d.validUntil(s, to)
 		if err != nil {
 			return err
 		}
-		at := place{position: s.first}
-		b.scanner.reset(f)
-		for at.position < to && at.next(b.scanner, s.segmentID) != nil {
-		}
-		_ = f.Close()
-		from = min(at.position, s.end)
 	}
 	if from >= to {
 		return nil

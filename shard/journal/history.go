@@ -58,6 +58,22 @@ func (h *History) Refresh() (sizes map[uint64]int64, err error) {
 // Whole reports whether the beginning of the stream is there.
 func (h *History) Whole() bool { return h.disk.segments[0].first == 0 }
 
+// Unbroken returns the position up to which valid batches follow a position without a gap. A replay
+// ends earlier if a snapshot has replaced the state.
+func (h *History) Unbroken(from uint64) uint64 {
+	for _, s := range h.disk.segments {
+		if s.end <= from || s.first > from {
+			continue
+		}
+		valid, err := h.disk.validUntil(s, s.end)
+		if err != nil {
+			break
+		}
+		from = max(from, valid)
+	}
+	return from
+}
+
 // Peek reads the beginning of the state in a checkpoint, without a check.
 func (h *History) Peek(checkpoint uint64, b []byte) (int, error) {
 	f, _, err := h.openCheckpoint(checkpoint)

@@ -131,6 +131,21 @@ func (d *disk) first(number uint64) (header, error) {
 	return h, err
 }
 
+// validUntil returns the position at which the valid batches of a segment end. It stops as soon as
+// it has reached a limit.
+func (d *disk) validUntil(s segment, limit uint64) (uint64, error) {
+	f, err := os.Open(numbered(d.dir, segmentPrefix, s.Segment))
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	at := place{position: s.first}
+	d.scanner.reset(f)
+	for at.position < limit && at.next(d.scanner, s.segmentID) != nil {
+	}
+	return min(at.position, s.end), nil
+}
+
 // replay feeds the stream, and finds out how it ends.
 func (d *disk) replay(r *replay) error {
 	for i, s := range d.segments {
