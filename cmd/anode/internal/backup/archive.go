@@ -35,11 +35,15 @@ type Archive struct {
 	Damaged []error
 	// cutOff has the results of [replica.cutOff], by directory.
 	cutOff map[string]error
+	// unread says why journals are not among the replicas, by directory.
+	unread map[string]error
+	// ends are only known to a restore.
+	ends journalEnds
 }
 
 // Open finds the backups in a directory, or in its direct sub-directories.
 func Open(dir string) (*Archive, error) {
-	a := &Archive{dir: dir}
+	a := &Archive{dir: dir, ends: readEnds(dir)}
 	if err := a.refresh(); err != nil {
 		return nil, err
 	}
@@ -56,11 +60,8 @@ func Open(dir string) (*Archive, error) {
 
 // refresh reads what is new in the directory.
 func (a *Archive) refresh() error {
-	known := map[string]*replica{}
-	for _, r := range slices.Concat(a.replicas...) {
-		known[r.dir] = r
-	}
-	a.Damaged, a.cutOff = nil, map[string]error{}
+	known := byDir(a.replicas)
+	a.Damaged, a.cutOff, a.unread = nil, map[string]error{}, map[string]error{}
 	nodes, err := a.findNodes()
 	if err != nil {
 		return err
@@ -92,11 +93,25 @@ func (a *Archive) refresh() error {
 			a.Damaged = append(a.Damaged, isNewer(r.dir))
 		case errs[i] != nil:
 			a.Damaged = append(a.Damaged, errs[i])
+			a.unread[r.dir] = errs[i]
 		default:
 			a.replicas[ids[i]] = append(a.replicas[ids[i]], r)
 		}
 	}
+	for _, warning := range a.ends.compare(a) {
+		repeated := func(known error) bool { return strings.HasPrefix(warning.Error(), known.Error()) }
+		a.Damaged = append(slices.DeleteFunc(a.Damaged, repeated), warning)
+	}
 	return nil
+}
+
+// byDir returns the journals of all shards by their directories.
+func byDir(shards [][]*replica) map[string]*replica {
+	all := map[string]*replica{}
+	for _, r := range slices.Concat(shards...) {
+		all[r.dir] = r
+	}
+	return all
 }
 
 // read refreshes a replica. Only the backup of its node saves its index.
@@ -105,6 +120,7 @@ func (a *Archive) read(r *replica) (err error) {
 		if r.History, err = journal.OpenHistory(r.dir); err != nil {
 			return err
 		}
+		r.ignoresIndex = a.ends.hasLost(r.dir)
 	}
 	busy := a.follows && a.own != r.node && time.Since(lastWritten(opendir.Glob(r.dir, "*"))).Abs() < time.Duration(lagTime)
 	err = r.refresh(busy)

@@ -2,7 +2,10 @@ package backup
 
 import (
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/anodekv/anode/txn"
 )
 
 // A damaged checkpoint is no start if its head cannot be read. Otherwise the log behind it is still
@@ -13,15 +16,38 @@ import (
 // again, and an attempt can read gigabytes.
 const reloadEvery = 10 * time.Minute
 
-// damage is what a process knows of the damaged checkpoints of a journal.
+// damage is what a process knows of the damage to a journal.
 type damage struct {
-	// damaged has their errors.
+	// damaged has the errors of its damaged checkpoints.
 	damaged []error
 	// lastHead is the error of the last one whose head cannot be read, which is at lastHeadAt.
 	lastHead   error
 	lastHeadAt uint64
 	// tried is when the checkpoints in [index.Unloadable] were last read.
 	tried time.Time
+	// missed means that a replay has not reached a time that the index has. ignoresIndex means that
+	// only the log counts, because it was damaged after the file of the index was written.
+	missed, ignoresIndex bool
+}
+
+// failedAt notes that no replay has restored a time. undecided means that only an outcome was
+// missing, which the index rules out only for the times that it offers.
+func (r *replica) failedAt(at txn.Timestamp, undecided bool) {
+	if len(clip(covered([]*replica{r}, undecided), at, at)) > 0 {
+		r.missed = true
+	}
+}
+
+// dropWrongIndexes lets the next refresh read the logs that lack a time of their indexes, each only
+// once. It reports whether there are any.
+func dropWrongIndexes(replicas []*replica) (dropped bool) {
+	for _, r := range replicas {
+		if r.missed && !r.ignoresIndex {
+			r.index, r.tail, r.ignoresIndex = index{}, nil, true
+			dropped = true
+		}
+	}
+	return dropped
 }
 
 func (r *replica) failedToLoad(checkpoint uint64, err error) {
@@ -36,6 +62,15 @@ func (r *replica) unloadable(s start) bool { return r.Unloadable[s.checkpoint] !
 
 // unusable reports whether a run has begun with a checkpoint that could not be loaded.
 func (r *replica) unusable(part *run) bool { return !part.Inherited && r.Unloadable[part.First] != "" }
+
+// endsUnusable reports whether the longest journal of a shard ends with such a run.
+func endsUnusable(replicas []*replica) bool {
+	if len(replicas) == 0 {
+		return false
+	}
+	r := longest(replicas)
+	return r.unusable(r.last())
+}
 
 // outdated reports whether the index lacks votes of a checkpoint that can be read by now.
 func (r *replica) outdated() bool {
@@ -73,4 +108,15 @@ func (r *replica) cutOff() error {
 		return errors.New(r.Unloadable[r.last().First])
 	}
 	return r.hiddenEnd()
+}
+
+// gapAfter returns the errors of the files that some journals lack right after a time.
+func gapAfter(replicas []*replica, at txn.Timestamp) (why []error) {
+	for _, r := range replicas {
+		next := slices.IndexFunc(r.Runs, func(part *run) bool { return part.End > at })
+		if next > 0 && r.Runs[next-1].Damage != "" {
+			why = append(why, errors.New(r.Runs[next-1].Damage))
+		}
+	}
+	return why
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,14 +19,7 @@ import (
 // flipCheckpoint damages the last checkpoint of shard 1 in the backup of node a, or repairs it.
 func (w *stepping) flipCheckpoint() (path string) {
 	path = slices.Max(opendir.Glob(w.into, "a/shard-1/*/checkpoint-*"))
-	data, err := os.ReadFile(path)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	data[len(data)-1] ^= 1
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		w.t.Fatal(err)
-	}
+	w.change(path, func(b []byte) []byte { return flipAt(len(b) - 1)(b) })
 	return path
 }
 
@@ -154,4 +148,56 @@ func isDamagedBesideAnOldBackup(t *testing.T) string {
 	copyTree(t, filepath.Join(w.into, "a"), filepath.Join(w.into, "b"))
 	w.now += hour
 	return w.needsATime(at, w.flipCheckpoint)
+}
+
+// followDamaged returns an open backup that has seen that its first checkpoint is damaged.
+func (w *stepping) followDamaged() (b *Backup, path string) {
+	w.lateCheckpoint(1)
+	w.open()
+	path = w.flipCheckpoint()
+	b, err := Begin(&w.node, w.into)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Cleanup(b.Close)
+	report(w.t, b)
+	return b, path
+}
+
+func isTriedAgain(t *testing.T) string {
+	w := newStepping(t, true)
+	b, _ := w.followDamaged()
+	w.flipCheckpoint()
+	if len(report(t, b).Times) > 0 {
+		return "each report reads the checkpoint"
+	}
+	b.archive.replicas[1][0].tried = time.Now().Add(-reloadEvery)
+	if r := report(t, b); len(r.Times) == 0 || len(r.Damaged) > 0 {
+		return fmt.Sprintf("the backup reports %v, and as damaged %v", r.Times, r.Damaged)
+	}
+	return ""
+}
+
+// With --keep, a damaged checkpoint goes when the next one is there.
+func isDamagedAndDropped(t *testing.T) string {
+	w := newStepping(t, true)
+	b, path := w.followDamaged()
+	kept := func() bool {
+		if err := errors.Join(b.Update(t.Context()), drop(b, w.now)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := os.Stat(path)
+		return err == nil
+	}
+	if !kept() {
+		return "the only checkpoint is deleted"
+	}
+	w.lateCheckpoint(1)
+	at := w.now
+	w.moment()
+	w.settle()
+	if kept() || len(report(t, b).Damaged) > 0 {
+		return "the damage outlasts the next checkpoint"
+	}
+	return w.offersUntil(b.archive, at)
 }

@@ -14,11 +14,27 @@ import (
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
+	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Dump writes a dump of the cluster at a time, with its users. The zero time stands for the end of
 // the backup. Meanwhile $TMPDIR needs room for the data. out may be nil, see [dump.Write].
-func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, err error) {
+func (a *Archive) Dump(at time.Time, out, progress io.Writer) (dump.Summary, error) {
+	for {
+		s, err := a.tryDump(at, out, progress)
+		if !errors.Is(err, errWrongIndex) {
+			return s, err
+		}
+		if err := a.refresh(); err != nil {
+			return s, err
+		}
+	}
+}
+
+// errWrongIndex means that the time of a dump has to be chosen again. Nothing is written yet.
+var errWrongIndex = errors.New("a log lacks a time that its index has")
+
+func (a *Archive) tryDump(at time.Time, out, progress io.Writer) (s dump.Summary, err error) {
 	then := shifts{}
 	t, err := a.choose(at, then)
 	if err != nil {
@@ -47,6 +63,8 @@ func (a *Archive) Dump(at time.Time, out, progress io.Writer) (s dump.Summary, e
 			return s, err
 		case len(c.orphans) == 0:
 			return dump.Write(out, a.headOf(c, cmp.Or(at, timeOf(t))), func(w *dump.Writer) error { return c.merge(parts, w) })
+		case dropWrongIndexes(slices.Concat(a.replicas...)):
+			return s, errWrongIndex
 		case c.undecided() > 0 && !at.IsZero():
 			return s, fmt.Errorf("%w; it lacks the outcome of a transaction of %s", a.outside(t), formatTime(c.undecided()))
 		case c.undecided() > 0:
@@ -66,7 +84,7 @@ func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
 	case end == 0:
 		return 0, fmt.Errorf("the backup is not complete yet: at no time has it all shards%w%w\n"+
 			"Hint: repeat the backups of all nodes", also(a.extents()), also(a.Damaged))
-	case at.IsZero() && a.confirmed():
+	case at.IsZero() && (a.confirmed() || slices.ContainsFunc(a.replicas, endsUnusable)):
 		return txn.Timestamp(a.End().UnixNano()), a.cutShort(end)
 	case at.IsZero(): // the backup has failed, and the last no in its log can be hours old
 		return end, a.cutShort(end)
@@ -82,6 +100,7 @@ func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
 // data without asking for it.
 func (a *Archive) cutShort(end txn.Timestamp) (why error) {
 	ends := slices.ContainsFunc(a.replicas, func(all []*replica) bool { return lastEnd(all) == end })
+	shortest := twopc.Never
 	for id, replicas := range a.replicas {
 		switch id := topology.ID(id); {
 		case a.info.vacantAt(id, end):
@@ -89,10 +108,15 @@ func (a *Archive) cutShort(end txn.Timestamp) (why error) {
 			if !ends { // else the shard has got its slots later
 				why = errors.Join(why, fmt.Errorf("%v is missing%w", id, also(a.Damaged)))
 			}
-		case lastEnd(replicas) <= end && longest(replicas).last().Damage != "":
-			why = errors.Join(why, errors.New(longest(replicas).last().Damage))
-		case lastEnd(replicas) <= end:
-			why = errors.Join(why, longest(replicas).hiddenEnd())
+		case lastEnd(replicas) <= end || !ends: // else another shard has nothing later anyway
+			why = errors.Join(why, a.ends.unreplaced(id))
+			shortest = min(shortest, lastEnd(replicas))
+		}
+	}
+	if why == nil && !ends && shortest > end+lagTime {
+		for _, id := range a.Behind(timeOf(end)) {
+			why = errors.Join(why, fmt.Errorf("%v has a gap, because its log was not saved in time or is damaged%w",
+				id, also(slices.Concat(gapAfter(a.replicas[id], end), a.Damaged))))
 		}
 	}
 	if why == nil {

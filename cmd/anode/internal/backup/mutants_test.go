@@ -59,3 +59,14 @@ func TestMutantsOfTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestMutantsOfEnds(t *testing.T) {
+	for scenario, i := range injuries {
+		for name := range strings.FieldsSeq(i.mutants) {
+			mutant.Catch(t, name, scenario, func() string { return i.besideAnOldCopy(t) })
+		}
+	}
+	mutant.Catch(t, "current-copy-refused", "an empty checkpoint", func() string {
+		return injuries["an empty checkpoint"].besideACurrentCopy(t)
+	})
+}

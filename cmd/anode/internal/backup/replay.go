@@ -162,15 +162,13 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			case r.reached:
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state
-				if err != nil {
-					from.failedToLoad(s.checkpoint, err)
-				}
 				continue
 			case err == nil && !r.done() && at <= from.end && from.end-r.State().Clock() <= participant.MaxAhead:
 				undecided = max(undecided, r.State().Clock()+1) // the end was a moment too late, see span
 			}
 			break
 		}
+		from.failedAt(at, undecided > 0)
 	}
 	if undecided > 0 {
 		return part{undecided: undecided}, nil

@@ -41,7 +41,7 @@ func (r *replica) refresh(busy bool) error {
 		return err
 	}
 	valid, grown := r.compare(sizes)
-	if grown && (busy || r.tail == nil) {
+	if grown && (busy || r.tail == nil) && !r.ignoresIndex {
 		stored := readIndex(r.dir)
 		ok, more := stored.compare(sizes)
 		if ok {

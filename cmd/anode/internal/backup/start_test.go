@@ -88,7 +88,11 @@ func hasAnOldIndex(t *testing.T) string {
 	if err := old.write(dir); err != nil {
 		t.Fatal(err)
 	}
-	return w.offersNothing(w.open(), "lacks the outcome")
+	a := w.open()
+	if len(a.Times()) > 0 {
+		return fmt.Sprint("before a replay, the backup has ", a.Times())
+	}
+	return w.offersNothing(a, "lacks the outcome")
 }
 
 // The command warns if a restore ends before [Archive.End].

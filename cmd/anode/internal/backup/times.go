@@ -16,6 +16,9 @@ import (
 // lagTime is more than the ends of two shards differ while both are followed.
 const lagTime = txn.Timestamp(10 * time.Second)
 
+// near reports whether two times differ by lagTime at most.
+func near(a, b txn.Timestamp) bool { return max(a-b, b-a) <= lagTime }
+
 // Period is the time between two commit times.
 type Period struct {
 	From time.Time `json:"from"`
@@ -189,7 +192,7 @@ func (a *Archive) confirmed() bool {
 		if len(replicas) == 0 || a.info.vacant(topology.ID(id)) {
 			continue
 		}
-		if r := longest(replicas).last(); max(r.Wall-r.Moment, r.Moment-r.Wall) > lagTime {
+		if r := longest(replicas).last(); !near(r.Wall, r.Moment) {
 			return false
 		}
 	}

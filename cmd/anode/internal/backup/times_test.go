@@ -231,7 +231,7 @@ var timeScenarios = map[string]struct {
 	"one with a last commit":         {beginsWithALastCommit, "checkpoint-hides-last"},
 	"one with a rolled back vote":    {beginsWithARolledBackVote, "rolled-back-vote-counts"},
 	"one that is damaged":            {beginsWithDamage, "damaged-start-offered"},
-	"one that is damaged later":      {isDamagedLater, "hint-ignores-damage"},
+	"one that is damaged later":      {isDamagedLater, "index-outlives-damage"},
 	"one that is repaired":           {isRepaired, "damage-outlives-repair"},
 	"one with a rolled back commit":  {beginsWithARolledBackCommit, "rollback-hides-last"},
 	"one damaged after a gap":        {isDamagedAfterAGap, "end-before-gap-restored"},
@@ -240,6 +240,22 @@ var timeScenarios = map[string]struct {
 	"one that is empty":              {beginsWithoutAHead, ""},
 	"one that is empty after a gap":  {isEmptyAfterAGap, "hidden-end-ignored"},
 	"one with an old index":          {hasAnOldIndex, "old-index-trusted"},
+	"one that is tried again":        {isTriedAgain, "damage-is-final"},
+	"one that is dropped":            {isDamagedAndDropped, ""},
+
+	"an old damaged copy":          {hasAnOldDamagedCopy, "old-damage-refused"},
+	"an old copy with fast clocks": {hasAnOldCopyFromTheFuture, "fast-clock-replaces"},
+	"a copy of a running backup":   {isCopiedWhileItRuns, "short-copy-unreported"},
+	"an end before the rollback":   {endsBeforeTheRollback, "due-rollback-is-damage"},
+	"an end in the gap of a shard": {endsInAGap, "end-in-gap-restored"},
+	"an end just inside a gap":     {endsWhereAGapBegins, "short-gap-refused"},
+	"an end before a second start": {endsBeforeTheSecondCheckpoint, "end-in-gap-restored"},
+	"damage beside a gap":          {isDamagedBesideAGap, "gap-hides-damage"},
+	"damage to a failed backup":    {failsAndIsDamaged, "unusable-end-chosen"},
+	"damage in the last moment":    {isDamagedInTheLastMoment, "recent-damage-ignored"},
+	"a checkpoint that is due":     {awaitsACheckpoint, "snapshot-is-damage"},
+	"a checkpoint that is lost":    {losesItsLastCheckpoint, "lost-checkpoint-awaited"},
+	"a node with empty journals":   {losesAllJournals, "unknown-end-is-old"},
 }
 
 func TestABackupRestoresWhatItReports(t *testing.T) {
