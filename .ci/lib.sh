@@ -10,6 +10,17 @@ fail() {
   exit 1
 }
 
+# name_failures lets a script say which of its lines has ended it. Many commands fail without a word.
+name_failures() {
+  set -o errtrace
+  trap 'name_failure $?' ERR
+}
+name_failure() {
+  local line=${BASH_LINENO[-2]}
+  ((BASH_SUBSHELL == 0)) || return 0 # the script may go on
+  printf 'FAILED: exit %d in %s:%d: %s\n' "$1" "$0" "$line" "$(sed -n "${line}p" "$0")" >&2
+}
+
 # eventually repeats a command until it succeeds. The limit is meant for a busy machine.
 eventually() {
   local limit=$((SECONDS + 240)) said

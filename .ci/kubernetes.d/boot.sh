@@ -24,6 +24,9 @@ report() {
   kubectl --request-timeout 10s get events -A --sort-by .lastTimestamp | tail -n 25
   kubectl --request-timeout 10s get pods -A -o wide
   tail -n 60 /var/log/pods/*/*/*.log | grep -v 'audit=login ' | sed -E 's/^\S+ std(out|err) . //'
+  # The logs are long, and their reader may get only the end.
+  printf '\n==> the last steps <==\n'
+  tail -n 12 ~/steps
 }
 
 say "start Kubernetes"
@@ -96,4 +99,4 @@ eventually kubectl wait --for condition=Ready node/kube
 kubectl taint node kube node.kubernetes.io/not-ready- >/dev/null
 eventually kubectl get serviceaccount default
 
-env SECONDS="$SECONDS" bash "$1"
+env SECONDS="$SECONDS" bash "$1" &> >(tee ~/steps)
