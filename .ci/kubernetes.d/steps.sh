@@ -2,6 +2,7 @@
 # Uses the chart as docs/kubernetes.md describes.
 set -euo pipefail
 source .ci/lib.sh
+name_failures
 readonly nodes=app.kubernetes.io/component=node
 export ANODE_KEY_FILE=~/client-keys ANODE_TIMEOUT=60s
 
@@ -16,6 +17,10 @@ secret() { kubectl get secret "$1" -o go-template="{{index .data \"$2\" | base64
 on() { kubectl exec "$1" -- /anode "${@:2}"; }
 evict() { kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f - <<<"{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"$1\"}}"; }
 redis() { redis-cli -h anode-redis.default.svc.cluster.local --tls --cacert ~/ca.crt "$@"; }
+
+# uninstall lets Helm poll. Its default way to wait can end before it has seen all objects, with or
+# without an error (helm/helm#32261), and can miss a deletion (helm/helm#31766).
+uninstall() { helm uninstall anode --wait=legacy --cascade foreground >/dev/null; }
 
 # pods prints a field of the pods of all nodes.
 pods() { kubectl get pods -l "$nodes" -o jsonpath="{.items[*]$1}"; }
@@ -186,7 +191,7 @@ close_bank
 
 say "uninstall, and find keys and data again, with the chart of the last release"
 transfers=$(anode get transfers)
-helm uninstall anode --wait --cascade foreground >/dev/null
+uninstall
 install ~/earlier-chart
 secret anode-redis ca.crt | cmp - ~/ca.crt
 prints "^$transfers$" anode get transfers
@@ -232,7 +237,7 @@ anode scan | cmp - ~/before
 mv /var/lib/backup.away /var/lib/backup
 
 say "delete the cluster with its volumes and keys"
-helm uninstall anode --wait --cascade foreground >/dev/null
+uninstall
 kubectl delete pvc/data-anode-{0..2} secret/anode-keys >/dev/null
 
 say "install one pod from rendered templates, grow to three, and restore the backup"
