@@ -28,7 +28,13 @@ func TestCommandIsOneTransaction(t *testing.T) {
 	resume()
 	c.expect("2")
 	c.do("GET k", "ab")
+}
 
+// The server must stay out of the fleet, whose watch would count, too.
+func TestCommandTakesOneRoundTrip(t *testing.T) {
+	s := start(t, Config{})
+	c := s.dial()
+	c.do("APPEND k a", "1")
 	before := s.db.Stats().Operations
 	c.do("SET k v", "OK", "GET k", "v")
 	if n := s.db.Stats().Operations - before; n != 2 {
