@@ -51,6 +51,28 @@ func (b *backlog) clear() {
 	b.memory.Release()
 }
 
+// receiveDuring calls a function that waits, and reads from the socket meanwhile. It stops reading
+// when maxUnread bytes wait to be parsed, or the budget has no room for more.
+func (c *conn) receiveDuring(maxUnread int, waits func()) {
+	done := make(chan struct{})
+	go func() {
+		waits()
+		close(done)
+		c.interrupt()
+	}()
+	for !wait.Closed(done) && !c.ending.Load() && c.in.unread() < maxUnread {
+		err := c.in.ahead.receive(c.sock)
+		if _, full := errors.AsType[*budget.Error](err); full {
+			break
+		}
+		c.received(err)
+	}
+	<-done
+	if c.in.ahead.bytes == 0 {
+		c.in.ahead.clear()
+	}
+}
+
 // outputLimit returns how much output may wait before the connection runs no more commands.
 func (c *conn) outputLimit() int {
 	switch {

@@ -104,7 +104,7 @@ func (c *conn) block(cl call) {
 		c.w.Error(fmt.Sprintf("ERR clients of this server are blocked on more than %d keys", maxBlockedKeys))
 		return
 	}
-	if timeout, answered := c.firstAttempt(w); !answered {
+	if timeout, answered := w.firstAttempt(); !answered {
 		c.finishEarly(&cl)
 		c.s.followKeys(w.queues)
 		c.await(w, began, timeout)
@@ -123,18 +123,12 @@ func (c *conn) block(cl call) {
 // firstAttempt makes the first attempt for a waiter. That can take seconds, so it reads from the
 // socket meanwhile, as await does. It reads only a little ahead, because a long pipeline of
 // commands that do not block must not fill the memory.
-func (c *conn) firstAttempt(w *waiter) (timeout time.Duration, answered bool) {
-	done := make(chan struct{}, 1)
-	go func() {
-		c.s.submitByKeys(nil, w.keys)
-		timeout, answered = c.s.blocked.firstResult(w)
-		done <- struct{}{}
-		c.interrupt()
-	}()
-	for len(done) == 0 && !c.ending.Load() && c.in.unread() < keptBuffer {
-		c.receive()
-	}
-	<-done
+func (w *waiter) firstAttempt() (timeout time.Duration, answered bool) {
+	s := w.conn.s
+	w.conn.receiveDuring(keptBuffer, func() {
+		s.submitByKeys(nil, w.keys)
+		timeout, answered = s.blocked.firstResult(w)
+	})
 	return timeout, answered
 }
 
