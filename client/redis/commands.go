@@ -27,12 +27,13 @@ type serverCommand struct {
 type serverFlags uint8
 
 const (
-	beforeAuth      serverFlags = 1 << iota // needs no password
-	notQueued                               // runs at once after MULTI
-	notInMulti                              // is refused after MULTI
-	whileSubscribed                         // is allowed for subscribers with RESP2
-	runsScript                              // is a variant of EVAL
-	inScripts                               // may be called by scripts; it uses no state of a connection
+	beforeAuth           serverFlags = 1 << iota // needs no password
+	notQueued                                    // runs at once after MULTI
+	notInMulti                                   // is refused after MULTI
+	whileSubscribed                              // is allowed for subscribers with RESP2
+	runsScript                                   // is a variant of EVAL
+	inScripts                                    // may be called by scripts; it uses no state of a connection
+	changesSubscriptions                         // is a variant of SUBSCRIBE or UNSUBSCRIBE
 )
 
 // serverCommands is filled by init, because COMMAND refers to it.
@@ -59,10 +60,10 @@ func init() {
 		{"monitor", 1, 0, (*conn).monitor},
 		{"multi", 1, notQueued, (*conn).beginMulti},
 		{"ping", -1, inScripts | whileSubscribed, (*conn).ping},
-		{"psubscribe", -2, notInMulti | whileSubscribed, patterns.subscribe},
+		{"psubscribe", -2, notInMulti | whileSubscribed | changesSubscriptions, patterns.subscribe},
 		{"publish", 3, inScripts, nil},
 		{"pubsub", -2, inScripts, (*conn).pubsub},
-		{"punsubscribe", -1, notInMulti | whileSubscribed, patterns.unsubscribe},
+		{"punsubscribe", -1, notInMulti | whileSubscribed | changesSubscriptions, patterns.unsubscribe},
 		{"quit", -1, beforeAuth | notQueued | whileSubscribed, func(c *conn, _ [][]byte) { c.w.OK(); c.end() }},
 		{"reset", 1, beforeAuth | notQueued | whileSubscribed, (*conn).resetAll},
 		{"role", 1, 0, (*conn).role},
@@ -70,11 +71,11 @@ func init() {
 		{"select", 2, inScripts, (*conn).selectDB},
 		{"slowlog", -2, inScripts, (*conn).slowlog},
 		{"spublish", 3, inScripts, nil},
-		{"ssubscribe", -2, notInMulti | whileSubscribed, shardChannels.subscribe},
-		{"subscribe", -2, notInMulti | whileSubscribed, channels.subscribe},
-		{"sunsubscribe", -1, notInMulti | whileSubscribed, shardChannels.unsubscribe},
+		{"ssubscribe", -2, notInMulti | whileSubscribed | changesSubscriptions, shardChannels.subscribe},
+		{"subscribe", -2, notInMulti | whileSubscribed | changesSubscriptions, channels.subscribe},
+		{"sunsubscribe", -1, notInMulti | whileSubscribed | changesSubscriptions, shardChannels.unsubscribe},
 		{"time", 1, inScripts, (*conn).time},
-		{"unsubscribe", -1, notInMulti | whileSubscribed, channels.unsubscribe},
+		{"unsubscribe", -1, notInMulti | whileSubscribed | changesSubscriptions, channels.unsubscribe},
 		{"unwatch", 1, 0, func(c *conn, _ [][]byte) { c.unwatch(); c.w.OK() }},
 		{"wait", 3, 0, (*conn).wait},
 		{"watch", -2, notQueued, (*conn).watch},

@@ -38,6 +38,7 @@ type conn struct {
 	in            input
 	w             resp.Writer // the replies that are not sent yet
 	replies       replyMode
+	series        changeSeries
 	caching       caching
 	authenticated bool
 	authTimer     *time.Timer // runs while the client has not logged in
@@ -63,6 +64,7 @@ func (c *conn) serve() {
 	defer c.out.close()
 	defer c.reset()
 	defer c.stopAuthTimer()
+	defer c.series.finish()
 	if c.logOut(); !c.handshake() {
 		return
 	}
@@ -74,6 +76,9 @@ func (c *conn) serve() {
 		case args != nil:
 			c.handle(args)
 		default:
+			if c.in.ahead.bytes == 0 {
+				c.series.finish()
+			}
 			c.runPending()
 			c.flush()
 			c.settle()
@@ -159,6 +164,9 @@ func (c *conn) flush() {
 func (c *conn) handle(args [][]byte) {
 	cl, refusal := c.lookUp(args)
 	c.setCaller(&cl)
+	if !cl.has(changesSubscriptions) {
+		c.series.finish() // or the command might wait for its own connection
+	}
 	switch {
 	case refusal != "":
 		c.refuse(refusal)

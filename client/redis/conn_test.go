@@ -74,7 +74,7 @@ func TestLargeReplies(t *testing.T) {
 	c.expect(slices.Repeat([]string{text}, 20)...)
 }
 
-func (s *testServer) pipe(t *testing.T) *testClient {
+func (s *testServer) pipe(t testing.TB) *testClient {
 	ours, theirs := net.Pipe()
 	_ = ours.SetDeadline(time.Now().Add(patience))
 	stop := make(chan struct{})

@@ -74,6 +74,8 @@ func startWith(t testing.TB, cluster *anodetest.Cluster, sdk client.Config, cfg 
 	s.blocked.serveWait = time.Hour
 	s.keys.onRequest.wait = patience
 	s.tracking.maxLag = time.Hour
+	s.pubsub.unconfirmed.limit = time.Hour
+	s.pubsub.unconfirmedEvents.limit = time.Hour
 	s.fleet.Lease, s.fleet.Grace = time.Hour, patience // a renewal would take the hook of a test
 	var conns sync.WaitGroup
 	conns.Go(func() { _ = s.accept(s.ctx, l, &conns) })

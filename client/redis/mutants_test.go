@@ -43,6 +43,8 @@ func catch(t *testing.T, name string, play func(testing.TB)) {
 func TestMutants(t *testing.T) {
 	defer func(before time.Duration) { patience = before }(patience)
 	patience = 3 * time.Second // some are noticed by waiting in vain
+	defer func(before time.Duration) { soon = before }(soon)
+	soon = patience
 	for name, play := range rightsScenarios {
 		catch(t, name, play.run)
 	}
@@ -53,6 +55,9 @@ func TestMutants(t *testing.T) {
 	catch(t, "steps-below-level", playOldConflict)
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
+	}
+	for name, play := range unconfirmedScenarios {
+		catch(t, name, func(t testing.TB) { play(startJoined(t)) })
 	}
 	for name, play := range largeScenarios {
 		catch(t, name, func(t testing.TB) { play(startBasic(t)) })

@@ -42,6 +42,9 @@ type pubsub struct {
 	published atomic.Uint64
 	// synced has the running transactions that have current numbers of subscribers.
 	synced sync.Map
+	// PUBLISH waits for unconfirmed. All writes wait for unconfirmedEvents, which has the
+	// subscriptions to keyspace events.
+	unconfirmed, unconfirmedEvents unconfirmed
 
 	mu sync.Mutex
 	// byName has the subscribers of each channel and pattern.
@@ -57,6 +60,8 @@ type subscribers map[*conn]client.Stamp
 
 func (p *pubsub) init() {
 	p.serverID, p.byName = rand.Uint64(), [kinds]map[string]subscribers{{}, {}, {}}
+	p.unconfirmed.init()
+	p.unconfirmedEvents.init()
 }
 
 // publish runs PUBLISH or SPUBLISH inside a transaction.
@@ -87,6 +92,7 @@ func (s *server) publish(ctx context.Context, tx *client.Txn, u *acl.User, args 
 	if _, synced := p.synced.LoadOrStore(tx, true); !synced {
 		context.AfterFunc(ctx, func() { p.synced.Delete(tx) })
 		s.fleet.TrySync(ctx)
+		p.unconfirmed.await(ctx)
 	}
 	if sharded {
 		w.Int(int64(s.fleet.Subscribers(fleet.Kind(shardChannels), channel)))

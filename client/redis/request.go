@@ -183,6 +183,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	journal := s.newJournal(requests, writes)
 	var unread unread
 	if writes {
+		s.pubsub.unconfirmedEvents.await(ctx)
 		unread.keys = s.contended.unreadOf(requests)
 		reads = slices.DeleteFunc(reads, unread.has)
 	}

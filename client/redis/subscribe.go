@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -70,7 +71,12 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 	}
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
-	now, err := k.stamp(ctx, c.s, args[1:])
+	stamp, among := c.s.fleet.Stamp, &p.unconfirmed
+	if k.getsEvents(c.s, args[1:]) { // only these need all shards
+		stamp, among = c.s.db.Stamp, &p.unconfirmedEvents
+	}
+	c.series.add(among)
+	now, err := stamp(ctx)
 	if err != nil {
 		c.w.Error(errorReply(err))
 		return
@@ -84,20 +90,17 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 	c.s.startWatches(now)
 	p.mu.Unlock()
 
-	c.s.fleet.Flush(ctx)
+	c.receiveDuring(seriesLookahead, func() { c.s.fleet.Flush(ctx) })
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.out.push(append(c.w.Buf, own.held...))
 	c.w.Buf, own.holding, own.held = c.w.Buf[:0], false, nil
 }
 
-// stamp returns the moment at which subscriptions begin. Only keyspace events need all shards.
-func (k subscriptionKind) stamp(ctx context.Context, s *server, names [][]byte) (client.Stamp, error) {
+// getsEvents reports whether subscriptions would get keyspace events.
+func (k subscriptionKind) getsEvents(s *server, names [][]byte) bool {
 	coversEvents := func(name []byte) bool { return k.coversEvents(string(name)) }
-	if s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents) {
-		return s.db.Stamp(ctx)
-	}
-	return s.fleet.Stamp(ctx)
+	return s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents)
 }
 
 // add adds a subscription, unless it exists. The caller holds the mutex of pubsub.
@@ -133,6 +136,7 @@ func (c *conn) pushMessage(b []byte) {
 }
 
 func (k subscriptionKind) unsubscribe(c *conn, args [][]byte) {
+	c.series.add(cmp.Or(c.series.among, &c.s.pubsub.unconfirmed))
 	names, before := args[1:], c.subscribed.count.Load()
 	if len(names) == 0 {
 		for _, name := range slices.Sorted(maps.Keys(c.subscribed.names[k])) {
@@ -147,7 +151,7 @@ func (k subscriptionKind) unsubscribe(c *conn, args [][]byte) {
 		k.confirm(c, args[0], name)
 	}
 	if c.subscribed.count.Load() < before {
-		c.s.flushRemovals()
+		c.receiveDuring(seriesLookahead, c.s.flushRemovals)
 	}
 	c.flush() // CLIENT REPLY OFF does not apply to confirmations
 }
@@ -241,6 +245,8 @@ func (c *conn) syncSubscribers() bool {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
 	err := c.s.fleet.Sync(ctx)
+	c.s.pubsub.unconfirmedEvents.await(ctx)
+	c.s.pubsub.unconfirmed.await(ctx)
 	if err != nil {
 		c.w.Error(errorReply(err))
 	}
