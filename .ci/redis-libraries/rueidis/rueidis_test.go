@@ -83,25 +83,54 @@ func TestShardChannels(t *testing.T) {
 	}
 }
 
-// The second locker learns by an invalidation that the lock is free.
-func TestLock(t *testing.T) {
-	var lockers [2]rueidislock.Locker
-	for i := range lockers {
-		lockers[i] = must(rueidislock.NewLocker(rueidislock.LockerOption{
-			ClientOption: options(i), KeyMajority: 1, KeyValidity: time.Hour, TryNextAfter: time.Minute, NoLoopTracking: true,
-		}))
-		defer lockers[i].Close()
+// newLocker returns a locker, and a channel that gets a signal after each of its invalidations.
+func newLocker(t *testing.T, server int) (rueidislock.Locker, <-chan struct{}) {
+	invalidated := make(chan struct{}, 1)
+	build := func(o rueidis.ClientOption) (rueidis.Client, error) {
+		inform := o.OnInvalidations
+		o.OnInvalidations = func(keys []rueidis.RedisMessage) {
+			inform(keys)
+			select {
+			case invalidated <- struct{}{}:
+			default:
+			}
+		}
+		return rueidis.NewClient(o)
 	}
-	_, unlock, err := lockers[0].WithContext(t.Context(), "lock")
+	locker := must(rueidislock.NewLocker(rueidislock.LockerOption{
+		ClientBuilder: build, ClientOption: options(server), KeyMajority: 1, KeyValidity: time.Hour, TryNextAfter: time.Minute, NoLoopTracking: true,
+	}))
+	t.Cleanup(locker.Close)
+	return locker, invalidated
+}
+
+// The second locker learns by an invalidation that the lock is free. The test waits for that
+// itself. After a failed attempt, WithContext of rueidis 1.0.80 can forget its own waiter and then
+// wait for ever, with Redis, too.
+func TestLock(t *testing.T) {
+	first, _ := newLocker(t, 0)
+	second, invalidated := newLocker(t, 1)
+	_, unlock, err := first.WithContext(t.Context(), "lock")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := lockers[1].TryWithContext(t.Context(), "lock"); !errors.Is(err, rueidislock.ErrNotLocked) {
+	if _, _, err := second.TryWithContext(t.Context(), "lock"); !errors.Is(err, rueidislock.ErrNotLocked) {
 		t.Fatalf("a lock that is taken: %v", err)
 	}
 	time.AfterFunc(100*time.Millisecond, unlock)
-	if _, unlock, err = lockers[1].WithContext(t.Context(), "lock"); err != nil {
-		t.Fatal(err)
+	for {
+		select {
+		case <-invalidated:
+		case <-time.After(time.Minute):
+			t.Fatal("waited in vain for an invalidation")
+		}
+		_, release, err := second.TryWithContext(t.Context(), "lock")
+		if err == nil {
+			release()
+			return
+		}
+		if !errors.Is(err, rueidislock.ErrNotLocked) {
+			t.Fatal(err)
+		}
 	}
-	unlock()
 }
