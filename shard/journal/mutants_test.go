@@ -51,6 +51,12 @@ func TestMutantReplacedCounts(t *testing.T) {
 	})
 }
 
+func TestMutantsOfTheLossWindow(t *testing.T) {
+	for _, name := range []string{"window-ignored", "age-restarts", "idle-disk-lags"} {
+		mutant.Catch(t, name, "a disk that hangs", func() string { return hangDisk(t) })
+	}
+}
+
 func TestMutantsOfSnapshots(t *testing.T) {
 	mutant.Catch(t, "dropped-snapshot-stays", "a snapshot without a checkpoint", func() string { return endPending(t) })
 	mutant.Catch(t, "pending-proposal-counts", "a snapshot without a checkpoint", func() string { return endPending(t) })

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,34 +12,51 @@ import (
 // A disk that hangs lags when its oldest record is older than the loss window, and until it has
 // caught up.
 func TestADiskThatHangsLags(t *testing.T) {
+	if wrong := hangDisk(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func hangDisk(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) { wrong = hangDiskInBubble(t) })
+	return wrong
+}
+
+func hangDiskInBubble(t *testing.T) (wrong string) {
 	const window = 50 * time.Millisecond
 	h, s := withFaults(t, true, func(c *Config) { c.LossWindow = window })
 	h.awaitDisk()
+	// Until the writer sleeps, a new record counts as being as old as the last write.
+	synctest.Wait()
 	hanging := make(chan struct{})
+	resume := sync.OnceFunc(func() { close(hanging) })
+	defer resume()
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
 		<-hanging
 		return f.file.write(offset, p)
 	})
-	began := time.Now()
-	h.extend(1, 100)
-	for !h.Lags() {
-		if time.Since(began) > testPatience {
-			t.Fatal("the disk hangs, and does not lag")
-		}
+	for range 10 {
 		h.extend(1, 100)
-		time.Sleep(time.Millisecond)
+		time.Sleep(window / 10)
 	}
-	if took := time.Since(began); took < window {
-		t.Errorf("the disk lags after %v", took)
+	if h.Lags() {
+		return "the disk lags within the window"
 	}
-	s.set(nil)
-	close(hanging)
+	time.Sleep(time.Nanosecond)
+	if !h.Lags() {
+		return "the disk hangs, and does not lag"
+	}
+	resume()
 	h.awaitDisk()
-	for began := time.Now(); h.Lags(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > testPatience {
-			t.Fatal("the disk has everything, and lags")
-		}
+	synctest.Wait()
+	if h.Lags() {
+		return "the disk has everything, and lags"
 	}
+	time.Sleep(2 * window)
+	if h.Lags() {
+		return "an idle disk lags"
+	}
+	return ""
 }
 
 // A disk that is always busy, and has each record soon, does not lag. The bubble of synctest has a
