@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,36 @@ func TestAbandonedWaiterLosesNoElement(t *testing.T) {
 	s.await("the commit of the waiter", func() bool { return s.hook.Load() == nil })
 	c.flood()
 	c.expect("[q job]", "OOM ...", "closed")
+}
+
+// A command that does not block ends soon. So its client can wait until there is room for the rest
+// of its pipeline.
+func TestFullBudgetOnlyStopsReadingAhead(t *testing.T) { readAheadWithoutRoom(t) }
+
+func readAheadWithoutRoom(t testing.TB) {
+	const pings = 5000
+	s := startWithin(t, 1<<20)
+	s.Timeout = time.Hour // the pause must not end the command
+	c := s.pipe(t)
+	_ = c.SetDeadline(time.Now().Add(2*patience + soon))
+	c.do("RPUSH q job", "1")
+	resume := s.pause("commit", c, "BLPOP q 0")
+	others := s.budget.Account()
+	defer others.Release()
+	others.Force(s.budget.Limit())
+	sent := make(chan error, 1)
+	go func() {
+		_, err := io.WriteString(c, strings.Repeat("PING\r\n", pings))
+		sent <- err
+	}()
+	c.expectWaiting()
+	others.Release()
+	resume()
+	c.expect("[q job]")
+	c.expect(slices.Repeat([]string{"PONG"}, pings)...)
+	if err := <-sent; err != nil {
+		t.Fatal(err)
+	}
 }
 
 // One round serves all waiters, so their replies exist at the same time. They do not all fit.

@@ -67,6 +67,7 @@ func TestMutants(t *testing.T) {
 	}
 	catch(t, "redis-skipped-watch-is-forgotten", func(t testing.TB) { skippedWatch(start(t, Config{}).dial()) })
 	catch(t, "redis-watch-keeps-versions", endWatches)
+	catch(t, "redis-read-ahead-abandons", readAheadWithoutRoom)
 	catch(t, "redis-sizes-share-a-batch", smallBesideBulky)
 	for name, play := range loginScenarios {
 		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })
