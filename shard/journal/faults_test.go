@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anodekv/anode/paxos"
@@ -169,7 +170,9 @@ func TestAFullDiskDelaysRecords(t *testing.T) {
 }
 
 // The replica goes on while its disk hangs, until the ring is full.
-func TestNobodyWaitsForADiskThatHangs(t *testing.T) {
+func TestNobodyWaitsForADiskThatHangs(t *testing.T) { synctest.Test(t, testHangingDisk) }
+
+func testHangingDisk(t *testing.T) {
 	h, s := withFaults(t, true)
 	hanging := make(chan struct{})
 	s.set(func(f *faultyFile, p []byte, offset int64) error {
@@ -181,7 +184,7 @@ func TestNobodyWaitsForADiskThatHangs(t *testing.T) {
 		h.log = append(h.log, h.entries(paxos.Op(len(h.log)), 1, 10_000)[0].Body)
 	}
 	time.Sleep(10 * time.Millisecond)
-	if oldest := h.Stats().Oldest; oldest.IsZero() || time.Since(oldest) < 5*time.Millisecond {
+	if oldest := h.Stats().Oldest; oldest.IsZero() || time.Since(oldest) < 10*time.Millisecond {
 		t.Errorf("the oldest record has waited since %v", oldest)
 	}
 	s.set(nil)

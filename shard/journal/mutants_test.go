@@ -55,6 +55,8 @@ func TestMutantsOfTheLossWindow(t *testing.T) {
 	for _, name := range []string{"window-ignored", "age-restarts", "idle-disk-lags"} {
 		mutant.Catch(t, name, "a disk that hangs", func() string { return hangDisk(t) })
 	}
+	mutant.Catch(t, "writer-dates-records", "a check that hangs", func() string { return hangCheck(t) })
+	mutant.Catch(t, "written-record-ages", "a late report", func() string { return reportLate(t) })
 }
 
 func TestMutantsOfSnapshots(t *testing.T) {

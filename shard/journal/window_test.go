@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -57,6 +58,64 @@ func hangDiskInBubble(t *testing.T) (wrong string) {
 		return "an idle disk lags"
 	}
 	return ""
+}
+
+// The check of the files reads from the disk, and keeps the writer out meanwhile. If the disk hangs
+// in that read, records grow old although no write has begun.
+func TestADiskThatHangsInACheckLags(t *testing.T) {
+	if wrong := hangCheck(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func hangCheck(t *testing.T) (wrong string) {
+	const window = time.Millisecond
+	h, _ := withFaults(t, true, func(c *Config) { c.LossWindow = window })
+	h.awaitIdle()
+	h.writer.busy.Lock() // as RepairFiles does
+	defer h.writer.busy.Unlock()
+	h.extend(1, 100)
+	appended := time.Now()
+	time.Sleep(2 * window)
+	if oldest := h.Stats().Oldest; oldest.IsZero() || oldest.After(appended) {
+		return fmt.Sprintf("a record of %v has waited since %v", appended, oldest)
+	}
+	if !h.Lags() {
+		return "the disk hangs, and does not lag"
+	}
+	return ""
+}
+
+// The writer can finish with a record before the replica has told it about that record.
+func TestARecordOnDiskDoesNotAge(t *testing.T) {
+	if wrong := reportLate(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func reportLate(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := withFaults(t, true)
+		h.awaitDisk()
+		synctest.Wait()
+		h.writer.appended(h.end)
+		synctest.Wait()
+		if oldest := h.Stats().Oldest; !oldest.IsZero() {
+			wrong = fmt.Sprintf("the disk has everything, and a record has waited since %v", oldest)
+		}
+	})
+	return wrong
+}
+
+// awaitIdle waits until the writer has noted that the disk has everything.
+func (h *host) awaitIdle() {
+	h.t.Helper()
+	h.awaitDisk()
+	for began := time.Now(); !h.Stats().Oldest.IsZero(); time.Sleep(100 * time.Microsecond) {
+		if time.Since(began) > testPatience {
+			h.t.Fatalf("a record still waits: %+v", h.Stats())
+		}
+	}
 }
 
 // A disk that is always busy, and has each record soon, does not lag. The bubble of synctest has a

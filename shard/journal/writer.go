@@ -68,10 +68,24 @@ const (
 )
 
 // appended tells the writer about a new end of the stream.
+//
+// It dates the first record that waits. The writer may not get to that for long, because a check of
+// the files can hang on the disk. The writer may also have written the record already, so it is
+// woken to clear the date.
 func (w *writer) appended(end uint64) {
-	if end >= w.wakeAt.Load() {
+	first := w.dateOldest()
+	if first || end >= w.wakeAt.Load() {
 		w.rouse()
 	}
+}
+
+// dateOldest sets oldest to the present time unless it is set, and reports whether it has done so.
+func (w *writer) dateOldest() bool {
+	if w.oldest.Load() != nil {
+		return false
+	}
+	now := time.Now()
+	return w.oldest.CompareAndSwap(nil, &now)
 }
 
 func (w *writer) rouse() {
@@ -160,13 +174,12 @@ func (w *writer) write(ring bool, batches ...batch) error {
 func (w *writer) await() bool {
 	for w.ring.usable() {
 		end, synced := w.ring.end.Load(), w.synced.Load()
-		oldest := w.oldest.Load()
 		if end == synced {
+			// This can clear the date of a record that has just arrived. Then sleep returns at
+			// once, without giving up busy, and the next round dates it.
 			w.oldest.Store(nil)
-		} else if oldest == nil {
-			now := time.Now()
-			oldest = &now
-			w.oldest.Store(oldest)
+		} else {
+			w.dateOldest()
 		}
 		select {
 		case <-w.killed:
@@ -180,7 +193,7 @@ func (w *writer) await() bool {
 			continue
 		}
 		half := synced + uint64(len(w.ring.data)/2)
-		wait := time.Until(w.beat.due(*oldest))
+		wait := time.Until(w.beat.due(*w.oldest.Load()))
 		if wait <= 0 || end >= half || w.asked.Load() > synced {
 			return true
 		}

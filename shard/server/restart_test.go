@@ -124,7 +124,6 @@ func TestSlowAPowerCutOfAllHosts(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(100 * time.Millisecond) // the writers of the journals have seen it
 		c.onDisk()
 		c.killAll(round != 2)
 		startAll()
