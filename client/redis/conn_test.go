@@ -100,6 +100,25 @@ func TestASlowSubscriberIsDisconnected(t *testing.T) {
 	}
 }
 
+// stalledSocket lets time pass between a deadline and its write, as a busy machine does.
+type stalledSocket struct{ net.Conn }
+
+func (s stalledSocket) Write(b []byte) (int, error) {
+	time.Sleep(2 * directWrite)
+	return s.Conn.Write(b)
+}
+
+func TestABusyServerSaysWhyItRefusesAClient(t *testing.T) {
+	s := start(t, Config{MaxClients: 1})
+	s.dial().do("PING", "PONG")
+	ours, theirs := net.Pipe()
+	defer ours.Close()
+	_ = ours.SetDeadline(time.Now().Add(patience))
+	go s.admit(stalledSocket{theirs})
+	c := &testClient{ours, t, bufio.NewReader(ours)}
+	c.expect("ERR max number of clients reached", "closed")
+}
+
 func TestServerCommands(t *testing.T) {
 	s := start(t, Config{MaxClients: 3})
 	c, killed, browser := s.dial(), s.dial(), s.dial()

@@ -120,6 +120,12 @@ func (o *output) start() {
 	}
 }
 
+// refuse sends an error as the only reply of a connection. A new socket takes it at once. A short
+// time limit could run out before the write begins, and the client would never learn the cause.
+func (o *output) refuse(text string) {
+	o.write([]byte("-"+text+"\r\n"), writeTimeout)
+}
+
 // write returns what it could not write in time.
 func (o *output) write(b []byte, limit time.Duration) []byte {
 	_ = o.sock.SetWriteDeadline(time.Now().Add(limit))

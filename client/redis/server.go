@@ -234,7 +234,7 @@ func (s *server) admit(sock net.Conn) *conn {
 	if len(s.conns) >= s.MaxClients {
 		s.rejected.Add(1)
 		if !out.tls { // the handshake would wait for the client
-			out.write([]byte("-ERR max number of clients reached\r\n"), directWrite)
+			out.refuse("ERR max number of clients reached")
 		}
 		_ = sock.Close()
 		return nil

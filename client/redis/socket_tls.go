@@ -45,7 +45,7 @@ func (c *conn) handshake() bool {
 	c.s.failedHandshakes.Add(1)
 	c.s.audit.LoginFailed(audit.Who{Addr: sock.RemoteAddr()}, "TLS handshake: "+audit.Text(err.Error()))
 	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil {
-		newOutput(e.Conn).write([]byte("-ERR this port needs TLS\r\n"), directWrite)
+		newOutput(e.Conn).refuse("ERR this port needs TLS")
 	}
 	return false
 }
