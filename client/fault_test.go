@@ -92,6 +92,10 @@ func putBoth(ctx context.Context, tx *client.Txn, keys ...string) error {
 }
 
 func TestALostPrepareIsUnknownUntilItIsRefused(t *testing.T) {
+	synctest.Test(t, testALostPrepareIsUnknownUntilItIsRefused)
+}
+
+func testALostPrepareIsUnknownUntilItIsRefused(t *testing.T) {
 	f := newFake(t, 2)
 	db := f.open()
 	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
@@ -237,7 +241,9 @@ func TestCloseLetsDecidedTransactionsReachTheirShards(t *testing.T) {
 	must(t, db.Close())
 }
 
-func TestCloseEndsThoseWhoWait(t *testing.T) {
+func TestCloseEndsThoseWhoWait(t *testing.T) { synctest.Test(t, testCloseEndsThoseWhoWait) }
+
+func testCloseEndsThoseWhoWait(t *testing.T) {
 	f := newFake(t, 2)
 	cfg := f.config()
 	cfg.CloseWait = 50 * time.Millisecond

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anodekv/anode/client"
@@ -162,6 +163,10 @@ func TestObserverSeesFailures(t *testing.T) {
 
 // A request without an answer is in flight, and its outcome is unknown when the caller gives up.
 func TestStatsOfUnansweredRequests(t *testing.T) {
+	synctest.Test(t, testStatsOfUnansweredRequests)
+}
+
+func testStatsOfUnansweredRequests(t *testing.T) {
 	f := newFake(t, 1)
 	db := f.open()
 	must(t, db.Put(within(t, time.Minute), "k", nil))

@@ -122,7 +122,9 @@ func TestUpdateValue(t *testing.T) {
 }
 
 // GetMulti takes one round trip per shard.
-func TestGetMulti(t *testing.T) {
+func TestGetMulti(t *testing.T) { synctest.Test(t, testGetMulti) }
+
+func testGetMulti(t *testing.T) {
 	f := newFake(t, 3)
 	db, ctx := f.open(), within(t, patience)
 	var keys []string

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"testing"
+	"testing/synctest"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/wire"
@@ -74,7 +75,7 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 			return err
 		}, map[wire.Kind]int{wire.KindRead: 1, wire.KindScan: 1, wire.KindValidate: 1}},
 	} {
-		t.Run(name, func(t *testing.T) {
+		play := func(t *testing.T) {
 			f := newFake(t, 2)
 			db := f.open()
 			ctx := within(t, patience)
@@ -98,7 +99,8 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 					t.Error("the leader did not make sure that it leads")
 				}
 			})
-		})
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, play) })
 	}
 }
 
