@@ -91,6 +91,7 @@ var trackingScenarios = map[string]func(s *testServer){
 	"redis-tracking-hides-gap": func(s *testServer) {
 		c := s.dial().track()
 		c.do("GET k", "nil")
+		c.do("PING", "PONG") // GET releases invalidations after its reply
 		foreign, err := start(s.t, Config{}).stamp()
 		if err != nil {
 			s.t.Fatal(err)
