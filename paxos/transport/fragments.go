@@ -18,8 +18,6 @@ const (
 	// maxWindow bounds a window. The smallest receive buffer that systems grant without privileges
 	// holds it.
 	maxWindow = 64 << 10
-	// fragmentTimeout is how long to wait for the answer to a window.
-	fragmentTimeout = 500 * time.Millisecond
 	// assemblyTime is how long to keep an incomplete frame after its last fragment.
 	assemblyTime = 2 * time.Second
 	// maxAssemblies bounds the number of nodes that send fragments at a time.
@@ -59,7 +57,7 @@ func (s *streams) sendFragments(to wire.Addr, frame []byte) error {
 		for ; next+size < end; next += size {
 			s.reply(to, fragment(next, next+size))
 		}
-		a, ok := s.request(to, fragment(next, end), fragmentTimeout)
+		a, ok := s.request(to, fragment(next, end), s.timeouts.window)
 		if !ok {
 			return errNoAnswer
 		}
@@ -88,7 +86,7 @@ func fragmentOf(number uint64, size, offset int, part []byte) []byte {
 
 // answers reports whether a node answers by UDP.
 func (s *streams) answers(node wire.Addr) bool {
-	_, ok := s.request(node, &wire.Frame{Header: wire.Header{Kind: wire.KindFragment}}, fragmentTimeout)
+	_, ok := s.request(node, &wire.Frame{Header: wire.Header{Kind: wire.KindFragment}}, s.timeouts.window)
 	return ok
 }
 

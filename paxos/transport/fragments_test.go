@@ -112,8 +112,16 @@ func (l *lossy) sendConcurrent(to wire.Addr, data []byte) {
 	}
 }
 
+// listenPersistent opens a node that does not give a frame up if a busy machine delays an answer.
+func listenPersistent(t *testing.T) *dualConn {
+	t.Helper()
+	p := defaultTimeouts
+	p.window = patience
+	return listenHasty(t, p)
+}
+
 func TestLostFragmentsAreSentAgain(t *testing.T) {
-	alice, _ := listenForNews(t)
+	alice := listenPersistent(t)
 	bob := listenHasty(t, defaultTimeouts)
 	alice.streams.socket = &lossy{socket: alice.streams.socket, each: 13}
 	received := make(chan int)
@@ -150,7 +158,7 @@ func TestLostFragmentsAreSentAgain(t *testing.T) {
 // A node that restarts while it receives a frame has lost the beginning. The sender gives up, and
 // the protocols send the frame again.
 func TestFragmentsToANodeThatRestarts(t *testing.T) {
-	alice, bob := listenHasty(t, defaultTimeouts), listenHasty(t, defaultTimeouts)
+	alice, bob := listenPersistent(t), listenHasty(t, defaultTimeouts)
 	result := make(chan error, 1)
 	go func() { result <- alice.streams.sendFragments(bob.Local(), content('x', 1<<20)) }()
 	into, restarted := make([]Datagram, 1), false
@@ -165,7 +173,8 @@ func TestFragmentsToANodeThatRestarts(t *testing.T) {
 			_, _ = alice.Recv(into, time.Millisecond)
 			_, _ = bob.Recv(into, time.Millisecond)
 		}
-		if a := bob.streams.fragments.arriving[alice.Local()]; !restarted && a != nil && a.arrived > 0 {
+		// A late copy of the first fragment would begin the frame again, so some windows go first.
+		if a := bob.streams.fragments.arriving[alice.Local()]; !restarted && a != nil && a.arrived > maxWindow {
 			bob.streams.forget(alice.Local())
 			restarted = true
 		}

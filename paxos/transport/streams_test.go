@@ -250,7 +250,10 @@ func TestTrickledBytesAreCutOff(t *testing.T) {
 	} {
 		expired, c := bob.Stats().Stream.Expired, open()
 		for begin := time.Now(); bob.Stats().Stream.Expired == expired; time.Sleep(hasty.step) {
-			_, _ = c.Write([]byte{1}) // in the end it fails
+			// In the end it fails. A connection whose first byte comes late is closed as idle.
+			if _, err := c.Write([]byte{1}); err != nil && bob.Stats().Stream.Expired == expired {
+				c = open()
+			}
 			if time.Since(begin) > patience {
 				t.Fatalf("number %d goes on and on", i)
 			}

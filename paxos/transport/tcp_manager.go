@@ -34,6 +34,7 @@ type tcpTimeouts struct {
 	direct time.Duration // until a frame to another node is sent in fragments
 	redial time.Duration // after an address could not be reached
 	resend time.Duration // until a request by UDP is repeated for the first time
+	window time.Duration // until the answer to a window of fragments
 	// stuck is how long another node may accept no data. After that something on the way probably
 	// drops it.
 	stuck time.Duration
@@ -58,6 +59,7 @@ type tcpTimeouts struct {
 var defaultTimeouts = tcpTimeouts{
 	dial: 2 * time.Second, hello: 10 * time.Second, step: 2 * time.Second, frame: 10 * time.Second, idle: 30 * time.Second,
 	direct: 200 * time.Millisecond, redial: 500 * time.Millisecond, resend: 20 * time.Millisecond, stuck: time.Second, check: 10 * time.Second,
+	window:    500 * time.Millisecond,
 	keepalive: time.Second, dead: 3 * time.Second, reopen: 50 * time.Millisecond,
 	room: 500 * time.Millisecond, silent: 190 * time.Millisecond, probe: time.Second,
 }
