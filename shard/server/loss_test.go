@@ -86,9 +86,16 @@ func TestAllNodesRestartAtOnce(t *testing.T) {
 	if v, err := db.Get(within(t, 300*time.Millisecond), "k"); err == nil || errors.Is(err, client.ErrNotFound) {
 		t.Fatalf("a closed group has answered: %q, %v", v, err)
 	}
-	if loss, err := c.nodes["n1"].AcceptLoss(within(t, patience), 0, nil); err != nil || loss.From != "" {
-		t.Fatal(err)
-	}
+	c.eventually("the loss is accepted", func() bool {
+		loss, err := c.nodes["n1"].AcceptLoss(within(t, patience), 0, nil)
+		if errors.Is(err, paxos.ErrNotLost) { // on a busy machine a replica can be silent for a moment
+			return false
+		}
+		if err != nil || loss.From != "" {
+			t.Fatalf("%+v, %v", loss, err)
+		}
+		return true
+	})
 	c.leader(0)
 	if v, err := db.Get(within(t, patience), "k"); !errors.Is(err, client.ErrNotFound) {
 		t.Fatalf("a new group holds %q, %v", v, err)

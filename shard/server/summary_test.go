@@ -74,7 +74,7 @@ func TestClientsSeeTheStatus(t *testing.T) {
 				for i, n := range c.look(m) {
 					silent = silent || c.topology.Nodes[i].Name == victim &&
 						errors.Is(n.Err, client.ErrSilent)
-					missed = missed || n.Node != nil && n.Name == leader &&
+					missed = missed || n.Node != nil && n.Replicas[1].Serving &&
 						len(n.Replicas[1].Missing) == 1 &&
 						n.Replicas[1].Missing[0].Status == "silent" &&
 						len(n.Problems) > 0 && n.Problems[0].Member == victim && n.Problems[0].For > 0
