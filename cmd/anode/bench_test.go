@@ -15,22 +15,24 @@ import (
 // shortRun measures for a short time, with few keys.
 var shortRun = []string{"bench", "--keys", "300", "--clients", "4", "--warmup", "50ms", "--for", "200ms"}
 
+// runShort measures for a short time, and again for longer if a busy machine has done nothing.
+func runShort(t *testing.T, args ...string) (out, errs string, exit int) {
+	t.Helper()
+	for length := 200 * time.Millisecond; length < patience; length *= 4 {
+		out, errs, exit = run(t, slices.Concat(shortRun, args, []string{"--for", length.String()})...)
+		if !strings.Contains(errs, "no operation succeeded") {
+			break
+		}
+	}
+	return out, errs, exit
+}
+
 // measureAll runs every workload, and checks that the output is one line with all fields.
 func measureAll(t *testing.T, reach ...string) {
 	t.Helper()
 	promised := strings.Fields("workload clients ops_per_s p50_us p99_us p999_us retries_per_commit aborted errors cpu_us_per_op")
 	for _, name := range strings.Fields("put get rmw2 add2 retwis ycsb-a ycsb-a-blind ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f") {
-		var out, errs string
-		var exit int
-		// A busy machine may do nothing in so short a time.
-		for length := 200 * time.Millisecond; length < patience; length *= 4 {
-			out, errs, exit = run(t,
-				slices.Concat(shortRun, reach,
-					[]string{"--workload", name, "-o", "json", "--for", length.String()})...)
-			if !strings.Contains(errs, "no operation succeeded") {
-				break
-			}
-		}
+		out, errs, exit := runShort(t, slices.Concat(reach, []string{"--workload", name, "-o", "json"})...)
 		var r map[string]any
 		if err := json.Unmarshal([]byte(out), &r); exit != 0 || errs != "" || err != nil || strings.Count(out, "\n") != 1 {
 			t.Fatalf("%s: %d, %q, %q: %v", name, exit, out, errs, err)
@@ -65,7 +67,7 @@ func TestBench(t *testing.T) {
 	measureAll(t, "--servers", servers)
 	bench := func(args ...string) string {
 		t.Helper()
-		out, errs, exit := run(t, slices.Concat(shortRun, []string{"--servers", servers}, args)...)
+		out, errs, exit := runShort(t, slices.Concat([]string{"--servers", servers}, args)...)
 		if exit != 0 || errs != "" {
 			t.Errorf("%v: %d, %s", args, exit, errs)
 		}
@@ -84,7 +86,7 @@ func TestBench(t *testing.T) {
 	}
 	seeds := map[string]bool{}
 	for range 2 {
-		out, errs, exit := run(t, slices.Concat(shortRun, []string{"--servers", servers, "-w", "get", "--no-load", "--keys", "2000000000", "--warmup", "0s"})...)
+		out, errs, exit := runShort(t, "--servers", servers, "-w", "get", "--no-load", "--keys", "2000000000", "--warmup", "0s")
 		_, seed, _ := strings.Cut(out, " missing, seed ")
 		if exit != 0 || !strings.Contains(errs, "reads found no key") || seeds[seed] {
 			t.Errorf("%d, %q, %q", exit, out, errs)

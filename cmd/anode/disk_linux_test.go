@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // The disks of all nodes are full, or no process can open another file. Then a leader becomes slow,
@@ -63,6 +64,17 @@ func (p *processes) formed() {
 	p.eventually("all shards are formed", func(r *admin.ReplicaStatus) bool { return r.Status == "normal" })
 }
 
+// leaderOf returns the node that leads a shard, or the first node during an election.
+func (p *processes) leaderOf(shard topology.ID) int {
+	p.t.Helper()
+	for i, n := range p.status() {
+		if slices.ContainsFunc(n.Replicas, func(r admin.ReplicaStatus) bool { return r.Shard == shard && r.Leads }) {
+			return i
+		}
+	}
+	return 0
+}
+
 // No node can write to its disk, and a leader is slow. All nodes stay alive with their data, report
 // the problem, and go on when their disks work again.
 func TestDisksThatFailCostNoData(t *testing.T) {
@@ -71,20 +83,23 @@ func TestDisksThatFailCostNoData(t *testing.T) {
 	p.formed()
 	p.must("put", "k", "v")
 	p.limit(unix.RLIMIT_FSIZE, 0) // no write to any file
-	p.pause(0)
+	leader := p.leaderOf(0)
+	p.pause(leader)
 	// One of the others promises a view first and stands still. The last one then hears nobody.
 	said, node := "", 0
 	for deadline := time.Now().Add(patience); !strings.Contains(said, "the disk fails"); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("no node says that its disk fails: %s", said)
 		}
-		node = 1 + node%2
+		if node = (node + 1) % len(p.nodes); node == leader {
+			continue
+		}
 		_, said, _ = run(t, "health", "--admin", p.admin(node))
 	}
 	if out, errs, exit := run(t, "health", "--live", "--admin", p.admin(node)); exit != 0 {
 		t.Errorf("a supervisor would restart the node: %s%s", out, errs)
 	}
-	p.resume(0)
+	p.resume(leader)
 	p.limit(unix.RLIMIT_FSIZE, unix.RLIM_INFINITY)
 	if got := p.must("get", "k"); got != "v\n" {
 		t.Errorf("it holds %q", got)

@@ -169,6 +169,7 @@ func TestSlowWritesWaitForAReplacedDirectory(t *testing.T) {
 		p.healthy(i)
 	}
 	p.signal(syscall.SIGSTOP) // so that no node finds the place empty
+	p.stopped()
 	p.each("", func(path string) error {
 		return errors.Join(os.RemoveAll(path), os.MkdirAll(filepath.Join(path, "other"), 0o700))
 	})

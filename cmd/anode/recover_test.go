@@ -305,15 +305,25 @@ func (p *processes) refuses(what string, node int, group, why string) {
 	}
 }
 
+// missedRound is what recover says if a replica has missed a round of the poll. That can happen on
+// a busy machine.
+const missedRound = "not all of its 3 replicas answer"
+
+// runRecover runs the command again while a replica misses rounds, and returns the last result.
+func (p *processes) runRecover(args ...string) (out, errs string, exit int) {
+	p.t.Helper()
+	for ctx := within(p.t, patience); ; {
+		out, errs, exit = run(p.t, append([]string{"recover"}, args...)...)
+		if !strings.Contains(out+errs, missedRound) || ctx.Err() != nil {
+			return out, errs, exit
+		}
+	}
+}
+
 // recovers accepts the loss of shard 0.
 func (p *processes) recovers(node int) {
 	p.t.Helper()
-	args := []string{"recover", "--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "--wait", patience.String(), "-o", "json"}
-	out, errs, exit := run(p.t, args...)
-	// On a busy machine, a replica can miss a round of the poll.
-	for ctx := within(p.t, patience); strings.Contains(errs, "not all of its 3 replicas answer") && ctx.Err() == nil; {
-		out, errs, exit = run(p.t, args...)
-	}
+	out, errs, exit := p.runRecover("--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "--wait", patience.String(), "-o", "json")
 	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" ||
 		!strings.HasPrefix(errs, "Warning: accepting a loss can split transactions") {
 		p.t.Fatalf("exit code %d, %q, %q", exit, out, errs)

@@ -65,13 +65,14 @@ func TestASurvivorsCopyIsDumpedAndRecovered(t *testing.T) {
 	}
 	p.eventually("all are lost", func(r *admin.ReplicaStatus) bool { return r.Lost })
 
-	plan, errs, exit := run(t, "recover", "--admin", p.admin(0))
+	plan, errs, exit := p.runRecover("--admin", p.admin(0))
 	if exit != 2 || strings.Count(plan, "it goes on from the copy of node c") != 2 || !strings.Contains(errs, "--accept-data-loss") {
 		t.Fatalf("exit code %d, %s%s", exit, plan, errs)
 	}
-	done, errs, exit := run(t, "recover", "--admin", p.admin(2), "--accept-data-loss", "--wait",
-		patience.String())
-	if exit != 0 || strings.Count(done, "serves again") != 2 {
+	done, errs, exit := p.runRecover("--admin", p.admin(2), "--accept-data-loss", "--wait", patience.String())
+	// An earlier attempt may have accepted one of the losses.
+	accepted := strings.Count(errs, "it goes on from the copy of node c")
+	if exit != 0 || accepted == 0 || strings.Count(done, "serves again") != accepted {
 		t.Fatalf("exit code %d, %s%s", exit, done, errs)
 	}
 	if after := p.must("scan"); after != before || strings.Count(after, "\n") != 200 {
