@@ -32,10 +32,15 @@ func (n *Node) adminConfig() admin.Config {
 	return c
 }
 
+// missing reports whether the socket is needed, and is not at its path.
+func (s *commandSocket) missing() bool {
+	return s.path != "" && (s.listener == nil || !s.listener.InPlace())
+}
+
 // keep opens the socket for commands, unless it is there or not needed. The data directory
 // must be in its place. A node without the socket serves, and warns.
 func (s *commandSocket) keep(log *slog.Logger, problems *health.Reported) {
-	if s.path == "" || s.listener != nil && s.listener.InPlace() {
+	if !s.missing() {
 		return
 	}
 	s.close()

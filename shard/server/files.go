@@ -91,31 +91,41 @@ func (w *fileWatch) watch(run context.Context) {
 
 // repair checks all files once, and begins to repair them.
 func (w *fileWatch) repair() (f findings) {
-	var away error // why nothing can be created in the data directory
 	if w.data != nil {
 		var lost error
-		if away = w.data.dir.Check(); errors.Is(away, opendir.ErrRemoved) {
+		away := w.away()
+		if errors.Is(away, opendir.ErrRemoved) {
 			lost, away = away, w.data.dir.Recreate(true)
 		}
 		f.add(lost, away)
-		if away == nil {
+		if w.socket.missing() && w.away() == nil {
 			w.socket.keep(w.cfg.Log, w.problems)
 		}
 	}
 	for _, s := range w.hosted.all() {
-		s.files.use(func() { w.repairReplica(s, away, &f) })
+		s.files.use(func() { w.repairReplica(s, &f) })
 	}
 	return f
 }
 
-// repairReplica does the same for one replica. away is why nothing can be created in the data
-// directory.
-func (w *fileWatch) repairReplica(s *hosted, away error, f *findings) {
+// away returns why nothing may be created in the data directory, or nil.
+//
+// Call it after a file was found to be lost. An earlier answer is of no use: the file may have gone
+// with the whole directory, and its path may lead into another one by now.
+func (w *fileWatch) away() error {
+	if w.data == nil {
+		return nil
+	}
+	return w.data.dir.Check()
+}
+
+// repairReplica checks the files of one replica, and begins to repair them.
+func (w *fileWatch) repairReplica(s *hosted, f *findings) {
 	loop := s.loop.Load()
 	if loop == nil {
 		return
 	}
-	lost, noPromise := w.repairPromise(s, away)
+	lost, noPromise := w.repairPromise(s)
 	f.lost, f.stuck = cmp.Or(f.lost, lost), cmp.Or(f.stuck, noPromise)
 	if s.journal == nil {
 		return
@@ -128,7 +138,10 @@ func (w *fileWatch) repairReplica(s *hosted, away error, f *findings) {
 		s.journal.Suspend()
 		return
 	}
-	lost, err := s.journal.RepairFiles(away == nil)
+	lost, err := s.journal.RepairFiles(false)
+	if errors.Is(lost, opendir.ErrRemoved) && w.away() == nil {
+		_, err = s.journal.RepairFiles(true)
+	}
 	f.add(lost, err)
 	if s.needsRepair() && (err == nil || errors.As(err, new(opendir.MovedError))) {
 		f.repairing = true
@@ -142,7 +155,7 @@ func (s *hosted) needsRepair() bool {
 }
 
 // repairPromise writes the promise file of a replica again if it is lost.
-func (w *fileWatch) repairPromise(s *hosted, away error) (lost, err error) {
+func (w *fileWatch) repairPromise(s *hosted) (lost, err error) {
 	file, ok := s.disk.(*replica.PromiseFile)
 	if !ok || w.data == nil {
 		return nil, nil
@@ -151,8 +164,8 @@ func (w *fileWatch) repairPromise(s *hosted, away error) (lost, err error) {
 	if lost = w.data.dir.CheckFile(name); lost == nil {
 		return nil, nil
 	}
-	if away != nil {
-		return lost, away
+	if err := w.away(); err != nil {
+		return lost, err
 	}
 	if err := file.Rewrite(); err != nil {
 		return lost, err

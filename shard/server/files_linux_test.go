@@ -95,6 +95,39 @@ func TestSlowAStopAwaitsARepairWhileAnotherIsStuck(t *testing.T) {
 	}
 }
 
+// A check can wait long for the disk. If the data directory is replaced meanwhile, its remaining
+// steps must leave the other one alone. That may hold the only copy of another node.
+func TestARepairWritesNothingIntoAnotherDirectory(t *testing.T) {
+	for _, lost := range []string{"promise-0", "journal-0"} {
+		if wrong := replaceDuringACheck(t, lost); wrong != "" {
+			t.Errorf("without %s: %s", lost, wrong)
+		}
+	}
+}
+
+func replaceDuringACheck(t *testing.T, lost string) (wrong string) {
+	dir := filepath.Join(t.TempDir(), "data")
+	n := startLoneNode(t, dir, 1, 1)
+	theirs := filepath.Join(dir, "promise-0")
+	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700), os.WriteFile(theirs, []byte("theirs"), 0o600))
+	// The node's own check can write a new segment meanwhile.
+	for os.RemoveAll(filepath.Join(dir+"-away", lost)) != nil {
+		n.must(n.ctx.Err())
+	}
+	var found findings
+	n.files.repairReplica(n.hosted.all()[0], &found)
+	if text, _ := os.ReadFile(theirs); string(text) != "theirs" {
+		return "their promise is overwritten"
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 1 {
+		return fmt.Sprint("their directory has ", files)
+	}
+	if found.lost == nil || found.stuck == nil {
+		return fmt.Sprintf("the check reports %+v", found)
+	}
+	return ""
+}
+
 func TestSlowAStopAwaitsASlowCheck(t *testing.T) {
 	t.Parallel()
 	n := newNode(Config{StopWait: time.Minute, Log: slog.New(slog.DiscardHandler)}, nil)
