@@ -74,9 +74,24 @@ func TestSlowAReplicaWithOtherDataTakesNoPart(t *testing.T) {
 	c.stop("n1")
 	c.start("n0")
 	c.eventually("n2 has no quorum", func() bool { return c.has("n2", admin.CauseNoQuorum, admin.Failure) })
-	if s := c.status("n0", 0); !c.has("n0", admin.CauseDiffers, admin.Failure) || s.Role.Leads || s.Transactions.Store.Keys == 0 {
-		t.Fatalf("after a restart n0 has %+v, and %d keys", c.nodes["n0"].Problems(t.Context()), s.Transactions.Store.Keys)
+	staysOut := func(when string) {
+		t.Helper()
+		if s := c.status("n0", 0); !c.has("n0", admin.CauseDiffers, admin.Failure) || s.Role.Leads || s.Transactions.Store.Keys == 0 {
+			t.Fatalf("%s n0 has %+v, and %d keys", when, c.nodes["n0"].Problems(t.Context()), s.Transactions.Store.Keys)
+		}
 	}
+	staysOut("after a restart")
+
+	// The operator removes the directory too early, so the node writes its data again.
+	trash := filepath.Join(c.dir, "trash")
+	if err := os.Rename(filepath.Join(c.dir, "n0"), trash); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("the directory is gone", func() bool { return os.RemoveAll(trash) == nil })
+	c.eventually("n0 has repaired its files", func() bool { return c.has("n0", admin.CauseDisk, admin.Warning) })
+	c.stop("n0")
+	c.start("n0")
+	staysOut("after a repair of its files")
 
 	c.start("n1")
 	c.stop("n0")

@@ -130,11 +130,14 @@ func (w *fileWatch) repairReplica(s *hosted, f *findings) {
 	if s.journal == nil {
 		return
 	}
+	lost, noMark := s.odd.repair()
+	f.add(lost, noMark)
 	f.add(s.journal.RepairRing(func(fn func()) {
 		// Without a time limit, fn has run or never will.
 		_ = loop.Do(context.Background(), func(*replica.Replica) { fn() })
 	}))
-	if noPromise != nil { // the next process would ignore the journal
+	// The next process would ignore a journal without its promise, and trust one without its mark.
+	if noPromise != nil || noMark != nil {
 		s.journal.Suspend()
 		return
 	}

@@ -13,3 +13,14 @@ func TestMutantsOfRepairs(t *testing.T) {
 		mutant.Catch(t, name, "a replaced directory", func() string { return replaceDuringACheck(t, lost) })
 	}
 }
+
+func TestMutantsOfTheMark(t *testing.T) {
+	for name, story := range map[string]func(*testing.T) string{
+		"mark-stays-lost":   loseTheMark,
+		"data-without-mark": blockTheMark,
+		"mark-goes-astray":  markAMovedDirectory,
+		"other-mark-erased": markAMovedDirectory,
+	} {
+		mutant.Catch(t, name, "a replica that differs", func() string { return story(t) })
+	}
+}

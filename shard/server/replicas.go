@@ -69,7 +69,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 		s.pinDir = n.journals.pinDir(first.Founding, id, "node-"+n.cfg.Name)
 	}
 	s.losses.begin(&promise.Formation)
-	if err := s.odd.load(&n.cfg, id); err != nil {
+	if err := s.odd.load(&n.cfg, n.data, id); err != nil {
 		return nil, err
 	}
 	state := multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel)
