@@ -41,6 +41,17 @@ func (d *dataDir) disk(s topology.ReplicaRef) replica.Disk {
 	return f
 }
 
+// away returns why no file may be created or deleted by its path, or nil. d may be nil.
+//
+// Call it right before such a step. An answer from before a file was found to be lost is of no use:
+// the file may have gone with the whole directory, and its path may lead into another one by now.
+func (d *dataDir) away() error {
+	if d == nil {
+		return nil
+	}
+	return d.dir.Check()
+}
+
 // close unlocks the directory, once. No replica may run any more.
 func (d *dataDir) close() {
 	if d == nil {

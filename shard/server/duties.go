@@ -108,7 +108,7 @@ func (k *keeper) findStopped(v *gossip.View) {
 
 // sweep deletes the journals of deleted replicas, when their backups have saved them.
 func (k *keeper) sweep() {
-	if k.discardedAt.IsZero() || k.n.cfg.DataDir == "" {
+	if k.discardedAt.IsZero() || k.n.cfg.DataDir == "" || k.n.data.away() != nil {
 		return
 	}
 	spared, err := journal.Sweep(k.n.cfg.DataDir, time.Since(k.discardedAt) > backupPatience)
@@ -190,13 +190,15 @@ func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
 		s = f.s
 	}
 	delete(k.failed, id)
-	switch {
+	switch away := n.data.away(); {
 	case duty.Action == directory.Delete:
 		if s == nil {
 			s = n.newHosted(id)
 		}
 		k.discardedAt = time.Now()
 		return k.record(id, failure{s: s, action: duty.Action}, n.deleteReplica(s))
+	case away != nil:
+		return k.record(id, failure{action: duty.Action}, away)
 	case n.keeps(id):
 		k.loading[id] = k.loadReplica(run, id)
 		return true

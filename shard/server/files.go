@@ -93,12 +93,12 @@ func (w *fileWatch) watch(run context.Context) {
 func (w *fileWatch) repair() (f findings) {
 	if w.data != nil {
 		var lost error
-		away := w.away()
+		away := w.data.away()
 		if errors.Is(away, opendir.ErrRemoved) {
 			lost, away = away, w.data.dir.Recreate(true)
 		}
 		f.add(lost, away)
-		if w.socket.missing() && w.away() == nil {
+		if w.socket.missing() && w.data.away() == nil {
 			w.socket.keep(w.cfg.Log, w.problems)
 		}
 	}
@@ -106,17 +106,6 @@ func (w *fileWatch) repair() (f findings) {
 		s.files.use(func() { w.repairReplica(s, &f) })
 	}
 	return f
-}
-
-// away returns why nothing may be created in the data directory, or nil.
-//
-// Call it after a file was found to be lost. An earlier answer is of no use: the file may have gone
-// with the whole directory, and its path may lead into another one by now.
-func (w *fileWatch) away() error {
-	if w.data == nil {
-		return nil
-	}
-	return w.data.dir.Check()
 }
 
 // repairReplica checks the files of one replica, and begins to repair them.
@@ -142,7 +131,7 @@ func (w *fileWatch) repairReplica(s *hosted, f *findings) {
 		return
 	}
 	lost, err := s.journal.RepairFiles(false)
-	if errors.Is(lost, opendir.ErrRemoved) && w.away() == nil {
+	if errors.Is(lost, opendir.ErrRemoved) && w.data.away() == nil {
 		_, err = s.journal.RepairFiles(true)
 	}
 	f.add(lost, err)
@@ -167,7 +156,7 @@ func (w *fileWatch) repairPromise(s *hosted) (lost, err error) {
 	if lost = w.data.dir.CheckFile(name); lost == nil {
 		return nil, nil
 	}
-	if err := w.away(); err != nil {
+	if err := w.data.away(); err != nil {
 		return lost, err
 	}
 	if err := file.Rewrite(); err != nil {

@@ -24,3 +24,13 @@ func TestMutantsOfTheMark(t *testing.T) {
 		mutant.Catch(t, name, "a replica that differs", func() string { return story(t) })
 	}
 }
+
+func TestMutantsOfDuties(t *testing.T) {
+	for name, story := range map[string]func(*testing.T) string{
+		"deletion-goes-astray": deleteWhileAway,
+		"sweep-goes-astray":    sweepWhileAway,
+		"replica-goes-astray":  startWhileAway,
+	} {
+		mutant.Catch(t, name, "a moved directory", func() string { return story(t) })
+	}
+}

@@ -231,6 +231,9 @@ func (n *Node) shardConfig(id topology.ID) participant.Config {
 func (n *Node) deleteReplica(s *hosted) error {
 	n.hosted.end(s, &n.problems)
 	n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Group)})
+	if err := n.data.away(); err != nil {
+		return err
+	}
 	if err := n.journals.discard(n.founding.Load(), s); err != nil {
 		return err
 	}

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Replicas come and go while the data directory is moved or unmounted. Its path then leads into
+// another directory, which can be on the wrong disk, or hold the only copy of another node.
+func TestSlowDutiesWaitForTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	for _, story := range []func(*testing.T) string{deleteWhileAway, sweepWhileAway, startWhileAway} {
+		if wrong := story(t); wrong != "" {
+			t.Error(wrong)
+		}
+	}
+}
+
+// startAndMove starts a node, and puts an empty directory in the place of its own.
+func startAndMove(t *testing.T) (n loneNode, moveBack func()) {
+	dir := filepath.Join(t.TempDir(), "data")
+	n = startLoneNode(t, dir, 2, 1)
+	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700))
+	return n, func() { n.must(os.Remove(dir), os.Rename(dir+"-away", dir)) }
+}
+
+func deleteWhileAway(t *testing.T) (wrong string) {
+	n, _ := startAndMove(t)
+	theirs := filepath.Join(n.cfg.DataDir, "promise-1")
+	n.must(os.WriteFile(theirs, []byte("theirs"), 0o600))
+	err := n.deleteReplica(n.hosted.find(1))
+	if text, _ := os.ReadFile(theirs); string(text) != "theirs" {
+		return "their promise is deleted"
+	}
+	if err == nil || !strings.Contains(err.Error(), "move it back") {
+		return fmt.Sprint("the deletion reports ", err)
+	}
+	return ""
+}
+
+func sweepWhileAway(t *testing.T) (wrong string) {
+	n, _ := startAndMove(t)
+	theirs := JournalDir(n.cfg.DataDir, 1) + ".left"
+	n.must(os.Mkdir(theirs, 0o700))
+	k := keeper{n: n.Node, discardedAt: time.Now()}
+	k.sweep()
+	if _, err := os.Stat(theirs); err != nil || k.discardedAt.IsZero() {
+		return "the other directory is swept in place of the node's own"
+	}
+	return ""
+}
+
+func startWhileAway(t *testing.T) (wrong string) {
+	n, moveBack := startAndMove(t)
+	n.hosted.end(n.hosted.find(1), &n.problems)
+	for !strings.Contains(fmt.Sprint(n.problems.Open()), "cannot start its replica") {
+		if files, _ := os.ReadDir(n.cfg.DataDir); len(files) > 0 {
+			return fmt.Sprint("the other directory has ", files)
+		}
+		n.must(n.ctx.Err())
+		time.Sleep(10 * time.Millisecond)
+	}
+	moveBack()
+	for s := n.hosted.find(1); s == nil || s.loop.Load() == nil; s = n.hosted.find(1) {
+		n.must(n.ctx.Err())
+		time.Sleep(10 * time.Millisecond)
+	}
+	return ""
+}
