@@ -19,7 +19,11 @@ type dying struct {
 	c       *cluster
 	id      txn.ID
 	members []twopc.Member
+	began   time.Time // its first prepare
 }
+
+// doubtBound is how long transaction recovery waits by default.
+const doubtBound = 250 * wire.Millisecond
 
 // ask sends a request to a group's leader until an answer of that kind comes.
 func (d *dying) ask(g wire.GroupID, kind, want wire.Kind, body []byte, or ...wire.Kind) (answer []byte) {
@@ -59,14 +63,21 @@ func (d *dying) openSessions() {
 	}
 }
 
-func (d *dying) prepare(g wire.GroupID, key string) {
+// prepare reports whether the vote is a yes. A busy machine can delay a second prepare until
+// transaction recovery has aborted the transaction. Any other no fails the test.
+func (d *dying) prepare(g wire.GroupID, key string) bool {
 	d.tb.Helper()
+	if d.began.IsZero() {
+		d.began = time.Now()
+	}
 	p := twopc.Prepare{ID: d.id, LowWater: 1, Members: d.members, Work: txn.Work{Writes: []txn.Write{{Key: []byte(key), Value: []byte("left")}}}}
 	var r txn.TxnReply
 	body := d.ask(g, wire.KindPrepare, wire.KindTxnReply, twopc.PrepareBody.Append(nil, &p))
-	if err := txn.TxnReplyBody.Decode(body, &r); err != nil || r.Status != txn.StatusYes {
+	late := g > 0 && time.Since(d.began) >= time.Duration(doubtBound)
+	if err := txn.TxnReplyBody.Decode(body, &r); err != nil || r.Status != txn.StatusYes && !late {
 		d.tb.Fatalf("%v, %v, want a yes", r.Status, err)
 	}
+	return r.Status == txn.StatusYes
 }
 
 // forge sends group 0 a commit that would make half of a transaction. It is refused, or comes when
@@ -79,15 +90,14 @@ func (d *dying) forge(id txn.ID) {
 
 // doubtsHadTime checks that transaction recovery did not start before the default timeout.
 func (c *cluster) doubtsHadTime() {
-	const bound = 250 * wire.Millisecond
 	var longest wire.Duration
 	for g := range c.topology.Groups {
 		for name := range c.nodes {
 			longest = max(longest, c.status(name, topology.ID(g)).Transactions.LongestPrepared)
 		}
 	}
-	if longest < bound {
-		c.tb.Errorf("the longest doubt lasted %d ms, with a bound of %d ms", longest/wire.Millisecond, bound/wire.Millisecond)
+	if longest < doubtBound {
+		c.tb.Errorf("the longest doubt lasted %d ms, with a bound of %d ms", longest/wire.Millisecond, doubtBound/wire.Millisecond)
 	}
 }
 
@@ -109,9 +119,8 @@ func TestTheDeadLeaveNobodyInDoubt(t *testing.T) {
 				keys = []string{keyIn(c.topology, 0, "lost"), keyIn(c.topology, 1, "lost")}
 			}
 			d.prepare(0, keys[0])
-			if everywhere {
-				d.prepare(1, keys[1])
-			} else {
+			committed := everywhere && d.prepare(1, keys[1])
+			if !everywhere {
 				thief.forge(d.id)
 			}
 			// Asking for the outcome first would settle the transaction.
@@ -119,7 +128,7 @@ func TestTheDeadLeaveNobodyInDoubt(t *testing.T) {
 				return c.status(c.leader(0), 0).Transactions.Prepared+c.status(c.leader(1), 1).Transactions.Prepared == 0
 			})
 			want := client.Aborted
-			if everywhere {
+			if committed {
 				want = client.Committed
 			}
 			if got, err := db.Outcome(within(t, patience), d.id); err != nil || got != want {
@@ -127,7 +136,7 @@ func TestTheDeadLeaveNobodyInDoubt(t *testing.T) {
 			}
 			for _, key := range keys {
 				v, err := db.Get(within(t, patience), key)
-				if everywhere != (err == nil && string(v) == "left") {
+				if committed != (err == nil && string(v) == "left") {
 					t.Errorf("%s is %q, %v", key, v, err)
 				}
 				if err := db.Put(within(t, patience), key, []byte("next")); err != nil {
