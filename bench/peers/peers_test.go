@@ -32,18 +32,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// measure runs a load, and again for longer if the machine is so busy that nothing was done.
+// measure runs a load.
 func measure(t *testing.T, l load, s system, clients int) *runner.Report {
 	t.Helper()
-	for {
-		r, err := l.run(t.Context(), s, clients)
-		if err == nil {
-			return r
-		}
-		if l.length *= 4; l.length > time.Minute {
-			t.Fatal(err)
-		}
+	r, err := l.run(t.Context(), s, clients)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return r
 }
 
 // started starts a cluster of anode at free ports.

@@ -27,14 +27,10 @@ func TestAnode(t *testing.T) {
 		if err := runner.Load(t.Context(), w, stores, time.Minute, nil); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		var r *runner.Report
-		// A busy machine may do nothing in so short a time.
-		for length := 150 * time.Millisecond; r == nil; length *= 2 {
-			r, err = runner.Run(t.Context(),
-				runner.Config{Workload: w, Stores: stores, For: length, Timeout: time.Minute})
-			if err != nil && length > 10*time.Second {
-				t.Fatalf("%s: %v", name, err)
-			}
+		r, err := runner.Run(t.Context(),
+			runner.Config{Workload: w, Stores: stores, For: 150 * time.Millisecond, Timeout: time.Minute})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
 		}
 		if r.Errors+r.Aborted > 0 || r.Missing > 0 {
 			t.Errorf("%s: %+v, %v", name, r, r.FirstError)

@@ -10,4 +10,5 @@ import (
 
 func TestMutants(t *testing.T) {
 	mutant.Catch(t, "failed-kind-passes", "a test of bench/runner", func() string { return misreportedKind(t) })
+	mutant.Catch(t, "late-client-does-nothing", "a test of bench/runner", func() string { return runOfNoLength(t) })
 }

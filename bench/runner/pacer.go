@@ -21,14 +21,10 @@ type pacer struct {
 	ended      chan struct{}
 }
 
-func newPacer(start, end time.Time, rate float64) (*pacer, error) {
-	a, err := newAlarm()
-	if err != nil {
-		return nil, err
-	}
+func newPacer(start, end time.Time, rate float64, sleep func(time.Duration)) *pacer {
 	p := &pacer{due: make(chan time.Time, aheadLength), start: start, end: end, rate: rate, quit: make(chan struct{}), ended: make(chan struct{})}
-	go p.run(a)
-	return p, nil
+	go p.run(sleep)
+	return p
 }
 
 // at returns when operation n is due. The first one is number 0.
@@ -37,10 +33,9 @@ func (p *pacer) at(n int64) time.Time {
 }
 
 // run ends when the time is over. Some operations may not have been released by then.
-func (p *pacer) run(a alarm) {
+func (p *pacer) run(sleep func(time.Duration)) {
 	defer close(p.ended)
 	defer close(p.due)
-	defer a.close()
 	over := time.NewTimer(time.Until(p.end))
 	defer over.Stop()
 	for n := int64(0); ; n++ {
@@ -49,7 +44,7 @@ func (p *pacer) run(a alarm) {
 			return
 		}
 		if early := time.Until(due); early > 0 {
-			a.sleep(max(early, finestPace))
+			sleep(max(early, finestPace))
 		}
 		select {
 		case p.due <- due:

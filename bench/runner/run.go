@@ -57,14 +57,21 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
+	a, err := newAlarm()
+	if err != nil {
+		return nil, err
+	}
+	defer a.close()
+	return measure(ctx, cfg, a.sleep)
+}
+
+// measure is [Run] with a valid configuration. An open loop calls sleep until an operation is due.
+func measure(ctx context.Context, cfg Config, sleep func(time.Duration)) (*Report, error) {
 	r := &run{Config: &cfg, from: time.Now().Add(cfg.Warmup)}
 	r.end = r.from.Add(cfg.For)
 	var p *pacer
 	if cfg.Rate > 0 {
-		var err error
-		if p, err = newPacer(r.from.Add(-cfg.Warmup), r.end, cfg.Rate); err != nil {
-			return nil, err
-		}
+		p = newPacer(r.from.Add(-cfg.Warmup), r.end, cfg.Rate, sleep)
 		defer p.stop()
 		r.due = p.due
 	}
@@ -133,8 +140,8 @@ type loop struct {
 func (l *loop) turns(ctx context.Context) {
 	limit := limit{parent: ctx, timeout: l.Timeout}
 	defer limit.end()
-	for ctx.Err() == nil {
-		due, ok := l.next(ctx)
+	for first := true; ctx.Err() == nil; first = false {
+		due, ok := l.next(ctx, first)
 		if !ok {
 			return
 		}
@@ -156,11 +163,12 @@ func (l *loop) turns(ctx context.Context) {
 	}
 }
 
-// next waits until the next operation is due. It returns false when the run is over.
-func (l *loop) next(ctx context.Context) (time.Time, bool) {
+// next waits until the next operation is due. It returns false when the run is over. In a closed
+// loop each client has a first turn, also if a busy machine starts it late.
+func (l *loop) next(ctx context.Context, first bool) (time.Time, bool) {
 	if l.due == nil {
 		now := time.Now()
-		return now, now.Before(l.end)
+		return now, first || now.Before(l.end)
 	}
 	select {
 	case due, ok := <-l.due:

@@ -38,11 +38,11 @@ func config(t *testing.T, clients int, f storeFunc) Config {
 	return cfg
 }
 
-// mustRun runs a load. Where a test is about time, it runs in a bubble of synctest, whose clock
-// does not depend on how busy the machine is.
+// mustRun runs a load in a bubble of synctest, whose clock does not depend on how busy the machine
+// is. An alarm does not follow that clock.
 func mustRun(t *testing.T, cfg Config) *Report {
 	t.Helper()
-	r, err := Run(t.Context(), cfg)
+	r, err := measure(t.Context(), cfg, time.Sleep)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,22 +65,24 @@ func stalling() storeFunc {
 // TestAStallShowsInFull: half of the time the store answers nobody. In an open loop half of the
 // requests fall due in that time, and the middle of those waits half of it. A closed loop hides it
 // in a few requests.
-func TestAStallShowsInFull(t *testing.T) {
+func TestAStallShowsInFull(t *testing.T) { synctest.Test(t, testAStallShowsInFull) }
+
+func testAStallShowsInFull(t *testing.T) {
 	cfg := config(t, 2, stalling())
 	cfg.Rate = 400
 	open := mustRun(t, cfg)
 	if open.P50Micros < 15_000 || open.P99Micros < 200_000 {
 		t.Errorf("open loop: p50 %.0f us, p99 %.0f us: requests that fell due in the stall are left out", open.P50Micros, open.P99Micros)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		if closed := mustRun(t, config(t, 2, stalling())); closed.P50Micros > 15_000 {
-			t.Errorf("closed loop: p50 %.0f us", closed.P50Micros)
-		}
-	})
+	if closed := mustRun(t, config(t, 2, stalling())); closed.P50Micros > 15_000 {
+		t.Errorf("closed loop: p50 %.0f us", closed.P50Micros)
+	}
 }
 
 // What no client has begun at the end counts with the time that it has waited.
-func TestWhatIsNeverBegunCounts(t *testing.T) {
+func TestWhatIsNeverBegunCounts(t *testing.T) { synctest.Test(t, testWhatIsNeverBegunCounts) }
+
+func testWhatIsNeverBegunCounts(t *testing.T) {
 	cfg := config(t, 1, func(context.Context, *workload.Op) Outcome {
 		time.Sleep(20 * time.Millisecond)
 		return Outcome{}
@@ -88,11 +90,11 @@ func TestWhatIsNeverBegunCounts(t *testing.T) {
 	cfg.Rate, cfg.Warmup = 2000, 50*time.Millisecond
 	r := mustRun(t, cfg)
 	commits := int64(r.OpsPerSecond*r.Seconds + 0.5)
-	// All that were due are done, or waiting, or were begun in the warm-up.
-	if sum := commits + r.Unstarted; sum < 1294 || sum > 1300 {
+	// All that were due are done, or waiting, or among the three of the warm-up.
+	if commits+r.Unstarted+3 != 1300 {
 		t.Errorf("%d done and %d unstarted, of 1300 that were due", commits, r.Unstarted)
 	}
-	if commits < 1 || commits > 31 {
+	if commits != 30 {
 		t.Errorf("%d done in 600 ms that take 20 ms each", commits)
 	}
 	if r.P50Micros < 200_000 || r.Unstarted < 1000 {
@@ -101,16 +103,45 @@ func TestWhatIsNeverBegunCounts(t *testing.T) {
 }
 
 // The pacer keeps its rate, and a store that keeps up leaves nothing waiting.
-func TestOpenLoopKeepsItsRate(t *testing.T) {
+func TestOpenLoopKeepsItsRate(t *testing.T) { synctest.Test(t, testOpenLoopKeepsItsRate) }
+
+func testOpenLoopKeepsItsRate(t *testing.T) {
 	cfg := config(t, 4, func(context.Context, *workload.Op) Outcome { return Outcome{} })
 	cfg.Rate = 5000
 	r := mustRun(t, cfg)
-	if commits := r.OpsPerSecond * r.Seconds; commits+float64(r.Unstarted) < 2990 || commits > 3001 {
+	if commits := r.OpsPerSecond * r.Seconds; commits != 3000 || r.Unstarted != 0 {
 		t.Errorf("%.0f operations, %d unstarted, want 3000", commits, r.Unstarted)
 	}
-	if r.CPUMicrosPerOp <= 0 {
-		t.Error("no processor was busy")
+}
+
+func TestAnAlarmDoesNotRingEarly(t *testing.T) {
+	a, err := newAlarm()
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer a.close()
+	for _, d := range []time.Duration{finestPace, 20 * time.Millisecond} {
+		began := time.Now()
+		if a.sleep(d); time.Since(began) < d {
+			t.Errorf("a sleep of %v has taken %v", d, time.Since(began))
+		}
+	}
+}
+
+// The machine can be so busy that the time is over before a client starts.
+func TestEachClientHasATurn(t *testing.T) {
+	if wrong := runOfNoLength(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func runOfNoLength(t *testing.T) (wrong string) {
+	cfg := config(t, 3, func(context.Context, *workload.Op) Outcome { return Outcome{} })
+	cfg.For = time.Nanosecond
+	if r, err := Run(t.Context(), cfg); err != nil || r.kinds()[0].Done != 3 {
+		return fmt.Sprintf("%+v, %v", r, err)
+	}
+	return ""
 }
 
 func TestWarmupDoesNotCount(t *testing.T) { synctest.Test(t, testWarmupDoesNotCount) }
