@@ -57,7 +57,8 @@ func sweepWhileAway(t *testing.T) (wrong string) {
 func startWhileAway(t *testing.T) (wrong string) {
 	n, moveBack := startAndMove(t)
 	n.hosted.end(n.hosted.find(1), &n.problems)
-	for !strings.Contains(fmt.Sprint(n.problems.Open()), "cannot start its replica") {
+	says := "cannot start its replica, and tries again: " + n.cfg.DataDir + " was renamed"
+	for !strings.Contains(fmt.Sprint(n.problems.Open()), says) {
 		if files, _ := os.ReadDir(n.cfg.DataDir); len(files) > 0 {
 			return fmt.Sprint("the other directory has ", files)
 		}
