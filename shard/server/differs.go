@@ -73,10 +73,19 @@ func (m *oddMark) write() error {
 
 // repair writes the mark again if it is lost, or if the first write has failed.
 func (m *oddMark) repair() (lost, err error) {
-	if !m.watched.Load() || m.data == nil || m.data.dir.CheckFile(filepath.Base(m.path)) == nil {
+	if !m.watched.Load() || !m.missing() {
 		return nil, nil
 	}
 	return fmt.Errorf("%s is missing", m.path), m.write()
+}
+
+// missing reports whether the file is known to be lost.
+func (m *oddMark) missing() bool {
+	if m.data != nil {
+		return m.data.dir.CheckFile(filepath.Base(m.path)) != nil
+	}
+	_, err := os.Stat(m.path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // retract is for a replica whose memory was damaged, which explains a difference since its start.

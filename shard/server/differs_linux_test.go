@@ -5,11 +5,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // A replica that differs must stay out after a restart, whatever has happened to its directory.
 func TestTheMarkStaysWithTheData(t *testing.T) {
-	for _, story := range []func(*testing.T) string{loseTheMark, blockTheMark, markAMovedDirectory} {
+	for _, story := range []func(*testing.T) string{loseTheMark, loseTheMarkWithOwnDisks, blockTheMark, markAMovedDirectory} {
 		if wrong := story(t); wrong != "" {
 			t.Error(wrong)
 		}
@@ -28,7 +31,19 @@ func (n loneNode) marked() *hosted {
 func (n loneNode) check() { n.files.ask(n.ctx, func() {}) }
 
 func loseTheMark(t *testing.T) (wrong string) {
-	n := startLoneNode(t, t.TempDir(), 1, 1)
+	return startLoneNode(t, t.TempDir(), 1, 1).loseTheMark()
+}
+
+// A node that stores its promises elsewhere repairs its journals, too.
+func loseTheMarkWithOwnDisks(t *testing.T) (wrong string) {
+	promise := &replica.PromiseFile{Path: filepath.Join(t.TempDir(), "promise")}
+	t.Cleanup(promise.Close)
+	return startLoneNode(t, t.TempDir(), 1, 1, func(cfg *Config) {
+		cfg.Disks = func(topology.ReplicaRef) replica.Disk { return promise }
+	}).loseTheMark()
+}
+
+func (n loneNode) loseTheMark() (wrong string) {
 	mark := n.marked().odd.path
 	n.must(os.Remove(mark))
 	n.check()

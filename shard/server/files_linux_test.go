@@ -27,13 +27,17 @@ type loneNode struct {
 }
 
 // startLoneNode starts a node, and writes ten values of a size.
-func startLoneNode(t *testing.T, dir string, shards, size int) loneNode {
+func startLoneNode(t *testing.T, dir string, shards, size int, changes ...func(*Config)) loneNode {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(shards)), Nodes: []topology.Node{{Name: "n", Host: host, Port: 12000}}}
 	top.Groups = topology.Place(top.Nodes, shards, 1)
-	node, err := Start(context.Background(), Config{Topology: top, Name: "n", DataDir: dir, Durability: Sync, StopWait: time.Minute})
+	cfg := Config{Topology: top, Name: "n", DataDir: dir, Durability: Sync, StopWait: time.Minute}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	node, err := Start(context.Background(), cfg)
 	n := loneNode{node, t, ctx}
 	n.must(err)
 	t.Cleanup(node.Stop)

@@ -16,10 +16,11 @@ func TestMutantsOfRepairs(t *testing.T) {
 
 func TestMutantsOfTheMark(t *testing.T) {
 	for name, story := range map[string]func(*testing.T) string{
-		"mark-stays-lost":   loseTheMark,
-		"data-without-mark": blockTheMark,
-		"mark-goes-astray":  markAMovedDirectory,
-		"other-mark-erased": markAMovedDirectory,
+		"mark-stays-lost":     loseTheMark,
+		"own-disks-lose-mark": loseTheMarkWithOwnDisks,
+		"data-without-mark":   blockTheMark,
+		"mark-goes-astray":    markAMovedDirectory,
+		"other-mark-erased":   markAMovedDirectory,
 	} {
 		mutant.Catch(t, name, "a replica that differs", func() string { return story(t) })
 	}
