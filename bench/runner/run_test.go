@@ -122,8 +122,9 @@ func TestAnAlarmDoesNotRingEarly(t *testing.T) {
 	defer a.close()
 	for _, d := range []time.Duration{finestPace, 20 * time.Millisecond} {
 		began := time.Now()
-		if a.sleep(d); time.Since(began) < d {
-			t.Errorf("a sleep of %v has taken %v", d, time.Since(began))
+		a.sleep(d)
+		if took := time.Since(began); took < d {
+			t.Errorf("a sleep of %v has taken %v", d, took)
 		}
 	}
 }
