@@ -19,7 +19,7 @@ func TestTheMarkStaysWithTheData(t *testing.T) {
 	}
 }
 
-// marked makes the only replica of a node note that its data differs.
+// marked makes the first replica of a node note that its data differs.
 func (n loneNode) marked() *hosted {
 	s := n.hosted.all()[0]
 	s.odd.set.Store(true)
@@ -81,9 +81,8 @@ func blockTheMark(t *testing.T) (wrong string) {
 
 // The other directory at the path can be that of a replica with the right data.
 func markAMovedDirectory(t *testing.T) (wrong string) {
-	dir := filepath.Join(t.TempDir(), "data")
-	n := startLoneNode(t, dir, 1, 1)
-	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700))
+	n, _ := startAndMove(t)
+	dir := n.cfg.DataDir
 	s := n.marked()
 	if files, _ := os.ReadDir(dir); len(files) > 0 {
 		return fmt.Sprint("the other directory has ", files)

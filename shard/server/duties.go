@@ -190,21 +190,21 @@ func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
 		s = f.s
 	}
 	delete(k.failed, id)
-	switch away := n.data.away(); {
-	case duty.Action == directory.Delete:
+	if duty.Action == directory.Delete {
 		if s == nil {
 			s = n.newHosted(id)
 		}
 		k.discardedAt = time.Now()
 		return k.record(id, failure{s: s, action: duty.Action}, n.deleteReplica(s))
-	case away != nil:
-		return k.record(id, failure{action: duty.Action}, away)
-	case n.keeps(id):
+	}
+	if err := n.data.away(); err != nil {
+		return k.record(id, failure{action: duty.Action}, err)
+	}
+	if n.keeps(id) {
 		k.loading[id] = k.loadReplica(run, id)
 		return true
-	default:
-		return k.record(id, failure{action: duty.Action}, k.addReplica(run, id))
 	}
+	return k.record(id, failure{action: duty.Action}, k.addReplica(run, id))
 }
 
 // collectLoads takes the results of the loads that have ended.

@@ -20,14 +20,6 @@ func TestSlowDutiesWaitForTheDataDirectory(t *testing.T) {
 	}
 }
 
-// startAndMove starts a node, and puts an empty directory in the place of its own.
-func startAndMove(t *testing.T) (n loneNode, moveBack func()) {
-	dir := filepath.Join(t.TempDir(), "data")
-	n = startLoneNode(t, dir, 2, 1)
-	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700))
-	return n, func() { n.must(os.Remove(dir), os.Rename(dir+"-away", dir)) }
-}
-
 func deleteWhileAway(t *testing.T) (wrong string) {
 	n, _ := startAndMove(t)
 	theirs := filepath.Join(n.cfg.DataDir, "promise-1")

@@ -50,6 +50,14 @@ func startLoneNode(t *testing.T, dir string, shards, size int, changes ...func(*
 	return n
 }
 
+// startAndMove starts a node, and puts an empty directory in the place of its own.
+func startAndMove(t *testing.T) (n loneNode, moveBack func()) {
+	dir := filepath.Join(t.TempDir(), "data")
+	n = startLoneNode(t, dir, 2, 1)
+	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700))
+	return n, func() { n.must(os.Remove(dir), os.Rename(dir+"-away", dir)) }
+}
+
 func (n loneNode) must(errs ...error) {
 	n.t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -110,10 +118,10 @@ func TestARepairWritesNothingIntoAnotherDirectory(t *testing.T) {
 }
 
 func replaceDuringACheck(t *testing.T, lost string) (wrong string) {
-	dir := filepath.Join(t.TempDir(), "data")
-	n := startLoneNode(t, dir, 1, 1)
+	n, _ := startAndMove(t)
+	dir := n.cfg.DataDir
 	theirs := filepath.Join(dir, "promise-0")
-	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700), os.WriteFile(theirs, []byte("theirs"), 0o600))
+	n.must(os.WriteFile(theirs, []byte("theirs"), 0o600))
 	// The node's own check can write a new segment meanwhile.
 	for os.RemoveAll(filepath.Join(dir+"-away", lost)) != nil {
 		n.must(n.ctx.Err())
