@@ -60,15 +60,13 @@ func TestSlowLossesAreReported(t *testing.T) {
 	p.start()
 	p.eventually("all are lost", func(r *admin.ReplicaStatus) bool { return r.Lost })
 	const warning = "accepting a loss can split transactions"
-	if _, errs, exit := run(t, "recover", "--admin", p.admin(2)); exit != 2 || !strings.Contains(errs, warning) {
+	if _, errs, exit := p.runRecover("--admin", p.admin(2)); exit != 2 || !strings.Contains(errs, warning) {
 		t.Errorf("without a decision: exit code %d, %s", exit, errs)
 	}
-	p.eventually("the losses are accepted", func(r *admin.ReplicaStatus) bool {
-		if r.Lost { // the node refuses until it has heard from all members
-			run(t, "recover", "--accept-data-loss", "--admin", p.admin(2))
-		}
-		return !r.Losses.Last.IsZero()
-	})
+	if _, errs, exit := p.runRecover("--accept-data-loss", "--admin", p.admin(2)); exit != 0 {
+		t.Fatalf("exit code %d, %s", exit, errs)
+	}
+	p.eventually("the losses are accepted", func(r *admin.ReplicaStatus) bool { return !r.Losses.Last.IsZero() })
 	for _, r := range p.status()[2].Replicas {
 		if r.Losses.MaySplit.IsZero() {
 			t.Errorf("shard %d does not say that transactions may be split", r.Shard)

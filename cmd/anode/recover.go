@@ -40,7 +40,7 @@ nothing. If a machine is gone for good, start a node with its name and an empty
 data directory, at any address.
 
 The command waits while a replica of the node loads its data, and for up to
---wait while one of another node does.
+--wait while one of another node does not answer.
 
 The command covers the shards that have a replica on the node that --admin
 names.` + onItsHost + `
@@ -74,16 +74,17 @@ func recoverCommand() *cobra.Command {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			node := adminclient.New(addr)
-			lost, err := node.AwaitLost(ctx, wait, waitProgress())
+			patience := adminclient.Patience{Limit: wait, Progress: waitProgress()}
+			if cmd.Flags().Changed("shard") {
+				patience.Only = new(topology.ID(shardID))
+			}
+			lost, err := node.AwaitLost(ctx, patience)
 			if err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("shard") {
-				id := topology.ID(shardID)
-				lost = slices.DeleteFunc(lost, func(l adminclient.LostShard) bool { return l.Shard != id })
-				if accept && len(lost) == 0 { // the node says why it refuses
-					lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: id}}}
-				}
+			if accept && patience.Only != nil && len(lost) == 0 { // the node says at once why it refuses
+				lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: *patience.Only}}}
+				patience.Limit = 0
 			}
 			warnOfSplit(lost)
 			warnOfRevocations(lost)
@@ -96,7 +97,7 @@ func recoverCommand() *cobra.Command {
 			case !accept:
 				return printLosses(lost, outputOf(cmd))
 			}
-			refused := node.AcceptLoss(ctx, lost)
+			refused := node.AcceptLoss(ctx, lost, patience)
 			printAccepted(lost)
 			if wait > 0 {
 				ctx, cancel := context.WithTimeout(ctx, wait)

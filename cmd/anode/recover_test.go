@@ -300,32 +300,23 @@ func (p *processes) tellsWhatToDo() {
 func (p *processes) refuses(what string, node int, group, why string) {
 	p.t.Helper()
 	out, errs, exit := run(p.t, "recover", "--admin", p.admin(node), "--shard", group, "--accept-data-loss")
-	if exit != 1 || out != "" || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, why) {
+	if exit != 1 || out != "" || strings.Count(errs, "\n") != 1+strings.Count(errs, "waiting for") || !strings.Contains(errs, why) {
 		p.t.Errorf("%s: exit code %d, %q, %q", what, exit, out, errs)
 	}
 }
 
-// missedRound is what recover says if a replica has missed a round of the poll. That can happen on
-// a busy machine.
-const missedRound = "not all of its 3 replicas answer"
-
-// runRecover runs the command again while a replica misses rounds, and returns the last result.
+// runRecover runs the command with enough time for a busy machine.
 func (p *processes) runRecover(args ...string) (out, errs string, exit int) {
 	p.t.Helper()
-	for ctx := within(p.t, patience); ; {
-		out, errs, exit = run(p.t, append([]string{"recover"}, args...)...)
-		if !strings.Contains(out+errs, missedRound) || ctx.Err() != nil {
-			return out, errs, exit
-		}
-	}
+	return run(p.t, append([]string{"recover", "--wait", patience.String()}, args...)...)
 }
 
 // recovers accepts the loss of shard 0.
 func (p *processes) recovers(node int) {
 	p.t.Helper()
-	out, errs, exit := p.runRecover("--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "--wait", patience.String(), "-o", "json")
+	out, errs, exit := p.runRecover("--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "-o", "json")
 	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" ||
-		!strings.HasPrefix(errs, "Warning: accepting a loss can split transactions") {
+		!strings.Contains(errs, "Warning: accepting a loss can split transactions") {
 		p.t.Fatalf("exit code %d, %q, %q", exit, out, errs)
 	}
 	p.eventually("shard 0 is there again, shard 1 is not", func(r *admin.ReplicaStatus) bool {

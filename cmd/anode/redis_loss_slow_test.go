@@ -85,10 +85,10 @@ func (p *processes) restartAfter(command string) {
 
 func (p *processes) acceptLossOfShard0() {
 	p.t.Helper()
+	if _, errs, exit := p.runRecover("--accept-data-loss", "--shard", "0", "--admin", p.admin(2)); exit != 0 {
+		p.t.Fatalf("exit code %d, %s", exit, errs)
+	}
 	p.eventually("the loss is accepted", func(r *admin.ReplicaStatus) bool {
-		if r.Lost { // the node refuses until it has heard from all members
-			run(p.t, "recover", "--accept-data-loss", "--shard", "0", "--admin", p.admin(2))
-		}
 		return r.Status == "normal" && (r.Generation > 0) == (r.Shard == 0)
 	})
 }

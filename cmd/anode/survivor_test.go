@@ -2,6 +2,8 @@ package main_test
 
 import (
 	"fmt"
+	"math"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -28,6 +30,25 @@ func (p *processes) level() {
 			p.t.Fatalf("some replicas lag: %+v", nodes)
 		}
 	}
+}
+
+// acceptBesideAPause accepts the losses at a node. When the command begins, another node has been
+// paused for so long that the losses are no longer known. It resumes when the command waits for it.
+func (p *processes) acceptBesideAPause(node, paused int) (out, errs string, err error) {
+	p.t.Helper()
+	succeeds(p.t, p.nodes[paused].Signal(syscall.SIGSTOP))
+	await(p.t, "the losses are no longer known", func() bool {
+		_, _, exit := run(p.t, "recover", "--wait", "0s", "--admin", p.admin(node))
+		return exit == 0
+	})
+	var stdout strings.Builder
+	cmd := exec.CommandContext(p.t.Context(), binary, "recover", "--accept-data-loss", "--wait", patience.String(), "--admin", p.admin(node))
+	cmd.Stdout = &stdout
+	command := spawn(p.t, cmd, math.MaxInt)
+	await(p.t, "the command waits", func() bool { return strings.Contains(command.Log(), "waiting for shard") })
+	succeeds(p.t, p.nodes[paused].Signal(syscall.SIGCONT))
+	err = command.Wait()
+	return stdout.String(), command.Log(), err
 }
 
 // Two of three nodes are killed. What the third still holds can be dumped. When the two have
@@ -69,11 +90,9 @@ func TestASurvivorsCopyIsDumpedAndRecovered(t *testing.T) {
 	if exit != 2 || strings.Count(plan, "it goes on from the copy of node c") != 2 || !strings.Contains(errs, "--accept-data-loss") {
 		t.Fatalf("exit code %d, %s%s", exit, plan, errs)
 	}
-	done, errs, exit := p.runRecover("--admin", p.admin(2), "--accept-data-loss", "--wait", patience.String())
-	// An earlier attempt may have accepted one of the losses.
-	accepted := strings.Count(errs, "it goes on from the copy of node c")
-	if exit != 0 || accepted == 0 || strings.Count(done, "serves again") != accepted {
-		t.Fatalf("exit code %d, %s%s", exit, done, errs)
+	done, errs, err := p.acceptBesideAPause(2, 1)
+	if err != nil || strings.Count(errs, "it goes on from the copy of node c") != 2 || strings.Count(done, "serves again") != 2 {
+		t.Fatalf("%v, %s%s", err, done, errs)
 	}
 	if after := p.must("scan"); after != before || strings.Count(after, "\n") != 200 {
 		t.Errorf("before\n%s\nafter\n%s", before, after)

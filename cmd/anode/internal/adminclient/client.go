@@ -83,15 +83,24 @@ func (c *Client) call(ctx context.Context, method, path string, request, respons
 	if err != nil {
 		return err
 	}
-	var refusal admin.Error
+	var refused admin.Error
 	switch {
 	case answer.StatusCode == http.StatusOK && json.Unmarshal(body, response) == nil:
 		return nil
-	case json.Unmarshal(body, &refusal) == nil && refusal.Text != "":
-		return fmt.Errorf("node at %s: %s", c.Addr, refusal.Text)
+	case json.Unmarshal(body, &refused) == nil && refused.Text != "":
+		return &refusal{addr: c.Addr, code: answer.StatusCode, text: refused.Text}
 	}
 	return c.noNode()
 }
+
+// refusal is the error with which a node has answered.
+type refusal struct {
+	addr string
+	code int // the HTTP status
+	text string
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("node at %s: %s", r.addr, r.text) }
 
 func (c *Client) do(ctx context.Context, method, path string, request any) (answer *http.Response, body []byte, err error) {
 	var encoded bytes.Buffer

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
@@ -13,20 +12,13 @@ import (
 )
 
 // AwaitLost is [Client.Lost] after the replicas that load their data have started. It waits for
-// those of the node while they advance. It cannot see the progress at other nodes, so it waits for
-// those only for a given time.
-func (c *Client) AwaitLost(ctx context.Context, others time.Duration, progress io.Writer) ([]LostShard, error) {
-	if err := c.awaitReplicas(ctx, progress); err != nil {
+// those of the node while they advance. It waits for those of other nodes, whatever keeps them from
+// answering, up to the limit of p.
+func (c *Client) AwaitLost(ctx context.Context, p Patience) ([]LostShard, error) {
+	if err := c.awaitReplicas(ctx, p.Progress); err != nil {
 		return nil, err
 	}
-	for deadline := time.Now().Add(others); ; {
-		lost, err := c.Lost(ctx)
-		i := slices.IndexFunc(lost, func(l LostShard) bool { return l.Starting != "" })
-		if i < 0 || time.Now().After(deadline) || !wait.Sleep(ctx, pollInterval) {
-			return lost, err
-		}
-		fmt.Fprintf(progress, "shard %d waits for the replica of %s; 'anode status' shows how far it has loaded its data\n", uint32(lost[i].Shard), lost[i].Starting)
-	}
+	return c.awaitLosses(ctx, p, time.Now().Add(p.Limit))
 }
 
 // awaitReplicas waits until each replica of the node has loaded its data, and has then found out

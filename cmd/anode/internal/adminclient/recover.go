@@ -42,17 +42,47 @@ func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 
 // AcceptLoss lets lost shards go on from the copies that are left. It returns an error for each
 // shard that cannot go on yet, and marks the others as accepted.
-func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard) (err error) {
+func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (err error) {
+	deadline := time.Now().Add(p.Limit)
 	for i := range lost {
 		l := &lost[i]
-		request := admin.RecoverRequest{Shard: &l.Shard, AcceptDataLoss: true, From: &l.From}
-		if refused := c.command(ctx, "/recover", request, &l.Loss); refused != nil {
+		if refused := c.accept(ctx, l, p, deadline); refused != nil {
 			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(l.Shard), refused))
-			continue
 		}
-		l.Accepted = true
 	}
 	return err
+}
+
+// errOtherCopy is returned if a loss is no longer the one that the command has decided on.
+var errOtherCopy = errors.New("what is left of it has changed; look at the losses again")
+
+// accept accepts one loss. The loss may have become blocked since it was listed. Then accept waits,
+// and repeats the same decision. A loss that was listed as blocked has had its wait.
+func (c *Client) accept(ctx context.Context, l *LostShard, p Patience, deadline time.Time) error {
+	p.Only = &l.Shard
+	for {
+		var accepted admin.Loss
+		err := c.command(ctx, "/recover", admin.RecoverRequest{Shard: &l.Shard, AcceptDataLoss: true, From: &l.From}, &accepted)
+		if err == nil {
+			l.Loss, l.Accepted = accepted, true
+			return nil
+		}
+		if !isNotLost(err) || l.Blocked != "" || !time.Now().Before(deadline) || !wait.Sleep(ctx, pollInterval) {
+			return err
+		}
+		switch now, waitErr := c.awaitLosses(ctx, p, deadline); {
+		case waitErr != nil || len(now) == 0 || now[0].Blocked != "":
+			return errors.Join(err, waitErr)
+		case now[0].From != l.From || now[0].Unentered != l.Unentered:
+			return errOtherCopy
+		}
+	}
+}
+
+// isNotLost reports whether a node has refused because it is not certain of a loss at the moment.
+func isNotLost(err error) bool {
+	refused, ok := errors.AsType[*refusal](err)
+	return ok && refused.code == http.StatusConflict
 }
 
 // AwaitShards waits until the accepted shards serve again, or ctx ends.

@@ -1,0 +1,171 @@
+package adminclient
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/topology"
+)
+
+// step is a request that a node expects, and its answer.
+type step struct {
+	path   string
+	code   int
+	answer string
+}
+
+func losses(list string) step { return step{"/losses", http.StatusOK, `{"losses":[` + list + `]}`} }
+
+func replicas(list string) step { return step{"/status", http.StatusOK, `{"replicas":[` + list + `]}`} }
+
+var (
+	copyOfB    = losses(`{"shard":1,"from":"b"}`)
+	blocked    = losses(`{"shard":1,"blocked":"no answer"}`)
+	leaderless = replicas(`{"shard":1,"status":"recovering"}`)
+	accepted   = step{"/recover", http.StatusOK, `{"shard":1,"from":"b"}`}
+	notNow     = step{"/recover", http.StatusConflict, `{"error":"no answer"}`}
+)
+
+// play calls f with a client whose node follows a script. It returns an error unless the client
+// has asked exactly what the script has.
+func play(script []step, f func(*Client)) error {
+	var asked, unexpected atomic.Int64
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodOptions {
+			return
+		}
+		i := int(asked.Add(1)) - 1
+		if i >= len(script) || script[i].path != r.URL.Path {
+			unexpected.Add(1)
+			http.NotFound(w, r)
+			return
+		}
+		w.WriteHeader(script[i].code)
+		fmt.Fprint(w, script[i].answer)
+	}))
+	defer node.Close()
+	f(New(node.Listener.Addr().String()))
+	if int(asked.Load()) != len(script) || unexpected.Load() > 0 {
+		return fmt.Errorf("%d requests in place of %d; %d were unexpected", asked.Load(), len(script), unexpected.Load())
+	}
+	return nil
+}
+
+// The node loads a replica, which then looks for a leader, and then waits for another node.
+func TestLossesAreKnownAfterTheLoads(t *testing.T) {
+	own := func(status, severity, text string) step {
+		const format = `{"node":"a","replicas":[{"shard":1,"status":%q}],"problems":[{"shard":1,"severity":%q,"text":%q}]}`
+		return step{"/status", http.StatusOK, fmt.Sprintf(format, status, severity, text)}
+	}
+	script := []step{
+		own("starting", "passing", "5 MB so far"), own("changing", "passing", "electing"), own("changing", "failure", "data loss"),
+		losses(`{"shard":1,"blocked":"no answer","starting":"b"}`), leaderless,
+		copyOfB, leaderless,
+	}
+	err := play(script, func(c *Client) {
+		var progress strings.Builder
+		lost, err := c.AwaitLost(t.Context(), Patience{Limit: time.Hour, Progress: &progress})
+		if err != nil || len(lost) != 1 || lost[0].From != "b" ||
+			!strings.Contains(progress.String(), "shard 1: 5 MB so far") || !strings.Contains(progress.String(), "replica of b") {
+			t.Errorf("%+v, %v, after:\n%s", lost, err, &progress)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWhatALookAtLossesWaitsFor(t *testing.T) {
+	hour := Patience{Limit: time.Hour, Progress: io.Discard}
+	ofShard0 := Patience{Only: new(topology.ID(0)), Limit: time.Hour, Progress: io.Discard}
+	for name, c := range map[string]struct {
+		patience Patience
+		script   []step
+		want     []admin.Loss
+	}{
+		"a replica that has missed a poll": {hour,
+			[]step{blocked, leaderless, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
+		"a replica that has missed so many that the loss is not known": {hour,
+			[]step{losses(""), leaderless, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
+		"a shard that goes on by itself": {hour,
+			[]step{blocked, leaderless, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, nil},
+		"no replica that copies a shard with a leader": {hour,
+			[]step{losses(""), replicas(`{"shard":1,"status":"recovering","led":true}`)}, nil},
+		"no other shard than the chosen one": {ofShard0,
+			[]step{blocked, leaderless}, nil},
+		"nothing after the limit": {Patience{},
+			[]step{blocked}, []admin.Loss{{Shard: 1, Blocked: "no answer"}}},
+	} {
+		err := play(append([]step{leaderless}, c.script...), func(node *Client) {
+			lost, err := node.AwaitLost(t.Context(), c.patience)
+			if err != nil || len(lost) != len(c.want) || len(lost) > 0 && lost[0].Loss != c.want[0] {
+				t.Errorf("%s: %+v, %v", name, lost, err)
+			}
+		})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// acceptance is a decision, what the node answers, and the error that the caller must get.
+type acceptance struct {
+	name    string
+	decided admin.Loss
+	limit   time.Duration
+	script  []step
+	refusal string // empty if the loss must be accepted
+}
+
+var acceptances = []acceptance{
+	{"a replica misses a poll after the look", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, blocked, leaderless, losses(""), leaderless, copyOfB, leaderless, accepted}, ""},
+	{"the best copy changes meanwhile", admin.Loss{Shard: 1, From: "c"}, time.Hour,
+		[]step{notNow, copyOfB, leaderless}, "has changed"},
+	{"a change of members turns into a loss of all data", admin.Loss{Shard: 1, Unentered: "d"}, time.Hour,
+		[]step{notNow, losses(`{"shard":1}`), leaderless}, "has changed"},
+	{"the shard goes on by itself", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, "no answer"},
+	{"another shard is blocked", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, losses(`{"shard":0,"blocked":"no answer"},{"shard":1,"from":"b"}`), leaderless, accepted}, ""},
+	{"the limit is over", admin.Loss{Shard: 1, From: "b"}, 0,
+		[]step{notNow}, "no answer"},
+	{"the look has waited in vain", admin.Loss{Shard: 1, Blocked: "no answer"}, time.Hour,
+		[]step{notNow}, "no answer"},
+	{"the replica answers just after the look", admin.Loss{Shard: 1, Blocked: "no answer"}, time.Hour,
+		[]step{{"/recover", http.StatusOK, `{"shard":1}`}}, ""},
+	{"the node refuses for another reason", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{{"/recover", http.StatusForbidden, `{"error":"not here"}`}}, "not here"},
+}
+
+func (a *acceptance) check(t *testing.T) error {
+	var wrong error
+	err := play(a.script, func(node *Client) {
+		lost := []LostShard{{Loss: a.decided}}
+		err := node.AcceptLoss(t.Context(), lost, Patience{Limit: a.limit, Progress: io.Discard})
+		right := err == nil && lost[0].Accepted && lost[0].Blocked == ""
+		if a.refusal != "" {
+			right = err != nil && !lost[0].Accepted && strings.Contains(err.Error(), a.refusal)
+		}
+		if !right {
+			wrong = errors.Join(fmt.Errorf("the result is %+v", lost[0]), err)
+		}
+	})
+	return errors.Join(wrong, err)
+}
+
+func TestOnlyTheSameDecisionIsRepeated(t *testing.T) {
+	for _, a := range acceptances {
+		if err := a.check(t); err != nil {
+			t.Errorf("%s: %v", a.name, err)
+		}
+	}
+}
