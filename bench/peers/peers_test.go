@@ -180,15 +180,11 @@ func countTogether(t *testing.T, s system) {
 func TestFollowerRefuses(t *testing.T) {
 	s := newRaftSystem(raftOptions{maxAppendEntries: 64})
 	defer s.Stop()
-	fronts, err := s.startNodes()
+	fronts, err := s.startNodes(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	leader, err := s.awaitLeader(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.leader = fronts[(leader+1)%nodes]
+	s.leader = fronts[(raftLeader+1)%nodes]
 	l := loadOf("put", time.Minute)
 	if err := l.fill(t.Context(), s); err == nil || !strings.Contains(err.Error(), "not the leader") {
 		t.Fatalf("a follower took puts: %v", err)
@@ -201,6 +197,39 @@ func TestFollowerRefuses(t *testing.T) {
 	for _, ask := range []byte{askLocal, askLinearizable, 9} {
 		if _, err := c.call(t.Context(), readRequest(ask, []string{"k"})); err == nil {
 			t.Errorf("a follower answered a read of kind %d", ask)
+		}
+	}
+}
+
+// A write waits for followers that stall for longer than raft's default lease.
+func TestRaftKeepsItsLeader(t *testing.T) {
+	s := newRaftSystem(raftOptions{maxAppendEntries: 64})
+	defer s.Stop()
+	if err := s.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c, err := s.Client(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	signalFollowers := func(sig syscall.Signal) {
+		for _, p := range s.Processes[:raftLeader] {
+			if err := p.Signal(sig); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	var resumed sync.WaitGroup
+	defer resumed.Wait()
+	signalFollowers(syscall.SIGSTOP)
+	resumed.Go(func() {
+		time.Sleep(3 * raft.DefaultConfig().LeaderLeaseTimeout)
+		signalFollowers(syscall.SIGCONT)
+	})
+	for range 2 { // the first write may be faster than the signal
+		if out := c.Do(t.Context(), &workload.Op{Kind: workload.Update, Writes: []string{"k"}}); out.Err != nil {
+			t.Fatal(out.Err)
 		}
 	}
 }

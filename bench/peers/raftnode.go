@@ -24,10 +24,13 @@ const (
 	snapshotThreshold = math.MaxUint64
 	// logCacheEntries is the value of Consul.
 	logCacheEntries = 512
+	// leaderTimeout is never reached. Clients stay with the first leader, so an election would end a
+	// run. With raft's defaults, a machine that stalls for half a second causes one.
+	leaderTimeout = 24 * time.Hour
 )
 
-// raftNodeCommand runs one server. It prints "leader" when it begins to lead, and ends when its
-// standard input is closed.
+// raftNodeCommand runs one server. It prints "ready" when it can vote, and "leader" when it begins
+// to lead. It ends when its standard input is closed.
 func raftNodeCommand() *cobra.Command {
 	o, dir := raftOptions{}, ""
 	cmd := &cobra.Command{
@@ -41,6 +44,7 @@ func raftNodeCommand() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&o.maxAppendEntries, "max-append-entries", 0, "raft's MaxAppendEntries")
 	cmd.Flags().BoolVar(&o.verifyEach, "verify-each", false, "one VerifyLeader for each read")
+	cmd.Flags().BoolVar(&o.campaign, "campaign", false, "ask the other servers for their votes; they must be ready")
 	cmd.Flags().StringVar(&dir, "wal", "", "directory of raft-wal; if none is given, the log is in memory")
 	return cmd
 }
@@ -66,11 +70,27 @@ func runRaftNode(stdin io.Reader, stdout, stderr io.Writer, o raftOptions, dir, 
 	if err != nil {
 		return err
 	}
+	fmt.Fprintln(stdout, "ready")
+	if o.campaign {
+		if err := campaign(transport); err != nil {
+			return err
+		}
+	}
 	f := newFront(node, data, o.verifyEach)
 	go f.lead(func() { fmt.Fprintln(stdout, "leader") })
 	go func() { _ = f.serve(clients) }() // until the process ends
 	_, _ = io.Copy(io.Discard, stdin)    // until the parent process closes it
 	return node.Shutdown().Error()
+}
+
+// campaign makes this server start an election, with the message by which a leader hands over.
+func campaign(transport *raft.NetworkTransport) error {
+	self := transport.LocalAddr()
+	request := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	if err := transport.TimeoutNow(raft.ServerID(self), self, &request, &raft.TimeoutNowResponse{}); err != nil {
+		return fmt.Errorf("start an election: %w", err)
+	}
+	return nil
 }
 
 // openStores returns the stores of the log and of the votes. Those on disk sync each write. As in
@@ -117,6 +137,9 @@ func raftConfig(address raft.ServerAddress, maxAppendEntries int, stderr io.Writ
 	config.BatchApplyCh = true
 	config.MaxAppendEntries = maxAppendEntries
 	config.SnapshotThreshold = snapshotThreshold
+	config.HeartbeatTimeout = leaderTimeout
+	config.ElectionTimeout = leaderTimeout
+	config.LeaderLeaseTimeout = leaderTimeout
 	config.NoLegacyTelemetry = true
 	return config
 }

@@ -14,10 +14,14 @@ import (
 // raftAppendEntries is the default of raft's MaxAppendEntries here.
 const raftAppendEntries = 512
 
+// raftLeader is the node that leads. It starts last, so that the others can vote for it at once.
+const raftLeader = nodes - 1
+
 type raftOptions struct {
 	conns            int // shared by all clients; 0 gives each its own
 	maxAppendEntries int
 	verifyEach       bool // see front.verifyEach
+	campaign         bool // of one node: it asks for votes when it has started
 }
 
 // raftSystem is hashicorp/raft with its in-memory store or with raft-wal, in three processes of
@@ -46,17 +50,17 @@ func (s *raftSystem) Name() string {
 func (s *raftSystem) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	fronts, err := s.startNodes()
+	fronts, err := s.startNodes(ctx)
 	if err != nil {
 		return err
 	}
-	leader, err := s.awaitLeader(ctx)
-	s.leader = fronts[leader]
-	return err
+	s.leader = fronts[raftLeader]
+	return nil
 }
 
-// startNodes starts the processes, and returns the addresses of their front ends.
-func (s *raftSystem) startNodes() ([]string, error) {
+// startNodes starts the processes, waits until the last one leads, and returns the addresses of
+// their front ends.
+func (s *raftSystem) startNodes(ctx context.Context) ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
@@ -76,34 +80,19 @@ func (s *raftSystem) startNodes() ([]string, error) {
 		if s.Dir != "" {
 			args = append(args, "--wal", filepath.Join(s.Dir, strconv.Itoa(i)))
 		}
+		awaited := "ready"
+		if i == raftLeader {
+			args, awaited = append(args, "--campaign"), "leader"
+		}
 		args = slices.Concat(args, []string{fronts[i]}, peers[i:], peers[:i])
 		if err := s.Spawn("raft node "+strconv.Itoa(i), self, args...); err != nil {
 			return nil, err
 		}
+		if _, err := s.Processes[len(s.Processes)-1].Hear(ctx, awaited); err != nil {
+			return nil, err
+		}
 	}
 	return fronts, nil
-}
-
-// awaitLeader returns the index of the first node that reports that it leads.
-func (s *raftSystem) awaitLeader(ctx context.Context) (int, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type word struct {
-		node int
-		err  error
-	}
-	words := make(chan word, len(s.Processes))
-	for i, p := range s.Processes {
-		go func() {
-			_, err := p.Hear(ctx, "leader")
-			words <- word{i, err}
-		}()
-	}
-	w := <-words
-	if w.err != nil {
-		return 0, fmt.Errorf("elect a leader: %w", w.err)
-	}
-	return w.node, nil
 }
 
 func (s *raftSystem) Client(ctx context.Context) (client, error) {
