@@ -13,8 +13,9 @@ import (
 )
 
 // Patience says how a command waits for the replicas of other nodes. A node accepts a loss only if
-// all replicas have answered its last poll. If one misses several polls, the node may no longer know
-// that the shard is lost. A replica misses polls while it loads its data, and on a busy machine.
+// all replicas have answered its last poll. If one misses several polls, the node may no longer
+// know that the shard is lost. A replica misses polls while it loads its data, and on a busy
+// machine.
 type Patience struct {
 	// Only is the one shard that the command is about, or nil for all.
 	Only *topology.ID
