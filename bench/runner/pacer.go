@@ -23,6 +23,7 @@ type pacer struct {
 
 func newPacer(start, end time.Time, rate float64, sleep func(time.Duration)) *pacer {
 	p := &pacer{due: make(chan time.Time, aheadLength), start: start, end: end, rate: rate, quit: make(chan struct{}), ended: make(chan struct{})}
+	p.due <- start
 	go p.run(sleep)
 	return p
 }
@@ -32,13 +33,14 @@ func (p *pacer) at(n int64) time.Time {
 	return p.start.Add(time.Duration(float64(n) / p.rate * float64(time.Second)))
 }
 
-// run ends when the time is over. Some operations may not have been released by then.
+// run releases the operations after the first. It ends when the time is over. Some operations may
+// not have been released by then.
 func (p *pacer) run(sleep func(time.Duration)) {
 	defer close(p.ended)
 	defer close(p.due)
 	over := time.NewTimer(time.Until(p.end))
 	defer over.Stop()
-	for n := int64(0); ; n++ {
+	for n := int64(1); ; n++ {
 		due := p.at(n)
 		if !due.Before(p.end) {
 			return

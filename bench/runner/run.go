@@ -47,6 +47,7 @@ func (cfg *Config) check() error {
 // run is the shared state of all clients. Operations that start between from and end are counted.
 type run struct {
 	*Config
+	start     time.Time // of the warm-up
 	from, end time.Time
 	due       <-chan time.Time // in an open loop
 }
@@ -67,11 +68,12 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 
 // measure is [Run] with a valid configuration. An open loop calls sleep until an operation is due.
 func measure(ctx context.Context, cfg Config, sleep func(time.Duration)) (*Report, error) {
-	r := &run{Config: &cfg, from: time.Now().Add(cfg.Warmup)}
+	r := &run{Config: &cfg, start: time.Now()}
+	r.from = r.start.Add(cfg.Warmup)
 	r.end = r.from.Add(cfg.For)
 	var p *pacer
 	if cfg.Rate > 0 {
-		p = newPacer(r.from.Add(-cfg.Warmup), r.end, cfg.Rate, sleep)
+		p = newPacer(r.start, r.end, cfg.Rate, sleep)
 		defer p.stop()
 		r.due = p.due
 	}
@@ -163,8 +165,9 @@ func (l *loop) turns(ctx context.Context) {
 	}
 }
 
-// next waits until the next operation is due. It returns false when the run is over. In a closed
-// loop each client has a first turn, also if a busy machine starts it late.
+// next waits until the next operation is due. It returns false when the run is over. A busy machine
+// may start the clients late. Even then each client of a closed loop has a turn, and an open loop
+// has its first operation.
 func (l *loop) next(ctx context.Context, first bool) (time.Time, bool) {
 	if l.due == nil {
 		now := time.Now()
@@ -172,7 +175,7 @@ func (l *loop) next(ctx context.Context, first bool) (time.Time, bool) {
 	}
 	select {
 	case due, ok := <-l.due:
-		return due, ok && time.Now().Before(l.end)
+		return due, ok && (due.Equal(l.start) || time.Now().Before(l.end))
 	case <-ctx.Done():
 		return time.Time{}, false
 	}

@@ -139,8 +139,11 @@ func TestEachClientHasATurn(t *testing.T) {
 func runOfNoLength(t *testing.T) (wrong string) {
 	cfg := config(t, 3, func(context.Context, *workload.Op) Outcome { return Outcome{} })
 	cfg.For = time.Nanosecond
-	if r, err := Run(t.Context(), cfg); err != nil || r.kinds()[0].Done != 3 {
-		return fmt.Sprintf("%+v, %v", r, err)
+	for rate, want := range map[float64]int64{0: 3, 100: 1} {
+		cfg.Rate = rate
+		if r, err := Run(t.Context(), cfg); err != nil || r.kinds()[0].Done != want {
+			return fmt.Sprintf("at a rate of %g: %+v, %v", rate, r, err)
+		}
 	}
 	return ""
 }
