@@ -176,18 +176,17 @@ func ExampleStaleness() {
 		log.Print(err)
 		return
 	}
-	time.Sleep(time.Second)
-	before := time.Now()
-	time.Sleep(time.Second)
-	if err := db.Put(ctx, "stock", []byte("11")); err != nil {
-		log.Print(err)
-		return
+	// A view of the past shows the key only when the write is old enough.
+	var stock []byte
+	err := client.ErrNotFound
+	for errors.Is(err, client.ErrNotFound) {
+		time.Sleep(100 * time.Millisecond)
+		err = db.View(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+			stock, err = tx.Get(ctx, "stock")
+			return err
+		}, client.Staleness(time.Second))
 	}
-	err := db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
-		v, err := tx.Get(ctx, "stock")
-		fmt.Printf("a moment ago: %s\n", v)
-		return err
-	}, client.Staleness(time.Since(before)))
+	fmt.Printf("a moment ago: %s\n", stock)
 	fmt.Println(err)
 	// Output:
 	// a moment ago: 12

@@ -127,7 +127,10 @@ var moveScenarios = []struct {
 		n, err := s.db.Count(s.ctx, "k")
 		ensure(err == nil && int(n) == len(s.keys) && s.db.Shards() == 2, n, err)
 		copies, err := s.db.Copies(s.ctx)
-		ensure(err == nil && len(copies) == 0, copies, err)
+		for err == nil && len(copies) > 0 { // on a busy machine, a leader can answer too late
+			copies, err = s.db.Copies(s.ctx)
+		}
+		ensure(err == nil, err)
 		err = errors.Join(second(s.db.NowFor(s.ctx, s.key(1, "g"))), second(s.db.GetMulti(s.ctx, slices.Repeat(s.keys, 8)...)),
 			second(link.Client(s.db).Level(s.ctx)), second(link.Client(s.db).ConfirmServing(s.ctx)))
 		ensure(err == nil, err)

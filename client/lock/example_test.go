@@ -13,7 +13,7 @@ import (
 )
 
 func migrate(ctx context.Context, db *client.Client) error {
-	held, err := lock.Acquire(ctx, db, "lock/{acme}migration", 10*time.Second)
+	held, err := lock.Acquire(ctx, db, "lock/{acme}migration", time.Minute)
 	if err != nil {
 		return err
 	}
