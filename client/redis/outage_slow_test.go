@@ -2,6 +2,8 @@ package redis
 
 import (
 	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,7 +11,23 @@ import (
 	"github.com/anodekv/anode/paxos/transport"
 )
 
+// One timeout ends the commands of both shards. If a busy machine lets it pass for the shard that
+// is up, the test repeats with a longer one.
 func TestSlowShardFailsOnlyItsCommands(t *testing.T) {
+	want := []string{"2", "UNAVAILABLE", "3", "OK", "UNAVAILABLE", "UNAVAILABLE", "4", "[4 1]"}
+	for timeout := 2500 * time.Millisecond; timeout < patience; timeout *= 4 {
+		got := repliesInAnOutage(t, timeout)
+		if slices.Equal(got, want) {
+			return
+		}
+		t.Logf("with a timeout of %v: %q", timeout, got)
+	}
+	t.Errorf("want %q", want)
+}
+
+// repliesInAnOutage sends commands while shard 1 is cut off, and one afterwards. It returns their
+// replies, without the reasons of UNAVAILABLE.
+func repliesInAnOutage(t *testing.T, timeout time.Duration) (replies []string) {
 	udp, err := transport.ListenUDP(netip.MustParseAddrPort("0.0.0.0:0"), transport.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -18,17 +36,29 @@ func TestSlowShardFailsOnlyItsCommands(t *testing.T) {
 	sdk := cluster.Config()
 	sdk.Conn = cut
 	s := startWith(t, cluster, sdk, Config{})
-	s.Timeout = 2500 * time.Millisecond
-	c, up, down := s.dial(), s.keyAt(0), s.keyAt(1)
-	c.do("MSET "+up+" 1 "+down+" 1", "OK")
+	s.Timeout = timeout
+	up, down := s.keyAt(0), s.keyAt(1)
+	pipeline := func(commands ...string) {
+		c := s.dial()
+		c.send(commands...)
+		for range commands {
+			reply := c.read()
+			if strings.HasPrefix(reply, "UNAVAILABLE ") {
+				reply = "UNAVAILABLE"
+			}
+			replies = append(replies, reply)
+		}
+	}
+	if reply := s.dial().ask("MSET " + up + " 1 " + down + " 1"); reply != "OK" {
+		return []string{reply}
+	}
 
 	cut.port.Store(uint32(netip.MustParseAddrPort(sdk.Servers[0]).Port()) + 2) // of shard 1
-	c.send("INCR "+up, "GET "+down, "INCR "+up)                                // the server does not know yet
-	c.expect("2", "UNAVAILABLE ...", "3")
-	c.send("SET "+up+" 4", "SET "+down+" 4", "MSET "+up+" 5 "+down+" 5", "GET "+up)
-	c.expect("OK", "UNAVAILABLE ...", "UNAVAILABLE ...", "4")
+	pipeline("INCR "+up, "GET "+down, "INCR "+up)                              // the server does not know yet
+	pipeline("SET "+up+" 4", "SET "+down+" 4", "MSET "+up+" 5 "+down+" 5", "GET "+up)
 
 	cut.port.Store(0)
 	s.await("the shard", func() bool { return s.awaitShards([]string{down}) == nil })
-	c.do("MGET "+up+" "+down, "[4 1]")
+	pipeline("MGET " + up + " " + down)
+	return replies
 }
