@@ -52,7 +52,7 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	var reports client.ClusterStatus
 	var unreported error
 	var asking sync.WaitGroup
-	asking.Go(func() { reports, unreported = l.monitor.Status(ctx) })
+	asking.Go(func() { reports, unreported = settledReports(ctx, l.monitor) })
 	d, err := l.read(ctx)
 	asking.Wait()
 	switch {

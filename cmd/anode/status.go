@@ -118,11 +118,11 @@ func withMonitor(ctx context.Context, cmd *cobra.Command, fn func(*client.Monito
 // inspectCluster calls fn with the present state of the cluster.
 func inspectCluster(ctx context.Context, cmd *cobra.Command, fn func(*overview.Cluster) error) error {
 	return withMonitor(ctx, cmd, func(m *client.Monitor) error {
-		c, err := lookAtCluster(ctx, m)
+		s, err := settledReports(ctx, m)
 		if err != nil {
 			return err
 		}
-		return fn(c)
+		return fn(overview.New(&s))
 	})
 }
 
@@ -138,16 +138,13 @@ func openMonitor(ctx context.Context, c *config.Client) (*client.Monitor, error)
 	return m, nil
 }
 
-// lookAtCluster returns the state of the cluster. If a report is from the moment of an election, as
-// when leaders are spread, it waits for the next one.
-func lookAtCluster(ctx context.Context, m *client.Monitor) (*overview.Cluster, error) {
+// settledReports returns the reports of the nodes. If one is from the moment of an election, as
+// when leaders are spread, it waits for the next ones.
+func settledReports(ctx context.Context, m *client.Monitor) (client.ClusterStatus, error) {
 	for again := 2; ; again-- {
 		s, err := m.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if c := overview.New(&s); again == 0 || !c.Elects() || !wait.Sleep(ctx, minInterval) {
-			return c, nil
+		if err != nil || again == 0 || !overview.New(&s).Elects() || !wait.Sleep(ctx, minInterval) {
+			return s, err
 		}
 	}
 }

@@ -10,4 +10,5 @@ import (
 
 func TestClosedMutants(t *testing.T) {
 	mutant.Catch(t, "closed-shard-is-ok", "a test of the status", hidesClosedShard)
+	mutant.Catch(t, "leaderless-is-reserve", "a test of the status", countsOnLeaderless)
 }

@@ -131,7 +131,7 @@ func (n *Node) Report() client.NodeStatus { return n.report }
 const (
 	takesPart = "ok"
 	silent    = "silent"  // its node does not answer this program
-	cutOff    = "cut off" // its node answers, but not to the leader
+	cutOff    = "cut off" // its node answers, but it and the leader do not hear each other
 	badDisk   = "disk"    // its disk fails or is too slow, so that it acknowledges nothing
 	starting  = "starting"
 	unknown   = "unknown"
@@ -324,7 +324,7 @@ func (n *Node) statusOf(g topology.ID) string {
 // serves judges a shard that has a leader, by what the leader knows of the others. A replica whose
 // disk does not keep up takes part, but does not help if another one fails. The same goes for one
 // whose node is silent or says that it takes no part: its leader notices that later than this
-// program.
+// program. So does a new leader with one that does not hear it, for at first it counts on all.
 func (s *Shard) serves(c *Cluster) {
 	s.State, s.Keys, s.Bytes = OK, s.leading.Keys, s.leading.Bytes
 	s.Survives = max(0, wire.MaxFailures(len(s.Replicas))-len(s.leading.Missing))
@@ -336,6 +336,8 @@ func (s *Shard) serves(c *Cluster) {
 		switch {
 		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).has(s.Shard, admin.CauseDisk, admin.CauseUnsynced):
 			r.Status = badDisk
+		case missing < 0 && r.Status == takesPart && c.Node(r.Node).missesLeader(s.Shard):
+			r.Status = cutOff
 		case missing < 0:
 		case s.leading.Missing[missing].Status != silent:
 			r.Status = s.leading.Missing[missing].Status
@@ -349,6 +351,13 @@ func (s *Shard) serves(c *Cluster) {
 			s.State, s.Survives = Degraded, max(0, s.Survives-1)
 		}
 	}
+}
+
+// missesLeader reports whether the replica of a shard on this node has no leader. A pause for a
+// change of members does not count.
+func (n *Node) missesLeader(g uint32) bool {
+	r := n.replica(topology.ID(g))
+	return r != nil && !r.Led && n.has(g, admin.CauseElecting, admin.CauseNoLeader, admin.CauseNoQuorum, admin.CauseBadLink)
 }
 
 // has reports whether the replica of a shard on this node has a problem with one of some causes.
