@@ -125,6 +125,8 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 		case err != nil:
 			return ClusterStatus{}, newError("status", "", ErrClosed, err)
 		}
+		// Time in which this process has not run is no silence of a node.
+		limit = limit.Add(max(0, m.d.Env().Since(askAt)))
 		for i := range in[:n] {
 			a := m.d.Base.Read(&in[i])
 			if errors.Is(a.Err, login.ErrRevoked) {

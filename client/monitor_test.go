@@ -4,8 +4,10 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/transport"
 )
 
 // The fake's base port knows only the question for the topology, like a node of an older version.
@@ -26,6 +28,39 @@ func TestTheMonitorKnowsOldVersions(t *testing.T) {
 			!errors.Is(s.Nodes[1].Err, client.ErrSilent) ||
 			!errors.Is(s.Nodes[2].Err, client.ErrSilent) {
 			t.Errorf("%+v", s.Nodes)
+		}
+	})
+}
+
+// stallingConn lets its next wait end late, and without datagrams.
+type stallingConn struct {
+	transport.Conn
+	next time.Duration
+}
+
+func (c *stallingConn) Recv(into []transport.Datagram, wait time.Duration) (int, error) {
+	if c.next == 0 {
+		return c.Conn.Recv(into, wait)
+	}
+	time.Sleep(c.next)
+	c.next = 0
+	return 0, nil
+}
+
+func TestAMonitorThatHasStalledTakesNoNodeForSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := newFake(t, 1).config()
+		conn := &stallingConn{Conn: cfg.Conn}
+		cfg.Conn = conn
+		m, err := client.OpenMonitor(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close()
+		conn.next = 3 * time.Second
+		s, err := m.Status(t.Context())
+		if err != nil || !errors.Is(s.Nodes[0].Err, client.ErrOldVersion) || !errors.Is(s.Nodes[1].Err, client.ErrSilent) {
+			t.Errorf("%+v, %v", s.Nodes, err)
 		}
 	})
 }
