@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/internal/test/stall"
 )
 
 // binary is the path of the command under test.
@@ -48,6 +49,27 @@ func TestMain(m *testing.M) {
 
 // run runs anode and returns its output and exit code.
 func run(t *testing.T, args ...string) (stdout, stderr string, exit int) {
+	t.Helper()
+	untilSearched(func() string {
+		stdout, stderr, exit = runOnce(t, args...)
+		return stderr
+	})
+	return stdout, stderr, exit
+}
+
+// untilSearched repeats a command if it has not found the cluster, and the machine has stalled
+// meanwhile. The search has three seconds whatever the timeout is, and comes before any effect.
+func untilSearched(command func() (output string)) {
+	for range 5 {
+		var output string
+		longest := stall.Longest(func() { output = command() })
+		if longest < time.Second || !strings.Contains(output, "within 3s") {
+			return
+		}
+	}
+}
+
+func runOnce(t *testing.T, args ...string) (stdout, stderr string, exit int) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)

@@ -104,10 +104,14 @@ func TestSlowCommandsOverTCP(t *testing.T) {
 			}
 			startPods(t, host, keys, c.encryption)
 			env := []string{"ANODE_SERVERS=" + host + ":7000", "ANODE_KEY_FILE=" + keys, "ANODE_TRANSPORT=" + c.transport}
-			do := func(line, until string) (string, error) {
-				cmd := exec.CommandContext(within(t, patience), binary, strings.Fields(strings.ReplaceAll(line, "HOST", host))...)
-				cmd.Dir, cmd.Env, cmd.Stdin = dir, append(os.Environ(), env...), strings.NewReader("get k\n")
-				return outputOf(cmd, until)
+			do := func(line, until string) (out string, err error) {
+				untilSearched(func() string {
+					cmd := exec.CommandContext(within(t, patience), binary, strings.Fields(strings.ReplaceAll(line, "HOST", host))...)
+					cmd.Dir, cmd.Env, cmd.Stdin = dir, append(os.Environ(), env...), strings.NewReader("get k\n")
+					out, err = outputOf(cmd, until)
+					return out
+				})
+				return out, err
 			}
 			blockUDP(t)
 			await(t, "the cluster takes changes", func() bool { _, err := do("rebalance --replicas 3 --yes", ""); return err == nil })
