@@ -235,12 +235,51 @@ var columns = []string{"replicas", "clients", "shards", "workload", "batch", "at
 // same columns.
 func TestOffloadWritesItsFigures(t *testing.T) {
 	p, n := program(t), name(t)
-	short := []string{"offload", "--name", n, "--program", p, "--pairs", "1", "--for", "1s",
-		"--clients", "8", "--batch", "off"}
-	out, err := command(t, append(short, "--replicas", "3", "--ablate")...).Output()
-	if err != nil {
-		t.Fatal(err)
+	measure := func(length time.Duration, more ...string) ([]byte, error) {
+		short := []string{"offload", "--name", n, "--program", p, "--pairs", "1", "--for", length.String(),
+			"--clients", "8", "--batch", "off"}
+		out, err := command(t, append(short, more...)...).Output()
+		if failed, ok := errors.AsType[*exec.ExitError](err); ok && !bytes.Contains(failed.Stderr, []byte("no operation succeeded")) {
+			t.Fatalf("%v: %s", err, failed.Stderr)
+		}
+		return out, err
 	}
+	withRisingLength(t, func(length time.Duration) error {
+		out, err := measure(length, "--replicas", "3", "--ablate")
+		if err != nil {
+			return err
+		}
+		return missingInJSON(t, out)
+	})
+	withRisingLength(t, func(length time.Duration) error {
+		out, err := measure(length, "--loopback", "--workload", "rmw2", "--shards", "2", "-o", "csv")
+		if err != nil {
+			return err
+		}
+		return missingInTable(t, out)
+	})
+	if left := left(t, n); len(left) != 0 {
+		t.Errorf("%v are left", left)
+	}
+}
+
+// withRisingLength repeats a measurement with longer runs while it lacks figures. A busy machine
+// can stall for the whole of a short run.
+func withRisingLength(t *testing.T, measure func(length time.Duration) error) {
+	t.Helper()
+	var err error
+	for length := time.Second; length < 10*time.Second; length *= 3 {
+		if err = measure(length); err == nil {
+			return
+		}
+		t.Logf("with runs of %v: %v", length, err)
+	}
+	t.Error(err)
+}
+
+// missingInJSON returns the figures that the output lacks. Other faults fail the test.
+func missingInJSON(t *testing.T, out []byte) (missing error) {
+	t.Helper()
 	var answer struct{ Rows []map[string]any }
 	if err := json.Unmarshal(out, &answer); err != nil || bytes.Count(out, []byte("\n")) != 1 || len(answer.Rows) != 4 {
 		t.Fatalf("%v: %s", err, out)
@@ -249,17 +288,19 @@ func TestOffloadWritesItsFigures(t *testing.T) {
 		row := answer.Rows[i]
 		for _, column := range columns {
 			if v, ok := row[column]; !ok || v == 0.0 || v == "" {
-				t.Errorf("%s, %s: %v", offload, column, v)
+				missing = errors.Join(missing, fmt.Errorf("%s, %s: %v", offload, column, v))
 			}
 		}
 		if row["offload"] != offload || row["fast_share"].(float64) < 0.9 || row["errors"] != 0.0 || row["network"] != "namespaces" || row["attach_mode"] != "tcx" {
 			t.Errorf("%s: %v", offload, row)
 		}
 	}
-	out, err = command(t, append(short, "--loopback", "--workload", "rmw2", "--shards", "2", "-o", "csv")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	return missing
+}
+
+// missingInTable is [missingInJSON] for CSV.
+func missingInTable(t *testing.T, out []byte) (missing error) {
+	t.Helper()
 	table, err := csv.NewReader(bytes.NewReader(out)).ReadAll()
 	if err != nil || len(table) != 2 {
 		t.Fatalf("%v: %s", err, out)
@@ -269,12 +310,10 @@ func TestOffloadWritesItsFigures(t *testing.T) {
 			column += "_min"
 		}
 		if i := slices.Index(table[0], column); i < 0 || table[1][i] == "0" || table[1][i] == "" {
-			t.Errorf("%s: %v", column, table)
+			missing = errors.Join(missing, fmt.Errorf("%s: %v", column, table))
 		}
 	}
-	if left := left(t, n); len(left) != 0 {
-		t.Errorf("%v are left", left)
-	}
+	return missing
 }
 
 // A short measurement gives all figures. An interrupted one gives those that it has come to.

@@ -75,6 +75,9 @@ func TestANodeIsPaused(t *testing.T) {
 	before := *c.Nodes()[f].Process
 	c.must(c.Pause(f))
 	c.eventually("it stands still", func() bool { return stateOf(t, before.PID) == "T" })
+	if r := c.Replica(c.within(), f, 0); r != nil || !before.paused() {
+		t.Errorf("a paused node has the replica %+v", r)
+	}
 	c.must(c.Resume(f))
 	c.eventually("it goes on", func() bool { s := stateOf(t, before.PID); return s == "S" || s == "R" })
 	if now := *c.Nodes()[f].Process; now != before {

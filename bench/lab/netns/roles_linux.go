@@ -9,8 +9,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Roles waits until a group has a leader, and returns it and its followers. Nodes that do not reply
-// within a second are omitted.
+// Roles waits until a group has a leader, and returns it and its followers. Nodes that are down or
+// paused are omitted.
 func (l *Lab) Roles(ctx context.Context, group topology.ID) (leader int, followers []int, err error) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		leader, followers = -1, nil
@@ -31,11 +31,9 @@ func (l *Lab) Roles(ctx context.Context, group topology.ID) (leader int, followe
 }
 
 // Replica returns the status of a node's replica of a group, or nil if there is none or the node
-// does not reply within a second.
+// does not reply.
 func (l *Lab) Replica(ctx context.Context, i int, group topology.ID) *admin.ReplicaStatus {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	s, err := l.Status(ctx, i)
+	s, err := statusUnlessPaused(ctx, l, i)
 	if err != nil {
 		return nil
 	}
@@ -45,4 +43,26 @@ func (l *Lab) Replica(ctx context.Context, i int, group topology.ID) *admin.Repl
 		}
 	}
 	return nil
+}
+
+const (
+	// replyTime is shorter than [admin.LookTime], so a reply in time has not given up on a replica.
+	replyTime = time.Second
+	// replyTries bounds the wait for a node that hangs.
+	replyTries = 20
+)
+
+// statusUnlessPaused is [Lab.Status], but does not wait for a paused node. Another node is asked
+// again if its reply is late, because the whole machine may have stalled.
+func statusUnlessPaused(ctx context.Context, l *Lab, i int) (s *admin.NodeStatus, err error) {
+	for range replyTries {
+		began := time.Now()
+		short, cancel := context.WithTimeout(ctx, replyTime)
+		s, err = l.Status(short, i)
+		cancel()
+		if time.Since(began) < replyTime || ctx.Err() != nil || l.Nodes()[i].Process.paused() {
+			break
+		}
+	}
+	return s, err
 }

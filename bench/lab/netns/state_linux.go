@@ -133,6 +133,15 @@ func (p *Process) runs() bool {
 	return err == nil && *now == *p && !zombie(p.PID)
 }
 
+// paused reports whether a signal has stopped the process.
+func (p *Process) paused() bool {
+	if p == nil {
+		return false
+	}
+	fields, err := launch.Stat(p.PID)
+	return err == nil && fields[0] == "T"
+}
+
 // zombie reports whether all threads of a process have ended. The first thread may end before
 // others that still hold sockets.
 func zombie(pid int) bool {

@@ -45,7 +45,7 @@ func killedWithEncryption(ctx context.Context, l *netns.Lab) error {
 	}
 	const n = 20
 	if done, failed := putUntilStuck(ctx, db, n); done < n || err != nil {
-		return fmt.Errorf("the kernels have acknowledged %d of %d puts: %w", done, n, errors.Join(err, failed))
+		return lapse("the kernels have acknowledged %d of %d puts: %w", done, n, errors.Join(err, failed))
 	}
 	err = l.Kill(ctx, leader)
 	for _, i := range followers {

@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/test/stall"
 	"github.com/anodekv/anode/shard/offload"
 )
 
@@ -74,7 +75,14 @@ func in(t *testing.T, cfg netns.Config, c check) error {
 // holds fails the test with what the check tells.
 func holds(t *testing.T, cfg netns.Config, c check) {
 	t.Helper()
-	if err := in(t, cfg, c); err != nil {
+	err := despiteStalls(t, func() (longest time.Duration, err error) {
+		err = in(t, cfg, func(ctx context.Context, l *netns.Lab) (failed error) {
+			longest = stall.Longest(func() { failed = c(ctx, l) })
+			return failed
+		})
+		return longest, err
+	})
+	if err != nil {
 		t.Error(err)
 	}
 }

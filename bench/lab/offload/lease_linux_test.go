@@ -81,9 +81,9 @@ func (s *scene) promiseBehind(ctx context.Context) error {
 		a, b := s.Replica(ctx, keeps, 0), s.Replica(ctx, changes, 0)
 		switch {
 		case a == nil || b == nil || time.Now().After(until):
-			return fmt.Errorf("one follower is %+v, the other %+v", a, b)
+			return lapse("one follower is %+v, the other %+v", a, b)
 		case a.Status != "normal":
-			return fmt.Errorf("it was heard of: %+v", a)
+			return lapse("it was heard of: %+v", a)
 		case b.Status == "changing":
 			return s.Resume(s.leader)
 		}
@@ -101,7 +101,7 @@ func (s *scene) readByLease(ctx context.Context, db *client.Client) error {
 		now, keeps := s.Replica(ctx, s.leader, 0), s.Replica(ctx, s.followers[0], 0)
 		switch {
 		case now == nil || keeps == nil || time.Now().After(until) || now.View != before.View || keeps.Status != "normal":
-			return fmt.Errorf("the leader was %+v and is %+v, its follower %+v", before, now, keeps)
+			return lapse("the leader was %+v and is %+v, its follower %+v", before, now, keeps)
 		case now.Reads.ByLease-before.Reads.ByLease >= enough:
 			return nil
 		}
@@ -146,7 +146,7 @@ func (s *scene) changeView(ctx context.Context, toLeader, toOthers *client.Clien
 		}
 	}
 	if reads == 0 {
-		return errors.New("nothing was read by the lease")
+		return lapse("nothing was read by the lease")
 	}
 	return nil
 }

@@ -82,15 +82,15 @@ func (s *scene) quiet(ctx context.Context) error {
 	w = w.minus(was)
 	switch {
 	case after.View != before.View || !after.Serving:
-		return fmt.Errorf("the view was %d and is %d: the followers did not hear their leader", before.View, after.View)
+		return lapse("the view was %d and is %d: the followers did not hear their leader", before.View, after.View)
 	case w.fast != w.all || w.all < uint64(asked):
-		return fmt.Errorf("%d of %d entries came the fast way, of %d puts", w.fast, w.all, asked)
+		return lapse("%d of %d entries came the fast way, of %d puts", w.fast, w.all, asked)
 	case after.Reads.ByRound != before.Reads.ByRound || after.Reads.ByLease-before.Reads.ByLease < uint64(asked):
-		return fmt.Errorf("%d reads: %+v before and %+v then", asked, before.Reads, after.Reads)
+		return lapse("%d reads: %+v before and %+v then", asked, before.Reads, after.Reads)
 	}
 	for _, f := range s.followers {
 		if r := s.Replica(ctx, f, 0); r == nil || r.View != before.View || r.Status != "normal" {
-			return fmt.Errorf("node %d is at %+v, and the leader in view %d", f, r, before.View)
+			return lapse("node %d is at %+v, and the leader in view %d", f, r, before.View)
 		}
 	}
 	return nil
@@ -150,7 +150,7 @@ func counted(ctx context.Context, l *netns.Lab) error {
 	}
 	after := l.Replica(ctx, s.leader, 0)
 	if after.View != before.View || !after.Serving || after.Offload.Counted-before.Offload.Counted < uint64(n) {
-		return fmt.Errorf("%d puts, %d acknowledgements were read from the cells before and %d then; the view was %d and is %d",
+		return lapse("%d puts, %d acknowledgements were read from the cells before and %d then; the view was %d and is %d",
 			n, before.Offload.Counted, after.Offload.Counted, before.View, after.View)
 	}
 	if err := l.Heal(ctx); err != nil {
@@ -269,8 +269,11 @@ func stopped(ctx context.Context, l *netns.Lab) error {
 	if err != nil {
 		return err
 	}
-	if acknowledged < room/2 || acknowledged == 4*room {
-		return fmt.Errorf("%d of %d puts were acknowledged with room for %d entries", acknowledged, 4*room, room)
+	if acknowledged == 4*room {
+		return fmt.Errorf("all %d puts were acknowledged with room for %d entries", acknowledged, room)
+	}
+	if acknowledged < room/2 {
+		return lapse("%d puts were acknowledged with room for %d entries", acknowledged, room)
 	}
 	// It was silent for seconds, and must not call for another view before it has looked into its
 	// log.
