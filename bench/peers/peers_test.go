@@ -75,6 +75,10 @@ func TestRaftSystem(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := measure(t, l, s, 8)
+			for r.CPUMicrosPerOp == 0 && l.length < 10*time.Second { // a busy machine can stall for the whole run
+				l.length *= 4
+				r = measure(t, l, s, 8)
+			}
 			if r.OpsPerSecond <= 0 || r.P50Micros <= 0 || r.P99Micros < r.P50Micros ||
 				r.CPUMicrosPerOp <= 0 || r.Missing > 0 {
 				t.Fatalf("measured %+v", r)
