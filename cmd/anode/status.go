@@ -126,14 +126,15 @@ func inspectCluster(ctx context.Context, cmd *cobra.Command, fn func(*overview.C
 	})
 }
 
-// openMonitor searches the cluster. It lowers the time limit of the settings to [searchTime].
-func openMonitor(ctx context.Context, c *config.Client) (*client.Monitor, error) {
+// openMonitor searches the cluster, for [searchTime] at most.
+func openMonitor(ctx context.Context, settings *config.Client) (*client.Monitor, error) {
+	c := *settings
 	c.Timeout = min(c.Timeout, searchTime)
 	search, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	m, err := client.OpenMonitor(search, clientConfig(c))
+	m, err := client.OpenMonitor(search, clientConfig(&c))
 	if err != nil {
-		return nil, notConnected(c, err)
+		return nil, notConnected(&c, err)
 	}
 	return m, nil
 }
