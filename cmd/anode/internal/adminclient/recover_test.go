@@ -95,6 +95,8 @@ func TestWhatALookAtLossesWaitsFor(t *testing.T) {
 			[]step{blocked, leaderless, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
 		"a replica that has missed so many that the loss is not known": {hour,
 			[]step{losses(""), leaderless, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
+		"a survivor that has just lost its leader": {hour,
+			[]step{losses(""), replicas(`{"shard":1,"status":"normal"}`), copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
 		"a shard that goes on by itself": {hour,
 			[]step{blocked, leaderless, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, nil},
 		"no replica that copies a shard with a leader": {hour,

@@ -68,8 +68,8 @@ func (p Patience) whyUndecided(lost []LostShard, replicas []admin.ReplicaStatus)
 	for i := range replicas {
 		r := &replicas[i]
 		listed := slices.ContainsFunc(lost, func(l LostShard) bool { return l.Shard == r.Shard })
-		if p.covers(r.Shard) && !listed && !r.Led && r.Status != "normal" {
-			return fmt.Sprintf("waiting for shard %d: it has no leader, and is not known to have lost data; start all of its nodes", uint32(r.Shard))
+		if p.covers(r.Shard) && !listed && !r.Led {
+			return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(r.Shard))
 		}
 	}
 	return ""
