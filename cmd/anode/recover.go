@@ -39,15 +39,16 @@ command without --accept-data-loss to see what would be lost: it changes
 nothing. If a machine is gone for good, start a node with its name and an empty
 data directory, at any address.
 
-The command waits while a replica of the node loads its data, and for up to
---wait while one of another node does not answer.
+The command waits while a replica of the node loads its data. Then it has up to
+--wait for each step: to hear the other nodes, to accept, and to see the shards
+serve.
 
 The command covers the shards that have a replica on the node that --admin
 names.` + onItsHost + `
 
 Exit codes:
   0  no shard has lost data, or all losses were accepted
-  1  failure, or a loss could not be accepted
+  1  failure, a loss could not be accepted, or too few replicas answer to tell
   2  there are losses, and nothing was changed`
 
 func recoverCommand() *cobra.Command {
@@ -78,23 +79,29 @@ func recoverCommand() *cobra.Command {
 			if cmd.Flags().Changed("shard") {
 				patience.Only = new(topology.ID(shardID))
 			}
-			lost, err := node.AwaitLost(ctx, patience)
+			found, err := node.AwaitLost(ctx, patience)
 			if err != nil {
 				return err
 			}
-			if accept && patience.Only != nil && len(lost) == 0 { // the node says at once why it refuses
+			lost, unknown := found.Lost, unknownLosses(found.Unknown)
+			if accept && patience.Only != nil && len(lost) == 0 && unknown == nil { // the node says at once why it refuses
 				lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: *patience.Only}}}
 				patience.Limit = 0
 			}
 			warnOfSplit(lost)
 			warnOfRevocations(lost)
 			switch {
+			case len(lost) == 0 && unknown != nil:
+				return unknown
 			case len(lost) == 0:
 				if outputOf(cmd) == "text" {
 					fmt.Printf("no shard of the node at %s has lost data; if a shard does not serve, 'anode health' says why\n", addr)
 				}
 				return nil
 			case !accept:
+				if unknown != nil {
+					fmt.Fprintln(os.Stderr, "Warning:", unknown)
+				}
 				return printLosses(lost, outputOf(cmd))
 			}
 			refused := node.AcceptLoss(ctx, lost, patience)
@@ -104,7 +111,7 @@ func recoverCommand() *cobra.Command {
 				defer cancel()
 				node.AwaitShards(ctx, lost)
 			}
-			return errors.Join(printRecovered(lost, addr, outputOf(cmd)), refused)
+			return errors.Join(printRecovered(lost, addr, outputOf(cmd)), refused, unknown)
 		},
 	}
 	f := cmd.Flags()
@@ -113,6 +120,19 @@ func recoverCommand() *cobra.Command {
 	f.BoolVar(&accept, "accept-data-loss", false, "let the shards serve again from the copies that are left")
 	f.DurationVar(&wait, "wait", 10*time.Second, "how long to wait for other nodes, and until the shards serve; 0 does not wait")
 	return cmd
+}
+
+// unknownLosses returns an error if there are shards that may or may not have lost data.
+func unknownLosses(shards []topology.ID) error {
+	if len(shards) == 0 {
+		return nil
+	}
+	numbers := make([]uint32, len(shards))
+	for i, id := range shards {
+		numbers[i] = uint32(id)
+	}
+	return fmt.Errorf("cannot tell whether data is lost in %s: there is no leader, and too few replicas have answered\n"+
+		"Hint: start all nodes, and repeat the command; 'anode status' shows which are missing", overview.ShardList(numbers))
 }
 
 // warnOfSplit says what an accepted loss does to transactions, before it is accepted.

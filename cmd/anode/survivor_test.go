@@ -37,9 +37,9 @@ func (p *processes) level() {
 func (p *processes) acceptBesideAPause(node, paused int) (out, errs string, err error) {
 	p.t.Helper()
 	succeeds(p.t, p.nodes[paused].Signal(syscall.SIGSTOP))
-	await(p.t, "the losses are no longer known", func() bool {
-		_, _, exit := run(p.t, "recover", "--wait", "0s", "--admin", p.admin(node))
-		return exit == 0
+	await(p.t, "the command says that it cannot tell", func() bool {
+		out, errs, exit := run(p.t, "recover", "--wait", "0s", "--admin", p.admin(node))
+		return exit == 1 && out == "" && strings.Contains(errs, "cannot tell whether data is lost in shards 0-1")
 	})
 	var stdout strings.Builder
 	cmd := exec.CommandContext(p.t.Context(), binary, "recover", "--accept-data-loss", "--wait", patience.String(), "--admin", p.admin(node))

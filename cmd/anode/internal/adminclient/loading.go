@@ -3,7 +3,6 @@ package adminclient
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
@@ -14,16 +13,16 @@ import (
 // AwaitLost is [Client.Lost] after the replicas that load their data have started. It waits for
 // those of the node while they advance. It waits for those of other nodes, whatever keeps them from
 // answering, up to the limit of p.
-func (c *Client) AwaitLost(ctx context.Context, p Patience) ([]LostShard, error) {
-	if err := c.awaitReplicas(ctx, p.Progress); err != nil {
-		return nil, err
+func (c *Client) AwaitLost(ctx context.Context, p Patience) (Losses, error) {
+	if err := c.awaitReplicas(ctx, p); err != nil {
+		return Losses{}, err
 	}
 	return c.awaitLosses(ctx, p, time.Now().Add(p.Limit))
 }
 
 // awaitReplicas waits until each replica of the node has loaded its data, and has then found out
 // whether its shard serves.
-func (c *Client) awaitReplicas(ctx context.Context, progress io.Writer) error {
+func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 	loaded := map[topology.ID]bool{}
 	for {
 		s, err := c.Status(ctx)
@@ -36,14 +35,14 @@ func (c *Client) awaitReplicas(ctx context.Context, progress io.Writer) error {
 		}
 		var lines string
 		for _, p := range s.Problems {
-			if p.Shard != nil && loaded[*p.Shard] && p.Severity == admin.Passing {
+			if p.Shard != nil && patience.covers(*p.Shard) && loaded[*p.Shard] && p.Severity == admin.Passing {
 				lines += fmt.Sprintf("waiting for shard %d: %s\n", uint32(*p.Shard), p.Text)
 			}
 		}
 		if lines == "" {
 			return nil
 		}
-		fmt.Fprint(progress, lines)
+		fmt.Fprint(patience.Progress, lines)
 		if !wait.Sleep(ctx, pollInterval) {
 			return ctx.Err()
 		}

@@ -41,42 +41,65 @@ func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 }
 
 // AcceptLoss lets lost shards go on from the copies that are left. It returns an error for each
-// shard that cannot go on yet, and marks the others as accepted.
+// shard that cannot go on yet, and marks the others as accepted. All shards have a first try before
+// it waits for one, so that no decision gets old.
 func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (err error) {
 	deadline := time.Now().Add(p.Limit)
+	refusals := make([]error, len(lost))
+	for i := range lost {
+		refusals[i] = c.accept(ctx, &lost[i])
+	}
 	for i := range lost {
 		l := &lost[i]
-		if refused := c.accept(ctx, l, p, deadline); refused != nil {
+		if refused := c.acceptAgain(ctx, l, refusals[i], p, deadline); refused != nil {
 			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(l.Shard), refused))
 		}
 	}
 	return err
 }
 
-// errOtherCopy is returned if a loss is no longer the one that the command has decided on.
-var errOtherCopy = errors.New("what is left of it has changed; look at the losses again")
-
-// accept accepts one loss. The loss may have become blocked since it was listed. Then accept waits,
-// and repeats the same decision. A loss that was listed as blocked has had its wait.
-func (c *Client) accept(ctx context.Context, l *LostShard, p Patience, deadline time.Time) error {
-	p.Only = &l.Shard
-	for {
-		var accepted admin.Loss
-		err := c.command(ctx, "/recover", admin.RecoverRequest{Shard: &l.Shard, AcceptDataLoss: true, From: &l.From}, &accepted)
-		if err == nil {
-			l.Loss, l.Accepted = accepted, true
-			return nil
-		}
-		if !isNotLost(err) || l.Blocked != "" || !time.Now().Before(deadline) || !wait.Sleep(ctx, pollInterval) {
-			return err
-		}
-		switch now, waitErr := c.awaitLosses(ctx, p, deadline); {
-		case waitErr != nil || len(now) == 0 || now[0].Blocked != "":
-			return errors.Join(err, waitErr)
-		case now[0].From != l.From || now[0].Unentered != l.Unentered:
-			return errOtherCopy
-		}
+// accept asks the node once to accept a loss.
+func (c *Client) accept(ctx context.Context, l *LostShard) error {
+	var accepted admin.Loss
+	request := admin.RecoverRequest{Shard: &l.Shard, AcceptDataLoss: true, From: &l.From}
+	if err := c.command(ctx, "/recover", request, &accepted); err != nil {
+		return err
 	}
+	l.Loss, l.Accepted = accepted, true
+	return nil
+}
+
+// Errors of a loss that is no longer the one that the command has decided on.
+var (
+	errOtherLoss = errors.New("what is left of it has changed; look at the losses again")
+	errNoLoss    = errors.New("it is no longer known to have lost data; see 'anode status'")
+)
+
+// acceptAgain takes the result of a try. If the loss has become blocked since it was listed, it
+// waits, and repeats the same decision. A loss that was listed as blocked has had its wait.
+func (c *Client) acceptAgain(ctx context.Context, l *LostShard, refused error, p Patience, deadline time.Time) error {
+	p.Only = &l.Shard
+	for isNotLost(refused) && l.Blocked == "" && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
+		switch now, err := c.awaitLosses(ctx, p, deadline); {
+		case err != nil:
+			return errors.Join(refused, err)
+		case len(now.Unknown) > 0 || len(now.Lost) > 0 && now.Lost[0].Blocked != "":
+			return refused
+		case len(now.Lost) == 0:
+			return errNoLoss
+		case !sameLoss(&now.Lost[0].Loss, &l.Loss):
+			return errOtherLoss
+		}
+		refused = c.accept(ctx, l)
+	}
+	return refused
+}
+
+// sameLoss reports whether two decisions would give up the same. A node that restarts can come back
+// with a shorter copy.
+func sameLoss(a, b *admin.Loss) bool {
+	sameEnd := a.Until == b.Until || a.Until != nil && b.Until != nil && a.Until.Equal(*b.Until)
+	return a.From == b.From && a.Keys == b.Keys && sameEnd && a.Unentered == b.Unentered
 }
 
 // isNotLost reports whether a node has refused because it is not certain of a loss at the moment.

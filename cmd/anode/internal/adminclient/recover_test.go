@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -72,7 +73,8 @@ func TestLossesAreKnownAfterTheLoads(t *testing.T) {
 	}
 	err := play(script, func(c *Client) {
 		var progress strings.Builder
-		lost, err := c.AwaitLost(t.Context(), Patience{Limit: time.Hour, Progress: &progress})
+		found, err := c.AwaitLost(t.Context(), Patience{Limit: time.Hour, Progress: &progress})
+		lost := found.Lost
 		if err != nil || len(lost) != 1 || lost[0].From != "b" ||
 			!strings.Contains(progress.String(), "shard 1: 5 MB so far") || !strings.Contains(progress.String(), "replica of b") {
 			t.Errorf("%+v, %v, after:\n%s", lost, err, &progress)
@@ -99,22 +101,63 @@ func TestWhatALookAtLossesWaitsFor(t *testing.T) {
 			[]step{losses(""), replicas(`{"shard":1,"status":"normal"}`), copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
 		"a shard that goes on by itself": {hour,
 			[]step{blocked, leaderless, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, nil},
-		"no replica that copies a shard with a leader": {hour,
-			[]step{losses(""), replicas(`{"shard":1,"status":"recovering","led":true}`)}, nil},
 		"no other shard than the chosen one": {ofShard0,
 			[]step{blocked, leaderless}, nil},
 		"nothing after the limit": {Patience{},
-			[]step{blocked}, []admin.Loss{{Shard: 1, Blocked: "no answer"}}},
+			[]step{blocked, leaderless}, []admin.Loss{{Shard: 1, Blocked: "no answer"}}},
 	} {
 		err := play(append([]step{leaderless}, c.script...), func(node *Client) {
-			lost, err := node.AwaitLost(t.Context(), c.patience)
-			if err != nil || len(lost) != len(c.want) || len(lost) > 0 && lost[0].Loss != c.want[0] {
+			found, err := node.AwaitLost(t.Context(), c.patience)
+			lost := found.Lost
+			if err != nil || len(found.Unknown) > 0 || len(lost) != len(c.want) || len(lost) > 0 && lost[0].Loss != c.want[0] {
 				t.Errorf("%s: %+v, %v", name, lost, err)
 			}
 		})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// At the limit, a shard without a quorum is not taken for one without a loss. The others are not
+// in doubt: the replica of shard 2 copies its data, and shard 3 is known to be lost.
+func TestALossCanStayUnknown(t *testing.T) {
+	status := step{"/status", http.StatusOK, `{"replicas":[{"shard":1},{"shard":2},{"shard":3}],
+		"problems":[{"shard":1,"cause":"no_quorum"},{"shard":2,"cause":"recovering"},{"shard":3,"cause":"no_quorum"}]}`}
+	err := play([]step{status, losses(`{"shard":3}`), status}, func(node *Client) {
+		found, err := node.AwaitLost(t.Context(), Patience{})
+		if err != nil || len(found.Lost) != 1 || !slices.Equal(found.Unknown, []topology.ID{1}) {
+			t.Errorf("%+v, %v", found, err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOneShardDoesNotWaitForTheLoadOfAnother(t *testing.T) {
+	loads := step{"/status", http.StatusOK, `{"replicas":[{"shard":5,"status":"starting"}],"problems":[{"shard":5,"severity":"passing"}]}`}
+	err := play([]step{loads, copyOfB, loads}, func(node *Client) {
+		found, err := node.AwaitLost(t.Context(), Patience{Only: new(topology.ID(1)), Limit: time.Hour, Progress: io.Discard})
+		if err != nil || len(found.Lost) != 1 {
+			t.Errorf("%+v, %v", found, err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNoDecisionWaitsForAnotherShard(t *testing.T) {
+	ofShard2 := step{"/recover", http.StatusOK, `{"shard":2}`}
+	err := play([]step{notNow, ofShard2, copyOfB, leaderless, accepted}, func(node *Client) {
+		lost := []LostShard{{Loss: admin.Loss{Shard: 1, From: "b"}}, {Loss: admin.Loss{Shard: 2}}}
+		if err := node.AcceptLoss(t.Context(), lost, Patience{Limit: time.Hour, Progress: io.Discard}); err != nil {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 
@@ -132,10 +175,16 @@ var acceptances = []acceptance{
 		[]step{notNow, blocked, leaderless, losses(""), leaderless, copyOfB, leaderless, accepted}, ""},
 	{"the best copy changes meanwhile", admin.Loss{Shard: 1, From: "c"}, time.Hour,
 		[]step{notNow, copyOfB, leaderless}, "has changed"},
+	{"the copy comes back with fewer keys", admin.Loss{Shard: 1, From: "b", Keys: 7}, time.Hour,
+		[]step{notNow, copyOfB, leaderless}, "has changed"},
+	{"the copy comes back with an earlier end", admin.Loss{Shard: 1, From: "b", Until: new(time.Unix(2, 0))}, time.Hour,
+		[]step{notNow, losses(`{"shard":1,"from":"b","until":"1970-01-01T00:00:01Z"}`), leaderless}, "has changed"},
+	{"the copy comes back with the same end", admin.Loss{Shard: 1, From: "b", Until: new(time.Unix(1, 0))}, time.Hour,
+		[]step{notNow, losses(`{"shard":1,"from":"b","until":"1970-01-01T00:00:01Z"}`), leaderless, accepted}, ""},
 	{"a change of members turns into a loss of all data", admin.Loss{Shard: 1, Unentered: "d"}, time.Hour,
 		[]step{notNow, losses(`{"shard":1}`), leaderless}, "has changed"},
 	{"the shard goes on by itself", admin.Loss{Shard: 1, From: "b"}, time.Hour,
-		[]step{notNow, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, "no answer"},
+		[]step{notNow, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, "no longer known"},
 	{"another shard is blocked", admin.Loss{Shard: 1, From: "b"}, time.Hour,
 		[]step{notNow, losses(`{"shard":0,"blocked":"no answer"},{"shard":1,"from":"b"}`), leaderless, accepted}, ""},
 	{"the limit is over", admin.Loss{Shard: 1, From: "b"}, 0,

@@ -27,36 +27,62 @@ type Patience struct {
 
 func (p Patience) covers(id topology.ID) bool { return p.Only == nil || *p.Only == id }
 
+// Losses is what a node knows about the losses of its shards.
+type Losses struct {
+	Lost []LostShard
+	// Unknown are the shards that do not serve, and of which the node cannot tell whether they have
+	// lost data.
+	Unknown []topology.ID
+}
+
 // awaitLosses waits until each shard has a leader or a loss that can be accepted, or until a
-// deadline. It returns the losses that the node has listed last.
-func (c *Client) awaitLosses(ctx context.Context, p Patience, deadline time.Time) ([]LostShard, error) {
+// deadline. It returns what the node has said last.
+func (c *Client) awaitLosses(ctx context.Context, p Patience, deadline time.Time) (Losses, error) {
 	for {
 		lost, err := c.Lost(ctx)
 		if err != nil {
-			return nil, err
+			return Losses{}, err
 		}
 		lost = slices.DeleteFunc(lost, func(l LostShard) bool { return !p.covers(l.Shard) })
-		if !time.Now().Before(deadline) {
-			return lost, nil
-		}
 		s, err := c.Status(ctx)
 		if err != nil {
-			return nil, err
+			return Losses{}, err
 		}
-		why := p.whyUndecided(lost, s.Replicas)
-		if why == "" {
-			return lost, nil
+		leaderless := p.leaderless(lost, s.Replicas)
+		why := whyUndecided(lost, leaderless)
+		if why == "" || !time.Now().Before(deadline) {
+			// A replica that copies its data has no leader either, but its shard may serve.
+			return Losses{lost, slices.DeleteFunc(leaderless, func(id topology.ID) bool { return !isDown(id, s.Problems) })}, nil
 		}
 		fmt.Fprintln(p.Progress, why)
 		if !wait.Sleep(ctx, pollInterval) {
-			return nil, ctx.Err()
+			return Losses{}, ctx.Err()
 		}
 	}
 }
 
+// leaderless returns the shards whose replicas know neither a leader nor a loss.
+func (p Patience) leaderless(lost []LostShard, replicas []admin.ReplicaStatus) (ids []topology.ID) {
+	for i := range replicas {
+		r := &replicas[i]
+		listed := slices.ContainsFunc(lost, func(l LostShard) bool { return l.Shard == r.Shard })
+		if p.covers(r.Shard) && !listed && !r.Led {
+			ids = append(ids, r.Shard)
+		}
+	}
+	return ids
+}
+
+// isDown reports whether a node says that a shard lacks a quorum or a leader.
+func isDown(id topology.ID, problems []admin.Problem) bool {
+	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
+		return p.Shard != nil && *p.Shard == id && (p.Cause == admin.CauseNoQuorum || p.Cause == admin.CauseNoLeader)
+	})
+}
+
 // whyUndecided describes a shard that has neither a leader nor a loss that can be accepted. It
 // returns "" if there is none.
-func (p Patience) whyUndecided(lost []LostShard, replicas []admin.ReplicaStatus) string {
+func whyUndecided(lost []LostShard, leaderless []topology.ID) string {
 	for i := range lost {
 		switch l := &lost[i]; {
 		case l.Starting != "":
@@ -65,12 +91,8 @@ func (p Patience) whyUndecided(lost []LostShard, replicas []admin.ReplicaStatus)
 			return fmt.Sprintf("waiting for shard %d: %s", uint32(l.Shard), l.Blocked)
 		}
 	}
-	for i := range replicas {
-		r := &replicas[i]
-		listed := slices.ContainsFunc(lost, func(l LostShard) bool { return l.Shard == r.Shard })
-		if p.covers(r.Shard) && !listed && !r.Led {
-			return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(r.Shard))
-		}
+	if len(leaderless) > 0 {
+		return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(leaderless[0]))
 	}
 	return ""
 }
