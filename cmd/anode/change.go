@@ -54,7 +54,7 @@ const (
 
 // changeFlags adds the flags of commands that change members.
 func changeFlags(cmd *cobra.Command) {
-	clientFlags(cmd, "time limit for answers of the nodes; the search for the cluster takes 3s at most")
+	clientFlags(cmd, "time limit for reading or storing the plan; the search for the cluster takes 3s at most")
 	f := cmd.Flags()
 	f.Lookup("key-file").Usage = "`file` with the cluster's keys [$ANODE_KEY_FILE]"
 	f.BoolP("yes", "y", false, "do not ask")
@@ -147,8 +147,12 @@ func (c *change) run(ctx context.Context) error {
 
 // propose returns the state of the cluster, and the plan for it.
 func (c *change) propose(ctx context.Context) (membership.State, *membership.Proposal, error) {
-	for limit := time.Now().Add(passingTime); ; {
+	var limit time.Time
+	for {
 		s, err := c.cluster.look(ctx)
+		if limit.IsZero() { // the first look alone can take that long
+			limit = time.Now().Add(passingTime)
+		}
 		var p *membership.Proposal
 		if err == nil {
 			p, err = membership.Propose(s, c.request)

@@ -324,7 +324,8 @@ func (n *Node) statusOf(g topology.ID) string {
 // serves judges a shard that has a leader, by what the leader knows of the others. A replica whose
 // disk does not keep up takes part, but does not help if another one fails. The same goes for one
 // whose node is silent or says that it takes no part: its leader notices that later than this
-// program. So does a new leader with one that does not hear it, for at first it counts on all.
+// program. A new leader at first counts on all members, so a member whose own node reports no
+// leader does not count either.
 func (s *Shard) serves(c *Cluster) {
 	s.State, s.Keys, s.Bytes = OK, s.leading.Keys, s.leading.Bytes
 	s.Survives = max(0, wire.MaxFailures(len(s.Replicas))-len(s.leading.Missing))
