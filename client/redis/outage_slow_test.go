@@ -12,7 +12,7 @@ import (
 )
 
 // One timeout ends the commands of both shards. If a busy machine lets it pass for the shard that
-// is up, the test repeats with a longer one.
+// is up, the test repeats with a longer one. A wrong value fails it at once.
 func TestSlowShardFailsOnlyItsCommands(t *testing.T) {
 	want := []string{"2", "UNAVAILABLE", "3", "OK", "UNAVAILABLE", "UNAVAILABLE", "4", "[4 1]"}
 	for timeout := 2500 * time.Millisecond; timeout < patience; timeout *= 4 {
@@ -21,8 +21,22 @@ func TestSlowShardFailsOnlyItsCommands(t *testing.T) {
 			return
 		}
 		t.Logf("with a timeout of %v: %q", timeout, got)
+		if !firstDiffersByTimeout(got, want) {
+			break
+		}
 	}
 	t.Errorf("want %q", want)
+}
+
+// firstDiffersByTimeout reports whether the first reply that differs is the error of a timeout.
+// Later values depend on that command.
+func firstDiffersByTimeout(got, want []string) bool {
+	for i, reply := range got {
+		if reply != want[i] {
+			return strings.HasPrefix(reply, "UNAVAILABLE") || strings.HasPrefix(reply, "UNKNOWN")
+		}
+	}
+	return false
 }
 
 // repliesInAnOutage sends commands while shard 1 is cut off, and one afterwards. It returns their

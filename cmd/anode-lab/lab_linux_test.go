@@ -291,7 +291,10 @@ func missingInJSON(t *testing.T, out []byte) (missing error) {
 				missing = errors.Join(missing, fmt.Errorf("%s, %s: %v", offload, column, v))
 			}
 		}
-		if row["offload"] != offload || row["fast_share"].(float64) < 0.9 || row["errors"] != 0.0 || row["network"] != "namespaces" || row["attach_mode"] != "tcx" {
+		if share, _ := row["fast_share"].(float64); share < 0.9 {
+			missing = errors.Join(missing, fmt.Errorf("%s: %v of the entries came the fast way", offload, share))
+		}
+		if row["offload"] != offload || row["errors"] != 0.0 || row["network"] != "namespaces" || row["attach_mode"] != "tcx" {
 			t.Errorf("%s: %v", offload, row)
 		}
 	}

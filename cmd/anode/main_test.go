@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -57,13 +58,16 @@ func run(t *testing.T, args ...string) (stdout, stderr string, exit int) {
 	return stdout, stderr, exit
 }
 
+// searchFailed is the error of a command that has not found the cluster, and so has had no effect.
+var searchFailed = regexp.MustCompile(`anode: cannot connect to \S+ within 3s`)
+
 // untilSearched repeats a command if it has not found the cluster, and the machine has stalled
-// meanwhile. The search has three seconds whatever the timeout is, and comes before any effect.
+// meanwhile. The search has three seconds whatever the timeout is.
 func untilSearched(command func() (output string)) {
 	for range 5 {
 		var output string
 		longest := stall.Longest(func() { output = command() })
-		if longest < time.Second || !strings.Contains(output, "within 3s") {
+		if longest < time.Second || !searchFailed.MatchString(output) {
 			return
 		}
 	}

@@ -62,7 +62,11 @@ func in(t *testing.T, cfg netns.Config, c check) error {
 			t.Error(err)
 		}
 	}()
-	err = errors.Join(c(ctx, l), checksumErrors(l))
+	err = c(ctx, l)
+	if wrong := checksumErrors(l); wrong != nil { // it takes the place of a lapse, which would be repeated
+		t.Logf("the result of the check: %v", err)
+		err = wrong
+	}
 	if err != nil {
 		for i := range l.Nodes() {
 			b, _ := os.ReadFile(l.LogFile(i))
