@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
@@ -51,9 +53,9 @@ func startLoneNode(t *testing.T, dir string, shards, size int, changes ...func(*
 }
 
 // startAndMove starts a node, and puts an empty directory in the place of its own.
-func startAndMove(t *testing.T) (n loneNode, moveBack func()) {
+func startAndMove(t *testing.T, changes ...func(*Config)) (n loneNode, moveBack func()) {
 	dir := filepath.Join(t.TempDir(), "data")
-	n = startLoneNode(t, dir, 2, 1)
+	n = startLoneNode(t, dir, 2, 1, changes...)
 	n.must(os.Rename(dir, dir+"-away"), os.Mkdir(dir, 0o700))
 	return n, func() { n.must(os.Remove(dir), os.Rename(dir+"-away", dir)) }
 }
@@ -137,6 +139,31 @@ func replaceDuringACheck(t *testing.T, lost string) (wrong string) {
 	if found.lost == nil || found.stuck == nil {
 		return fmt.Sprintf("the check reports %+v", found)
 	}
+	return ""
+}
+
+// The socket in another directory may be that of another node. Its commands must not come here.
+func TestNoSocketIsOpenedInAnotherDirectory(t *testing.T) {
+	if wrong := keepTheSocketWhileAway(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func keepTheSocketWhileAway(t *testing.T) (wrong string) {
+	n, moveBack := startAndMove(t, func(cfg *Config) {
+		cfg.Admin = admin.Config{Addr: "127.0.0.1:0", ReadOnly: true}
+	})
+	n.files.await(n.ctx, nil)
+	if files, _ := os.ReadDir(n.cfg.DataDir); len(files) != 0 {
+		return fmt.Sprint("their directory has ", files)
+	}
+	moveBack()
+	n.files.await(n.ctx, nil)
+	conn, err := adminsock.Dial(n.ctx, filepath.Join(n.cfg.DataDir, adminsock.Name))
+	if err != nil {
+		return fmt.Sprint("when its directory is back, the node takes no commands: ", err)
+	}
+	n.must(conn.Close())
 	return ""
 }
 

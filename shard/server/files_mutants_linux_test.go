@@ -12,6 +12,7 @@ func TestMutantsOfRepairs(t *testing.T) {
 	for name, lost := range map[string]string{"promise-goes-astray": "promise-0", "journal-goes-astray": "journal-0"} {
 		mutant.Catch(t, name, "a replaced directory", func() string { return replaceDuringACheck(t, lost) })
 	}
+	mutant.Catch(t, "socket-goes-astray", "a replaced directory", func() string { return keepTheSocketWhileAway(t) })
 }
 
 func TestMutantsOfTheMark(t *testing.T) {
