@@ -48,7 +48,7 @@ names.` + onItsHost + `
 
 Exit codes:
   0  no shard has lost data, or all losses were accepted
-  1  failure, a loss could not be accepted, or too few replicas answer to tell
+  1  failure, a loss could not be accepted, or the node cannot tell
   2  there are losses, and nothing was changed`
 
 func recoverCommand() *cobra.Command {
@@ -131,8 +131,8 @@ func unknownLosses(shards []topology.ID) error {
 	for i, id := range shards {
 		numbers[i] = uint32(id)
 	}
-	return fmt.Errorf("cannot tell whether data is lost in %s: there is no leader, and too few replicas have answered\n"+
-		"Hint: start all nodes, and repeat the command; 'anode status' shows which are missing", overview.ShardList(numbers))
+	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither a leader nor a loss\n"+
+		"Hint: 'anode status' says why; start all nodes and repeat the command, or ask another node", overview.ShardList(numbers))
 }
 
 // warnOfSplit says what an accepted loss does to transactions, before it is accepted.

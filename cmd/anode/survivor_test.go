@@ -32,15 +32,28 @@ func (p *processes) level() {
 	}
 }
 
+// cannotTell waits until a node no longer knows that its shards are lost. It must not deny it then.
+func (p *processes) cannotTell(node int) {
+	p.t.Helper()
+	await(p.t, "the command says that it cannot tell", func() bool {
+		out, errs, exit := run(p.t, "recover", "--wait", "0s", "--admin", p.admin(node))
+		if exit == 0 {
+			p.t.Fatalf("node %d says of lost shards: %s", node, out)
+		}
+		return exit == 1 && out == "" && strings.Contains(errs, "cannot tell whether data is lost in shards 0-1")
+	})
+}
+
 // acceptBesideAPause accepts the losses at a node. When the command begins, another node has been
 // paused for so long that the losses are no longer known. It resumes when the command waits for it.
 func (p *processes) acceptBesideAPause(node, paused int) (out, errs string, err error) {
 	p.t.Helper()
 	succeeds(p.t, p.nodes[paused].Signal(syscall.SIGSTOP))
-	await(p.t, "the command says that it cannot tell", func() bool {
-		out, errs, exit := run(p.t, "recover", "--wait", "0s", "--admin", p.admin(node))
-		return exit == 1 && out == "" && strings.Contains(errs, "cannot tell whether data is lost in shards 0-1")
-	})
+	for asked := range p.nodes {
+		if asked != paused {
+			p.cannotTell(asked)
+		}
+	}
 	var stdout strings.Builder
 	cmd := exec.CommandContext(p.t.Context(), binary, "recover", "--accept-data-loss", "--wait", patience.String(), "--admin", p.admin(node))
 	cmd.Stdout = &stdout

@@ -100,6 +100,8 @@ type ReplicaStatus struct {
 	Leads   bool `json:"leads"`
 	Serving bool `json:"serving" metric:"replica_serving" help:"Whether the replica leads its shard and may answer clients."`
 	Led     bool `json:"led" metric:"replica_led" help:"Whether the shard has a leader, as far as the replica knows."`
+	// Copying: the replica receives data that another member has. It may know no leader meanwhile.
+	Copying bool `json:"copying,omitempty"`
 	// Busy is the share of about the last minute in which the replica's loop has worked.
 	Busy float64 `json:"busy" metric:"replica_busy_ratio" help:"Share of about the last minute in which the loop of the replica has worked. It uses at most one core."`
 	// MembersMissing counts the members that do not take part, as far as a leader knows.

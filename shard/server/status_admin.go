@@ -89,6 +89,7 @@ func (r *reporter) describeReplica(v *gossip.View, s *health.Replica, decide str
 	out.Slots = describeSlots(&v.Directory, wire.GroupID(s.Group), &s.Slots)
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
+	out.Copying = s.Presence.Copy.Active
 	if s.Presence.Led {
 		out.Leader = s.Members[s.Presence.Leader]
 	}

@@ -3,7 +3,6 @@ package adminclient
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
@@ -17,7 +16,7 @@ func (c *Client) AwaitLost(ctx context.Context, p Patience) (Losses, error) {
 	if err := c.awaitReplicas(ctx, p); err != nil {
 		return Losses{}, err
 	}
-	return c.awaitLosses(ctx, p, time.Now().Add(p.Limit))
+	return c.awaitLosses(ctx, p)
 }
 
 // awaitReplicas waits until each replica of the node has loaded its data, and has then found out

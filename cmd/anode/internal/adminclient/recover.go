@@ -80,7 +80,8 @@ var (
 func (c *Client) acceptAgain(ctx context.Context, l *LostShard, refused error, p Patience, deadline time.Time) error {
 	p.Only = &l.Shard
 	for isNotLost(refused) && l.Blocked == "" && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
-		switch now, err := c.awaitLosses(ctx, p, deadline); {
+		p.Limit = time.Until(deadline)
+		switch now, err := c.awaitLosses(ctx, p); {
 		case err != nil:
 			return errors.Join(refused, err)
 		case len(now.Unknown) > 0 || len(now.Lost) > 0 && now.Lost[0].Blocked != "":

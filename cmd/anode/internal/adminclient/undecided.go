@@ -30,29 +30,22 @@ func (p Patience) covers(id topology.ID) bool { return p.Only == nil || *p.Only 
 // Losses is what a node knows about the losses of its shards.
 type Losses struct {
 	Lost []LostShard
-	// Unknown are the shards that do not serve, and of which the node cannot tell whether they have
-	// lost data.
+	// Unknown are the shards of which the node cannot tell whether they have lost data.
 	Unknown []topology.ID
 }
 
-// awaitLosses waits until each shard has a leader or a loss that can be accepted, or until a
-// deadline. It returns what the node has said last.
-func (c *Client) awaitLosses(ctx context.Context, p Patience, deadline time.Time) (Losses, error) {
+// awaitLosses waits until each shard is intact or has a loss that can be accepted, or until the
+// limit of p. It returns what the node has said last.
+func (c *Client) awaitLosses(ctx context.Context, p Patience) (Losses, error) {
+	deadline := time.Now().Add(p.Limit)
 	for {
-		lost, err := c.Lost(ctx)
+		found, err := c.look(ctx, p)
 		if err != nil {
 			return Losses{}, err
 		}
-		lost = slices.DeleteFunc(lost, func(l LostShard) bool { return !p.covers(l.Shard) })
-		s, err := c.Status(ctx)
-		if err != nil {
-			return Losses{}, err
-		}
-		leaderless := p.leaderless(lost, s.Replicas)
-		why := whyUndecided(lost, leaderless)
+		why := found.whyUndecided()
 		if why == "" || !time.Now().Before(deadline) {
-			// A replica that copies its data has no leader either, but its shard may serve.
-			return Losses{lost, slices.DeleteFunc(leaderless, func(id topology.ID) bool { return !isDown(id, s.Problems) })}, nil
+			return found, nil
 		}
 		fmt.Fprintln(p.Progress, why)
 		if !wait.Sleep(ctx, pollInterval) {
@@ -61,38 +54,55 @@ func (c *Client) awaitLosses(ctx context.Context, p Patience, deadline time.Time
 	}
 }
 
-// leaderless returns the shards whose replicas know neither a leader nor a loss.
-func (p Patience) leaderless(lost []LostShard, replicas []admin.ReplicaStatus) (ids []topology.ID) {
-	for i := range replicas {
-		r := &replicas[i]
-		listed := slices.ContainsFunc(lost, func(l LostShard) bool { return l.Shard == r.Shard })
-		if p.covers(r.Shard) && !listed && !r.Led {
-			ids = append(ids, r.Shard)
+// look asks the node once about the shards that p covers.
+func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
+	lost, err := c.Lost(ctx)
+	if err != nil {
+		return Losses{}, err
+	}
+	s, err := c.Status(ctx)
+	if err != nil {
+		return Losses{}, err
+	}
+	found := Losses{Lost: slices.DeleteFunc(lost, func(l LostShard) bool { return !p.covers(l.Shard) })}
+	for i := range s.Replicas {
+		r := &s.Replicas[i]
+		if p.covers(r.Shard) && found.find(r.Shard) == nil && !isIntact(r) {
+			found.Unknown = append(found.Unknown, r.Shard)
 		}
 	}
-	return ids
+	return found, nil
 }
 
-// isDown reports whether a node says that a shard lacks a quorum or a leader.
-func isDown(id topology.ID, problems []admin.Problem) bool {
-	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
-		return p.Shard != nil && *p.Shard == id && (p.Cause == admin.CauseNoQuorum || p.Cause == admin.CauseNoLeader)
-	})
+// isIntact reports whether a replica has a sign that its shard is not lost. That it reports no loss
+// is none: a replica that has restarted looks the same until enough others have answered.
+func isIntact(r *admin.ReplicaStatus) bool {
+	return r.Led || r.Copying
 }
 
-// whyUndecided describes a shard that has neither a leader nor a loss that can be accepted. It
+// find returns the loss of a shard, or nil.
+func (all *Losses) find(id topology.ID) *LostShard {
+	for i := range all.Lost {
+		if all.Lost[i].Shard == id {
+			return &all.Lost[i]
+		}
+	}
+	return nil
+}
+
+// whyUndecided describes a shard that is neither intact nor has a loss that can be accepted. It
 // returns "" if there is none.
-func whyUndecided(lost []LostShard, leaderless []topology.ID) string {
-	for i := range lost {
-		switch l := &lost[i]; {
+func (all *Losses) whyUndecided() string {
+	for i := range all.Lost {
+		switch l := &all.Lost[i]; {
 		case l.Starting != "":
 			return fmt.Sprintf("shard %d waits for the replica of %s; 'anode status' shows how far it has loaded its data", uint32(l.Shard), l.Starting)
 		case l.Blocked != "":
 			return fmt.Sprintf("waiting for shard %d: %s", uint32(l.Shard), l.Blocked)
 		}
 	}
-	if len(leaderless) > 0 {
-		return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(leaderless[0]))
+	if len(all.Unknown) > 0 {
+		return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(all.Unknown[0]))
 	}
 	return ""
 }
