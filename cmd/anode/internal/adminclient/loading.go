@@ -19,8 +19,8 @@ func (c *Client) AwaitLost(ctx context.Context, p Patience) (Losses, error) {
 	return c.awaitLosses(ctx, p)
 }
 
-// awaitReplicas waits until each replica of the node has loaded its data, and has then found out
-// whether its shard serves.
+// awaitReplicas waits until each replica of the node has loaded its data, because the node lists no
+// loss before that. Those that patience covers must then have found out whether their shards serve.
 func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 	loaded := map[topology.ID]bool{}
 	for {
@@ -30,11 +30,11 @@ func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 		}
 		for i := range s.Replicas {
 			r := &s.Replicas[i]
-			loaded[r.Shard] = r.Status == "starting" || loaded[r.Shard] && !r.Led
+			loaded[r.Shard] = r.Status == "starting" || loaded[r.Shard] && !r.Led && patience.covers(r.Shard)
 		}
 		var lines string
 		for _, p := range s.Problems {
-			if p.Shard != nil && patience.covers(*p.Shard) && loaded[*p.Shard] && p.Severity == admin.Passing {
+			if p.Shard != nil && loaded[*p.Shard] && p.Severity == admin.Passing {
 				lines += fmt.Sprintf("waiting for shard %d: %s\n", uint32(*p.Shard), p.Text)
 			}
 		}

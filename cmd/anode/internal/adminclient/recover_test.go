@@ -146,9 +146,14 @@ func lookAtTheLimit(t *testing.T) (wrong string) {
 	return wrong
 }
 
-func TestOneShardDoesNotWaitForTheLoadOfAnother(t *testing.T) {
-	loads := step{"/status", http.StatusOK, `{"replicas":[{"shard":5,"status":"starting"}],"problems":[{"shard":5,"severity":"passing"}]}`}
-	err := play([]step{loads, copyOfB, loads}, func(node *Client) {
+// A node refuses to list its losses while any of its replicas loads.
+func TestOneShardWaitsForTheLoadOfAnotherAndNotForItsLeader(t *testing.T) {
+	other := func(status string) step {
+		const format = `{"replicas":[{"shard":1},{"shard":5,"status":%q}],"problems":[{"shard":5,"severity":"passing"}]}`
+		return step{"/status", http.StatusOK, fmt.Sprintf(format, status)}
+	}
+	script := []step{other("starting"), other("changing"), copyOfB, other("changing")}
+	err := play(script, func(node *Client) {
 		found, err := node.AwaitLost(t.Context(), Patience{Only: new(topology.ID(1)), Limit: time.Hour, Progress: io.Discard})
 		if err != nil || len(found.Lost) != 1 {
 			t.Errorf("%+v, %v", found, err)
