@@ -41,21 +41,35 @@ func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 }
 
 // AcceptLoss lets lost shards go on from the copies that are left. It returns an error for each
-// shard that cannot go on yet, and marks the others as accepted. All shards have a first try before
-// it waits for one, so that no decision gets old.
+// shard that cannot go on yet, and marks the others as accepted. If a loss has become blocked since
+// it was listed, the same decision is repeated up to the limit of p. No shard waits for another.
 func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (err error) {
 	deadline := time.Now().Add(p.Limit)
-	refusals := make([]error, len(lost))
+	tries := make([]try, len(lost))
 	for i := range lost {
-		refusals[i] = c.accept(ctx, &lost[i])
+		tries[i] = try{loss: &lost[i], refused: c.accept(ctx, &lost[i])}
 	}
-	for i := range lost {
-		l := &lost[i]
-		if refused := c.acceptAgain(ctx, l, refusals[i], p, deadline); refused != nil {
-			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(l.Shard), refused))
+	for err == nil && slices.ContainsFunc(tries, try.mayRepeat) && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
+		err = c.repeat(ctx, tries, p)
+	}
+	for _, t := range tries {
+		if t.refused != nil {
+			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(t.loss.Shard), t.refused))
 		}
 	}
 	return err
+}
+
+// try is a decision, and why it was last refused. That is nil once the node has accepted it.
+type try struct {
+	loss    *LostShard
+	refused error
+}
+
+// mayRepeat reports whether it is of use to wait. A loss that was listed as blocked has had its
+// wait.
+func (t try) mayRepeat() bool {
+	return isNotLost(t.refused) && t.loss.Blocked == ""
 }
 
 // accept asks the node once to accept a loss.
@@ -75,25 +89,29 @@ var (
 	errNoLoss    = errors.New("it is no longer known to have lost data; see 'anode status'")
 )
 
-// acceptAgain takes the result of a try. If the loss has become blocked since it was listed, it
-// waits, and repeats the same decision. A loss that was listed as blocked has had its wait.
-func (c *Client) acceptAgain(ctx context.Context, l *LostShard, refused error, p Patience, deadline time.Time) error {
-	p.Only = &l.Shard
-	for isNotLost(refused) && l.Blocked == "" && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
-		p.Limit = time.Until(deadline)
-		switch now, err := c.awaitLosses(ctx, p); {
-		case err != nil:
-			return errors.Join(refused, err)
-		case len(now.Unknown) > 0 || len(now.Lost) > 0 && now.Lost[0].Blocked != "":
-			return refused
-		case len(now.Lost) == 0:
-			return errNoLoss
-		case !sameLoss(&now.Lost[0].Loss, &l.Loss):
-			return errOtherLoss
-		}
-		refused = c.accept(ctx, l)
+// repeat looks at the losses once, and repeats the decisions whose losses can be accepted again.
+func (c *Client) repeat(ctx context.Context, tries []try, p Patience) error {
+	found, err := c.look(ctx, p)
+	if err != nil {
+		return err
 	}
-	return refused
+	for i := range tries {
+		t := &tries[i]
+		if !t.mayRepeat() {
+			continue
+		}
+		switch now := found.find(t.loss.Shard); {
+		case slices.Contains(found.Unknown, t.loss.Shard), now != nil && now.Blocked != "":
+			fmt.Fprintf(p.Progress, "waiting for shard %d: %v\n", uint32(t.loss.Shard), t.refused)
+		case now == nil:
+			t.refused = errNoLoss
+		case !sameLoss(&now.Loss, &t.loss.Loss):
+			t.refused = errOtherLoss
+		default:
+			t.refused = c.accept(ctx, t.loss)
+		}
+	}
+	return nil
 }
 
 // sameLoss reports whether two decisions would give up the same. A node that restarts can come back

@@ -177,6 +177,24 @@ func TestNoDecisionWaitsForAnotherShard(t *testing.T) {
 	}
 }
 
+// Both shards are refused at first. The second one is accepted while the first is still blocked.
+func TestNoRepetitionWaitsForAnotherShard(t *testing.T) {
+	script := []step{
+		notNow, notNow,
+		losses(`{"shard":1,"blocked":"no answer"},{"shard":2}`), leaderless, {"/recover", http.StatusOK, `{"shard":2}`},
+		copyOfB, leaderless, accepted,
+	}
+	err := play(script, func(node *Client) {
+		lost := []LostShard{{Loss: admin.Loss{Shard: 1, From: "b"}}, {Loss: admin.Loss{Shard: 2}}}
+		if err := node.AcceptLoss(t.Context(), lost, Patience{Limit: time.Hour, Progress: io.Discard}); err != nil {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // acceptance is a decision, what the node answers, and the error that the caller must get.
 type acceptance struct {
 	name    string
@@ -203,6 +221,8 @@ var acceptances = []acceptance{
 		[]step{notNow, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, "no longer known"},
 	{"another shard is blocked", admin.Loss{Shard: 1, From: "b"}, time.Hour,
 		[]step{notNow, losses(`{"shard":0,"blocked":"no answer"},{"shard":1,"from":"b"}`), leaderless, accepted}, ""},
+	{"the node fails meanwhile", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, {"/losses", http.StatusServiceUnavailable, `{"error":"stopped"}`}}, "stopped"},
 	{"the limit is over", admin.Loss{Shard: 1, From: "b"}, 0,
 		[]step{notNow}, "no answer"},
 	{"the look has waited in vain", admin.Loss{Shard: 1, Blocked: "no answer"}, time.Hour,
