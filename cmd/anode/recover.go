@@ -94,10 +94,7 @@ func recoverCommand() *cobra.Command {
 			case len(lost) == 0 && unknown != nil:
 				return unknown
 			case len(lost) == 0:
-				if outputOf(cmd) == "text" {
-					fmt.Printf("no shard of the node at %s has lost data; if a shard does not serve, 'anode health' says why\n", addr)
-				}
-				return nil
+				return printNoLoss(found.Intact, patience.Only, addr, outputOf(cmd))
 			case !accept:
 				if unknown != nil {
 					fmt.Fprintln(os.Stderr, "Warning:", unknown)
@@ -149,6 +146,20 @@ func warnOfRevocations(lost []adminclient.LostShard) {
 		fmt.Fprintln(os.Stderr, "Warning: accepting a loss can undo recent revocations and changes of rights, unless another shard still has them. "+
 			"Check `anode user list` afterwards")
 	}
+}
+
+// printNoLoss says that nothing is lost. only is the shard that the command is about, or nil.
+func printNoLoss(intact []topology.ID, only *topology.ID, addr, output string) error {
+	switch {
+	case only != nil && !slices.Contains(intact, *only):
+		return fmt.Errorf("the node at %s has no replica of shard %d\nHint: 'anode status' shows the shards and their nodes", addr, uint32(*only))
+	case output != "text":
+	case only != nil:
+		fmt.Printf("shard %d has not lost data; if it does not serve, 'anode health' says why\n", uint32(*only))
+	default:
+		fmt.Printf("no shard of the node at %s has lost data; if a shard does not serve, 'anode health' says why\n", addr)
+	}
+	return nil
 }
 
 // printLosses prints what would be lost.

@@ -203,6 +203,7 @@ func TestAllNodesAreKilled(t *testing.T) {
 	p.refuses("no such group", 1, "2", "the shards 0 to 1")
 
 	p.recovers(1)
+	p.tellsOfOneShard()
 	fresh := p.open()
 	p.isEmpty(fresh)
 	p.isEmpty(old)
@@ -322,6 +323,21 @@ func (p *processes) recovers(node int) {
 	p.eventually("shard 0 is there again, shard 1 is not", func(r *admin.ReplicaStatus) bool {
 		return r.Shard == 0 && r.Status == "normal" && r.Generation == 1 && !r.Lost && r.Decide == "" || r.Shard == 1 && r.Lost && r.Generation == 0
 	})
+}
+
+// tellsOfOneShard checks that the command speaks only of the chosen shard, while shard 1 is lost.
+func (p *processes) tellsOfOneShard() {
+	p.t.Helper()
+	out, errs, exit := p.runRecover("--admin", p.admin(0), "--shard", "0")
+	if exit != 0 || !strings.HasPrefix(out, "shard 0 has not lost data") {
+		p.t.Errorf("a shard that serves: exit code %d, %q, %q", exit, out, errs)
+	}
+	for _, output := range []string{"text", "json"} {
+		out, errs, exit = p.runRecover("--admin", p.admin(0), "--shard", "2", "-o", output)
+		if exit != 1 || out != "" || !strings.Contains(errs, "has no replica of shard 2") {
+			p.t.Errorf("a shard that the node does not have: exit code %d, %q, %q", exit, out, errs)
+		}
+	}
 }
 
 // isEmpty checks that shard 0 serves and is empty. The first write of a client that has lost its

@@ -32,6 +32,8 @@ type Losses struct {
 	Lost []LostShard
 	// Unknown are the shards of which the node cannot tell whether they have lost data.
 	Unknown []topology.ID
+	// Intact are the other shards that have a replica on the node.
+	Intact []topology.ID
 }
 
 // awaitLosses waits until each shard is intact or has a loss that can be accepted, or until the
@@ -66,8 +68,11 @@ func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
 	}
 	found := Losses{Lost: slices.DeleteFunc(lost, func(l LostShard) bool { return !p.covers(l.Shard) })}
 	for i := range s.Replicas {
-		r := &s.Replicas[i]
-		if p.covers(r.Shard) && found.find(r.Shard) == nil && !isIntact(r) {
+		switch r := &s.Replicas[i]; {
+		case !p.covers(r.Shard), found.find(r.Shard) != nil:
+		case isIntact(r):
+			found.Intact = append(found.Intact, r.Shard)
+		default:
 			found.Unknown = append(found.Unknown, r.Shard)
 		}
 	}
