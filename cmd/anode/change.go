@@ -54,7 +54,7 @@ const (
 
 // changeFlags adds the flags of commands that change members.
 func changeFlags(cmd *cobra.Command) {
-	clientFlags(cmd, "time limit for reading or storing the plan; the search for the cluster takes 3s at most")
+	clientFlags(cmd, "time limit for each round of reading or storing the plan; the search for the cluster takes 3s at most")
 	f := cmd.Flags()
 	f.Lookup("key-file").Usage = "`file` with the cluster's keys [$ANODE_KEY_FILE]"
 	f.BoolP("yes", "y", false, "do not ask")
