@@ -19,6 +19,7 @@ const (
 	// WaitsForCopy: learners copy the state, or write it to their disks.
 	WaitsForCopy
 	// WaitsForDisks: the log ends with the change, and the disks of a majority do not have it yet.
+	// A follower says so for as long as its log ends with the change, because it knows no more.
 	WaitsForDisks
 	// WaitsForEntry: the next configuration has begun, and a majority has not entered it yet. If
 	// the disks of the missing nodes are lost, see [Core.PublishMembers].
@@ -66,7 +67,7 @@ func (c *Core) Change() Change {
 		return Change{Waits: WaitsForEntry, Nodes: c.notEntered()}
 	case c.stranded():
 		return Change{Waits: WaitsForOperator}
-	case c.leads() && c.lead.sealed != nil:
+	case c.leads() && c.lead.sealed != nil, c.follows() && c.led() && c.conf.lastChange(&c.log) != nil:
 		return Change{Waits: WaitsForDisks}
 	case next == nil || c.follows() && c.led():
 		return Change{}

@@ -128,8 +128,8 @@ func unknownLosses(shards []topology.ID) error {
 	for i, id := range shards {
 		numbers[i] = uint32(id)
 	}
-	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither a leader nor a loss\n"+
-		"Hint: 'anode status' says why; start all nodes and repeat the command, or ask another node", overview.ShardList(numbers))
+	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither of a leader that serves nor of a loss\n"+
+		"Hint: see 'anode status'; start all nodes and repeat the command, or ask another node, best the leader", overview.ShardList(numbers))
 }
 
 // warnOfSplit says what an accepted loss does to transactions, before it is accepted.

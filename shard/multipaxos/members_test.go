@@ -266,6 +266,11 @@ func TestOperatorCallsOffAChangeThatNobodyCanEnter(t *testing.T) {
 		stranded = c.nodes[max(i, 0)].name
 		return i >= 0
 	})
+	for _, name := range list("abc") {
+		if name != stranded { // it has a leader, and must not look as if the shard served
+			c.waits(name, paxos.WaitsForDisks)
+		}
+	}
 	c.acceptLoss(stranded)
 	c.settles("abd")
 	c.keeps(written)

@@ -10,7 +10,9 @@ import (
 
 func TestMutants(t *testing.T) {
 	mutant.Catch(t, "command-to-any-socket", "a port that names other paths", func() string { return misdirected(t.Context(), t.TempDir()) })
-	mutant.Catch(t, "restarted-is-intact", "a node with a script", func() string { return lookAtTheLimit(t) })
+	for _, name := range []string{"restarted-is-intact", "stranded-is-intact"} {
+		mutant.Catch(t, name, "a node with a script", func() string { return lookAtTheLimit(t) })
+	}
 	for _, name := range []string{"accept-gives-up", "accept-other-loss"} {
 		mutant.Catch(t, name, "a node with a script", func() string {
 			for _, a := range acceptances {

@@ -126,17 +126,18 @@ func TestALossCanStayUnknown(t *testing.T) {
 }
 
 // At the limit, a shard without a leader is not taken for one without a loss, whatever the node
-// gives as the cause. Only three are not in doubt: shard 5 has a leader, the replica of shard 6
-// copies its data, and shard 7 is known to be lost.
+// gives as the cause. Nor is shard 8, whose members switch. Four are not in doubt: shard 5 has a
+// leader, the replica of shard 6 copies its data, shard 7 is known to be lost, and shard 9 serves.
 func lookAtTheLimit(t *testing.T) (wrong string) {
 	status := step{"/status", http.StatusOK, `{
 		"replicas":[{"shard":1},{"shard":2},{"shard":3},{"shard":4,"lost":true},
-			{"shard":5,"led":true},{"shard":6,"copying":true},{"shard":7,"lost":true}],
+			{"shard":5,"led":true},{"shard":6,"copying":true},{"shard":7,"lost":true},
+			{"shard":8,"led":true,"change":{"waits":"switch"}},{"shard":9,"led":true,"serving":true,"change":{"waits":"switch"}}],
 		"problems":[{"shard":1,"cause":"no_quorum"},{"shard":2,"cause":"recovering"},{"shard":3,"cause":"electing"},
 			{"shard":4,"cause":"data_loss"},{"shard":6,"cause":"recovering"},{"shard":7,"cause":"data_loss"}]}`}
 	err := play([]step{status, losses(`{"shard":7}`), status}, func(node *Client) {
 		found, err := node.AwaitLost(t.Context(), Patience{})
-		if err != nil || len(found.Lost) != 1 || !slices.Equal(found.Unknown, []topology.ID{1, 2, 3, 4}) {
+		if err != nil || len(found.Lost) != 1 || !slices.Equal(found.Unknown, []topology.ID{1, 2, 3, 4, 8}) {
 			wrong = fmt.Sprintf("%+v, %v", found, err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -80,9 +81,11 @@ func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
 }
 
 // isIntact reports whether a replica has a sign that its shard is not lost. That it reports no loss
-// is none: a replica that has restarted looks the same until enough others have answered.
+// is none: a replica that has restarted looks the same until enough others have answered. Nor is a
+// leader while the members switch, because only that leader knows whether the next ones are lost.
 func isIntact(r *admin.ReplicaStatus) bool {
-	return r.Led || r.Copying
+	switches := status.Wait(r.Change.Waits) == status.WaitSwitch
+	return r.Serving || r.Copying || r.Led && !switches
 }
 
 // find returns the loss of a shard, or nil.
@@ -107,7 +110,7 @@ func (all *Losses) whyUndecided() string {
 		}
 	}
 	if len(all.Unknown) > 0 {
-		return fmt.Sprintf("waiting for shard %d: this node knows neither a leader nor a loss of data; 'anode status' says why", uint32(all.Unknown[0]))
+		return fmt.Sprintf("waiting for shard %d: this node knows neither that it serves nor that it has lost data; 'anode status' says why", uint32(all.Unknown[0]))
 	}
 	return ""
 }
