@@ -30,7 +30,7 @@ func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 		}
 		for i := range s.Replicas {
 			r := &s.Replicas[i]
-			loaded[r.Shard] = r.Status == "starting" || loaded[r.Shard] && !r.Led && patience.covers(r.Shard)
+			loaded[r.Shard] = r.Status == "starting" || loaded[r.Shard] && !isIntact(r) && patience.covers(r.Shard)
 		}
 		var lines string
 		for _, p := range s.Problems {

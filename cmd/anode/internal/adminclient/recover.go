@@ -49,8 +49,10 @@ func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (
 	for i := range lost {
 		tries[i] = try{loss: &lost[i], refused: c.accept(ctx, &lost[i])}
 	}
-	for err == nil && slices.ContainsFunc(tries, try.mayRepeat) && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
-		err = c.repeat(ctx, tries, p)
+	for slices.ContainsFunc(tries, try.mayRepeat) && time.Now().Before(deadline) && wait.Sleep(ctx, pollInterval) {
+		if err = c.repeat(ctx, tries, p); err != nil && !isNotReady(err) {
+			break
+		}
 	}
 	for _, t := range tries {
 		if t.refused != nil {

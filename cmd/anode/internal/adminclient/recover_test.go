@@ -33,6 +33,7 @@ var (
 	leaderless = replicas(`{"shard":1,"status":"recovering"}`)
 	accepted   = step{"/recover", http.StatusOK, `{"shard":1,"from":"b"}`}
 	notNow     = step{"/recover", http.StatusConflict, `{"error":"no answer"}`}
+	notStarted = step{"/losses", http.StatusInternalServerError, `{"error":"shard 5: the replica has not started yet"}`}
 )
 
 // play calls f with a client whose node follows a script. It returns an error unless the client
@@ -99,6 +100,8 @@ func TestWhatALookAtLossesWaitsFor(t *testing.T) {
 			[]step{losses(""), leaderless, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
 		"a survivor that has just lost its leader": {hour,
 			[]step{losses(""), replicas(`{"shard":1,"status":"normal"}`), copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
+		"a replica of the node that is new": {hour,
+			[]step{notStarted, copyOfB, leaderless}, []admin.Loss{{Shard: 1, From: "b"}}},
 		"a shard that goes on by itself": {hour,
 			[]step{blocked, leaderless, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, nil},
 		"no other shard than the chosen one": {ofShard0,
@@ -116,6 +119,33 @@ func TestWhatALookAtLossesWaitsFor(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestAReplicaThatDoesNotStartIsAnErrorAtTheLimit(t *testing.T) {
+	err := play([]step{leaderless, notStarted}, func(node *Client) {
+		if _, err := node.AwaitLost(t.Context(), Patience{}); err == nil || !strings.Contains(err.Error(), "has not started") {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNobodyWaitsForTheCopyAfterALoad(t *testing.T) {
+	own := func(fields string) step {
+		return step{"/status", http.StatusOK, `{"replicas":[{"shard":1,` + fields + `}],"problems":[{"shard":1,"severity":"passing"}]}`}
+	}
+	copies := own(`"status":"recovering","copying":true`)
+	err := play([]step{own(`"status":"starting"`), copies, losses(""), copies}, func(node *Client) {
+		found, err := node.AwaitLost(t.Context(), Patience{Limit: time.Hour, Progress: io.Discard})
+		if err != nil || !slices.Equal(found.Intact, []topology.ID{1}) {
+			t.Errorf("%+v, %v", found, err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 
@@ -222,8 +252,10 @@ var acceptances = []acceptance{
 		[]step{notNow, losses(""), replicas(`{"shard":1,"status":"normal","led":true}`)}, "no longer known"},
 	{"another shard is blocked", admin.Loss{Shard: 1, From: "b"}, time.Hour,
 		[]step{notNow, losses(`{"shard":0,"blocked":"no answer"},{"shard":1,"from":"b"}`), leaderless, accepted}, ""},
-	{"the node fails meanwhile", admin.Loss{Shard: 1, From: "b"}, time.Hour,
-		[]step{notNow, {"/losses", http.StatusServiceUnavailable, `{"error":"stopped"}`}}, "stopped"},
+	{"the node refuses the next look", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, {"/losses", http.StatusForbidden, `{"error":"not you"}`}}, "not you"},
+	{"another replica of the node starts meanwhile", admin.Loss{Shard: 1, From: "b"}, time.Hour,
+		[]step{notNow, notStarted, copyOfB, leaderless, accepted}, ""},
 	{"the limit is over", admin.Loss{Shard: 1, From: "b"}, 0,
 		[]step{notNow}, "no answer"},
 	{"the look has waited in vain", admin.Loss{Shard: 1, Blocked: "no answer"}, time.Hour,

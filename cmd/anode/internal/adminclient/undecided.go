@@ -2,8 +2,10 @@ package adminclient
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"time"
 
@@ -43,12 +45,12 @@ func (c *Client) awaitLosses(ctx context.Context, p Patience) (Losses, error) {
 	deadline := time.Now().Add(p.Limit)
 	for {
 		found, err := c.look(ctx, p)
-		if err != nil {
-			return Losses{}, err
-		}
 		why := found.whyUndecided()
+		if isNotReady(err) {
+			why = fmt.Sprint("waiting for the ", err)
+		}
 		if why == "" || !time.Now().Before(deadline) {
-			return found, nil
+			return found, err
 		}
 		fmt.Fprintln(p.Progress, why)
 		if !wait.Sleep(ctx, pollInterval) {
@@ -78,6 +80,13 @@ func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
 		}
 	}
 	return found, nil
+}
+
+// isNotReady reports whether a node could not ask all of its replicas. That passes if one of them
+// is new, or loads its data.
+func isNotReady(err error) bool {
+	refused, ok := errors.AsType[*refusal](err)
+	return ok && refused.code >= http.StatusInternalServerError
 }
 
 // isIntact reports whether a replica has a sign that its shard is not lost. That it reports no loss
