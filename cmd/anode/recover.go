@@ -83,6 +83,13 @@ func recoverCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(found.Learned) > 0 {
+				learned := fmt.Errorf("the node only copies %s, and cannot tell whether data is lost there: ask one of the members", shardList(found.Learned))
+				if patience.Only != nil {
+					return learned
+				}
+				fmt.Fprintln(os.Stderr, "Warning:", learned)
+			}
 			lost, unknown := found.Lost, unknownLosses(found.Unknown)
 			if accept && patience.Only != nil && len(lost) == 0 && unknown == nil { // the node says at once why it refuses
 				lost = []adminclient.LostShard{{Loss: admin.Loss{Shard: *patience.Only}}}
@@ -124,12 +131,16 @@ func unknownLosses(shards []topology.ID) error {
 	if len(shards) == 0 {
 		return nil
 	}
+	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither of a leader that serves nor of a loss\n"+
+		"Hint: see 'anode status'; start all nodes and repeat the command, or ask another node, best the leader", shardList(shards))
+}
+
+func shardList(shards []topology.ID) string {
 	numbers := make([]uint32, len(shards))
 	for i, id := range shards {
 		numbers[i] = uint32(id)
 	}
-	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither of a leader that serves nor of a loss\n"+
-		"Hint: see 'anode status'; start all nodes and repeat the command, or ask another node, best the leader", overview.ShardList(numbers))
+	return overview.ShardList(numbers)
 }
 
 // warnOfSplit says what an accepted loss does to transactions, before it is accepted.

@@ -385,3 +385,24 @@ func TestRecoverTellsScripts(t *testing.T) {
 		}
 	}
 }
+
+// A node that is added to a healthy cluster is no reason to fail, but the command must not speak
+// for the shards that it only copies.
+func TestRecoverDoesNotSpeakForALearner(t *testing.T) {
+	t.Parallel()
+	answers := map[string]string{"/losses": `{"losses":[]}`, "/status": `{"replicas":[{"shard":0,"led":true}],"learners":[{"shard":1}]}`}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, answers[r.URL.Path])
+	}))
+	t.Cleanup(node.Close)
+	const doubt = "only copies shard 1, and cannot tell"
+	if out, errs, exit := run(t, "recover", "--admin", node.URL); exit != 0 || !strings.Contains(errs, doubt) {
+		t.Errorf("all shards: exit code %d, %q, %q", exit, out, errs)
+	}
+	if out, errs, exit := run(t, "recover", "--shard", "1", "--admin", node.URL); exit != 1 || out != "" || !strings.Contains(errs, doubt) {
+		t.Errorf("that shard: exit code %d, %q, %q", exit, out, errs)
+	}
+	if out, errs, exit := run(t, "recover", "--shard", "0", "--admin", node.URL); exit != 0 || errs != "" {
+		t.Errorf("the other shard: exit code %d, %q, %q", exit, out, errs)
+	}
+}

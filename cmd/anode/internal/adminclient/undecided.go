@@ -35,8 +35,10 @@ type Losses struct {
 	Lost []LostShard
 	// Unknown are the shards of which the node cannot tell whether they have lost data.
 	Unknown []topology.ID
-	// Intact are the other shards that have a replica on the node.
+	// Intact are the other shards in which the node takes part.
 	Intact []topology.ID
+	// Learned are those in which it is only a learner. It is not told of their losses.
+	Learned []topology.ID
 }
 
 // awaitLosses waits until each shard is intact or has a loss that can be accepted, or until the
@@ -77,6 +79,11 @@ func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
 			found.Intact = append(found.Intact, r.Shard)
 		default:
 			found.Unknown = append(found.Unknown, r.Shard)
+		}
+	}
+	for _, l := range s.Learners {
+		if p.covers(l.Shard) && found.find(l.Shard) == nil {
+			found.Learned = append(found.Learned, l.Shard)
 		}
 	}
 	return found, nil
