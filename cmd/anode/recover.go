@@ -132,7 +132,7 @@ func unknownLosses(shards []topology.ID) error {
 		return nil
 	}
 	return fmt.Errorf("cannot tell whether data is lost in %s: the node knows neither of a leader that serves nor of a loss\n"+
-		"Hint: see 'anode status'; start all nodes and repeat the command, or ask another node, best the leader", shardList(shards))
+		"Hint: start all nodes and repeat the command; if 'anode status' shows a leader, ask that node", shardList(shards))
 }
 
 func shardList(shards []topology.ID) string {
