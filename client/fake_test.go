@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -20,7 +21,10 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	launch.ForgetShell()
+	goleak.VerifyTestMain(m)
+}
 
 var testKey = [wire.KeySize]byte{1, 2, 3}
 

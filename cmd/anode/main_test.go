@@ -28,6 +28,7 @@ import (
 var binary string
 
 func TestMain(m *testing.M) {
+	launch.ForgetShell()
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "anode")
 		if err != nil {

@@ -1,0 +1,12 @@
+package setup
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/launch"
+)
+
+func TestMain(m *testing.M) {
+	launch.ForgetShell()
+	m.Run()
+}
