@@ -67,7 +67,9 @@ func TestDownTakesTheDisksToo(t *testing.T) {
 	if !slices.Contains(left(t, n), "/run/anode-torture/"+n) {
 		t.Fatal("it had no disks yet: this test has lost its point")
 	}
-	if code, out := run(t, "down", "--name", n); code != 0 || len(left(t, n)) != 0 {
+	code, out := run(t, "down", "--name", n)
+	swept := code == 1 && strings.Contains(out, "there is no lab") // by a lab of another process, which leaves the disks
+	if code != 0 && !swept || len(left(t, n)) != 0 {
 		t.Errorf("%d, %s; %v are left", code, out, left(t, n))
 	}
 }

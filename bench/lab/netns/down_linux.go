@@ -27,6 +27,32 @@ func Down(ctx context.Context, name string) error {
 	if err := check(name); err != nil {
 		return err
 	}
+	lock, err := lockRemovals()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	return remove(ctx, name)
+}
+
+// lockRemovals waits until no other process removes a lab, and keeps them waiting until the file is
+// closed. Otherwise two of them could remove the same lab, or one a new lab that has its name.
+func lockRemovals() (*os.File, error) {
+	if err := os.MkdirAll(runDir, 0o700); err != nil {
+		return nil, err
+	}
+	dir, err := os.Open(runDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", runDir, err), dir.Close())
+	}
+	return dir, nil
+}
+
+// remove is [Down] for a caller that has called [lockRemovals].
+func remove(ctx context.Context, name string) error {
 	spaces, err := namespaces(name)
 	if err != nil {
 		return err
@@ -104,14 +130,19 @@ func gone(ctx context.Context, all []Process, limit time.Duration) bool {
 
 // Sweep removes the labs whose owners have ended without doing so.
 func Sweep(ctx context.Context) error {
-	entries, err := os.ReadDir(runDir)
-	if os.IsNotExist(err) {
+	if _, err := os.Stat(runDir); os.IsNotExist(err) {
 		return nil
 	}
+	lock, err := lockRemovals()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	entries, err := lock.ReadDir(-1)
 	for _, e := range entries {
 		s, broken := readState(e.Name())
 		if broken == nil && s.Owner != nil && !s.Owner.runs() {
-			err = errors.Join(err, Down(ctx, s.Config.Name))
+			err = errors.Join(err, remove(ctx, s.Config.Name))
 		}
 	}
 	return err
