@@ -29,12 +29,18 @@ type Losses struct {
 	Losses []Loss `json:"losses"`
 }
 
+// losses fails if a replica does not answer. Even then it lists what the others have said, so that
+// their shards can be recovered.
 func (e *Endpoint) losses(r *http.Request) (int, any) {
 	all, err := e.node.Losses(r.Context())
+	list := Losses{append([]Loss{}, all...)}
 	if err != nil {
-		return errorCode(err), complain("%v", err)
+		return errorCode(err), struct {
+			Error
+			Losses
+		}{complain("%v", err), list}
 	}
-	return http.StatusOK, Losses{append([]Loss{}, all...)}
+	return http.StatusOK, list
 }
 
 // decide accepts the loss of a shard. The shard then serves again by itself. The answer is a

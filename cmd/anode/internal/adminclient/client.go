@@ -88,7 +88,7 @@ func (c *Client) call(ctx context.Context, method, path string, request, respons
 	case answer.StatusCode == http.StatusOK && json.Unmarshal(body, response) == nil:
 		return nil
 	case json.Unmarshal(body, &refused) == nil && refused.Text != "":
-		return &refusal{addr: c.Addr, code: answer.StatusCode, text: refused.Text}
+		return &refusal{addr: c.Addr, code: answer.StatusCode, text: refused.Text, body: body}
 	}
 	return c.noNode()
 }
@@ -98,6 +98,7 @@ type refusal struct {
 	addr string
 	code int // the HTTP status
 	text string
+	body []byte // the whole answer
 }
 
 func (r *refusal) Error() string { return fmt.Sprintf("node at %s: %s", r.addr, r.text) }

@@ -19,8 +19,9 @@ func (c *Client) AwaitLost(ctx context.Context, p Patience) (Losses, error) {
 	return c.awaitLosses(ctx, p)
 }
 
-// awaitReplicas waits until each replica of the node has loaded its data, because the node lists no
-// loss before that. Those that patience covers must then have found out whether their shards serve.
+// awaitReplicas waits until each replica of the node has loaded its data, because earlier versions
+// list no loss before that. Those that patience covers must then have found out whether their
+// shards serve.
 func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 	loaded := map[topology.ID]bool{}
 	for {

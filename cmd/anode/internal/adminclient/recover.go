@@ -2,6 +2,7 @@ package adminclient
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -28,10 +29,14 @@ type LostShard struct {
 	Reclaiming bool `json:"reclaiming,omitempty"`
 }
 
-// Lost returns the lost shards that have a replica on the node.
+// Lost returns the lost shards that have a replica on the node. It leaves out replicas that do not
+// answer, which the status shows. A node of an earlier version fails instead.
 func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 	var all admin.Losses
-	if err := c.call(ctx, http.MethodGet, "/losses", nil, &all); err != nil {
+	err = c.call(ctx, http.MethodGet, "/losses", nil, &all)
+	refused, isRefusal := errors.AsType[*refusal](err)
+	listsSome := isRefusal && json.Unmarshal(refused.body, &all) == nil && all.Losses != nil
+	if err != nil && !listsSome {
 		return nil, err
 	}
 	for _, l := range all.Losses {

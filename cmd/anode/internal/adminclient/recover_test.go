@@ -133,6 +133,20 @@ func TestAReplicaThatDoesNotStartIsAnErrorAtTheLimit(t *testing.T) {
 	}
 }
 
+func TestAReplicaThatDoesNotStartHidesNoOtherLoss(t *testing.T) {
+	status := replicas(`{"shard":1,"lost":true},{"shard":5,"status":"starting"}`)
+	some := step{"/losses", http.StatusInternalServerError, `{"error":"shard 5: not started","losses":[{"shard":1,"from":"b"}]}`}
+	err := play([]step{status, some, status}, func(node *Client) {
+		found, err := node.AwaitLost(t.Context(), Patience{})
+		if err != nil || len(found.Lost) != 1 || found.Lost[0].From != "b" || !slices.Equal(found.Unknown, []topology.ID{5}) {
+			t.Errorf("%+v, %v", found, err)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestNobodyWaitsForTheCopyAfterALoad(t *testing.T) {
 	own := func(fields string) step {
 		return step{"/status", http.StatusOK, `{"replicas":[{"shard":1,` + fields + `}],"problems":[{"shard":1,"severity":"passing"}]}`}
@@ -177,7 +191,7 @@ func lookAtTheLimit(t *testing.T) (wrong string) {
 	return wrong
 }
 
-// A node refuses to list its losses while any of its replicas loads.
+// A node of an earlier version refuses to list its losses while any of its replicas loads.
 func TestOneShardWaitsForTheLoadOfAnotherAndNotForItsLeader(t *testing.T) {
 	other := func(status string) step {
 		const format = `{"replicas":[{"shard":1},{"shard":5,"status":%q}],"problems":[{"shard":5,"severity":"passing"}]}`
