@@ -22,6 +22,7 @@ var releases = []release{
 	{commit: "1cb7ce4e", shortNames: true},
 	{commit: "9eaea2f9"},
 	{commit: "33ce8261", locks: true, servesAlone: true},
+	{commit: "66d01a84", locks: true, servesAlone: true},
 }
 
 type release struct {
