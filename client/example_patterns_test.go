@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"github.com/anodekv/anode/client"
 )
@@ -65,6 +66,36 @@ func ExampleTxn_AddWithin() {
 	// 150 <nil>
 	// too little: false
 	// too little: true
+}
+
+// A quota expires, and counts only what it grants. AddExpiring must come first, because it sets an
+// expiry only if it creates the key.
+func Example_quota() {
+	db, stop := exampleCluster()
+	defer stop()
+	ctx := context.Background()
+
+	// spend takes n from a quota of 100 an hour. If that is too much, it takes nothing.
+	spend := func(n int64) error {
+		return db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return errors.Join(
+				tx.AddExpiring(ctx, "quota/ann", 0, client.WithTTL(time.Hour)),
+				tx.AddWithin(ctx, "quota/ann", n, 0, 100),
+			)
+		})
+	}
+	fmt.Println(spend(60), errors.Is(spend(60), client.ErrConditionFailed), spend(40))
+
+	used, err := db.Get(ctx, "quota/ann")
+	fmt.Println("used:", string(used), err)
+	expiry, err := client.ViewValue(ctx, db, func(ctx context.Context, tx *client.Txn) (time.Time, error) {
+		return tx.Expires(ctx, "quota/ann")
+	})
+	fmt.Println("expires:", !expiry.IsZero(), err)
+	// Output:
+	// <nil> true <nil>
+	// used: 100 <nil>
+	// expires: true <nil>
 }
 
 // Each transaction needs the next number for the name of a key.

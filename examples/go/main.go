@@ -3,10 +3,10 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log"
+	"strconv"
 	"time"
 
 	"github.com/anodekv/anode/client"
@@ -26,7 +26,7 @@ func run(servers ...string) error {
 		return err
 	}
 	defer db.Close()
-	if err := db.Put(ctx, "alice", binary.BigEndian.AppendUint64(nil, 500)); err != nil {
+	if err := db.Put(ctx, "alice", []byte("500")); err != nil {
 		return err
 	}
 
@@ -40,10 +40,10 @@ func run(servers ...string) error {
 		if alice < 100 {
 			return errors.New("alice has too little")
 		}
-		if err := tx.Put(ctx, "alice", binary.BigEndian.AppendUint64(nil, alice-100)); err != nil {
+		if err := tx.Put(ctx, "alice", strconv.AppendInt(nil, alice-100, 10)); err != nil {
 			return err
 		}
-		return tx.Put(ctx, "bob", binary.BigEndian.AppendUint64(nil, bob+100))
+		return tx.Put(ctx, "bob", strconv.AppendInt(nil, bob+100, 10))
 	})
 	if err != nil {
 		return err
@@ -57,10 +57,9 @@ func run(servers ...string) error {
 	return nil
 }
 
-// cents decodes the balance of an account. An account that does not exist is empty.
-func cents(account []byte) uint64 {
-	if len(account) != 8 {
-		return 0
-	}
-	return binary.BigEndian.Uint64(account)
+// cents decodes the balance of an account. It is decimal text, so Add works on it, too. An account
+// that does not exist is empty.
+func cents(account []byte) int64 {
+	n, _ := strconv.ParseInt(string(account), 10, 64)
+	return n
 }

@@ -162,6 +162,29 @@ func TestTheShopEndsWithItsClient(t *testing.T) {
 	}
 }
 
+// A job that commits late sorts before the key at which the worker's scans begin.
+func TestAJobThatCommitsLateIsFound(t *testing.T) {
+	s := newTestShop(t)
+	w := &worker{shop: s.shop}
+	first := func() string {
+		_, jobs, err := w.due(s.ctx)
+		if err != nil || len(jobs) == 0 {
+			t.Fatal(jobs, err)
+		}
+		return string(jobs[0].Value)
+	}
+	if err := s.db.Put(s.ctx, s.key("job", int64(2), "prompt"), []byte("prompt")); err != nil {
+		t.Fatal(err)
+	}
+	if got := first(); got != "prompt" {
+		t.Fatalf("the first job is %q", got)
+	}
+	if err := s.db.Put(s.ctx, s.key("job", int64(1), "late"), []byte("late")); err != nil {
+		t.Fatal(err)
+	}
+	s.eventually("the worker finds the late job", func() bool { return first() == "late" })
+}
+
 func TestWorkersRunSideBySideAndEachJobOnce(t *testing.T) {
 	const orders = 100
 	s := newTestShop(t)
