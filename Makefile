@@ -54,6 +54,15 @@ LABORATORY := bench/lab/offload bench/lab/netns bench/lab/torture cmd/anode-lab
 # These need root for nearly everything.
 ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
 
+# The protocol cores, the simulator and the rules of the repository. They only compute, and start no
+# nodes. The longest come first.
+QUICK := ./bench/lab/sim ./shard/multipaxos ./paxos ./paxos/ir ./paxos/wire ./txn/... ./internal/txn/... \
+  ./internal/paxos/... ./internal/shard/gossip ./internal/access/rights ./bpf/model ./internal/test/layers
+
+.PHONY: quick
+quick: ## test the protocol cores, the simulator and the rules of the repository; under a minute once they are built
+	$(GO) test -vet=off -skip $(SLOW) $(QUICK)
+
 # With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
 .PHONY: test
 test: ## run all tests but the slow ones; needs no root, and about four minutes on two cores
