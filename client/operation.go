@@ -145,6 +145,8 @@ func (t linkedTxn) Operate(ctx context.Context, key string, w txn.Write) error {
 	return t.operate(ctx, "put", key, w)
 }
 
+func (t linkedTxn) Fail(err error) error { return t.failWrite(err) }
+
 // write adds a write. If the key has one already, it combines them. For that it reads the key if
 // the result depends on it.
 func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {

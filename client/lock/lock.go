@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // ErrLost means that a lock may have another owner by now.
@@ -29,18 +30,18 @@ func (l *Lock) Context() context.Context { return l.place.held }
 func (l *Lock) Token() client.Stamp { return l.token }
 
 // Guard lets a transaction commit only if this is still the owner then. It returns [ErrLost] if it
-// is not any more, so return its error from the function of [client.Client.Update]. Guard reads one
-// key, which waiters never write, and renewals only once a day.
+// is not any more. If Guard fails, the commit fails with the same error. Guard reads one key, which
+// waiters never write, and renewals only once a day.
 //
 // If the transaction also has keys in another shard, and that is down, the lock cannot pass on
 // until it is back: the transaction may still commit. To avoid that, give the lock the hash tag of
 // the data.
 func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	if l.place.held.Err() != nil {
-		return ErrLost
+		return link.Txn(tx).Fail(ErrLost)
 	}
 	_, err := l.place.checkOwner(ctx, tx)
-	return err
+	return link.Txn(tx).Fail(err)
 }
 
 // SetValue replaces the value that [Leader] tells others. The token stays, and guarded transactions

@@ -154,6 +154,20 @@ var storiesOfTheQueue = []story{
 		see(len(order) == 16 && slices.IsSorted(order), "the order is that of arrival: ", order)
 		s.has("", 0)
 	}},
+	{"a guard that has failed fails the commit", "", func(s *scene) {
+		for _, lose := range []func(*Lock) error{(*Lock).Release, func(*Lock) error { return s.db.Delete(s.ctx, s.at.owner()) }} {
+			l := s.acquire(time.Hour)
+			see(lose(l) == nil, "the lock is gone")
+			careless := func(ctx context.Context, tx *client.Txn) error {
+				_ = l.Guard(ctx, tx)
+				return tx.Put(ctx, "a", nil)
+			}
+			tx := s.db.Begin()
+			see(careless(s.ctx, tx) == nil && errors.Is(tx.Commit(s.ctx), ErrLost), "Commit fails")
+			see(errors.Is(s.db.Update(s.ctx, careless), ErrLost), "Update fails")
+			see(must(s.db.GetMulti(s.ctx, "a"))[0] == nil, "nothing is written")
+		}
+	}},
 	{"a waiter finds one that is far before it", "far-waiter-overtakes", func(s *scene) {
 		s.acquire(time.Hour)
 		early, late := newPlace(s.ctx, s.db, s.at, time.Hour), newPlace(s.ctx, s.Open(s.t), s.at, time.Hour)

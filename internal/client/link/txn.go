@@ -13,6 +13,8 @@ type Transaction interface {
 	Assumptions
 	// Operate adds a write with any operation.
 	Operate(ctx context.Context, key string, w txn.Write) error
+	// Fail lets the commit fail with err, as after a write that has failed. It returns err.
+	Fail(err error) error
 }
 
 // Large is what the Redis server needs for large commands.
