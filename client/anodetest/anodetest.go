@@ -47,8 +47,9 @@ type Cluster struct {
 	nodes   int
 	faults  faults
 	// These are pointers, so that Cluster stays comparable.
-	lost *losses
-	cuts *cuts
+	lost    *losses
+	cuts    *cuts
+	layouts *layouts
 }
 
 // losses has the shards whose data has gone with killed nodes.
@@ -58,7 +59,7 @@ type losses struct{ shards map[topology.ID]bool }
 // the test and its subtests end. If the cluster cannot be started, the test fails.
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
-	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}, cuts: &cuts{open: map[cut]int{}}}
+	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}, cuts: &cuts{open: map[cut]int{}}, layouts: &layouts{}}
 	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Loses: c.faults.loses, Cuts: c.cuts.has}
 	for _, opt := range opts {
 		opt(&cfg)
@@ -111,6 +112,10 @@ func (c *Cluster) Open(t testing.TB) *client.Client {
 		t.Fatalf("anodetest: %v", err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.layouts.clients = append(c.layouts.clients, db)
+	c.layouts.await(ctx, t, db)
 	return db
 }
 
@@ -164,8 +169,8 @@ func (c *Cluster) Restart(t testing.TB, node int) {
 	c.await(t, node)
 }
 
-// Rebalance changes the number of shards, and waits until all keys have moved. More shards than at
-// the start need the option [MaxShards].
+// Rebalance changes the number of shards, and waits until all keys have moved, and the clients from
+// [Cluster.Open] know that. More shards than at the start need the option [MaxShards].
 func (c *Cluster) Rebalance(t testing.TB, shards int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -177,6 +182,14 @@ func (c *Cluster) Rebalance(t testing.TB, shards int) {
 	}
 	if err := c.cluster.Rebalance(ctx, shards); err != nil {
 		t.Fatalf("anodetest: %v", err)
+	}
+	latest, err := c.cluster.Slots(ctx)
+	if err != nil {
+		t.Fatalf("anodetest: %v", err)
+	}
+	c.layouts.latest = latest
+	for _, db := range c.layouts.clients {
+		c.layouts.await(ctx, t, db)
 	}
 }
 

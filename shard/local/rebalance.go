@@ -10,6 +10,7 @@ import (
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/slots"
 )
 
 // lookEvery is how often [Cluster.Rebalance] asks for the progress.
@@ -64,6 +65,16 @@ func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 	}
 	_, err = await(ctx, nodes, &stored.Directory, func(d *directory.Directory) bool { return !d.Resharding() && !d.Changing() })
 	return err
+}
+
+// Slots returns the slots of the shards that have taken part in a move, when none is under way.
+func (c *Cluster) Slots(ctx context.Context) (slots.Facts, error) {
+	nodes := remote.Cluster{Servers: c.Servers(), Keys: c.keys()}
+	d, err := await(ctx, nodes, &directory.Directory{}, func(d *directory.Directory) bool { return !d.Resharding() })
+	if err != nil {
+		return nil, err
+	}
+	return d.Slots, nil
 }
 
 // await gives the nodes some facts, and returns their directory when it meets a condition.
