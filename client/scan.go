@@ -70,6 +70,7 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 	}
 	cur, err := t.openCursor(opts)
 	if err != nil {
+		t.failed = err
 		return err
 	}
 	defer cur.close()
