@@ -30,7 +30,8 @@ type buffer struct {
 	index   map[string]int // into entries, if there are more than maxUnindexed
 	sorted  sortedKeys     // of entries, for scans
 	cursors []*cursor      // of the scans
-	fetched int            // the bytes of the values that were read
+	order   writeOrder
+	fetched int // the bytes of the values that were read
 	// valid means that there was a single read, whose values show one moment within the call. So
 	// there is nothing to validate. Only this file uses it.
 	valid bool
@@ -49,6 +50,7 @@ type entry struct {
 	expires txn.Timestamp // of that value
 	written bool
 	write   txn.Write // without its key
+	order   int       // of the write, see writeOrder
 	// needsVersion means that the transaction relies on more than the value that it has read.
 	needsVersion bool
 	// tentative means that the value was only announced. The commit compares it, see canCompare.
@@ -292,6 +294,7 @@ func (b *buffer) split() (first, second buffer) {
 // fork returns an independent copy. It is never valid: that was true of the moment of the read.
 func (b *buffer) fork() buffer {
 	f := buffer{readTime: b.readTime, entries: slices.Clone(b.entries), index: maps.Clone(b.index), fetched: b.fetched, doubt: b.doubt}
+	f.order = writeOrder{b.order.last, slices.Clone(b.order.earlier)}
 	for i := range f.entries {
 		f.entries[i].needsVersion = true
 	}

@@ -120,3 +120,35 @@ func ExamplePipelined() {
 	// <nil>
 	// ticket/42 <nil>
 }
+
+// A payment that is retried takes effect once, and says that it is paid.
+func Example_idempotentPayment() {
+	db, stop := exampleCluster()
+	defer stop()
+	ctx := context.Background()
+
+	pay := func(order, account string, amount int64) string {
+		err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return errors.Join(tx.PutIfAbsent(ctx, "paid/"+order, nil), tx.AddWithin(ctx, account, -amount, 0, math.MaxInt64))
+		})
+		failed, _ := errors.AsType[*client.Error](err)
+		switch {
+		case err == nil:
+			return "paid"
+		case !errors.Is(err, client.ErrConditionFailed):
+			return "try again"
+		case failed.Key == account:
+			return "declined"
+		}
+		return "paid before"
+	}
+	fmt.Println(db.Add(ctx, "acct/7", 100))
+	for _, order := range []string{"1", "1", "2"} {
+		fmt.Println(order, pay(order, "acct/7", 80))
+	}
+	// Output:
+	// 100 <nil>
+	// 1 paid
+	// 1 paid before
+	// 2 declined
+}

@@ -112,7 +112,9 @@ func (t *Txn) Append(ctx context.Context, key string, suffix []byte) error {
 }
 
 // PutIfAbsent sets the value of a key at the commit. If the key exists then, the commit fails with
-// [ErrConditionFailed], and the whole transaction has no effect.
+// [ErrConditionFailed], and the whole transaction has no effect. If several operations of a
+// transaction fail, [Error.Key] names the first in the order of the calls, with any number of
+// shards.
 func (t *Txn) PutIfAbsent(ctx context.Context, key string, value []byte, opts ...PutOption) error {
 	return t.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value}, opts...)
 }
@@ -154,6 +156,7 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 	if err := t.bulk.chargeWrite(e, &w); err != nil {
 		return t.failWrite(err)
 	}
+	t.order.place(e, &w)
 	if !e.written {
 		e.written, e.write = true, w
 		return nil
@@ -182,8 +185,10 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 }
 
 // commit commits the transaction. If a shard does not evaluate operations yet, the client does.
-func (t *Txn) commit(ctx context.Context) error {
-	err := t.contention.sendWrites(ctx, t.sender(), &t.buffer)
+func (t *Txn) commit(ctx context.Context) (err error) {
+	for again := true; again; {
+		again, err = t.firstFailure(ctx, t.contention.sendWrites(ctx, t.sender(), &t.buffer))
+	}
 	if hasKind(err, errUnsupported) {
 		if err = t.evaluate(ctx); err == nil {
 			err = t.send(ctx, true)
@@ -252,6 +257,12 @@ func (t *Txn) evaluate(ctx context.Context) error {
 	}
 	if err := t.read(ctx, "get", keys); err != nil {
 		return err
+	}
+	for _, c := range t.conditions(t.order.last) {
+		e := t.find(c.key)
+		if err := c.check(e.value, e.found); err != nil {
+			return err
+		}
 	}
 	for i := range t.entries {
 		e := &t.entries[i]
