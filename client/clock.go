@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -15,7 +14,7 @@ import (
 )
 
 // Now returns the time by the clocks of the shards' nodes, to which [Client.SnapshotAt] refers. It
-// asks a shard if no shard has answered this client within the last second.
+// asks a shard if no shard has answered this client within the last second. Any shard will do.
 func (c *Client) Now(ctx context.Context) (time.Time, error) {
 	t, err := c.timeOfDay(ctx, c.conn.Clock(), "now", "")
 	return time.Unix(0, int64(t)), err
@@ -31,17 +30,39 @@ func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
 	return time.Unix(0, int64(t)), err
 }
 
-// askTime makes the shard of a key answer, and returns its clock.
+// askTime makes the shard of a key answer, or any shard if the key is empty. It returns its clock.
 func (c *Client) askTime(ctx context.Context, op, key string) (*conn.ShardClock, error) {
 	return observe(ctx, c, Op{op, key}, func(ctx context.Context, _ *Result) (*conn.ShardClock, error) {
+		if key == "" {
+			return c.conn.Clock(), touchAny(ctx, c, Op{Name: op})
+		}
 		for {
 			p := c.conn.Placement()
-			asked := cmp.Or(key, "now")
-			if err := c.touch(ctx, Op{op, key}, p.Layout(), false, p.ShardOf(asked)); !hasKind(err, errMoved) {
-				return p.ClockOf(asked), err
+			if err := c.touch(ctx, Op{op, key}, p.Layout(), false, p.ShardOf(key)); !hasKind(err, errMoved) {
+				return p.ClockOf(key), err
 			}
 		}
 	})
+}
+
+// firstTouchWait is how long touchAny waits for a shard at first. Each round over all doubles it.
+const firstTouchWait = 100 * time.Millisecond
+
+// touchAny asks one shard after the other, until one answers. It fails early only if none can.
+func touchAny(ctx context.Context, c *Client, op Op) (err error) {
+	for wait, waited := firstTouchWait, true; waited; wait = min(2*wait, time.Minute) {
+		waited = false
+		for _, g := range (linkedClient{c}).Serving() {
+			step, cancel := c.env.WithTimeout(ctx, wait)
+			err = c.touch(step, op, c.conn.Layout(), false, g)
+			waited = waited || step.Err() != nil || hasKind(err, errMoved)
+			cancel()
+			if err == nil || ctx.Err() != nil && !hasKind(err, errMoved) {
+				return err
+			}
+		}
+	}
+	return err
 }
 
 // touch makes shards answer, if a layout has their versions. It scans a range without keys, because

@@ -26,8 +26,8 @@ type condition struct {
 // writeOrder numbers the writes of a transaction.
 type writeOrder struct {
 	last int
-	// earlier has additions that were combined with a later one whose bounds come after the write of
-	// another key.
+	// earlier has additions that were combined with a later one whose bounds come after the write
+	// of another key.
 	earlier []condition
 }
 

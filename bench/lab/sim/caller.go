@@ -182,8 +182,7 @@ func (r recorder) Violation(format string, args ...any) {
 // Tolerates leaves denials to [record.End], which compares them with the rights.
 func (r recorder) Tolerates(err error) bool {
 	p := r.c.process
-	return errors.Is(err, client.ErrDenied) && p.credential != 0 || errors.Is(err, client.ErrClosed) && p.closing ||
-		errors.Is(err, client.ErrUnsupported) && !r.c.s.healed
+	return errors.Is(err, client.ErrDenied) && p.credential != 0 || errors.Is(err, client.ErrClosed) && p.closing
 }
 
 func (r recorder) Damage() workloads.Damage {
