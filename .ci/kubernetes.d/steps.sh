@@ -203,7 +203,7 @@ mkdir /var/lib/backup
 kubectl create -f .ci/kubernetes.d/backup.yaml >/dev/null
 open_bank
 refuses 'patch sts anode' upgrade
-sed -n 's/^\$ \(kubectl patch sts anode .*OnDelete\)/\1/p' docs/kubernetes.md | bash
+sed -n 's/^\$ \(kubectl patch sts anode .*OnDelete\)/\1/p' docs/upgrading.md | bash
 upgrade --set image.tag=v2,offloads=true,hostShm=true,backup.claim=backup
 prints '^4$' kubectl get configmap anode -o jsonpath='{.data.shards}' # the earlier chart's default
 settled 4 4 4
