@@ -69,6 +69,10 @@ test: ## run all tests but the slow ones; needs no root, and about four minutes 
 	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -timeout 8m -skip $(SLOW) $(SLOWEST) \
 	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$')
 
+.PHONY: docs
+docs: ## write the tables of docs/settings.md and docs/metrics.md from the code
+	$(GO) test -count=1 -vet=off -run '^TestReference' ./cmd/anode/internal/config ./shard/admin -rewrite
+
 .PHONY: vet
 vet: ## run go vet
 	$(GO) vet -tags compat,kernels ./...

@@ -11,17 +11,17 @@ replicas: 3                 # of each shard: 1, 3, 5, 7 or 9; later: anode rebal
 shards: 1                   # at first; later: anode rebalance --shards N
 
 # What an acknowledged write survives. With memory, the loss of a minority of the replicas of a
-# shard. With async, also the end of all processes at once; if most machines lose power, the last
-# moment is lost. With sync, the loss of power, too; writes then wait for the disks.
+# shard. With async, also a crash of all processes at once; if most machines lose power, the last
+# loss-window is lost. With sync, a power loss, too; each write then waits for an fsync.
 # durability: async
 
-# With durability: async, what a loss of power of most machines may cost. If the disks are slower,
-# writes wait for them.
+# With durability: async, how much a power loss of most machines may take. If the disks lag
+# by more, writes wait for them.
 # loss-window: 100ms
 
 # With tapir, a client can commit as soon as all replicas have its transaction, and need not wait
 # for the leader to replicate it. Between hosts, that saves one of two round trips. With log, it
-# always waits. Nodes may have different values. It has no effect with durability: sync.
+# always waits. Nodes may have different values.
 # commit: tapir
 
 # A node uses UDP and TCP, at its port and at one more port for each shard above it.
@@ -32,10 +32,10 @@ nodes:
   - {name: n3, host: 127.0.0.1, port: 7200}
 
 # A node that is added later needs neither cluster, replicas, shards nor nodes, but some running
-# nodes, such as [10.0.0.1:7000, 10.0.0.2:7000]. With join, a node never founds a cluster.
+# nodes, such as [10.0.0.1:7000, 10.0.0.2:7000]. With join, a node never bootstraps a cluster.
 # join: []
 
-# This node's own host and port, such as 10.0.0.4:7000. It replaces those in nodes.
+# This node's own host and port, such as 10.0.0.4:7000. It overrides the address in nodes.
 # address: ""
 
 # The rack or data center of this node. "anode rebalance" spreads each shard over the zones.
@@ -46,11 +46,11 @@ nodes:
 key-file: /etc/anode/keys
 
 # With required, nodes and clients encrypt all keys and values. With on, holders of the
-# client key may also send in clear, as older programs do. With off, or without this line,
+# client key may also send plaintext. With off, or without this line,
 # nothing is encrypted, and there are no users. docs/access.md says how to switch a cluster.
 encryption: required
 
-# HTTP endpoint for operators and Prometheus, or "off". It needs no key. It only reads
+# HTTP endpoint for operators and Prometheus, or "off". It needs no key. It is read-only
 # if encryption is required; otherwise keep it on loopback. Nodes on one host need
 # different addresses.
 # admin: 127.0.0.1:7070
@@ -75,7 +75,7 @@ encryption: required
 # lease: 0s
 # clock-drift: 2000ppm      # by how much two clocks may drift apart
 
-# transaction-timeout: 250ms  # then shards settle the transactions of a client that died
+# transaction-timeout: 250ms  # then shards recover the transactions of a silent client
 # session-timeout: 10m        # then the session of a silent client ends
 # window: 64                  # log entries in flight, for each shard
 # batch-commands: 0           # commands in a log entry; 0 is no limit
@@ -95,7 +95,7 @@ encryption: required
 # watch-history: 16MiB
 
 # Newest feature level that the shards may use; 0 is the newest that this version
-# knows. A lower one keeps the way back to an older version open after an upgrade.
+# knows. A lower level keeps a downgrade possible after an upgrade.
 # feature-level: 0
 
 # Kernel offloads: auto uses them if possible, on does not start without them, off does
@@ -110,6 +110,6 @@ encryption: required
 # directory must be in a BPF file system.
 # bpf-dir: /sys/fs/bpf/anode
 
-# Which nodes have the replicas of each shard at the founding, the first leader first. Replaces
+# Which nodes have the replicas of each shard at the bootstrap, the first leader first. Replaces
 # "shards" and "replicas".
 # placement: [[n1, n2, n3], [n2, n3, n1]]

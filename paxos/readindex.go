@@ -25,7 +25,7 @@ const (
 // ReadCounts counts the reads that a leader has confirmed.
 type ReadCounts struct {
 	// ByLease were confirmed at once, ByRound by a round of heartbeats.
-	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Reads that the leader confirmed, or left to their clients to confirm. Only a round takes a second round trip."`
+	ByLease uint64 `json:"by_lease" metric:"reads_confirmed_total,by=lease" help:"Linearizable reads, by what confirmed the leader: a lease, the client, or a read-index round. Only a round takes a second round trip."`
 	ByRound uint64 `json:"by_round" metric:"reads_confirmed_total,by=round"`
 	// ByClient were answered at once, for clients that ask the followers. The owner counts them.
 	ByClient uint64 `json:"by_client" metric:"reads_confirmed_total,by=client"`

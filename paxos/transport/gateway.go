@@ -22,12 +22,12 @@ type Gateway struct {
 // GatewayStats are the counters of a [Gateway].
 type GatewayStats struct {
 	Open        int    `json:"open" metric:"tunnels_open" help:"Connections of clients that use TCP for everything."`
-	QueuedBytes int    `json:"queued_bytes" metric:"tunnel_queued_bytes" help:"Memory of the answers that wait for those clients."`
-	Received    uint64 `json:"received" metric:"tunnel_datagrams_total,direction=received" help:"Datagrams from and for those clients."`
+	QueuedBytes int    `json:"queued_bytes" metric:"tunnel_queued_bytes" help:"Memory of the answers that wait for clients that use only TCP."`
+	Received    uint64 `json:"received" metric:"tunnel_datagrams_total,direction=received" help:"Datagrams from and for clients that use only TCP."`
 	Sent        uint64 `json:"sent" metric:"tunnel_datagrams_total,direction=sent"`
-	RecvDrops   uint64 `json:"receive_drops" metric:"tunnel_dropped_total,where=receive" help:"Datagrams of those clients that found no room or no receiver."`
+	RecvDrops   uint64 `json:"receive_drops" metric:"tunnel_dropped_total,where=receive" help:"Datagrams of clients that use only TCP, dropped because a queue was full or there was no receiver."`
 	SendDrops   uint64 `json:"send_drops" metric:"tunnel_dropped_total,where=send"`
-	Refused     uint64 `json:"refused" metric:"tunnels_closed_total,reason=refused" help:"Connections at the base port that had a wrong key or protocol, were too slow, or made room for others."`
+	Refused     uint64 `json:"refused" metric:"tunnels_closed_total,reason=refused" help:"Connections at the base port that had a wrong key or protocol, were too slow, or were closed in favour of new connections."`
 	Expired     uint64 `json:"expired" metric:"tunnels_closed_total,reason=slow"`
 	Evicted     uint64 `json:"evicted" metric:"tunnels_closed_total,reason=evicted"`
 }

@@ -8,8 +8,8 @@ import (
 
 // Stats are the counters of a Conn since it was opened.
 type Stats struct {
-	Received      uint64 `json:"received" metric:"transport_datagrams_total,direction=received" help:"Datagrams received from the system and given to it, those of streams included."`
-	ReceivedBytes uint64 `json:"received_bytes" metric:"transport_bytes_total,direction=received" help:"Bytes of those datagrams."`
+	Received      uint64 `json:"received" metric:"transport_datagrams_total,direction=received" help:"Datagrams received and sent, including the frames of TCP connections."`
+	ReceivedBytes uint64 `json:"received_bytes" metric:"transport_bytes_total,direction=received" help:"Bytes of the datagrams received and sent."`
 	Sent          uint64 `json:"sent" metric:"transport_datagrams_total,direction=sent"`
 	SentBytes     uint64 `json:"sent_bytes" metric:"transport_bytes_total,direction=sent"`
 	// RecvDrops counts datagrams lost because this Conn's receive queue was full.

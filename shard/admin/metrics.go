@@ -41,12 +41,12 @@ var (
 	statusDesc     = describe("replica_status", "1 for the status that the replica is in; it takes part in its shard when that is normal.", "shard", "status")
 	attachModeDesc = describe("offload_attach_mode", "1 for the way in which the kernel programs are attached; none if they are not.", "mode", "device")
 	problemsDesc   = describe("problems", "Problems of the node, as in /readyz: with severity failure or passing the node is not ready, with warning it is.", "cause", "severity")
-	memberDesc     = describe("member_problems", "Those problems of the node that name a member, for example one that is sick, or to which the link is bad.", "cause", "member")
+	memberDesc     = describe("member_problems", "Problems of the node that name a member, for example a degraded member (sick) or a bad link to it.", "cause", "member")
 	durabilityDesc = describe("durability", "1 for what an acknowledged write survives: memory, async or sync.", "mode")
 	encryptionDesc = describe("encryption", "1 for the node's mode of encryption: off, on or required.", "mode")
 	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
 	removedDesc    = describe("shard_removed", "1 for each shard that was removed from the cluster.", "shard")
-	latencyDesc    = describe("request_duration_seconds", "Time from the turn of the leader's loop in which a request arrived to the one in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
+	latencyDesc    = describe("request_duration_seconds", "Latency of requests at the leader, from the iteration of its loop in which a request arrived to the iteration in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
 
 var statuses = []paxos.Status{paxos.Normal, paxos.Changing, paxos.Recovering, paxos.Forming}

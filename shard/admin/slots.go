@@ -4,10 +4,10 @@ package admin
 type SlotsStatus struct {
 	Owned   int `json:"owned" metric:"slots_owned" help:"Hash slots that the shard owns, of 16,384."`
 	Awaited int `json:"awaited" metric:"slots_awaited" help:"Hash slots that the plan gives to the shard, and that it does not own yet."`
-	Foreign int `json:"foreign" metric:"slots_foreign" help:"Other hash slots of which the shard has keys: they are arriving, or have just left."`
+	Foreign int `json:"foreign" metric:"slots_foreign" help:"Hash slots that the shard does not own, but has keys of: they are arriving, or have just left."`
 	// Moving counts the slots that are on their way to the shard Target. Step is copying, holding
 	// or released.
-	Moving int     `json:"moving" metric:"slots_moving" help:"Hash slots that the shard is giving to another one."`
+	Moving int     `json:"moving" metric:"slots_moving" help:"Hash slots that the shard is moving to another shard."`
 	Target *uint32 `json:"target,omitempty"`
 	Step   string  `json:"step,omitempty"`
 	// Waits says in words what keeps the shard from going on, if anything.

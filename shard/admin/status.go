@@ -40,7 +40,7 @@ type NodeStatus struct {
 	// Drained: the node is a member of no shard, and the plan keeps it so.
 	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the node is drained, and has no replicas left."`
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
-	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Room that is left in the data directory; -1 if it is not known."`
+	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Free space in the data directory; -1 if it is not known."`
 	Access   AccessStatus `json:"access"`
 	// OldClients counts the addresses of recent clients that cannot follow slots to other shards.
 	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
@@ -67,7 +67,7 @@ type DiscoveryStatus struct {
 	Statuses uint64 `json:"statuses" metric:"discovery_statuses_total" help:"Questions of clients about the node's status answered at the base port."`
 	// Challenged counts questions without a valid proof of the client's address. The client repeats
 	// each of them.
-	Challenged uint64 `json:"challenged" metric:"discovery_challenged_total" help:"Questions at the base port without a valid proof of the client's address; the client repeats each of them."`
+	Challenged uint64 `json:"challenged" metric:"discovery_challenged_total" help:"Questions at the base port without a valid proof of the client's address; the client sends each of them again, with the proof."`
 	// WrongPort counts frames that belong at the port of a replica.
 	WrongPort uint64 `json:"wrong_port" metric:"discovery_rejected_total,reason=wrong_port"`
 	// Rejected counts frames that are malformed or have a wrong MAC, by reason. A client with a
@@ -169,10 +169,10 @@ type JournalStatus struct {
 	Checkpoint      time.Time     `json:"checkpoint,omitzero" metric:"journal_checkpoint_timestamp_seconds" help:"When the last checkpoint was complete; 0 if there is none."`
 	CheckpointBytes int64         `json:"checkpoint_bytes" metric:"journal_checkpoint_bytes" help:"Size of the last checkpoint."`
 	Grown           int64         `json:"grown_bytes" metric:"journal_grown_bytes" help:"Size of the journal since the last checkpoint."`
-	Syncs           uint64        `json:"syncs" metric:"journal_syncs_total" help:"Synced writes to the journal."`
+	Syncs           uint64        `json:"syncs" metric:"journal_syncs_total" help:"Synced writes (fsync) to the journal."`
 	SyncTime        wire.Duration `json:"sync_time_ns" metric:"journal_sync_seconds_total" help:"Time that all synced writes took."`
 	LongestSync     wire.Duration `json:"longest_sync_ns" metric:"journal_sync_longest_seconds" help:"Time that the longest synced write took."`
-	Failures        uint64        `json:"failures" metric:"journal_failures_total" help:"Writes to the journal that have failed, and were repeated."`
+	Failures        uint64        `json:"failures" metric:"journal_failures_total" help:"Writes to the journal that have failed, and were retried."`
 	LastFailure     string        `json:"last_failure,omitempty"`
 }
 

@@ -141,7 +141,7 @@ type State struct {
 type SnapshotCounts struct {
 	// Taken were sent to other replicas, and Restored replaced this replica's own state. Dropped
 	// were incomplete or no longer needed, and Wrong did not match their source.
-	Taken    uint64 `json:"taken" metric:"snapshots_total,result=taken" help:"Snapshots of the state: taken for other replicas, restored from them, dropped before they were complete, wrong."`
+	Taken    uint64 `json:"taken" metric:"snapshots_total,result=taken" help:"Snapshots of the state: taken for other replicas, restored from other replicas, dropped before they were complete, or rejected as wrong."`
 	Restored uint64 `json:"restored" metric:"snapshots_total,result=restored"`
 	Dropped  uint64 `json:"dropped" metric:"snapshots_total,result=dropped"`
 	Wrong    uint64 `json:"wrong" metric:"snapshots_total,result=wrong"`

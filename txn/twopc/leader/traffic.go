@@ -49,7 +49,7 @@ type Traffic struct {
 	// Refused counts the requests that were not processed, by reason.
 	Refused [txn.Reasons]uint64 `json:"-"`
 	// Repeated counts commands that had arrived before, because their answers were lost or late.
-	Repeated uint64 `json:"repeated" metric:"requests_repeated_total" help:"Commands of clients that had come before, because their answers were lost or late."`
+	Repeated uint64 `json:"repeated" metric:"requests_repeated_total" help:"Commands that clients have retransmitted, because their answers were lost or late."`
 	// Waited counts requests that waited for a lock of another transaction.
 	Waited uint64 `json:"waited" metric:"requests_waited_total" help:"How often a request waited for a lock of another transaction."`
 	// Early counts early replies. The others count clients that wanted one and did not get it:
@@ -67,7 +67,7 @@ type Traffic struct {
 	// ShortReads counts the reads whose clients ask the followers.
 	ShortReads uint64 `json:"-"`
 	// Conflicts counts transactions that were voted down.
-	Conflicts uint64 `json:"conflicts" metric:"transactions_conflicted_total" help:"Transactions voted down, and reads found stale, because another transaction was faster."`
+	Conflicts uint64 `json:"conflicts" metric:"transactions_conflicted_total" help:"Transactions that failed validation, and reads that were found stale, because of a conflict."`
 }
 
 // RequestKinds returns the kinds of requests that [Traffic] counts.

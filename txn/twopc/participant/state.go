@@ -101,8 +101,8 @@ type Counts struct {
 	// RolledBack counts the writes that were removed after losses of data, because other shards had
 	// lost a part of a transaction. Split counts the transactions that could not be removed
 	// everywhere.
-	RolledBack uint64 `json:"rolled_back" metric:"writes_rolled_back_total" help:"Writes that were removed after a power cut, because another shard had lost a part of their transaction or of an earlier one."`
-	Split      uint64 `json:"split" metric:"transactions_split_total" help:"Transactions of which one shard has lost its part in a power cut, and another one has kept it."`
+	RolledBack uint64 `json:"rolled_back" metric:"writes_rolled_back_total" help:"Writes that were rolled back after a power loss, because another shard had lost a part of their transaction or of an earlier one."`
+	Split      uint64 `json:"split" metric:"transactions_split_total" help:"Transactions of which one shard has lost its part in a power loss, while another shard has kept its part."`
 	// ExpiredKeys counts the keys that a Sweep has deleted.
 	ExpiredKeys uint64 `json:"expired_keys" metric:"keys_expired_total" help:"Keys that were deleted because they had expired."`
 }
