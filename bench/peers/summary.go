@@ -55,15 +55,15 @@ func summaryRows(dir, anodeProgram string) []summaryRow {
 			Key: launch.NewKey()}, connections)
 	}
 	return []summaryRow{
-		{anode(4, "async", 1), "anode, 4 shards", "strictly serializable across shards; a power cut loses up to 100 ms"},
+		{anode(4, "async", 1), "anode, 4 shards", "strictly serializable across shards; a power loss takes up to 100 ms"},
 		{anode(1, "async", 1), "anode, 1 shard", "the same in one shard"},
 		{anode(1, "async", separateClients), separateTitle, "the same"},
 		{newRaftSystem(raftOptions{conns: 1, maxAppendEntries: raftAppendEntries}), "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
 		{newRedisSystem(dir, 1), "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
-		{anode(4, "sync", 1), "anode, 4 shards, `sync`", "strictly serializable across shards; a power cut loses nothing"},
+		{anode(4, "sync", 1), "anode, 4 shards, `sync`", "strictly serializable across shards; survives a power loss"},
 		{anode(1, "sync", 1), "anode, 1 shard, `sync`", "the same in one shard"},
-		{&postgresSystem{parent: dir}, "PostgreSQL", "one shard, with row locks; a power cut loses nothing; failover needs another program"},
-		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so a power cut loses nothing"},
+		{&postgresSystem{parent: dir}, "PostgreSQL", "one shard, with row locks; survives a power loss; failover needs another program"},
+		{newEtcdSystem(dir), "etcd", "strictly serializable, one shard; syncs each write, so it survives a power loss"},
 	}
 }
 
