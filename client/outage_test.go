@@ -100,6 +100,13 @@ func publicCalls() []publicCall {
 		}},
 		{"Acquire", ownShard, true, func(ctx ctx, db db, k string) error { return release(lock.Acquire(ctx, db, k, time.Second)) }},
 		{"TryAcquire", ownShard, true, func(ctx ctx, db db, k string) error { return release(lock.TryAcquire(ctx, db, k, "", time.Second)) }},
+		{"Guard, SetValue", ownShard, true, func(outer ctx, db db, k string) error {
+			l, err := lock.Acquire(outer, db, k, time.Second)
+			if err != nil {
+				return err
+			}
+			return errors.Join(db.Update(outer, l.Guard), l.SetValue(outer, "v"), l.Unlock())
+		}},
 		{"Lead", ownShard, true, func(ctx ctx, db db, k string) error {
 			return lock.Lead(ctx, db, k, "me", time.Second, func(context.Context, *lock.Lock) error { return nil })
 		}},
@@ -204,4 +211,51 @@ func TestCallsWaitForTheLevelOfANewShard(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The ID of a transaction does not name its shards. But one that has committed it knows enough.
+func TestAnOutcomeNeedsOnlyTheShardsOfItsTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 2)
+		db, other := f.open(), f.open()
+		f.on(1, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+		f.lose(0, wire.KindTxnReply)
+		id := asError(t, db.Put(within(t, 10*time.Millisecond), tagOf(db, 0), nil)).Txn
+		ctx := within(t, 100*time.Millisecond)
+		if outcome, err := other.Outcome(ctx, id); outcome != client.Pending || err != nil || ctx.Err() == nil {
+			t.Errorf("without an answer it is %v: %v", outcome, err)
+		}
+		f.found(0)
+		for _, asker := range []*client.Client{other, db} {
+			if outcome, err := asker.Outcome(within(t, patience), id); outcome != client.Committed {
+				t.Errorf("it is %v: %v", outcome, err)
+			}
+		}
+	})
+}
+
+// nearlyOver is a context whose deadline is always near.
+type nearlyOver struct{ context.Context }
+
+func (nearlyOver) Deadline() (time.Time, bool) { return time.Now().Add(50 * time.Millisecond), true }
+
+// The first try of a snapshot is aborted in an outage. Its pause would end after the deadline.
+func TestASnapshotTriesUntilItsContextEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 2)
+		db, other, ctx := f.open(), f.open(), within(t, patience)
+		var first twopc.Prepare
+		f.on(1, func(g *fakeGroup) {
+			g.drop = func(fr wire.Frame) bool {
+				return fr.Kind == wire.KindPrepare && (first.ID != txn.ID{} || twopc.PrepareBody.Decode(fr.Body, &first) == nil)
+			}
+		})
+		time.AfterFunc(time.Second, func() {
+			var id txn.ID
+			f.on(1, func(*fakeGroup) { id = first.ID })
+			_, _ = other.Outcome(within(t, 100*time.Millisecond), id) // it only has to end the transaction
+			f.on(1, func(g *fakeGroup) { g.drop = nil })
+		})
+		must(t, errorOf(db.Snapshot(nearlyOver{ctx})))
+	})
 }
