@@ -30,10 +30,10 @@ func encryptionCommand() *cobra.Command {
 	var control bool
 	cmd := &cobra.Command{
 		Use:   "encryption",
-		Short: "Measure the cost of encryption and of rights",
-		Long: `Measure the cost of encryption and of rights. The command starts two clusters of network
+		Short: "Measure the cost of encryption and of permissions",
+		Long: `Measure the cost of encryption and of permissions. The command starts two clusters of network
 namespaces with offloads, and alternates runs between them. One has encryption: required, and its
-load is that of a user with one prefix. The other has encryption: off. Ratios are required / off,
+load runs as a user with one prefix. The other has encryption: off. Ratios are required / off,
 medians of the pairs. kernel_commands and kernel_proposals are the shares that the followers' kernel
 programs took, in both clusters.
 

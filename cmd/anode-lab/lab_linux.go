@@ -37,7 +37,7 @@ func nameFlag(cmd *cobra.Command, name *string) {
 // networkHelp describes the values of --network.
 const networkHelp = `The networks of --network:
 
-  plain            one switch, IPv4, an MTU of 1,500; NICs that cut trains, verify checksums and have GRO
+  plain            one switch, IPv4, an MTU of 1,500; NICs that do GSO, verify checksums and have GRO
   routed           a router between all hosts
   address-on-lo    routed, and each node has its address on lo
   small-mtu        the switch drops packets above 1,280 bytes, without ICMP

@@ -37,7 +37,7 @@ func scaleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scale [DIR]",
 		Short: "Measure and draw how throughput grows with the number of nodes",
-		Long: `Measure scale-out on one machine. A control group holds each node to the same small share of a
+		Long: `Measure scale-out on one machine. A cgroup limits each node to the same small share of a
 core, so that it stands for a slow machine of its own. Each shard has three replicas, with offloads
 and "durability: async". Callers and keys grow with the nodes.
 
@@ -51,7 +51,7 @@ The command creates DIR (the default is "scale") with scale.json, and an SVG and
 figure. If it is interrupted, it reports the complete rounds.
 
 By default it takes about ten minutes. Run it on an idle machine. The command needs root, ip, the
-cpu controller of control groups, Go and the source tree.`,
+cpu controller of cgroups, Go and the source tree.`,
 		Example: "  anode-lab scale\n" +
 			"  anode-lab scale --nodes 3 --shards 4 --share 0 --processes 1 --callers 64 --draw=false -o csv",
 		Args: cobra.MaximumNArgs(1),

@@ -54,8 +54,8 @@ on, each shard must serve 0.8 of what it serves when that host leads nothing. In
 of callers of one client wait, write in bulk, or call a dead, slow or full shard. Its small calls to a
 healthy shard must succeed in time, and its lock must stay.
 
-With --shrink, the first failed seed is repeated up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
-run that fails is printed with the command that repeats it.`
+With --shrink, the first failed seed is run again up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
+run that fails is printed with the command that replays it.`
 
 func simCommand() *cobra.Command {
 	var seeds, parallel int
@@ -99,9 +99,9 @@ func simCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&limit, "for", 0, "start no more seeds after this time; 0 is no limit")
 	cmd.Flags().BoolVar(&mode.Swarm, "swarm", false, "let each seed choose the size of the cluster and the kinds of faults")
 	cmd.Flags().BoolVar(&mode.Loss, "loss", false, "simulate the loss of one shard's data")
-	cmd.Flags().BoolVar(&mode.Power, "power", false, "simulate power cuts of any hosts")
+	cmd.Flags().BoolVar(&mode.Power, "power", false, "simulate power losses of any hosts")
 	cmd.Flags().BoolVar(&mode.Changes, "changes", false, "let nodes join, leave and move, and the members of shards change")
-	cmd.Flags().BoolVar(&mode.Access, "access", false, "encrypt frames, and change keys and the rights of users")
+	cmd.Flags().BoolVar(&mode.Access, "access", false, "encrypt frames, and change keys and the permissions of users")
 	cmd.Flags().BoolVar(&mode.Moves, "moves", false, "add and remove shards, and move hash slots between them")
 	cmd.Flags().BoolVar(&mode.Lasting, "lasting", false, "give one host a lasting fault, and judge the service meanwhile")
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "reduce the first failed run")

@@ -69,12 +69,12 @@ With --lasting, the node of a leader keeps one fault for a whole round. It must 
 the cluster must serve 0.8 of what it serves when that node leads nothing. The faults are:
 ` + kindNames(torture.LastingKinds()) + `.
 
-With --access, encryption is required, and the load has limited rights. Users are added, changed and
+With --access, encryption is required, and the load has limited permissions. Users are added, changed and
 revoked during the faults. Each change must hold as soon as its command has returned.
 
 With --ballast, rounds and time limits grow with the data, and its load does not count for --for.
 Each node may take 1 GiB of memory plus three times the ballast, and 4 GiB in /var/tmp plus six
-times the ballast. --env ANODE_MEMORY_LIMIT=400MiB sets another limit, with a control group.
+times the ballast. --env ANODE_MEMORY_LIMIT=400MiB sets another limit, with a cgroup.
 
 The exit code is 0 only if all checks passed. Of a failed run, a folder with the histories, the
 nodes' logs, the plan and the shortest anomaly is kept. With --report, a page about all seeds is
@@ -105,14 +105,14 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.BoolVar(&t.lasting, "lasting", false, "give a leader one lasting fault in each round, and judge the service meanwhile")
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
 	f.BoolVar(&t.moves, "moves", false, "change the number of shards during the faults")
-	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke rights during the faults")
+	f.BoolVar(&t.access, "access", false, "require encryption, and grant and revoke permissions during the faults")
 	f.IntVar(&t.ballast, "ballast", 0, "MB of data that are loaded before the faults, and verified at the end of each seed")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
 	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
 	f.Var(&t.network, "network", "network between the hosts; by default the seed chooses")
-	f.DurationVar(&t.cfg.Delay, "delay", 0, "time that is added to each packet, with leases off; with 3ms most reads take the short way")
+	f.DurationVar(&t.cfg.Delay, "delay", 0, "time that is added to each packet, with leases off; with 3ms most reads take the fast path")
 	f.StringSliceVar(&t.cfg.Near, "near", nil, "hosts in one site, between which --delay does not apply, such as clients,n0")
 	f.StringSliceVar(&t.kinds, "only", nil, "inject only these faults: "+kindNames(torture.Kinds()))
 	f.StringVar(&t.cfg.Name, "name", "torture", "name of the lab")

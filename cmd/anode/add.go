@@ -19,8 +19,8 @@ func addCommand() *cobra.Command {
 		Long: `Add NUMBER to the integer that KEY holds, and print the sum.
 
 A missing key counts as 0. Integers are stored as decimal text and must fit 64
-bits. The shard adds, so others can add to the same key at the same time without
-conflicts. Write "--" before a negative number.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
+bits. The shard adds, so other clients can add to the same key at the same time
+without conflicts. Write "--" before a negative number.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
 		Example: `  anode add visits 1
   anode add -- stock -5`,
 		Args: cobra.ExactArgs(2),

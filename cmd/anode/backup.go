@@ -35,16 +35,16 @@ func backupCommand() *cobra.Command {
 DIR' restores the state that the cluster had at any time of the backup.
 
 The backup consists of the checkpoints and journals of the node's shards, in
-DIR/NODE. To continue it, repeat the command, or let it run with --follow. The
-times between two backups are restorable, too, if the node has not removed the
-journal in the meantime; --follow makes sure of that. The command prints the
+DIR/NODE. To extend it, run the command again, or keep it running with --follow.
+The times between two backups are restorable, too, if the node has not removed
+the journal meanwhile; --follow makes sure of that. The command prints the
 times that DIR can restore, and the gaps between them. --keep never deletes the
 last of these times.
 
 If each node has only some of the shards, back up several nodes. They can use
 the same DIR, or you can copy their directories into one. The backup follows
-when shards come to the node or leave it, also new and removed ones. Start it on
-a new node before the node gets shards, or it can have a gap there.
+when shards come to the node or leave it, also when shards are added or removed.
+Start it on a new node before the node gets shards, or it can have a gap there.
 
 On the file system of the data directory, most files are linked, which takes no
 time. They take space as soon as the node does not need them any more, and they

@@ -67,8 +67,8 @@ Workloads:
                       with a hash tag for each warehouse; no audited result
   tpcc-untagged       the same, with each warehouse spread over all shards
 
-TPC-C replaces all keys that begin with "user-tpcc/". It also prints runs and
-latencies for each kind of transaction, and checks its books at the end.
+TPC-C replaces all keys that begin with "user-tpcc/". It also prints attempts
+and latencies for each kind of transaction, and checks its books at the end.
 
 By default each client sends its next request when the last one is answered
 (closed loop). With --rate, requests are due at a fixed rate, and latency
@@ -79,7 +79,7 @@ Fields of -o json and -o csv:
 
   ops_per_s, p50_us, p99_us, p999_us
                       throughput and latency of committed operations
-  retries_per_commit  how often transactions were repeated after conflicts
+  retries_per_commit  how often transactions were retried after conflicts
   aborted             transactions that were given up after conflicts
   errors              operations that failed or have an unknown outcome
   cpu_us_per_op       processor time of this machine per operation, which
@@ -90,7 +90,7 @@ Fields of -o json and -o csv:
   short_percent       reads that followers confirmed straight to the client
   missing             keys that should exist and do not
   max_us              the longest latency, which shows a stall
-  seed                repeats the operations of this run, with --seed
+  seed                replays the operations of this run, with --seed
   kinds               only in JSON: share, counts and latencies of each kind
 
 Exit codes:

@@ -26,8 +26,8 @@ import (
 const changeHelp = `
 
 The command shows its plan, asks, and waits until the plan is carried out. The
-nodes do that by themselves: you can interrupt the command, and repeat it to see
-the progress again. It refuses a plan that could cost a quorum, or for which a
+nodes do that by themselves: you can interrupt the command, and run it again to
+see the progress. It refuses a plan that could cost a quorum, or for which a
 node has too little memory or disk. It needs the key file of the nodes
 or, unless encryption is off, the credential of an admin.
 
@@ -37,7 +37,7 @@ Exit codes:
   0  the plan is carried out; or shown, with --dry-run; or begun, with --no-wait
   1  failure, refusal or interruption
   2  you have not agreed to the plan, and nothing was changed
-  3  outcome unknown: the plan may have been published; repeat the command`
+  3  outcome unknown: the plan may have been published; run the command again`
 
 const (
 	// lookEvery is how often a command asks for the progress of a plan.

@@ -15,7 +15,7 @@ func commitCommand() *cobra.Command {
 
   tapir  a transaction is committed when all replicas have received it, which
          takes one round trip
-  log    the leader replicates it first, which takes another one
+  log    the leader replicates it first, which takes another round trip
 
 Only the choice of the node that leads a shard matters. A node that restarts
 does what its configuration file says.` + onItsHost + severalNodes + `

@@ -18,7 +18,7 @@ func countCommand() *cobra.Command {
 		Short: "Count keys",
 		Long: `Print how many keys begin with PREFIX, or how many keys there are.
 
-The number is that of one point in time. Counting never conflicts with writes.
+All keys are counted at one point in time. Counting never conflicts with writes.
 
 With --bytes, a tab and the size of these keys and their values follow. No
 value is fetched for that.

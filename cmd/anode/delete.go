@@ -23,7 +23,7 @@ It is not an error if a key does not exist. Keys have no wildcards.
 With --prefix, delete all keys that begin with the argument, and print how many.
 The prefix must not be empty. This takes one transaction for each 1,000 keys or
 fewer, and --timeout limits each. After a failure, some keys may be deleted:
-repeat the command. Keys that others write meanwhile can stay.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
+run the command again. Keys that other clients write meanwhile can stay.` + recordHelp + fmt.Sprintf(writeExitCodes, ""),
 		Example: `  anode delete greeting
   anode delete user/ann user/bob
   anode delete --prefix user/`,

@@ -22,14 +22,14 @@ func doctorCommand() *cobra.Command {
 		Long: `Check whether a node on this machine can use kernel offloads, and print how to
 fix what is missing. A node works without offloads, but more slowly.
 
-By default only the kernel and the rights of this process are checked. With
+By default only the kernel and this process's privileges are checked. With
 --interface, the command also checks a network interface. With --config, it
 checks the interface and the ports of the node that the file describes, and
 whether the other nodes are in the same network. It also times synced writes in
 the data directory, and checks whether the shared memory is large enough and
 outlives the container.
 
-With --unit, systemd runs the checks with the rights and the configuration of a
+With --unit, systemd runs the checks with the privileges and configuration of a
 service, which can differ from yours. This needs root.
 
 The command changes nothing, except with --prove: then it attaches the programs
@@ -86,7 +86,7 @@ Exit codes:
 	complete(cmd, "config", cobra.ShellCompDirectiveDefault)
 	f.String("node", "", "with --config: `name` of the node [$ANODE_NODE]")
 	f.StringVar(&unit, "unit", "", "check what the service of this systemd `unit` can do")
-	f.BoolVar(&prove, "prove", false, "attach the programs to the interface for a moment")
+	f.BoolVar(&prove, "prove", false, "attach the programs to the interface briefly")
 	cmd.MarkFlagsMutuallyExclusive("interface", "config", "unit")
 	cmd.MarkFlagsMutuallyExclusive("node", "unit")
 	return cmd

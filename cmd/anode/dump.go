@@ -28,16 +28,16 @@ func dumpCommand() *cobra.Command {
 		Long: `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
 goes to standard output. 'anode restore' reads the dump.
 
-A dump shows the point in time at which it begins, and does not block writes.
-If the clocks of the nodes differ, it can have a write and lack an earlier one
-of another client. Transactions are always whole.
+A dump is a snapshot read at the time at which it begins. It blocks no writes.
+If the clocks of the nodes differ, it can have one concurrent write and lack an
+earlier write of another client. Transactions are always whole.
 
 A dump takes as long as it needs, also over a change of leader. The shards keep
 overwritten values for it while their memory allows. Up to 256 MiB wait here if
 standard output is read slowly.
 
-With --users the dump also has the users and their rights. Keep it like a key
-file then.
+With --users the dump also has the users and their permissions. Protect it like
+a key file then.
 
 FILE appears when the dump is complete. A dump on standard output is complete
 only if the exit code is 0. Dumps have checksums and are not encrypted.
@@ -100,7 +100,7 @@ Exit codes:
 	}
 	clientFlags(cmd, "how long the dump may go without progress")
 	cmd.Flags().BoolVar(&incomplete, "incomplete", false, "include shards without a leader, as far as a node has their data")
-	cmd.Flags().BoolVar(&users, "users", false, "include the users and their rights; needs an admin")
+	cmd.Flags().BoolVar(&users, "users", false, "include the users and their permissions; needs an admin")
 	return cmd
 }
 

@@ -27,7 +27,7 @@ is ready.
 
 With --live, check only whether the node runs. A node that is not ready
 recovers, or waits for other nodes. Do not restart it for that: the recovery
-would begin again. The answers are those of /readyz and /livez at the admin
+would begin again. The command asks /readyz or /livez at the admin
 endpoint.
 
 Exit codes:

@@ -16,18 +16,18 @@ func nodeCommand() *cobra.Command {
 
 To add one, start it with 'anode serve --join', and run 'anode rebalance'.`)
 	cmd.AddCommand(nodeListCommand(),
-		nodeChangeCommand(membership.Drain, "Move all replicas of nodes to others", `Move all replicas of some nodes to other nodes, while the cluster serves. The
+		nodeChangeCommand(membership.Drain, "Move all replicas of nodes to other nodes", `Move all replicas of some nodes to other nodes, while the cluster serves. The
 nodes may be down. They stay in the cluster, and get no replicas until
 'anode node undrain'. Other replicas move only out of a zone that has a majority
 of their shard.`),
 		nodeChangeCommand(membership.Undrain, "Let drained nodes have replicas again", `Let drained nodes have replicas again. This moves nothing: run 'anode rebalance'
 afterwards. To stop a drain that is under way, use 'anode rebalance --cancel'.`),
 		nodeChangeCommand(membership.Remove, "Drain nodes, and take them out of the cluster", `Drain some nodes, and then take them out of the cluster. The nodes may be down.
-One that runs stops by itself. Its name can be used again, with an empty data
-directory.
+A removed node that runs stops by itself. Its name can be used again, with an
+empty data directory.
 
 The nodes are removed only if the command is still running when they are
-drained. If it is not, repeat it.`))
+drained. If it was interrupted, run it again.`))
 	return cmd
 }
 

@@ -29,8 +29,8 @@ There are three offloads:
   broadcast  the kernel copies a leader's packet for each follower
   quorum     the kernel counts acknowledgements for a leader
 
-'on --only ack' switches ack on and the others off. 'off --only ack' switches
-ack off and leaves the others as they are.
+'on --only ack' switches ack on and the other offloads off. 'off --only ack'
+switches ack off and leaves the other offloads as they are.
 
 A node that restarts does what its configuration file says. A node that was
 started with "offload: off" has no offloads to switch on.` + onItsHost + severalNodes + `

@@ -28,8 +28,8 @@ replica can grow, but it cannot move, and no shard goes back to one.
 With --shards, the keys are also spread over that many shards, more or fewer.
 Each gets an equal share of the 16,384 hash slots, and as few slots as possible
 move. Programs notice a short delay, unless they were built with a version of
-anode that cannot follow; the command warns of those that it sees. Without
---shards, it suggests a number if some nodes would have no replica.
+anode that cannot follow; the command warns of such clients if it sees them.
+Without --shards, it suggests a number if some nodes would have no replica.
 
 With --cancel, end the change that is under way. Shards keep the members and
 slots that they have by then, and nodes that still have replicas are no longer

@@ -22,17 +22,17 @@ const recoverHelp = `Show which shards have lost data and what is left of them. 
 
 If more than half of the replicas of a shard have lost data, the shard stops
 serving. This happens when their disks are lost. With durability: memory, it
-also happens when they restart before they could copy the data from the others.
+also happens when they restart before they could copy the data from each other.
 The shard can go on from the best copy that a node still holds. Later writes are
 lost for good. If no node holds a copy, the shard goes on empty: restore a dump
-then. After a power cut with durability: async, the shard goes on by itself as
+then. After a power loss with durability: async, the shard goes on by itself as
 soon as all of its nodes run, or more than half of them for 10 seconds. For
 that, more than half of them need an undamaged copy on disk.
 
 In a cluster with several shards, an accepted loss can split transactions: the
 other shards keep their parts of what the lost shard no longer has. If the
-number of shards has ever changed, a lost shard serves only when all others
-answer: accept the losses of all shards, also those on other nodes.
+number of shards has ever changed, a lost shard serves only when all other
+shards answer. So accept the losses of all shards, at all nodes.
 
 Start all nodes first, because one of them may hold a better copy. Run the
 command without --accept-data-loss to see what would be lost: it changes

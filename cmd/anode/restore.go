@@ -28,14 +28,14 @@ $TMPDIR.
 
 With the DIR of 'anode backup', restore all keys as they were at the time that
 --at names, or at the end of the backup: everything that was committed by then,
-and nothing else. The times are those of the shards' clocks. The command first
+and nothing else. The time is compared with commit timestamps. The command first
 makes a dump in $TMPDIR, which needs room for twice the data. A backup that is
 known to lack writes fails --check, and is restored only with --incomplete.
 --check also prints all times that the backup has, and its gaps.
 
-With --users, also restore the users and their rights as they were at that time.
-Credentials that were revoked later are valid again. Each backup has the users,
-and a dump if it was taken with --users.
+With --users, also restore the users and their permissions as they were at that
+time. Credentials that were revoked later are valid again. Each backup has the
+users. A dump has them if it was taken with --users.
 
 A restore consists of many transactions. Let clients in when it is done.
 Keys keep the time at which they expire. If it has passed, they are left out.
@@ -82,7 +82,7 @@ Exit codes:
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted restore")
 	cmd.Flags().Uint32Var(&r.shard, "shard", 0, "`number` of the only shard to restore; writes only missing keys")
 	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "restore a backup although it is known to lack writes")
-	cmd.Flags().BoolVar(&r.users, "users", false, "also restore the users and their rights; needs an admin")
+	cmd.Flags().BoolVar(&r.users, "users", false, "also restore the users and their permissions; needs an admin")
 	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard")
 	cmd.MarkFlagsMutuallyExclusive("check", "incomplete")
 	return cmd

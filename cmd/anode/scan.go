@@ -36,7 +36,7 @@ shows one point in time. If a key expires, a third column says when; in JSON,
 the field "expires".
 
 A scan is a transaction: it reads everything before it prints the first line,
-and starts over when other transactions change what it reads. For long lists
+and is retried when other transactions change what it reads. For long lists
 use --stale, which prints while it reads and never conflicts.` + recordHelp + `
 
 Exit codes:

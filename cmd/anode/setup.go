@@ -29,10 +29,10 @@ If another host's node runs already, the first one needs a copy of its keys.
 
 With --join, the host joins a running cluster. It needs the keys, too.
 
-The command replaces no file and restarts no node, so you can repeat it.
+The command replaces no file and restarts no node, so you can run it again.
 
 Exit codes:
-  0  success; the node may still wait for the others
+  0  success; the node may still wait for other nodes
   1  failure`,
 		Example: `  anode setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3
   anode setup --join 10.0.0.1:7000 --node n4`,

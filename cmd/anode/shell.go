@@ -38,9 +38,9 @@ Further commands are
 Between begin and commit, use the statements of 'anode txn': get, put, delete,
 add, append, check and scan. 'help' lists them there. They print the same as the
 commands outside. A command that fails there rolls the transaction back. On a
-terminal, all further ones are then ignored until commit or rollback, so that
-no part of a pasted transaction takes effect. If another transaction changes
-what this one has read, commit fails, and nothing has changed.
+terminal, all further commands are then ignored until commit or rollback, so
+that no part of a pasted transaction takes effect. If another transaction
+changes what this one has read, commit fails, and nothing has changed.
 
 Words with spaces are in single or double quotes, and double quotes have the
 escapes of Go. A semicolon ends a command. A # at the start of a word begins a
@@ -52,7 +52,7 @@ shell. With -o json, all commands print JSON.
 
 Exit codes:
   0  success; on a terminal, also if a command has failed
-  N  that of the command that has failed`,
+  N  the exit code of the command that has failed`,
 		Example: `  anode shell
   echo 'begin; add alice -5; add bob 5; commit' | anode shell`,
 		Args: cobra.NoArgs,

@@ -39,11 +39,11 @@ func statusCommand() *cobra.Command {
 		Long: `Show which shards serve, what is wrong, and what one more failure would stop.
 
 The command works wherever programs can use the cluster. It asks all nodes, and
-shows those as silent that do not answer within half a second. A replica that
+shows a node as silent if it does not answer in half a second. A replica that
 does not take part has its state in parentheses. 'anode top' shows the same
 live. While members change or slots move, it shows what they wait for. If nodes
 name zones, it shows what the loss of one would stop. If nodes encrypt, it shows
-their modes, clients that send in clear, failed logins and denials.
+their modes, clients that send plaintext, failed logins and denials.
 
 With --admin, ask single nodes at their admin endpoints, and show their
 replicas, disks and offloads in detail:

@@ -33,7 +33,7 @@ func topCommand() *cobra.Command {
                 client has merged count one by one
   P99           99 % of them were answered within this time, from their arrival
                 at the leader
-  CONFL/S       requests to commit that were voted down, because another one had
+  CONFL/S       commits that failed validation, because another transaction had
                 changed what they had read; merged transactions count as one
 
 Below the shards are the keys for which transactions conflict or wait, and the

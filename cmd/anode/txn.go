@@ -41,15 +41,15 @@ Statements are read from the arguments, or from standard input if there are
 none. They may use any keys of any shards:
 
 ` + statementHelp + `
-A statement sees the changes of those before it. It ends at a semicolon or at
+A statement sees the changes of earlier statements. It ends at a semicolon or at
 the end of the line. A # at the start of a word begins a comment. Write words
 with spaces in single quotes, or in double quotes, which have the escapes of Go:
 'two words', "\x00\n". Keys and values that look like flags, such as --this,
 need quotes, too, or a "--" before them.
 
 Results are printed after the commit. If the transaction conflicts with another
-one, it is run again. Additions and appends to keys that no other statement uses
-meet no conflicts.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  a check failed; nothing was changed\n"),
+transaction, it is retried. Additions and appends cause no conflicts if no other
+statement uses their keys.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  a check failed; nothing was changed\n"),
 		Example: `  anode txn 'check alice exists' 'add alice -5' 'add bob 5'
   echo 'get alice; get bob' | anode txn -o json
   anode txn < transfer.txt`,

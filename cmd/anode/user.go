@@ -17,9 +17,9 @@ import (
 )
 
 func userCommand() *cobra.Command {
-	cmd := parentCommand("user", "Give programs credentials and rights", `Give each program a credential of its own, with rights to key prefixes.
+	cmd := parentCommand("user", "Give programs credentials and permissions", `Give each program a credential of its own, with permissions for key prefixes.
 
-The commands need the client key, which is that of the user "default", or the
+The commands need the client key, which belongs to the user "default", or the
 credential of an admin. All nodes must have "encryption: on" or "required".`)
 	cmd.AddCommand(userAddCommand(), userSetCommand(), userRotateCommand(), userRevokeCommand(), userListCommand(), userSyncCommand())
 	for _, c := range cmd.Commands() {
@@ -43,7 +43,7 @@ as their key file. Until all shards have it, its name ends in ".pending".`
 Exit codes:
   0  all shards have the change
   1  failure
-  3  some shards may have the change: repeat the command`
+  3  some shards may have the change: run the command again`
 )
 
 func userAddCommand() *cobra.Command {
@@ -71,8 +71,8 @@ func userRotateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate NAME",
 		Short: "Give a user one more credential",
-		Long: `Give a user a new credential with the same rights. The old ones work until
-'anode user revoke NAME --old'.` + outHelp + userExitCodes,
+		Long: `Give a user a new credential with the same permissions. The old credentials
+work until 'anode user revoke NAME --old'.` + outHelp + userExitCodes,
 		Example: `  anode user rotate billing --out new.key`,
 		Args:    userArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -86,8 +86,8 @@ func userRotateCommand() *cobra.Command {
 func userSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "set NAME",
-		Short:      "Replace the rights of a user",
-		Long:       "Replace all rights of a user by those of the flags. Running programs follow." + rightsHelp + userExitCodes,
+		Short:      "Replace the permissions of a user",
+		Long:       "Replace all permissions of a user by the flags. Running programs follow." + rightsHelp + userExitCodes,
 		Example:    `  anode user set billing --write bill/ --write tax/ --read price/`,
 		SuggestFor: []string{"grant", "update"},
 		Args:       userArgument,
@@ -123,7 +123,7 @@ func userRevokeCommand() *cobra.Command {
 
 When the command has succeeded, shards deny all requests with the credentials,
 and end their watches. Redis servers close their connections within 2 seconds.
-If a shard does not answer, the credentials are revoked at the others.` + userExitCodes,
+If a shard does not answer, the credentials are revoked at the other shards.` + userExitCodes,
 		Example: `  anode user revoke billing
   anode user revoke billing --old`,
 		SuggestFor: []string{"delete", "del", "remove", "rm", "drop"},
@@ -170,8 +170,8 @@ func userListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "Show users, their credentials and their rights",
-		Long: `Show the users, the IDs of their credentials, and their rights.
+		Short: "Show users, their credentials and their permissions",
+		Long: `Show the users, the IDs of their credentials, and their permissions.
 
 With -o json, print all records for 'anode user sync', also the revoked ones.
 That output holds secrets: they allow no login, but their holder can pose as the
@@ -204,9 +204,9 @@ Exit codes:
 func userSyncCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "sync [FILE]",
-		Short: "Give all shards the same users, or those of a file",
-		Long: `Give each shard the user records that other shards have, and those of a file
-from 'anode user list -o json'. The file "-" is standard input.
+		Short: "Give all shards the same users, or the users of a file",
+		Long: `Give each shard the user records that other shards have, and the records in a
+file from 'anode user list -o json'. The file "-" is standard input.
 
 After a restore, a file adds the users that the dump or backup lacks, and later
 revocations. Nothing is removed, an older record replaces no
