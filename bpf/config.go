@@ -40,8 +40,8 @@ type Config struct {
 	// Decrypts lets a follower's programs store encrypted entries, too. They never decrypt: Drain
 	// returns frames as they came.
 	Decrypts bool
-	// With a NoteMaster, the programs record only encrypted proposals, and otherwise only those in
-	// clear. They derive the key for each MAC from it, the proposal's ticket and Founding.
+	// With a NoteMaster, the programs record only encrypted proposals, and otherwise only plaintext
+	// proposals. They derive the key for each MAC from it, the proposal's ticket and Founding.
 	NoteMaster [wire.KeySize]byte
 	Founding   uint64
 	// Proposals lets a follower's programs record proposals, too, except those with a cell in

@@ -26,8 +26,8 @@ const (
 
 // Prove loads the programs, attaches them to an interface, waits until they see a packet, and
 // unloads them. Peers are addresses of other machines on the interface; without any, Prove takes
-// those of the neighbour table. It returns within four seconds, with [ErrUnproven], [ErrPermission]
-// or [ErrUnsupported] if it fails.
+// the addresses in the neighbour table. It returns within four seconds, with [ErrUnproven],
+// [ErrPermission] or [ErrUnsupported] if it fails.
 func Prove(device string, r AttachMode, peers ...netip.Addr) (err error) {
 	ifi, err := net.InterfaceByName(device)
 	if err != nil {

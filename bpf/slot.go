@@ -12,7 +12,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Key identifies a slot. Its packets are those of the group to and from the address.
+// Key identifies a slot. It handles the group's packets to and from the address.
 type Key struct {
 	Addr  wire.Addr
 	Group wire.GroupID

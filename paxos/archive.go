@@ -11,8 +11,8 @@ type Archive interface {
 	Oldest(room int) Op
 	// Bytes returns about how large the entries after an op are, up to the end of the log.
 	Bytes(after Op) int
-	// Entries returns some of the entries after an op, up to another one that is chosen and in the
-	// journal. It returns none while it reads them; the reader then repeats its request.
+	// Entries returns some of the entries after an op, up to a later op that is chosen and in the
+	// journal. It returns none while it reads them; the reader then retries.
 	Entries(reader ReplicaID, after, upTo Op) [][]byte
 }
 

@@ -37,7 +37,7 @@ import (
 // Summary describes a copy for an operator. The core only passes it on.
 type Summary struct {
 	Keys, Bytes int64
-	// Time is that of the last applied command, in nanoseconds since the Unix epoch.
+	// Time is the timestamp of the last applied command, in nanoseconds since the Unix epoch.
 	Time int64
 }
 

@@ -297,8 +297,8 @@ func (c *Core) Tick(now Time) {
 
 // Drained reports that the fence requested in Ready is in place, and that all entries which the
 // offload had accepted before were stepped. Only then may the core change its view. acknowledged is
-// when the offload last acknowledged anything, repetitions included. It is read after the fence, on
-// the same clock as now; 0 means never.
+// when the offload last acknowledged anything, retransmissions included. It is read after the
+// fence, on the same clock as now; 0 means never.
 func (c *Core) Drained(now, acknowledged Time) {
 	c.now = now
 	if acknowledged > 0 {

@@ -97,8 +97,8 @@ func (c *Core) mayDecide() error {
 //
 // This is an operator's decision. It fails with [ErrNotLost] unless this replica knows that the
 // group cannot recover: all replicas must have answered, and more than f of them must have lost
-// their state. This replica's requests then inform the others. The group serves again when all have
-// received the decision. After the last generation it fails with [ErrLastGeneration].
+// their state. This replica's requests then inform the other members. The group serves again when
+// all have received the decision. After the last generation it fails with [ErrLastGeneration].
 func (c *Core) AcceptLoss(now Time) error {
 	c.now = now
 	best, err := c.BestCopy()

@@ -19,15 +19,15 @@ const membersLevel = feature.Members
 // only reports: it may be behind the replica, or ahead of it. The core does not modify the lists,
 // and neither may its owner.
 type Directory struct {
-	// Members are the nodes of the published configuration, by replica number. Its epoch is that of
-	// [Past], which is set at the same time.
+	// Members are the nodes of the published configuration, by replica number. Its epoch is the
+	// epoch of [Past], which is set at the same time.
 	Members []string
 	// Next are the members that are to follow the published ones, or nil. A majority must stay.
 	Next []string
 	// Wanted are the members at the end of all steps. A learner stays while it is among them.
 	Wanted []string
 	// Leader is the member that is to lead, or "" for any. As long as it is set, any other leader
-	// hands over to that member when it is in step, and is not sick or Urgent is set.
+	// transfers leadership to that member when it is in step, and is not degraded or Urgent is set.
 	Leader string
 	Urgent bool
 }

@@ -40,7 +40,7 @@
 //
 // The log is in memory, and the [Promise] is on disk. With a journal, a replica that restarts finds
 // its log again, and continues in the status Normal or Changing. Otherwise it has lost its state,
-// and recovers from the others. A group forms once, when all of its replicas have new disks.
+// and recovers from the other members. A group forms once, when all of its replicas have new disks.
 // Later, a new disk replaces a lost one. If more than f replicas have lost their state at once,
 // none of them can recover. The group then stays closed until an operator accepts the loss. After
 // that it forms again, from the best copy that a replica still holds, or empty. Each time that a
@@ -70,7 +70,7 @@
 //	leases         lease.go          leases that were received and granted
 //	clocks         clocks.go         the wall clocks of the group, for the time in log entries
 //	proposals      record.go         what clients have proposed to all replicas
-//	formPoll       poll.go           what the others say about their disks
+//	formPoll       poll.go           what other members say about their disks
 //	lossDetector   loss.go           which replicas have lost their state
 //	patience       patience.go       how much longer timeouts are while the group has large work
 //	strain         strain.go         how much longer timeouts are while the machines are busy
@@ -89,7 +89,7 @@
 //	suspect.go, viewchange.go       failure detection and view change
 //	transfer.go, snapshot.go        copying of log entries and of snapshots
 //	archive.go, absence.go          the entries that a member has missed
-//	proposals.go                    early decisions
+//	proposals.go                    the fast path
 //	promise.go, journal.go          the state on disk
 //	disks.go, forgotten.go          what the disks of a majority hold, and what a disk has lost
 //	formation.go, replacedisk.go    the first start of a group, and a new disk
@@ -104,12 +104,12 @@
 //
 // # Timers
 //
-// A message is repeated after the measured round trip and a margin, which is at least four mean
-// deviations. For entries the margin doubles from 10 to 160 ms, and for parts of a log or snapshot
-// from 10 to 80 ms. A read-index probe goes to f followers, and after a margin of 4 ms to all. The
-// report of a gap is answered at once, but the same gap only once in a round trip. The small
-// messages of leader changes and recoveries are repeated every 10 or 20 ms. An idle leader sends a
-// heartbeat only every third of the election timeout.
+// A message is retransmitted after the measured round trip and a margin, which is at least four
+// mean deviations. For entries the margin doubles from 10 to 160 ms, and for parts of a log or
+// snapshot from 10 to 80 ms. A read-index probe goes to f followers, and after a margin of 4 ms to
+// all. The report of a gap is answered at once, but the same gap only once in a round trip. The
+// small messages of leader changes and recoveries are retransmitted every 10 or 20 ms. An idle
+// leader sends a heartbeat only every third of the election timeout.
 //
 // # Limits of catching up
 //

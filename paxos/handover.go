@@ -37,8 +37,8 @@ func (p *pause) tryEnd(now Time, v View, led, serving bool) {
 	}
 }
 
-// Fitness returns the part that finds out whether the leader should hand over. The owner tells it
-// about its loop and its clients.
+// Fitness returns the part that finds out whether the leader should transfer leadership. The owner
+// tells it about its loop and its clients.
 func (c *Core) Fitness() *fitness.Member { return &c.fitness }
 
 // handOver changes to the next view that a member leads.

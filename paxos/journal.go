@@ -163,7 +163,7 @@ func (c *Core) Synced(now Time, v View, op Op) {
 	c.check()
 }
 
-// DiskLags reports whether a power cut would take more than the loss window from this replica,
+// DiskLags reports whether a power loss would take more than the loss window from this replica,
 // because its disk is behind, or because its state was replaced by a snapshot and is in no
 // checkpoint yet. As long as it would, what the log gains does not count as held by this replica.
 // So f+1 disks that keep up decide what is chosen, and without them writes wait. Reads, leases and

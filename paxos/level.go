@@ -48,6 +48,6 @@ func (c *Core) CommonLevel() wire.Level {
 }
 
 // Leave gives up the state of this replica, because the log or a snapshot has a feature level that
-// the replica does not know. The replica starts again, in a new incarnation. The others then tell
-// it the level, and it stays out.
+// the replica does not know. The replica starts again, in a new incarnation. The other members then
+// tell it the level, and it stays out.
 func (c *Core) Leave() { c.end(Recovering) }

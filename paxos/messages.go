@@ -28,7 +28,7 @@ type Envelope struct {
 // Heartbeat shows the followers that their leader is alive. Header.Op is the last op of its log,
 // Header.Chosen its chosen op.
 type Heartbeat struct {
-	// Nonce is repeated in the echo. It grows with every heartbeat of a view.
+	// Nonce is copied into the echo. It grows with every heartbeat of a view.
 	Nonce uint64
 	// Start is the last op of the log with which the view began.
 	Start  Op
@@ -37,12 +37,12 @@ type Heartbeat struct {
 	Claims []Op
 	// Wall is the leader's own wall clock, or 0 from an older version.
 	Wall int64
-	// Write asks the followers to write their logs to disk up to this op, and then to repeat their
-	// echoes. 0 asks for nothing.
+	// Write asks the followers to write their logs to disk up to this op, and then to send their
+	// echoes again. 0 asks for nothing.
 	Write Op
 	// Patience is by how much timeouts are longer while the group has large work.
 	Patience Duration
-	// Odd has a bit for each follower whose state differs from that of a majority. It refers to the
+	// Odd has a bit for each follower whose state differs from the majority's. It refers to the
 	// incarnations in Vector.
 	Odd uint16
 	// Findings name the members that would serve badly.
@@ -67,7 +67,8 @@ type Echo struct {
 	OnDisk Op
 	// Behind: the sender is not in step with the group. Older versions do not say.
 	Behind bool
-	// Digest is that of the sender's state after the op Applied, which is 0 from older versions.
+	// Digest is the digest of the sender's state after the op Applied, which is 0 from older
+	// versions.
 	Applied Op
 	Digest  uint64
 	// Report says how well the sender would serve.
@@ -84,7 +85,7 @@ type Ask struct {
 
 // Answer answers an [Ask], or a message of an outdated view. Header.View is the promised view.
 type Answer struct {
-	// Nonce is that of the Ask, or 0.
+	// Nonce is copied from the Ask, or 0.
 	Nonce uint64
 	// HasLeader: the sender leads, or has recently heard from a leader.
 	HasLeader bool
@@ -98,7 +99,8 @@ type Suspect struct {
 	// Claims has what each replica has claimed to hold, as far as the sender knows. See
 	// forgotten.go.
 	Claims []Claim
-	// Resigned is one more than the view that the sender has led if it hands over, and otherwise 0.
+	// Resigned is one more than the view that the sender has led if it transfers leadership, and
+	// otherwise 0.
 	Resigned View
 }
 
@@ -143,9 +145,9 @@ type Fetch struct {
 	Offset uint64
 	Cursor []byte
 	Skip   int
-	// Room is that of the sender, see [Core.SetRoom]. Older versions report none.
+	// Room is the free memory of the sender, see [Core.SetRoom]. Older versions report none.
 	Room int64
-	// Node, if set, names the node that is asked for chosen entries. Another one may have its
+	// Node, if set, names the node that is asked for chosen entries. Another node may have its
 	// address by now.
 	Node string
 }
@@ -200,7 +202,7 @@ func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte { return b.fields(
 
 // Recover asks for the state of the group. Header.View is the highest view that the sender has ever
 // promised, or heard of since it started. It waits for the leader of that view or of a later one,
-// so the others must learn the view.
+// so the other members must learn the view.
 type Recover struct {
 	Nonce  uint64
 	Vector []Incarnation

@@ -33,8 +33,8 @@ type Presence struct {
 	// Members are the other replicas, by their number.
 	Members [wire.MaxReplicas]Member
 	// Superseded is an incarnation of this replica that others know and that is higher than its
-	// own, or 0. The others then ignore this replica: its disk holds an old copy of its promise, or
-	// another process runs as the same replica.
+	// own, or 0. The other members then ignore this replica: its disk holds an old copy of its
+	// promise, or another process runs as the same replica.
 	Superseded Incarnation
 	// Recovered is how long the replica's recovery took. It is 0 if there was none or it has not
 	// ended.
@@ -61,7 +61,7 @@ type Presence struct {
 	Far fitness.Set
 }
 
-// Member is what a replica knows about another one.
+// Member is what a replica knows about another member.
 type Member struct {
 	State MemberState
 	// Since is when the state began, as far as is known.
@@ -79,13 +79,13 @@ const (
 	MemberSilent
 	// MemberRecovering: it runs, but does not take part yet.
 	MemberRecovering
-	// MemberOutdated: it sends messages of an earlier incarnation, and the others ignore it.
+	// MemberOutdated: it sends messages of an earlier incarnation, and the other members ignore it.
 	MemberOutdated
 	// MemberBehind: it follows this leader, and reports [Presence.Behind].
 	MemberBehind
-	// MemberDiffers: its state differs from that of this leader, and no majority has either.
+	// MemberDiffers: its state differs from this leader's, and no majority has either.
 	MemberDiffers
-	// MemberOdd: its state differs from that of a majority, and it has been told to stop.
+	// MemberOdd: its state differs from the majority's, and it has been told to stop.
 	MemberOdd
 	// MemberCutOff: it asks for a leader, because nothing that this one sends reaches it.
 	MemberCutOff

@@ -16,7 +16,7 @@ const (
 	// Unformed: the disk is new, or the group is forming again.
 	Unformed Stage = iota
 	// Formed: this replica has learned from all others that none has served. The group may begin to
-	// serve with these disks at any moment.
+	// serve with these disks at any time.
 	Formed
 	// Served: the group may have served. A replica that starts in this stage has lost its state and
 	// must recover.
@@ -113,7 +113,7 @@ func (ch *Formation) valid(m *members) bool {
 // NextIncarnation returns the promise with which a replica starts that finds p on its disk. The
 // caller must sync it before the replica sends anything. The incarnation rises if the replica may
 // have promised or acknowledged something since its last start. While its group is forming it does
-// neither. It then keeps the incarnation, because the others may already count it under that
+// neither. It then keeps the incarnation, because the other members may already count it under that
 // number.
 func (p Promise) NextIncarnation() Promise {
 	if p.Formation.Stage == Served || p.Incarnation == 0 || p.Replica == Guest {
@@ -202,7 +202,7 @@ type FormReply struct {
 	// sent while a group forms that continues from a copy.
 	Proposals [][]byte
 	// Stayers is set if the copy ends with a change of members. It has the named disk of each
-	// member that stays, and 0 for the others.
+	// member that stays, and 0 for the other members.
 	Stayers []uint64
 	// Blank: the sender has no copy because its disk has held no entry of this generation.
 	Blank bool

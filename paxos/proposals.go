@@ -69,8 +69,8 @@ func (c *Core) offloadsProposals() bool {
 }
 
 // Overdue returns the proposals that should have been in the log for some time. The caller removes
-// those that the applied state knows with [Core.Settle], and sends the others to the leader with
-// [Core.Forward]. A replica that copies the log learns first what the log has.
+// the proposals that the applied state knows with [Core.Settle], and sends the rest to the leader
+// with [Core.Forward]. A replica that copies the log learns first what the log has.
 func (c *Core) Overdue(now Time) []ir.Proposal {
 	c.now = now
 	if !c.follows() || c.xfer.active() {

@@ -34,7 +34,7 @@ func (s *stopping) forget(r ReplicaID) { s.answered[r], s.turns[r] = 0, 0 }
 // Stop announces that this replica is to stop, in a turn above 0. If its stop would make the group
 // lose its data, Stop returns the members that have no state, or are about to lose it. The replica
 // should then wait, and call Stop again every few milliseconds. If Stop returns none and decided is
-// set, the others now count this replica as gone, until Stop is called without decided.
+// set, the other members now count this replica as gone, until Stop is called without decided.
 func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
 	c.now = now
 	s := &c.stopping

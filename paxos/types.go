@@ -59,12 +59,12 @@ func nameOf[T ~uint8](typ string, v T, names []string) string {
 
 // Timing holds the timeouts. They must be the same on all replicas of a group.
 type Timing struct {
-	// Heartbeat is the interval of the leader's heartbeats, and of every message that is repeated
-	// until it is answered. While the group is idle, heartbeats are less frequent.
+	// Heartbeat is the interval of the leader's heartbeats, and of every message that is
+	// retransmitted until it is answered. While the group is idle, heartbeats are less frequent.
 	Heartbeat Duration
-	// Election is how long a follower waits for its leader before it asks the others. Each timeout
-	// is random, between once and one and a half times this value. A leader that has heard from
-	// fewer than f followers for this time stops serving. On busy machines both wait up to ten
+	// Election is how long a follower waits for its leader before it starts a pre-vote. Each
+	// timeout is random, between once and one and a half times this value. A leader that has heard
+	// from fewer than f followers for this time stops serving. On busy machines both wait up to ten
 	// times as long.
 	Election Duration
 	// Retransmit is the first delay before entries are sent again, in addition to the measured
@@ -150,9 +150,9 @@ type Config struct {
 	Replicas int // n, odd, at most wire.MaxReplicas
 	Timing   Timing
 	Limits   Limits
-	// Name is that of this replica's node. Without it the members never change. With it, Self and
-	// Replicas are ignored: the promise has the members, or else Directory does. A replica that is
-	// not among them is a learner. Directory is a pointer so that Config is comparable.
+	// Name is the name of this replica's node. Without it the members never change. With it, Self
+	// and Replicas are ignored: the promise has the members, or else Directory does. A replica that
+	// is not among them is a learner. Directory is a pointer so that Config is comparable.
 	Name      string
 	Directory *Directory
 	// Layout is a digest of the cluster's layout, see shard.Topology; 0 is none. Replicas with
@@ -161,11 +161,11 @@ type Config struct {
 	// Journal: Ready.Journal has what the log gains. AwaitSync: what was written there counts as
 	// held only when [Core.Synced] says so. Otherwise it counts as soon as it is written.
 	Journal, AwaitSync bool
-	// HoldsReplies allows early decisions with AwaitSync. The owner then sends no reply to a
-	// proposal before a restart would find all that Ready.Journal has had so far.
+	// HoldsReplies allows the fast path with AwaitSync. The owner then sends no reply to a proposal
+	// before a restart would find all that Ready.Journal has had so far.
 	HoldsReplies bool
 	// ColdStart is for how long a group waits for silent replicas after more than f machines have
-	// lost power. Then it goes on from what the journals of the others have. If it is 0, an
+	// lost power. Then it goes on from what the journals of the other members have. If it is 0, an
 	// operator has to decide.
 	ColdStart Duration
 	// Saved is the state that this replica found in its journal, or nil.
@@ -296,8 +296,8 @@ type Ready struct {
 	// Left: the group no longer needs this replica, and this core has ended. The owner stops the
 	// replica, and deletes its journal and then its promise.
 	Left bool
-	// Differs: the state of this replica differs from that of a majority. The owner does none of
-	// the following, never calls the core again, and keeps the data for an operator.
+	// Differs: the state of this replica differs from the majority's. The owner does none of the
+	// following, never calls the core again, and keeps the data for an operator.
 	Differs bool
 	// Send has the messages to other replicas.
 	Send []Envelope

@@ -8,7 +8,7 @@ type Wait uint8
 const (
 	// WaitsForNothing: this replica knows of no change, or leaves it to its leader.
 	WaitsForNothing Wait = iota
-	// WaitsForLeader: the group has no leader that serves, or its leader hands over.
+	// WaitsForLeader: the group has no leader that serves, or its leader transfers leadership.
 	WaitsForLeader
 	// WaitsForLevel: the feature level of the group is too low.
 	WaitsForLevel
@@ -24,7 +24,8 @@ const (
 	// WaitsForEntry: the next configuration has begun, and a majority has not entered it yet. If
 	// the disks of the missing nodes are lost, see [Core.PublishMembers].
 	WaitsForEntry
-	// WaitsForRelease: this replica is to leave, and keeps its log until the others can do without.
+	// WaitsForRelease: this replica is to leave, and keeps its log until the other members can do
+	// without it.
 	WaitsForRelease
 	// WaitsForOperator: the log ends with the change, and all members that were to stay have lost
 	// their disks since. The group counts as lost, and [Core.AcceptLoss] calls the change off.

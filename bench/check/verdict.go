@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// AnomalyKind is the name of an anomaly. Names are those of Adya's thesis and of Elle, if they have
-// one.
+// AnomalyKind is the name of an anomaly. The names come from Adya's thesis and from Elle, where
+// these have a name.
 type AnomalyKind string
 
 const (

@@ -1,6 +1,6 @@
-// Peers compares the performance of anode with that of hashicorp/raft, etcd, PostgreSQL and Redis,
-// on the same machine and in the same run. "peers table" measures all of them for the table in the
-// README, and "peers latency" for its picture.
+// Peers compares anode's performance with hashicorp/raft, etcd, PostgreSQL and Redis, on the same
+// machine and in the same run. "peers table" measures all of them for the table in the README, and
+// "peers latency" for its picture.
 //
 // Absolute figures differ by a factor of two between machines and between hours. Only comparisons
 // within one run are meaningful. "peers compare" alternates short runs of two systems and prints
@@ -13,8 +13,8 @@
 // jobs through BullMQ and through a list on both.
 //
 // Every system consists of three processes on loopback. Keys have 16 bytes and values 100 bytes.
-// Each client waits for an answer before it sends the next request. The workloads are those of
-// package bench/workload.
+// Each client waits for an answer before it sends the next request. The workloads come from package
+// bench/workload.
 //
 // Raft replicates a log and has no transactions, so this program adds a front end with a simple
 // state machine. A transaction sends the versions that it has read, and the state machine applies
@@ -22,7 +22,8 @@
 //
 // The system "raft" keeps its log in memory. "raft-wal" and "etcd" sync each write to a disk, like
 // anode with durability sync. "redis" is a primary with two replicas, and each write waits for one.
-// "postgres" is a primary with two standbys, and each commit waits for its disk and that of one.
+// "postgres" is a primary with two standbys, and each commit waits for the disks of the primary and
+// of one standby.
 //
 // This is a separate Go module, so that the other systems do not become dependencies of anode.
 package main

@@ -18,8 +18,8 @@ import (
 type Report struct {
 	Workload string `json:"workload"`
 	Clients  int    `json:"clients"`
-	// OpsPerSecond counts committed operations. Latencies are also those of committed operations,
-	// in microseconds.
+	// OpsPerSecond counts committed operations. Latencies also cover only committed operations, in
+	// microseconds.
 	OpsPerSecond float64 `json:"ops_per_s"`
 	P50Micros    float64 `json:"p50_us"`
 	P99Micros    float64 `json:"p99_us"`
@@ -53,7 +53,7 @@ type Report struct {
 	// MaxMicros is the longest latency. It shows a stall that delays too few operations for p99.9.
 	MaxMicros float64 `json:"max_us"`
 	Seed      uint64  `json:"seed"`
-	// ShortPercent is the share of reads that took the short way.
+	// ShortPercent is the share of reads that took the fast path.
 	ShortPercent float64 `json:"short_percent"`
 	// Kinds describes each kind of operation. It is a pointer, so that reports are comparable.
 	Kinds *[]KindReport `json:"kinds,omitempty"`
@@ -84,8 +84,8 @@ func (r *Report) kinds() []KindReport {
 	return *r.Kinds
 }
 
-// Err returns an error if all operations of a kind have failed. The figures are then those of
-// another workload.
+// Err returns an error if all operations of a kind have failed. The figures then describe a
+// different workload.
 func (r *Report) Err() error {
 	for _, k := range r.kinds() {
 		if k.Done == 0 && k.Failed > 0 {

@@ -12,7 +12,7 @@ import (
 // Kind is the kind of an operation.
 type Kind uint8
 
-// The kinds. Those of Retwis are transactions.
+// The kinds. The operations of Retwis are transactions.
 const (
 	Read Kind = iota
 	Update
@@ -178,8 +178,8 @@ func New(cfg Config) (*Workload, error) {
 func (w *Workload) Config() Config { return w.cfg }
 
 // Key returns the name of key n. YCSB hashes the number unless keys are ordered. Ordered names are
-// padded, so that their order is that of the numbers. Workloads that add have keys of their own,
-// because those of the others do not hold numbers. The names of inserted keys depend on the seed,
+// padded, so that they sort like their numbers. Workloads that add have keys of their own, because
+// the keys of other workloads do not hold numbers. The names of inserted keys depend on the seed,
 // so that they are new in each run.
 func (w *Workload) Key(n uint64) string {
 	if n >= uint64(w.cfg.Keys) {

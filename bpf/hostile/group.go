@@ -20,7 +20,7 @@ const (
 	Cluster = wire.ClusterID(0xc1)
 	Group   = wire.GroupID(7)
 	View    = wire.View(1<<48 | 5)
-	// Base is that of the view's epoch; a test compares it.
+	// Base is the base of the view's epoch; a test compares it.
 	Base = wire.Op(1) << 48
 
 	// maxBody is the largest body that one record of the programs holds; a test compares it.
@@ -29,7 +29,8 @@ const (
 	proposalHead = 40
 )
 
-// Key is the key of the group, ClientKey that of its clients, and otherKey that of another group.
+// Key is the key of the group, ClientKey the key of its clients, and otherKey the key of another
+// group.
 var (
 	Key       = [wire.KeySize]byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
 	ClientKey = [wire.KeySize]byte{2, 4, 6, 8, 10, 12, 14, 16, 1, 3, 5, 7, 9, 11, 13, 15}

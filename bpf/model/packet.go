@@ -14,8 +14,8 @@ const (
 
 var be = binary.BigEndian
 
-// Ingress handles an incoming Ethernet packet, and returns the reply if there is one. A packet
-// with a whole train is handled as at a tc hook; XDP gets each piece alone.
+// Ingress handles an incoming Ethernet packet, and returns the reply if there is one. A packet with
+// a whole GSO batch is handled as at a tc hook; XDP gets each piece alone.
 func (m *Machine) Ingress(packet []byte) (Verdict, []byte) {
 	d, reason := parsePacket(packet)
 	if reason != ReasonNone {

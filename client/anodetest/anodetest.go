@@ -151,8 +151,8 @@ func (c *Cluster) kill(node int) {
 	}
 }
 
-// Restart restarts a node and waits until it has recovered its data from the others. If it cannot,
-// the test fails at once. That happens when most replicas of a shard were killed.
+// Restart restarts a node and waits until it has recovered its data from the other nodes. If it
+// cannot, the test fails at once. That happens when most replicas of a shard were killed.
 func (c *Cluster) Restart(t testing.TB, node int) {
 	t.Helper()
 	c.checkNode(t, node)

@@ -10,8 +10,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Isolate is [Cluster.Outage] for one client from [Cluster.Open]. All others go on, so one of them
-// can take over its locks.
+// Isolate is [Cluster.Outage] for one client from [Cluster.Open]. All other clients go on, so one
+// of them can take over its locks.
 func (c *Cluster) Isolate(t testing.TB, db *client.Client) (end func()) {
 	t.Helper()
 	if db.Cluster() != c.Config().Cluster || db.Transport() != client.TransportUDP {

@@ -17,23 +17,23 @@ const minTTL = 500 * time.Millisecond
 // limits the wait. Waiters are served in order. A lock is not reentrant: a second call of its owner
 // waits, too.
 //
-// If the process dies, others go on after the time to live, which must be at least 500 ms. An
-// outage that is a second shorter than half that time costs neither a lock nor a place in the
-// queue. After a longer one, a waiter queues again. In a long queue, a lost packet can delay a
-// grant by up to 5 s.
+// If the process dies, the next waiter gets the lock after the time to live, which must be at least
+// 500 ms. Owners and waiters keep their lock or place through an outage of up to half that time
+// minus a second. After a longer outage, a waiter queues again. In a long queue, a lost packet can
+// delay a grant by up to 5 s.
 //
-// A full shard refuses a new caller with [client.ErrOverloaded]. One that waits already gets the
-// lock. But nobody does while a guarded transaction of the last owner waits for another shard, see
-// [Lock.Guard].
+// A full shard refuses a new caller with [client.ErrOverloaded]. A caller that already waits still
+// gets the lock. But nobody gets it while a guarded transaction of the last owner waits for another
+// shard, see [Lock.Guard].
 //
 // After an error the caller holds nothing. Acquire cleans up like Release, so in an outage it
-// returns 2 s after its context has ended, and others may have to wait for the time to live.
+// returns 2 s after its context has ended, and other callers may have to wait for the time to live.
 func Acquire(ctx context.Context, db *client.Client, name string, ttl time.Duration) (*Lock, error) {
 	return AcquireAs(ctx, db, name, "", ttl)
 }
 
 // AcquireAs is [Acquire] with a value, such as the address of the owner. [Leader] and [Leaders]
-// tell it to others. Keep it short, because each renewal writes it.
+// return that value. Keep it short, because each renewal writes it.
 func AcquireAs(ctx context.Context, db *client.Client, name, value string, ttl time.Duration) (*Lock, error) {
 	return acquire(ctx, db, name, ttl, func(ctx context.Context, p *place) (client.Stamp, error) {
 		if err := p.join(ctx, value); err != nil {

@@ -12,25 +12,26 @@
 // [TryAcquire] takes a lock only if it is free. [Campaign] does a job whenever its process is
 // elected, and [Leaders] follows who is. Closing a client ends and releases its locks.
 //
-// An owner can be paused, or cut off, until the next one has begun. So [Lock.Context] alone does
+// An owner can be paused, or cut off, until the next owner has begun. So [Lock.Context] alone does
 // not keep two owners apart. Call [Lock.Guard] in transactions, and give other systems the fencing
 // token of [Lock.Token].
 //
-// With durability: async, a power cut of most nodes of the lock's shard can take the last grant.
-// The lock can then have a second owner before the context of the first one ends. Guard fails for
-// the first, and the second has the higher token, unless the clocks were set back across the cut.
+// With durability: async, a power loss of most nodes of the lock's shard can take the last grant.
+// The lock can then have a second owner before the first owner's context ends. Guard fails for the
+// first owner. The second owner has the higher token, unless the clocks were set back during the
+// outage.
 //
 // # Keys
 //
-// The keys of a lock begin with its name, so a user needs the right to write that prefix. They are
-// in one shard, which is that of the name's hash tag if it has one. The last to leave deletes them.
-// If a crash or an outage has let a place expire, the others expire within three more days.
-// A scan returns them like all keys, and a transaction does not conflict with their renewals.
-// Choose a name outside the ranges that you delete or rewrite.
+// The keys of a lock begin with its name, so a user needs permission to write that prefix. They are
+// in one shard. If the name has a hash tag, the tag decides which. The last owner or waiter to
+// leave deletes them. If a crash or an outage has let a place expire, the other keys expire within
+// three more days. A scan returns them like all keys, and a transaction does not conflict with
+// their renewals. Choose a name outside the ranges that you delete or rewrite.
 //
 // The key "owner" alone decides who has the lock. It is written at a change of the owner, and once
 // a day. Each waiter and the owner also have a numbered key that they renew, their place in the
-// queue. A waiter watches the place before its own. The first one takes the lock if it has no
+// queue. A waiter watches the place before its own. The first waiter takes the lock if it has no
 // owner, or if the owner's place has expired. Each waiter renews a second key, its room, which
 // keeps the memory for its grant.
 package lock

@@ -14,15 +14,15 @@ import (
 )
 
 // Campaign lets a candidate stand in an election until the context ends, and calls work whenever it
-// is elected. The arguments are those of [Lead].
+// is elected. The arguments are the same as for [Lead].
 //
 // The context of work ends with ctx, and when the leadership is in doubt. When work returns, the
-// candidate resigns, and stands again behind the others. It also goes on through the errors of a
-// cluster that pass, such as those of an outage or a full shard, even if work returns them.
+// candidate resigns, and stands again behind the other candidates. Campaign also goes on after
+// temporary errors of the cluster, as in an outage or at a full shard, even if work returns them.
 //
-// Campaign never returns nil. It returns the error of the context, or another one that will not
-// pass: the client is closed, its credential is revoked, or work has failed for a reason of its own
-// while it was leading.
+// Campaign never returns nil. It returns the error of the context, or a permanent error: the client
+// is closed, its credential is revoked, or work has failed for a reason of its own while it was
+// leading.
 func Campaign(ctx context.Context, db *client.Client, name, candidate string, ttl time.Duration, work func(context.Context, *Lock) error) error {
 	for {
 		l, err := AcquireAs(ctx, db, name, candidate, ttl)
@@ -41,11 +41,11 @@ func Campaign(ctx context.Context, db *client.Client, name, candidate string, tt
 
 // Lead lets a candidate stand in the election with a name, and calls work whenever it is elected.
 // The leader is the owner of the lock with that name, see [Acquire]. candidate is what [Leader]
-// tells others, such as an address.
+// returns, such as an address.
 //
 // The context of work ends with ctx, and when the leadership is in doubt. If work fails after the
 // leadership is lost, the candidate stands again. Otherwise it resigns when work returns, and Lead
-// returns that result. It also returns the errors of Acquire, such as that of a full shard. For a
+// returns that result. It also returns the errors of Acquire, for example at a full shard. For a
 // job that must always have a leader, use [Campaign].
 func Lead(ctx context.Context, db *client.Client, name, candidate string, ttl time.Duration, work func(context.Context, *Lock) error) error {
 	for {

@@ -33,9 +33,9 @@ func (l *Lock) Token() client.Stamp { return l.token }
 // is not any more. If Guard fails, the commit fails with the same error. Guard reads one key, which
 // waiters never write, and renewals only once a day.
 //
-// If the transaction also has keys in another shard, and that is down, the lock cannot pass on
-// until it is back: the transaction may still commit. To avoid that, give the lock the hash tag of
-// the data.
+// If the transaction also has keys in another shard, and that shard is down, the lock cannot pass
+// to the next owner until the shard is back: the transaction may still commit. To avoid that, give
+// the lock the hash tag of the data.
 func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	if l.place.held.Err() != nil {
 		return link.Txn(tx).Fail(ErrLost)
@@ -44,8 +44,8 @@ func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	return link.Txn(tx).Fail(err)
 }
 
-// SetValue replaces the value that [Leader] tells others. The token stays, and guarded transactions
-// that are under way run again. It fails with [ErrLost] unless this is still the owner.
+// SetValue replaces the value that [Leader] returns. The token stays, and guarded transactions that
+// are in flight are retried. It fails with [ErrLost] unless this is still the owner.
 func (l *Lock) SetValue(ctx context.Context, value string) error {
 	p := l.place
 	if p.held.Err() != nil {
@@ -79,10 +79,10 @@ func (l *Lock) Unlock() error {
 	return err
 }
 
-// Do calls work, and then releases the lock. The context of work ends with ctx, and with that of
-// the lock. Do returns the result of work. If the lock was lost, the error is also an [ErrLost],
-// even if work has returned nil. A lock that cannot be released expires; [Lock.Unlock] then says
-// why.
+// Do calls work, and then releases the lock. The context of work ends with ctx, and with the
+// context of the lock. Do returns the result of work. If the lock was lost, the error is also an
+// [ErrLost], even if work has returned nil. A lock that cannot be released expires; [Lock.Unlock]
+// then says why.
 func (l *Lock) Do(ctx context.Context, work func(context.Context) error) (err error) {
 	defer func() {
 		switch lost := l.Unlock(); {

@@ -6,7 +6,7 @@
 //	db, err := client.Open(ctx, client.Config{Servers: servers, Observer: observer})
 //
 // Every operation has a span, as a child of the span in its context. The spans of an update contain
-// those of its reads and of its commit, and name the number of attempts and the key of the last
+// the spans of its reads and of its commit, and name the number of attempts and the key of the last
 // conflict. Spans contain keys; metrics do not.
 //
 //	metric                         type, unit      attributes

@@ -8,7 +8,7 @@
 // no effect. UNKNOWN means that it may have taken effect.
 //
 // All connections and commands of a server share 1 GiB of memory, or two fifths of GOMEMLIMIT if
-// that is set. A command that finds no room gets the error OOM, and has no effect.
+// that is set. A command that finds no free memory gets the error OOM, and has no effect.
 package redis
 
 import (
@@ -48,12 +48,13 @@ var ErrNoPassword = errors.New("a Redis server without a password must listen on
 
 // Config configures a server. The zero value is valid.
 type Config struct {
-	// Password is that of the user "default", who may do everything. Without it, clients are that
-	// user until they log in as another one. The password of another user is its credential.
+	// Password is the password of the user "default", who may do everything. Without it, clients
+	// are that user until they log in as another user. The password of another user is its
+	// credential.
 	Password string
 	// Timeout is how long a command waits for the cluster. The default is 10 s.
 	Timeout time.Duration
-	// ScriptTimeout is how long one run of a script may take. The default is half of Timeout.
+	// ScriptTimeout is how long one attempt of a script may take. The default is half of Timeout.
 	ScriptTimeout time.Duration
 	// MaxClients limits the number of connections. The default is 10,000. It is lowered if they
 	// would take more than half of the server's memory.
@@ -114,8 +115,8 @@ type server struct {
 // with ReservedKeys, and with the client key or the credential of an admin. Otherwise Serve fails
 // with [client.ErrDenied]. For TLS, pass a listener from [tls.NewListener].
 //
-// If the cluster is founded again, Serve closes all connections as a restart would, and goes on
-// with a client of its own from [client.Client.Reopen]. It fails if that is impossible.
+// If the cluster is bootstrapped again, Serve closes all connections as a restart would, and goes
+// on with a client of its own from [client.Client.Reopen]. It fails if that is impossible.
 func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) error {
 	defer l.Close()
 	if addr, ok := l.Addr().(*net.TCPAddr); ok && cfg.Password == "" && !addr.IP.IsLoopback() {

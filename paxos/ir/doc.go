@@ -1,5 +1,5 @@
 // Package ir has the part of inconsistent replication (IR, from TAPIR, SOSP 2015) that a group
-// needs for early decisions: followers record proposals without an order, and a new leader merges
+// needs for the fast path: followers record proposals without an order, and a new leader merges
 // their records into its log.
 //
 // A client sends a transaction to all replicas of a group. The leader appends it to the log, as

@@ -20,7 +20,7 @@ type ID struct{ Client, Seq uint64 }
 type Proposal struct {
 	ID      ID
 	Command []byte
-	// Cells are those of its ID and of its keys. A proposal without cells conflicts with every
+	// Cells are the hashes of its ID and of its keys. A proposal without cells conflicts with every
 	// other one. A replica that restarts no longer knows them.
 	Cells []wire.Cell
 }

@@ -47,11 +47,11 @@ type remotePort struct {
 	unanswered time.Time
 }
 
-// OpenTCP returns a Conn that uses only tunnels. The keys are those of the key file.
+// OpenTCP returns a Conn that uses only tunnels. The keys come from the key file.
 func OpenTCP(keys wire.Keys) *ClientConn { return newClientConn(nil, keys, defaultTimeouts) }
 
-// OpenAuto returns a Conn like that of [Open], which uses a tunnel to a node for as long as the
-// node does not answer by UDP. If the system gives it no UDP socket, it uses only tunnels.
+// OpenAuto returns a Conn like [Open] does, which uses a tunnel to a node for as long as the node
+// does not answer by UDP. If the system gives it no UDP socket, it uses only tunnels.
 func OpenAuto(addr wire.Addr, o Options, keys wire.Keys) *ClientConn {
 	udp, err := ListenUDP(addr, o)
 	if err != nil {

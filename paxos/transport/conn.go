@@ -32,7 +32,7 @@ var (
 )
 
 // Datagram is a datagram that was received from Addr, or is to be sent there. A Conn that wraps
-// another one must pass on a copy of the whole Datagram, and not build one from Addr and Data.
+// another Conn must pass on a copy of the whole Datagram, and not build one from Addr and Data.
 // Otherwise a user who lacks the client key cannot open streams.
 type Datagram struct {
 	Addr  wire.Addr
@@ -55,7 +55,7 @@ type Conn interface {
 	// is valid until the next Recv, and the caller may overwrite it until then.
 	Recv(into []Datagram, wait time.Duration) (int, error)
 	// Send sends a batch in order. It does not keep the batch. Datagrams that the network rejects
-	// are dropped and counted. The error is that of the first datagram that can never be sent.
+	// are dropped and counted. The error describes the first datagram that can never be sent.
 	Send(batch []Datagram) error
 	// Wake makes the current Recv return, or the next one if none is running. Several calls may
 	// have the effect of one.

@@ -12,8 +12,8 @@
 // streams.
 //
 // These sockets probe the path to each peer, and cut larger datagrams into pieces that it carries.
-// Where the path allows it, the pieces leave in one call, as a train. Only [ListenUDP] sends every
-// datagram as it is.
+// Where the path allows it, the pieces leave in one call, as a GSO batch. Only [ListenUDP] sends
+// every datagram as it is.
 //
 // A client that cannot use UDP sends all its datagrams through tunnels: one TCP connection to the
 // [Gateway] of each node. See [OpenTCP] and [OpenAuto].

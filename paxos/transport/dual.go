@@ -28,7 +28,7 @@ const (
 
 // Listen opens a socket for a node. It receives datagrams at addr as [ListenUDP] does, and streams
 // at the same address and port. Its Conn carries datagrams of up to [MaxStreamed] bytes. The large
-// ones travel over streams. They arrive like the others, and with the same sender's address as
+// ones travel over streams. They arrive like other datagrams, and with the same sender's address as
 // small ones, but they are not in order with the small ones. Data that is too large for a datagram
 // must be a frame; its kind tells whether it is for a node or for a client.
 func Listen(addr wire.Addr, o Options) (Conn, error) { return listen(addr, o, defaultTimeouts) }

@@ -52,8 +52,8 @@ func Each(datagram []byte, keys wire.Keys, fn func(wire.Frame)) (good int, bad R
 	return EachWith(datagram, keys, nil, fn)
 }
 
-// EachWith is like [Each], and decrypts frames in place. The cipher may be nil. That of a client
-// rejects all frames in clear, because others could have made them.
+// EachWith is like [Each], and decrypts frames in place. The cipher may be nil. A client's cipher
+// rejects all plaintext frames, because anybody could have made them.
 func EachWith(datagram []byte, keys wire.Keys, cipher *seal.Cipher, fn func(wire.Frame)) (good int, bad Reject) {
 	if len(datagram) == 0 {
 		return 0, RejectShort

@@ -32,7 +32,7 @@ type GatewayStats struct {
 	Evicted     uint64 `json:"evicted" metric:"tunnels_closed_total,reason=evicted"`
 }
 
-// ListenGateway accepts tunnels at the base port of a node. The keys are those of the key file.
+// ListenGateway accepts tunnels at the base port of a node. The keys come from the key file.
 func ListenGateway(base wire.Addr, keys wire.Keys) (*Gateway, error) {
 	return listenGateway(base, keys, defaultTimeouts)
 }

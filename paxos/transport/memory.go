@@ -22,7 +22,7 @@ const (
 	firstEphemeralPort = 32768
 )
 
-// Network connects Conns within one process, for tests and embedding. They behave like those of
+// Network connects Conns within one process, for tests and embedding. They behave like the Conns of
 // [Listen] on the loopback interface. A datagram is lost only if a queue is full or nobody listens.
 type Network struct {
 	mu    sync.RWMutex

@@ -29,8 +29,8 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // datagrams with exactly one frame. So is a frame above the limit, and an Unreadable, which would
 // make [Each] reject the frames after it.
 //
-// A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [TrainFinder] whose
-// trains reach the destination. A limit below 1,200 always holds.
+// A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [TrainFinder] whose GSO
+// batches reach the destination. A limit below 1,200 always holds.
 type Outbox struct {
 	limit  int
 	trains TrainFinder  // or nil
@@ -120,8 +120,8 @@ func (o *Outbox) Put(to wire.Addr, f *wire.Frame, key wire.Key) error {
 	return nil
 }
 
-// PutAll queues f for several destinations. It encodes and authenticates it once. The errors are
-// those of Put; the frame is then queued for no destination.
+// PutAll queues f for several destinations. It encodes and authenticates it once. It fails like
+// Put; the frame is then queued for no destination.
 func (o *Outbox) PutAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
 	out := outgoing{Frame: f}
 	if err := o.admit(&out, tos...); err != nil {
@@ -228,8 +228,8 @@ func (o *Outbox) buffer(n int) []byte {
 // Len returns the number of datagrams that wait for Flush.
 func (o *Outbox) Len() int { return len(o.queue) }
 
-// Flush sends all datagrams and empties the outbox, even if sending fails: the protocols repeat
-// lost messages that still matter. The error is that of [Conn.Send].
+// Flush sends all datagrams and empties the outbox, even if sending fails: the protocols retransmit
+// lost messages that still matter. The error comes from [Conn.Send].
 func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil

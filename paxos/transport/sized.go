@@ -33,7 +33,7 @@ type PathFinder interface {
 
 // TrainFinder is implemented by a Conn that can send all pieces of a datagram in one call.
 type TrainFinder interface {
-	// Trains reports whether such trains reach a peer. Any goroutine may call it.
+	// Trains reports whether such GSO batches reach a peer. Any goroutine may call it.
 	Trains(to wire.Addr) bool
 }
 

@@ -3,10 +3,10 @@ package wire
 // Confirmation is the body of a [KindConfirm], in which View and Incarnation are zero, and of a
 // [KindConfirmed]. So no answer is larger than its question. It has the layout of a [Noted].
 type Confirmation struct {
-	// Tag, Number and Asked are the client's. The answer repeats them.
+	// Tag, Number and Asked are the client's. The answer echoes them.
 	Tag, Number uint64
 	Asked       Time
-	// View and Incarnation are those of the follower, after the question has arrived.
+	// View and Incarnation describe the follower, after the question has arrived.
 	View        View
 	Incarnation Incarnation
 }

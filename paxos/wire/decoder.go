@@ -174,7 +174,7 @@ func (d *Decoder) hold(b []byte) []byte {
 	return append(make([]byte, 0, len(b)), b...)
 }
 
-// Fixed decodes an array of bytes, whose length must be that of into.
+// Fixed decodes an array of bytes, whose length must be len(into).
 func (d *Decoder) Fixed(into []byte) {
 	c, n, err := d.head()
 	switch {

@@ -72,7 +72,7 @@ type Flags uint16
 const FlagBroadcast Flags = 1 << 0
 
 // FlagHashed says that the MAC covers a keyed hash of the body in place of the body, see
-// [Key.SealHashed]. Only frames in clear of more than HashedAbove bytes may have it.
+// [Key.SealHashed]. Only frames in plaintext of more than HashedAbove bytes may have it.
 const FlagHashed Flags = 1 << 1
 
 // FlagSilent says that another entry follows this Accept at once. A follower stores it without an
@@ -113,7 +113,7 @@ type Frame struct {
 	Header
 	Body []byte
 	// Ticket is the login under which a request has arrived, or under which a frame from or to a
-	// client is to be sent. It is zero for a frame in clear, and between nodes.
+	// client is to be sent. It is zero for a frame in plaintext, and between nodes.
 	Ticket Ticket
 }
 

@@ -25,7 +25,7 @@ type (
 	// of them, and stays when a generation begins.
 	Epoch uint32
 	// Generation counts how often a group has begun again. It rises when a first formation is
-	// repeated, and later only when an operator accepts a loss of data.
+	// retried, and later only when an operator accepts a loss of data.
 	Generation uint16
 	// Op is the number of a log entry. Each generation has its own range of numbers, so no two
 	// entries of a group ever have the same one. The first generation begins after 0, which stands
@@ -60,7 +60,7 @@ const (
 	generationShift = 16
 	// baseShift leaves 2^48 ops for a generation: 9 years at a million a second.
 	baseShift = 48
-	// LastGeneration cannot be followed by another one.
+	// LastGeneration cannot be followed by another generation.
 	LastGeneration Generation = 1<<16 - 1
 )
 

@@ -63,7 +63,7 @@ const (
 	KindSettle Kind = 40
 	KindForget Kind = 41
 	KindExpire Kind = 42
-	// KindCollect removes old versions, KindAdvance advances the log's clock.
+	// KindCollect removes old versions, KindAdvance advances the hybrid logical clock.
 	KindCollect Kind = 43
 	KindAdvance Kind = 44
 	// KindLevel raises the feature level of the group.
@@ -85,11 +85,11 @@ const (
 	// KindFounding asks another node for the founding number of the cluster. Header.Op is a nonce.
 	// Header.View is 1 if the sender will not draw a number itself.
 	KindFounding Kind = 48
-	// KindFoundingReply repeats the nonce. Header.Chosen is the founding number, or 0 if the node
+	// KindFoundingReply echoes the nonce. Header.Chosen is the founding number, or 0 if the node
 	// does not know it. Header.View identifies the run of the node's process.
 	KindFoundingReply Kind = 49
 	// KindRecords asks for the user records after the ID in Header.Op, unless all of them have the
-	// digest in Header.View. KindRecordsReply repeats the ID, and has the digest and some records.
+	// digest in Header.View. KindRecordsReply echoes the ID, and has the digest and some records.
 	// Header.Chosen is the founding number.
 	KindRecords      Kind = 50
 	KindRecordsReply Kind = 51
@@ -99,9 +99,9 @@ const (
 // KindOpenSession to KindResolve, and KindEndSession, are also the kinds of commands in the log.
 const (
 	// KindTopology asks a node for the layout of its cluster, at the base port. Header.View is a
-	// nonce. The reply repeats it, and its Header.Op is the cluster's founding number, or 0 if
-	// there is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number
-	// than this one. If the question has the number in its Header.Op, the reply may lack its body.
+	// nonce. The reply echoes it, and its Header.Op is the cluster's founding number, or 0 if there
+	// is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number than
+	// this one. If the question has the number in its Header.Op, the reply may lack its body.
 	// Header.Group of the reply, and of a base port's [KindChallenge], is the node's [Encryption].
 	KindTopology    Kind = 64
 	KindRead        Kind = 65
@@ -115,7 +115,7 @@ const (
 	KindScan        Kind = 73 // no command
 	KindEndSession  Kind = 74
 	// KindStatus asks a node for its status, at the base port. Header.View is a nonce, which the
-	// replies repeat. Package shard/status defines the bodies.
+	// replies echo. Package shard/status defines the bodies.
 	KindStatus Kind = 75
 	// KindPropose carries a KindSubmit or KindPrepare to all replicas of a group. The body is a
 	// [Proposal].
@@ -166,7 +166,7 @@ const (
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
-// [Kind.OfTransport]. Header.Op is a random number that the answer repeats.
+// [Kind.OfTransport]. Header.Op is a random number that the answer echoes.
 const (
 	// KindFragment carries a part of a frame to a node that accepts no TCP connection.
 	// KindFragmentAck says in Header.Chosen how many of the frame's bytes have arrived.

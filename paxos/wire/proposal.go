@@ -31,7 +31,7 @@ type Cell uint16
 const CellMask Cell = 1<<14 - 1
 
 // Hash returns a hash for the head of a proposal, which is never encrypted. Without the key nobody
-// can test a guess of the data against it. The zero Key, for proposals in clear, gives XXH64.
+// can test a guess of the data against it. The zero Key, for proposals in plaintext, gives XXH64.
 func (k Key) Hash(data []byte) uint64 {
 	if k == (Key{}) {
 		return xxhash.Sum64(data)
@@ -39,7 +39,7 @@ func (k Key) Hash(data []byte) uint64 {
 	return siphash.Hash(k.k0, k.k1, data)
 }
 
-// CellOf returns the cell of a key in a proposal in clear.
+// CellOf returns the cell of a key in a proposal in plaintext.
 func CellOf(key []byte) Cell { return Cell(xxhash.Sum64(key)) & CellMask }
 
 // CellOfID returns the cell of a transaction. It needs no key, because the head shows the ID.
@@ -57,7 +57,8 @@ type ProposalID struct{ Client, Seq, Hash uint64 }
 // Proposal is the body of a [KindPropose].
 type Proposal struct {
 	ProposalID
-	// Cells are those of the transaction and of its keys. If there are fewer, some are repeated.
+	// Cells are the hashes of the transaction and of its keys. If there are fewer, some are
+	// repeated.
 	Cells [ProposalCells]Cell
 	// Command is the transaction as it would stand in the log.
 	Command []byte

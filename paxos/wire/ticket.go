@@ -9,13 +9,14 @@ type CredentialID uint64
 func (id CredentialID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 
 // Ticket names the keys of one login. It is no secret, and every node derives the keys from it.
-// Random is never 0 in a login's ticket, so the zero Ticket means that a frame travels in clear.
+// Random is never 0 in a login's ticket, so the zero Ticket means that a frame travels in
+// plaintext.
 type Ticket struct {
 	Credential CredentialID
 	Random     uint64
 }
 
-// Clear reports whether the ticket is that of a frame without a login.
+// Clear reports whether the ticket belongs to a frame without a login.
 func (t Ticket) Clear() bool { return t == Ticket{} }
 
 // Caller is the sender of a request. Its reply goes to the address, under the keys of the ticket.
@@ -29,9 +30,9 @@ type Caller struct {
 type Encryption uint8
 
 const (
-	// EncryptionOff sends to nodes in clear, and serves the user "default" in clear.
+	// EncryptionOff sends to nodes in plaintext, and serves the user "default" in plaintext.
 	EncryptionOff Encryption = iota
-	// EncryptionOn encrypts for nodes, and serves logins, and "default" in clear.
+	// EncryptionOn encrypts for nodes, and serves logins, and "default" in plaintext.
 	EncryptionOn
 	// EncryptionRequired encrypts for nodes, and serves only logins.
 	EncryptionRequired

@@ -19,7 +19,7 @@ type Node interface {
 
 	// SetOffloads sets the offloads of a shard's replica, or of all replicas if id is nil.
 	SetOffloads(ctx context.Context, id *topology.ID, wanted replica.Offloads) error
-	// DropOffloads switches some offloads off, and leaves the others as they are.
+	// DropOffloads switches some offloads off, and leaves the other offloads as they are.
 	DropOffloads(ctx context.Context, id *topology.ID, these replica.Offloads) error
 
 	// SetEarlyCommits says whether the leaders on the node reply early to clients.
@@ -51,7 +51,8 @@ type Loss struct {
 	// that this shard has lost.
 	MaySplit bool `json:"may_split,omitempty"`
 	// MayUndoRevocations is true if the cluster can have users. The copy may be older than a change
-	// of their rights. The shard learns it again only if another shard or a running node knows it.
+	// of their permissions. The shard learns it again only if another shard or a running node knows
+	// it.
 	MayUndoRevocations bool `json:"may_undo_revocations,omitempty"`
 	// Blocked says why the loss cannot be accepted yet.
 	Blocked string `json:"blocked,omitempty"`

@@ -17,7 +17,7 @@ type OffloadRequest struct {
 	// Offloads is what is to be offloaded from now on: all, none, or some of ack, broadcast and
 	// quorum with commas between them.
 	Offloads string `json:"offloads"`
-	// Off: switch these offloads off, and leave the others as they are.
+	// Off: switch these offloads off, and leave the other offloads as they are.
 	Off bool `json:"off,omitempty"`
 }
 

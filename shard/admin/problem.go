@@ -71,9 +71,10 @@ const (
 	CauseSocket Cause = "admin_socket"
 	// CauseChangeWaits: a change of the shard's members waits for a node, or for a feature level.
 	CauseChangeWaits Cause = "change_waits"
-	// CauseMoveWaits: the shard is to give hash slots to another one, and makes no progress.
+	// CauseMoveWaits: the shard is to give hash slots to another shard, and makes no progress.
 	CauseMoveWaits Cause = "move_waits"
-	// CauseReclaiming: after a loss of data, the shard asks the others which hash slots it owns.
+	// CauseReclaiming: after a loss of data, the shard asks the other shards which hash slots it
+	// owns.
 	CauseReclaiming Cause = "reclaiming"
 	// CauseFewShards: one core limits the shard's requests or its start, and the node has more.
 	CauseFewShards Cause = "few_shards"
@@ -81,7 +82,7 @@ const (
 	CauseSlowCopy Cause = "slow_copy"
 	// CauseDamaged: the data of a replica is damaged in memory, or was lately.
 	CauseDamaged Cause = "damaged"
-	// CauseBadCopy: a replica has rejected a snapshot from another one.
+	// CauseBadCopy: a replica has rejected a snapshot from another member.
 	CauseBadCopy Cause = "bad_copy"
 	// CauseInDoubt: transactions hold locks, and another shard does not tell its votes.
 	CauseInDoubt Cause = "in_doubt"
@@ -96,9 +97,9 @@ const (
 	CauseSick Cause = "sick"
 	// CauseBadLink: it is well, but the link to it is cut, slow, or loses packets.
 	CauseBadLink Cause = "bad_link"
-	// CauseOldData: its data directory is an old copy, and the others ignore it.
+	// CauseOldData: its data directory is an old copy, and the other members ignore it.
 	CauseOldData Cause = "old_data"
-	// CauseDiffers: its data differs from that of other members, after the same log entries.
+	// CauseDiffers: its data differs from the data of other members, after the same log entries.
 	CauseDiffers Cause = "data_differs"
 	// CauseOtherFounding: its data directory is left over from an earlier cluster.
 	CauseOtherFounding Cause = "other_founding"

@@ -28,7 +28,7 @@ type NodeStatus struct {
 	// Normal: every replica of the node takes part in its shard, and the shard has a leader; see
 	// /readyz.
 	Normal bool `json:"normal"`
-	// Problems are those of /readyz.
+	// Problems are the same as in /readyz.
 	Problems  []Problem       `json:"problems,omitempty"`
 	Discovery DiscoveryStatus `json:"discovery"`
 	Offload   offload.State   `json:"offload"`
@@ -65,8 +65,8 @@ type DiscoveryStatus struct {
 	Answered uint64 `json:"answered" metric:"discovery_answered_total" help:"Questions about the cluster's layout answered at the base port."`
 	// Statuses counts the answers to questions about the status of the node.
 	Statuses uint64 `json:"statuses" metric:"discovery_statuses_total" help:"Questions of clients about the node's status answered at the base port."`
-	// Challenged counts questions without a valid proof of the client's address. The client repeats
-	// each of them.
+	// Challenged counts questions without a valid proof of the client's address. The client sends
+	// each of them again.
 	Challenged uint64 `json:"challenged" metric:"discovery_challenged_total" help:"Questions at the base port without a valid proof of the client's address; the client sends each of them again, with the proof."`
 	// WrongPort counts frames that belong at the port of a replica.
 	WrongPort uint64 `json:"wrong_port" metric:"discovery_rejected_total,reason=wrong_port"`
@@ -162,7 +162,7 @@ type JournalStatus struct {
 	// Complete: if the process ended now, the replica would start again with all of its data.
 	Complete bool `json:"complete" metric:"journal_complete" help:"Whether the replica would start again with all of its data if its process ended now."`
 	// Unsynced is the age of the oldest write that is not on disk. With durability: async, a power
-	// cut would lose it.
+	// loss would lose it.
 	Unsynced wire.Duration `json:"unsynced_ns" metric:"journal_unsynced_seconds" help:"Age of the oldest write that is not on disk; 0 if there is none."`
 	// Checkpoint is when the last checkpoint was complete, and Grown is the size of the journal
 	// since then.

@@ -29,15 +29,15 @@ import (
 type Config struct {
 	// Nodes is the number of nodes. Each shard is on three of them, or on all if there are fewer.
 	Nodes, Shards int
-	// Host and Port are the address of the first node. The others use the ports above. Port 0 means
-	// any free ports, and an empty Host means any address of the loopback.
+	// Host and Port are the address of the first node. The other nodes use the ports above. Port 0
+	// means any free ports, and an empty Host means any address of the loopback.
 	Host string
 	Port int
 	// HostOf, if set, gives each node a host of its own.
 	HostOf func(node int) string
 	// Clock, if set, gives each node clocks of its own.
 	Clock func(node int) replica.Clock
-	// Loses and Cuts, if set, are those of [server.Config] for all nodes.
+	// Loses and Cuts, if set, are passed to [server.Config] for all nodes.
 	Loses func(wire.Kind) bool
 	Cuts  func(wire.GroupID, wire.Addr) bool
 	// Durability says what the data survives. With Async and Sync it is in a temporary directory

@@ -19,8 +19,8 @@ const lookEvery = 20 * time.Millisecond
 // publishTime is how long it waits for the nodes that a plan needs.
 const publishTime = time.Minute
 
-// AddNode starts another node, at the ports after those of the last one, and returns its index. It
-// has no replicas until [Cluster.Rebalance].
+// AddNode starts another node, at the ports after the last node's, and returns its index. It has no
+// replicas until [Cluster.Rebalance].
 func (c *Cluster) AddNode(ctx context.Context) (int, error) {
 	i := len(c.nodes)
 	node := c.cfg.node(int(c.Topology.Nodes[0].Port), i)

@@ -11,7 +11,7 @@ import (
 // Deprecated: Frames are copied.
 func (*Engine) SetAdopt(func(body []byte) []byte) {}
 
-// CheckProposal converts a proposal in clear that the offload has recorded. It returns false if
+// CheckProposal converts a proposal in plaintext that the offload has recorded. It returns false if
 // nobody may rely on it.
 //
 // Deprecated: Use [Saved.AddStored].

@@ -16,5 +16,5 @@ func (e *Engine) Expect(t replica.Instant, bytes int) bool {
 	return e.core.Expect(t.Now, leader.SilenceOfRequest(bytes))
 }
 
-// Fitness is that of [paxos.Core].
+// Fitness calls the same method of [paxos.Core].
 func (e *Engine) Fitness() *fitness.Member { return e.core.Fitness() }

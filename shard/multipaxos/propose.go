@@ -20,8 +20,8 @@ func identify(command []byte) (ir.ID, bool) {
 	return ir.ID{Client: uint64(id.Client), Seq: id.Seq}, ok
 }
 
-// SetSecrets sets the keys from which those of proposals are derived. The replica calls it before
-// the first step. Without it, the engine records proposals in clear.
+// SetSecrets sets the keys from which the keys of proposals are derived. The replica calls it
+// before the first step. Without it, the engine records proposals in plaintext.
 func (e *Engine) SetSecrets(secrets *seal.Keys) { e.secrets = secrets }
 
 // propose handles a transaction that a client has sent to all replicas.

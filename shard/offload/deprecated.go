@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// ReadPinned is [ReadStored] for frames in clear. Proposals count only if check returns true.
+// ReadPinned is [ReadStored] for frames in plaintext. Proposals count only if check returns true.
 //
 // Deprecated: Use [ReadStored].
 func ReadPinned(dir string, number uint64, view wire.View, last wire.Op, check func(*wire.Proposal) (ir.Proposal, bool)) (*paxos.JournalRecords, error) {

@@ -143,7 +143,7 @@ func (l *Replica) Failed(offload replica.Offloads, member wire.ReplicaID, unseen
 	l.device.note(f, false)
 }
 
-// LosesTrains reports that an offload fails the tests with trains.
+// LosesTrains reports that an offload fails the tests with GSO batches.
 func (l *Replica) LosesTrains(offload replica.Offloads, member wire.ReplicaID) {
 	what := "the replies of the programs to trains"
 	if offload == replica.OffloadBroadcast {

@@ -14,8 +14,8 @@
 //     member or the node's address.
 //   - No packet has proved the programs: it tries again, at first every second and later every
 //     minute.
-//   - Copies of a broadcast do not arrive: it sends to each follower itself until a test passes.
-//     If only those of trains are lost, it still broadcasts single packets.
+//   - Copies of a broadcast do not arrive: it sends to each follower itself until a test passes. If
+//     only the tests with GSO batches are lost, it still broadcasts single packets.
 //   - Replies of native XDP do not arrive: it changes to tcx or clsact.
 //   - Other replies do not arrive: it acknowledges in its process, and tests again, at first after
 //     a second and later every 30 s.

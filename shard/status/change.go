@@ -8,8 +8,8 @@ type Change struct {
 	// Wanted are the members of the plan.
 	Wanted []string
 	// Waits is what the present step waits for, and Nodes are those that it waits for. Only a
-	// leader knows the nodes. The others report [WaitLeader], or nothing while the shard has a
-	// leader.
+	// leader knows the nodes. The other members report [WaitLeader], or nothing while the shard has
+	// a leader.
 	Waits Wait
 	Nodes []string
 	// For is the time since the change last made progress.
@@ -20,7 +20,7 @@ type Change struct {
 type Wait string
 
 const (
-	// WaitLeader: the shard has no leader that serves, or its leader hands over.
+	// WaitLeader: the shard has no leader that serves, or its leader transfers leadership.
 	WaitLeader Wait = "leader"
 	// WaitLevel: the feature level of the shard is too low.
 	WaitLevel Wait = "feature_level"

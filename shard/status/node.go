@@ -20,7 +20,7 @@ type Node struct {
 	// the newest that its config file allows. Both are 0 if that version cannot change members. It
 	// then reports nothing below.
 	Level, AllowedLevel uint32
-	// Zones are those of the cluster.
+	// Zones lists the zones of the cluster.
 	Zones []Zone
 	// Plan is the counter of the latest plan that the node knows. Drained are the nodes to which
 	// that plan gives no replicas.
@@ -36,8 +36,8 @@ type Node struct {
 	Encryption string
 	// Logins, FailedLogins and Denials are counted since the node has started.
 	Logins, FailedLogins, Denials uint64
-	// ClearClients counts the addresses that have sent requests in clear in the last minute, unless
-	// encryption is off. ClearHosts are some of their hosts.
+	// ClearClients counts the addresses that have sent requests in plaintext in the last minute,
+	// unless encryption is off. ClearHosts are some of their hosts.
 	ClearClients int
 	ClearHosts   []string
 
@@ -52,7 +52,8 @@ type Node struct {
 	OldHosts   []string
 	// Shares are by shard, once a plan has named slots. They include the shards that it adds.
 	Shares []Share
-	// LossWindow is that of durability async. It is 0 with another one, and from older versions.
+	// LossWindow is the loss window of durability async. It is 0 with any other durability, and
+	// from older versions.
 	LossWindow wire.Duration
 	// Backup is the state of the node's backup: none, recent or stopped. It is empty if that is not
 	// known, as from older versions.
@@ -113,8 +114,8 @@ type Replica struct {
 	// Users is a digest of the user records. All shards should have the same.
 	Users uint64
 	Move  Move
-	// Far are the nodes to which a leader does not hand over, because they are far from the other
-	// members and no nearer to most clients.
+	// Far are the nodes to which a leader does not transfer leadership, because they are far from
+	// the other members and no nearer to most clients.
 	Far []string
 }
 
@@ -128,9 +129,9 @@ type Member struct {
 // Traffic counts the requests of clients since the replica started.
 type Traffic struct {
 	// Reads and Writes count reads and transactions with writes, by how long the answer took. The
-	// bounds of the buckets are those of the metric anode_request_duration_seconds. Empty buckets
-	// at the end are left out. A merged transaction counts once for each part, and a shared read
-	// once for each key.
+	// bounds of the buckets are the same as in the metric anode_request_duration_seconds. Empty
+	// buckets at the end are left out. A merged transaction counts once for each part, and a shared
+	// read once for each key.
 	Reads, Writes []uint64
 	// Conflicts counts transactions that were voted down, and Waited the requests that waited for a
 	// lock.

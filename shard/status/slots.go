@@ -9,12 +9,12 @@ type Share struct {
 	Unused bool
 }
 
-// Move describes how a shard gives hash slots to another one. Only its leader knows all of it.
+// Move describes how a shard gives hash slots to another shard. Only its leader knows all of it.
 type Move struct {
 	// Step is copying, holding or released, or empty if the shard gives no slots away now.
 	Step   string
 	Target uint32
-	// Slots counts those of the move, and Bytes what has arrived at the target.
+	// Slots counts the slots of the move, and Bytes what has arrived at the target.
 	Slots int
 	Bytes int64
 	// Waits says in words what keeps the shard from going on, if anything.

@@ -21,8 +21,8 @@ const (
 	endTime = 20 * time.Second
 )
 
-// Down removes a lab completely: processes, control groups, namespaces, files. It also removes what
-// an interrupted [Up] has left. It returns [ErrNone] if there is nothing.
+// Down removes a lab completely: processes, cgroups, namespaces, files. It also removes what an
+// interrupted [Up] has left. It returns [ErrNone] if there is nothing.
 func Down(ctx context.Context, name string) error {
 	if err := check(name); err != nil {
 		return err

@@ -52,7 +52,7 @@ type EncryptionRow struct {
 }
 
 // MeasureEncryption starts two clusters, and alternates runs of `anode bench` between them. With
-// encryption the load is that of a user with limited rights. It logs a line for each run.
+// encryption the load runs as a user with limited permissions. It logs a line for each run.
 func MeasureEncryption(ctx context.Context, spec EncryptionSpec, log io.Writer) (rows []EncryptionRow, err error) {
 	var labs []*Lab
 	for i, mode := range []wire.Encryption{spec.Cluster.Encryption, wire.EncryptionOff} {

@@ -38,9 +38,9 @@ type Config struct {
 	// each replica, each with a replica of every shard.
 	Replicas, Shards, Nodes int
 	Offload                 offload.Mode
-	// Durability is that of the nodes; the zero value is Memory.
+	// Durability is the setting of the nodes; the zero value is Memory.
 	Durability server.Durability
-	// Encryption is that of the nodes.
+	// Encryption is the setting of the nodes.
 	Encryption wire.Encryption
 	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
 	// is batched: the nodes stay at a feature level without merged transactions and silent entries.

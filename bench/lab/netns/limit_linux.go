@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrLimits says that this process cannot use control groups.
+// ErrLimits says that this process cannot use cgroups.
 var ErrLimits = errors.New("the processor time of processes cannot be limited here")
 
 const (
@@ -75,7 +75,7 @@ func limits() (h hierarchy, err error) {
 	return h, fmt.Errorf("%w: %w", ErrLimits, errors.Join(err, errors.New("no control groups with the controller cpu")))
 }
 
-// Limits says which control groups [Lab.Throttle] uses, or why it is impossible.
+// Limits says which cgroups [Lab.Throttle] uses, or why it is impossible.
 func (l *Lab) Limits() (by string, err error) {
 	h, err := limits()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 type Network string
 
 // The networks. Unless they say otherwise, they have one switch, IPv4 and an MTU of 1,500. Their
-// links behave like NICs: they cut trains, verify checksums, and receive with GRO. SmallMTU,
-// MixedMTU, SmallSwitch and Reordering have no GRO.
+// links behave like NICs: they segment GSO batches, verify checksums, and receive with GRO.
+// SmallMTU, MixedMTU, SmallSwitch and Reordering have no GRO.
 const (
 	// Plain carries everything that hosts send.
 	Plain Network = "plain"
@@ -25,7 +25,7 @@ const (
 	SmallMTU Network = "small-mtu"
 	// NoFragments drops IP fragments.
 	NoFragments Network = "no-fragments"
-	// MixedMTU gives the first node an MTU of 9,000. The others lose its large packets.
+	// MixedMTU gives the first node an MTU of 9,000. The other hosts lose its large packets.
 	MixedMTU Network = "mixed-mtu"
 	// SmallSwitch gives all members an MTU of 9,000. The switch drops packets above 1,500 bytes
 	// without ICMP, and clamps the MSS of TCP.
@@ -41,11 +41,13 @@ const (
 	IPv6 Network = "ipv6"
 	// InterruptDelay has NICs that wait 50 µs for more packets, so GRO joins more of them.
 	InterruptDelay Network = "interrupt-delay"
-	// NoTxChecksum has NICs that neither compute checksums nor cut trains. The kernel does.
+	// NoTxChecksum has NICs that neither compute checksums nor segment GSO batches. The kernel
+	// does.
 	NoTxChecksum Network = "no-tx-checksum"
 	// IPv6Cloud is IPv6, InterruptDelay and NoTxChecksum together.
 	IPv6Cloud Network = "ipv6-cloud"
-	// Veth has bare links, like containers on one host. Trains stay whole, and have no checksums.
+	// Veth has bare links, like containers on one host. GSO batches stay whole, and have no
+	// checksums.
 	Veth Network = "veth"
 )
 

@@ -16,7 +16,7 @@ type Usage struct {
 	// CPU includes the softirqs and kernel programs that interrupted the process. On a veth, those
 	// of a packet's receiver interrupt its sender.
 	CPU time.Duration
-	// Sent and Received count packets, also those of kernel programs.
+	// Sent and Received count packets, including the packets of kernel programs.
 	Sent, Received int64
 	// Periods counts the periods of [Lab.Throttle] in which the node ran, and Throttled those in
 	// which it used up its quota.

@@ -39,14 +39,14 @@ type Row struct {
 	// RatioOps and RatioImplied compare with the first cluster of the same round.
 	RatioOps     float64 `json:"ratio_ops"`
 	RatioImplied float64 `json:"ratio_implied"`
-	// P99 is that of the slowest client process.
+	// P99 comes from the slowest client process.
 	P99 float64 `json:"p99_us"`
 	// CPU time per operation: of the busiest node, of all nodes, and of all clients.
 	BusiestCPU float64 `json:"busiest_cpu_us"`
 	NodesCPU   float64 `json:"nodes_cpu_us"`
 	ClientsCPU float64 `json:"clients_cpu_us"`
-	// Commands and Entries are those of all logs, and Packets those that nodes and clients sent,
-	// per operation. BusiestPackets is the most that one node sent and received.
+	// Commands and Entries are summed over all logs, and Packets counts what nodes and clients
+	// sent, per operation. BusiestPackets is the most that one node sent and received.
 	Commands       float64 `json:"commands"`
 	Entries        float64 `json:"entries"`
 	Packets        float64 `json:"packets"`

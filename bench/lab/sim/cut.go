@@ -45,7 +45,7 @@ func (c *Cut) spares(name string, met int) bool {
 	return c.MaxFaults > 0 && met >= c.MaxFaults || slices.Contains(c.Without, name)
 }
 
-// FaultKinds lists the names of all faults; those of swarms are last.
+// FaultKinds lists the names of all faults; the faults of swarms are last.
 func FaultKinds() []string {
 	names := []string{longSilence}
 	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, planFaults, machineFaults, slotFaults, swarmFaults) {

@@ -14,8 +14,8 @@
 // the check of the history. After every turn of a replica its invariants are checked. The same seed
 // gives exactly the same run: the report has a hash of all deliveries.
 //
-// [RunPowerLoss] replaces the first phase by power cuts of any hosts, and checks what they have
-// left of each transaction. [Mode.Access] adds encryption, and users whose rights change.
+// [RunPowerLoss] replaces the first phase by power losses of any hosts, and checks what they have
+// left of each transaction. [Mode.Access] adds encryption, and users whose permissions change.
 // [Mode.Moves] adds and removes shards, and moves slots between them.
 //
 // [Mode.Lasting] has one fault that stays, and judges the service before the repair (lasting.go).
@@ -30,7 +30,7 @@
 // emptied node joins if none of the first nodes remembers the cluster, because it could bootstrap a
 // second one.
 //
-// With access, tap.go checks nonces and bodies, and rights.go each answer to a user. No power cut
+// With access, tap.go checks nonces and bodies, and rights.go each answer to a user. No power loss
 // may undo a confirmed change of users. Streams are left out, and baseport.go stands in for the
 // base ports of package server.
 //

@@ -1,13 +1,13 @@
 package sim
 
-// Mode is a kind of run. The zero Mode is that of [Run].
+// Mode is a kind of run. The zero Mode is the mode of [Run].
 type Mode struct {
 	// Swarm, Loss and Power select the runs of [RunSwarm], [RunLoss] and [RunPowerLoss]. At most
 	// one of them is set.
 	Swarm, Loss, Power bool
 	// Changes lets machines come and go during the run.
 	Changes bool
-	// Access encrypts frames, and lets an operator change the rights of the clients.
+	// Access encrypts frames, and lets an operator change the permissions of the clients.
 	Access bool
 	// Moves lets an operator add and remove shards, so that slots move between them.
 	Moves bool
@@ -16,7 +16,7 @@ type Mode struct {
 	Lasting bool
 }
 
-// Run runs one seed. Runs with a loss, power cuts or a lasting fault ignore the cut.
+// Run runs one seed. Runs with a loss, power losses or a lasting fault ignore the cut.
 func (m Mode) Run(seed int64, cut Cut) (Report, error) {
 	if m.Power {
 		return runPowerLoss(seed, func(p *Plan) {

@@ -54,7 +54,7 @@ type Plan struct {
 	// Spares is the number of further machines.
 	Changes bool
 	Spares  int
-	// Access says that frames are encrypted, and that clients are users with limited rights.
+	// Access says that frames are encrypted, and that clients are users with limited permissions.
 	Access bool
 	Roll   Roll
 	// Moves says that slots move. Groups then describes the founding. MoveBytes and LoadBytes are

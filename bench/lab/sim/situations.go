@@ -33,8 +33,8 @@ const (
 	late   = 10_000
 )
 
-// Situations lists all situations except those that the kernel programs count; with loss, those of
-// [RunLoss].
+// Situations lists all situations except those that the kernel programs count; with loss, the
+// situations of [RunLoss].
 func Situations(loss bool) (all []Situation) {
 	if loss {
 		return within(always, sawLoss, forgotten, lostWhilePrepared, settledLost, kernelAfterLoss)

@@ -18,12 +18,13 @@
 //
 // With [Plan.Lasting], a round has one fault, and measures what is served while that lasts.
 //
-// With [Plan.Access], all frames are encrypted, and rights are granted and revoked during the
+// With [Plan.Access], all frames are encrypted, and permissions are granted and revoked during the
 // faults. Nothing may be read or written without the right, and nothing else may be denied.
 //
 // Clients are processes in a namespace of their own. Some of them are killed too. Two others
 // contend for a lock, and are paused while they hold it. With [Plan.Ballast], and without an
-// operator, their clients also write long values in bulk, and another one overwrites a hot key.
+// operator, their clients also write long values in bulk, and a further client overwrites a hot
+// key.
 //
 // Most rounds have a client whose callers work in bursts, so that they share requests. Other
 // clients crash at each step of a commit. At most a minority of a group loses its state at a time.

@@ -40,7 +40,7 @@ type Figures struct {
 	// Orphan is how long keys stay locked after the crash of a client whose participants have all
 	// prepared.
 	Orphan Spread `json:"orphan"`
-	// Undisturbed is a throughput; the others are relative to it.
+	// Undisturbed is a throughput; the other figures are relative to it.
 	Undisturbed  float64 `json:"undisturbed_ops_per_s"`
 	WithLoss     float64 `json:"with_1_percent_loss"`
 	WithRolling  float64 `json:"with_rolling_restart"`
@@ -50,7 +50,7 @@ type Figures struct {
 	SameAddresses Spread `json:"same_addresses,omitzero"`
 	NewAddresses  Spread `json:"new_addresses,omitzero"`
 	Drain         Drains `json:"drain,omitzero"`
-	// Move is that of a third of the keys, and TagMove that of one hash tag with all keys.
+	// Move is the move of a third of the keys, and TagMove the move of one hash tag with all keys.
 	Move    Moves `json:"move,omitzero"`
 	TagMove Moves `json:"tag_move,omitzero"`
 	// Survived sums up a torture run, if one was given.

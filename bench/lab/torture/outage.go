@@ -32,7 +32,7 @@ func (c Cut) String() string {
 	return fmt.Sprintf("n%d from %v to %v", c.Node, c.From.Round(time.Millisecond), c.Until.Round(time.Millisecond))
 }
 
-// DrawPower draws a plan for power cuts: five nodes with five shards and default settings. Each
+// DrawPower draws a plan for power losses: five nodes with five shards and default settings. Each
 // node has three replicas, so a cut of two nodes or more takes the majority of some shards, and
 // leaves others running.
 func DrawPower(seed uint64) Plan {

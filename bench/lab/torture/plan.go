@@ -34,7 +34,7 @@ const (
 	// Pause stops a process with SIGSTOP. Its kernel programs keep running.
 	Pause Kind = "pause"
 	// Slow lets a process run for a part of the time, by signals. Starve limits its CPU time by a
-	// control group.
+	// cgroup.
 	Slow   Kind = "slow"
 	Starve Kind = "starve"
 	// CutOff cuts a node off from all others, CutOut and CutIn in one direction only.
@@ -157,14 +157,14 @@ type Plan struct {
 	Changes bool `json:"changes,omitempty"`
 	// Moves says that the number of shards changes in each round. It begins at Shards.
 	Moves bool `json:"moves,omitempty"`
-	// Access says that encryption is required, that the load has limited rights, and that users
-	// come and go in each round.
+	// Access says that encryption is required, that the load has limited permissions, and that
+	// users come and go in each round.
 	Access bool `json:"access,omitempty"`
 	// Ballast is the MB of data that are loaded before the first fault, and verified at the end.
 	Ballast int `json:"ballast_mb,omitempty"`
-	// Durability is that of the nodes.
+	// Durability is the setting of the nodes.
 	Durability server.Durability `json:"durability"`
-	// Commit is that of the nodes: [admin.CommitTapir] or [admin.CommitLog].
+	// Commit is the setting of the nodes: [admin.CommitTapir] or [admin.CommitLog].
 	Commit string `json:"commit"`
 	// Lease is the duration of leader leases; 0 disables them.
 	Lease time.Duration `json:"lease"`

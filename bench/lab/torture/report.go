@@ -44,7 +44,7 @@ type Report struct {
 	Operations int    `json:"operations"`
 	Anomalies  int    `json:"anomalies"`
 	Settled    uint64 `json:"settled"`
-	// ColdStarts counts the new generations of shards after power cuts, and Lost the acknowledged
+	// ColdStarts counts the new generations of shards after power losses, and Lost the acknowledged
 	// transactions that these have taken.
 	ColdStarts int `json:"cold_starts,omitempty"`
 	Lost       int `json:"lost,omitempty"`
@@ -65,7 +65,7 @@ type Report struct {
 	Aimed int `json:"aimed,omitempty"`
 	// RemovedShards counts the empty shards for whose removal the run has waited.
 	RemovedShards int `json:"removed_shards,omitempty"`
-	// Folder has the logs and histories of a failed run. Repeat is the command that repeats its
+	// Folder has the logs and histories of a failed run. Repeat is the command that replays its
 	// plan.
 	Folder string `json:"folder,omitempty"`
 	Repeat string `json:"repeat,omitempty"`
@@ -76,7 +76,7 @@ type Report struct {
 // Witnessed counts what was checked throughout a run with changes.
 type Witnessed struct {
 	// Watched counts the commits that the watch has seen, and Resets how often it began again after
-	// a power cut.
+	// a power loss.
 	Watched int `json:"watched"`
 	Resets  int `json:"resets"`
 	// Pushed counts the elements of the Redis list, and Restores the restores of the backup.

@@ -27,7 +27,7 @@ import (
 type Config struct {
 	Plan Plan
 	For  time.Duration
-	// Name is the name of the lab, Program the path of the anode binary, and Self that of
+	// Name is the name of the lab, Program the path of the anode binary, and Self the path of
 	// anode-lab.
 	Name, Program, Self string
 	// Folder receives the logs and histories of a failed run.

@@ -14,7 +14,7 @@ import (
 
 // Summary is a report about the runs of several seeds.
 type Summary struct {
-	// Version is the version of the nodes, Machine describes the hardware, and Command repeats the
+	// Version is the version of the nodes, Machine describes the hardware, and Command replays the
 	// runs.
 	Version, Machine, Command string
 	Began                     time.Time

@@ -1,10 +1,10 @@
 // Ycsb runs the workload files of YCSB on an anode cluster. It has the generators, the keys and the
-// output of go-ycsb, so that its results can be compared with those of go-ycsb for other stores:
+// output of go-ycsb, so that its results can be compared with go-ycsb's results for other stores:
 //
 //	ANODE_SERVERS=127.0.0.1:7000 go run ./ycsb -P workloadb -p threadcount=64
 //
 // ANODE_KEY_FILE names the key file of a cluster with keys. The properties and their defaults are
-// those of YCSB. Without a file it runs workload A with 10,000 records and 64 threads.
+// the same as in YCSB. Without a file it runs workload A with 10,000 records and 64 threads.
 package main
 
 import (
