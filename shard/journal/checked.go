@@ -12,14 +12,14 @@ const checkedBlocks = 4
 
 // checkedReader reads and hashes a checkpoint in a goroutine, so that the disk and a second
 // processor work while the state is built. It ends with errDamaged if the sum is wrong. It must be
-// read to its end.
+// read to its end, which comes early after an interruption.
 type checkedReader struct {
 	full, free  chan []byte
 	block, rest []byte
 	end         error // set before full is closed
 }
 
-func newCheckedReader(file io.ReaderAt, footer checkpointFooter) *checkedReader {
+func newCheckedReader(file io.ReaderAt, footer checkpointFooter, interruption func() error) *checkedReader {
 	c := &checkedReader{full: make(chan []byte, checkedBlocks), free: make(chan []byte, checkedBlocks), end: errDamaged}
 	for range checkedBlocks {
 		c.free <- make([]byte, min(maxBatch, footer.Length))
@@ -28,6 +28,10 @@ func newCheckedReader(file io.ReaderAt, footer checkpointFooter) *checkedReader 
 		defer close(c.full)
 		sum := xxhash.New()
 		for at := uint64(0); at < footer.Length; at += maxBatch {
+			if err := interruption(); err != nil {
+				c.end = err
+				return
+			}
 			block := (<-c.free)[:min(maxBatch, footer.Length-at)]
 			if n, _ := file.ReadAt(block, int64(at)); n < len(block) {
 				return

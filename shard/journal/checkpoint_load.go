@@ -19,6 +19,9 @@ func (j *Journal) loadCheckpoint(d *disk, r *replay) error {
 	}
 	for i := len(numbers) - 1; i >= 0; i-- {
 		err := j.readCheckpoint(numbers[i], d, r)
+		if err := r.interruption(); err != nil {
+			return err
+		}
 		if errors.Is(err, ErrNewer) || errors.Is(err, os.ErrPermission) {
 			return fmt.Errorf("%s: %w", numbered(j.cfg.Dir, checkpointPrefix, numbers[i]), err)
 		}
@@ -51,10 +54,10 @@ func (j *Journal) readCheckpoint(number uint64, d *disk, r *replay) error {
 	if footer.Length > uint64(info.Size()) {
 		return errDamaged
 	}
-	if !j.cfg.Streamed && !newCheckedReader(f, footer).intact() {
+	if !j.cfg.Streamed && !newCheckedReader(f, footer, r.interruption).intact() {
 		return errDamaged
 	}
-	content := newCheckedReader(f, footer)
+	content := newCheckedReader(f, footer, r.interruption)
 	defer content.intact()
 	var h checkpointHeader
 	if err := binary.Read(content, binary.LittleEndian, &h); err != nil || h.Magic != checkpointMagic {

@@ -95,3 +95,7 @@ func TestMutantsOfTheArchive(t *testing.T) {
 	mutant.Catch(t, "archive-ahead-of-disk", "a disk that hangs", func() string { return readBeforeTheDisk(t) })
 	mutant.Catch(t, "staged-unbounded", "a view that brings 90 MiB", func() string { return readLongView(t) })
 }
+
+func TestMutantOfInterruptions(t *testing.T) {
+	mutant.Catch(t, "replay-uninterrupted", "interrupted loads", func() string { return interruptLoads(t) })
+}

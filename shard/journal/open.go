@@ -31,6 +31,28 @@ func Open(cfg Config, state Loader) (*Journal, *paxos.SavedState, error) {
 	return open(cfg, state, &system{})
 }
 
+// Check returns those errors of [Open] that it can find without a load: the journal belongs to
+// another replica, a newer version has written it, or the process may not read it.
+func Check(dir string, owner Owner) error {
+	numbers, err := list(dir, segmentPrefix)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(numbers) == 0 {
+		return nil
+	}
+	if err == nil {
+		d := &disk{dir: dir, scanner: newScanner()}
+		_, err = d.addSegments(owner, func(d *disk, number uint64) (header, error) {
+			if number != numbers[len(numbers)-1] {
+				return header{}, errDamaged // skips it: there can be thousands
+			}
+			return d.first(number)
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("open the journal: %w", err)
+	}
+	return nil
+}
+
 func open(cfg Config, state Loader, f files) (*Journal, *paxos.SavedState, error) {
 	cfg.SegmentBytes = cmp.Or(cfg.SegmentBytes, defaultSegment)
 	cfg.RingBytes = cmp.Or(cfg.RingBytes, defaultRing)
@@ -86,6 +108,7 @@ func (j *Journal) load(state Loader) (*disk, *replay, error) {
 		return nil, nil, err
 	}
 	r := &replay{state: state, keep: j.cfg.KeepBytes, reuse: j.cfg.Streamed, index: index{step: uint64(j.cfg.SegmentBytes / startsOfSegment)}}
+	r.interrupted = j.cfg.Interrupted
 	if err := j.loadCheckpoint(d, r); err != nil {
 		return nil, nil, err
 	}
@@ -93,6 +116,9 @@ func (j *Journal) load(state Loader) (*disk, *replay, error) {
 		return nil, nil, err
 	}
 	j.replayRing(d, r)
+	if err := r.interruption(); err != nil {
+		return nil, nil, err
+	}
 	if state.Newer() {
 		return nil, nil, ErrNewer
 	}

@@ -162,6 +162,10 @@ func (d *disk) replay(r *replay) error {
 		}
 		d.scanner.reset(f)
 		offset := d.readSegment(s, r)
+		if err := r.interruption(); err != nil {
+			_ = f.Close()
+			return err
+		}
 		if info, err := f.Stat(); last && (err != nil || d.continues(s, offset, info.Size())) {
 			d.corrupt = errCorrupt
 		}
@@ -176,7 +180,7 @@ func (d *disk) replay(r *replay) error {
 // readSegment feeds the batches of a segment, and returns the offset of the first that is invalid.
 func (d *disk) readSegment(s segment, r *replay) (offset int64) {
 	previous, position := uint32(0), s.first
-	for position < s.end {
+	for position < s.end && r.interruption() == nil {
 		h, data, err := d.scanner.batch(offset)
 		if err != nil || h.segmentID != s.segmentID || h.Previous != previous || h.Position != position {
 			break

@@ -38,6 +38,8 @@ type replay struct {
 	keep  int // bytes of applied entries
 	index index
 	reuse bool // the memory of the other applied entries
+	// interrupted is that of the [Config], or nil.
+	interrupted func() error
 
 	// next is the position of the next byte to feed. whole is the position after the last record
 	// that counts: staged entries behind it are void, and so is the beginning of a record.
@@ -66,6 +68,14 @@ func (r *replay) begin(op wire.Op, position uint64) {
 	r.saved = paxos.SavedState{Base: op, Chosen: op, Applied: op}
 	r.incomplete = errNoLog
 	r.index.add(position, op)
+}
+
+// interruption returns why the replay must end early, or nil.
+func (r *replay) interruption() error {
+	if r.interrupted == nil {
+		return nil
+	}
+	return r.interrupted()
 }
 
 // feed continues the stream.
