@@ -48,6 +48,22 @@ func Erase(disk Disk) error {
 // which says who the replica is. The numbers are not compared once the members have changed, or
 // if one of them is [paxos.Guest].
 func Boot(disk Disk, first paxos.Promise) (paxos.Promise, error) {
+	p, err := Recall(disk, first)
+	if err != nil {
+		return p, err
+	}
+	p = p.NextIncarnation()
+	err = disk.Save(p)
+	for errors.Is(err, ErrDiskHangs) { // a starting replica has nothing else to do
+		time.Sleep(time.Duration(saveEvery))
+		err = disk.Save(p)
+	}
+	return p, err
+}
+
+// Recall returns the promise from which [Boot] would go on, or why it would refuse that promise. It
+// writes nothing.
+func Recall(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 	p, written, err := Load(disk)
 	if err != nil {
 		return p, err
@@ -67,13 +83,7 @@ func Boot(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 		return p, fmt.Errorf("%v: %w: it was written in an earlier cluster: empty the data directory, and the replica copies its data from the others",
 			disk, ErrForeignPromise)
 	}
-	p = p.NextIncarnation()
-	err = disk.Save(p)
-	for errors.Is(err, ErrDiskHangs) { // a starting replica has nothing else to do
-		time.Sleep(time.Duration(saveEvery))
-		err = disk.Save(p)
-	}
-	return p, err
+	return p, nil
 }
 
 // MemoryDisk stores a promise in memory, for demos and tests that restart replicas in one process.

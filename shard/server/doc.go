@@ -3,7 +3,8 @@
 //
 // At a start, a node keeps its processors free for loading. Each shard loads on one of them, while
 // others read and verify its checkpoint and provide memory. The node builds the hash index at the
-// end, and loads the kernel programs afterwards.
+// end. With few processors, it loads the kernel programs afterwards. If the loads do not fit into
+// memory together, some wait for the others (process.Loads).
 //
 // A replica takes its members from its log, and only their addresses from the cluster metadata.
 // Whenever replicas come or go, the node divides its memory, logs and histories anew. Without

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,46 +17,80 @@ import (
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/journal"
+	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )
 
 // A replica loads its data before it starts, which can take minutes. Meanwhile it is in the node's
-// list without a loop, the status shows its progress, and no other part of the node waits for it.
+// list without a loop, its port is closed, the status shows its progress, and no other part of the
+// node waits for it. A load changes no file of the journal, so it can end at any time.
 
-// loadReplicas starts the first replicas. As many load at the same time as the process has
-// processors, the smallest first. Further replicas come and go, see [keeper].
+// loadReplicas starts the first replicas, several at a time and the smallest first. The first
+// failure stops the node. Further replicas come and go, see [keeper].
 func (n *Node) loadReplicas(run context.Context) error {
 	n.hostFirst()
 	n.memory.Loading.Store(true)
 	replicas := slices.Clone(n.hosted.all())
-	sizes := map[*hosted]int64{}
 	var saved int64
 	for _, s := range replicas {
-		dir := JournalDir(n.cfg.DataDir, s.Group)
-		s.load.begin(dir)
-		sizes[s] = max(journal.CheckpointBytes(dir), journal.SegmentBytes(dir))
-		saved += sizes[s]
+		if err := prepareLoad(n, s); err != nil {
+			return fmt.Errorf("shard %d: %w", s.Group, err)
+		}
+		saved += s.load.saved
 	}
-	slices.SortStableFunc(replicas, func(a, b *hosted) int { return cmp.Compare(sizes[a], sizes[b]) })
+	if err := n.journals.checkRings(n.founding.Load(), replicas); err != nil {
+		return err
+	}
+	slices.SortStableFunc(replicas, func(a, b *hosted) int { return cmp.Compare(a.load.saved, b.load.saved) })
 	process.GrowHeap(int(min(saved*heapPerSaved, n.memory.Plan().Data)), n.memory.Loading.Load)
 	n.wg.Go(func() { n.keepReplicas(run) })
 	errs := make([]error, len(replicas))
-	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
+	turns := make(chan struct{}, n.journals.loads.Together())
 	var all sync.WaitGroup
 	for i, s := range replicas {
-		processors <- struct{}{}
+		turns <- struct{}{}
+		if run.Err() != nil {
+			break
+		}
 		all.Go(func() {
-			if err := n.startReplica(run, s); err != nil {
+			if err := n.startReplica(run, s); err != nil && !errors.Is(err, context.Canceled) {
 				errs[i] = fmt.Errorf("shard %d: %w", s.Group, err)
+				n.stop()
 			}
-			<-processors
+			<-turns
 			wait.Wake(s.wakeKeeper)
 		})
 	}
 	all.Wait()
 	time.AfterFunc(settleTime, n.memory.Loaded)
 	return errors.Join(errs...)
+}
+
+// prepareLoad measures the saved data of a replica. If there is any, it finds the faults that would
+// otherwise show only after this load, or after those of other replicas.
+func prepareLoad(n *Node, s *hosted) error {
+	dir := JournalDir(n.cfg.DataDir, s.Group)
+	s.load.begin(dir)
+	if n.cfg.Durability != Memory {
+		s.load.saved = max(journal.CheckpointBytes(dir), journal.SegmentBytes(dir))
+	}
+	if s.load.saved == 0 {
+		return nil
+	}
+	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Group))
+	if err != nil {
+		return err
+	}
+	_ = conn.Close() // nothing was sent
+	news := n.facts.news(n.view(), s.Group)
+	first := news.First()
+	first.Founding = n.founding.Load()
+	promise, err := replica.Recall(s.disk, first)
+	if err != nil {
+		return err
+	}
+	return journal.Check(dir, journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: journal.AnyReplica})
 }
 
 // addReplica starts a replica without data on a node that runs.
@@ -88,7 +121,10 @@ func (k *keeper) loadReplica(run context.Context, id topology.ID) <-chan error {
 	result := make(chan error, 1)
 	n.wg.Go(func() {
 		late := n.offloads.device.Load() == nil // the device may come before the replica has a loop
-		err := n.startReplica(run, s)
+		err := prepareLoad(n, s)
+		if err == nil {
+			err = n.startReplica(run, s)
+		}
 		if err == nil && late {
 			n.offloads.attachTo(run, s)
 		}
@@ -125,7 +161,11 @@ func (h *hostedSet) loadedBytes() (sum uint64) {
 type loadMeter struct {
 	begun            atomic.Bool
 	read, checkpoint atomic.Int64
-	stall            health.Stall
+	// givenUp is the part of read from earlier tries.
+	givenUp atomic.Int64
+	stall   health.Stall
+	// saved is about the size of the files to load. Only the start of the replica uses it.
+	saved int64
 }
 
 // begin takes the directory of the journal.
@@ -134,27 +174,39 @@ func (m *loadMeter) begin(dir string) {
 	m.begun.Store(true)
 }
 
-// Write counts bytes.
-func (m *loadMeter) Write(p []byte) (int, error) {
-	m.read.Add(int64(len(p)))
-	return len(p), nil
-}
-
 func (m *loadMeter) describe() health.Load {
-	return health.Load{Begun: m.begun.Load(), Read: m.read.Load(), Checkpoint: m.checkpoint.Load()}
+	return health.Load{Begun: m.begun.Load(), Read: max(m.read.Load()-m.givenUp.Load(), 0), Checkpoint: m.checkpoint.Load()}
 }
 
-// meteredLoader counts what a journal gives to the state of a replica.
+// meteredLoader counts what a journal gives to the state of a replica, and reports the memory of
+// that state.
 type meteredLoader struct {
-	journal.Loader
+	*multipaxos.Saved
 	meter *loadMeter
+	// holds is that of [process.Loads.Run]. If it fails, interrupt ends the load.
+	holds     func(data int64) error
+	interrupt context.CancelCauseFunc
 }
 
-func (l meteredLoader) Load(op wire.Op, data io.Reader) error {
-	return l.Loader.Load(op, io.TeeReader(data, l.meter))
+func (l *meteredLoader) Load(op wire.Op, data io.Reader) error {
+	return l.Saved.Load(op, io.TeeReader(data, l))
 }
 
-func (l meteredLoader) Apply(op wire.Op, body []byte) {
-	l.meter.read.Add(int64(len(body)))
-	l.Loader.Apply(op, body)
+// Write counts bytes of a checkpoint.
+func (l *meteredLoader) Write(p []byte) (int, error) { return len(p), l.step(len(p)) }
+
+func (l *meteredLoader) Apply(op wire.Op, body []byte) {
+	if l.step(len(body)) == nil {
+		l.Saved.Apply(op, body)
+	}
+}
+
+// step counts bytes that are about to be loaded, and returns an error if there is no room for them.
+func (l *meteredLoader) step(bytes int) error {
+	l.meter.read.Add(int64(bytes))
+	err := l.holds(l.Footprint())
+	if err != nil {
+		l.interrupt(err)
+	}
+	return err
 }

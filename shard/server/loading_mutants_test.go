@@ -15,4 +15,8 @@ func TestMutantsOfLoads(t *testing.T) {
 	}
 	mutant.Catch(t, "ready-without-replica", "a load that fails", func() string { return afterAFailedLoad(t) })
 	mutant.Catch(t, "silence-is-no-copy", "a node that starts", func() string { return copiesDuringAStart(t) })
+	for _, name := range []string{"stopped-node-starts", "loading-port-hangs"} {
+		mutant.Catch(t, name, "a stop during a load", func() string { return stopDuringALoad(t) })
+	}
+	mutant.Catch(t, "faults-after-loads", "faults of the last shard", func() string { return faultsOfAStart(t) })
 }

@@ -5,6 +5,7 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,7 +79,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
 	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
-		due: make(chan struct{}, 1), turns: checkpointTurns()}
+		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns()}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
 	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{})}
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
@@ -88,7 +89,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 // Start starts a node with all its replicas, or fails. In a new cluster the replicas start later,
 // when all other nodes run too and the cluster has its founding number. If the replicas cannot
 // start then, the node ends, see [Node.Wait]. A node that joins waits for the cluster until the
-// context ends.
+// context ends. The end of the context also ends a load of saved data, which loses nothing.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
@@ -120,7 +121,16 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.offloads.checkPins()
 	n.journals.removeAbandoned()
 	n.Report(starting)
-	if err := n.begin(ctx, run); err != nil {
+	detach := context.AfterFunc(ctx, func() {
+		n.AwaitStop(run, nil) // some replicas may serve already
+		n.stop()
+	})
+	err := n.begin(ctx, run)
+	if !detach() && err == nil {
+		<-run.Done()
+		err = ctx.Err()
+	}
+	if err != nil {
 		n.stop()
 		n.ended()
 		return nil, fmt.Errorf("node %s: %w", cfg.Name, err)
@@ -166,9 +176,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	if err := n.openAdmin(ctx, run); err != nil {
 		return err
 	}
-	// To load the kernel programs takes a second of processor time. Saved data comes first,
-	// unless the link may be reset: then the replicas must not take part yet.
-	dataFirst := all && number != 0 && n.cfg.Durability != Memory && !n.cfg.NativeXDP
+	dataFirst := all && number != 0 && loadsBeforeOffloads(&n.cfg, runtime.GOMAXPROCS(0))
 	n.goWithDisk(run, func(run context.Context) { n.keepNames(run, !all) })
 	switch {
 	case !all:
@@ -197,10 +205,20 @@ func (n *Node) begin(ctx, run context.Context) error {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
-	if err := n.startReplicas(run); err != nil || !dataFirst {
+	if err := n.startReplicas(run); err != nil || !dataFirst || run.Err() != nil {
 		return err
 	}
 	return n.openOffload(ctx, run, n.cfg.NativeXDP)
+}
+
+// manyProcessors is the number of processors among which a second of work delays no start.
+const manyProcessors = 8
+
+// loadsBeforeOffloads reports whether a node loads its saved data before its kernel programs, which
+// take a second of processor time. The programs come first if the link may be reset, because the
+// replicas must not take part then, and if the node would fail without them.
+func loadsBeforeOffloads(cfg *Config, processors int) bool {
+	return cfg.Durability != Memory && !cfg.NativeXDP && cfg.Offload != offload.On && processors < manyProcessors
 }
 
 // foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
@@ -247,7 +265,7 @@ func (n *Node) startReplicas(run context.Context) error {
 	n.facts.logFounding()
 	n.facts.warnOfConfig()
 	n.background(func() error { return n.stopWithoutName(run) })
-	if err := n.loadReplicas(run); err != nil {
+	if err := n.loadReplicas(run); err != nil || run.Err() != nil {
 		return err
 	}
 	n.Solved(unfounded)

@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/multipaxos"
@@ -23,16 +24,26 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// startReplica opens the port of a replica and starts its loop.
-func (n *Node) startReplica(run context.Context, s *hosted) error {
-	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Group))
-	if err != nil {
-		return err
+// startReplica opens the port of a replica and starts its loop. If the replica has saved data, the
+// port stays closed until that is loaded, so that it refuses what nobody would answer.
+func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
+	var conn transport.Conn
+	addr := n.replicaAddr(n.cfg.Name, s.Group)
+	if s.load.saved == 0 {
+		conn, err = n.listen(addr)
+		if err != nil {
+			return err
+		}
 	}
 	share := n.memory.Share()
-	r, err := n.newReplica(s, share)
+	r, err := n.newReplica(run, s, share)
+	if err == nil && conn == nil {
+		conn, err = n.listen(addr)
+	}
 	if err != nil {
-		_ = conn.Close()
+		if conn != nil {
+			_ = conn.Close()
+		}
 		n.journals.close(s)
 		return err
 	}
@@ -54,7 +65,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) error {
 }
 
 // newReplica begins a new incarnation of a replica.
-func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*replica.Replica, error) {
+func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64) (limit int64)) (*replica.Replica, error) {
 	id, v := s.Group, n.view()
 	news := n.facts.news(v, id)
 	first := news.First()
@@ -72,8 +83,7 @@ func (n *Node) newReplica(s *hosted, share func(taken int64) (limit int64)) (*re
 	if err := s.odd.load(&n.cfg, n.data, id); err != nil {
 		return nil, err
 	}
-	state := multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel)
-	saved, err := n.journals.open(s, &promise, state, v.Directory.Wanted(news.Shard))
+	saved, state, err := n.journals.open(run, s, &promise, n.shardConfig(id), v.Directory.Wanted(news.Shard))
 	if err != nil {
 		return nil, err
 	}
