@@ -51,9 +51,10 @@ key: /livez, /readyz, /status and /metrics. With "encryption: required" it only
 reads, and commands go to admin.sock in the data directory. With
 "redis: 127.0.0.1:6379" the node also runs 'anode redis', as a child process.
 
-A node that receives SIGTERM first writes everything to its disk. A second
-signal ends it at once. With durability: memory it has no copy on disk. Then it
-waits for up to 60 s (stop-wait) if a shard would lose its data by the stop.
+A node that receives SIGTERM first writes everything to its disk. One that still
+loads its data gives that up. A second signal ends it at once. With durability:
+memory it has no copy on disk. Then it waits for up to 60 s (stop-wait) if a
+shard would lose its data by the stop.
 Under systemd, in a unit with Type=notify, the start of the node is complete
 when the node is ready.
 
@@ -126,7 +127,11 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 		signal.Stop(signals)
 		close(signals)
 	}()
+	context.AfterFunc(signaled, func() { endAtNextSignal(cmd, signals, c.Log) })
 	c.OwnProcess = true
+	if redis != nil {
+		redis.Refuse()
+	}
 	node, err := startNode(signaled, settings)
 	switch {
 	case err != nil && signaled.Err() != nil && errors.Is(err, context.Canceled):
@@ -137,13 +142,19 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 	}
 	stopRedis := func() {}
 	if redis != nil {
+		if err := redis.Listen(); err != nil {
+			node.Stop()
+			return err
+		}
 		stopRedis = background(signaled, redis.Supervise)
 	}
 	defer stopRedis()
+	if err := settings.Keep(); err != nil {
+		c.Log.Warn("the data directory cannot keep the settings: give all of them at the next start", "error", err)
+	}
 	running, end := context.WithCancel(context.WithoutCancel(signaled))
 	defer end()
 	context.AfterFunc(signaled, func() {
-		go endAtNextSignal(cmd, signals, c.Log)
 		systemd.NotifyStopping(node.StopWait())
 		stopRedis() // its last commands may need this node
 		node.AwaitStop(running, func(status string) {

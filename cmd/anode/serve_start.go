@@ -23,7 +23,7 @@ const startAgainAfter = time.Second
 // errLearned ends a start whose settings the cluster has raised.
 var errLearned = errors.New("the node has taken settings from the cluster")
 
-// startNode starts a node, and lets its data directory keep the settings that are promises.
+// startNode starts a node.
 //
 // A service waits for its address, because a bond or a second NIC can come late at boot, and
 // systemd gives up after five failures. Elsewhere a missing address is a mistake.
@@ -50,9 +50,6 @@ func startNode(ctx context.Context, s *config.Settings) (*server.Node, error) {
 			return nil, ctx.Err()
 		case err != nil:
 			return nil, err
-		}
-		if err := s.Keep(); err != nil {
-			log.Warn("the data directory cannot keep the settings: give all of them at the next start", "error", err)
 		}
 		return node, nil
 	}

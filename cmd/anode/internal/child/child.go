@@ -8,12 +8,15 @@ package child
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"os"
 	"os/exec"
+	"syscall"
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
@@ -37,6 +40,31 @@ type Process struct {
 	// Socket stays open between two children, so new connections wait for the next one.
 	Socket *os.File
 	Log    *slog.Logger
+}
+
+// Refuse lets the socket refuse connections until [Process.Listen], so that no client waits for a
+// child that will not run soon. It keeps its address. Only Linux can do that.
+func (p *Process) Refuse() {
+	_ = p.control(func(fd int) error { return syscall.Shutdown(fd, syscall.SHUT_RD) })
+}
+
+// Listen lets connections wait for the child again.
+func (p *Process) Listen() error {
+	const backlog = math.MaxUint16 // the system lowers it to its limit
+	if err := p.control(func(fd int) error { return syscall.Listen(fd, backlog) }); err != nil {
+		return fmt.Errorf("open the port of %s: %w", p.Name, err)
+	}
+	return nil
+}
+
+func (p *Process) control(call func(fd int) error) error {
+	raw, err := p.Socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	err = raw.Control(func(fd uintptr) { failed = call(int(fd)) })
+	return errors.Join(err, failed)
 }
 
 // Supervise keeps the child running until the context ends. It returns when the child has ended,
