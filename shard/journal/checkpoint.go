@@ -51,6 +51,9 @@ type checkpoints struct {
 	covered atomic.Uint64
 	kept    []uint64 // the positions of the last two, in order
 	loaded  CheckpointStats
+	// trimmed says that [Journal.Trim] has followed the newest one. The replicas of a shard get
+	// there together, so the next one needs the offset again.
+	trimmed atomic.Bool
 }
 
 // CheckpointDue reports whether the caller should write a checkpoint now: the journal has grown by
@@ -61,7 +64,7 @@ func (j *Journal) CheckpointDue(dataBytes int64) bool {
 		return false
 	}
 	growth := max(dataBytes, minJournal)
-	if len(j.kept) == 0 {
+	if len(j.kept) == 0 || j.trimmed.Load() {
 		growth += int64(j.cfg.CheckpointOffset * float64(growth))
 	}
 	return j.needsCheckpoint() || j.Stats().SinceCheckpoint > growth
@@ -245,6 +248,7 @@ func (j *Journal) keep(c *Checkpoint) {
 		j.writer.segments.needed.Store(j.kept[0])
 	}
 	j.covered.Store(c.position)
+	j.trimmed.Store(false)
 	w := j.writer
 	w.mu.Lock()
 	w.stats.Checkpoint = CheckpointStats{c.op, time.Now(), c.offset}

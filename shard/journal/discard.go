@@ -42,7 +42,7 @@ func Sweep(parent string, force bool) (spared bool, err error) {
 	for _, e := range entries {
 		switch dir := filepath.Join(parent, e.Name()); {
 		case !discarded(dir):
-		case !force && followed(dir):
+		case !force && Followed(dir):
 			spared = true
 		default:
 			err = errors.Join(err, os.RemoveAll(dir))
@@ -72,8 +72,8 @@ func hold(path string) *os.File {
 	return f
 }
 
-// followed reports whether a backup holds a segment of a journal.
-func followed(dir string) bool {
+// Followed reports whether a [Backup] holds a segment of the journal in a directory.
+func Followed(dir string) bool {
 	numbers, _ := list(dir, segmentPrefix) // nobody holds what cannot be listed
 	for _, n := range numbers {
 		if f, err := os.Open(numbered(dir, segmentPrefix, n)); err == nil {

@@ -40,8 +40,9 @@
 //
 // A checkpoint is a file with the state after some op. The records behind it restate the view and
 // the rest of the log, so that the checkpoint and the stream from there on are complete. The last
-// two checkpoints are kept, and the stream since the older one. Older segments are reused. After
-// files were lost, the next checkpoint is the only one.
+// two checkpoints are kept, and the stream since the older one. Older segments are reused, or
+// removed after the state has shrunk (trim.go). After files were lost, the next checkpoint is the
+// only one.
 //
 // # Restart
 //

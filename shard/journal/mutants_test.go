@@ -99,3 +99,7 @@ func TestMutantsOfTheArchive(t *testing.T) {
 func TestMutantOfInterruptions(t *testing.T) {
 	mutant.Catch(t, "replay-uninterrupted", "interrupted loads", func() string { return interruptLoads(t) })
 }
+
+func TestMutantOfTrims(t *testing.T) {
+	mutant.Catch(t, "open-segment-stays", "a trimmed journal", func() string { return trimJournal(t) })
+}

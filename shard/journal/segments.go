@@ -147,6 +147,15 @@ func (s *segments) begin() error {
 // release makes files free for reuse that are older than the checkpoints, and removes those that
 // are too many.
 func (s *segments) release() {
+	s.retire()
+	for len(s.spare) > len(s.used)+1 {
+		_ = s.files.remove(numbered(s.dir, segmentPrefix, s.spare[0])) // the next start finds it again
+		s.spare = s.spare[1:]
+	}
+}
+
+// retire makes files free for reuse that are older than the checkpoints.
+func (s *segments) retire() {
 	for len(s.used) > 1 && s.used[1].first <= s.needed.Load() {
 		if s.used[0].failed {
 			_ = s.files.remove(numbered(s.dir, segmentPrefix, s.used[0].number))
@@ -154,10 +163,6 @@ func (s *segments) release() {
 			s.spare = append(s.spare, s.used[0].number)
 		}
 		s.used = s.used[1:]
-	}
-	for len(s.spare) > len(s.used)+1 {
-		_ = s.files.remove(numbered(s.dir, segmentPrefix, s.spare[0])) // the next start finds it again
-		s.spare = s.spare[1:]
 	}
 }
 
