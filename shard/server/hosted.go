@@ -38,6 +38,7 @@ type hosted struct {
 	checkpointPause time.Duration
 	// checkpointing is set while a goroutine looks for a checkpoint that is due, or writes one.
 	checkpointing atomic.Bool
+	leftovers     leftovers
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error

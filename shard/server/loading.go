@@ -78,6 +78,9 @@ func prepareLoad(n *Node, s *hosted) error {
 	if s.load.saved == 0 {
 		return nil
 	}
+	if sizes := journal.CheckpointSizes(dir); len(sizes) > 1 {
+		s.leftovers.older = sizes[0]
+	}
 	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Group))
 	if err != nil {
 		return err
@@ -182,7 +185,8 @@ func (m *loadMeter) describe() health.Load {
 // that state.
 type meteredLoader struct {
 	*multipaxos.Saved
-	meter *loadMeter
+	meter     *loadMeter
+	leftovers *leftovers
 	// holds is that of [process.Loads.Run]. If it fails, interrupt ends the load.
 	holds     func(data int64) error
 	interrupt context.CancelCauseFunc
@@ -204,6 +208,7 @@ func (l *meteredLoader) Apply(op wire.Op, body []byte) {
 // step counts bytes that are about to be loaded, and returns an error if there is no room for them.
 func (l *meteredLoader) step(bytes int) error {
 	l.meter.read.Add(int64(bytes))
+	l.leftovers.newer = max(l.leftovers.newer, liveBytes(l.State()))
 	err := l.holds(l.Footprint())
 	if err != nil {
 		l.interrupt(err)
