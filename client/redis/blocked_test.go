@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/anodekv/anode/client/anodetest"
 )
 
 // block returns a client that a command has blocked.
@@ -81,6 +83,26 @@ func TestOtherServersWakeBlockedClients(t *testing.T) {
 	s.dial().do("RPUSH q0. job", "1")
 	for _, c := range chain {
 		c.expect("job")
+	}
+}
+
+// A watch of all shards would stand still, because one of them is down. Nobody polls.
+func TestBlockedClientsNeedOnlyTheShardsOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	s := startAt(t, anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(4)), Config{})
+	writer := s.another().dial()
+	down := (s.db.ShardOf(messagePrefix) + 1) % 4
+	var keys []string
+	var waiting []*testClient
+	for i := 0; len(keys) < maxKeyWatches+8; i++ {
+		if key := fmt.Sprint("jobs", i); s.db.ShardOf(key) != down {
+			keys, waiting = append(keys, key), append(waiting, s.block("BLPOP "+key+" 0"))
+		}
+	}
+	s.cluster.ShardOutage(t, down)
+	for i, key := range keys {
+		writer.do("RPUSH "+key+" job", "1")
+		waiting[i].expect("[" + key + " job]")
 	}
 }
 

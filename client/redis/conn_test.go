@@ -213,7 +213,7 @@ func FuzzConnection(f *testing.F) {
 		s.await("the end of all waiters", func() bool {
 			s.blocked.mu.Lock()
 			defer s.blocked.mu.Unlock()
-			return len(s.blocked.queues) == 0 && s.blocked.watches.own+s.blocked.watches.sharing == 0
+			return len(s.blocked.queues) == 0 && s.blocked.watches.own+len(s.blocked.watches.shared) == 0
 		})
 		if !s.pubsub.isEmpty() {
 			t.Error("a subscription is left")

@@ -2,19 +2,22 @@ package redis
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 const (
 	// maxKeyWatches is the number of keys with blocked clients that get a watch of their own.
-	// Further keys share a watch of everything, whose cost grows with the writes of the whole
-	// cluster.
+	// Further keys share one watch for each shard, whose cost grows with all writes of that shard.
 	maxKeyWatches = 16
 	// pollInterval is how often blocked clients try again without a signal. A watch stands still
-	// while any of its shards has no leader.
+	// while its shard has no leader.
 	pollInterval = 2 * time.Second
 	// Each batch of a key makes attempts for its blocked clients. So while batches follow each
 	// other, the watch of the key rests for up to watchRest. Then it has watchTurn to catch up.
@@ -24,8 +27,15 @@ const (
 
 // watches counts the keys whose changes a server follows for its blocked clients.
 type watches struct {
-	own, sharing int
-	stopShared   context.CancelFunc
+	own    int
+	shared []*sharedWatch
+}
+
+// sharedWatch is a watch of the slots that one shard had when the watch began.
+type sharedWatch struct {
+	slots slots.Set
+	keys  int
+	stop  context.CancelFunc
 }
 
 // followKeys makes sure that the waiters of keys notice the writes of other servers.
@@ -77,42 +87,58 @@ func (b *blocked) removeUnused(key string, stop func()) bool {
 // watchKey makes sure that a watch covers a key. Call it, and stop, with the mutex of blocked.
 func (s *server) watchKey(key string) (stop func()) {
 	ws := &s.blocked.watches
-	if ws.sharing == 0 && ws.own < maxKeyWatches {
-		ws.own++
-		cancel := s.signalChanges(key)
-		return func() {
-			ws.own--
-			cancel()
+	i := slices.IndexFunc(ws.shared, func(w *sharedWatch) bool { return w.slots.HasKey([]byte(key)) })
+	if i < 0 {
+		layout := link.Client(s.db).Layout()
+		owner, known := layout.Of([]byte(key))
+		if ws.own < maxKeyWatches || !known {
+			slot := topology.SlotOf([]byte(key))
+			cancel := s.signalChanges(key, slots.Between(slot, slot+1))
+			ws.own++
+			return func() {
+				ws.own--
+				cancel()
+			}
 		}
+		owned := layout.Fact(owner).Slots
+		i, ws.shared = len(ws.shared), append(ws.shared, &sharedWatch{slots: owned, stop: s.signalChanges("", owned)})
 	}
-	if ws.sharing++; ws.sharing == 1 {
-		ws.stopShared = s.signalChanges("")
-	}
+	w := ws.shared[i]
+	w.keys++
 	return func() {
-		if ws.sharing--; ws.sharing == 0 {
-			ws.stopShared()
+		w.keys--
+		if w.keys == 0 {
+			w.stop()
+			ws.shared = slices.DeleteFunc(ws.shared, func(other *sharedWatch) bool { return other == w })
 		}
 	}
 }
 
-// signalChanges starts a goroutine that signals the changes of keys with a prefix to their queues.
-func (s *server) signalChanges(prefix string) context.CancelFunc {
-	ctx, cancel := context.WithCancel(s.ctx)
+// signalChanges starts a goroutine that signals the changes of keys with a prefix in some slots to
+// their queues. It asks only the owners of these slots: for each change that a watch shows, all of
+// its shards write a log entry.
+func (s *server) signalChanges(prefix string, of slots.Set) context.CancelFunc {
+	ctx, cancel := context.WithCancel(link.OnlySlots(s.ctx, of))
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
-			s.signalUntilError(ctx, prefix)
+			s.signalUntilError(ctx, prefix, of)
 			wait.Sleep(ctx, retryPause)
 		}
 	})
 	return cancel
 }
 
-func (s *server) signalUntilError(ctx context.Context, prefix string) {
+func (s *server) signalUntilError(ctx context.Context, prefix string, of slots.Set) {
 	after, err := s.db.Stamp(ctx)
 	if err != nil {
 		return
 	}
-	s.blocked.signal(prefix) // for the changes before the stamp
+	// The signal is for the changes before the stamp.
+	if prefix != "" {
+		s.blocked.signal(prefix)
+	} else {
+		s.blocked.signalSlots(of)
+	}
 	var rested time.Time
 	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Prefix: prefix, After: after, KeysOnly: true}) {
 		if err != nil {
@@ -130,14 +156,21 @@ func (s *server) signalUntilError(ctx context.Context, prefix string) {
 	}
 }
 
-// signal signals the queue of a key, or all queues if the key is empty.
+// signal signals the queue of a key.
 func (b *blocked) signal(key string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if q := b.queues[key]; q != nil {
 		wait.Wake(q.changed)
-	} else if key == "" {
-		for _, q := range b.queues {
+	}
+}
+
+// signalSlots signals the queues of all keys in some slots.
+func (b *blocked) signalSlots(of slots.Set) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key, q := range b.queues {
+		if of.HasKey([]byte(key)) {
 			wait.Wake(q.changed)
 		}
 	}

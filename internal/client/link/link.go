@@ -110,3 +110,19 @@ func KeepAlive(ctx context.Context) context.Context { return context.WithValue(c
 
 // KeepsAlive reports whether a context comes from [KeepAlive].
 func KeepsAlive(ctx context.Context) bool { return ctx.Value(keepAlive{}) != nil }
+
+type onlySlots struct{}
+
+// OnlySlots returns a context in which Stamp and Watch ask only the owners of some slots. They
+// follow these slots through moves. The watch can show other keys of the same shards, too.
+func OnlySlots(ctx context.Context, of slots.Set) context.Context {
+	return context.WithValue(ctx, onlySlots{}, of)
+}
+
+// SlotsOr returns the slots of a context from [OnlySlots], or else the usual ones.
+func SlotsOr(ctx context.Context, usual slots.Set) slots.Set {
+	if of, ok := ctx.Value(onlySlots{}).(slots.Set); ok {
+		return of
+	}
+	return usual
+}
