@@ -99,8 +99,24 @@ func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Wa
 	return w
 }
 
-// SetWait sets [txn.WatchRequest.Wait] for the rounds that wait for a change.
+// SetWait sets [txn.WatchRequest.Wait] for the rounds that wait for a change. With 0 it depends on
+// the number of shards.
 func (w *Watch) SetWait(d wire.Duration) { w.wait = d }
+
+// An idle watch of more than quickShards shards waits longer, up to longestUsualWait. So it sends
+// no more requests than one of quickShards.
+const (
+	quickShards      = 8
+	longestUsualWait = wire.Second
+)
+
+// idleWait returns how long the shards keep a request while nothing changes.
+func (w *Watch) idleWait() wire.Duration {
+	if w.wait != 0 || len(w.sources) <= quickShards {
+		return w.wait
+	}
+	return min(txn.WatchWait*wire.Duration(len(w.sources))/quickShards, longestUsualWait)
+}
 
 // Shards returns the present shards. All generations are known if [Watch.Settled] is not zero.
 func (w *Watch) Shards() []Shard {
@@ -153,7 +169,7 @@ func (w *Watch) Requests() (requests []Request) {
 		case idle && w.pending():
 			q.Need = w.need // the round ends at once
 		case idle:
-			q.Wait = w.wait
+			q.Wait = w.idleWait()
 		case !s.more && !s.through.Before(txn.EndOf(w.need)):
 			continue
 		case s.bytes >= txn.MaxWatchBytes && partial < len(s.changes):
