@@ -52,6 +52,7 @@ func newVM() *vm {
 	for name, value := range redisConstants {
 		redis.RawSetString(name, value)
 	}
+	v.globals.RawSetString("server", v.globals.RawGetString("redis")) // its name in Valkey
 	text := v.addLibrary("string", v.stringFunctions())
 	text.RawSetString("__index", lua.LNil) // gopher-lua uses the library as the metatable of strings
 	text.RawSetString("dump", v.missing("string.dump"))

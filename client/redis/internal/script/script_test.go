@@ -127,6 +127,7 @@ func TestRawReadsSeeTheLibraries(t *testing.T) {
 		expectReply(t, "return "+truth, ":1")
 	}
 	expectReply(t, "local s = '' for k, v in pairs(struct) do s = s .. (v == struct[k] and k) end return #s", ":14")
+	expectReply(t, "return server == redis and server.call == redis.call", ":1")
 	expectReply(t, "for k in pairs(_G) do assert(k:match('^[%w_]+$')) end return 1", ":1")
 	expectReply(t, `for _, t in pairs(_G) do
 		if type(t) == 'table' and t ~= KEYS and t ~= ARGV then
