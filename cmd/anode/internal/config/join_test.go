@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 func TestANodeWithoutAFile(t *testing.T) {
@@ -42,5 +43,33 @@ func TestAFileThatCouldFoundNoClusterRestartsANode(t *testing.T) {
 	}
 	if s, err := load(b); err != nil || !strings.Contains(strings.Join(s.Warnings, ""), "replicas is 3") {
 		t.Errorf("with data: %v, %v", s.Warnings, err)
+	}
+}
+
+func TestPortsOfAddedShardsCount(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "anode.yaml")
+	const text = "cluster: 1\nnode: a\nshards: 60\nreplicas: 1\nadmin: 0.0.0.0:7070\nnodes: [{name: a, host: 10.0.0.1, port: 7000}]\n"
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first, err := LoadNode(path, map[string]string{"data-dir": dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := directory.File{Name: "a", Directory: directory.New(&first.Server.Topology)}
+	file.Directory.AddShard(directory.Shard{Served: true})
+	for id := wire.GroupID(60); id < 70; id++ {
+		file.Directory.Shards = append(file.Directory.Shards, directory.Shard{ID: id, Members: []string{"a"}})
+		file.Directory.Added = append(file.Directory.Added, directory.Addition{})
+	}
+	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{path, ""} {
+		_, err := LoadServe(path, map[string]string{"data-dir": dir, "admin": "0.0.0.0:7070"})
+		if err == nil || !strings.Contains(err.Error(), `shard 69 of node "a" listens at that port`) {
+			t.Errorf("with the file %q: %v", path, err)
+		}
 	}
 }

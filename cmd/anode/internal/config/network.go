@@ -108,10 +108,11 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 		return
 	}
 	var all []port
-	for _, n := range c.Topology.Nodes {
+	top := Present(c) // after a rebalance, the file does not know all shards
+	for _, n := range top.Nodes {
 		all = append(all, port{input.Address{Host: sameHost(n.Host), Port: n.Port}, n.Name, fmt.Sprintf("node %q", n.Name)})
-		for _, r := range c.Topology.ReplicasOn(n.Name) {
-			_, number, _ := c.Topology.Endpoint(r)
+		for _, r := range top.ReplicasOn(n.Name) {
+			_, number, _ := top.Endpoint(r)
 			all = append(all, port{input.Address{Host: sameHost(n.Host), Port: number}, n.Name, fmt.Sprintf("shard %d of node %q", r.Group, n.Name)})
 		}
 	}
@@ -123,7 +124,7 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 		}
 		taken[p.Address] = p
 	}
-	self, _ := c.Topology.Node(c.Name)
+	self, _ := top.Node(c.Name)
 	for _, own := range [][2]string{{"admin", c.Admin.Addr}, {"redis", redis}} {
 		a, err := input.HostPort(own[1], "")
 		if err != nil || a.Port == 0 { // it is off, or the system chooses the port
