@@ -111,19 +111,25 @@ func (s *settings) output() *properties.Properties {
 }
 
 // cosmetic are properties that change only what other drivers print.
-var cosmetic = []string{"histogram.buckets", "timeseries.granularity", "hdrhistogram.percentiles", "status", "label", "silence", "verbose"}
+var cosmetic = []string{"histogram.buckets", "timeseries.granularity", "hdrhistogram.percentiles", "status", "label", "silence", "verbose",
+	"measurement.histogram.verbose", "hdrhistogram.output.path"}
 
 // onlyDefault has the properties of YCSB that this program honours only at their defaults.
 var onlyDefault = map[string]string{
 	"batch.size": "1", "maxscanrate": "0", "scanoptimelimit": "0", "discardscannedrecord": "false",
-	"measurement.trackjvm": "false", "reportlatencyforeacherror": "false",
+	"measurement.trackjvm": "false", "reportlatencyforeacherror": "false", "latencytrackederrors": "",
+	"dotransactions": "true", "spin.sleep": "false", "core_workload_insertion_keep_going_on_error": "false",
+	"hdrhistogram.fileoutput": "false", "measurement.raw.output_file": "", "measurement.raw.no_summary": "false",
+	"db": "site.ycsb.BasicDB", "exporter": "site.ycsb.measurements.exporter.TextMeasurementsExporter",
 }
 
 // check returns all that is wrong, after the run has read its properties.
 func (s *settings) check(warnings io.Writer) error {
 	for _, name := range slices.Sorted(maps.Keys(s.values)) {
 		if usual, ok := onlyDefault[name]; ok {
-			s.choice(name, usual)
+			if value := s.text(name, usual); !strings.EqualFold(value, usual) {
+				s.refuse("%s is %q: this program supports only the default, %q", name, value, usual)
+			}
 		} else if slices.Contains(cosmetic, name) {
 			fmt.Fprintf(warnings, "warning: %s has no effect on the output of this program\n", name)
 		} else {

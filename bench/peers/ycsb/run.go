@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"math/rand"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/pingcap/go-ycsb/pkg/ycsb"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/base/wait"
 )
 
@@ -41,6 +43,10 @@ func (p *plan) configure(s *settings) {
 	p.threads, p.target = s.count("threadcount", 1, 1, 100_000), s.count("target", 0, 0, math.MaxInt32)
 	p.seed = s.count("seed", int64(rand.Int31()), 0, math.MaxInt32)
 	p.warmup, p.limit = seconds("warmuptime", 0, 0), seconds("maxexecutiontime", 0, 0)
+	// In go-ycsb this is the time between two reports. In YCSB it says which latency is measured.
+	if strings.EqualFold(input.Word(s.values["measurement.interval"]), "op") {
+		delete(s.values, "measurement.interval")
+	}
 	p.interval = seconds("measurement.interval", s.count("status.interval", 10, 1, math.MaxInt32), 1)
 	p.retries, p.retryPause = s.count("core_workload_insertion_retry_limit", 0, 0, math.MaxInt32), seconds("core_workload_insertion_retry_interval", 3, 0)
 }

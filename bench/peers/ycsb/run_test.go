@@ -172,7 +172,19 @@ func TestTimeAndRateAreLimited(t *testing.T) {
 
 func TestAPropertyAtItsDefaultChangesNothing(t *testing.T) {
 	const defaults = "maxscanrate=0\nscanoptimelimit=0\ndiscardscannedrecord=false\nmeasurement.trackjvm = false\nreportlatencyforeacherror=false"
-	if err := newObserver().play(t, sizes+defaults); err != nil {
+	// These are all others of YCSB's Client, ClientThread, DBWrapper, CoreWorkload and measurements.
+	const core = `db=site.ycsb.BasicDB exporter=site.ycsb.measurements.exporter.TextMeasurementsExporter exportfile= threadcount=1
+		target=0 maxexecutiontime=0 dotransactions=true status=false label= status.interval=10 spin.sleep=false latencytrackederrors=
+		insertstart=0 measurementtype=hdrhistogram measurement.interval=op hdrhistogram.percentiles=50,95,99
+		measurement.histogram.verbose=false hdrhistogram.fileoutput=false hdrhistogram.output.path= histogram.buckets=1000
+		measurement.raw.output_file= measurement.raw.no_summary=false timeseries.granularity=1000 table=usertable fieldcount=10
+		fieldlengthdistribution=constant fieldlength=100 minfieldlength=1 fieldlengthhistogram=hist.txt readallfields=true
+		readallfieldsbyname=false writeallfields=false dataintegrity=false readproportion=0.95 updateproportion=0.05
+		insertproportion=0.0 scanproportion=0.0 readmodifywriteproportion=0.0 requestdistribution=uniform zeropadding=1
+		minscanlength=1 maxscanlength=1000 scanlengthdistribution=uniform insertorder=hashed hotspotdatafraction=0.2
+		hotspotopnfraction=0.8 core_workload_insertion_retry_limit=0 core_workload_insertion_retry_interval=3
+		core_workload_insertion_keep_going_on_error=false fieldnameprefix=field exponential.percentile=95 exponential.frac=0.8571428571`
+	if err := newObserver().play(t, sizes+defaults+"\n"+strings.Join(strings.Fields(core), "\n")); err != nil {
 		t.Error(err)
 	}
 }
@@ -182,6 +194,7 @@ func TestRefusalsNameTheProperty(t *testing.T) {
 		"updateproportion=0,5", "readproportion=50%", "readproportion=NaN", "recordcount=1.000", "recordcount=0", "threadcount=",
 		"workload=site.ycsb.workloads.TimeSeriesWorkload", "requestdistribution=zipf", "readallfields=yes", "insertcount=1001",
 		"deleteproportion=0.1", "batch.size=10", "maxscanrate=5", "readproportion=0\nupdateproportion=0", "operationcount=5 # few",
+		"dotransactions=false", "hdrhistogram.fileoutput=true", "measurement.interval=intended",
 		"hotspotdatafraction=0\nrequestdistribution=hotspot", "dataintegrity=true\nfieldlengthdistribution=uniform",
 	} {
 		name, _, _ := strings.Cut(line, "=")
