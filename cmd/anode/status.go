@@ -140,14 +140,28 @@ func openMonitor(ctx context.Context, settings *config.Client) (*client.Monitor,
 }
 
 // settledReports returns the reports of the nodes. If one is from the moment of an election, as
-// when leaders are spread, it waits for the next ones.
+// when leaders are spread, or [predates] the call, it waits for the next ones.
 func settledReports(ctx context.Context, m *client.Monitor) (client.ClusterStatus, error) {
+	began := time.Now()
 	for again := 2; ; again-- {
 		s, err := m.Status(ctx)
-		if err != nil || again == 0 || !overview.New(&s).Elects() || !wait.Sleep(ctx, minInterval) {
+		if err != nil || again == 0 {
 			return s, err
 		}
+		settled := !overview.New(&s).Elects() && !predates(&s, time.Since(began))
+		if settled || !wait.Sleep(ctx, minInterval) {
+			return s, nil
+		}
 	}
+}
+
+// predates reports whether a node tells of its start, or of another passing problem, in a report
+// that has more than some age. A write may have succeeded since, and the status must not deny that.
+func predates(s *client.ClusterStatus, age time.Duration) bool {
+	passes := func(p status.Problem) bool { return p.Severity == string(admin.Passing) }
+	return slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool {
+		return n.Node != nil && time.Duration(n.Age) > age && (n.Starting || slices.ContainsFunc(n.Problems, passes))
+	})
 }
 
 // printCluster prints the state of a cluster. It returns what is wrong, if the cluster is not OK.

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/status"
+)
+
+func TestTheStatusWaitsForAReportAfterAPassingProblem(t *testing.T) {
+	const old = 400 * wire.Millisecond
+	founding, full := []status.Problem{{Cause: "founding", Severity: "passing"}}, []status.Problem{{Cause: "memory", Severity: "failure"}}
+	for node, want := range map[*status.Node]bool{
+		{Age: old, Problems: founding}: true, {Age: old, Starting: true}: true,
+		{Problems: founding}: false, {Age: old, Problems: full}: false, {Age: old}: false, nil: false,
+	} {
+		s := client.ClusterStatus{Nodes: []client.NodeStatus{{Node: node}}}
+		if predates(&s, time.Millisecond) != want {
+			t.Errorf("%+v: want %v", node, want)
+		}
+	}
+}
