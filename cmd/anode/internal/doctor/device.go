@@ -23,7 +23,7 @@ const pageMTU = 3498
 
 // device checks the interface.
 func (m *Machine) device(d Device, t Target) []Finding {
-	return slices.Concat([]Finding{m.state(d, t), m.mtu(d, t), m.queues(d)}, m.offloads(d), t.Node.findings(d),
+	return slices.Concat([]Finding{m.state(d, t), m.mtu(d, t), m.queues(d, t)}, m.offloads(d), t.Node.findings(d),
 		[]Finding{m.neighbours(d, t)}, m.ipsec(t), []Finding{m.attachMode(d, t)})
 }
 
@@ -99,7 +99,7 @@ func (m *Machine) mtu(d Device, t Target) Finding {
 }
 
 // queues checks the receive queues. One CPU at a time handles the packets of a queue.
-func (m *Machine) queues(d Device) Finding {
+func (m *Machine) queues(d Device, t Target) Finding {
 	const check = "receive queues"
 	if d.Loopback {
 		return ok(check, "none, as always on loopback")
@@ -115,6 +115,14 @@ func (m *Machine) queues(d Device) Finding {
 		return f.warn("with one queue, one CPU handles all packets",
 			fmt.Sprintf("ethtool -L %[1]s combined %[2]d; if the card has only one queue: echo %[3]x > /sys/class/net/%[1]s/queues/rx-0/rps_cpus (for tcx only)",
 				d.Name, cpus, uint64(1)<<min(cpus, 32)-1))
+	}
+	flow := "udp4"
+	if t.self().Is6() {
+		flow = "udp6"
+	}
+	if n > 1 && slices.Contains(d.HashedByAddress, flow) {
+		return f.warn("the NIC chooses the queue of a datagram by its addresses alone, so one CPU handles all shards between two nodes",
+			fmt.Sprintf("ethtool -N %s rx-flow-hash %s sdfn", d.Name, flow))
 	}
 	return f
 }

@@ -55,6 +55,9 @@ type Device struct {
 	Driver       string         // empty if unknown
 	// Offloads of the card, by their names in ethtool -k. Unknown ones are missing.
 	Offloads map[string]bool
+	// HashedByAddress has the flows for which the card chooses a queue without regard to ports, by
+	// their names in ethtool -n: udp4 and udp6.
+	HashedByAddress []string
 }
 
 // This returns the machine that the process runs on.
@@ -100,7 +103,7 @@ func device(name string) (Device, error) {
 	}
 	d := Device{Name: name, Up: i.Flags&net.FlagUp != 0, Loopback: i.Flags&net.FlagLoopback != 0,
 		Ethernet: len(i.HardwareAddr) == 6 || i.Flags&net.FlagLoopback != 0, MTU: i.MTU,
-		Driver: driver(name), Offloads: offloads(name)}
+		Driver: driver(name), Offloads: offloads(name), HashedByAddress: hashedByAddress(name)}
 	for _, a := range addrs {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && hosts.Check(p.Addr()) == nil {
 			d.Networks = append(d.Networks, p)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ import (
 // system checks what does not depend on an interface.
 func (m *Machine) system() []Finding {
 	return append([]Finding{m.kernel(), m.types(), m.capabilities(), m.lockedMemory(), m.programs(), m.compiler(), m.statistics(), m.clockSource(), m.bootClock(),
-		m.socketBuffers()}, m.trackedFlows()...)
+		m.socketBuffers()}, slices.Concat(m.trackedFlows(), m.neighbourTables())...)
 }
 
 // kernel checks the version. Before 6.1 the verifier refuses the programs.

@@ -42,21 +42,49 @@ func offloads(device string) map[string]bool {
 // driver returns the name of an interface's driver; a loopback has none.
 func driver(device string) string { return hostnet.Driver(device) }
 
-// ethtoolValue asks one question. struct ifreq is 40 bytes: a name of 16, then the address of
-// struct ethtool_value.
+// hashedByAddress asks a driver from which fields it computes the queue of a UDP datagram.
+func hashedByAddress(device string) (flows []string) {
+	const ports = 1<<6 | 1<<7 // RXH_L4_B_0_1 and RXH_L4_B_2_3
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = unix.Close(fd) }()
+	for name, flow := range map[string]uint32{"udp4": unix.UDP_V4_FLOW, "udp6": unix.UDP_V6_FLOW} {
+		// For this question, the kernel uses only the beginning of struct ethtool_rxnfc.
+		question := struct {
+			cmd, flow uint32
+			fields    uint64
+			_         [256]byte
+		}{cmd: unix.ETHTOOL_GRXFH, flow: flow}
+		if ethtool(fd, device, unsafe.Pointer(&question)) == nil && question.fields != 0 && question.fields&ports == 0 {
+			flows = append(flows, name)
+		}
+	}
+	return flows
+}
+
+// ethtoolValue asks one question, with struct ethtool_value.
 func ethtoolValue(fd int, device string, cmd uint32) (uint32, error) {
 	value := struct{ cmd, data uint32 }{cmd: cmd}
+	err := ethtool(fd, device, unsafe.Pointer(&value))
+	return value.data, err
+}
+
+// ethtool passes a question to a driver. struct ifreq is 40 bytes: a name of 16, then the address
+// of the question.
+func ethtool(fd int, device string, question unsafe.Pointer) error {
 	request := struct {
 		name [unix.IFNAMSIZ]byte
 		data unsafe.Pointer
 		rest [16]byte
-	}{data: unsafe.Pointer(&value)}
+	}{data: question}
 	copy(request.name[:len(request.name)-1], device)
 	_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.SIOCETHTOOL, uintptr(unsafe.Pointer(&request)))
 	if errno != 0 {
-		return 0, errno
+		return errno
 	}
-	return value.data, nil
+	return nil
 }
 
 // syncData returns when the data of a file is on stable storage.

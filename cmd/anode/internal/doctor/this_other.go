@@ -13,6 +13,7 @@ import (
 func release() string { return runtime.GOOS }
 
 func offloads(string) map[string]bool { return nil }
+func hashedByAddress(string) []string { return nil }
 func driver(string) string            { return "" }
 
 func syncData(f *os.File) error { return f.Sync() }
