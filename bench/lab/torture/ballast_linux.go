@@ -99,10 +99,11 @@ func (t *ballastTask) run(ctx, over context.Context) error {
 	case t.Verify:
 		return t.verify(ctx, db)
 	case t.Round > 0:
-		var both errgroup.Group
-		both.Go(func() error { return t.rewrite(over, db) })
-		both.Go(func() error { return hotKey.run(over, db) })
-		return both.Wait()
+		var all errgroup.Group
+		all.Go(func() error { return t.rewrite(over, db) })
+		all.Go(func() error { return hotKey.run(over, db) })
+		all.Go(func() error { return t.deleteInBulk(over, db) })
+		return all.Wait()
 	}
 	return t.load(ctx, db)
 }

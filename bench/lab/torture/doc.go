@@ -24,7 +24,7 @@
 // Clients are processes in a namespace of their own. Some of them are killed too. Two others
 // contend for a lock, and are paused while they hold it. With [Plan.Ballast], and without an
 // operator, their clients also write long values in bulk, and a further client overwrites a hot
-// key.
+// key, fills a shard and empties it. Half of the restarts are then interrupted during the load.
 //
 // Most rounds have a client whose callers work in bursts, so that they share requests. Other
 // clients crash at each step of a commit. At most a minority of a group loses its state at a time.

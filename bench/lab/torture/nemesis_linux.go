@@ -247,14 +247,37 @@ func (n *nemesis) restart(ctx context.Context, s Fault, node int) error {
 		return err
 	}
 	wait.Sleep(ctx, s.For)
+	if n.plan.Ballast > 0 && n.plan.Durability != server.Memory && s.Kind != Wipe && s.Degree < 0.5 {
+		if err := n.interruptLoad(context.WithoutCancel(ctx), s, node); err != nil {
+			return err
+		}
+	}
 	return n.start(context.WithoutCancel(ctx), node)
+}
+
+// interruptLoad starts a node, and ends it in the way of a fault while it loads the ballast.
+func (n *nemesis) interruptLoad(ctx context.Context, s Fault, node int) error {
+	if err := n.lab.Start(node); err != nil {
+		return err
+	}
+	for limit := time.Now().Add(claimTime); time.Now().Before(limit); wait.Sleep(ctx, time.Millisecond) {
+		ask, cancel := context.WithTimeout(ctx, lookTime)
+		_, err := n.lab.Status(ask, node)
+		cancel()
+		if err == nil { // the admin endpoint opens just before the load
+			break
+		}
+	}
+	const perMB = 10 * time.Millisecond // about twice what a load takes
+	wait.Sleep(ctx, time.Duration(s.Degree*float64(n.plan.Ballast)*float64(perMB)))
+	return n.end(ctx, s.Kind, node)
 }
 
 func (n *nemesis) end(ctx context.Context, kind Kind, node int) error {
 	n.note(node)
 	if kind == Stop {
 		err := n.lab.Stop(ctx, node)
-		if errors.Is(err, netns.ErrRuns) && n.plan.Ballast > 0 { // it may be loading or saving its data
+		if errors.Is(err, netns.ErrRuns) && n.plan.Ballast > 0 { // it may be saving its data
 			ctx, cancel := context.WithTimeout(ctx, n.plan.patience(recoverTime)-recoverTime)
 			defer cancel()
 			return until(ctx, nameOf(node)+" has stopped", func() bool { return !n.lab.Runs(node) })
